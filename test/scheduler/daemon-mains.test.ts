@@ -1,5 +1,5 @@
 /** How flags put a daemon together, and what is closed at its end. The daemons and ZooKeeper are played. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
@@ -111,6 +111,24 @@ describe("a master", () => {
       0,
       ["daemon", "client"],
     ]);
+  });
+
+  test("is given its addresses, settings and log, and keeps its registry in its work_dir", async () => {
+    const folder = join(dir, "master");
+    const words = `--work_dir=${folder} --log_dir=${dir} --hostname=m1 --ip=127.0.0.2 --port=1 --advertise_port=2 --offer_timeout=3secs`;
+    const { options, stop } = await started(masterMain, runMaster, words);
+    await stop();
+    expect(options).toMatchObject({
+      hostname: "m1",
+      bindIp: "127.0.0.2",
+      port: 1,
+      advertisePort: 2,
+      logDir: dir,
+      logFile: expect.stringContaining(join(dir, "mesos-master")),
+      flags: { offer_timeout: "3secs" },
+      settings: { offerTimeoutMs: 3_000 },
+    });
+    expect(existsSync(join(folder, "registry"))).toBe(true);
   });
 
   test("without ZooKeeper leads alone, and says so", async () => {

@@ -100,7 +100,13 @@ test("a call on a connection of its own shows the host's certificate, too", asyn
 test("a certificate that is old or a stranger's opens nothing, and its holder hears which it is", async () => {
   expect(await ask(filesOf({ role: "master", days: -1 }), "/open")).toMatch(/^403 .*it has expired/);
   expect(await ask(filesOf({ role: "master" }, stranger), "/open")).toMatch(/^403 .*not of this cluster/);
-  expect(await ask({}, "/open")).toMatch(/^40[13] /);
+  expect(await ask({}, "/open")).toMatch(/^403 .*Only who shows a certificate.*provision open/);
+});
+
+test("a stranger's certificate proves no name where all may ask, and its holder hears what renews it", async () => {
+  const shown = filesOf({ role: "master" }, stranger);
+  expect(await ask(shown, "/health")).toBe("200 nobody");
+  expect(await ask(shown)).toContain("provision INVENTORY --tags certificates,zookeeper renews it");
 });
 
 test("a person whose password is lost on the way is not taken for the master that passes him on", async () => {
@@ -172,6 +178,14 @@ test("a renewed certificate is shown without a restart, and pools of connections
   await expect.poll(() => host.holder.names).toEqual(["s1", "127.0.0.2"]);
   expect(host.hosts.agent(idleMs)).not.toBe(pool);
   await expect(ask(master)).rejects.toThrow("127.0.0.2");
+  const weak = connectTls({
+    ...master,
+    host: "127.0.0.1",
+    port,
+    maxVersion: "TLSv1.2",
+    ciphers: "AES:!AESGCM",
+  });
+  await expect(once(weak, "secureConnect")).rejects.toThrow("handshake failure");
 });
 
 test("an empty tls_dir means plain text, and one without certificates is refused", () => {

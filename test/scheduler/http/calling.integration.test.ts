@@ -1,7 +1,10 @@
 /** Calls, streams, proxying and probes against a peer whose every byte the test writes, by a clock in the test's hand. */
+
+import { lookup } from "node:dns";
 import { getEventListeners, once } from "node:events";
-import { get } from "node:http";
+import { get, IncomingMessage } from "node:http";
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from "node:net";
+import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { hostAddresses } from "../../../src/scheduler/host-addresses.ts";
@@ -9,7 +12,7 @@ import type { TlsPeers } from "../../../src/scheduler/host-tls.ts";
 import { isReset, openCall, requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { createServer } from "../../../src/scheduler/http/http-server.ts";
 import { openEventStream, openRecordStream } from "../../../src/scheduler/http/open-stream.ts";
-import { probe, probeOver } from "../../../src/scheduler/http/probe.ts";
+import { probe, probeOver, soonMs } from "../../../src/scheduler/http/probe.ts";
 import { NotDelivered, type ProxyTarget, proxyRequest } from "../../../src/scheduler/http/proxy-request.ts";
 import { requestJson } from "../../../src/scheduler/http/request-json.ts";
 import { textResponse } from "../../../src/scheduler/http/response.ts";
@@ -62,8 +65,54 @@ const saying = (words: string, sent = true) => ({
   message: expect.stringContaining(words),
 });
 const withoutNameServer = () => vi.spyOn(hostAddresses, "lookup").mockImplementation(() => undefined);
+const withNameServer = () =>
+  vi
+    .spyOn(hostAddresses, "lookup")
+    .mockImplementation((_host, options, done) => lookup("127.0.0.1", options, done));
+const linesOf = (said: string): string[] => said.trim().split("\r\n");
+/** Whether the first of all timers runs out after just that time. */
+function isDueAfter(ms: number): boolean {
+  const before = vi.getTimerCount();
+  const [early = 0, then = 0] = [ms - 1, 1].map((step) => vi.advanceTimersByTime(step).getTimerCount());
+  return early === before && then < before;
+}
 
 describe("a call", () => {
+  test("has 30 s for its whole answer unless it says otherwise", async () => {
+    const { url, asked } = await peer();
+    const failed = failure(requestBytes({ url, answerTimeoutMs: 40_000 }));
+    await asked();
+    expect([isDueAfter(30_000), await failed]).toMatchObject([
+      true,
+      saying("no whole answer within 30000 ms"),
+    ]);
+  });
+
+  test("may wait longer than usual for the head of its answer, and is then silent for 60 s at most", async () => {
+    const { url, asked } = await peer();
+    const silence = vi.spyOn(IncomingMessage.prototype, "setTimeout");
+    const answer = requestBytes({ url, timeoutMs: 50_000 });
+    const { socket } = await asked();
+    vi.advanceTimersByTime(49_999);
+    socket.write(ok);
+    expect([(await answer).status, silence.mock.lastCall?.[0]]).toEqual([200, 60_000]);
+  });
+
+  test.each([
+    ["application/problem+json; charset=utf-8", 1],
+    ["application/ndjson", "1"],
+    ["application/jsonl", "1"],
+  ])("in JSON brings its caller's headers, and reads %s as %j", async (type, read) => {
+    const { url, asked, answers } = await peer();
+    answers(`${head(`Content-Type: ${type}`, "Content-Length: 1")}1`);
+    const [{ said }, { json }] = await Promise.all([
+      asked(),
+      requestJson({ url, json: 2, headers: { Own: "a" } }),
+    ]);
+    const lines = ["POST / HTTP/1.1", "Accept: application/json", "Own: a", "sec-fetch-site: none"];
+    expect([linesOf(said), json]).toEqual([expect.arrayContaining(lines), read]);
+  });
+
   test("keeps its connection for the next, and leaves neither a timer nor a listener", async () => {
     const { url, answers, sockets } = await peer();
     answers(ok);
@@ -95,7 +144,7 @@ describe("a call", () => {
     withoutNameServer();
     const url = "http://slow.invalid/?a=1";
     const failed = failure(openCall({ url }));
-    vi.advanceTimersByTime(5_000);
+    expect(isDueAfter(5_000)).toBe(true);
     expect(await failed).toMatchObject({ ...saying("no connection in time", false), url });
   });
 
@@ -103,7 +152,7 @@ describe("a call", () => {
     const { url, asked } = await peer();
     const failed = failure(openCall({ url }));
     const { closed } = await asked();
-    vi.advanceTimersByTime(30_000);
+    expect(isDueAfter(30_000)).toBe(true);
     expect(await failed).toMatchObject(saying("no answer in time"));
     await closed;
   });
@@ -182,6 +231,25 @@ describe("a stream", () => {
     });
   });
 
+  test("of events asks for those, with its caller's headers; 200 characters of a refusal are told", async () => {
+    const { url, asked, answers } = await peer();
+    const body = `a${"x".repeat(200)}`;
+    answers(`HTTP/1.1 403 No\r\nContent-Length: 201\r\n\r\n${body}`);
+    const [{ said }, error] = await Promise.all([
+      asked(),
+      failure(openEventStream({ url, headers: { Own: "a" }, onEvent: onRecord })),
+    ]);
+    expect(linesOf(said)).toEqual(expect.arrayContaining(["Accept: text/event-stream", "Own: a"]));
+    expect(error).toMatchObject({ body, message: `${url}: answered 403 ${body.slice(0, -1)}` });
+  });
+
+  test("breaks off at a record that is longer than its reader takes", async () => {
+    const { url, answers } = await peer();
+    answers(`${head()}3\nabc`);
+    const { done } = await openRecordStream({ url, onRecord, maxRecordBytes: 2 });
+    expect(await failure(done)).toMatchObject(saying("3 bytes, more than 2"));
+  });
+
   test("does not wait for the end of a long refusal, and knows when a short one breaks off", async () => {
     const { url, asked } = await peer();
     const refusal = "HTTP/1.1 503 Busy\r\nContent-Length: 1000000\r\n\r\n";
@@ -251,6 +319,68 @@ describe("a request that is passed on", () => {
   }
   const ask = async (url: string, method = "GET"): Promise<string> =>
     text((await once(get(url, { method, agent: false }), "response"))[0]);
+
+  test("loses what spoke of its connection, gains its way, and goes to the name and path that are given", async () => {
+    const { port, asked, answers } = await peer();
+    answers(ok);
+    withNameServer();
+    const url = new URL(
+      await follower(port, { host: "m2.invalid", path: "/other?a", mostReturns: 1, body: Buffer.from("x") }),
+    );
+    const hop = [
+      "Keep-Alive",
+      "Proxy-Authenticate",
+      "Proxy-Authorization",
+      "Proxy-Connection",
+      "TE",
+      "Trailer",
+      "Upgrade",
+      "Named",
+    ];
+    const lines = [
+      "PUT /a HTTP/1.1",
+      "Host: localhost",
+      "Connection: close, NAMED , Content-Length",
+      "Expect: 100-continue",
+      ...hop.map((name) => `${name}: x`),
+    ];
+    const client = connect(Number(url.port), "127.0.0.1").on("error", () => undefined);
+    onTestFinished(() => void client.destroy());
+    client.write(
+      [...lines, "Content-Length: 1", "X-Via: 1.1 e , 1.1 f", "X-Forwarded-For: 10.0.0.9", "", "x"].join(
+        "\r\n",
+      ),
+    );
+    expect(linesOf((await asked()).said.toLowerCase()).sort()).toEqual([
+      "",
+      "connection: close",
+      "content-length: 1",
+      `host: m2.invalid:${port}`,
+      "put /other?a http/1.1",
+      "sec-fetch-site: none",
+      "x",
+      "x-forwarded-for: 10.0.0.9, 127.0.0.1",
+      "x-via: 1.1 e, 1.1 f, 1.1 f",
+    ]);
+  });
+
+  test.each([
+    [{}, 5_000, 60_000],
+    [{ connectTimeoutMs: 700, answerTimeoutMs: 900 }, 700, 900],
+  ])(
+    "with %j waits %i ms for its connection, and %i ms for its answer",
+    async (limits, connectMs, answerMs) => {
+      const { port, asked } = await peer();
+      const answer = ask(await follower(port, limits), "POST");
+      await asked();
+      expect([isDueAfter(answerMs), await answer]).toEqual([true, "unknown"]);
+      const dialled = Promise.withResolvers<unknown>();
+      withoutNameServer().mockImplementation(dialled.resolve);
+      const unsent = ask(await follower(port, { ...limits, host: "slow.invalid" }), "POST");
+      await dialled.promise;
+      expect([isDueAfter(connectMs), await unsent]).toEqual([true, "again"]);
+    },
+  );
 
   test("goes in plain text while the cluster goes back to that, and leaves no timer", async () => {
     const { port, asked, answers } = await peer();
@@ -354,6 +484,64 @@ describe("a probe", () => {
     },
   );
 
+  test.each(["TCP", "HTTP", "HTTPS"] as const)(
+    "by %s finds its host as the daemons find theirs, and fails at a port that is none",
+    async (protocol) => {
+      const names = withNameServer();
+      expect(await probe({ ...target, protocol, host: "web.invalid", port: 1 })).toMatchObject({
+        isRefused: true,
+      });
+      expect(names.mock.lastCall?.[0]).toBe("web.invalid");
+      expect(await probe({ ...target, protocol, port: 65_536 })).toEqual({
+        failure: expect.stringContaining("65536"),
+      });
+    },
+  );
+
+  test("asks as Marathon does, for a path that may stand in a request, and keeps the body where it is wanted", async () => {
+    const { port, asked, answers } = await peer();
+    answers(ok);
+    const [{ said }, outcome] = await Promise.all([
+      asked(),
+      probe({ ...target, port, path: "a b/😀 %20~!\ud800", keepsBody: true }),
+    ]);
+    expect([linesOf(said), outcome]).toEqual([
+      [
+        "GET /a%20b/%F0%9F%98%80%20%20~!%EF%BF%BD HTTP/1.1",
+        `Host: 127.0.0.1:${port}`,
+        "User-Agent: marathon",
+        "Accept: */*",
+        "Connection: close",
+      ],
+      { status: 200, body: "ok" },
+    ]);
+  });
+
+  test.each([
+    ["web.invalid", true],
+    ["127.11.12.13", false],
+  ])("by HTTPS over a given connection to %s names that in its handshake: %s", async (host, isNamed) => {
+    const { port, asked } = await peer();
+    withoutNameServer();
+    const given = connect(port, "127.0.0.1");
+    await once(given, "connect");
+    const outcome = probeOver(given, { ...target, protocol: "HTTPS", host, port: 1 });
+    const { socket, said } = await asked();
+    socket.destroy();
+    expect([said.includes(host), await outcome]).toEqual([isNamed, { failure: expect.any(String) }]);
+  });
+
+  test.each([
+    [200, { status: 200 }],
+    [201, { failure: "the answer is no HTTP, or broke off" }],
+  ])("reads 200 pieces at most: an answer in %i", async (count, outcome) => {
+    const given = new PassThrough().pause();
+    const found = probeOver(given as unknown as Socket, { ...target, port: 1 });
+    for (const piece of ["HTTP/1.1 200 ", ...Array(count - 2).fill("x"), "\n\n"])
+      given.emit("data", Buffer.from(piece));
+    expect(await found).toEqual(outcome);
+  });
+
   test("blames an address that does not answer in time, but not a name that nobody finds", async () => {
     const { port, asked } = await peer();
     withoutNameServer();
@@ -391,4 +579,8 @@ describe("a probe", () => {
     answers(`HTTP/1.1 200 OK\r\nA: ${"x".repeat(bytes)}${end}`);
     expect(await probe({ ...target, port })).toEqual(outcome);
   });
+});
+
+test("what has never served is looked at twice a second, later after an eighth of its age", () => {
+  expect([0, 4_000, 8_000].map(soonMs)).toEqual([500, 500, 1_000]);
 });

@@ -32,6 +32,10 @@ test("--http_credentials keeps out who does not know them, then too", async () =
 test.each([
   ["GET", "/health", undefined],
   ["HEAD", "/metrics/snapshot", undefined],
+  ["GET", "/ping", undefined],
+  ["GET", "/metrics", undefined],
+  ["GET", "/metrics/prometheus", undefined],
+  ["GET", "/metrics/other", 401],
   ["POST", "/health", 401],
   ["GET", "/state", 401],
 ])(

@@ -3,11 +3,23 @@ import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable, Writable } from "node:stream";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { hostAddresses } from "../../../src/scheduler/host-addresses.ts";
+import type { TlsPeers } from "../../../src/scheduler/host-tls.ts";
 import { corsHeaders } from "../../../src/scheduler/http/cors-headers.ts";
+import { findRoute } from "../../../src/scheduler/http/find-route.ts";
 import { JsonList, JsonText } from "../../../src/scheduler/http/json-text.ts";
-import { asScript } from "../../../src/scheduler/http/jsonp.ts";
-import { isKnownHost, refuseForeignPage } from "../../../src/scheduler/http/page-policy.ts";
+import { asScript, callbackOf } from "../../../src/scheduler/http/jsonp.ts";
+import { originOf as originOfPort } from "../../../src/scheduler/http/origin.ts";
+import {
+  hostOf,
+  isKnownHost,
+  originOf,
+  refuseForeignPage,
+  refuseUnknownHost,
+} from "../../../src/scheduler/http/page-policy.ts";
 import { prometheusText } from "../../../src/scheduler/http/prometheus-text.ts";
+import { Query } from "../../../src/scheduler/http/query.ts";
+import { reachableAs, reachableHosts } from "../../../src/scheduler/http/reachable-hosts.ts";
 import { readAnswer } from "../../../src/scheduler/http/read-answer.ts";
 import { RecordDecoder } from "../../../src/scheduler/http/record-io.ts";
 import { HttpRequest } from "../../../src/scheduler/http/request.ts";
@@ -43,6 +55,8 @@ describe("a request", () => {
     ["text/html, Application/JSON;q=0.9", true],
     ["application/*", true],
     ["*/*", true],
+    ["text/html, application/*;q=0.5", true],
+    ["text/html, */*;q=0.1", true],
     ["text/*, application/xml", false],
   ])("that accepts %j takes JSON: %s", (accept, wanted) => {
     expect(requestWith({ accept }).accepts("application/json")).toBe(wanted);
@@ -79,6 +93,9 @@ describe("an answer that is sent", () => {
     [2_047, "gzip", undefined, undefined],
     [2_048, "br, GZip;q=0.5", "gzip", "Accept-Encoding"],
     [2_048, "gzip; q=0.0", undefined, "Accept-Encoding"],
+    [2_048, "gzip;q=0", undefined, "Accept-Encoding"],
+    [2_048, "gzip;q=0.", undefined, "Accept-Encoding"],
+    [2_048, "gzip;q=0.001;seq=0", "gzip", "Accept-Encoding"],
     [2_048, "br", undefined, "Accept-Encoding"],
   ])("of %d bytes to who takes %s is packed by %s", async (bytes, taken, packed, vary) => {
     const { headers } = await sent(text(bytes), taken);
@@ -95,9 +112,11 @@ describe("an answer that is sent", () => {
   });
 
   test("as a script has no line ends in its texts", async () => {
-    expect(await sent({ status: 200, body: { json: ["\u2028\u2029"], callback: "f" } })).toMatchObject({
+    expect(
+      await sent({ status: 200, body: { json: ["\u2028\u2029\u2028\u2029"], callback: "f" } }),
+    ).toMatchObject({
       headers: { "Content-Type": "text/javascript" },
-      body: 'f(["\\u2028\\u2029"]);',
+      body: 'f(["\\u2028\\u2029\\u2028\\u2029"]);',
     });
   });
 });
@@ -304,3 +323,161 @@ test("an answer of more than 4 MiB is written in parts of that size, and all of 
   );
   expect([writes, held]).toEqual([[4 * 2 ** 20, 4 * 2 ** 20, 2 ** 20 + 1], 9 * 2 ** 20 + 1]);
 });
+
+test("names that public DNS lacks are known on the network only, localhost everywhere, and others nowhere", () => {
+  const near = "internal local home.arpa intranet private corp home lan localdomain mesos consul"
+    .split(" ")
+    .map((end) => `a.${end}`);
+  const own = ["localhost", "LocalHost.:", "my.app.localhost.", "10.0.0.1:80"];
+  const far = [
+    "a.evillocalhost",
+    "localhost.com",
+    ".localhost",
+    "a.lan.com",
+    "a.plan",
+    "a.arpa",
+    "a.b[",
+    "a.cluster.example.com",
+  ];
+  const known = (isOnNetwork: boolean) =>
+    [...own, "m1", ...near, ...far].filter((host) => isKnownHost(host, [".cluster.example"], isOnNetwork));
+  expect([known(false), known(true)]).toEqual([own, [...own, "m1", ...near]]);
+  expect([isKnownHost("any.example", ["*"], false), isKnownHost("*", ["a"], false)]).toEqual([true, false]);
+});
+
+test("a page's host is in small letters and without a usual port; what is no address has the origin null", () => {
+  expect(["HTTPS://Ui:443", "http://ui:80", "ui:", "ui:8080", "ui:4430", "xhttp://ui"].map(hostOf)).toEqual([
+    "ui",
+    "ui",
+    "ui",
+    "ui:8080",
+    "ui:4430",
+    "xhttp://ui",
+  ]);
+  expect(["http://ui:81/a?b", "no address", undefined].map(originOf)).toEqual([
+    "http://ui:81",
+    "null",
+    undefined,
+  ]);
+  expect([
+    originOfPort({ host: "fd00::5", port: 1 }, undefined),
+    originOfPort({ host: "m1", port: 2 }, {} as TlsPeers),
+  ]).toEqual(["http://[fd00::5]:1", "https://m1:2"]);
+});
+
+test.each([
+  [{ host: "M1.example:80" }, '"m1.example" is no known name of this server', "--allowed_hosts=m1.example"],
+  [{ origin: "http://evil" }, "A web page of http://evil may not use this server", "X-Forwarded-Host"],
+  [
+    { "sec-fetch-site": "cross-site" },
+    "A web page of another site may not use this server",
+    "X-Forwarded-Host",
+  ],
+])("who comes with %j hears why not, and what helps", (headers, message, help) => {
+  expect(() => {
+    refuseUnknownHost(requestWith(headers), {}, false);
+    refuseForeignPage(requestWith(headers), {});
+  }).toThrow(expect.objectContaining({ status: 403, message, details: expect.stringContaining(help) }));
+});
+
+test("a script's function has a name of up to 128 characters, and only a GET is answered by one", () => {
+  const callback = (name: string, method = "GET") => {
+    const request = requestWith({ "sec-fetch-site": "none" }, "", method);
+    return callbackOf(Object.assign(request, { query: new Query(`jsonp=${name}`) }), {
+      mayLoadScripts: () => false,
+    });
+  };
+  for (const name of ["f", "$.a_$1", "f".repeat(128)])
+    expect([callback(name), callback(name, "POST")]).toEqual([name, undefined]);
+  for (const name of ["", ".f", "alert(1);f", "f(", "f".repeat(129)])
+    expect(() => callback(name)).toThrow("function's name");
+});
+
+test("no page is given leave for the header by which a proxy vouches for it, however it is written", () => {
+  const request = requestWith({ "access-control-request-headers": "a, X-Forwarded-Host , *,b" });
+  expect(corsHeaders(request, ["*"])).toMatchObject({
+    "Access-Control-Allow-Headers": "a,b",
+    Vary: "Origin",
+  });
+});
+
+test("a name for Prometheus has no odd sign left, and the first meaning that fits", () => {
+  expect(
+    prometheusText("m", { "A/b-9/c_d_e": 1.5 }, [
+      [/9\/(.+)/, "counter", "Of $1"],
+      [/A/, "gauge", "other"],
+    ]),
+  ).toBe("# HELP m_A_b_9_c_d_e Of c d e\n# TYPE m_A_b_9_c_d_e counter\nm_A_b_9_c_d_e 1.5\n");
+});
+
+test("a path tells which methods it takes in order, each once; marks within a pattern's words are letters", () => {
+  const routes = ["PUT", "GET", "PUT"].map((method) => ({
+    route: { method },
+    pattern: compilePattern("/a:b/c*/d*"),
+  }));
+  expect(() => findRoute(routes, "POST", ["a:b", "c*", "d*"])).toThrow(
+    expect.objectContaining({ message: "Method POST is not allowed here", headers: { Allow: "GET, PUT" } }),
+  );
+  for (const path of [
+    ["x", "c*", "d*"],
+    ["a:b", "x", "d*"],
+  ])
+    expect(() => findRoute(routes, "GET", path)).toThrow("URI not found");
+  expect(compilePattern("/:a/*b/:c").match(["1", "2", "3", "4"])).toEqual({ a: "1", b: "2/3", c: "4" });
+});
+
+test("the length of a chunk is hexadecimal, that of a record decimal, and an answer begins with HTTP", () => {
+  const read = (text: string) => readAnswer({ bytes: Buffer.from(text), isAll: false, keepsBody: true });
+  const body = "x".repeat(26);
+  expect(read(`HTTP/1.1 200\nContent-Type: a/b\nTransfer-Encoding: chunked\n\n1A\n${body}\n0\n`)).toEqual({
+    status: 200,
+    body,
+    contentType: "a/b",
+  });
+  expect(() => read("xHTTP/1.1 200\n\n")).toThrow("no HTTP");
+  expect(() => new RecordDecoder().push(Buffer.from("1e1\n"))).toThrow('length is "1e1"');
+});
+
+test("a connection whose body is not read to its end is not used again", async () => {
+  const crumbled = requestWith({}, "ab");
+  const refusals = [requestWith({}, "large").text(), crumbled.text()].map((body) =>
+    body.catch((error: unknown) => error),
+  );
+  Object.assign(crumbled.socket, { bytesRead: 300_000 });
+  expect(await Promise.all(refusals)).toMatchObject(
+    [413, 400].map((status) => ({ status, headers: { Connection: "close" } })),
+  );
+});
+
+test.each([
+  ["s1", false, "10.0.0.5", "10.0.0.5"],
+  ["s1", false, "10.127.0.5", "10.127.0.5"],
+  ["s1", false, "::12", "::12"],
+  ["s1", false, "127.0.1.1", "s1"],
+  ["s1", false, "::1", "s1"],
+  ["s1", true, "127.0.1.1", "127.0.1.1"],
+  ["s1", true, undefined, "s1"],
+])(
+  "%s (the browser is near: %s), which leads to %s, is reached as %s",
+  async (host, isNear, address, reached) => {
+    expect(await reachableAs(host, isNear, { find: async () => address })).toBe(reached);
+  },
+);
+
+test.each([
+  ["[fd00::12]:5050", "fd00::12"],
+  ["[fd00::12]", "fd00::12"],
+  ["10.0.0.1", "::ffff:10.0.0.1"],
+])(
+  "who opened a page as %s at %s is told the addresses of a hundred hosts at most",
+  async (host, localAddress) => {
+    const find = vi.spyOn(hostAddresses, "find").mockResolvedValue("10.0.0.5");
+    onTestFinished(() => find.mockRestore());
+    const names = ["x".repeat(253), ...Array.from({ length: 100 }, (_, at) => `s-${at}.example`)];
+    const query = new Query(["", "x".repeat(254), "a/b", ...names].map((name) => `host=${name}`).join("&"));
+    const request = Object.assign(requestWith({ host }), { query });
+    Object.assign(request.socket, { localAddress });
+    const json = Object.fromEntries(names.slice(0, 100).map((name) => [name, "10.0.0.5"]));
+    expect(await reachableHosts("/").handle(request)).toEqual({ status: 200, headers: {}, body: { json } });
+  },
+);

@@ -54,6 +54,12 @@ test.each([
   ["bearer ann.s.cret", { name: "ann", password: "s.cret" }],
   ["token=ann.secret", { name: "ann", password: "secret" }],
   ["Basic OnB3", { name: "", password: "pw" }],
+  [" Basic  YTo+Pj4/Pz8= ", { name: "a", password: ">>>???" }],
+  ["Bearer a~b~c.~", { name: "a.b.c", password: "~" }],
+  ["Basic YX5iOmM=", { name: "a~b", password: "c" }],
+  ["BasicOnB3", undefined],
+  ["not token=ann.secret", undefined],
+  ["Bearer ann.secret more", undefined],
   ["Bearer ann", undefined],
   ["Negotiate abc", undefined],
   [undefined, undefined],
@@ -63,7 +69,7 @@ test.each([
 
 test("a group is all that is below it, and not what begins with the same letters", () => {
   const user = { name: "ann", rights: "read", groups: ["/team-a", "/shared/db"] } as const;
-  const ids = ["/", "/team-a", "/team-a/www", "/team-ab/www", "/shared", "/shared/db/pg"];
+  const ids = ["/", "/team-a", "/team-a/www", "/team-ab/www", "/shared", "/shared/db/pg", "/b/team-a/www"];
   expect(ids.filter((id) => sees(user, id))).toEqual(["/team-a", "/team-a/www", "/shared/db/pg"]);
   expect(ids.filter((id) => sees({ ...user, groups: ["/"] }, id))).toEqual(ids);
 });
@@ -343,4 +349,41 @@ describe("with hashes that take no time", () => {
       headers: { "Retry-After": "2" },
     });
   });
+});
+
+test("a password that was hashed before still opens: scrypt with N = 32768, r = 8, p = 1", async () => {
+  // By Python's hashlib.scrypt.
+  const stored = "scrypt:8PHy8_T19vf4-fr7_P3-_w:LLY4lk7fbo-U8lodPyIvu9dLFSpYanwz6z7Zt5efmOs";
+  expect(await Promise.all([stored, stored.slice(0, -4)].map((each) => isPassword("pw", each)))).toEqual([
+    true,
+    false,
+  ]);
+  expect(ann.password).toMatch(/^scrypt:[\w-]{22}:[\w-]{43}$/);
+});
+
+test("a file has a line for each, with his kept password at its end", () => {
+  const long = "9".repeat(64);
+  const text = `A_b-c read /a.b/c-1/dd,/e scrypt:a-:b_ kept\n${long} admin / scrypt:c:d\n`;
+  const users: UserFile = {
+    "A_b-c": { rights: "read", groups: ["/a.b/c-1/dd", "/e"], password: "scrypt:a-:b_", kept: "kept" },
+    [long]: { rights: "admin", groups: ["/"], password: "scrypt:c:d" },
+  };
+  expect([parseUsers(text), formatUsers(users)]).toEqual([users, text]);
+});
+
+test.each([
+  ...["-ann", "ann:", "a~b", "a".repeat(65)].map((name) => `${name} read / scrypt:a:b`),
+  ...["a/", "/A", "//a", "/a/B"].map((group) => `ann read ${group} scrypt:a:b`),
+  ...["plain", "xscrypt:a:b", "scrypt:a:b:c", "scrypt::b", "scrypt:a:"].map((hash) => `ann read / ${hash}`),
+])("%j names no user", (line) => expect(() => parseUsers(line)).toThrow("line 1 names no user"));
+
+test("a browser is asked for a password in the name of the realm, which cannot break out of its quotes", () => {
+  expect(new Passwords({ realm: 'a"b\\c\r\nd"', log: expect.fail }).wanted()).toMatchObject({
+    message: "Invalid username or password.",
+    headers: { "WWW-Authenticate": 'Basic realm="abcd"' },
+  });
+});
+
+test("a daemon without any passwords takes who names himself for nobody", async () => {
+  expect(await statusOf(new Passwords({ realm: "", log: expect.fail }), basic("ann:x"))).toBeUndefined();
 });

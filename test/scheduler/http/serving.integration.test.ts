@@ -1,11 +1,14 @@
 /** How a server begins and ends, and what it does with connections and answers at their limits. */
 import { once } from "node:events";
+import type { Server } from "node:http";
 import { connect, type Socket } from "node:net";
+import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { gunzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { hostAddresses } from "../../../src/scheduler/host-addresses.ts";
 import { eventStreamResponse } from "../../../src/scheduler/http/event-stream.ts";
+import { HeldBytes } from "../../../src/scheduler/http/held-bytes.ts";
 import { openCall, requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { createServer, type Handler, type ServerOptions } from "../../../src/scheduler/http/http-server.ts";
 import { JsonList } from "../../../src/scheduler/http/json-text.ts";
@@ -18,6 +21,12 @@ import {
   streamResponse,
   textResponse,
 } from "../../../src/scheduler/http/response.ts";
+import { responseSink } from "../../../src/scheduler/http/response-sink.ts";
+import { StreamBacklog } from "../../../src/scheduler/http/stream-backlog.ts";
+
+vi.mock("../../../src/scheduler/http/held-bytes.ts", { spy: true });
+vi.mock("../../../src/scheduler/http/response-sink.ts", { spy: true });
+vi.mock("../../../src/scheduler/http/stream-backlog.ts", { spy: true });
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] }));
 afterEach(() => {
@@ -58,6 +67,57 @@ async function serve(handle: Handler, more: Partial<ServerOptions> = {}) {
 }
 
 describe("a server", () => {
+  test("that is told no limits has the usual ones", async () => {
+    const { asked, dial } = await serve(async (each) =>
+      streamResponse(200, {}, (sink) => void sink.write(each.path)),
+    );
+    await outcomeOf(dial());
+    const { server } = (await asked) as Socket & { server: Server };
+    expect(server).toMatchObject({
+      maxConnections: 10_000,
+      headersTimeout: 30_000,
+      requestTimeout: 120_000,
+      keepAliveTimeout: 75_000,
+      noDelay: true,
+    });
+    const bytes = [
+      vi.mocked(HeldBytes).mock.lastCall?.[0],
+      vi.mocked(StreamBacklog).mock.lastCall?.[0],
+      vi.mocked(responseSink).mock.lastCall?.[1],
+    ];
+    expect(bytes).toEqual([256, 64, 8].map((mebibytes) => mebibytes * 2 ** 20));
+    const crowd = Array.from({ length: 1_001 }, (_, remotePort) =>
+      Object.assign(new PassThrough(), { remoteAddress: "10.0.0.1", remotePort }),
+    );
+    for (const socket of crowd) server.emit("connection", socket);
+    expect(crowd.filter(({ destroyed }) => destroyed).map(({ remotePort }) => remotePort)).toEqual([0]);
+    for (const socket of crowd) socket.destroy();
+  });
+
+  test("that is told no limits takes 16 MiB of a body, and twenty requests at once", async () => {
+    const { dial } = await serve(async (each) => textResponse(200, await each.text()));
+    const large = request("PUT").replace("Host", "Content-Length: 16777217\r\nHost");
+    expect(await text(dial(large))).toContain("larger than 16777216 bytes");
+    expect([
+      await outcomeOf(dial(request().repeat(20))),
+      await outcomeOf(dial(request().repeat(21))),
+    ]).toEqual([expect.stringContaining("200 OK"), "cut off"]);
+  });
+
+  test("listens only where it is told, has its own headers on errors too, and leaves OPTIONS to a route for all methods", async () => {
+    const { server, url } = await serve(fine, { headers: ({ path }) => ({ Own: path }) });
+    const [missing, options] = [
+      await requestBytes({ url: `${url}/a` }),
+      await requestBytes({ url, method: "OPTIONS" }),
+    ];
+    expect([server.address?.address, missing.status, missing.headers.own, String(options.bytes)]).toEqual([
+      "127.0.0.1",
+      404,
+      "/a",
+      "fine",
+    ]);
+  });
+
   test("has an address only while it listens, and none where the port is taken", async () => {
     const { server, port } = await serve(fine);
     const other = createServer({ routes: [] });

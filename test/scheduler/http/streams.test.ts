@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   EventDecoder,
   type EventWriter,
@@ -9,6 +9,7 @@ import { createServer, type HttpServer } from "../../../src/scheduler/http/http-
 import { openEventStream, openRecordStream, StreamRefused } from "../../../src/scheduler/http/open-stream.ts";
 import { encodeRecord, RecordDecoder } from "../../../src/scheduler/http/record-io.ts";
 import { type RecordWriter, recordStreamResponse } from "../../../src/scheduler/http/record-stream.ts";
+import type { ResponseSink } from "../../../src/scheduler/http/response.ts";
 import fc from "../../support/property.ts";
 
 const servers: HttpServer[] = [];
@@ -209,4 +210,33 @@ test("each event may be as long as the limit, its lines together, and none takes
   ]);
   expect(() => decoder.push("data: 123\nda")).toThrow("more than 4 characters");
   expect(new EventDecoder().push(`data: ${"x".repeat(100_000)}`)).toEqual([]);
+});
+
+test("no line end gets into an event's name, and each kind begins another line of its data", () => {
+  expect(String(frameEvent("a\r\nb\n", "1\r\n2\r3\n4"))).toBe(
+    "event: ab\r\ndata: 1\r\ndata: 2\r\ndata: 3\r\ndata: 4\r\n\r\n",
+  );
+});
+
+test("a field ends at its first colon and loses one blank behind it; a CR LF in two pieces is one line end", () => {
+  const decoder = new EventDecoder();
+  const pieces = ["data:a b:c\r", "\ndata:  d\rdata\r", "", "\n\r\n"];
+  expect(pieces.flatMap((piece) => decoder.push(piece))).toEqual([{ event: "message", data: "a b:c\n d\n" }]);
+});
+
+test("a stream of events says what it is, and shows life every 10 s", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { body, ...head } = eventStreamResponse({ headers: { Own: "1" }, start: () => undefined });
+  expect(head).toEqual({
+    status: 200,
+    headers: { "Content-Type": "text/event-stream;charset=utf-8", "Cache-Control": "no-cache", Own: "1" },
+  });
+  const write = vi.fn();
+  if (body !== undefined && "stream" in body)
+    void body.stream({ write, closed: new AbortController().signal } as unknown as ResponseSink);
+  expect([9_999, 1].map((ms) => vi.advanceTimersByTime(ms) && write.mock.calls.flat())).toEqual([
+    [],
+    ["\r\n"],
+  ]);
 });

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { Shares } from "../../../../src/scheduler/mesos/master/shares.ts";
 import { mostRunningTasks } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
-import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
+import { parseResources, Resources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
-import { eventsTo, offersIn, Stage, statusesIn, taskOn } from "./stage.ts";
+import { agentOf, eventsTo, offersIn, running, Stage, statusesIn, taskOn } from "./stage.ts";
 
 const decline = (stage: Stage, stream: string, frameworkId: string, refuse_seconds?: number) =>
   stage.call(stream, {
@@ -396,4 +396,52 @@ test("a framework that takes on a role is offered what is reserved for it", () =
   const update_framework = { framework_info: { user: "root", name: "f1", role: "web" } };
   stage.call("f1", { type: "UPDATE_FRAMEWORK", framework_id: id("M-0000"), update_framework });
   expect(served(stage)).toEqual(["f1"]);
+});
+
+test.each([
+  ["REVOCABLE_RESOURCES", ["mem", "cpus"]],
+  ["GPU_RESOURCES", ["mem"]],
+])("of what may be taken back and what may not, a framework that knows %s is offered %j", (type, names) => {
+  const stage = new Stage();
+  stage.agent("a1", { resources: "mem:64" });
+  const agent = agentOf(stage);
+  agent.total = agent.total.plus(
+    Resources.fromWire([{ name: "cpus", type: "SCALAR", scalar: { value: 1 }, revocable: {} }]),
+  );
+  stage.framework("f1", { capabilities: [{ type }] });
+  stage.tick();
+  expect(offersIn(stage.tape, "f1")[0]?.resources.map(({ name }) => name)).toEqual(names);
+});
+
+test("a role is not below another for having its name in the middle; what it declined stays away though more is free", () => {
+  const stage = new Stage();
+  stage.agent("a1", { resources: "cpus:1;cpus(web):2", ip: "10.0.0.1" });
+  stage.framework("f1", { role: "a/web/b" });
+  stage.tick();
+  const url = { scheme: "http", address: { hostname: "a1", ip: "10.0.0.1", port: 5051 }, path: "/slave(1)" };
+  expect(offersIn(stage.tape, "f1")).toMatchObject([{ url, resources: [{ role: "*" }] }]);
+  decline(stage, "f1", "M-0000");
+  stage.take();
+  stage.tick();
+  expect(offersIn(stage.tape, "f1")).toEqual([]);
+});
+
+test("a framework is revived in the roles that it names, and in no other", () => {
+  const { stage } = running({ roles: ["a", "b"], capabilities: [{ type: "MULTI_ROLE" }] });
+  const framework_id = id("M-0000");
+  stage.call("f1", { type: "SUPPRESS", framework_id });
+  for (const _again of [1, 2]) stage.call("f1", { type: "REVIVE", framework_id, revive: { roles: ["b"] } });
+  const { frameworks, calls } = stage.core.state;
+  expect([frameworks.get("M-0000")?.suppressed, calls.get("REVIVE")]).toEqual([new Set(["a"]), 2]);
+});
+
+test("an offer that nobody else wants is kept for all of a long offer_timeout", () => {
+  const stage = new Stage({ settings: { offerTimeoutMs: 10_000 } });
+  stage.agent("a1");
+  stage.framework("f1");
+  const isRescindedAfter = (ms: number): boolean => {
+    stage.tick(ms);
+    return eventsTo(stage.take(), "f1").some(({ type }) => type === "RESCIND");
+  };
+  expect([0, 9_999, 1].map(isRescindedAfter)).toEqual([false, false, true]);
 });

@@ -400,3 +400,39 @@ test("of 1,001 frameworks that are away and run nothing the oldest is removed, a
   stage.tick();
   expect([...stage.core.state.completedFrameworks].map((each) => each.id)).toEqual(["M-0001"]);
 });
+
+test.each([undefined, framework_id])(
+  "a framework comes back by the id of its call, with %j in what it says of itself",
+  (own) => {
+    const stage = launched();
+    const framework_info = { ...framework, id: own };
+    stage.happen({
+      is: "subscribe",
+      stream: "f2",
+      call: { type: "SUBSCRIBE", framework_id, subscribe: { framework_info } },
+    });
+    expect([...stage.core.state.frameworks.values()]).toMatchObject([
+      { stream: "f2", info: { id: framework_id } },
+    ]);
+  },
+);
+
+test("a framework that only agents speak of is awaited as long as they are, and keeps its tasks when one names a longer time", () => {
+  const stage = new Stage();
+  const deadline = () => (stage.core.state.frameworks.get("M-0000")?.deadline ?? 0) - stage.monotonic;
+  stage.agent("a1", { id: "M-S0", frameworks: [framework], tasks: [report("t1")] });
+  expect(deadline()).toBe(600_000);
+  stage.agent("a2", { id: "M-S1", frameworks: [{ ...framework, failover_timeout: 700 }] });
+  expect([deadline(), stage.core.state.frameworks.get("M-0000")?.tasks.size]).toEqual([700_000, 1]);
+});
+
+test("a task that is lost and then marked gone is counted once, and is history also to a framework that knows partitions", () => {
+  const stage = launched({ capabilities: [{ type: "PARTITION_AWARE" }] });
+  loseAgents(stage);
+  order(stage, "mark-agent-gone");
+  const { frameworks, tally } = stage.core.state;
+  const { unreachableTasks, completedTasks = [] } = frameworks.get("M-0000") ?? {};
+  expect([unreachableTasks?.size, [...completedTasks].length, tally.lost + tally.goneByOperator]).toEqual([
+    0, 1, 1,
+  ]);
+});

@@ -1,8 +1,11 @@
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { HostTls } from "../../../../src/scheduler/host-tls.ts";
 import { openCall, requestBytes } from "../../../../src/scheduler/http/http-client.ts";
 import type { HttpRequest } from "../../../../src/scheduler/http/request.ts";
+import { requestJson } from "../../../../src/scheduler/http/request-json.ts";
 import { soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
 import { libprocessRoutes } from "../../../../src/scheduler/mesos/master/libprocess-routes.ts";
 import {
@@ -11,6 +14,7 @@ import {
   runMaster,
 } from "../../../../src/scheduler/mesos/master/run-master.ts";
 import { maxInList } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
+import { TestAuthority } from "../../../support/certificates.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
 
 let master: RunningMaster;
@@ -67,6 +71,12 @@ test.each([
   ["POST", "/quota", {}, 501, "This master does not do quota"],
   ["DELETE", "/quota/web", undefined, 501, "This master does not do quota"],
   ["POST", "/reserve", {}, 501, "This master does not do reservations"],
+  ["POST", "/unreserve", {}, 501, "This master does not do reservations"],
+  ["POST", "/create-volumes", {}, 501, "This master does not do volumes"],
+  ["POST", "/destroy-volumes", {}, 501, "This master does not do volumes"],
+  ["PUT", "/weights", [], 501, "This master does not do weights but those of its flag --weights"],
+  ["POST", "/maintenance/schedule", {}, 200, ""],
+  ["POST", "/maintenance/schedule", { windows: "" }, 501, "This master does not do maintenance"],
 ] as const)("%s %s of %j is answered by what is true", async (method, path, json, status, text) => {
   expect(await ask(method, path, json)).toEqual([status, text]);
 });
@@ -123,6 +133,9 @@ test("a longer path is served by the longest that is known", async () => {
 test.each([
   ["scheduler.Call", "a framework at 127.0.0.1 cannot register: it uses libmesos"],
   ["internal.RegisterSlaveMessage", "an agent at 127.0.0.1 cannot register: it is one of the original Mesos"],
+  ["internal.ReregisterSlaveMessage", "an agent at 127.0.0.1 cannot register"],
+  ["internal.RegisterFrameworkMessage", "a framework at 127.0.0.1 cannot register"],
+  ["internal.ReregisterFrameworkMessage", "a framework at 127.0.0.1 cannot register"],
 ])("who sends mesos.%s reads no answer: the log tells of it, once", async (message, start) => {
   // As libprocess writes it.
   const lines = [`POST /master/mesos.${message} HTTP/1.1`, "Host: ", "Content-Length: 1", "", "x"];
@@ -333,4 +346,101 @@ test("a master that stands alone has no numbers of ZooKeeper", async () => {
   await using own = await ownMaster();
   const { status, bytes } = await requestBytes({ url: `${own.url}/metrics` });
   expect([status, bytes.includes("mesos_zookeeper")]).toEqual([200, false]);
+});
+
+test.each([
+  ["/slaves", "slaves recovered_slaves lost_slaves"],
+  ["/master/frameworks.json", "frameworks completed_frameworks unregistered_frameworks"],
+  ["/tasks.json", "tasks"],
+  ["/state-summary", "hostname slaves frameworks"],
+  ["/ui/usage", "points"],
+])("%s tells %s", async (path, names) => {
+  const [status, model] = await ask("GET", path);
+  expect([status, Object.keys(model as object).join(" ")]).toEqual([200, names]);
+});
+
+test("the console hears of ZooKeeper's servers, and a sender of too much hears the master's own limit", async () => {
+  expect(await ask("GET", "/ui/mesos/zookeeper")).toMatchObject([
+    200,
+    { servers: [{ server: "a" }, { server: "b" }] },
+  ]);
+  const answer = await requestJson({
+    url: `${master.url}/teardown`,
+    method: "POST",
+    headers: { "Content-Length": "67108865" },
+  });
+  expect(answer.json).toEqual({ message: "The body is larger than 67108864 bytes" });
+});
+
+test("a master shows what it was started with, and answers to the names that it was given", async () => {
+  const given = { cluster: "c", logDir: "/logs", logFile: "/logs/m", flags: { port: "1" }, advertisePort: 7 };
+  await using own = await ownMaster({ ...given, hostname: "m1.example", allowedHosts: ["ui.example"] });
+  const leader_info = { hostname: "m1.example", port: 7, pid: "master@127.0.0.1:7" };
+  expect((await requestJson({ url: `${own.url}/state` })).json).toMatchObject({
+    cluster: "c",
+    log_dir: "/logs",
+    flags: { port: "1" },
+    leader_info,
+  });
+  expect((await requestJson({ url: `${own.url}/state-summary` })).json).toMatchObject({ cluster: "c" });
+  const statuses = [];
+  for (const host of ["m1.example", "ui.example", "other.example"])
+    statuses.push(
+      (await requestBytes({ url: `${own.url}/health`, headers: { host, "sec-fetch-site": "same-origin" } }))
+        .status,
+    );
+  expect(statuses).toEqual([200, 200, 403]);
+});
+
+test("what agents and frameworks send all day is not noted in the log, and all else is", async () => {
+  const lines: string[] = [];
+  await using own = await ownMaster({ log: (line) => void lines.push(line) });
+  const noted = ["/teardown", "/api/v1/schedulers", "/x/api/v1/scheduler"];
+  for (const path of [
+    "/api/v1/scheduler",
+    "/api/v1/agent-link/messages",
+    "/master/mesos.scheduler.Call",
+    ...noted,
+  ])
+    await requestBytes({ url: own.url + path, body: "" });
+  expect(lines.flatMap((line) => /^audit .*"path":"(.*?)"/.exec(line)?.[1] ?? [])).toEqual(noted);
+});
+
+test("a subscribed framework is told of lists and heartbeats, and its page may load answers as scripts", async () => {
+  await using own = await ownMaster();
+  const body = JSON.stringify(subscribe({ webui_url: "http://ui.example:8080/a" }));
+  const stream = await openCall({ url: `${own.url}/api/v1/scheduler`, headers: json, body });
+  const said = String(await once(stream, "data"));
+  const script = await fetch(`${own.url}/version?jsonp=f`, {
+    headers: { Referer: "http://ui.example:8080/" },
+  });
+  stream.destroy();
+  expect([stream.headers["provision-list"], stream.headers["content-type"], script.status]).toEqual([
+    "500",
+    "application/json",
+    200,
+  ]);
+  expect(said).toContain('"heartbeat_interval_seconds":15,');
+});
+
+test("with certificates a slave may be an agent under its own names and nothing else, and a wrong password is refused", async () => {
+  const authority = new TestAuthority();
+  onTestFinished(() => authority.remove());
+  const tls = new HostTls(authority.certify({ role: "master" }));
+  writeFileSync(tls.usersFile, "ann read / scrypt:a:b\n");
+  const slave = new HostTls(authority.certify({ role: "slave", names: "DNS:s1,IP:127.0.0.1" })).masters;
+  await using own = await ownMaster({ tls });
+  const hello = { boot: "b", attempt: 1, info: { hostname: "s2", ip: "127.0.0.1", port: 1, version: "1" } };
+  const call = (path: string, json?: object, credentials?: string) =>
+    requestJson({ url: own.url + path, tls: slave, json, credentials });
+  expect((await call("/api/v1/agent-link", hello)).json).toContain("its certificate does not name s2");
+  expect([(await call("/api/v1/agent-link/messages", {})).status, (await call("/state")).status]).toEqual([
+    400, 403,
+  ]);
+  const news = await openCall({ url: `${own.url}/api/v1/agent-link/leader`, tls: slave });
+  expect(news.destroy().statusCode).toBe(200);
+  expect(await call("/state", undefined, "ann:wrong")).toMatchObject({
+    headers: { "www-authenticate": 'Basic realm="Mesos"' },
+    json: { details: expect.stringContaining("provision user add") },
+  });
 });

@@ -46,7 +46,7 @@ function asking(state: object, headers: Readonly<Record<string, string>> = {}, g
     await vi.runAllTimersAsync();
     return await ended;
   };
-  return { daemon, socket, outcome };
+  return { daemon, socket, answer, outcome };
 }
 
 test.each<[string, object, Record<string, string>, string]>([
@@ -104,6 +104,30 @@ describe("through a tunnel", () => {
       expect(await asking({ leader: other, leaderChangedAt: 0 }, tunnel).outcome()).toBe(outcome);
     },
   );
+
+  test("comes who calls it localhost in any spelling, and nobody else", async () => {
+    vi.mocked(proxyRequest).mockResolvedValue({ status: 200 });
+    const own = ["LocalHost", "127.0.0.1:15050", "[::1]:1", "::1", "::ffff:127.0.0.1"];
+    const passedOn = [];
+    for (const host of [...own, "mylocalhost", "localhost.example", "127.0.0.10"])
+      if ((await asking({ leader: other }, { host }).outcome()).startsWith("200")) passedOn.push(host);
+    expect(passedOn).toEqual(own);
+    expect(vi.mocked(proxyRequest).mock.lastCall?.[1]).toMatchObject({
+      host: "10.0.0.2",
+      port: 5050,
+      viaHeader: "X-Mesos-Via",
+      self: "own",
+      body: Buffer.alloc(0),
+    });
+  });
+
+  test("the leader's answer keeps its headers, and ends the connection", async () => {
+    vi.mocked(proxyRequest).mockResolvedValue({ status: 200, headers: { Own: "a" } });
+    expect(await asking({ leader: other }, tunnel).answer).toEqual({
+      status: 200,
+      headers: { Own: "a", Connection: "close" },
+    });
+  });
 
   test("a leader counts as replaced as soon as another is named", async () => {
     vi.mocked(proxyRequest).mockResolvedValue({ status: 200 });

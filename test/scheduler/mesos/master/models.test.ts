@@ -17,8 +17,9 @@ import {
   tasksModel,
 } from "../../../../src/scheduler/mesos/master/state-endpoints.ts";
 import type { FrameworkInfo } from "../../../../src/scheduler/mesos/protocol/framework.ts";
+import { id } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 import { Story } from "../../../support/story.ts";
-import { offersIn, running, Stage, taskOn } from "./stage.ts";
+import { agentOf, offersIn, running, Stage, taskOn } from "./stage.ts";
 
 /** Agent a1 runs t1, t2 and t3, of which t2 is over; a2 is there and offers, a3 went away. */
 function cluster(framework: Partial<FrameworkInfo> = {}): Stage {
@@ -314,4 +315,182 @@ test.each([
     (error: unknown) => error,
   );
   expect(answer).toMatchObject({ status });
+});
+
+test("a framework and its task are shown with all that they said of themselves, also after its end", () => {
+  const labels = [{ key: "k", value: "v" }];
+  const info = { hostname: "h", webui_url: "http://ui", checkpoint: true, principal: "p" };
+  const said = { ...info, labels: { labels }, capabilities: [{ type: "GPU_RESOURCES" }] };
+  const { stage, offer } = running(said);
+  const began = stage.date / 1000;
+  const shown = {
+    limits: { cpus: 2 },
+    discovery: { visibility: "CLUSTER" },
+    container: { type: "MESOS" },
+    health_check: { type: "TCP" },
+  } as const;
+  stage.accept(
+    "f1",
+    [offer],
+    [
+      {
+        ...taskOn(offer, "t1"),
+        ...shown,
+        name: "n",
+        labels: { labels },
+        command: { value: "x", user: "ann" },
+      },
+    ],
+  );
+  const status = { timestamp: 7, container_status: { executor_pid: 8 } };
+  stage.update("a1", "M-0000", { taskId: "t1", ...status, labels: { labels } });
+  stage.tick(1_000);
+  stage.framework("f2", { ...said, id: id("M-0000") });
+  stage.tick(1_000);
+  const offers = [
+    {
+      id: offersIn(stage.tape, "f2")[0]?.id.value,
+      framework_id: "M-0000",
+      slave_id: "M-S0",
+      resources: { cpus: 3 },
+    },
+  ];
+  expect(plain(stateModel(stage.core, around)).frameworks).toMatchObject([
+    { offers, resources: { cpus: 4 }, offered_resources: { cpus: 3 } },
+  ]);
+  stage.call("f2", { type: "TEARDOWN", framework_id: id("M-0000") });
+  const tasks = [{ ...shown, id: "t1", name: "n", user: "ann", labels, statuses: [{ ...status, labels }] }];
+  const times = { registered_time: began, reregistered_time: began + 1, unregistered_time: began + 2 };
+  const completed_frameworks = [
+    { ...info, ...times, labels, capabilities: ["GPU_RESOURCES"], failover_timeout: 0, tasks },
+  ];
+  for (const model of [stateModel(stage.core, around), frameworksModel(stage.core, asked(""))])
+    expect(plain(model)).toMatchObject({ frameworks: [], completed_frameworks });
+  expect(plain(frameworksModel(stage.core, asked("?framework_id=other"))).completed_frameworks).toEqual([]);
+  expect(plain(tasksModel(stage.core, asked("")))).toMatchObject({ tasks });
+});
+
+test("a role adds up its frameworks; /tasks lists a hundred unless it is asked for more", () => {
+  const { stage, offer } = running({ role: "web" });
+  stage.accept(
+    "f1",
+    [offer],
+    Array.from({ length: 101 }, (_, at) => taskOn(offer, `t${at}`, "mem:1")),
+  );
+  stage.framework("f2", { role: "web" });
+  stage.tick();
+  expect(rolesModel(stage.core).roles).toMatchObject([
+    {
+      frameworks: ["M-0000", "M-0001"],
+      quota: { consumed: { mem: 101 } },
+      allocated: { mem: 101 },
+      offered: { mem: 3_995 },
+      resources: { mem: 4_096 },
+    },
+  ]);
+  expect(plain(tasksModel(stage.core, asked(""))).tasks).toHaveLength(100);
+});
+
+test("agents that are awaited are shown with their addresses, each to who asks for it", async () => {
+  const records = [1, 2].map(
+    (at): AgentRecord => ({
+      id: `S${at}`,
+      hostname: `h${at}`,
+      ip: `ip${at}`,
+      port: at,
+      standing: "admitted",
+      since: 9,
+    }),
+  );
+  const { core } = new Stage({ records });
+  expect(plain(slavesModel(core, asked("?slave_id=S2"))).recovered_slaves).toEqual([
+    { id: "S2", hostname: "h2", port: 2, pid: "slave(1)@ip2:2", active: false, deactivated: false },
+  ]);
+  const daemon = { options: { clock: systemClock }, core, tookOver: async () => undefined };
+  const request = {
+    method: "POST",
+    header: () => "application/json",
+    text: async () => '{"type":"GET_AGENTS"}',
+  };
+  const { body } = await operatorApiRoute(daemon as unknown as MasterDaemon, around).handle(
+    request as unknown as HttpRequest,
+  );
+  expect(body).toMatchObject({
+    json: {
+      get_agents: {
+        recovered_agents: [1, 2].map((at) => ({ id: id(`S${at}`), hostname: `h${at}`, port: at })),
+      },
+    },
+  });
+});
+
+test("each count stands under its own names", () => {
+  const { stage, offer } = running();
+  const states = ["STARTING", "KILLING", "KILLING", "RUNNING", "RUNNING", "RUNNING"] as const;
+  stage.accept(
+    "f1",
+    [offer],
+    states.map((_, at) => taskOn(offer, `t${at}`, "mem:128")),
+  );
+  for (const [at, state] of states.entries())
+    stage.update("a1", "M-0000", { taskId: `t${at}`, state: `TASK_${state}` });
+  const { tally, calls } = stage.core.state;
+  const wanted: Record<string, number> = {
+    "master/tasks_staging": 0,
+    "master/tasks_starting": 1,
+    "master/tasks_killing": 2,
+    "master/tasks_running": 3,
+    "master/mem_percent": 0.1875,
+  };
+  let count = 10;
+  const next = (names: string): number => {
+    count += 1;
+    for (const name of names.split(" ")) wanted[`master/${name}`] = count;
+    return count;
+  };
+  Object.assign(tally, {
+    finished: next("tasks_finished"),
+    failed: next("tasks_failed"),
+    killed: next("tasks_killed"),
+    lost: next("tasks_lost"),
+    errors: next("tasks_error"),
+    dropped: next("tasks_dropped"),
+    gone: next("tasks_gone"),
+    goneByOperator: next("tasks_gone_by_operator"),
+    newAgents: next("slave_registrations messages_register_slave"),
+    returnedAgents: next("slave_reregistrations messages_reregister_slave"),
+    lostAgents: next("slave_removals slave_shutdowns_scheduled slave_shutdowns_completed"),
+    unreachableAgents: next(
+      "slave_removals/reason_unhealthy slave_unreachable_scheduled slave_unreachable_completed",
+    ),
+    newFrameworks: next("messages_register_framework"),
+    returnedFrameworks: next("messages_reregister_framework"),
+    updates: next("messages_status_update valid_status_updates"),
+  });
+  calls
+    .set("ACKNOWLEDGE", next("messages_status_update_acknowledgement valid_status_update_acknowledgements"))
+    .set("DECLINE", next("messages_decline_offers"))
+    .set("KILL", next("messages_kill_task"))
+    .set("MESSAGE", next("messages_framework_to_executor"))
+    .set("RECONCILE", next("messages_reconcile_tasks"))
+    .set("REQUEST", next("messages_resource_request"))
+    .set("REVIVE", next("messages_revive_offers"))
+    .set("SUPPRESS", next("messages_suppress_offers"))
+    .set("TEARDOWN", next("messages_unregister_framework"));
+  const daemon = { core: stage.core, options: { clock: systemClock }, startedAt: 0, timings: new Timings() };
+  expect(masterMetrics(daemon as unknown as MasterDaemon)).toMatchObject(wanted);
+});
+
+test("an agent that came back shows when, and its attributes", () => {
+  const stage = cluster();
+  stage.tick(2_000);
+  stage.agent("a3", { id: "M-S2" });
+  agentOf(stage, "M-S2").attributes = [{ name: "rack", type: "TEXT", text: { value: "r1" } }];
+  expect(plain(slavesModel(stage.core, asked("?slave_id=M-S2"))).slaves).toMatchObject([
+    {
+      registered_time: stage.date / 1000 - 2,
+      reregistered_time: stage.date / 1000,
+      attributes: { rack: "r1" },
+    },
+  ]);
 });

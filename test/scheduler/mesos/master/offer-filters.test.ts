@@ -21,3 +21,16 @@ test("the end of one framework's decline is none of another's, on another agent"
   filters.add({ audience: "g", agentId: "b", refused: few, until: 2_000 }, 0);
   expect([1_000, 2_000].map((now) => [...filters.expire(now)])).toEqual([["a"], ["b"]]);
 });
+
+test("declines that end together end for all their agents, at the next quarter of a second", () => {
+  const filters = new Filters();
+  for (const agentId of ["a", "b"]) filters.add({ audience: "f", agentId, refused: few, until: 1_100 }, 7);
+  expect([1_249, 1_250].map((now) => [...filters.expire(now)])).toEqual([[], ["a", "b"]]);
+});
+
+test("of a long decline that was taken back nothing is left after a minute", () => {
+  const filters = new Filters();
+  filters.add({ audience: "f", agentId: "a", refused: few, until: 1e9 }, 1_000);
+  filters.clear("f");
+  expect([60_999, 61_000].map((now) => filters.expire(now) && filters.size > 0)).toEqual([true, false]);
+});

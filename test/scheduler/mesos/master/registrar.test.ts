@@ -64,7 +64,7 @@ test("a record that cannot be read costs no other agent its place", async () => 
   expect(log.at(-1)).toContain("S5 cannot be read");
 });
 
-test("a record is not written over what another master wrote since it was read", async () => {
+test("a record that another master wrote since it was read is neither written over nor removed", async () => {
   const store = new MemoryStore();
   const first = new Registrar(store);
   await first.write(record("S1", 1));
@@ -78,6 +78,7 @@ test("a record is not written over what another master wrote since it was read",
   };
   for (const registrar of [first, second])
     await expect(registrar.write(record("S1", 2))).rejects.toThrow(StoreConflict);
+  await expect(new Registrar(store).forget("S1")).rejects.toThrow(StoreConflict);
 });
 
 test("a record that is removed while all are read is none, and one of no possible date is passed over", async () => {

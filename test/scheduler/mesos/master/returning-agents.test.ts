@@ -1,6 +1,7 @@
 /** What becomes of the tasks that an agent brings along when it says hello again. */
 import { describe, expect, test } from "vitest";
 import { hasRoomFor } from "../../../../src/scheduler/mesos/master/agents-of-address.ts";
+import type { AgentRecord } from "../../../../src/scheduler/mesos/master/cluster-state.ts";
 import type { Turn } from "../../../../src/scheduler/mesos/master/turn.ts";
 import type { TaskReport } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
 import type { TaskState } from "../../../../src/scheduler/mesos/protocol/task.ts";
@@ -142,3 +143,133 @@ test.each([
     expect(updates.map((one) => [one.state, one.healthy])).toEqual(told);
   },
 );
+
+const record = (standing: AgentRecord["standing"]): AgentRecord => ({
+  id: "M-S0",
+  hostname: "a1",
+  ip: "a1",
+  port: 5051,
+  standing,
+  since: 5,
+});
+const helloOf = (host: string, port = 5051) => ({
+  is: "agent-hello" as const,
+  session: "new",
+  from: "there",
+  hello: {
+    agent_id: id("M-S0"),
+    boot: "new",
+    attempt: 1,
+    tasks: [],
+    frameworks: [],
+    info: { hostname: host, ip: host, port, version: "1", resources: [], attributes: [] },
+  },
+});
+
+test.each(["admitted", "unreachable", "gone"] as const)(
+  "the id of an absent agent that is %s is not for another host's certificate",
+  (standing) => {
+    const stage = new Stage({ records: [record(standing)] });
+    stage.happen({ ...helloOf("other"), certified: ["other"] });
+    expect(commandsTo(stage.tape, "new")).toEqual([
+      { type: "SHUTDOWN", message: "agent M-S0 is a1, which its certificate does not name" },
+    ]);
+  },
+);
+
+test("another port of the same host is another agent's place", () => {
+  expect(launched().happen(helloOf("a1", 5052))).toEqual({
+    status: 409,
+    message: expect.stringContaining("at a1 (a1:5051)"),
+  });
+});
+
+test.each([
+  ["known", launched],
+  ["awaited", () => new Stage({ records: [record("admitted")] })],
+  ["given up", () => new Stage({ records: [record("unreachable")] })],
+])("an agent that was %s counts for the address that it comes from now", (_was, begin) => {
+  const stage = begin();
+  stage.happen(helloOf("a1"));
+  expect(agentOf(stage)).toMatchObject({ from: "there", session: "new" });
+});
+
+test("an awaited agent is written down as unreachable, or gone, since the moment that it is", () => {
+  const stage = new Stage({ records: [record("admitted")] });
+  stage.tick(600_000);
+  const late = { ...record("unreachable"), since: stage.date };
+  expect(stage.core.state.unreachable.get("M-S0")?.record).toEqual(late);
+  stage.tick(1_000);
+  stage.happen({ is: "operator", request: { want: "mark-agent-gone", agentId: "M-S0" } });
+  expect(stage.tape.flatMap((action) => (action.do === "persist" ? [action.record] : []))).toEqual([
+    late,
+    { ...record("gone"), since: stage.date },
+  ]);
+});
+
+test("of a long history that an agent brings the last twenty statuses are kept", () => {
+  const stage = launched();
+  comesBack(stage, [report("t2", "TASK_STAGING", ...Array<TaskState>(20).fill("TASK_RUNNING"))]);
+  expect(tasksOf(stage).flatMap(({ statuses }) => statuses.map(({ state }) => state))).toEqual(
+    Array(20).fill("TASK_RUNNING"),
+  );
+});
+
+test("a task that the master did not know is not killed for the end of another", () => {
+  const stage = launched();
+  comesBack(stage, [report("t2", "TASK_RUNNING")]);
+  expect(statusesIn(stage.tape, "f1")).toMatchObject([
+    { task_id: id("t1"), state: "TASK_LOST", reason: "REASON_SLAVE_DISCONNECTED" },
+  ]);
+  expect(ordersTo(stage)).toEqual(["REGISTERED"]);
+});
+
+test.each<[TaskState, object[]]>([
+  [
+    "TASK_RUNNING",
+    [
+      {
+        agent_id: id("M-S0"),
+        state: "TASK_RUNNING",
+        source: "SOURCE_MASTER",
+        reason: "REASON_SLAVE_REREGISTERED",
+      },
+    ],
+  ],
+  ["TASK_FAILED", []],
+])("an unreachable task that is back as %s is still the master's own, which tells %j", (state, told) => {
+  const stage = launched(partitionAware);
+  stage.happen({ is: "agent-closed", session: "a1" });
+  for (let ping = 0; ping < 6; ping += 1) stage.tick(15_000);
+  expect(statusesIn(stage.take(), "f1")).toMatchObject([{ state: "TASK_UNREACHABLE" }]);
+  comesBack(stage, [report("t1", state)]);
+  expect([statusesIn(stage.tape, "f1"), tasksOf(stage)]).toMatchObject([told, [{ isHearsay: false }]]);
+});
+
+test("all that was asked of an awaited agent is answered when it comes, but for what it brings", () => {
+  const stage = new Stage({ records: [record("admitted")] });
+  stage.framework("f1", partitionAware);
+  const tasks = ["t1", "t2", "t3"].map((name) => ({ task_id: id(name), agent_id: id("M-S0") }));
+  stage.call("f1", { type: "RECONCILE", framework_id: framework.id, reconcile: { tasks } });
+  comesBack(stage, [report("t2", "TASK_RUNNING")]);
+  expect(statusesIn(stage.tape, "f1")).toMatchObject(
+    ["t1", "t3"].map((name) => ({ task_id: id(name), agent_id: id("M-S0"), state: "TASK_GONE" })),
+  );
+});
+
+test.each(["DROPPED", "UNREACHABLE", "GONE", "GONE_BY_OPERATOR", "UNKNOWN"] as const)(
+  "an agent's TASK_%s is TASK_LOST to a framework that knows no partitions, also when it is told again",
+  (state) => {
+    const stage = launched();
+    stage.update("a1", "M-0000", { taskId: "t1", state: `TASK_${state}`, agent_id: id("made-up") });
+    stage.framework("f2", { id: framework.id });
+    for (const stream of ["f1", "f2"])
+      expect(statusesIn(stage.tape, stream)).toMatchObject([{ state: "TASK_LOST", agent_id: id("M-S0") }]);
+  },
+);
+
+test("news of a task that nobody else runs reach its framework, though the master does not know it", () => {
+  const stage = launched();
+  stage.update("a1", "M-0000", { taskId: "t2" });
+  expect(statusesIn(stage.tape, "f1")).toMatchObject([{ task_id: id("t2") }]);
+});

@@ -11,3 +11,9 @@ test("an hour of what all agents' tasks take is kept, and no more", () => {
   expect([points.length, points[0]?.at]).toEqual([240, 3_600_000]);
   expect(points.at(-1)).toEqual({ at: 7_185_000, cpus: 3, mem: 128, tasks: 2 });
 });
+
+test("points are 15 s apart whatever the calendar says, and bear its date", () => {
+  const history = new UsageHistory();
+  for (const monotonic of [0, 14_999, 15_000]) history.note([], { monotonic, date: 1e9 - monotonic });
+  expect([...history.points].map(({ at }) => at)).toEqual([1e9, 1e9 - 15_000]);
+});

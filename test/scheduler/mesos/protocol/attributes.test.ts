@@ -1,5 +1,10 @@
 import { expect, test } from "vitest";
-import { parseAttributes, problemOfAttributes } from "../../../../src/scheduler/mesos/protocol/attributes.ts";
+import {
+  attributesModel,
+  parseAttributes,
+  problemOfAttributes,
+  withoutDocker,
+} from "../../../../src/scheduler/mesos/protocol/attributes.ts";
 
 test.each([":r1", "rack"])("%s is no attribute", (text) => {
   expect(() => parseAttributes(`zone:a;${text}`)).toThrow("is no attribute like rack:r1");
@@ -32,4 +37,21 @@ test("an agent's attributes may take 16 Ki characters, and not one more", () => 
     undefined,
     expect.stringContaining("16385 characters"),
   ]);
+});
+
+test("blanks around names and values do not count", () => {
+  expect(parseAttributes(" rack : r 1 ; ;")).toEqual([
+    { name: "rack", type: "TEXT", text: { value: "r 1" } },
+  ]);
+});
+
+test("that an agent lacks Docker is not shown among its attributes, and room is left to say it", () => {
+  const said = { name: "provision.docker", type: "TEXT", text: { value: "none" } };
+  expect([withoutDocker, attributesModel([withoutDocker, ...parseAttributes("a:2.5")])]).toEqual([
+    said,
+    { a: 2.5 },
+  ]);
+  const room = 16_384 - JSON.stringify([...parseAttributes("a:"), said]).length;
+  expect(parseAttributes(`a:${"x".repeat(room)}`)).toHaveLength(1);
+  expect(() => parseAttributes(`a:${"x".repeat(room + 1)}`)).toThrow("16385 characters");
 });

@@ -35,3 +35,17 @@ test.each([
     isPulled,
   );
 });
+
+test.each(["linux_info", "rlimit_info", "tty_info"])("%s is refused unless it is empty", (field) => {
+  expect([{ a: 1 }, {}].map((value) => problemOfContainer(mesos({ [field]: value })))).toEqual([
+    expect.stringContaining(`has ${field},`),
+    undefined,
+  ]);
+});
+
+test("the engine hears of a MESOS container's volumes, and of a DOCKER container as it is", () => {
+  const volumes = [{ container_path: "/d" }];
+  expect(forEngine(mesos({ mesos: { image }, volumes })).volumes).toEqual(volumes);
+  const docker: ContainerInfo = { type: "DOCKER", docker: { image: "own" }, mesos: { image } };
+  expect(forEngine(docker)).toBe(docker);
+});

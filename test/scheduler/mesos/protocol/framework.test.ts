@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { frameworkInfoSchema } from "../../../../src/scheduler/mesos/protocol/framework.ts";
+import { frameworkInfoSchema, isRole, rolesOf } from "../../../../src/scheduler/mesos/protocol/framework.ts";
 import { parseWire } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 
 test("a framework that describes itself at length is not let in", () => {
@@ -10,4 +10,48 @@ test("a framework that describes itself at length is not let in", () => {
 test("a framework has 500 roles at most", () => {
   const roles = Array.from({ length: 501 }, (_, index) => `r${index}`);
   expect(() => parseWire(frameworkInfoSchema, { user: "", name: "x", roles })).toThrow("'roles': Too big");
+});
+
+test.each([
+  ["https://ann:pw@m1:8080/a", "https://m1:8080/a"],
+  ["ann:pw@m1:8080", "m1:8080"],
+  ["http://@m1", "http://m1"],
+  ["http://m1/a@b?to=http://c@d", "http://m1/a@b?to=http://c@d"],
+])("the page %s is shown as %s", (webui_url, shown) => {
+  expect(frameworkInfoSchema.parse({ user: "", name: "", webui_url }).webui_url).toBe(shown);
+});
+
+test("each part of a role begins with neither dot nor dash, and has neither blank nor star", () => {
+  const good = ["*", "a", "a.b-c/d-e./f", "x".repeat(255)];
+  const bad = [
+    "",
+    ".a",
+    "-a",
+    "/a",
+    "a/",
+    "a//b",
+    "a/.b",
+    "a/-b",
+    " a",
+    "a b",
+    "a/ b",
+    "a/b c",
+    "*a",
+    "a*",
+    "a/*",
+    "a/b*",
+    "x".repeat(256),
+  ];
+  expect([...good, ...bad].filter(isRole)).toEqual(good);
+});
+
+test("only a framework that knows several roles has them, each once", () => {
+  const [info, capabilities] = [{ user: "", name: "" }, [{ type: "GPU_RESOURCES" }, { type: "MULTI_ROLE" }]];
+  const both = { ...info, role: "a", roles: ["b", "c", "b"] };
+  expect([info, both, { ...info, capabilities }, { ...both, capabilities }].map(rolesOf)).toEqual([
+    ["*"],
+    ["a"],
+    [],
+    ["b", "c"],
+  ]);
 });

@@ -76,3 +76,39 @@ test.each([
   ["4", "[1-2]"],
   ["{a}", "0"],
 ])("%s does not include %s", (whole, part) => expect(includes(of(whole), of(part))).toBe(false));
+
+test.each([
+  [" {c, a,\nb,a} ", "{a,b,c}"],
+  [" [30 - 40,\n10-20] ", "[10-20,30-40]"],
+  [" 12.25 ", "12.25"],
+  [".25", "0.25"],
+  ["1.0006", "1.001"],
+  ["1.0004", "1"],
+])("%j is written %s", (text, written) => expect(formatQuantity(of(text))).toBe(written));
+
+test("what only holds a number, a set or ranges is none", () => {
+  const texts = [
+    "x{a}",
+    "{a}x",
+    "x1-2[]",
+    "[1-2]]",
+    "[1-2] x",
+    "[1-2,",
+    "1x",
+    "x1",
+    "1.",
+    "x.5",
+    ".5x",
+    "[x1-2]",
+    "[1-2x]",
+    "[-2]",
+    "[0-]",
+    "x[1-2]",
+  ];
+  expect(texts.filter((text) => parseQuantity(text) !== undefined)).toEqual([]);
+});
+
+test("kinds that do not mix are named in their order", () => {
+  for (const combine of [plus, minus])
+    expect(() => combine(of("1"), of("{a}"))).toThrow("a scalar and a set cannot");
+});

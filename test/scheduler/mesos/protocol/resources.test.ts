@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
 import { attributesModel, parseAttributes } from "../../../../src/scheduler/mesos/protocol/attributes.ts";
+import type { Resource } from "../../../../src/scheduler/mesos/protocol/resource.ts";
 import { parseResources, Resources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import fc from "../../../support/property.ts";
 
@@ -166,4 +167,47 @@ test("two volumes of one role are not added up", () => {
     disk: { id },
   });
   expect(Resources.fromWire([volume("a"), volume("b")]).toWire()).toMatchObject([volume("a"), volume("b")]);
+});
+
+const cpus = (value: number): Resource => ({ name: "cpus", type: "SCALAR", scalar: { value }, role: "*" });
+
+test.each<Partial<Resource>>([
+  { revocable: {} },
+  { shared: {} },
+  { role: "web", reservation: { principal: "ann", labels: { labels: [{ key: "k" }] } } },
+])("what is %j stays apart, and comes back as it was given", (special) => {
+  const given = [cpus(1), { ...cpus(2), ...special }];
+  expect(Resources.fromWire(given).toWire()).toEqual(given);
+});
+
+test("the model adds roles up, and shows what is revocable under a name of its own", () => {
+  const all = Resources.fromWire([cpus(1), { ...cpus(2), role: "web" }, { ...cpus(4), revocable: {} }]);
+  expect(all.toModel()).toEqual({ cpus: 3, cpus_revocable: 4, gpus: 0, mem: 0, disk: 0 });
+});
+
+test("a name has its own ranges and its own number, over all roles, whatever other kind bears it", () => {
+  const all = parseResources("ports:[1-2];ports( web ) : [3-4,\t9-9];ids:[6-7];cpus:2").plus(
+    parseResources("cpus:{a}"),
+  );
+  expect([all.ranges("ports"), all.scalar("cpus")]).toEqual([
+    [
+      { begin: 1, end: 4 },
+      { begin: 9, end: 9 },
+    ],
+    2,
+  ]);
+  expect(String(all)).toBe("ports:[1-2];ports(web):[3-4,9-9];ids:[6-7];cpus:2;cpus:{a}");
+});
+
+test.each([
+  ["my cpus:4", '"my cpus:4" is no resource'],
+  ["cpus:1\ncpus:{a}", "two kinds: cpus as scalar and set"],
+  ["ports:[1-2,60000-70000]", "the range 60000-70000; the last port is 65535"],
+])("%j is refused with %j", (text, words) => expect(() => parseResources(text)).toThrow(words));
+
+test.each<[Partial<Resource>, string]>([
+  [{ type: "SET", ranges: { range: [] } }, "resource 'cpus' is said to be SET and holds no such value"],
+  [{ type: "RANGES", ranges: { range: [{ begin: 5, end: 1 }] } }, "resource 'cpus' has the range 5-1"],
+])("%j from the wire is refused", (fields, words) => {
+  expect(() => Resources.fromWire([{ ...cpus(1), ...fields }])).toThrow(words);
 });

@@ -1,7 +1,24 @@
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { agentCommandSchema, agentHelloSchema } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
-import { checkChangeSchema } from "../../../../src/scheduler/mesos/protocol/check-change.ts";
+import {
+  agentCommandSchema,
+  agentHelloSchema,
+  agentLinkPath,
+  agentMessagesPath,
+  leaderNewsEveryMs,
+  leaderNewsPath,
+  listHeader,
+  maxInList,
+  mostRunningTasks,
+  streamIdHeader,
+} from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
+import {
+  checkChangeSchema,
+  labelsOfMark,
+  markIn,
+} from "../../../../src/scheduler/mesos/protocol/check-change.ts";
+import { exitCodeIn, exitedWith } from "../../../../src/scheduler/mesos/protocol/exit-words.ts";
+import { exposedPortsLabel } from "../../../../src/scheduler/mesos/protocol/exposed-ports.ts";
 import { frameworkInfoSchema } from "../../../../src/scheduler/mesos/protocol/framework.ts";
 import { checkHostFlag } from "../../../../src/scheduler/mesos/protocol/host-name.ts";
 import {
@@ -9,13 +26,31 @@ import {
   decodeMasterInfo,
   encodeIp,
   encodeMasterInfo,
+  isSamePlace,
   masterHostPort,
   masterInfo,
+  masterNodePrefix,
 } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
+import {
+  frameworkRemoved,
+  otherPrincipal,
+  saysFrameworkRemoved,
+  saysUnreadableCall,
+  unreadableCall,
+} from "../../../../src/scheduler/mesos/protocol/refusal-words.ts";
 import { attributeSchema, resourceSchema } from "../../../../src/scheduler/mesos/protocol/resource.ts";
 import { schedulerCallSchema } from "../../../../src/scheduler/mesos/protocol/scheduler-call.ts";
 import { schedulerEventSchema } from "../../../../src/scheduler/mesos/protocol/scheduler-event.ts";
-import { shownOf, taskInfoSchema, taskStatusSchema } from "../../../../src/scheduler/mesos/protocol/task.ts";
+import {
+  agentRestarted,
+  isLiving,
+  isTerminal,
+  pullMessages,
+  shownOf,
+  taskInfoSchema,
+  taskStates,
+  taskStatusSchema,
+} from "../../../../src/scheduler/mesos/protocol/task.ts";
 import {
   chosenIdSchema,
   idSchema,
@@ -295,4 +330,121 @@ test.each([
   ["advertise_ip", "--advertise_ip=10.0.0.5"],
 ] as const)("a --%s with a port is refused with an example of its kind", (flag, fix) => {
   expect(() => checkHostFlag(flag, "m1:5050")).toThrow(expect.objectContaining({ fix }));
+});
+
+test("daemons of different versions run side by side, so what they go by stays as it is", () => {
+  expect([agentLinkPath, agentMessagesPath, leaderNewsPath]).toEqual(
+    ["", "/messages", "/leader"].map((end) => `/api/v1/agent-link${end}`),
+  );
+  expect([streamIdHeader, listHeader, maxInList, mostRunningTasks, leaderNewsEveryMs]).toEqual([
+    "Mesos-Stream-Id",
+    "Provision-List",
+    500,
+    2_500,
+    3_000,
+  ]);
+  expect([masterNodePrefix, exposedPortsLabel, agentRestarted]).toEqual([
+    "json.info_",
+    "provision.exposed-ports",
+    "REASON_SLAVE_RESTARTED",
+  ]);
+  expect(pullMessages).toEqual({ begun: "Pulling its image", done: "Pulled its image" });
+  expect(labelsOfMark("m")).toEqual({ labels: [{ key: "health_check_mark", value: "m" }] });
+});
+
+test("refusals are worded, and known, as the original's", () => {
+  expect([frameworkRemoved, otherPrincipal, unreadableCall("why")]).toEqual([
+    "Framework has been removed",
+    "Changing framework's principal is not allowed",
+    "Failed to parse body into Scheduler::Call: why",
+  ]);
+  expect(["Framework 'f' Has Been Removed.", "Framework failed over"].map(saysFrameworkRemoved)).toEqual([
+    true,
+    false,
+  ]);
+  expect(
+    ["parse", "convert", "validate", "find"].map((verb) => saysUnreadableCall(`400: Failed to ${verb} it`)),
+  ).toEqual([true, true, true, false]);
+});
+
+test("an exit code is found in the words of a status, where there is one", () => {
+  const said = [exitedWith("Container", 137), exitedWith("Command", 0), exitedWith("Command", undefined)];
+  expect(said).toEqual([
+    "Container exited with status 137",
+    "Command exited with status 0",
+    "Command exited with status unknown",
+  ]);
+  expect([...said, "unexited with status 1"].map(exitCodeIn)).toEqual([137, 0, undefined, undefined]);
+});
+
+test("four states hold resources, and two more are no end", () => {
+  expect(taskStates.filter(isLiving)).toEqual([
+    "TASK_STAGING",
+    "TASK_STARTING",
+    "TASK_RUNNING",
+    "TASK_KILLING",
+  ]);
+  expect(taskStates.filter((state) => !isLiving(state) && !isTerminal(state))).toEqual([
+    "TASK_UNREACHABLE",
+    "TASK_UNKNOWN",
+  ]);
+});
+
+test("a check's mark is found among other labels, up to its 64th character", () => {
+  const labels = [
+    { key: "other", value: "o" },
+    { key: "health_check_mark", value: `a${"x".repeat(64)}` },
+  ];
+  expect(markIn({ task_id: { value: "t" }, state: "TASK_RUNNING", labels: { labels } })).toBe(
+    `a${"x".repeat(63)}`,
+  );
+});
+
+test("a whole number as text is digits, perhaps behind a minus", () => {
+  const texts = ["-12", "10000000000000000000", " 1", "1 ", "0x1", "1e3", "+1", "0".repeat(21)];
+  expect(texts.filter((each) => fits(integerSchema, each))).toEqual(["-12", "10000000000000000000"]);
+});
+
+test("a host is called by a name or an address of either kind, and nothing beside", () => {
+  for (const name of ["M_1.example-a.com", "fd00::5", undefined]) checkHostFlag("hostname", name);
+  for (const name of ["", "a b", "a/", "/a"])
+    expect(() => checkHostFlag("hostname", name)).toThrow(
+      expect.objectContaining({ why: expect.stringContaining("others dial it") }),
+    );
+});
+
+test("a master is dialled at its address, which also tells it from others; its node has sorted keys", () => {
+  const at = (ip: string, port: number) => ({ port: 1, ip: 0, id: `${port}`, address: { port, ip } });
+  expect([masterHostPort(at("fd00::5", 2)), encodeIp("fd00::5")]).toEqual([{ host: "fd00::5", port: 2 }, 0]);
+  expect([at("a", 2), at("a", 3), at("b", 2)].map((other) => isSamePlace(at("a", 2), other))).toEqual([
+    true,
+    false,
+    false,
+  ]);
+  expect(text(encodeMasterInfo(at("a", 2)))).toBe('{"address":{"ip":"a","port":2},"id":"2","ip":0,"port":1}');
+});
+
+test("of a check by command others hear all but the command", () => {
+  const health_check = {
+    type: "COMMAND",
+    timeout_seconds: 3,
+    command: { value: "pw", user: "ann" },
+  } as const;
+  expect(shownOf({ health_check })).toEqual({ health_check: { ...health_check, command: { value: "…" } } });
+});
+
+test.each([
+  ["command", "labels health_check limits container discovery"],
+  ["labels", "health_check limits container discovery"],
+  ["health_check", "container discovery"],
+  ["limits", "container discovery"],
+  ["container", "discovery"],
+  ["discovery", ""],
+])("of a task with a long %s others hear the beginning of its name, and %j", (long, kept) => {
+  const parts = ["command", "data", "labels", "health_check", "limits", "container", "discovery"];
+  const fields = Object.fromEntries(
+    parts.map((part) => [part, { value: part === long ? "x".repeat(17_000) : "" }]),
+  );
+  const { name, ...rest } = JSON.parse(JSON.stringify(shownOf({ ...fields, name: `a${"n".repeat(255)}` })));
+  expect([name, Object.keys(rest).join(" ")]).toEqual([`a${"n".repeat(254)}`, kept]);
 });

@@ -1,0 +1,54 @@
+/** What the flags of `mesos-master` become. Their kinds and defaults: flag-defaults.test.ts. */
+import { expect, test } from "vitest";
+import { masterSpec } from "../../../../src/scheduler/mesos/master/flags.ts";
+import { settingsOf } from "../../../../src/scheduler/mesos/master/main.ts";
+
+const values = {
+  agent_ping_timeout: 1,
+  max_agent_ping_timeouts: 2,
+  agent_reregister_timeout: 3,
+  offer_timeout: 4,
+  max_completed_frameworks: 5,
+  max_completed_tasks_per_framework: 6,
+  registry_max_agent_count: 7,
+  registry_max_agent_age: 8,
+} as Parameters<typeof settingsOf>[0];
+
+test("each flag sets its own setting", () => {
+  expect(settingsOf({ ...values, weights: "web=12.25, , a/b=3 " })).toEqual({
+    agentPingTimeoutMs: 1,
+    maxAgentPingTimeouts: 2,
+    agentReregisterTimeoutMs: 3,
+    offerTimeoutMs: 4,
+    maxCompletedFrameworks: 5,
+    maxCompletedTasksPerFramework: 6,
+    maxLostAgents: 7,
+    lostAgentMemoryMs: 8,
+    roleWeights: { web: 12.25, "a/b": 3 },
+  });
+});
+
+test.each(["a b=1", "a=1x", "a=.5", "a=1=2", "=1"])("%j is no weight", (weights) => {
+  expect(() => settingsOf({ ...values, weights })).toThrow(
+    expect.objectContaining({ fix: expect.stringContaining("--weights=role=2") }),
+  );
+});
+
+test("flags are found where the original's package has them", () => {
+  expect(masterSpec).toMatchObject({
+    name: "mesos-master",
+    environmentPrefix: "MESOS_",
+    flagFolder: "mesos-master",
+    defaultFiles: ["mesos", "mesos-master"],
+    shortNames: { ZK: "zk", IP: "ip", PORT: "port", CLUSTER: "cluster", LOGS: "log_dir" },
+    lastResorts: { zk: "mesos/zk" },
+    variables: expect.anything(),
+  });
+});
+
+test("which of the original's other flags are passed over, and which refused", async () => {
+  const { withoutEffect, unheeded, unsupportedUnless, unsupported } = masterSpec;
+  await expect(
+    `${JSON.stringify({ withoutEffect, unheeded, unsupportedUnless, unsupported }, undefined, 1)}\n`,
+  ).toMatchFileSnapshot("../../../golden/mesos/master-flags.txt");
+});
