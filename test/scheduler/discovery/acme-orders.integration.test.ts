@@ -1,13 +1,17 @@
 /** What the front keeps and removes around an order. A line of shell stands for the authority. */
-import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+
+import { generateKeyPairSync, hash } from "node:crypto";
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { AcmeCertificates } from "../../../src/scheduler/discovery/acme-certificates.ts";
+import { runCommand } from "../../../src/scheduler/discovery/run-command.ts";
 import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { inNewFolders } from "../../support/run-playbook.ts";
 import { syncsIn } from "../disk-watch.ts";
 
 vi.mock("../../../src/scheduler/http/http-client.ts");
+vi.mock("../../../src/scheduler/discovery/run-command.ts", { spy: true });
 
 const [minuteMs, dayMs] = [60_000, 86_400_000];
 const wanted = [{ host: "shop.example", app: "/shop" }];
@@ -63,6 +67,14 @@ test.each([
     1,
     "the authority cannot be reached: unknown",
   ],
+  ["is slow", "echo '<urlopen error timed out>'; false", 1, "the authority cannot be reached: timed out"],
+  ["is shut", "echo '<urlopen error [Errno 111] shut>'; false", 1, "the authority cannot be reached: shut"],
+  [
+    "refuses in Python's words",
+    `echo "{'detail': 'acme-challenge/a acme-challenge/b', 'status': '403'}"; false`,
+    60,
+    "acme-challenge/… acme-challenge/…",
+  ],
   ["is cut off", "kill $$", 5, "the last try was cut off"],
 ])(
   "where the authority %s nothing is kept, and it is left alone for a while",
@@ -104,6 +116,7 @@ test.each<[string, (token: string) => Promise<string>, string]>([
   ["answers as a front does", async (token) => `${token}.print`, "asked"],
   ["answers otherwise", async (token) => `${token}.other`, notHere],
   ["refuses connections", failing("ECONNREFUSED"), notHere],
+  ["has no name server", failing("EAI_AGAIN"), "DNS has no address for it"],
   ["has no address", failing("ENOTFOUND"), "DNS has no address for it"],
 ])("of a host that %s the authority hears or not, and the reason is told", async (_, answer, why) => {
   vi.mocked(requestBytes).mockImplementation(
@@ -131,4 +144,56 @@ test("each host has notes of its own", async () => {
   const both = [...wanted, { host: "blog.example", app: "/blog" }];
   for (const _each of both) await front("false", true).obtain(both);
   expect(attempts()).toMatchObject(both.map((each) => ({ ...each, failures: 1 })));
+});
+
+test("an order is a request for the host alone, by a new P-256 key, and nobody else reads what belongs to it", async () => {
+  const commands = vi.mocked(runCommand).mockClear();
+  const acme = front("openssl req -in request.csr -noout -text >../request; ls -ld . >../mode; false");
+  await acme.obtain(wanted);
+  expect(readFileSync(join(folder, "request"), "utf8")).toMatch(/P-256.*\sDNS:shop\.example\n/s);
+  expect(readFileSync(join(folder, "mode"), "utf8")).toMatch(/^drwx------/);
+  expect(["hosts", "attempts.json"].map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual([
+    0o700, 0o600,
+  ]);
+  expect(commands.mock.calls.map(([, timeoutMs]) => timeoutMs)).toEqual([30_000, 180_000]);
+});
+
+test("only files that are named as a host's are taken for its certificate", async () => {
+  const acme = front(issues("a.pem.example"));
+  const odd = [{ host: "a.pem.example", app: "/a" }];
+  await acme.obtain(odd);
+  for (const name of [".b.pem", "b.pem.old"])
+    copyFileSync(join(acme.certificates, "a.pem.example.pem"), join(acme.certificates, name));
+  now += dayMs;
+  expect(await acme.obtain(odd)).toBe("idle");
+  now += 61 * dayMs;
+  expect([await acme.obtain([]), await acme.obtain([]), readdirSync(acme.certificates)]).toEqual([
+    "obtained",
+    "idle",
+    [".b.pem", "b.pem.old"],
+  ]);
+});
+
+test("a host is asked at its own port 80, briefly, for a challenge that is new each time", async () => {
+  const asked = vi.mocked(requestBytes).mockReset().mockRejectedValue(new Error("refused"));
+  for (const _each of [1, 2]) {
+    await front("false", true).obtain(wanted);
+    now += dayMs;
+  }
+  const [first, second] = asked.mock.calls.map(([request]) => request);
+  expect(first).toEqual({
+    url: expect.stringMatching(/^http:\/\/shop\.example\/\.well-known\/acme-challenge\/[0-9a-f]{32}$/),
+    headers: { Host: "shop.example", Connection: "close" },
+    timeoutMs: 5_000,
+    maxBodyBytes: 4_096,
+  });
+  expect(second?.url).not.toBe(first?.url);
+});
+
+test("the account's thumbprint is that of RFC 7638", async () => {
+  expect(await front("").thumbprint()).toBeUndefined();
+  const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 512 });
+  writeFileSync(join(folder, "account.pem"), privateKey.export({ format: "pem", type: "pkcs8" }));
+  const members = `{"e":"AQAB","kty":"RSA","n":"${privateKey.export({ format: "jwk" }).n}"}`;
+  expect(await front("").thumbprint()).toBe(hash("sha256", members, "base64url"));
 });

@@ -1,10 +1,12 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { readBridgeConfig } from "../../../src/scheduler/discovery/bridge-config.ts";
 import { bridgeMain } from "../../../src/scheduler/discovery/main.ts";
+import { HostTls } from "../../../src/scheduler/host-tls.ts";
+import { TestAuthority } from "../../support/certificates.ts";
 
 describe("bridge.json", () => {
   let folder: string;
@@ -46,7 +48,8 @@ describe("bridge.json", () => {
     });
   });
 
-  test.each([
+  type Row = [string, unknown];
+  test.each<Row>([
     ["no JSON", "{"],
     ["an unknown key", { ...least, port: 1 }],
     ["no Marathon", { ...least, marathons: [] }],
@@ -63,6 +66,20 @@ describe("bridge.json", () => {
     ["no place for the file", { ...least, config: "" }],
     ["polling without a rest", { ...least, pollIntervalMs: 999 }],
     ["no time to connect", { ...least, connectTimeoutMs: 9 }],
+    ["the port 65536", { ...least, statsPort: 65_536 }],
+    ["half a port", { ...least, reservedPorts: [1.5] }],
+    ["a range without an end", { ...least, taskPorts: [[1]] }],
+    ["a name to listen at", { ...least, serviceAddress: "h.org" }],
+    ["no check", { ...least, check: [] }],
+    ["no order", { ...least, acme: { ...acme, order: [] } }],
+    ["an unknown key of ACME", { ...least, acme: { ...acme, mail: "a" } }],
+    ["a domain in capitals", { ...least, acme: { ...acme, domain: "A.org" } }],
+    ...["httpx://m", "xhttp://m"].map((url): Row => [url, { ...least, marathons: [url] }]),
+    ...["", "/a b"].map((path): Row => [`certificates at "${path}"`, { ...least, certificates: [path] }]),
+    ...["/", "run/a", "/a b"].flatMap((path): Row[] => [
+      [`a socket at "${path}"`, { ...least, adminSocket: path }],
+      [`ACME at "${path}"`, { ...least, acme: { ...acme, folder: path } }],
+    ]),
     ["a file that is missing", { ...least, statsPasswordFile: "/nonexistent" }],
   ])("%s is an error that names the file", async (_, content) => {
     const path = await write(content);
@@ -79,12 +96,71 @@ describe("bridge.json", () => {
       { frontPort: 1, statsPort: 65_535, connectTimeoutMs: 10 },
       { haproxy: { frontPort: 1, statsPort: 65_535, connectTimeoutMs: 10 } },
     ],
+    [{}, { pollIntervalMs: 30_000, tls: undefined, haproxy: { groups: [] } }],
+    [{ frontPort: 9091, appIdPort: null, serviceAddress: "fd00::1" }, { haproxy: { appIdPort: null } }],
+    [{ frontPort: 9090 }, { haproxy: { frontPort: 9090 } }],
     [{ frontPort: 443, certificates: [] }, { haproxy: { frontPort: 443 } }],
     [{ appIdPort: 443, certificates: "/a.pem" }, { certificates: ["/a.pem"] }],
     [{ acme: { ...acme, domain: "" } }, { acme: { checksHosts: true }, haproxy: { acmeDomain: undefined } }],
     [{ acme: { ...acme, domain: "example.org" } }, { haproxy: { acmeDomain: "example.org" } }],
   ])("%j is taken", async (more, options) => {
     expect(readBridgeConfig(await write({ ...least, ...more }))).toMatchObject(options);
+  });
+
+  test("each setting reaches the bridge under its own name", async () => {
+    const authority = new TestAuthority();
+    onTestFinished(() => authority.remove());
+    const credentialsFile = join(folder, "credentials");
+    await writeFile(credentialsFile, "ann:one\n");
+    const own = {
+      ...least,
+      marathons: ["http://m1:8080", "https://m2:8443"],
+      status: "/status",
+      numbers: "/numbers",
+      check: ["check", "-f"],
+      certificates: ["/a-1.pem", "b_2/"],
+      acme: { folder: "/var/a-b.c", order: ["x"], checksHosts: false },
+      pollIntervalMs: 2_000,
+    };
+    const haproxy = {
+      adminSocket: "/run/a-b.sock",
+      frontPort: 1,
+      appIdPort: 2,
+      statsPort: 3,
+      groups: ["a", "b"],
+      serviceAddress: "10.0.0.1",
+      reservedPorts: [4, 5],
+      taskPorts: [[6, 7]],
+      connectTimeoutMs: 80,
+    };
+    const tlsDir = authority.certify({ role: "master" });
+    expect(readBridgeConfig(await write({ ...own, ...haproxy, credentialsFile, tlsDir }))).toEqual({
+      ...own,
+      haproxy,
+      credentials: "ann:one",
+      tls: expect.any(HostTls),
+    });
+  });
+
+  const fix = "provision INVENTORY --tags haproxy";
+  const written = { code: "bad-argument", why: "it is written by the role haproxy", fix };
+  test.each<[unknown, object]>([
+    ["{", { ...written, cause: expect.any(SyntaxError) }],
+    [{}, { ...written, state: expect.stringMatching(/^[^\n]*marathons[^\n]*$/) }],
+    [
+      { ...least, template: "/nowhere" },
+      { code: "missing-file", state: '"/nowhere" cannot be read', fix },
+    ],
+    [
+      { ...least, frontPort: 7, appIdPort: 7, statsPort: 7, statsPasswordFile: "/dev/null" },
+      {
+        code: "bad-argument",
+        state: "port 7 is for the front and for X-Marathon-App-Id and for the statistics page",
+        fix: `set another haproxy_front_port or haproxy_stats_port, then ${fix}`,
+      },
+    ],
+  ])("of %j it is told what is wrong, and what to type", async (content, error) => {
+    await expect(write(content).then(readBridgeConfig)).rejects.toMatchObject(error);
   });
 
   test.each([[[]], [["--once"]], [["--config=x", "--twice"]]])("%j is refused", async (argv) => {

@@ -2,7 +2,7 @@
  * What a round of the bridge decides where HAProxy refuses, or ports are taken. HAProxy and the kernel are played: with
  * the real ones each of these takes seconds, in bridge.slow.test.ts.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
@@ -18,6 +18,7 @@ import {
   startIfDead,
 } from "../../../src/scheduler/discovery/install-config.ts";
 import { MarathonSource, NoMarathon } from "../../../src/scheduler/discovery/marathon-source.ts";
+import { mostConnectionsOfApp } from "../../../src/scheduler/discovery/most-connections.ts";
 import { runCommand } from "../../../src/scheduler/discovery/run-command.ts";
 import {
   askHaproxy,
@@ -27,6 +28,8 @@ import {
 import { readServedApps } from "../../../src/scheduler/discovery/served-app.ts";
 import { findUnbindable, untilBindable } from "../../../src/scheduler/discovery/unbindable.ts";
 import { holdRoom } from "../../../src/scheduler/held-room.ts";
+import { hostAddresses } from "../../../src/scheduler/host-addresses.ts";
+import { testFolder } from "../disk-watch.ts";
 
 vi.mock("../../../src/scheduler/discovery/install-config.ts", { spy: true });
 vi.mock("../../../src/scheduler/discovery/unbindable.ts", { spy: true });
@@ -377,4 +380,81 @@ test("certificates are not blamed where HAProxy refuses an app, or cannot be rel
   node.refuses = (text) => (portsIn(text).includes("2") ? "check" : "reload");
   expect(await round([app(1), app(2)])).toEqual(["refused", "1 2", "1"]);
   expect(sifted).not.toHaveBeenCalled();
+});
+
+test("a template of one's own gets the connections that an app may have, also where a port is taken", async () => {
+  const template = "# {{mostConnections}}\n{{#each services}}listen {{name}}\n    bind {{bind}}\n{{/each}}";
+  const { node, round } = played({ template });
+  const head = () => node.runs?.split("\n\nglobal")[0];
+  const wanted = `# ${mostConnectionsOfApp() ?? ""}\nlisten app1-1\n    bind *:1`;
+  await round([app(1)]);
+  expect(head()).toBe(wanted);
+  node.taken.add("*:2");
+  await round([app(1), app(2)]);
+  expect(head()).toBe(wanted);
+});
+
+test("an app keeps its port against one that comes later, and its servers stand by their addresses", async () => {
+  const { node, round } = played();
+  const find = vi.spyOn(hostAddresses, "find").mockResolvedValue("10.0.0.7");
+  onTestFinished(() => find.mockRestore());
+  const first = app(2, { tasks: [{ id: "t", host: "agent", ports: [9] }] });
+  await round([first]);
+  expect(await round([app(1, { ports: [2] }), first])).toEqual(["unchanged"]);
+  expect(node.runs).toContain("server t:9 10.0.0.7:9");
+});
+
+test("what the front has got by itself is shown, and what it has not got is told", async () => {
+  const folder = testFolder();
+  mkdirSync(join(folder, "hosts"));
+  writeFileSync(join(folder, "hosts", "a.pem"), "");
+  const spies = [
+    vi.spyOn(AcmeCertificates.prototype, "thumbprint").mockResolvedValue("the-print"),
+    vi.spyOn(AcmeCertificates.prototype, "problems", "get").mockReturnValue([{ what: "none yet" }]),
+  ];
+  for (const spy of spies) onTestFinished(() => spy.mockRestore());
+  const acme = { folder, order: [], checksHosts: false };
+  const { node, round } = played({ acme, haproxy: { haproxyVersion: "2.6", frontPort: 80 } });
+  await round([]);
+  for (const part of [` crt ${folder}/hosts`, "the-print", "stats socket /run/haproxy/admin.sock "])
+    expect(node.runs).toContain(part);
+  expect(node.logged.at(-1)).toBe("none yet");
+});
+
+test.each(["2.10", "10.0"])("HAProxy %s is newer than 2.3", async (version) => {
+  const { round, node } = played({ haproxy: {}, template: "# {{startsPastLimits}}" });
+  vi.mocked(runCommand).mockResolvedValue({ isSuccess: true, output: `HAProxy version ${version}.1` });
+  await round([]);
+  expect([node.runs?.split("\n")[0], vi.mocked(runCommand).mock.calls]).toEqual([
+    "# true",
+    [[["haproxy", "-v"], 5_000]],
+  ]);
+});
+
+test.each([
+  // Beside the search: the try without new apps; of loads also the first, with all, and the last, with those that are left.
+  ["check", checkConfig, 1 + 60],
+  ["load", installConfig, 1 + 1 + 6 + 1],
+] as const)("the search for apps that the %s refuses has an end", async (by, asked, tries) => {
+  const { node, round } = played({ template: "{{#each services}}# {{app}}\n{{/each}}" });
+  node.refuses = (text) => (text.includes("/app") ? by : undefined);
+  await round(Array.from({ length: 40 }, (_, at) => app(100 + at, { tasks: [] })));
+  expect(asked).toHaveBeenCalledTimes(tries);
+});
+
+test("a port that moves is not waited for where HAProxy has not given it up", async () => {
+  const { node, round } = played();
+  await round([app(1), app(2)]);
+  node.refuses = () => "reload";
+  expect(await round([app(1), app(2, { labels: { HAPROXY_0_BIND_ADDR: "127.0.0.1" } })])).toEqual([
+    "refused",
+    "1",
+  ]);
+});
+
+test("ports that are taken one after another cost one more try, not one for each", async () => {
+  const { node, round } = played();
+  await round([app(1)]);
+  node.refuses = (text) => (node.taken.add(`*:${portsIn(text).at(-1)}`) ? "reload" : undefined);
+  expect(await round([app(1), app(2), app(3), app(4)])).toEqual(["refused", "1 2 3 4", "1 2 3"]);
 });

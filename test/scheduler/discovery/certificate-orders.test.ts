@@ -114,3 +114,30 @@ test("a certificate with just a third of its life left is kept; a host that nobo
   const rememberedAfter = (ms: number) => memorable([refused(host("a"), nowMs)], [], nowMs + ms).length;
   expect([7 * day - 1, 7 * day].map(rememberedAfter)).toEqual([1, 0]);
 });
+
+test("a certificate that is held is renewed past the week's limit, and stays meanwhile", () => {
+  const attempts = Array.from({ length: 10 }, (_, each) => refused(host(`h${each}`), nowMs));
+  const held = new Map([["a.example.com", { startsAtMs: nowMs - 89 * day, endsAtMs: nowMs + day }]]);
+  const what = 'a.example.com, which leads to app "/a", has a certificate that is not renewed yet';
+  expect(plan({ wanted: [host("a")], held, attempts })).toEqual({
+    next: host("a"),
+    over: [],
+    problems: [{ what }],
+  });
+});
+
+test("a host that is wanted is remembered however long ago it was asked for", () => {
+  const attempts = [refused(host("a"), day), refused(host("b"), day)];
+  expect(memorable(attempts, [host("b")], nowMs)).toEqual([attempts[1]]);
+});
+
+test("one that was obtained rests for ten minutes, and still counts for the week in which it was first asked for", () => {
+  expect(obtained(refused(host("a"), 9, refused(host("a"), 5)))).toEqual({
+    ...host("a"),
+    askedAtMs: 5,
+    atMs: 9,
+    retryAtMs: 600_009,
+    failures: 0,
+    why: expect.stringContaining("it has got one just now"),
+  });
+});

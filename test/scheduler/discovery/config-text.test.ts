@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import {
   bindsBeside,
   bindsIn,
+  claimsIn,
   marked,
   markOf,
   socketOf,
@@ -42,4 +43,32 @@ test("what cannot listen is taken out, with its section", () => {
 
 test("the ports of sections that are named are not counted", () => {
   expect(bindsBeside(text, new Set(["a"]))).toEqual(["127.0.0.1:4"]);
+});
+
+test("what is commented out counts for nothing, but for the rules that a table stands for", () => {
+  const config = `# stats socket /old.sock
+# description provision-0123456789abcdef
+listen a-10 # server no
+    # bind *:9
+    bind *:10
+    bind unix@/run/a:b
+    # server old:1 10.0.0.1:1
+    server a.1:31000 10.0.0.1:31000
+    use_backend app:a if { a }
+    # use_backend app:b if { b }
+`;
+  expect([[...claimsIn(config)], bindsIn(config), socketOf(config), markOf(config)]).toEqual([
+    ["listen a-10", "server a.1:31000", "use_backend app:a if { a }", "use_backend app:b if { b }"],
+    ["*:10"],
+    "/run/haproxy/admin.sock",
+    undefined,
+  ]);
+});
+
+test("a socket that was added stands once, however often the text is marked", () => {
+  const once = marked("defaults\n");
+  expect(once).toMatch(
+    /^defaults\n\nglobal\n {4}stats socket \S+ mode 600 level admin\n {4}description \S+\n$/,
+  );
+  expect(marked(once)).toBe(once);
 });

@@ -69,9 +69,16 @@ describe("haproxy-bridge", () => {
 
   test.each([
     [["--once"], "--config is missing"],
-    [["--config=x", "--twice"], '"--twice" is unknown'],
+    [["--twice"], '"--twice" is unknown'],
+    [["--config="], '"--config=" is unknown'],
+    [["--config=x", "--checks"], '"--checks" is unknown'],
+    [["--config=x", "---once"], '"---once" is unknown'],
   ])("%j is told: %s", async (argv, told) => {
-    await expect(run(...argv)).rejects.toThrow(told);
+    await expect(run(...argv)).rejects.toMatchObject({
+      code: "bad-usage",
+      state: told,
+      fix: "haproxy-bridge --config=/etc/haproxy/bridge.json",
+    });
   });
 
   test("--print keeps the file apart from what is wrong, and hides no defect behind Marathon's absence", async () => {
@@ -91,7 +98,11 @@ describe("haproxy-bridge", () => {
     "--check refuses an address that this host does not have",
     async () => {
       configured({ haproxy: { serviceAddress: "192.0.2.7" } });
-      await expect(run("--config=x", "--check")).rejects.toThrow("192.0.2.7 is no address of this node");
+      await expect(run("--config=x", "--check")).rejects.toMatchObject({
+        code: "bad-setting",
+        message: "Cannot listen at haproxy_publish: 192.0.2.7 is no address of this node",
+        why: expect.stringContaining("ip_nonlocal_bind"),
+      });
     },
   );
 
@@ -102,9 +113,10 @@ describe("haproxy-bridge", () => {
       writeFileSync(tried(), "");
       return "unknown keyword";
     });
-    await expect(run("--config=x", "--check")).rejects.toThrow(
-      "Cannot use haproxy_template: unknown keyword",
-    );
+    await expect(run("--config=x", "--check")).rejects.toMatchObject({
+      code: "bad-setting",
+      message: "Cannot use haproxy_template: unknown keyword",
+    });
     expect(existsSync(dirname(tried()))).toBe(false);
   });
 });
@@ -114,12 +126,20 @@ test.each([
   [{ config: "/nowhere/cfg" }, "there is no folder /nowhere"],
   [{ config: "/etc/passwd/cfg" }, "there is no folder /etc/passwd"],
   // Not even root may write there.
-  [{ config: "/proc/sys/cfg" }, "it may not write to /proc/sys"],
+  [{ config: "/proc/sys/cfg" }, "it may not write to /proc/sys: that is read-only, or another user's"],
   [{ reload: ["no-such-program"] }, 'there is no program "no-such-program" to reload it'],
   [{ check: ["./sh"] }, 'there is no program "./sh" to check it'],
 ])("a bridge with %j lacks the means for a round: %s", (more, lack) => {
   const look = () =>
     requireMeans({ config: `${testFolder()}/cfg`, check: ["sh"], reload: [process.execPath], ...more });
   if (lack === undefined) expect(look).not.toThrow();
-  else expect(look).toThrow(lack);
+  else
+    expect(look).toThrow(
+      expect.objectContaining({
+        code: "missing-file",
+        action: expect.stringMatching(/^keep \S+\/cfg in step with Marathon$/),
+        state: lack,
+        fix: "provision run --tags haproxy; or mend what the file of --config names",
+      }),
+    );
 });

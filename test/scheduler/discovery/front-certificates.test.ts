@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
@@ -174,6 +174,36 @@ describe("of certificates whose dates are played", () => {
       certifiedHosts: ["given.org", "got.org"],
     });
     expect(["given.org", "got.org"].map((host) => certificates.isGivenFor(host))).toEqual([true, false]);
+  });
+
+  test("one that has given way is given for none of its hosts, and the links are the bridge's alone", async () => {
+    const { certificates, shownAt } = given({ a: ["h.org", 0, 10], b: ["h.org lost.org", 0, 1] });
+    expect([await shownAt(2 * hourMs), certificates.isGivenFor("lost.org")]).toEqual(["a", false]);
+    expect(statSync(certificates.front.certificates ?? "").mode & 0o777).toBe(0o700);
+  });
+
+  test("what lies beside a certificate is not tried as one, and the hosts of one that is refused are not certified", async () => {
+    const { certificates, shownAt, folder } = given({
+      a: ["z.org b.org", 0, 10],
+      "a.issuer": ["issuer.org", 0, 10],
+      "a.ocsp": ["", 0, 0],
+      "a.sctl": ["", 0, 0],
+      "b.key.pem": ["bad.org", 0, 10],
+    });
+    await shownAt(10 * hourMs - 1);
+    expect(certificates.front.certifiedHosts).toEqual(["b.org", "bad.org", "z.org"]);
+    await certificates.leaveOutBad(async ({ certificates: own }) =>
+      own && readdirSync(own).includes("0-b.key.pem") ? "bad" : undefined,
+    );
+    expect([
+      await shownAt(10 * hourMs - 1),
+      certificates.front.certifiedHosts,
+      certificates.problems,
+    ]).toMatchObject([
+      "a a.issuer a.ocsp a.sctl",
+      ["b.org", "z.org"],
+      [{ what: `the certificate ${folder}/b.key.pem is left out: bad` }],
+    ]);
   });
 
   test("all are shown where no links can be made", async () => {

@@ -15,6 +15,7 @@ import { dirname, join } from "node:path";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import { marked, markOf } from "../../../src/scheduler/discovery/config-text.ts";
 import {
+  checkConfig,
   type InstallOptions,
   installConfig,
   installServers,
@@ -144,11 +145,11 @@ test.each<[string, Played, string[]]>([
 
 test("the new file has the owner and mode of the old one, less what all may read", async () => {
   const { options } = played({});
-  chmodSync(options.config, 0o664);
+  chmodSync(options.config, 0o675);
   if (process.getuid?.() === 0) chownSync(options.config, 65_534, 65_533);
   const { uid, gid } = statSync(options.config);
   await installConfig(fresh, options);
-  expect(statSync(options.config)).toMatchObject({ uid, gid, mode: 0o100660 });
+  expect(statSync(options.config)).toMatchObject({ uid, gid, mode: 0o100670 });
 });
 
 test.each<[Played, string]>([
@@ -249,4 +250,44 @@ test("a table is written once, with the first rule of each name, and goes when n
     ["cfg.map.new"],
     ["cfg", "other.0123456789abcdef.map"],
   ]);
+});
+
+test("a check has 30 s, a reload 60, and HAProxy is told the way from the old file to the new one", async () => {
+  const { options } = played({});
+  const commands = vi.mocked(runCommand).mockClear();
+  await installConfig(fresh, options);
+  expect(commands.mock.calls).toEqual([
+    [["check", `${options.config}.new`], 30_000],
+    [["reload"], 60_000],
+  ]);
+  expect(adjustHaproxy).toHaveBeenLastCalledWith(old, fresh);
+});
+
+test("a file that HAProxy runs is put in its place where another one stands", async () => {
+  const { options, left } = played({ runs: fresh });
+  await installConfig(fresh, options);
+  expect(left().text).toBe(fresh);
+});
+
+test.each([
+  [
+    "[ALERT] (1) : no memory\n[WARNING] (1) : see [ALERT] x: y\n[ALERT] 1/2 (3) : parsing [f:3]: two Fatal errors found in it\n[ALERT] (1) : config : Error(s) found in f",
+    "no memory\ntwo Fatal errors found in it",
+  ],
+  ["killed", "killed\n(exit code 9)"],
+])("of a check that says %j, %j is told", async (output, told) => {
+  const { options } = played({});
+  vi.mocked(runCommand).mockResolvedValue({ isSuccess: false, output, code: 9 });
+  expect(await checkConfig(fresh, options)).toBe(told);
+});
+
+test("all tables of the file that stands and of the former one outlast the check of a third", async () => {
+  const { options, left } = played({});
+  const [first = "", second = "", third = ""] = [50, 51, 52].map((count) =>
+    withTables(rules(count), options.config),
+  );
+  writeFileSync(options.config, first + second);
+  writeFileSync(`${options.config}.former`, third);
+  await checkConfig(fresh, options);
+  expect(left().files.filter((name) => name.endsWith(".map"))).toHaveLength(3);
 });

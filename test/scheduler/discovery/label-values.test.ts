@@ -4,10 +4,14 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { appPorts } from "../../../src/scheduler/discovery/app-ports.ts";
 import {
+  integer,
   readAddress,
   readAuth,
+  readBalance,
   readFile,
+  readMode,
   readNetworks,
+  readPath,
   readPaths,
 } from "../../../src/scheduler/discovery/label-values.ts";
 import type { Problem } from "../../../src/scheduler/discovery/problem.ts";
@@ -35,7 +39,7 @@ test("a certificate is a file that ends, or one that is not here", () => {
   ]);
 });
 
-test.each([".key", ".ocsp", ".rsa", ".ecdsa.issuer"])(
+test.each([".key", ".ocsp", ".rsa", ".ecdsa.issuer", ".dsa.sctl"])(
   "so is the %s that HAProxy opens beside it",
   (ending) => {
     const folder = mkdtempSync(join(tmpdir(), "provision-beside-"));
@@ -134,4 +138,62 @@ test.each([
   const app = { id: "/".padEnd(idLength, "a"), labels: {}, ports, hasHealthChecks: false, instances: [] };
   const problems: Problem[] = [];
   expect([appPorts([app], {}, problems).length, problems.map(({ what }) => what)]).toEqual([served, told]);
+});
+
+test("values are read whatever their case and their blanks", () => {
+  expect([
+    readAddress("[FD00::A]"),
+    readMode("HTTP"),
+    readPaths("-i  /a\t/b"),
+    readNetworks("::1  ::2"),
+  ]).toEqual(["fd00::a", "http", { ignoresCase: true, prefixes: ["/a", "/b"] }, ["::1", "::2"]]);
+});
+
+const [des, x] = ["abJnggxhB/yWI", (count: number) => "x".repeat(count)];
+test.each<[string, (value: string) => unknown, string[], string[]]>([
+  ["path", readPath, ["/", "/a_1/.~%@:-", `/${x(254)}`], ["a/b", "/a b", "/a'", `/${x(255)}`]],
+  [
+    "balance",
+    readBalance,
+    [
+      "roundrobin",
+      "static-rr",
+      "leastconn",
+      "first",
+      "source",
+      "uri",
+      "random",
+      `hdr(${x(64)})`,
+      `url_param ${x(64)}`,
+    ],
+    ["x first", "first x", "hdr()", `hdr(${x(65)})`, "url_param ", `url_param ${x(65)}`],
+  ],
+  [
+    "file",
+    readFile,
+    ["/nowhere/.a", "/nowhere/..a", "/nowhere/proc/a", "/nowhere/etc/provision/a", "/no".repeat(16)],
+    ["nowhere/a", "/nowhere/./a", "/nowhere/a b", "/no".repeat(17)],
+  ],
+  ["address", readAddress, ["[::]"], ["::[1]", "[::]1"]],
+  ["network", readNetworks, ["::/0"], ["::/+1", "::/1.0", "::/0001"]],
+  [
+    "login",
+    readAuth,
+    [`${x(64)}:${x(64)}:${des}`, `r:u:$5$rounds=9999$${x(16)}$${x(86)}`],
+    [
+      `${x(65)}:u:${des}`,
+      `r:${x(65)}:${des}`,
+      `:u:${des}`,
+      `r::${des}`,
+      `r:u:${des} x`,
+      `r:u:${des}:x`,
+      `r:u:$5$rounds=10000$s$${x(22)}`,
+      `r:u:$5$${x(17)}$${x(22)}`,
+      `r:u:$5$s$${x(21)}`,
+      `r:u:$5$s$${x(87)}`,
+    ],
+  ],
+  ["number", integer(-2, 20), ["-2", "20"], ["-3", "21", "+1", "1.5", "1e1"]],
+])("a %s is taken whole or not at all", (_, read, good, bad) => {
+  expect([...good, ...bad].filter((value) => read(value) !== undefined)).toEqual(good);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ordersBetween } from "../../../src/scheduler/discovery/live-servers.ts";
+import { ordersBetween, withServersOf } from "../../../src/scheduler/discovery/live-servers.ts";
 
 const config = (...servers: readonly string[]): string =>
   [
@@ -60,4 +60,33 @@ test("two hundred orders are given; for more a reload is quicker", () => {
     200,
     undefined,
   ]);
+});
+
+test("a server at an IPv6 address comes with all its words, before any of its app is drained", () => {
+  expect(
+    ordersBetween(config(one), config(`${one} backup`, "www.6 [fd00::6]:31000 cookie backup port 7")),
+  ).toEqual([
+    {
+      command: "add server app:www/www.6 [fd00::6]:31000 check inter 2s cookie backup port 7",
+      answer: "New server registered.",
+    },
+    { command: "enable server app:www/www.6", answer: "" },
+    { command: "enable health app:www/www.6", answer: "" },
+    { command: "set server app:www/www.1 state drain", answer: "" },
+  ]);
+});
+
+test("a comment is neither a server, a section nor a default", () => {
+  const noted = (...servers: string[]) =>
+    `# default-server no\n${config(...servers).replace("leastconn", "leastconn # backend no\n    # server no 10.0.0.9:1")}`;
+  expect(told(noted(), noted(one))?.[0]).toBe("add server app:www/www.1 10.0.0.1:31000 check inter 2s");
+  expect(told(noted(one), noted(one).replace("server no", "server other"))).toBeUndefined();
+});
+
+test("each section gets the servers that another file has for it, and keeps all else", () => {
+  const file = (a: string, b: string, more: string) =>
+    `listen a\n    ${more}\n    server ${a}\n\nbackend b\n    server ${b}\n`;
+  expect(withServersOf(file("a2 x", "b2 y", "new"), file("a1 x", "b1 y", "old"))).toBe(
+    file("a2 x", "b2 y", "old"),
+  );
 });

@@ -1,6 +1,8 @@
+import type { IncomingMessage } from "node:http";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { MarathonSource, NoMarathon } from "../../../src/scheduler/discovery/marathon-source.ts";
-import { type OpenStream, openEventStream } from "../../../src/scheduler/http/open-stream.ts";
+import type { HostTls } from "../../../src/scheduler/host-tls.ts";
+import { type OpenStream, openEventStream, StreamRefused } from "../../../src/scheduler/http/open-stream.ts";
 import { requestJson } from "../../../src/scheduler/http/request-json.ts";
 import { FakeMarathon } from "../../support/fake-marathon.ts";
 
@@ -84,6 +86,9 @@ test("a stream that misses the beats that it promised is given up, and its Marat
   await (await source.events(() => undefined, new AbortController().signal)).done;
   await source.apps();
   expect([first.asked, second.asked]).toEqual([0, 1]);
+  second.status = 500;
+  await source.apps();
+  expect([first.asked, second.asked]).toEqual([1, 2]);
 });
 
 test("a receipt says whether HAProxy has refused, and counts only where it is taken", async () => {
@@ -134,5 +139,44 @@ test.each([1, 1_000])(
     end();
     await done;
     expect(vi.getTimerCount()).toBe(0);
+  },
+);
+
+test.each([
+  [undefined, 10_000],
+  [700, 700],
+])(
+  "each request has the credentials and its limits; given %s ms to answer it has %i",
+  async (answerTimeoutMs, ms) => {
+    const tls = { masters: "of masters" } as unknown as HostTls;
+    const source = new MarathonSource({
+      marathons: ["https://m//"],
+      credentials: "a:b",
+      tls,
+      proxy: "h&1",
+      answerTimeoutMs,
+    });
+    const asked = vi.mocked(requestJson).mockRejectedValueOnce(new Error("down"));
+    const moved = { statusCode: 307, headers: { location: "/leader" } } as IncomingMessage;
+    const opened = vi
+      .mocked(openEventStream)
+      .mockClear()
+      .mockRejectedValueOnce(new StreamRefused("", moved, ""))
+      .mockRejectedValueOnce(new Error("down"));
+    const { signal } = new AbortController();
+    await Promise.allSettled([source.apps(), source.events(vi.fn(), signal)]);
+    const common = { credentials: "a:b", tls: "of masters", connectTimeoutMs: 2_000 };
+    expect(asked.mock.lastCall).toEqual([
+      { ...common, url: "https://m/v2/apps?embed=apps.tasks&view=routing&proxy=h%261", timeoutMs: ms },
+    ]);
+    expect(opened.mock.calls.flat()).toMatchObject(
+      ["https://m/v2/events?view=routing", "https://m/leader"].map((url) => ({
+        ...common,
+        url,
+        answerTimeoutMs: ms,
+        silenceTimeoutMs: 30_000,
+        signal,
+      })),
+    );
   },
 );

@@ -1,5 +1,5 @@
 /** Who gets which port, host and server, rule by rule: the rendered files show whole clusters only. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
@@ -65,7 +65,9 @@ describe("a service port", () => {
     const many = Array.from({ length: 40 }, (_, at) =>
       app(`/a${100 + at}`, {}, { ports: ports(10_000 + 100 * at, 100) }),
     );
-    expect(plan([...many, app("/z", { PORT: "7" })]).problems).toEqual([
+    const { view, problems } = plan([...many, app("/z", { PORT: "7" })]);
+    expect(view.services).toHaveLength(4_000);
+    expect(problems).toEqual([
       { app: "/a139", what: "1 of its service ports are not served: all apps together have 4000 at most" },
     ]);
   });
@@ -187,6 +189,23 @@ describe("files", () => {
     expect(configs.map((config) => configs.indexOf(config))).toEqual([0, 0, 2, 3]);
     expect(await filesOf(certificates)).toEqual([join(certificates, "a"), join(certificates, "b")]);
     expect(await withCertificateState("bind :80")).toBe("bind :80");
+  });
+
+  test("a certificate has changed where its time has, or its size", async () => {
+    const file = join(folder, "one.pem");
+    const configs = new Set<string>();
+    for (const [text, time] of [
+      ["1", 5],
+      ["1", 6],
+      ["22", 6],
+    ] as const) {
+      writeFileSync(file, text);
+      utimesSync(file, time, time);
+      configs.add(await withCertificateState(`bind :443 ssl crt /nowhere crt ${file}\n`));
+    }
+    expect([...configs]).toEqual(
+      Array(3).fill(expect.stringMatching(/pem\n\n# Certificates: [0-9a-f]{16}\n$/)),
+    );
   });
 
   test("the numbers count each kind of round; that they cannot be written is said once", async () => {
@@ -389,4 +408,192 @@ describe("a route that would lead nowhere", () => {
     expect(led([www, api(one())], [www])).toEqual(["/api", "/www"]);
     expect(led([www, api()], [www, api(one())])).toEqual(["/api", "/www"]);
   });
+});
+
+test("an id is valid only as a whole", () => {
+  const ids = ["/a/b.c-1", "", "a/b", "/a b", "/a-", "/A", "/a/"];
+  expect(plan(ids.map((id) => app(id))).view.backends.map((each) => each.app)).toEqual(["/a/b.c-1"]);
+});
+
+test.each([
+  ["::1", "[::1]:7"],
+  ["FD00::A", "[FD00::A]:7"],
+  ["x ::1", undefined],
+  ["::1 x", undefined],
+  [":", undefined],
+])("an instance on %j is served at %s", (host, address) => {
+  const { view } = plan([app("/a", {}, { instances: [{ id: "i", host, ports: [7] }] })]);
+  expect(view.backends[0]?.servers[0]?.address).toBe(address);
+});
+
+test("an instance that is not known to be ready stays only where it was served; an unknown host is named for doctor", () => {
+  const instances = [
+    { id: "new", host: "h", ports: [7], isUnready: true },
+    { id: "old", host: "h", ports: [8], isUnready: true },
+    { id: "far", host: "x", ports: [9] },
+  ];
+  const options = { before: new Set(["server old:8"]), addresses: new Map([["h", "10.0.0.1"]]) };
+  const { view, problems } = plan([app("/a", {}, { instances })], options);
+  expect([view.backends[0]?.servers.map(({ name }) => name), problems]).toEqual([
+    ["old:8"],
+    [
+      {
+        app: "/a",
+        what: 'instance "far" is not served: the address of its host "x" is not known here',
+        unknownHost: "x",
+      },
+    ],
+  ]);
+});
+
+test.each([
+  [{ healthPath: "/up?a=b&c" }, "/up?a=b&c"],
+  [{ healthPath: "/up", isHealthUnproven: true }, null],
+  [{ healthPath: "a /up" }, null],
+  [{ healthPath: "/up a" }, null],
+])("a second port with %j is asked at %s", (check, healthPath) => {
+  const ports = [
+    { servicePort: 0, protocol: "tcp", healthPath: "/first" },
+    { servicePort: 7, protocol: "tcp", ...check },
+  ];
+  expect(plan([app("/a", {}, { ports })]).view.services).toMatchObject([{ healthPath }]);
+  const elsewhere = { HAPROXY_1_BACKEND_HEALTHCHECK_PORT_INDEX: "0" };
+  expect(plan([app("/a", {}, { ports, labels: elsewhere })]).view.services).toMatchObject([
+    { healthPath: "/first" },
+  ]);
+});
+
+test("an app that would be too open keeps no host on a proxy that is not its own, and shows no certificate", () => {
+  const apps = [app("/a", { AUTH: "odd", VHOST: "h.org", SSL_CERT: "/nowhere/a.pem", GROUP: "a" })];
+  expect(["a", "b"].map((group) => plan(apps, { groups: [group] }).view)).toMatchObject([
+    { speaksTls: false, backends: [{}] },
+    { backends: [] },
+  ]);
+});
+
+test("paths of labels lose their last slashes, and no % of them is read as a variable", () => {
+  const rulesOf = (name: string, path: string) =>
+    plan([app("/a", { VHOST: "a.b.org,*.c.org,d.org", [`HTTP_BACKEND_${name}`]: path })]).view.backends[0]
+      ?.rules;
+  expect([
+    rulesOf("PROXYPASS_PATH", "/p//"),
+    rulesOf("REVPROXY_PATH", "/%a%b//"),
+    rulesOf("REDIR", "/%a%b"),
+  ]).toEqual([
+    ["http-request set-path %[path,regsub(^/p/?,/)] if { path /p } || { path_beg /p/ }"],
+    [
+      "http-response replace-header Location '^(https?://(a[.]b[.]org|d[.]org)(:[0-9]+)?)?/(.*)$' '/%%a%%b/\\4'",
+    ],
+    ["http-request redirect code 301 location /%%a%%b if { var(txn.host) -m found } { path / }"],
+  ]);
+});
+
+test("each port of the node's own that is taken is told with what it costs", () => {
+  const binds = ["*:80", "*:443", "10.0.0.1:9091", "127.0.0.1:9090"];
+  const options = {
+    certificates: "/c",
+    serviceAddress: "10.0.0.1",
+    unbindable: new Map(binds.map((bind) => [bind, "taken"])),
+  };
+  expect(plan([], options).problems.map(({ what }) => what)).toEqual([
+    "port 80 is not served, so no host name leads to an app: taken",
+    "port 443 is not served, so there is no https: taken",
+    "port 9091 is not served, so no app is reached by its id: taken",
+    "port 9090 is not served, so there is no statistics page: taken",
+  ]);
+});
+
+test.each<[object, number[]]>([
+  [{}, [7, 8]],
+  [{ reservedPorts: [7], taskPorts: [[8, 8]] }, [2181, 2888, 3888, 5050, 5051, 8080, 8443, 31_000]],
+])("a node with %j serves the ports %j", (options, served) => {
+  const ports = [7, 8, 2181, 2888, 3888, 5050, 5051, 8080, 8443, 31_000].map((servicePort) => ({
+    servicePort,
+    protocol: "tcp",
+  }));
+  expect(plan([app("/a", {}, { ports })], options).view.services.map(({ bind }) => bind)).toEqual(
+    served.map((port) => `*:${port}`),
+  );
+});
+
+test("a port is had once at each address, and once by each app, whose name it bears", () => {
+  const at = (id: string, last: number) => app(id, { PORT: "7", BIND_ADDR: `10.0.0.${last}` });
+  const [a, b, c] = [at("/a", 1), at("/b", 2), at("/c", 1)];
+  const twice = {
+    ...a,
+    ports: [...a.ports, ...a.ports],
+    labels: { ...a.labels, HAPROXY_1_PORT: "7", HAPROXY_1_BIND_ADDR: "10.0.0.3" },
+  };
+  expect(plan([twice, b, c]).view.services.map(({ app, bind }) => `${app} ${bind}`)).toEqual([
+    "/a 10.0.0.1:7",
+    "/b 10.0.0.2:7",
+  ]);
+});
+
+test("an old HAProxy repeats no reads at a service port", () => {
+  expect(
+    plan([app("/a", { PORT: "7", MODE: "http" })], { haproxyVersion: "1.8" }).view.services,
+  ).toMatchObject([{ repeatsReads: false }]);
+});
+
+describe("routes", () => {
+  const routesOf = (...call: Parameters<typeof plan>) =>
+    (plan(...call).view.front?.routes ?? []).filter(({ condition }) => condition.includes("txn.host"));
+  const at = (id: string, labels: Record<string, string> = {}, more = {}) =>
+    app(id, { VHOST: "h.org", ...labels }, more);
+  const up = { instances: [{ id: "i", host: "h", ports: [7] }] };
+  const [x, y] = [{ PATH: "/x" }, { PATH: "/y" }];
+  test.each<[string, ServedApp[], ServedApp[], string[]]>([
+    ["of a wildcard go to one app", [at("/a", { VHOST: "*.org" }), at("/b", { VHOST: "*.org" })], [], ["/a"]],
+    ["stay with who had them", [at("/a", {}, up), at("/b")], [at("/b")], ["/b"]],
+    [
+      "are hidden by a path's start, not by its middle",
+      [at("/a", { ...x, BACKEND_WEIGHT: "2" }), at("/b", { PATH: "/y/x" })],
+      [],
+      ["/a", "/b"],
+    ],
+    [
+      "that take nothing from others need no instance",
+      [at("/a", x, up), at("/b", y)],
+      [at("/a", x)],
+      ["/a", "/b"],
+    ],
+    [
+      "that take nothing from others come beside narrower ones",
+      [at("/a", x, up), at("/b")],
+      [at("/a", x)],
+      ["/a", "/b"],
+    ],
+    [
+      "of a part that is too open lead nowhere at once",
+      [at("/a", {}, up), at("/b", { ...x, AUTH: "odd" })],
+      [at("/a")],
+      ["/b", "/a"],
+    ],
+    [
+      "that both apps had follow their weights",
+      [at("/a", { BACKEND_WEIGHT: "2" }), at("/b", x)],
+      [at("/a"), at("/b", x)],
+      ["/a"],
+    ],
+    ["to an app's own name need no instance", [at("/h")], [app("/h")], ["/h"]],
+    ["to another app's name stay without an instance", [app("/h"), at("/b")], [app("/h"), at("/b")], ["/b"]],
+    [
+      "are not handed to an app whose id only ends as the heir's",
+      [at("/a", {}, { heirs: ["/g"] }), at("/x/g", {}, up)],
+      [at("/a")],
+      ["/a"],
+    ],
+  ])("%s", (_, apps, had, led) => {
+    const before = new Set(
+      plan(had).view.front?.routes.map((each) => `use_backend ${each.backend} if ${each.condition}`),
+    );
+    expect(routesOf(apps, { before }).map((each) => each.app)).toEqual(led);
+  });
+});
+
+test("a name below the domain is certified for the app that has it, and none with a label that DNS does not take", () => {
+  const before = new Set(["use_backend app:x_y if { var(txn.label) -m str y-x }"]);
+  const apps = [app("/x/y", { VHOST: `a.${"b".repeat(64)},a.b_c,a.b` }), app("/y-x")];
+  expect(plan(apps, { acmeDomain: "d.org", before }).hosts).toEqual([{ host: "y-x.d.org", app: "/x/y" }]);
 });

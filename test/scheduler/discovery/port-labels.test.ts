@@ -74,3 +74,48 @@ test("an app asks for all of a host, unless it names a path", () => {
     { host: "b.org", path: "/x" },
   ]);
 });
+
+test.each([
+  ["BACKEND_WEIGHT", ["-999999", " 999999 ", " "], ["-1000000", "1000000"]],
+  ["BACKEND_HEALTHCHECK_PORT_INDEX", ["65535"], ["-1", "65536"]],
+])("the label %s takes %j, and not %j", (name, good, bad) => {
+  expect(
+    [...good, ...bad].filter((value) => wishesOf({ [`HAPROXY_1_${name}`]: value }).told.length > 0),
+  ).toEqual(bad);
+});
+
+const ofLines = "an app's lines in haproxy.cfg could stop the other apps";
+test.each([
+  ["HAPROXY_GRUOP", "is HAPROXY_GROUP meant?"],
+  ["HAPROXY_11_VHOTS", "is HAPROXY_11_VHOST meant?"],
+  ["HAPROXY_12_MODE", "the app has 12 ports"],
+  ["HAPROXY_DEPLOYMENT_GROUP", "Marathon's own deployments replace instances one by one"],
+  ...[
+    "BACKEND_HEAD",
+    "BACKEND_GLUE",
+    "BACKEND_HTTP_OPTIONS",
+    "X_ALLOWED_ACL",
+    "MAP_HTTPS_FRONTEND_ACL",
+    "HTTP_FRONTEND_ACL",
+    "BACKEND_REDIRECT_X",
+  ].map((name) => [`HAPROXY_0_${name}`, ofLines]),
+  ...["SOME_HEADER_OF_MINE", "MY_OWN_HTTP_FRONTEND_NOTE", "MY_OWN_BACKEND_REDIRECT_NOTE"].map((name) => [
+    `HAPROXY_0_${name}`,
+    "it is not known",
+  ]),
+])("the label %s has no effect: %s", (label, why) => {
+  expect(labelProblems({ labels: { [label]: "x" }, ports: Array(12).fill(0) })).toEqual([
+    `label ${label} has no effect: ${why}`,
+  ]);
+});
+
+test.each<[Record<string, string>, string[]]>([
+  [{ MY_HAPROXY_0_MODE: "udp", HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL: "::1" }, []],
+  [{ HAPROXY_11_MODE: "udp" }, ['label HAPROXY_11_MODE is not valid: "udp"']],
+  [
+    { HAPROXY_0_PATH: "/a", HAPROXY_0_VHOST: " " },
+    ["label HAPROXY_0_PATH has no effect: it needs HAPROXY_0_VHOST"],
+  ],
+])("of an app with twelve ports and the labels %j Marathon says %j", (labels, told) => {
+  expect(labelProblems({ labels, ports: Array(12).fill(0) })).toEqual(told);
+});

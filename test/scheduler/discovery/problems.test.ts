@@ -1,6 +1,6 @@
 /** What a node cannot serve: told once, left out until it changes, and asked of the kernel. */
 
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +12,7 @@ import { quoted } from "../../../src/scheduler/discovery/problem.ts";
 import { ProblemReport } from "../../../src/scheduler/discovery/problem-report.ts";
 import type { ServedApp } from "../../../src/scheduler/discovery/served-app.ts";
 import { findUnbindable, movedBinds, untilBindable } from "../../../src/scheduler/discovery/unbindable.ts";
+import { testFolder } from "../disk-watch.ts";
 
 vi.mock("../../../src/base/timers.ts");
 
@@ -72,7 +73,7 @@ test("a problem is logged once, until it has gone and come back; the file has wh
     await report.tell([a, b]);
     expect(lines).toHaveLength(3);
     await report.tell([]);
-    expect(lines.at(-1)).toContain("cannot be written");
+    expect(lines.at(-1)).toContain(`"${status}" cannot be written`);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -151,4 +152,35 @@ test("a hundred characters of an app's text are quoted", () => {
     `"${"x".repeat(98)}"`,
     `"${"x".repeat(99)}…"`,
   ]);
+});
+
+test("an app stays left out whatever its instances and deployments do, for a reason of 500 characters", () => {
+  const out = new LeftOutApps();
+  out.add(new Map([[app("/bad"), "x".repeat(501)]]));
+  const instances = [{ id: "i", host: "h", ports: [], isHealthy: true }];
+  expect([out.without([{ ...app("/bad"), instances, isChanging: true }]), out.problems]).toEqual([
+    [],
+    [{ app: "/bad", what: `left out, for haproxy refuses it: ${"x".repeat(500)}` }],
+  ]);
+});
+
+test("the file is its owner's alone and holds a thousand problems, each as old as its matter", async () => {
+  const status = join(testFolder(), "problems.json");
+  const report = new ProblemReport({ log: () => undefined, status });
+  expect(report.count).toBe(0);
+  await report.tell([{ what: "away: 1", matter: "away", since: 7 }]);
+  await report.tell(Array.from({ length: 1_001 }, (_, at) => ({ what: `away: ${at}`, matter: "away" })));
+  const { problems } = JSON.parse(readFileSync(status, "utf8"));
+  expect([report.count, problems.length, problems[0].since, statSync(status).mode & 0o777]).toEqual([
+    1_001, 1_000, 7, 0o600,
+  ]);
+});
+
+test("an IPv6 address is told apart from its port", async () => {
+  expect([...movedBinds(["[fd00::1]:7", "[fd00::2]:8"], new Set(["[fd00::3]:7"]))]).toEqual(["[fd00::1]:7"]);
+  expect([...(await findUnbindable(["[2001:db8::7]:0"], undefined)).keys()]).toEqual(["[2001:db8::7]:0"]);
+});
+
+test("an address that HAProxy keeps has not moved, though it gives up another one at that port", () => {
+  expect(movedBinds(["10.0.0.1:7"], new Set(["10.0.0.1:7", "10.0.0.2:7"])).size).toBe(0);
 });

@@ -1,6 +1,6 @@
 /** When the bridge makes a round, by a clock in the test's hand. What a round does is in bridge.integration.test.ts. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { SyncOutcome } from "../../../src/scheduler/discovery/bridge.ts";
@@ -24,6 +24,7 @@ const fresh = () => ({
   /** How the next rounds end. */
   outcomes: [] as string[],
   roundMs: 0,
+  options: {},
   lack: undefined as Error | undefined,
   orders: [] as string[],
   logged: [] as string[],
@@ -32,6 +33,9 @@ let world = fresh();
 
 vi.mock("../../../src/scheduler/discovery/bridge.ts", () => ({
   Bridge: class {
+    constructor(options: object) {
+      world.options = options;
+    }
     source = {
       tellServed: async (isRefused: boolean) => {
         world.refusals.push(isRefused);
@@ -212,6 +216,40 @@ describe("a bridge that starts", () => {
     expect([bridge.rounds(), world.logged]).toEqual([1, [expect.stringContaining("polling goes on")]]);
   });
 
+  test("goes by its host's name before Marathon, and polls as often as it is told", async () => {
+    const bridge = start({ streams: false }, { config: "/cfg", pollIntervalMs: 1_000 });
+    await vi.advanceTimersByTimeAsync(3_500);
+    await bridge.stop();
+    expect([bridge.rounds(), world.options]).toMatchObject([4, { proxy: hostname(), config: "/cfg" }]);
+  });
+
+  test("without Marathon tries again after a second, and a stream after two", async () => {
+    const bridge = start({ streams: false, outcomes: ["away"] });
+    world.streams = true;
+    const rounds: number[] = [];
+    for (const ms of [999, 1, 1_049, 1])
+      rounds.push(await vi.advanceTimersByTimeAsync(ms).then(bridge.rounds));
+    await bridge.stop();
+    expect(rounds).toEqual([1, 2, 2, 3]);
+  });
+
+  test("beside a HAProxy that stays dead looks for it once a minute in the end", async () => {
+    const bridge = start({ streams: false, isAlive: false }, { pollIntervalMs: 1_000_000 });
+    const rounds: number[] = [];
+    // After 4, 12, 28, 60, 120 and 180 s.
+    for (const ms of [119_999, 101, 59_899, 101])
+      rounds.push(await vi.advanceTimersByTimeAsync(ms).then(bridge.rounds));
+    await bridge.stop();
+    expect(rounds).toEqual([5, 6, 6, 7]);
+  });
+
+  test("and is stopped does not sit out its rest after a reload", async () => {
+    const bridge = start({ outcomes: ["replaced"] });
+    await vi.advanceTimersByTimeAsync(1);
+    await bridge.stop();
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
   test("without the means for a round ends", async () => {
     await expect(start({ lack: new Error("no haproxy") }).stop()).rejects.toThrow("no haproxy");
   });
@@ -236,4 +274,17 @@ test("numbers that cannot be written are told of again once they could be", asyn
     counts.push(log.mock.calls.length);
   }
   expect(counts).toEqual([1, 1, 1, 2]);
+});
+
+test("Prometheus is told what each number is, in a file that all may read", async () => {
+  const file = join(testFolder(), "bridge.prom");
+  await new NumbersFile(file, vi.fn()).note({ outcome: "away", why: "" }, 0);
+  expect(readFileSync(file, "utf8").match(/(?<=^# TYPE haproxy_bridge_).*/gm)).toEqual([
+    "in_step_timestamp_seconds gauge",
+    "problems gauge",
+    "reloads_total counter",
+    "refusals_total counter",
+    "rounds_without_marathon_total counter",
+  ]);
+  expect(statSync(file).mode & 0o777).toBe(0o644 & ~process.umask());
 });

@@ -15,3 +15,12 @@ test.each([
   const ended = await runCommand(argv, timeoutMs);
   expect([ended.isSuccess, failureText(ended)]).toEqual([false, text]);
 });
+
+test("the last 8000 characters of what a command prints are kept", async () => {
+  expect((await runCommand(["printf", `a${"b".repeat(8_000)}`], enoughMs)).output).toBe("b".repeat(8_000));
+});
+
+test("a command finds the system's programs, which the PATH of cron lacks", async () => {
+  const { output } = await runCommand(["sh", "-c", 'echo "$PATH"'], enoughMs);
+  expect(output).toBe(`${process.env["PATH"]}:/usr/local/sbin:/usr/sbin:/sbin`);
+});

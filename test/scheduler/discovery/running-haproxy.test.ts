@@ -192,3 +192,19 @@ test("a socket that says nothing is given up after 2 s", async () => {
   expect(await askHaproxy(await served((_, socket) => socket.unref()))).toBeUndefined();
   expect(patience.mock.lastCall?.[0]).toBe(2_000);
 });
+
+test("HAProxy is given the orders that lead from the old servers to the new ones", async () => {
+  const heard: string[] = [];
+  const head = await served((command, socket) => {
+    heard.push(command);
+    socket.end(
+      command === "show info" ? `ParentPid: 1\nPid: 55\ndescription: provision-${markOf(before)}\n` : "\n",
+    );
+  });
+  const before: string = marked(`${head}backend www\n    server a 10.0.0.1:1\n`);
+  expect(await adjustHaproxy(before, marked(`${head}backend www\n`))).toBe(true);
+  expect([(await askHaproxy(before))?.pid, await lostSections(before).then(() => heard)]).toEqual([
+    55,
+    ["show info", "set server www/a state maint", "del server www/a", "show info", "show stat -1 1 -1"],
+  ]);
+});

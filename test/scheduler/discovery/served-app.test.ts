@@ -19,6 +19,7 @@ test.each<[string, JsonObject, (string | undefined)[]]>([
     { protocol: "HTTP", path: "/p", port: 99 },
     [undefined, undefined],
   ],
+  ["none over HTTPS", { protocol: "MESOS_HTTPS" }, [undefined, undefined]],
   ["none over TCP", { protocol: "TCP" }, [undefined, undefined]],
 ])("a health check is of %s", (_what, check, paths) => {
   expect(read({ healthChecks: [check] }).ports.map(({ healthPath }) => healthPath)).toEqual(paths);
@@ -85,6 +86,13 @@ test.each<[JsonObject, object]>([
   [
     { deployments: [{ id: "d" }], instances: 0, dependencies: ["/b"] },
     { isChanging: true, heirs: ["/b"] },
+  ],
+  [
+    {
+      ports: [1],
+      healthChecks: [null, { protocol: "HTTP", path: "/a", timeoutSeconds: 7 }, { protocol: "HTTP" }],
+    },
+    { ports: [{ healthPath: "/a", healthTimeoutS: 7 }] },
   ],
   [{ container: { portMappings: [] }, ports: [7, 1.5] }, { ports: [{ servicePort: 7 }, { servicePort: 0 }] }],
   [

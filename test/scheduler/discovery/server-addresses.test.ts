@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { readServedApps } from "../../../src/scheduler/discovery/served-app.ts";
 import { findServerAddresses } from "../../../src/scheduler/discovery/server-addresses.ts";
@@ -16,4 +17,12 @@ test("a host that cannot be found any more keeps the address of the current conf
     "was-known": "10.0.0.2",
     "was-known6": "fd00::3",
   });
+});
+
+test("an address that is found counts before the configuration's, and no name is made up", async () => {
+  const tasks = ["moved", "noted", ""].map((host) => ({ id: `a.${host}`, host, ports: [1] }));
+  const apps = readServedApps({ apps: [{ id: "/a", tasks }] }) ?? [];
+  const find = (host: string) => setImmediate(host === "noted" ? undefined : "10.0.0.1");
+  const current = "    server a.moved:1 10.0.0.2:1\n    # server a.noted:1 10.0.0.3:1\n";
+  expect([...(await findServerAddresses(apps, { find }, current))]).toEqual([["moved", "10.0.0.1"]]);
 });

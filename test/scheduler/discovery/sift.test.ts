@@ -57,3 +57,11 @@ test("no try is spent on nothing, and those that none was left for are told so",
     [3, why],
   ]);
 });
+
+test("what is refused is halved, and its first half settled before all that waits", async () => {
+  const tried: string[] = [];
+  const refusal = async (items: readonly string[]) =>
+    tried.push(items.join("")) && items.includes("c") ? "no" : undefined;
+  await sift({ groups: [[..."abcde"], ["f"]], refusal, maxTries: 9 });
+  expect(tried).toEqual(["abcde", "abc", "ab", "abc", "abde", "abdef"]);
+});

@@ -43,6 +43,8 @@ test.each([
 test("a key that one of the same commit will stand below stays as a folder", () => {
   expect(changes([remove(), put(undefined, "/a/b")], [value, none])).toBe("set, create");
   expect(changes([remove(), put(undefined, "/ab")], [value, none])).toBe("delete, create");
+  expect(changes([remove(), put(undefined, "/b/a/c")], [value, none])).toBe("delete, create");
+  expect(changes([{ op: "delete", key: "/a/b" }, remove()], [none, value])).toBe("delete");
 });
 
 test.each([

@@ -4,6 +4,7 @@ import { Duplex } from "node:stream";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { TlsPeers } from "../../../src/scheduler/host-tls.ts";
 import {
+  dial,
   type FrameConnectionOptions,
   openConnection,
 } from "../../../src/scheduler/zookeeper/frame-connection.ts";
@@ -13,8 +14,15 @@ import { askServer } from "../../../src/scheduler/zookeeper/server-state.ts";
 let socket: Duplex;
 /** One entry for each call of the system. */
 let sent: string[];
+let dialledWith: unknown;
 vi.mock("node:net", async (real) => ({ ...(await real<object>()), connect: () => socket }));
-vi.mock("node:tls", async (real) => ({ ...(await real<object>()), connect: () => socket }));
+vi.mock("node:tls", async (real) => ({
+  ...(await real<object>()),
+  connect: (options: unknown) => {
+    dialledWith = options;
+    return socket;
+  },
+}));
 vi.mock("../../../src/scheduler/zookeeper/protocol.ts", () => ({
   encodeConnect: () => Buffer.from("hi"),
   decodeConnect: String,
@@ -94,7 +102,7 @@ test.each([
 
 test.each([
   ["Connections: 3\nMode: leader\nNode count: 7\n", { mode: "leader", nodes: 7, connections: 3 }],
-  ["not serving\nmore", { trouble: "not serving" }],
+  ["\nnot serving\nmore", { trouble: "not serving" }],
   ["\n", { trouble: "it says nothing" }],
   ["", { trouble: "no answer within 2 s" }],
 ])("a server that answers srvr with %j, and never hangs up, is %j", async (said, state) => {
@@ -114,4 +122,15 @@ test.each([
   socket.push("\nMode: leader\n");
   socket.push(null);
   expect([(await asking).mode, vi.getTimerCount()]).toEqual([mode, 0]);
+});
+
+test("a server is dialled with this host's certificate, and small requests are not held back", () => {
+  dial({ ...dialled, tls: { options: () => ({ ca: "ours" }) } as unknown as TlsPeers });
+  expect(dialledWith).toEqual({
+    host: "z",
+    port: 2181,
+    noDelay: true,
+    lookup: expect.any(Function),
+    ca: "ours",
+  });
 });

@@ -32,3 +32,13 @@ test("a length that is negative or too large is refused, behind the frames befor
   }
   expect([...new FrameCutter(100).push(framed("x".repeat(100)))]).toHaveLength(1);
 });
+
+test("a frame is given with its last byte, be it an empty one", () => {
+  const cutter = new FrameCutter(100);
+  expect(["", "a", "", ""].map((text) => [...cutter.push(framed(text))].map(String))).toEqual([
+    [""],
+    ["a"],
+    [""],
+    [""],
+  ]);
+});

@@ -308,3 +308,44 @@ test("a list from before the session ended makes nobody lead by the node of that
   await pass(100);
   expect([told, tree.multis, election.ownPath]).toEqual([[], [], pathOf(2)]);
 });
+
+test("a contender's node is numbered, and goes with its session", async () => {
+  const { tree, start } = contend();
+  const made = vi.spyOn(tree, "create");
+  await start();
+  expect(made.mock.calls).toEqual([["/e/n", Buffer.from("us"), { mode: "ephemeral-sequential" }]]);
+});
+
+test.each([
+  [300, 300],
+  [9_000, 2_000],
+])("who resigns, and whose node takes %i ms to go, waits for %i ms", async (takesMs, waitsMs) => {
+  const { tree, election, start } = contend();
+  await start();
+  vi.spyOn(tree, "delete").mockImplementation(() => after(takesMs));
+  const resigned = election.resign().then(Date.now);
+  await pass(takesMs);
+  expect(await resigned).toBe(waitsMs);
+});
+
+test("a node of its past that has gone by itself is no failure, and a new one is made only after that", async () => {
+  const { tree, told, start, delayOfCreate } = contend();
+  tree.put(pathOf(0), "", { ephemeralOwner: 1n });
+  vi.spyOn(tree, "delete").mockImplementation(async (path) => {
+    await after(100);
+    tree.nodes.delete(path);
+    throw zooKeeperError("NoNode");
+  });
+  await start(99);
+  expect(delayOfCreate).not.toHaveBeenCalled();
+  await pass(1);
+  expect(told).toEqual(["elected"]);
+});
+
+test("a leader whose whole folder is removed has lost at once", async () => {
+  const { tree, told, start, notice } = contend();
+  await start();
+  vi.spyOn(tree, "getChildren").mockRejectedValueOnce(zooKeeperError("NoNode"));
+  await notice();
+  expect(told.slice(0, 2)).toEqual(["elected", "lost: our node was removed"]);
+});

@@ -1,5 +1,6 @@
 /** A tree of nodes in memory behind the client's methods, which a test can make fail at any one of them. */
 import { dirname } from "node:path/posix";
+import { setImmediate as turn } from "node:timers/promises";
 import { type Acl, openAcl } from "../../../src/scheduler/zookeeper/protocol.ts";
 import type {
   Operation,
@@ -38,6 +39,23 @@ export class PlayedClient {
 
   get client(): ZooKeeperClient {
     return this as unknown as ZooKeeperClient;
+  }
+
+  /** As `client`, but each answer takes a turn of the event loop. `open` has how many requests were open after each start and end. */
+  slowly(): { readonly client: ZooKeeperClient; readonly open: readonly number[] } {
+    const open = [0];
+    const count = (step: number) => open.push((open.at(-1) ?? 0) + step);
+    const get = (_: unknown, name: string): unknown => {
+      const own: unknown = Reflect.get(this, name);
+      if (typeof own !== "function" || name === "aclOf") return own;
+      return async (...given: unknown[]) => {
+        count(1);
+        await turn();
+        count(-1);
+        return await own.apply(this, given);
+      };
+    };
+    return { client: new Proxy(this.client, { get }), open };
   }
 
   put(path: string, data: Uint8Array | string = "", more: Partial<Node> = {}): void {

@@ -140,6 +140,31 @@ describe("a tree", () => {
     expect(String(nodes.get("/a"))).toBe("new");
   });
 
+  test("is watched for values and for children, and not given in part where even its root is closed", async () => {
+    const played = new PlayedClient();
+    const asked = [vi.spyOn(played, "getData"), vi.spyOn(played, "getChildren")];
+    await readTree(played.client);
+    for (const spy of asked) expect(spy).toHaveBeenCalledWith("/", { watch: expect.any(Function) });
+    asked[0]?.mockRejectedValue(zooKeeperError("NoAuth"));
+    await expect(readTree(played.client)).rejects.toThrow("NoAuth");
+  });
+
+  test("is read by 256 nodes at a time, each by two requests", async () => {
+    const { client, open } = new PlayedClient(Array.from({ length: 257 }, (_, at) => `/${at}`)).slowly();
+    expect([(await readTree(client)).nodes.size, Math.max(...open), open.at(-1)]).toEqual([258, 512, 0]);
+  });
+
+  test.each([1, 2])("is written no further once its transaction %i has failed", async (failing) => {
+    const played = new PlayedClient();
+    let count = 0;
+    vi.spyOn(played, "multi").mockImplementation(async () => {
+      if (++count === failing) throw zooKeeperError("Timeout");
+    });
+    const wanted = new Map(["/a", "/b"].map((path) => [path, new Uint8Array(500_000)]));
+    await expect(writeTree(played.client, wanted, "/")).rejects.toThrow("Timeout");
+    expect(count).toBe(failing);
+  });
+
   test("is not given in part where a read fails", async () => {
     const played = new PlayedClient();
     vi.spyOn(played, "getData").mockRejectedValue(zooKeeperError("Timeout"));
@@ -214,6 +239,16 @@ describe("access lists of before", () => {
     expect(await takenOver(played, certified)).toEqual([]);
     const aclOf = (path: string) => (path.startsWith("/m/a") ? creatorAloneAcl : creatorAllAnyoneReadAcl);
     expect(await takenOver(played, { secretPath: "/m/a", aclOf })).toEqual(["/m/a/b", "/m/a"]);
+  });
+
+  test("are replaced one after another, so that the highest tells whether all are", async () => {
+    const played = Object.assign(new PlayedClient([...paths, "/secret"]), certified, {
+      secretPath: "/secret",
+    });
+    const { client, open } = played.slowly();
+    takeOverNodes(client, "/m", vi.fn());
+    await expect.poll(() => played.nodes.get("/")?.acl, { interval: 1 }).toEqual(creatorAllAnyoneReadAcl);
+    expect(Math.max(...open)).toBe(1);
   });
 
   test("are opened again where there are no certificates any more", async () => {
@@ -301,6 +336,32 @@ describe("the detector", () => {
       expect([told, log.mock.calls]).toEqual([["a"], []]);
     },
   );
+
+  test("watches for a folder that is not there yet, and asks nothing without a connection", async () => {
+    const played = new PlayedClient();
+    const looks = vi.spyOn(played, "exists");
+    for (const isConnected of [false, true]) {
+      played.isConnected = isConnected;
+      detecting(played).detector.start();
+      await turn();
+    }
+    expect(looks.mock.calls).toEqual([["/e", { watch: expect.any(Function) }]]);
+  });
+
+  test("finds a leader right below the root", async () => {
+    const played = new PlayedClient();
+    played.put("/m_0000000001", "a", { ephemeralOwner: 7n });
+    const detector = new LeaderDetector({
+      client: played.client,
+      path: "/",
+      prefix: "m_",
+      onChange: vi.fn(),
+    });
+    detector.start();
+    await turn();
+    detector.stop();
+    expect(detector.leader).toEqual({ name: "m_0000000001", content: Buffer.from("a") });
+  });
 
   test("looks once at a time, however often it is started or woken", async () => {
     const played = new PlayedClient();

@@ -141,7 +141,7 @@ describe("an operation", () => {
     const asked = add();
     queue.takeFrames(0);
     expect(() => answer(1, "00")).toThrow("shorter");
-    expect(await asked).toMatchObject({ reason: "MarshallingError", mayHaveHappened: true });
+    expect(await asked).toMatchObject({ reason: "MarshallingError", action: "ask", mayHaveHappened: true });
   });
 
   test("of a session that has expired neither takes room in the next one, nor is sent there", async () => {

@@ -7,9 +7,12 @@ import {
 import { decideElection, sortContenders } from "../../../src/scheduler/zookeeper/election-decision.ts";
 import { JuteReader, JuteWriter } from "../../../src/scheduler/zookeeper/jute.ts";
 import { maxRequestBytes, OperationQueue } from "../../../src/scheduler/zookeeper/operation-queue.ts";
-import { encodeConnect, requests } from "../../../src/scheduler/zookeeper/protocol.ts";
+import { encodeConnect, frameRequest, requests } from "../../../src/scheduler/zookeeper/protocol.ts";
 import { ReconnectPlan } from "../../../src/scheduler/zookeeper/reconnect-plan.ts";
 import { decodeNode, encodeWhole, packValue } from "../../../src/scheduler/zookeeper/stored-node.ts";
+import { changesBetween } from "../../../src/scheduler/zookeeper/tree.ts";
+import { WatchRegistry } from "../../../src/scheduler/zookeeper/watch-registry.ts";
+import { readZooKeeperFlag } from "../../../src/scheduler/zookeeper/zookeeper-flag.ts";
 import fc from "../../support/property.ts";
 
 describe("an address of ZooKeeper", () => {
@@ -21,6 +24,7 @@ describe("an address of ZooKeeper", () => {
     ],
     ["zk://localhost:2181/mesos", { servers: [server("localhost")], path: "/mesos" }],
     ["h1:2181,h2:2181/marathon/", { servers: [server("h1"), server("h2")], path: "/marathon" }],
+    ["h1, h2/a//", { servers: [server("h1"), server("h2")], path: "/a" }],
     ["zk://h1", { servers: [server("h1")], path: "/" }],
     [" zk://[fd00::1]:2181/a/b\n", { servers: [server("fd00::1")], path: "/a/b" }],
     [
@@ -42,6 +46,14 @@ describe("an address of ZooKeeper", () => {
     "http://h1/x",
     "zk://h1/a//b",
     "zk://h1/../b",
+    "zk://h1/./b",
+    "zk://h1/a\x7f",
+    "zk://h1:65536",
+    "zk://[]:1",
+    "h1zk://h2",
+    "zk://ann:@h1",
+    "zk://:pw@h1",
+    "zk://:a:b@h1",
     "zk://user@h1",
     "zk://h 1",
   ])("%j is refused", (text) => {
@@ -213,7 +225,11 @@ describe("operations on their way", () => {
     const sent = queue.add(submission("send it"));
     queue.takeFrames(0);
     const waiting = queue.add(submission("wait"));
-    const lost = expect(sent).rejects.toMatchObject({ reason: "ConnectionLoss", mayHaveHappened: true });
+    const lost = expect(sent).rejects.toMatchObject({
+      reason: "ConnectionLoss",
+      action: "send it",
+      mayHaveHappened: true,
+    });
     queue.failInFlight("cut");
     await lost;
     expect(queue.takeFrames(5)).toHaveLength(1);
@@ -225,9 +241,12 @@ describe("operations on their way", () => {
     const queue = new OperationQueue({ operationTimeoutMs: 1_000, maxOperations: 10 });
     const read = queue.add({ ...submission("read"), isRead: true });
     queue.takeFrames(0);
-    const waiting = queue.add(submission("wait"));
+    const waiting = queue.add({ ...submission("wait"), request: requests.ping() });
     queue.failInFlight("cut");
-    expect(queue.takeFrames(5).map((frame) => frame.readInt32BE(4))).toEqual([2, 3]);
+    expect(queue.takeFrames(5)).toEqual([
+      frameRequest(2, submission("read").request),
+      frameRequest(3, requests.ping()),
+    ]);
     for (const xid of [2, 3]) queue.answer({ xid, zxid: 1n, error: 0 }, new JuteReader(Buffer.alloc(0)));
     expect(await Promise.all([read, waiting])).toEqual(["read", "wait"]);
   });
@@ -272,5 +291,49 @@ test("any value comes back from a node as it was", () => {
       const node = decodeNode(Buffer.from(encodeWhole(packValue(value))));
       expect(node.form === "whole" && node.value.equals(value)).toBe(true);
     }),
+  );
+});
+
+test("a flag whose address cannot be read is named, with an example", () => {
+  expect(() => readZooKeeperFlag("master", "http://h")).toThrow(
+    expect.objectContaining({
+      code: "bad-flag",
+      message: 'Cannot read flag "master": Cannot read ZooKeeper address "http://h": the scheme must be zk',
+      obstacle: { flag: "master" },
+      fix: "write it like --master=zk://host1:2181,host2:2181/mesos",
+    }),
+  );
+});
+
+test("a contender's name is its prefix and a sequence, which may have run over, and nothing else", () => {
+  const names = ["n0000000002", "n-2147483648", "nx0000000001", "n0000000001x", "n000000001", "0n0000000001"];
+  expect(sortContenders(names, "n")).toEqual(["n-2147483648", "n0000000002"]);
+});
+
+test("all who watch a node are told, each once", () => {
+  const watches = new WatchRegistry();
+  const [first, second] = [() => undefined, () => undefined];
+  for (const watcher of [first, second, first]) watches.add("data", "/a", watcher);
+  expect([watches.take("changed", "/a"), watches.take("changed", "/a")]).toEqual([[first, second], []]);
+});
+
+test.each([
+  ["created", ["data", "exists"]],
+  ["changed", ["data", "exists"]],
+  ["deleted", ["data", "exists", "children"]],
+  ["children", ["children"]],
+] as const)("the event %s is for watches of %j", (type, told) => {
+  const watches = new WatchRegistry();
+  const heard: string[] = [];
+  for (const kind of ["data", "exists", "children"] as const) watches.add(kind, "/a", () => heard.push(kind));
+  for (const watcher of watches.take(type, "/a")) watcher({ type, path: "/a" });
+  expect(heard).toEqual(told);
+});
+
+test("nodes are made from above and removed from below, in whatever order they were read", () => {
+  const tree = (...paths: string[]) => new Map(paths.map((path) => [path, Buffer.of()]));
+  const changes = changesBetween(tree("/x/y", "/", "/x", "/x/y/z"), tree("/a/b", "/a", "/a/b/c"), "/");
+  expect(changes.map(({ op, path }) => `${op} ${path}`).join()).toBe(
+    "create /a,create /a/b,create /a/b/c,delete /x/y/z,delete /x/y,delete /x",
   );
 });

@@ -1,5 +1,6 @@
 /** How values stand in nodes. What one version has written, the next has to read. */
 import { randomBytes } from "node:crypto";
+import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import {
   cutIntoParts,
@@ -41,6 +42,8 @@ test.each([
   ["no parts", '\x02{"id":"a","count":0,"isGzip":false}'],
   ["more parts than we ever write", '\x02{"id":"a","count":257,"isGzip":false}'],
   ["an id that leads elsewhere", '\x02{"id":"../a","count":1,"isGzip":false}'],
+  ["an id that goes on elsewhere", '\x02{"id":"a/..","count":1,"isGzip":false}'],
+  ["no id", '\x02{"id":"","count":1,"isGzip":false}'],
   ["no JSON", "\x02{"],
   ["no gzip behind that mark", "\x01plain"],
 ])("a node with %s is given as it stands", (_what, text) => {
@@ -64,4 +67,14 @@ test.each([
 ])("a value that is %s is read without its mark", (_, value) => {
   const node = decodeNode(stored(value));
   expect(node.form === "whole" && node.value.equals(value)).toBe(true);
+});
+
+test("a few bytes that would unpack to more than 128 MiB are given as they stand", () => {
+  const node = Buffer.concat([
+    Buffer.of(1),
+    ...Array(128).fill(gzipSync(Buffer.alloc(2 ** 20))),
+    gzipSync("x"),
+  ]);
+  const read = decodeNode(node);
+  expect(read.form === "whole" && read.value.length).toBe(node.length);
 });

@@ -22,6 +22,7 @@ class Server {
   readonly heard: string[] = [];
   readonly ends: string[] = [];
   cut = (): void => undefined;
+  last: Buffer = Buffer.of();
   #lastNumber = 0;
 
   async connect(options: FrameConnectionOptions) {
@@ -36,6 +37,7 @@ class Server {
       closed: closed.promise,
       destroy: (why: string) => this.ends.push(why) && this.cut(),
       write: (frame: Buffer) => {
+        this.last = frame;
         this.#lastNumber = frame.readInt32BE(4);
         if (this.#lastNumber !== xid.ping) this.heard.push(wordsIn(frame));
         else if (this.is !== "silent") this.answer();
@@ -302,4 +304,109 @@ describe("a client", () => {
     ];
     expect(answers).toEqual([1, 1, 2].map((nodes) => [{ server: "a", nodes }]));
   });
+});
+
+describe("a request", () => {
+  const [path, data, anybody] = [
+    "/root/a",
+    Buffer.from("x"),
+    [{ permissions: 31, scheme: "world", id: "anyone" }],
+  ];
+  const making = (flags: number, bytes = data) =>
+    jute().string(path).buffer(bytes).int(1).int(31).string("world").string("anyone").int(flags);
+  const inMulti = (kind: number, body: JuteWriter) =>
+    Buffer.concat(
+      [jute().int(kind).bool(false).int(-1), body, jute().int(-1).bool(true).int(-1)].map((each) =>
+        each.finish(),
+      ),
+    );
+  const at = () => jute().string(path);
+
+  test.each<[string, (client: ZooKeeperClient) => Promise<unknown>, number, JuteWriter | Buffer]>([
+    ["create /a", (client) => client.create("/a", data), 1, making(0)],
+    ["create /a", (client) => client.create("/a", data, { mode: "ephemeral" }), 1, making(1)],
+    ["create /a", (client) => client.create("/a", data, { mode: "persistent-sequential" }), 1, making(2)],
+    ["create /a", (client) => client.create("/a", data, { mode: "ephemeral-sequential" }), 1, making(3)],
+    ["create /root/a", (client) => client.createRecursive("/a"), 1, making(0, Buffer.alloc(0))],
+    ["delete /a", (client) => client.delete("/a", 7), 2, at().int(7)],
+    ["look at /a", (client) => client.exists("/a", { watch: vi.fn() }), 3, at().bool(true)],
+    ["read /a", (client) => client.getData("/a", { watch: vi.fn() }), 4, at().bool(true)],
+    ["write /a", (client) => client.setData("/a", data, 7), 5, at().buffer(data).int(7)],
+    ["read the access list of /a", (client) => client.getAcl("/a"), 6, at()],
+    ["set the access list of /a", (client) => client.setAcl("/a", [], 7), 7, at().int(0).int(7)],
+    ["sync /a", (client) => client.sync("/a"), 9, at()],
+    ["list /a", (client) => client.getChildren("/a", { watch: vi.fn() }), 12, at().bool(true)],
+    [
+      "change /a",
+      (client) => client.multi([{ op: "create", path: "/a", data, acl: anybody }]),
+      14,
+      inMulti(1, making(0)),
+    ],
+    [
+      "change /a",
+      (client) => client.multi([{ op: "create", path: "/a", data, mode: "ephemeral" }]),
+      14,
+      inMulti(1, making(1)),
+    ],
+    [
+      "change /a",
+      (client) => client.multi([{ op: "delete", path: "/a", version: 0 }]),
+      14,
+      inMulti(2, at().int(0)),
+    ],
+    ["change /a", (client) => client.multi([{ op: "check", path: "/a" }]), 14, inMulti(13, at().int(-1))],
+  ])(
+    "to %s (%#) goes below the chroot in ZooKeeper's own form, and its refusal comes back",
+    async (action, ask, kind, body) => {
+      const { server, client } = await begin({}, { chroot: "/root//" });
+      const failure = ask(client).catch((error: unknown) => error);
+      server.answer(jute(), noAuth);
+      expect([server.last.readInt32BE(8), server.last.subarray(12)]).toEqual([
+        kind,
+        body instanceof JuteWriter ? body.finish() : body,
+      ]);
+      expect(await failure).toMatchObject({ reason: "NoAuth", action });
+    },
+  );
+
+  test("beyond those that may wait is refused", async () => {
+    const { client } = await begin({}, { maxOperations: 0 });
+    await expect(client.sync()).rejects.toMatchObject({ reason: "Busy" });
+  });
+
+  test("by a path that does not begin at the root is none", async () => {
+    await expect((await begin()).client.sync("a/b")).rejects.toThrow('"a/b" is no path');
+  });
+});
+
+test.each([
+  [600, 500],
+  [3_000, 2_000],
+  [60_000, 5_000],
+])("with a session of %i ms a server has %i ms to say hello", async (sessionTimeoutMs, connectTimeoutMs) => {
+  expect((await begin({}, { sessionTimeoutMs })).server.dials).toMatchObject([{ connectTimeoutMs }]);
+});
+
+test("watches are asked for again by five hundred in a request", async () => {
+  const { server, client } = await begin();
+  for (let left = 501; left > 0; left--)
+    await Promise.all([client.exists(`/${left}`, { watch: () => undefined }), server.answer(jute(), noNode)]);
+  server.heard.length = 0;
+  server.cut();
+  await pass(1_000);
+  expect(server.heard.map((words) => words.match(/root/g)?.length)).toEqual([500, 1]);
+});
+
+test("the answer to a ping proves no more than the oldest that is open", async () => {
+  const { server, client } = await begin({ is: "silent" });
+  await pass(8_000);
+  server.answer();
+  expect(client.lastAnsweredSentAt).toBe(4_000);
+});
+
+test("the removal of a tree fails with that of any of its nodes", async () => {
+  const { client } = await begin();
+  vi.spyOn(client, "getChildren").mockImplementation(async (path) => (path === "/a" ? ["b"] : []));
+  vi.spyOn(client, "delete").mockRejectedValueOnce(new Error("closed")).mockResolvedValue();
+  await expect(client.deleteRecursive("/a")).rejects.toThrow("closed");
 });

@@ -33,12 +33,39 @@ test("what is gone is passed over, and nothing else", () => {
   expect(giveUpIfRefused(serverError(-101, "read /a"))).toBe(false);
 });
 
-test("whoever is refused ends", () => {
+test.each([
+  [-102, "ZooKeeper does not permit it with these credentials"],
+  [-114, "the access list is not valid"],
+  [-115, "ZooKeeper refused the credentials"],
+  [-124, "ZooKeeper serves nobody without SASL, which this program does not speak"],
+])("whoever is refused by %i ends: %s", (number, state) => {
   vi.useFakeTimers({ toFake: ["setImmediate"] });
   try {
-    expect(giveUpIfRefused(serverError(-102, "read /a"))).toBe(true);
-    expect(() => vi.runAllTimers()).toThrow("does not permit it");
+    expect(giveUpIfRefused(serverError(number, "read /a"))).toBe(true);
+    expect(() => vi.runAllTimers()).toThrow(
+      expect.objectContaining({
+        code: "zookeeper-refused",
+        action: "read /a",
+        state,
+        fix: expect.stringContaining("zk://user:password@"),
+      }),
+    );
   } finally {
     vi.useRealTimers();
   }
+});
+
+test.each([
+  [-5, "MarshallingError"],
+  [-6, "Unimplemented"],
+  [-7, "OperationTimeout"],
+  [-8, "BadArguments"],
+  [-108, "NoChildrenForEphemerals"],
+  [-111, "NotEmpty"],
+  [-113, "InvalidCallback"],
+  [-119, "NotReadOnly"],
+  [-125, "QuotaExceeded"],
+])("the server's error %i is %s, which neither passes nor ends a daemon", (number, reason) => {
+  const error = serverError(number, "read /a");
+  expect([error.reason, isUnavailable(error), giveUpIfRefused(error)]).toEqual([reason, false, false]);
 });

@@ -1,6 +1,6 @@
 /** What a store asks of ZooKeeper and what it spares it, and what it makes of nodes that are odd. ZooKeeper is played. */
 import { randomBytes } from "node:crypto";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { giveUp } from "../../../src/base/give-up.ts";
 import { StoreConflict, StoreUnavailable } from "../../../src/scheduler/store.ts";
 import { RecentTransactions } from "../../../src/scheduler/zookeeper/recent-transactions.ts";
@@ -277,4 +277,50 @@ describe("where access lists keep the store out", () => {
     await expect(closed(...paths)[method](key)).rejects.toMatchObject({ reason: "NoAuth" });
     expect(giveUp).toHaveBeenCalledWith(expect.objectContaining({ code: "zookeeper-refused" }));
   });
+});
+
+test("each step of a commit waits for the one before it, and the commit for its last", async () => {
+  const tree = new PlayedClient(["/s", "/s/.parts", "/s/.parts/old", "/s/.parts/old/0"]);
+  tree.now = 600_000;
+  const { client, open } = tree.slowly();
+  const store = new ZooKeeperStore({ client, root: "/s" });
+  for (const operation of [put("/v/a/1", large), remove("/v/a/1")]) await store.commit([operation]);
+  expect([Math.max(...open), open.at(-1), [...tree.nodes.keys()]]).toEqual([1, 0, ["/", "/s", "/s/.parts"]]);
+});
+
+test("a large value has the version of its node, and is written though the sweep before it fails", async () => {
+  const { tree, store } = played();
+  vi.spyOn(tree, "getChildren").mockRejectedValueOnce(zooKeeperError("NoAuth"));
+  await store.commit([put("/a", large)]);
+  expect((await store.get("/a"))?.version).toBe(0);
+});
+
+test("a large value is replaced though its old parts cannot be listed", async () => {
+  const { tree, store } = played();
+  await store.commit([put("/a", large)]);
+  vi.spyOn(tree, "getChildren").mockRejectedValue(zooKeeperError("Timeout"));
+  await expect(store.commit([put("/a")])).resolves.toBeUndefined();
+});
+
+test("a folder is removed only while it is as it was seen: empty, and without a value", async () => {
+  const { tree, store } = played();
+  await store.commit([put("/v/a/1"), put("/v/b")]);
+  const removals = vi.spyOn(tree, "delete");
+  await store.commit([remove("/v/a/1")]);
+  expect(removals.mock.calls).toEqual([["/s/v/a", 0]]);
+});
+
+test("the values of one commit count together for what the servers keep", async () => {
+  const { store } = played();
+  const counted = vi.spyOn(RecentTransactions.prototype, "add");
+  onTestFinished(() => counted.mockRestore());
+  await store.commit([put("/a", "123"), put("/b", "12345")]);
+  expect(counted.mock.calls).toEqual([[8]]);
+});
+
+test("of a commit of many keys 512 are looked at at a time, each once", async () => {
+  const { client, open } = new PlayedClient().slowly();
+  const keys = Array.from({ length: 513 }, (_, at) => remove(`/k${at}`));
+  await new ZooKeeperStore({ client, root: "/s" }).commit(keys);
+  expect([Math.max(...open), open.length]).toEqual([512, 1 + 2 * 513]);
 });
