@@ -458,3 +458,13 @@ test("ports that are taken one after another cost one more try, not one for each
   node.refuses = (text) => (node.taken.add(`*:${portsIn(text).at(-1)}`) ? "reload" : undefined);
   expect(await round([app(1), app(2), app(3), app(4)])).toEqual(["refused", "1 2 3 4", "1 2 3"]);
 });
+
+test("no new app is blamed where HAProxy does not load the file without it either", async () => {
+  const { node, round } = played();
+  await round([app(1), app(2)]);
+  node.refuses = () => "load";
+  expect([await round([app(1), app(3)]), node.logged]).toEqual([
+    ["refused", "1 3", "1"],
+    [expect.stringContaining("could not load")],
+  ]);
+});

@@ -165,6 +165,7 @@ test.each([
       .mockRejectedValueOnce(new Error("down"));
     const { signal } = new AbortController();
     await Promise.allSettled([source.apps(), source.events(vi.fn(), signal)]);
+    expect(opened.mock.lastCall?.[0].signal).toBe(signal);
     const common = { credentials: "a:b", tls: "of masters", connectTimeoutMs: 2_000 };
     expect(asked.mock.lastCall).toEqual([
       { ...common, url: "https://m/v2/apps?embed=apps.tasks&view=routing&proxy=h%261", timeoutMs: ms },

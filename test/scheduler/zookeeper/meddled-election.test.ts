@@ -349,3 +349,16 @@ test("a leader whose whole folder is removed has lost at once", async () => {
   await notice();
   expect(told.slice(0, 2)).toEqual(["elected", "lost: our node was removed"]);
 });
+
+test("nobody leads before what others read of it is put right", async () => {
+  const { tree, told, start, notice } = contend();
+  tree.put(pathOf(0), "other", { ephemeralOwner: 9n });
+  await start();
+  tree.put(pathOf(1), "impostor", { version: 1 });
+  tree.nodes.delete(pathOf(0));
+  vi.spyOn(tree, "setData").mockRejectedValueOnce(zooKeeperError("Timeout"));
+  await notice();
+  expect(told).not.toContain("elected");
+  await pass(500);
+  expect([told.at(-1), String(tree.nodes.get(pathOf(1))?.data)]).toEqual(["elected", "us"]);
+});

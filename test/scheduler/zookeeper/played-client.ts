@@ -41,7 +41,7 @@ export class PlayedClient {
     return this as unknown as ZooKeeperClient;
   }
 
-  /** As `client`, but each answer takes a turn of the event loop. `open` has how many requests were open after each start and end. */
+  /** As `client`, but each answer takes a turn. `open`: how many requests were open after each start and end. */
   slowly(): { readonly client: ZooKeeperClient; readonly open: readonly number[] } {
     const open = [0];
     const count = (step: number) => open.push((open.at(-1) ?? 0) + step);
@@ -55,7 +55,7 @@ export class PlayedClient {
         return await own.apply(this, given);
       };
     };
-    return { client: new Proxy(this.client, { get }), open };
+    return { client: new Proxy<ZooKeeperClient>(this.client, { get }), open };
   }
 
   put(path: string, data: Uint8Array | string = "", more: Partial<Node> = {}): void {
