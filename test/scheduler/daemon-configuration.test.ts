@@ -302,3 +302,145 @@ test("a flag whose own name sounds like a denial is that flag, and another progr
   const { values } = readDaemonConfiguration(own, { argv: ["--disable_ha"], env: { OTHER_PORT: "1" } });
   expect(values).toMatchObject({ disable_ha: true, port: 5050 });
 });
+
+const none = undefined;
+test.each([
+  ["list", [" a , b,,c ", ""], [["a", "b", "c"], []]],
+  ["boolean", [" FALSE\n"], [false]],
+  ["integer", [" 12\n", "x1", "1x", "-1", "1.5", ""], [12, none, none, none, none, none]],
+  ["integer", ["9".repeat(15), "9".repeat(16)], [999_999_999_999_999, none]],
+  ["port", [" 80\n", "-1", "1.5", "", "000080"], [80, none, none, none, none]],
+  ["number", [" 10.25\n", "-1", "1x", ".5", "1.", ""], [10.25, none, none, none, none, none]],
+  ["duration", [" 10.25 secs\n", "-1secs", "1secs!", "1"], [10_250, none, none, none]],
+  ["duration", ["2000000ns", "3000us", "4ms", "2mins"], [2, 3, 4, 120_000]],
+  ["duration", ["2hrs", "2days", "2weeks"], [7_200_000, 172_800_000, 1_209_600_000]],
+  ["bytes", ["3B", "3KB", "3MB", "3GB", "3TB"], [3, 3_072, 3_145_728, 3_221_225_472, 3_298_534_883_328]],
+] as const)("a %s is all of the text but for blanks around it: %j", (kind, texts, values) => {
+  expect(texts.map((text) => flagKinds[kind].read(text))).toEqual(values);
+});
+
+test.each(Object.entries(flagKinds))("the example of a %s is one", (_, { read: of, example }) => {
+  expect(of(example)).toBeDefined();
+});
+
+describe("a line of /etc/default", () => {
+  const parse = (line: string) => parseDefaultFile("f", line.replaceAll("ETC", etc), new Map([["Old", "o"]]));
+
+  test.each([
+    ["  export \t _a1=x \r", ["x"]],
+    [" \t\n  # A=1\nexport  A  b_1", []],
+    ["A=", [""]],
+    ["A=x;", ["x"]],
+    ["A=x # y", ["x"]],
+    [String.raw`A=a\ b'$Old c'`, ["a b$Old c"]],
+    [`A=\${Old}x$Old/$None\nB="\${Old}x$Old/$None$A"`, ["oxo/", "oxo/oxo/"]],
+    [String.raw`A="\\ \n"`, [String.raw`\ \n`]],
+    ["A=`cat ETC/zk`-` cat  ETC/zk `-$(cat ETC/zk)-$( cat  ETC/zk )", ["z-z-z-z"]],
+    ['A="`cat ETC/zk`-` cat  ETC/zk `-$(cat ETC/zk)-$( cat  ETC/zk )"', ["z-z-z-z"]],
+    [`A=$(cat "ETC/zk")$(cat 'ETC/zk')$(cat "ETC/it's")`, ["zzi"]],
+  ])("%j gives %j, as in sh", (line, values) => {
+    write("zk", "z\n");
+    write("it's", "i\n");
+    expect(parse(line).map(({ value }) => value)).toEqual(values);
+  });
+
+  test.each([
+    ...["local A=1", "1A=1", "export", "exportA", "unexport A", "export A; run"].map((line) => [
+      line,
+      "it is no assignment NAME=value",
+    ]),
+    ["A=token run # it", '"run # it" follows the value'],
+    ...["|b", "&b", "<b", ">b", "(b", "'b", "$(cat )"].map((rest) => [
+      `A=a${rest}`,
+      `"${rest}" is more than a value`,
+    ]),
+  ])("%j is refused: %s", (line, state) => {
+    expect(failure(() => parse(` ${line} `))).toMatchObject({
+      message: `Cannot read "${line}": ${state}`,
+      why: expect.stringContaining("read, not run"),
+    });
+  });
+
+  test.each(["HTTP_CREDENTIALS", "PASS", "a_secret", "TOKEN"])(
+    "that is refused hides the value of %s",
+    (name) => {
+      expect(failure(() => parse(`${name}=a=b c`)).message).toBe(
+        `Cannot read "${name}=…": it is more than a value`,
+      );
+    },
+  );
+
+  test("that names a missing file is refused with its place", () => {
+    expect(failure(() => parse("\n A=$(cat ETC/none)"))).toMatchObject({
+      code: "missing-file",
+      message: `Cannot read "A=$(cat ${etc}/none)": the file "${etc}/none" cannot be read`,
+      span: { file: "f", line: 2 },
+    });
+  });
+
+  test.each([
+    ["MESOS_PORT=many", { code: "bad-flag", why: "port: port to listen on" }],
+    ["ZK=file:///none", { code: "missing-file" }],
+    ["MESOS_ACLS=x", { code: "unknown-flag", why: expect.stringContaining("in silence") }],
+  ])("%s is pointed at by its error", (line, error) => {
+    write("default/mesos", `\n${line}\n`);
+    expect(failure(read)).toMatchObject({ ...error, span: { file: `${etc}/default/mesos`, line: 2 } });
+  });
+
+  test("that is empty, or another program's, changes nothing and is not warned of", () => {
+    write("default/mesos-master", "IP=\nULIMIT=1\nMY_MESOS_PORT=1\n");
+    expect(read()).toMatchObject({ values: { ip: "0.0.0.0", port: 5050 }, warnings: [] });
+  });
+});
+
+test.each([
+  [["--zk=a=b\nc"], { zk: "a=b\nc" }],
+  [["--zk", "-a--b"], { zk: "-a--b" }],
+  [["--zk=a", "--zk="], { zk: "" }],
+  [["--zk=my-file:///none", "--attributes=rack:a/b"], { zk: "my-file:///none", attributes: "rack:a/b" }],
+])("%j is taken as it is written", (argv, values) => {
+  expect(read(argv).values).toMatchObject(values);
+});
+
+test.each([
+  ["x--port=1", "it is no --flag"],
+  ["--=1", "it is no --flag"],
+  ["--xno-checkpoint", 'there is no flag "xno-checkpoint"'],
+])("%s is refused: %s", (word, state) => expect(() => read([word])).toThrow(state));
+
+test.each([
+  ...["acls", "authenticate", "credential", "credentials", "http_credentials"].map((flag) => [flag, "role"]),
+  ...["http_authenticators", "http_framework_authenticators", "ssl_key_file"].map((flag) => [flag, "role"]),
+  ...["no_acls", "acls_too"].map((flag) => [flag, "original"]),
+])("who asks for %s is led to the %s", (flag, word) => {
+  const sources = { argv: [`--${flag}=x`], env: {} };
+  expect(failure(() => readDaemonConfiguration({ ...spec, unsupported: [flag] }, sources)).fix).toContain(
+    word,
+  );
+});
+
+test("in a folder of flags what editors and packages leave is passed over, and each flag knows its file", () => {
+  for (const name of [".port.swp", "port~", "port.dpkg-old", "port.ucf-dist"])
+    write(`mesos-master/${name}`, "1");
+  write("mesos-master/attributes/rack", "r");
+  write("mesos-master/?no-checkpoint", "");
+  write("mesos/zk", "z");
+  const { values, files } = read(["--ip=1"], { MESOS_CHECKPOINT: "true" });
+  expect(values).toMatchObject({ port: 5050, checkpoint: false });
+  expect(Object.fromEntries(files)).toEqual({
+    attributes: `${etc}/mesos-master/attributes`,
+    checkpoint: `${etc}/mesos-master/?no-checkpoint`,
+    zk: `${etc}/mesos/zk`,
+  });
+});
+
+test.each(["port.old", "po~rt", "x?checkpoint"])("a file %s among the flags is refused", (name) => {
+  write(`mesos-master/${name}`, "1");
+  expect(read).toThrow(`there is no flag "${name}"`);
+});
+
+test("help begins with the daemon, and shows how a boolean is denied", () => {
+  expect(daemonHelp(spec)).toMatch(
+    /^Usage: mesos-master \[--flag=value …\]\n\nA master\.\n.* --\[no-\]checkpoint\n/s,
+  );
+});

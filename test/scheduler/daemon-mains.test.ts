@@ -1,9 +1,11 @@
 /** How flags put a daemon together, and what is closed at its end. The daemons and ZooKeeper are played. */
+
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { HostTls } from "../../src/scheduler/host-tls.ts";
 import { lockFolder } from "../../src/scheduler/lock-folder.ts";
 import { marathonMain } from "../../src/scheduler/marathon/main.ts";
 import { runMarathon } from "../../src/scheduler/marathon/marathon.ts";
@@ -323,3 +325,32 @@ test.each([
     });
   },
 );
+
+test("Marathon comes to both ZooKeepers with their own passwords and its certificate, and stores only while it stands", async () => {
+  const tls = { masters: "masters" } as unknown as HostTls;
+  vi.spyOn(HostTls, "in").mockImplementation((folder) => (folder === "/tls" ? tls : undefined));
+  const words =
+    "--master=zk://a:b@y:1/mesos --zk=zk://c:d@z:2/apps --zk_session_timeout=7 --tls_dir=/tls --http_port=3";
+  const { options, stop } = await started(marathonMain, runMarathon, words);
+  const [leadership, watcher] = [options.leadership("me:3"), { elected: vi.fn(), deposed: vi.fn() }];
+  const both = { tls: "masters", log: expect.any(Function) };
+  expect(options).toMatchObject({ port: 3, tls, log: both.log });
+  expect(vi.mocked(ZooKeeperClient.open).mock.calls).toMatchObject([
+    [{ ...both, servers: [{ host: "y", port: 1 }], chroot: "/mesos", auth: { credentials: "a:b" } }],
+    [
+      {
+        ...both,
+        servers: [{ host: "z", port: 2 }],
+        chroot: "/apps",
+        auth: { credentials: "c:d" },
+        sessionTimeoutMs: 7,
+      },
+    ],
+  ]);
+  await expect(options.store.commit(put)).rejects.toThrow("does not lead");
+  leadership.stand(watcher);
+  expect(election()).toMatchObject({ path: "/leader", prefix: "member_", content: "me:3", log: both.log });
+  election()?.onLost("why");
+  expect(watcher.deposed.mock.calls).toEqual([["why"]]);
+  await stop();
+});

@@ -1,3 +1,5 @@
+import { writeFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { describe, expect, test } from "vitest";
 import { readDaemonConfiguration } from "../../src/scheduler/daemon-configuration.ts";
 import type { DaemonSpec, FlagSet } from "../../src/scheduler/daemon-spec.ts";
@@ -15,6 +17,7 @@ import {
   masterInfo,
 } from "../../src/scheduler/mesos/protocol/master-info.ts";
 import { parseZooKeeperAddress } from "../../src/scheduler/zookeeper/connect-string.ts";
+import { testFolder } from "./disk-watch.ts";
 
 const read = <Flags extends FlagSet>(spec: DaemonSpec<Flags>, argv: readonly string[]) =>
   readDaemonConfiguration(spec, { argv, env: {}, etc: "/nonexistent" });
@@ -84,7 +87,80 @@ describe("marathon's flags", () => {
     },
   );
 
+  test("each reaches its own option", () => {
+    const words = `http_address=10.0.0.1 http_port=1 access_control_allow_origin=http://ui mesos_user=ann framework_name=f
+      mesos_role=web failover_timeout=2 webui_url=http://proxy decline_offer_duration=3 task_launch_timeout=4
+      reconciliation_interval=5 drain_time=6 max_running_deployments=7 deployment_deadline=8 deployment_max_failures=9
+      zk_max_versions=10 local_port_min=11 local_port_max=12 default_network_name=net zk=zk://u:pw@z/m
+      zk_session_timeout=13 http_realm=r http_credentials=u:p`;
+    expect(options(...words.split(/\s+/).map((word) => `--${word}`))).toEqual({
+      bindIp: "10.0.0.1",
+      port: 1,
+      hostname: hostname(),
+      pages: { hosts: [hostname(), hostname()], readers: ["http://ui"] },
+      framework: {
+        user: "ann",
+        name: "f",
+        role: "web",
+        failover_timeout: 2,
+        checkpoint: true,
+        webui_url: "http://proxy",
+        capabilities: [{ type: "PARTITION_AWARE" }, { type: "TASK_KILLING_STATE" }],
+      },
+      httpCredentials: { user: "u", password: "p", realm: "r" },
+      settings: {
+        declineMs: 3,
+        launchTimeoutMs: 4,
+        reconcileIntervalMs: 5,
+        drainMs: 6,
+        maxRunningDeployments: 7,
+        deadlineSeconds: 8,
+        maxFailures: 9,
+        maxVersions: 10,
+        servicePortMin: 11,
+        servicePortMax: 12,
+        role: "web",
+        defaultNetworkName: "net",
+      },
+      info: {
+        marathonConfig: expect.objectContaining({ mesos_user: "ann" }),
+        zookeeperConfig: { zk: "zk://…@z/m", zk_session_timeout: 13 },
+        httpConfig: { http_port: 1 },
+        acceptsCallbacks: true,
+        callbackUrls: [],
+      },
+    });
+  });
+
+  test("the secret for Mesos may stand in a file, unless a flag says it", () => {
+    const file = `${testFolder()}/secret`;
+    writeFileSync(file, "filed\n");
+    const argv = ["", "_principal=p", `_secret_file=${file}`].map((end) => `--mesos_authentication${end}`);
+    expect(options(...argv).mesosCredentials).toBe("p:filed");
+    expect(options(...argv, "--mesos_authentication_secret=said").mesosCredentials).toBe("p:said");
+  });
+
+  test.each([
+    ...[":pw", "ann:", ":a:b"].map((text) => [
+      `--http_credentials=${text}`,
+      "no user:password",
+      "--http_credentials=USER:PASSWORD",
+    ]),
+    [
+      "--local_port_min=20001",
+      "20001 is above local_port_max, 20000",
+      "--local_port_min=10000 --local_port_max=20000",
+    ],
+    ["--default_accepted_resource_roles=a,b", `"a"`, "--mesos_role=a"],
+    ["--http_endpoints=xhttp://a,b", `"xhttp://a"`, "--http_endpoints=http://HOST:PORT/PATH"],
+  ])("%s is refused with what to write", (word, state, fix) => {
+    expect(() => options(word)).toThrow(
+      expect.objectContaining({ message: expect.stringContaining(state), fix }),
+    );
+  });
+
   test("a master without a host is refused", () => {
+    expect(() => detectorOf("file:///m")).toThrow('"file:///m" is no address');
     expect(() => detectorOf("http://")).toThrow('"http://" is no address');
   });
 });

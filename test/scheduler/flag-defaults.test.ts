@@ -1,8 +1,9 @@
 /** Defaults of flags are written as the originals show them, from the settings that hold without any flag. */
+
 import { expect, test } from "vitest";
 import type { FlagSet } from "../../src/scheduler/daemon-spec.ts";
 import { durationText, flagKinds } from "../../src/scheduler/flag-kinds.ts";
-import { marathonFlags } from "../../src/scheduler/marathon/flags.ts";
+import { marathonFlags, marathonSpec } from "../../src/scheduler/marathon/flags.ts";
 import { agentFlags } from "../../src/scheduler/mesos/agent/flags.ts";
 import { masterFlags } from "../../src/scheduler/mesos/master/flags.ts";
 
@@ -21,4 +22,11 @@ test("every flag, what it takes and what holds without it", async () => {
       ),
   );
   await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot("../golden/flags.txt");
+});
+
+test("where Marathon looks for its flags, and which of the original's it passes over, warns of or refuses", async () => {
+  const { flags: _flags, summary: _summary, ...rest } = marathonSpec;
+  await expect(`${JSON.stringify(rest, undefined, 1)}\n`).toMatchFileSnapshot(
+    "../golden/marathon/other-flags.txt",
+  );
 });

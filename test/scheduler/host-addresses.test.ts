@@ -96,3 +96,18 @@ test("name servers are asked once for all who ask at a time, again after 5 s, an
 test("the machine's own table of hosts is asked unless something else is given", async () => {
   expect(await new HostAddresses().find("localhost")).toMatch(/^(127\.0\.0\.1|::1)$/);
 });
+
+test("a new name is waited for three seconds, a known one for one, and by the first who asks alone", async () => {
+  const resolve = vi.fn(() => new Promise<readonly LookupAddress[]>(() => undefined));
+  resolve.mockResolvedValueOnce(at("10.0.0.1"));
+  const hosts = new HostAddresses({ freshMs: 0, resolve });
+  await hosts.find("known");
+  const done: string[] = [];
+  for (const host of ["new", "known", "known"]) void hosts.find(host).then(() => done.push(host));
+  const counts: number[] = [];
+  for (const ms of [0, 999, 1, 1_999, 1]) {
+    await vi.advanceTimersByTimeAsync(ms);
+    counts.push(done.length);
+  }
+  expect(counts).toEqual([1, 1, 2, 2, 3]);
+});

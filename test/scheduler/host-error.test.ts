@@ -49,3 +49,25 @@ test("anything else stays as it is", () => {
   for (const error of [new Error("x"), thrown("ECONNRESET", { syscall: "read" }), "text"])
     expect(hostError(error)).toBe(error);
 });
+
+test.each<[string, object, string, string]>([
+  ["EADDRINUSE", listen, "port-in-use", 'ss -ltnp "sport = :5050"'],
+  ["EADDRNOTAVAIL", { ...listen, syscall: "bind" }, "bad-flag", "ip address"],
+  ["EACCES", listen, "bad-flag", "from 1024 on"],
+  ["ENOTFOUND", { syscall: "getaddrinfo" }, "bad-flag", "ip address"],
+  ["EACCES", {}, "unusable-folder", "to the daemon's user"],
+  ["EDQUOT", {}, "unusable-folder", "quota"],
+  ["EMFILE", {}, "unusable-folder", "LimitNOFILE="],
+  ["ELOOP", {}, "unusable-folder", "circle of links"],
+  ["ENOSPC", {}, "unusable-folder", "df -h"],
+  ["ENOTDIR", {}, "unusable-folder", "a folder"],
+  ["EPERM", {}, "unusable-folder", "as root"],
+  ["EROFS", {}, "unusable-folder", "can be written to"],
+])("%s of %j is a %s, and its fix says %s", (name, more, code, fix) => {
+  const cause = thrown(name, more);
+  expect(hostError(cause)).toMatchObject({ code, fix: expect.stringContaining(fix), cause });
+});
+
+test("a port that is taken is named for doctor", () => {
+  expect(hostError(thrown("EADDRINUSE", listen))).toMatchObject({ obstacle: { port: 5050 } });
+});

@@ -131,3 +131,22 @@ describe("an open connection", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 });
+
+test("an empty tls_dir means plain text, and one without certificates says what makes them", () => {
+  expect([HostTls.in(""), HostTls.in(undefined), new HostTls(folder).usersFile]).toEqual([
+    undefined,
+    undefined,
+    `${folder}/users`,
+  ]);
+  expect(() => HostTls.in(join(folder, "none"))).toThrow(
+    expect.objectContaining({
+      why: expect.stringContaining("ca.pem"),
+      fix: "provision INVENTORY --tags certificates,zookeeper",
+    }),
+  );
+});
+
+test("kept connections check their peer as others do, and resume no session, which would go unchecked", () => {
+  const { masters } = new HostTls(folder);
+  expect(masters.agent(5).options).toMatchObject({ ...masters.options(), maxCachedSessions: 0 });
+});

@@ -1,4 +1,4 @@
-import { chmod, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { chmod, chown, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
@@ -11,6 +11,7 @@ import { KeyIndex } from "../../src/scheduler/key-index.ts";
 import { lastAtMost } from "../../src/scheduler/last-at-most.ts";
 import { lockFolder } from "../../src/scheduler/lock-folder.ts";
 import { makeOwnFolder } from "../../src/scheduler/own-folder.ts";
+import { because } from "../support/because.ts";
 import { errno } from "../support/errno.ts";
 import { testStoreContract } from "../support/store-contract.ts";
 import { openIn, syncsIn } from "./disk-watch.ts";
@@ -373,5 +374,64 @@ test.each([
       return "written";
     }).catch(({ message }: Error) => message);
     expect([sizes, ended, await held()]).toEqual([wanted, end, heldAfter]);
+  },
+);
+
+test.each([1, 2])(
+  "a damaged journal says how to go on, whatever kind of record follows the damage (%i)",
+  (op) => {
+    const record = encodeRecord([op === 1 ? { ...put("/a", "1"), version: 0 } : { op: "delete", key: "/a" }]);
+    const [magic, bad] = [Buffer.from("PRVJRNL1"), record.with(4, 255 - (record[4] ?? 0))];
+    const fix = expect.stringContaining("mv j j.damaged");
+    expect(() => decodeJournal(Buffer.concat([magic, Buffer.of(9), record]), "j")).toThrow(
+      expect.objectContaining({ code: "unusable-folder", action: 'read "j"', why: expect.any(String), fix }),
+    );
+    expect(decodeJournal(Buffer.concat([magic, bad, bad]), "j")).toEqual({ entries: [], wholeBytes: 8 });
+  },
+);
+
+test("a journal that is written anew keeps its only key, with the version that a conflict names", async () => {
+  const options = { folder: await newFolder(), compactFromBytes: 1 };
+  const store = await open(options);
+  for (const value of "123") await store.commit([put("/a", value)]);
+  const again = await reopen(store, options);
+  const over = (key: string, version: number) => again.commit([{ ...put(key, ""), version }]);
+  await expect(over("/a", 1)).rejects.toThrow('"/a" is at version 2, not at 1');
+  await expect(over("/b", 0)).rejects.toThrow('"/b" is at version none, not at 0');
+  await over("/b", -1);
+  await expect(over("/b", -1)).rejects.toThrow('"/b" is at version 0, not at -1');
+  await expect(over("", -1)).rejects.toThrow(TypeError);
+});
+
+test("a folder that cannot be had is refused with what to do", async () => {
+  const folder = await newFolder();
+  await lockFolder(folder);
+  await expect(lockFolder(folder)).rejects.toMatchObject({
+    code: "unusable-folder",
+    message: `Cannot use "${folder}": process ${process.pid} uses it`,
+    fix: expect.stringContaining(`(kill ${process.pid})`),
+  });
+  await chmod(folder, 0o702);
+  expect(() => makeOwnFolder(folder, { flag: "--work_dir", mode: 0o700 })).toThrow(
+    expect.objectContaining({
+      code: "bad-flag",
+      why: expect.any(String),
+      fix: expect.stringMatching(/^--work_dir with/),
+    }),
+  );
+});
+
+test("a name that has had its turn waits behind the others of its owner, with all that it has", () => {
+  const queue = new FairQueue<string>();
+  for (const item of ["x1", "y1", "x2", "y2"]) queue.push("a", item.charAt(0), item);
+  expect(Array.from({ length: 4 }, () => queue.shift())).toEqual(["x1", "y1", "x2", "y2"]);
+});
+
+test.skipIf(because(process.getuid?.() === 0 ? undefined : "only root gives a folder away"))(
+  "state is not kept in a folder of somebody else",
+  async () => {
+    const folder = await newFolder();
+    await chown(folder, 4_321, 4_321);
+    expect(() => makeOwnFolder(folder, { flag: "--work_dir", mode: 0o700 })).toThrow("the user 4321");
   },
 );

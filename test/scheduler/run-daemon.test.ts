@@ -144,3 +144,18 @@ test("a daemon that works tells its watch so every 5 s, which gives it a minute"
   vi.advanceTimersByTime(5_000);
   expect([...missed]).toEqual([0, 0]);
 });
+
+test("closing is waited for eight seconds, and SIGUSR2 ends nothing", async () => {
+  vi.useFakeTimers();
+  void untilEnded("d", async ({ onEnd }) => onEnd(() => new Promise(() => undefined))).then(() =>
+    closed.push("ended"),
+  );
+  for (const signal of ["SIGUSR2", "SIGTERM"]) listeners.get(signal)?.(signal);
+  await vi.advanceTimersByTimeAsync(7_999);
+  expect([closed, said[0]]).toEqual([
+    [],
+    expect.stringMatching(/^\S+Z SIGUSR2 has no effect here: SIGTERM ends d\n$/),
+  ]);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(closed).toEqual(["ended"]);
+});

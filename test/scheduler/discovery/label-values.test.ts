@@ -11,7 +11,8 @@ import {
   readPaths,
 } from "../../../src/scheduler/discovery/label-values.ts";
 import type { Problem } from "../../../src/scheduler/discovery/problem.ts";
-import { readHost } from "../../../src/scheduler/host-names.ts";
+import { firstLabelOf, namesAskedBy, readHost } from "../../../src/scheduler/host-names.ts";
+import { readFlag } from "../../../src/scheduler/label-flag.ts";
 import { testFolder } from "../disk-watch.ts";
 
 test.each([
@@ -134,4 +135,40 @@ test.each([
   const app = { id: "/".padEnd(idLength, "a"), labels: {}, ports, hasHealthChecks: false, instances: [] };
   const problems: Problem[] = [];
   expect([appPorts([app], {}, problems).length, problems.map(({ what }) => what)]).toEqual([served, told]);
+});
+
+test.each([
+  ["Ab.Cd.e.:65535", "ab.cd.e"],
+  ["a.org.", "a.org"],
+  ["a_b-c.org:8", "a_b-c.org"],
+  ["*.Bücher.org", "*.xn--bcher-kva.org"],
+  ...[
+    "a.org:123456",
+    "a.org:",
+    "-a.org",
+    "a-.org",
+    "a.org-",
+    "a..org",
+    "*a.org",
+    "a.org\nb",
+    "",
+    `*.${"a".repeat(252)}`,
+  ].map((text): [string, undefined] => [text, undefined]),
+])("the host %j is %j", (text, host) => expect(readHost(text)).toBe(host));
+
+test.each([
+  ["true,t,yes,y,on,1, TRUE ", true],
+  ["false,f,no,n,off,0, Off ", false],
+  [",2,tr,none", undefined],
+])("each of %j in a label is %s", (words, flag) => {
+  for (const word of words.split(",")) expect(readFlag(word), word).toBe(flag);
+});
+
+test("an app asks for names by the labels of its ports' hosts alone, and has one by its id", () => {
+  const others = { X_HAPROXY_0_VHOST: "x", HAPROXY_0_VHOSTS: "y", HAPROXY__VHOST: "z" };
+  expect(namesAskedBy({ ...others, HAPROXY_10_VHOST: "a, b", HAPROXY_10_PATH: " " })).toEqual([
+    { host: "a", path: "/" },
+    { host: "b", path: "/" },
+  ]);
+  expect(firstLabelOf("/a.b/c/d.e")).toBe("d-e-c-a-b");
 });

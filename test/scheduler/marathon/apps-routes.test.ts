@@ -1,9 +1,12 @@
 /** What requests about apps and their tasks ask of the core, and how they are answered; in both interfaces. */
+
 import { describe, expect, test, vi } from "vitest";
 import { warningHeaders } from "../../../src/scheduler/marathon/api/api-context.ts";
 import { Proxies } from "../../../src/scheduler/marathon/api/proxies.ts";
+import { taskText } from "../../../src/scheduler/marathon/api/task-json.ts";
 import { maxAppsAtOnce } from "../../../src/scheduler/marathon/model/bounds.ts";
 import { interfaceOf, place } from "./support/asking.ts";
+import { appOf, failureOf, inPlace, instanceOf, released, stateOf, v } from "./support/scene.ts";
 import { World } from "./support/world.ts";
 
 function shop(): World {
@@ -290,6 +293,15 @@ describe("tasks are listed", () => {
     expect((await listening().ask(`GET ${path}`, undefined, "text/plain")).body).toBe(text);
   });
 
+  test("as text in the order of their places, and by their hosts where there is no port", async () => {
+    const world = shop();
+    place(world, "/s/www", "0", { hostPorts: [31_009, 31_008] });
+    place(world, "/db", "0", { host: "h0", hostPorts: [] });
+    expect((await interfaceOf(world).ask("GET /v2/tasks", undefined, "text/plain")).body).toBe(
+      "db\t \th0\th1\t\ns_www\t10001\th1:31000\th1:31002\th1:31009\th2:31004\t\ns_www\t10002\th1:31001\th1:31008\t\n",
+    );
+  });
+
   test("as endpoints by host and then by id", async () => {
     const world = shop();
     place(world, "/s/www", "0", { host: "h3", hostPorts: [] });
@@ -350,5 +362,180 @@ describe("a proxy that says its name", () => {
     world.state = { ...world.state, unserved: new Map([["d", 0]]) };
     expect(await asks("view=routing&proxy=p")).toMatchObject({ wantsReceipt: true });
     expect(await asks("view=routing")).not.toHaveProperty("wantsReceipt");
+  });
+});
+
+const odd = { id: "db", instances: 1, cmd: "x", odd: 1 };
+test.each<[string, unknown]>([
+  ["POST /v2/apps", odd],
+  ["PUT /v2/apps/db", odd],
+  ["PUT /v2/apps/s/*", odd],
+  ["PUT /v2/apps", [odd]],
+  ["PUT /v2/plan", [odd]],
+  ["PUT /v2/groups/s", { apps: [odd] }],
+  ["PUT /v2/groups/s?dryRun=true", { apps: [odd] }],
+  ["PATCH /v2/groups/s", { enforceRole: true, apps: [odd] }],
+  ["POST /v1/apps/start", odd],
+  ["POST /v1/apps/scale", odd],
+])("%s warns of what it has passed over, and then of what the core says", async (line, body) => {
+  const { headers } = await interfaceOf(shop(), { run: async () => ({ warnings: ["core"] }) }).ask(
+    line,
+    body,
+  );
+  expect(headers?.["Warning"]).toEqual([expect.stringContaining("odd"), '299 marathon "core"']);
+});
+
+test("a warning is one quoted line of ASCII, of 300 characters at most, and the twenty-first is counted", () => {
+  expect(warningHeaders(['"ä\\\n"~', "x".repeat(301)], {})).toEqual({
+    Warning: [String.raw`299 marathon "\"?\\?\"~"`, `299 marathon "${"x".repeat(300)}"`],
+  });
+  expect(warningHeaders(Array(21).fill("odd"), {})["Warning"]).toHaveLength(21);
+});
+
+test.each<[string, unknown]>([
+  ["POST /v2/tasks/keep", { ids: [] }],
+  ["POST /v1/apps/stop", { id: "db" }],
+  ["POST /v1/tasks/kill?appId=db", undefined],
+  ["POST /v2/eventSubscriptions?callbackUrl=http://h/", undefined],
+  ["DELETE /v2/queue/waiting/delay", undefined],
+])("%s fails where its command does", async (line, body) => {
+  const world = shop();
+  world.create({ id: "waiting", cmd: "x" });
+  const { ask } = interfaceOf(world, { run: () => Promise.reject(new Error("not stored")) });
+  await expect(ask(line, body)).rejects.toThrow("not stored");
+});
+
+test("a new app is answered with its place and its deployment, and as one without tasks", async () => {
+  const counts = { tasksStaged: 0, tasksRunning: 0, tasksHealthy: 0, tasksUnhealthy: 0 };
+  const { ask } = listening();
+  expect(await ask("POST /v2/apps", { id: "db", cmd: "x" })).toMatchObject({
+    headers: { Location: "/db", "Marathon-Deployment-Id": "d" },
+    body: { id: "/db", ...counts, deployments: [{ id: "d" }], tasks: [] },
+  });
+  expect(await ask("POST /v2/groups/s", { id: "n" })).toMatchObject({
+    headers: { Location: "/s/n", "Marathon-Deployment-Id": "d" },
+  });
+});
+
+test.each([
+  "GET /v2/apps/db?embed=app.waitsFor",
+  "GET /v2/apps/db/versions?embed=givenUp",
+  "GET /v2/apps/db/versions/2026-01-01T00:00:00.001Z",
+  "GET /v2/apps/db/tasks",
+  "GET /v2/apps?view=routing&proxy=p&served=true",
+  "DELETE /v2/apps/db/tasks",
+  "DELETE /v2/apps/db/tasks/db.1?no_dryRun=true&dryRuns=true",
+  "POST /v1/tasks/kill?appId=db",
+  "GET /v1/endpoints",
+  "GET /v2/groups/s/apps",
+  "GET /v2/groups/s/versions/2026-01-01T00:00:00.000Z",
+  "GET /v2/deployments/d/end",
+  "GET /v2/eventSubscriptions",
+  "POST /v2/eventSubscriptions?callbackUrl=http://h/",
+  "GET /v2/pods::status",
+  "GET /v2/pods/::status",
+  "GET /metrics",
+])("%s is answered with 200, as JSON and as text", async (line) => {
+  for (const accept of ["application/json", "text/plain"])
+    expect((await listening().ask(line, undefined, accept)).status).toBe(200);
+});
+
+test("the audit log names 250 apps of a request at most", async () => {
+  const ids = Array.from({ length: 251 }, (_, at) => `a${at}.1`);
+  expect((await listening().ask("POST /v2/tasks/keep", { ids })).noted.about).toHaveLength(250);
+});
+
+describe("an app with a past", () => {
+  const first = appOf({ healthChecks: [{}], ports: [10_001, 10_002] });
+  const [second, scaled] = [released(first, 2), inPlace(released(first, 2), 4, { instances: 3 })];
+  const askOf = async (line: string, ...scene: Parameters<typeof stateOf>) =>
+    (await interfaceOf(Object.assign(new World(), { state: stateOf(...scene) })).ask(line)).body;
+
+  test("lists its versions, the newest first", async () => {
+    expect(await askOf("GET /v2/apps/web/versions", [first, second])).toEqual({ versions: [v(2), v(1)] });
+  });
+
+  test("counts its tasks by their configuration, and by when they were launched", async () => {
+    const tasks = [first, second, second, scaled].map((app, at) => instanceOf(app, `${at}`));
+    const running = (count: number) => ({ stats: { counts: { running: count } } });
+    expect(await askOf("GET /v2/apps/web?embed=app.taskStats", [first, second, scaled], tasks)).toMatchObject(
+      {
+        app: {
+          taskStats: {
+            startedAfterLastScaling: running(1),
+            withLatestConfig: running(3),
+            withOutdatedConfig: running(1),
+            totalSummary: running(4),
+          },
+        },
+      },
+    );
+  });
+
+  test("shows each time of a task and of its check, and its service ports as they are now", () => {
+    const times = { firstSuccess: 2, lastSuccess: 3, lastFailure: 4 };
+    const health = [undefined, { alive: true, consecutiveFailures: 5, lastFailureCause: "why", ...times }];
+    const looks = {
+      stagedAt: 0,
+      startedAt: 1,
+      host: "h",
+      role: "r",
+      ipAddresses: ["10.0.0.1"],
+      hostPorts: [null, 7],
+    };
+    const task = instanceOf(scaled, "1", { ...looks, checks: { health } });
+    const shown = (app: typeof first) => JSON.parse(JSON.stringify(taskText(stateOf([app], [task]), task)));
+    const at = (ms: number) => `1970-01-01T00:00:00.00${ms}Z`;
+    expect(shown(scaled)).toEqual({
+      ...{
+        id: "web.1",
+        appId: "/web",
+        host: "h",
+        slaveId: "a1",
+        role: "r",
+        version: v(4),
+        state: "TASK_RUNNING",
+      },
+      ...{ ports: [7], servicePorts: [10_001, 10_002], localVolumes: [], stagedAt: at(0), startedAt: at(1) },
+      ipAddresses: [{ ipAddress: "10.0.0.1", protocol: "IPv4" }],
+      healthCheckResults: [
+        {
+          ...health[1],
+          firstSuccess: at(2),
+          lastSuccess: at(3),
+          lastFailure: at(4),
+          instanceId: "web.1",
+          taskId: "web.1",
+        },
+      ],
+    });
+    expect(shown(inPlace(scaled, 5, { ports: [10_003] })).servicePorts).toEqual([10_003]);
+  });
+
+  test("tells its last failure in a list only on demand, and what a failed deployment left it waiting for", async () => {
+    const failure = {
+      appId: "/web",
+      host: "h",
+      message: "m",
+      state: "s",
+      taskId: "t",
+      version: v(1),
+      slaveId: "a",
+    };
+    const failures = new Map([["/web", { ...failure, timestamp: Date.parse(v(3)) }]]);
+    const listed = (search: string) =>
+      askOf(`GET /v2/apps?${search}`, [second], [], { failures, failed: [failureOf()] });
+    expect(await listed("")).not.toHaveProperty("apps.0.lastTaskFailure");
+    expect(await listed("embed=apps.failures&embed=apps.waitsFor")).toMatchObject({
+      apps: [{ lastTaskFailure: { ...failure, timestamp: v(3) }, tasks: [], waitsFor: expect.any(Array) }],
+    });
+  });
+
+  test("has its failed deployments listed, the newest first", async () => {
+    const failed = [failureOf({ id: "old" }), failureOf({ id: "new", at: 1 })];
+    expect(await askOf("GET /v2/deployments/failed", [second], [], { failed })).toMatchObject([
+      { id: "new" },
+      { id: "old" },
+    ]);
   });
 });

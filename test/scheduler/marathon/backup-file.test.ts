@@ -76,3 +76,17 @@ test("a node as large as ZooKeeper takes comes back, and a larger one is refused
   expect(ofSize(1024 * 1024)).not.toThrow();
   expect(ofSize(1024 * 1024 + 6)).toThrow("no backup of a cluster (marathon.0.1");
 });
+
+test("apps alone are counted, and a refusal says that nothing was changed and what to take instead", () => {
+  const paths = ["/state/apps/a", "/state/apps/b", "/state/apps/a/x", "/old/state/apps/c"];
+  const marathon = new Map(paths.map((path) => [path, Buffer.of()]));
+  expect(describeBackup({ ...backup, marathon })).toMatch(/^2 apps, /);
+  const later = tree({ "/": "", "/state": "", "/state/leader": '{"format":2}' });
+  const said = {
+    code: "bad-backup",
+    why: expect.stringContaining("nothing was changed"),
+    fix: expect.stringContaining("take a"),
+  };
+  for (const bytes of [Buffer.of(), encodeBackup({ ...backup, marathon: later })])
+    expect(() => decodeToRestore(bytes, "monday")).toThrow(expect.objectContaining(said));
+});

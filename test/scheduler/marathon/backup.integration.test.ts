@@ -85,6 +85,7 @@ describe.skipIf(because(whyNoZooKeeper))("a backup of what ZooKeeper holds", () 
     const { stdout, stderr } = await run([]);
     const names = [...decodeBackup(stdout, file).marathon.keys()];
     expect(names.filter((name) => name.startsWith("/state/apps/"))).toEqual(["/state/apps/good"]);
+    expect([...(decodeBackup(stdout, file).mesos?.keys() ?? [])]).not.toContain("/state");
     expect(stderr.toString()).toContain("not in this backup: /marathon/state/apps/odd");
     // Whoever may change what is in a folder may remove a node from it.
     for (const name of ["odd", "good"]) await client.delete(`/state/apps/${name}`);

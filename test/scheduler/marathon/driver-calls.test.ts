@@ -1,11 +1,14 @@
 /** The scheduler driver before a master that is played, step by step. With real sockets: scheduler-driver.test.ts. */
+
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { giveUp } from "../../../src/base/give-up.ts";
+import type { HostTls } from "../../../src/scheduler/host-tls.ts";
 import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { openRecordStream, StreamRefused } from "../../../src/scheduler/http/open-stream.ts";
 import type { HostPort } from "../../../src/scheduler/http/origin.ts";
 import type { MesosCall } from "../../../src/scheduler/marathon/core/draft.ts";
+import type { DriverOptions } from "../../../src/scheduler/marathon/driver/scheduler-driver.ts";
 import { SchedulerDriver } from "../../../src/scheduler/marathon/driver/scheduler-driver.ts";
 import { listHeader } from "../../../src/scheduler/mesos/protocol/agent-link.ts";
 import { otherPrincipal } from "../../../src/scheduler/mesos/protocol/refusal-words.ts";
@@ -23,7 +26,7 @@ const welcome = (more: object = {}) => ({
   subscribed: { framework_id: { value: "f" }, ...more },
 });
 
-async function started(first: HostPort | "nobody" = at) {
+async function started(first: HostPort | "nobody" = at, more: Partial<DriverOptions> = {}) {
   holdClock();
   // As on a host that has been up for a while.
   vi.advanceTimersByTime(100_000);
@@ -63,6 +66,7 @@ async function started(first: HostPort | "nobody" = at) {
     onDisconnected: () => heard.push("disconnected"),
     onError: (error) => heard.push({ error }),
     log: (line) => logged.push(line),
+    ...more,
   });
   onTestFinished(() => driver.stop());
   driver.start();
@@ -369,4 +373,37 @@ describe("calls", () => {
     expect(heard).toEqual([{ type: "UPDATE", update: { status } }]);
     expect(post().json).toMatchObject({ type: "DECLINE", decline: { offer_ids: [id] } });
   });
+});
+
+test("the subscription and the calls are posted as JSON, with the password and the certificate", async () => {
+  const tls = { masters: "masters" } as unknown as HostTls;
+  const { driver, dial, post, logged } = await started(at, { tls, credentials: "p:s" });
+  await dial().take();
+  dial().say(welcome());
+  driver.send([{ type: "REVIVE" }]);
+  const headers = { "Content-Type": "application/json" };
+  const both = {
+    url: "https://m:1/api/v1/scheduler",
+    method: "POST",
+    tls: "masters",
+    credentials: "p:s",
+    headers,
+  };
+  expect([dial(), post()]).toMatchObject([
+    {
+      ...both,
+      headers: { ...headers, Accept: "application/json" },
+      connectTimeoutMs: 2_000,
+      silenceTimeoutMs: 0,
+    },
+    both,
+  ]);
+  await post().answer(500, "x".repeat(201));
+  expect(logged[0]).toBe(`leaving the master: REVIVE failed: answered 500 ${"x".repeat(200)}`);
+});
+
+test("who is known by another principal hears what to do", async () => {
+  await (await started()).dial().refuse(refusal(400, {}, otherPrincipal));
+  const fix = expect.stringContaining("provision restart mesos-master");
+  expect(giveUp).toHaveBeenCalledWith(expect.objectContaining({ code: "bad-flag", fix }));
 });

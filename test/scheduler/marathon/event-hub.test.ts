@@ -102,6 +102,7 @@ describe("a callback", () => {
       body: JSON.stringify(event),
       headers: { "X-Marathon-Event": "1" },
       maxBodyBytes: 65_536,
+      timeoutMs: 10_000,
     };
     expect([posts.mock.calls, hub.pendingChars]).toMatchObject([[[post], [post]], 2 * chars]);
   });
@@ -115,6 +116,12 @@ describe("a callback", () => {
     await settle();
     hub.publish(event);
     expect(hub.pendingChars).toBe(chars);
+  });
+
+  test("misses an event that is larger than 16 MB by itself", () => {
+    const { hub } = calling(never);
+    hub.publish({ ...event, timestamp: "x".repeat(16 * 1024 * 1024) });
+    expect(hub.pendingChars).toBe(0);
   });
 
   test("misses what comes while 16 MB wait for it", () => {

@@ -151,3 +151,13 @@ test("where a later part is refused it is never said that nothing was stored", a
   vi.spyOn(store, "commit").mockResolvedValueOnce().mockRejectedValue(away);
   await expect(fenced.commit(puts(300_000, 300_000))).rejects.toBe(away);
 });
+
+test("a store that takes no more commits leaves no doubt to wait for; the fence says format 1", async () => {
+  const store = new MemoryStore();
+  const fenced = await FencedStore.take(store, "me");
+  expect(Buffer.from(store.values.get("/leader")?.value ?? []).toString()).toBe('{"leader":"me","format":1}');
+  expect(await FencedStore.versionIn(store)).toBe(0);
+  const broken = new StoreUnavailable("no disk", { mayHaveHappened: true, isFinal: true });
+  vi.spyOn(store, "commit").mockRejectedValue(broken);
+  await expect(fenced.commit([put])).rejects.toBe(broken);
+});

@@ -1,4 +1,5 @@
 /** What somebody who deploys for /team-a sees of a Marathon that others use too, and what he may ask of it. */
+
 import { expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import type { Route } from "../../../src/scheduler/http/http-server.ts";
@@ -10,6 +11,8 @@ import { forUsers, isAbout, permitted, viewOf } from "../../../src/scheduler/mar
 import type { Command } from "../../../src/scheduler/marathon/core/command.ts";
 import { ApiError } from "../../../src/scheduler/marathon/model/api-error.ts";
 import { parseAppUpdate } from "../../../src/scheduler/marathon/model/parse-app.ts";
+import { interfaceOf } from "./support/asking.ts";
+import { failureOf } from "./support/scene.ts";
 import { World } from "./support/world.ts";
 
 const ann: User = { name: "ann", rights: "deploy", groups: ["/team-a"] };
@@ -265,4 +268,90 @@ test("force is taken from a change of several apps where one of them is in a dep
 test("a copy of what he sees has his apps", () => {
   const copy = { ...viewOf(shared().state, ann) };
   expect([...copy.apps.keys()]).toEqual(["/team-a/www"]);
+});
+
+test("of all that is kept by an app's id he sees his own, and nothing else", () => {
+  const ids = ["/team-a/www", "/team-b/db"];
+  const parts = [
+    "apps",
+    "removed",
+    "forgotten",
+    "versions",
+    "groups",
+    "instances",
+    "deploying",
+    "backoffs",
+    "queue",
+    "checks",
+    "failures",
+  ] as const;
+  const state = {
+    ...new World().state,
+    ...Object.fromEntries(parts.map((part) => [part, new Map(ids.map((id) => [id, part]))])),
+    unreadable: new Set(ids),
+    failedDeployments: new Map(ids.map((id) => [id, failureOf({ app: id })])),
+  };
+  for (const part of [...parts, "unreadable", "failedDeployments"] as const)
+    expect([...viewOf(state, ann)[part].keys()], part).toEqual(["/team-a/www"]);
+});
+
+test.each<JsonObject>([
+  { runSpecId: "/a" },
+  { groupId: "/a" },
+  { appDefinition: { id: "/a" } },
+  { affectedApps: ["/a"] },
+])("an event with %j is about /a", (fields) =>
+  expect(isAbout({ eventType: "e", timestamp: "", ...fields }, (id) => id === "/a")).toBe(true),
+);
+
+test.each<[Command, User, string]>([
+  [{ kind: "resetDelay", id: "/team-a/www" }, { ...ann, rights: "read" }, "ann may look at apps"],
+  [{ kind: "callBack", url: "http://x", wanted: true }, ann, "ann may not do this"],
+  [{ kind: "keepTasks", ids: ["team-b_db.1"] }, ann, "ann may change what is within"],
+  [
+    { kind: "createApp", update: { id: "/team-a/x", ...routed("db-team-b") }, force },
+    ann,
+    "ann may not ask for",
+  ],
+])("%j is forbidden, and not missing", (command, user, words) => {
+  expect(() => permitted(command, user, shared().state)).toThrow(
+    expect.objectContaining({ status: 403, message: expect.stringContaining(words) }),
+  );
+});
+
+test("force is taken from the end of his group, where an app in it is in a deployment of others", () => {
+  const command = { kind: "deleteGroup", id: "/team-a", force } as const;
+  expect(permitted(command, ann, shared().state)).toEqual({ ...command, force: false });
+});
+
+test("his group may go back to a time at which others had their hosts already", () => {
+  const world = new World();
+  world.create({ ...app("/team-b/db"), ...routed("b.example.com") });
+  world.create(app("/team-a/www"));
+  const command = {
+    kind: "changeGroup",
+    id: "/team-a",
+    ...group,
+    update: { version: world.state.lastVersion },
+  } as const;
+  expect(permitted(command, ann, world.state)).toEqual(command);
+});
+
+test("who sees all apps hears of the cluster too, until another Marathon leads, and may not make it abdicate", async () => {
+  const { context, hub } = interfaceOf(shared());
+  const heard: string[] = [];
+  const handleBy = (own: ApiContext) => () => {
+    own.hub.listen(
+      ({ eventType }) => heard.push(eventType),
+      () => heard.push("dismissed"),
+    );
+    own.hub.publish({ eventType: "one", timestamp: "" });
+    own.hub.publishArrival({ eventType: "two", timestamp: "" });
+    expect(own.abdicate).toThrow(expect.objectContaining({ status: 403 }));
+    return textResponse(200, "");
+  };
+  const [route] = forUsers((own) => [{ method: "GET", path: "/", handle: handleBy(own) }], context);
+  await route?.handle({ user: { ...ann, groups: ["/"] } as User } as HttpRequest);
+  hub.dismissAll();
+  expect(heard).toEqual(["one", "two", "dismissed"]);
 });

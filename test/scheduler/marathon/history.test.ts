@@ -125,3 +125,31 @@ test.each([
   history.note({ eventType: "instance_changed_event", timestamp: "t", ...instance });
   expect(history.of("/www")).toEqual([{ timestamp: "t", text, taskId: "i" }]);
 });
+
+test("of one app the newest 200 happenings are kept, with 300 characters each", () => {
+  const history = new History();
+  const event = { eventType: "unhealthy_instance_kill_event", appId: "/a", reason: "x".repeat(300) };
+  for (let at = 0; at <= 200; at += 1) history.note({ ...event, timestamp: `${at}` });
+  const text = "is to end, as a health check failed: ".padEnd(300, "x");
+  expect([history.of("/a")[0], history.of("/a").at(-1)]).toMatchObject([
+    { timestamp: "200", text },
+    { timestamp: "1" },
+  ]);
+});
+
+test("a deployment is told when it begins a step and when it is called off, and a status only of its own instance", () => {
+  const history = new History();
+  const info = { eventType: "deployment_info", currentActions: [{ action: "StopApplication", app: "/a" }] };
+  const note = (event: { eventType: string }, more = {}) =>
+    history.note({ timestamp: "", ...event, ...more });
+  note(info);
+  note(info, { waitsFor: [] });
+  note({ eventType: "deployment_failed" }, { affectedApps: ["/b", "/a"] });
+  note({ eventType: "status_update_event" }, { taskId: "other", message: "why" });
+  note({ eventType: "instance_changed_event" }, { runSpecId: "/a", instanceId: "i", condition: "Failed" });
+  expect(history.of("/a").map(({ text }) => text)).toEqual([
+    "failed",
+    "the deployment was called off",
+    "a deployment ends it",
+  ]);
+});

@@ -1,7 +1,13 @@
 /** One Marathon as it gains and loses the lead. Its server, the other Marathons and the clock are played. */
+
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { agentOrders } from "../../../src/console/agent-orders.ts";
+import { consoleRoutes } from "../../../src/console/console-routes.ts";
+import { mesosRoutes } from "../../../src/console/mesos-routes.ts";
+import type { HostTls } from "../../../src/scheduler/host-tls.ts";
 import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { createServer, type HttpServer } from "../../../src/scheduler/http/http-server.ts";
+import { Passwords } from "../../../src/scheduler/http/passwords.ts";
 import { NotDelivered, proxyRequest } from "../../../src/scheduler/http/proxy-request.ts";
 import { callerOf } from "../../../src/scheduler/http/refuse-caller.ts";
 import { emptyResponse } from "../../../src/scheduler/http/response.ts";
@@ -19,6 +25,7 @@ import { World } from "./support/world.ts";
 vi.mock("../../../src/scheduler/http/http-client.ts", { spy: true });
 vi.mock("../../../src/scheduler/http/http-server.ts", { spy: true });
 vi.mock("../../../src/scheduler/http/proxy-request.ts", { spy: true });
+vi.mock("../../../src/scheduler/http/passwords.ts");
 vi.mock("../../../src/scheduler/http/refuse-caller.ts");
 vi.mock("../../../src/scheduler/marathon/driver/scheduler-driver.ts");
 
@@ -39,8 +46,9 @@ function playOthers(): void {
 async function standing(more: Partial<MarathonOptions> = {}) {
   playOthers();
   const close = vi.fn(async () => undefined);
+  const listen = vi.fn(async () => ({ port: 1 }));
   vi.mocked(createServer).mockReturnValue({
-    listen: async () => ({ port: 1 }),
+    listen,
     close,
   } as unknown as HttpServer);
   const [store, logged] = [new MemoryStore(), [] as string[]];
@@ -81,7 +89,7 @@ async function standing(more: Partial<MarathonOptions> = {}) {
     return { status: response.status, body: contentOf(response) };
   };
   const driver = () => vi.mocked(SchedulerDriver).mock.instances.at(-1);
-  return { marathon, store, logged, office, leadership, server, close, elect, depose, ask, driver };
+  return { marathon, store, logged, office, leadership, server, listen, close, elect, depose, ask, driver };
 }
 
 const app = { id: "www", cmd: "x", instances: 0 };
@@ -243,6 +251,7 @@ describe("a Marathon that stands by", () => {
     ["/v2/apps", undefined, 299],
     ["/v1/apps", undefined, 299],
     ["/ping", "slave", undefined],
+    ["/ui/v1/v2/apps", undefined, undefined],
     ["/v2/apps", "master", 299],
     ["/v2/apps", "slave", 403],
     ["/v2/apps?view=routing&id=a", "slave", 299],
@@ -375,4 +384,113 @@ describe("one that is alone", () => {
     await pass(1_000);
     expect(office()).toEqual([false, undefined, [why]]);
   });
+});
+
+describe("what a Marathon is started with", () => {
+  const tls = { masters: "masters", usersFile: "/users" } as unknown as HostTls;
+
+  test("guards its server: address, names, certificate and passwords", async () => {
+    const [admin, pages] = [{ user: "u", password: "p", realm: "r" }, { hosts: ["a"] }];
+    const { server, listen, marathon } = await standing({ tls, httpCredentials: admin, pages });
+    expect([listen.mock.calls, marathon.url]).toEqual([[[0, "127.0.0.1"]], "https://me:1"]);
+    expect(server).toMatchObject({
+      pages,
+      tls: { host: tls, slavesMay: ["GET /v2/apps", "GET /v2/events"] },
+    });
+    expect(server.passwords).toBe(vi.mocked(Passwords).mock.instances[0]);
+    expect(vi.mocked(Passwords).mock.calls).toMatchObject([[{ realm: "r", file: "/users", admin }]]);
+  });
+
+  test("may be nothing: it has its own name then, and forbids caches and frames", async () => {
+    const { server, ask, elect } = await standing();
+    expect([server.pages, vi.mocked(Passwords).mock.lastCall?.[0].realm]).toEqual([
+      { hosts: ["me"] },
+      "Marathon",
+    ]);
+    expect(server.headers?.(requestOf("GET /"))).toEqual({
+      "Cache-Control": "no-cache, no-store, must-revalidate",
+      Pragma: "no-cache",
+      Expires: "0",
+      "X-Frame-Options": "DENY",
+      "X-XSS-Protection": "1; mode=block",
+    });
+    await elect();
+    expect((await ask("GET /v2/leader?embed=contenders")).body).toEqual({
+      leader: "me:1",
+      contenders: ["me:1"],
+    });
+    expect((await ask("GET /v2/info")).body).toMatchObject({ version: "1.10.0" });
+  });
+
+  test("goes with it to another leader", async () => {
+    const { office, server } = await standing({ tls });
+    office.leader = "[fd00::1]:2";
+    await pass(1_000);
+    await server.before?.(requestOf("GET /v2/apps"));
+    expect(requestBytes).toHaveBeenCalledWith({
+      url: "https://[fd00::1]:2/ping",
+      tls: "masters",
+      timeoutMs: 2_000,
+    });
+    expect(vi.mocked(proxyRequest).mock.lastCall?.[1]).toMatchObject({
+      host: "[fd00::1]",
+      port: 2,
+      tls: "masters",
+      self: "me:1",
+      mostReturns: 3,
+    });
+  });
+
+  test.each([false, true])(
+    "holds in its term, also where it has read ahead (%s) and does not read again",
+    async (isAhead) => {
+      const more = {
+        tls,
+        mesosCredentials: "p:s",
+        settings: { servicePortMin: 12_345 },
+        info: { version: "7" },
+      };
+      const { store, office, elect, ask } = await standing(more);
+      office.leader = "other:2";
+      if (isAhead) vi.mocked(requestBytes).mockRejectedValue(new Error("silent"));
+      await pass(1_000);
+      const list = vi.spyOn(store, "list");
+      await elect();
+      expect(list.mock.calls.length === 0).toBe(isAhead);
+      expect(vi.mocked(SchedulerDriver).mock.lastCall).toMatchObject([
+        { tls, credentials: "p:s", framework: { webui_url: "https://me:1" } },
+      ]);
+      expect((await ask("POST /v2/apps", { ...app, instances: 1 })).body).toMatchObject({ ports: [12_345] });
+      expect((await ask("GET /v2/info")).body).toMatchObject({ version: "7" });
+      expect((await ask("GET /v2/history/www")).body).toHaveProperty("history.0.text");
+      for (const path of ["/v2/groups", "/v2/deployments", "/v1/apps"])
+        expect((await ask(`GET ${path}`)).status).toBe(200);
+    },
+  );
+});
+
+test("where nobody leads a request is told so", async () => {
+  const { server } = await standing();
+  const answer = outcomeOf(Promise.resolve(server.before?.(requestOf("GET /v2/info"))));
+  await pass(2_500);
+  expect(answer.is).toMatchObject({ status: 502, message: "Could not determine the current leader" });
+});
+
+test("a Marathon that stops gives its office up first, and then waits for its server", async () => {
+  const { marathon, leadership, close } = await standing();
+  const after = (ms: number) => () => new Promise<undefined>((resolve) => setTimeout(resolve, ms));
+  leadership.withdraw.mockImplementationOnce(after(10));
+  close.mockImplementationOnce(after(20));
+  const stopped = outcomeOf(marathon.stop());
+  await pass(50);
+  expect([stopped.afterMs, close.mock.calls]).toEqual([30, [[expect.any(Function)]]]);
+});
+
+test("a Marathon serves the console, and for it what Mesos knows and takes", async () => {
+  const { server } = await standing();
+  const mesos = { self: () => "", master: () => undefined, tls: undefined };
+  const wanted = [...consoleRoutes("marathon", "/ui"), ...mesosRoutes(mesos), ...agentOrders(mesos)];
+  expect(server.routes.slice(-wanted.length)).toMatchObject(
+    wanted.map(({ method, path }) => ({ method, path })),
+  );
 });

@@ -158,6 +158,20 @@ describe("what a restore leaves in the store", () => {
     expect(instances.map((one) => one.isToBeReplaced)).toEqual([undefined, undefined]);
   });
 
+  test("those that were launched after a scaling are of the configuration that the scaled app has", async () => {
+    const { world } = saved();
+    world.update("/web", { instances: 3 });
+    const backup = [...world.writes];
+    world.wait(1_000);
+    rollOut(world);
+    for (const present of [world.writes, world.writes.filter(({ kind }) => kind !== "version")]) {
+      const { app, instances } = await restored(backup, present);
+      expect(instances.map((one) => [one.configVersion, one.isToBeReplaced])).toEqual(
+        Array(3).fill([app?.lastConfigChangeAt, undefined]),
+      );
+    }
+  });
+
   test("an app that has no instances now keeps those of the backup", async () => {
     const { world, backup, first } = saved();
     world.run({ kind: "deleteApp", id: "/web", force: true });

@@ -33,3 +33,10 @@ test.each(["a in b", "a some (b)", "a b", "a in (b", "a in (,)", "a==", "==b", "
 test.each(["a b c", "a in (b c d)", "a in b c)", "a in (b,c"])("nor is %s taken in part", (text) => {
   expect(() => parseLabelSelector(text)).toThrow("Cannot parse label selector");
 });
+
+test("the commas of a list are no values, a list has an end, and a line's end can be escaped", () => {
+  expect(parseLabelSelector("a in (b,c)")({ a: "," })).toBe(false);
+  expect(parseLabelSelector("a==b\\\nc")({ a: "b\nc" })).toBe(true);
+  for (const text of ["a in (b,)", "a in ()", "a in (b c"])
+    expect(() => parseLabelSelector(text)).toThrow("Cannot parse");
+});

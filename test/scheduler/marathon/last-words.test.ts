@@ -1,4 +1,5 @@
 import { expect, test, vi } from "vitest";
+import type { HostTls } from "../../../src/scheduler/host-tls.ts";
 import { requestJson } from "../../../src/scheduler/http/request-json.ts";
 import { lastWordsOf } from "../../../src/scheduler/marathon/driver/last-words.ts";
 
@@ -34,4 +35,16 @@ test.each([
   expect(await lastWordsOf({ taskId: "t", agentId: "a", frameworkId: "f", master, tls: undefined })).toBe(
     words,
   );
+});
+
+test("the agent is asked as a host of the cluster, and for three seconds", async () => {
+  const asked = vi.mocked(requestJson).mockReset();
+  asked.mockResolvedValue({ json: { offset: 0, data: "" } } as never);
+  const tls = { masters: "masters", hosts: "hosts" } as unknown as HostTls;
+  await lastWordsOf({ taskId: "t", agentId: "a", frameworkId: "f", master: { host: "m", port: 1 }, tls });
+  expect(asked).toHaveBeenCalledWith({
+    url: expect.stringMatching(/^https:/),
+    tls: "hosts",
+    timeoutMs: 3_000,
+  });
 });

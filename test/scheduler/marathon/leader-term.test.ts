@@ -180,6 +180,15 @@ describe("a term, with an engine that takes notes", () => {
     },
   );
 
+  test("gives the history the state, which knows where an instance is", async () => {
+    const instances = new Map([
+      ["/a", new Map([["a.1", { id: "a.1", appId: "/a", host: "h" } as Instance]])],
+    ]);
+    const { term, tell } = await begun({}, { instances });
+    await tell({ eventType: "health_status_changed_event", appId: "/a", instanceId: "a.1", alive: true });
+    expect(term.history.of("/a")).toMatchObject([{ text: "healthy", host: "h" }]);
+  });
+
   test("takes a proxy to be behind that a deployment has waited for in vain", async () => {
     const clock = { now: () => 0, monotonic: () => 20_000 };
     const { term } = await begun({ clock }, { unserved: new Map([["d", 0]]) });

@@ -1,8 +1,10 @@
 /** What requests about groups, deployments, the queue, events and the leader ask of the core, and how they are answered. */
+
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ApiContext } from "../../../src/scheduler/marathon/api/api-context.ts";
-import { interfaceOf } from "./support/asking.ts";
+import { interfaceOf, place } from "./support/asking.ts";
 import { holdClock } from "./support/pass.ts";
+import { appOf, offerOf, queued, stateOf } from "./support/scene.ts";
 import { World } from "./support/world.ts";
 
 const idle = (id: string) => ({ id, cmd: "x", instances: 0 });
@@ -59,6 +61,24 @@ describe("groups", () => {
     ["?embed=group.groups.apps", { apps: a, groups: [{ id: "/g/h", apps: b }] }],
   ])("one that is asked for with '%s' holds what is to be embedded", async (search, holds) => {
     expect((await interfaceOf(nested()).ask(`GET /v2/groups/g${search}`)).body).toMatchObject(holds);
+  });
+
+  test("those that were only made are there with their parents, by name, and a removal is a version of the root", async () => {
+    const world = new World();
+    const groups = new Map(["/z", "/g/h"].map((id) => [id, { id, dependencies: [], version }]));
+    const removal = "2027-01-01T00:00:00.000Z";
+    world.state = { ...world.state, groups, removed: new Map([["/gone", removal]]) };
+    expect((await interfaceOf(world).ask("GET /v2/groups")).body).toMatchObject({
+      version: removal,
+      groups: [{ id: "/g", version: "1970-01-01T00:00:00.000Z", groups: [{ id: "/g/h" }] }, { id: "/z" }],
+    });
+  });
+
+  test("a group as it was knows nothing of later removals", async () => {
+    const world = nested();
+    world.run({ kind: "deleteApp", id: "/g/a", force: true });
+    const { body } = await interfaceOf(world).ask(`GET /v2/groups/versions/${version}`);
+    expect(body).toMatchObject({ groups: [{ id: "/g", version }] });
   });
 
   test("the root is not within itself, also where it has a record", async () => {
@@ -351,4 +371,89 @@ describe("events", () => {
       body: { message: expect.stringContaining("is not running") },
     });
   });
+});
+
+test("the queue tells each count of offers, and the roles and values of those that were of no use", async () => {
+  const cpus = { name: "cpus", type: "SCALAR", scalar: { value: 1 } } as const;
+  const resources = [
+    cpus,
+    { ...cpus, role: "own" },
+    { ...cpus, role: "own", allocation_info: { role: "given" } },
+  ];
+  const attributes = [{ name: "racks", type: "SET", set: { item: ["r"] } } as const];
+  const refused = [{ offers: [{ ...offerOf("a1"), resources, attributes }], reason: "InsufficientCpus" }];
+  const lastOffers = { processed: 4, rejections: { last: 3 }, refused, at: 0 };
+  const entry = queued(appOf(), {
+    processedOffers: 7,
+    unusedOffers: 6,
+    rejections: { ever: 5 },
+    lastOffers,
+  } as object);
+  const state = stateOf([appOf()], [], { queue: new Map([["/web", entry]]), settings: { role: "web" } });
+  const { body } = await interfaceOf(new World(), { state: () => state }).ask(
+    "GET /v2/queue?embed=lastUnusedOffers",
+  );
+  const offer = {
+    resources: ["*", "own", "given"].map((role) => ({ role, scalar: 1 })),
+    attributes: [{ set: ["r"] }],
+  };
+  const processedOffersSummary = {
+    processedOffersCount: 7,
+    unusedOffersCount: 6,
+    rejectSummaryLastOffers: [{ reason: "last", declined: 3, processed: 4 }],
+    rejectSummaryLaunchAttempt: [{ reason: "ever", declined: 5, processed: 7 }],
+  };
+  expect(body).toMatchObject({
+    queue: [{ role: "web", processedOffersSummary, lastUnusedOffers: [{ offer }] }],
+  });
+});
+
+test("Prometheus is told each number with its meaning, and none of the cluster by one that does not lead", async () => {
+  const world = new World();
+  world.group("/g", { apps: [idle("a"), idle("b")] });
+  const conditions = ["launching", "staging", "starting", "running", "unreachable", "unreachable"] as const;
+  for (const [at, condition] of conditions.entries()) place(world, "/g/a", `${at}`, { condition });
+  const told = async (leads: boolean) => {
+    const { body } = await interfaceOf(world, { isLeader: () => leads }).ask<string>(
+      "GET /metrics/prometheus",
+    );
+    return [...body.matchAll(/^# HELP marathon_(\w+) (.*)\n# TYPE \w+ gauge\n\w+ (\d+)$/gm)].map((found) =>
+      found.slice(1),
+    );
+  };
+  expect(await told(true)).toEqual([
+    ["apps_active_gauge", "How many apps there are", "2"],
+    ["deployments_active_gauge", "How many deployments there are", "0"],
+    ["groups_active_gauge", "How many groups there are", "1"],
+    ["instances_running_gauge", "Instances that are running", "1"],
+    ["instances_staged_gauge", "Instances that are staged", "3"],
+    ["instances_unhealthy_gauge", "Instances that are unhealthy", "0"],
+    ["instances_unreachable_gauge", "Instances that are unreachable", "2"],
+    ["launchqueue_instances_gauge", "Instances that wait to be launched", "0"],
+    ["mesos_connected_gauge", expect.stringContaining("has a master"), "1"],
+    ["leader_gauge", expect.stringContaining("leads"), "1"],
+    ["uptime_gauge_seconds", expect.stringContaining("Seconds"), expect.any(String)],
+    ["memory_rss_gauge_bytes", expect.stringContaining("Memory"), expect.any(String)],
+  ]);
+  expect((await told(false)).slice(0, 10).map(([, , value]) => value)).toEqual(Array(10).fill("0"));
+  const { body } = await interfaceOf(world).ask<{ tasks: Fields }>("GET /v2/tasks?status=staging");
+  expect(body.tasks).toHaveLength(3);
+});
+
+test("of its flags /v2/info shows those that the original does", async () => {
+  const names =
+    `access_control_allow_origin checkpoint decline_offer_duration default_network_name failover_timeout
+    framework_name hostname local_port_max local_port_min master mesos_leader_ui_url mesos_role mesos_user
+    reconciliation_interval task_launch_timeout`.split(/\s+/);
+  const shown = Object.fromEntries(names.map((name) => [name, name]));
+  const info = { marathonConfig: { ...shown, drain_time: 1 } } as unknown as ApiContext["info"];
+  expect((await interfaceOf(new World(), { info }).ask("GET /v2/info")).body["marathon_config"]).toEqual(
+    shown,
+  );
+});
+
+test("a pod is refused as something that is not built, and a history is that of the app in the path", async () => {
+  const { ask } = interfaceOf(new World(), { history: (text) => [{ timestamp: "t", text }] });
+  expect((await ask("POST /v2/pods", {})).status).toBe(501);
+  expect((await ask("GET /v2/history/a/b")).body).toEqual({ history: [{ timestamp: "t", text: "/a/b" }] });
 });

@@ -253,7 +253,9 @@ test.each([true, false])(
       { atMs: turnMs, target: { port, path: "/ready", timeoutMs: 2_000, keepsBody: preserveLastResponse } },
     ]);
     const lastResponse = preserveLastResponse ? { status: 200, body: "", contentType: "" } : undefined;
-    expect(send.mock.calls[0]).toMatchObject([{ result: { ready: true, lastResponse } }]);
+    expect(send.mock.calls[0]).toMatchObject([
+      { result: { ready: true, cause: "answered 200", lastResponse } },
+    ]);
   },
 );
 
@@ -365,6 +367,33 @@ describe("a look", () => {
     );
     await turnAt(0);
     expect(seen.targets.map(({ host, port }) => `${host}:${port}`)).toEqual(["a1:31000", "10.0.0.1:80"]);
+  });
+
+  test("is told with its app, instance, check and version; one that has ended makes room for one more", async () => {
+    const app = {
+      ...appOf({ healthChecks: [{ portIndex: 1 }], ports: [0, 0] }),
+      version: "2027-01-01T00:00:00.000Z",
+    };
+    const { seen, turnAt } = watching(of(app, {}));
+    await turnAt(0);
+    expect(seen.results).toMatchObject([
+      { appId: "/web", instanceId: "web.0", check: 0, version: app.version },
+    ]);
+    const answers: ((outcome: { status: number }) => void)[] = [];
+    const state = of(checked(), ...many(300));
+    const prober = new Prober({
+      state: () => state,
+      onHealth: vi.fn(),
+      onReadiness: vi.fn(),
+      onFault: vi.fn(),
+      clock: { now: () => 0, monotonic: () => now },
+      probe: () => new Promise((resolve) => answers.push(resolve)),
+    });
+    prober.turn();
+    answers[0]?.({ status: 200 });
+    await new Promise((resolve) => setImmediate(resolve));
+    prober.turn();
+    expect(answers).toHaveLength(257);
   });
 
   test("is taken by itself from the start to the stop", () => {

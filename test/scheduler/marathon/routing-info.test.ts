@@ -102,6 +102,32 @@ describe("a release with other ports", () => {
     expect(routed(world).ports).toEqual(servicePorts);
   });
 
+  test("until it counts, checks and labels are those of before, in whatever order, and the number of instances is the new one", () => {
+    const labels = { HAPROXY_0_VHOST: "a", HAPROXY_0_PATH: "/p" };
+    const then = { ...before, labels, healthChecks: [{ protocol: "COMMAND", command: { value: "s3cret" } }] };
+    const now = { ...after, instances: 2, labels: { HAPROXY_1_PATH: "/p", HAPROXY_1_VHOST: "a" } };
+    const world = between(then, now, {});
+    check(world, "www.old", { health: [{ alive: true, consecutiveFailures: 0, firstSuccess: 1 }] });
+    expect(routed(world)).toMatchObject({
+      ports: asBefore,
+      labels,
+      instances: 2,
+      networks: [{ mode: "host" }],
+      healthChecks: [{ protocol: "COMMAND" }],
+      tasks: [{ ports: [31_000] }],
+    });
+    expect(JSON.stringify(routed(world))).not.toContain("s3cret");
+  });
+
+  test("counts at once where another label has the same value", () => {
+    const world = between(
+      { ...before, labels: { HAPROXY_0_VHOST: "a" } },
+      { ...after, labels: { HAPROXY_1_GROUP: "a" } },
+      {},
+    );
+    expect(routed(world).ports).toEqual(asNew);
+  });
+
   test("one whose ports have the same names counts at once", () => {
     expect(routed(between(before, ports("http", 10_011), {})).ports).toEqual([10_011]);
   });
@@ -118,6 +144,9 @@ describe("the ports of an instance of before stand at their new places", () => {
     ["- -", hosts("a", "b"), "- -", hosts("b", "a"), [2, 1]],
     ["- - -", hosts("", "", "a,x"), "- - -", hosts("a"), [3, 2, 3]],
     ["- -", hosts("a", "a"), "- -", hosts("a", "a"), [1, 2]],
+    ["- -", hosts("ab", "ba"), "- -", hosts("ba", "ab"), [2, 1]],
+    ["- - -", hosts("", "a", "a"), "- - -", hosts("a"), [2, 2, 3]],
+    ["- - -", hosts("", "", "a"), "-", hosts("a"), [3]],
     ["a b", {}, "b a", {}, [2, 1]],
     ["a b", {}, "c a", {}, [null, 1]],
     ["a b", {}, "c d", {}, [1, 2]],
@@ -211,6 +240,16 @@ describe("proxies", () => {
     const proxies = new Proxies();
     proxies.asks("p".repeat(length), 0);
     expect(proxies.servedUntil(0)).toBe(until);
+  });
+
+  test("one that asks again has still served, or refused, what it had; those behind are told by name", () => {
+    const proxies = new Proxies();
+    for (const name of ["q", "p"]) {
+      proxies.asks(name, 1);
+      proxies.serves(name, true);
+      proxies.asks(name, 2);
+    }
+    expect([proxies.servedUntil(2), proxies.behind()]).toEqual([1, ["p", "q"]]);
   });
 
   test("beyond 20,000 no more are noted, and those that are known still are", () => {

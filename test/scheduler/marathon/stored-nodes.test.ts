@@ -1,7 +1,17 @@
 /** What stands in single nodes of the store, and what the next leader makes of it. */
+
 import { expect, test } from "vitest";
+import { z } from "zod";
 import { defaultSettings } from "../../../src/scheduler/marathon/core/state.ts";
 import { loadState, operationsOf, oversized } from "../../../src/scheduler/marathon/storage/state-store.ts";
+import { definitionShape } from "../../../src/scheduler/marathon/storage/stored-definition.ts";
+import {
+  callbacksShape,
+  deploymentShape,
+  failedShape,
+  groupShape,
+  instanceShape,
+} from "../../../src/scheduler/marathon/storage/stored-value.ts";
 import { closedWords, StoreClosed } from "../../../src/scheduler/store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 import { World } from "./support/world.ts";
@@ -165,4 +175,90 @@ test.each([
       { op: "put", key: "/a", value },
     ]),
   ).toBe(problem);
+});
+
+test.each<[string, object, string]>([
+  [`/versions/b/${v1}`, definition(v1), `/versions/a/${v1}`],
+  ["/groups/b", { id: "/", dependencies: [], version: v1 }, "/groups/_"],
+  ["/deployments/b", deployment, "/deployments/d"],
+  ["/failed/b", { id: "f", version: v1, at: 0, app: "/a", reason: "r", remedy: "hold" }, "/failed/f"],
+])("%s is passed over where it belongs elsewhere", async (key, node, place) => {
+  expect((await load(storeOf({ [key]: node }))).log).toEqual([
+    `passed over: ${key} in the store belongs to ${place}`,
+  ]);
+});
+
+test("what is gone is remembered by its whole id, and a removal may be the last version", async () => {
+  const store = new MemoryStore();
+  await store.commit(
+    operationsOf([
+      { kind: "removed", id: "/a/b/c", version: v2 },
+      { kind: "forgotten", id: "/d", version: v1 },
+    ]),
+  );
+  expect([...store.values.keys()]).toEqual(["/removed/a_b_c", "/forgotten/d"]);
+  expect((await load(store)).state).toMatchObject({
+    removed: new Map([["/a/b/c", v2]]),
+    forgotten: new Map([["/d", v1]]),
+    lastVersion: v2,
+    loadedAt: 100_000,
+  });
+});
+
+test.each([
+  [{}, { since: 100_000, pausedAfterMs: 0 }],
+  [
+    { stepStartedAt: 45_000, pausedAfterMs: 0 },
+    { since: 95_000, pausedAfterMs: 0 },
+  ],
+])("a deployment that was stored with %j goes on with %j", async (more, times) => {
+  const { state } = await load(storeOf({ "/deployments/d": { ...deployment, ...more } }));
+  expect(state.deployments.get("d")).toMatchObject(times);
+});
+
+test("a callback is of the web, and a definition names its app", () => {
+  const urls = ["http://a/", "https://a/", "xhttp://a/", "httpx://a/"];
+  expect(urls.map((url) => callbacksShape.safeParse({ urls: [url] }).success)).toEqual([
+    true,
+    true,
+    false,
+    false,
+  ]);
+  const { id: _id, ...nameless } = definition(v1);
+  for (const odd of [nameless, { ...definition(v1), env: ["a"] }, definition("2026-01-01T00:00:00Z")])
+    expect(definitionShape.safeParse(odd).success).toBe(false);
+});
+
+/** A line for each field: its path, "?" where it may be missing, and what it may hold. */
+function fieldsOf(path: string, schema: z.core.JSONSchema._JSONSchema): string[] {
+  if (typeof schema === "boolean") return [];
+  const {
+    $schema: _dialect,
+    pattern: _pattern,
+    properties = {},
+    required = [],
+    items = [],
+    ...rest
+  } = schema;
+  return [
+    `${path} ${JSON.stringify(rest)}`,
+    ...[items].flat().flatMap((item) => fieldsOf(`${path}[]`, item)),
+    ...Object.entries(properties).flatMap(([name, one]) =>
+      fieldsOf(`${path}.${name}${required.includes(name) ? "" : "?"}`, one),
+    ),
+  ];
+}
+
+test("the stored format: a field that is asked for anew makes what earlier versions wrote unreadable", async () => {
+  const shapes = {
+    definition: definitionShape,
+    instance: instanceShape,
+    deployment: deploymentShape,
+    failed: failedShape,
+    group: groupShape,
+  };
+  const lines = Object.entries(shapes).flatMap(([name, shape]) =>
+    fieldsOf(name, z.toJSONSchema(shape, { unrepresentable: "any" })),
+  );
+  await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot("../../golden/marathon/stored-format.txt");
 });
