@@ -42,14 +42,14 @@ function notReadable(span: Span, state: string): ProvisionError {
   });
 }
 
-/** One sh word: pieces put together until a blank or a comment. */
+/** One sh word: pieces put together until a blank. Within a word "#" begins no comment. */
 const pieces =
-  /'([^']*)'|"((?:[^"\\]|\\.)*)"|`\s*cat\s+([^`]+?)\s*`|\$\(\s*cat\s+([^)]+?)\s*\)|\$\{(\w+)\}|\$(\w+)|\\(.)|([^\s'"`$\\#;&|<>()]+)/y;
+  /'([^']*)'|"((?:[^"\\]|\\.)*)"|`\s*cat\s+([^`]+?)\s*`|\$\(\s*cat\s+([^)]+?)\s*\)|\$\{(\w+)\}|\$(\w+)|\\(.)|([^\s'"`$\\;&|<>()]+)/y;
 
 function readWord(text: string, known: ReadonlyMap<string, string>, span: Span): string {
   let value = "";
   let at = 0;
-  while (at < text.length && !/[\s#;]/.test(text[at] ?? "")) {
+  while (at < text.length && !/[\s;]/.test(text[at] ?? "")) {
     pieces.lastIndex = at;
     const match = pieces.exec(text);
     if (match === null) throw notReadable(span, `"${text.slice(at)}" is more than a value`);

@@ -332,6 +332,7 @@ describe("a line of /etc/default", () => {
     ["A=", [""]],
     ["A=x;", ["x"]],
     ["A=x # y", ["x"]],
+    ["A=ann:pa#ss\nB=#x", ["ann:pa#ss", "#x"]],
     [String.raw`A=a\ b'$Old c'`, ["a b$Old c"]],
     [`A=\${Old}x$Old/$None\nB="\${Old}x$Old/$None$A"`, ["oxo/", "oxo/oxo/"]],
     [String.raw`A="\\ \n"`, [String.raw`\ \n`]],
