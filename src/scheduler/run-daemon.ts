@@ -72,7 +72,7 @@ function hideArguments(spec: DaemonSpec<FlagSet>, argv: readonly string[]): void
   const secrets = Object.keys(spec.flags).filter((name) => spec.flags[name]?.isSecret === true);
   const given = argv.join(" ");
   const shown = secrets.reduce(
-    (text, name) => text.replace(new RegExp(`(--${name}[= ])(?:(?! --).)*`, "s"), "$1…"),
+    (text, name) => text.replace(new RegExp(`(--${name}[= ])(?:(?! --).)*`, "gs"), "$1…"),
     hideUrlPasswords(given),
   );
   if (shown !== given) process.title = `${spec.name} ${shown}`;

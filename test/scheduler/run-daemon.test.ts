@@ -111,11 +111,11 @@ test("a daemon warns of flags without effect, hides secrets from the list of pro
     set: (set) => titles.push(set),
   });
   try {
-    await run(["--password=s3cret", "--user=ann", "--firewall=on"]);
+    await run(["--password=s3cret", "--user=ann", "--password", "s3\ncret", "--firewall=on"]);
   } finally {
     Object.defineProperty(process, "title", { configurable: true, writable: true, value: title });
   }
-  expect(titles).toEqual(["d --password=… --user=ann --firewall=on"]);
+  expect(titles).toEqual(["d --password=… --user=ann --password … --firewall=on"]);
   expect(said[0]).toContain('"firewall" from the command line has no effect');
   expect(setFlagsFromString).toHaveBeenCalledWith("--heap-growing-percent=50");
 });
