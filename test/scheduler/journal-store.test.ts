@@ -11,7 +11,7 @@ import { KeyIndex } from "../../src/scheduler/key-index.ts";
 import { lastAtMost } from "../../src/scheduler/last-at-most.ts";
 import { lockFolder } from "../../src/scheduler/lock-folder.ts";
 import { makeOwnFolder } from "../../src/scheduler/own-folder.ts";
-import { because } from "../support/because.ts";
+import { because, whyNotRoot } from "../support/because.ts";
 import { errno } from "../support/errno.ts";
 import { testStoreContract } from "../support/store-contract.ts";
 import { openIn, syncsIn } from "./disk-watch.ts";
@@ -427,11 +427,8 @@ test("a name that has had its turn waits behind the others of its owner, with al
   expect(Array.from({ length: 4 }, () => queue.shift())).toEqual(["x1", "y1", "x2", "y2"]);
 });
 
-test.skipIf(because(process.getuid?.() === 0 ? undefined : "only root gives a folder away"))(
-  "state is not kept in a folder of somebody else",
-  async () => {
-    const folder = await newFolder();
-    await chown(folder, 4_321, 4_321);
-    expect(() => makeOwnFolder(folder, { flag: "--work_dir", mode: 0o700 })).toThrow("the user 4321");
-  },
-);
+test.skipIf(because(whyNotRoot))("state is not kept in a folder of somebody else", async () => {
+  const folder = await newFolder();
+  await chown(folder, 4_321, 4_321);
+  expect(() => makeOwnFolder(folder, { flag: "--work_dir", mode: 0o700 })).toThrow("the user 4321");
+});

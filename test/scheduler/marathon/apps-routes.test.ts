@@ -487,16 +487,18 @@ describe("an app with a past", () => {
     const shown = (app: typeof first) => JSON.parse(JSON.stringify(taskText(stateOf([app], [task]), task)));
     const at = (ms: number) => `1970-01-01T00:00:00.00${ms}Z`;
     expect(shown(scaled)).toEqual({
-      ...{
-        id: "web.1",
-        appId: "/web",
-        host: "h",
-        slaveId: "a1",
-        role: "r",
-        version: v(4),
-        state: "TASK_RUNNING",
-      },
-      ...{ ports: [7], servicePorts: [10_001, 10_002], localVolumes: [], stagedAt: at(0), startedAt: at(1) },
+      id: "web.1",
+      appId: "/web",
+      host: "h",
+      slaveId: "a1",
+      role: "r",
+      version: v(4),
+      state: "TASK_RUNNING",
+      ports: [7],
+      servicePorts: [10_001, 10_002],
+      localVolumes: [],
+      stagedAt: at(0),
+      startedAt: at(1),
       ipAddresses: [{ ipAddress: "10.0.0.1", protocol: "IPv4" }],
       healthCheckResults: [
         {

@@ -45,7 +45,7 @@ test("a restore comes as Marathon does, waits half a minute for those that still
     .spyOn(ZooKeeperClient, "connect")
     .mockResolvedValue(client as unknown as ZooKeeperClient);
   vi.spyOn(HostTls, "in").mockReturnValue({ masters: "masters" } as unknown as HostTls);
-  vi.mocked(readTree).mockResolvedValue({ nodes, held: ["/m1"], closed: [] });
+  vi.mocked(readTree).mockResolvedValue({ nodes, held: new Set(["/m1"]), closed: new Set<string>() });
   const env = {
     PROVISION_ETC: folder,
     MARATHON_ZK: "zk://a:b@z:1/apps",
