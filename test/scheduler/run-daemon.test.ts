@@ -111,11 +111,11 @@ test("a daemon warns of flags without effect, hides secrets from the list of pro
     set: (set) => titles.push(set),
   });
   try {
-    await run(["--password=s3cret", "--user=ann", "--firewall=on"]);
+    await run(["--password=s3cret", "--user=ann", "--password", "s3\ncret", "--firewall=on"]);
   } finally {
     Object.defineProperty(process, "title", { configurable: true, writable: true, value: title });
   }
-  expect(titles).toEqual(["d --password=… --user=ann --firewall=on"]);
+  expect(titles).toEqual(["d --password=… --user=ann --password … --firewall=on"]);
   expect(said[0]).toContain('"firewall" from the command line has no effect');
   expect(setFlagsFromString).toHaveBeenCalledWith("--heap-growing-percent=50");
 });
@@ -143,4 +143,19 @@ test("a daemon that works tells its watch so every 5 s, which gives it a minute"
   missed[0] = 11;
   vi.advanceTimersByTime(5_000);
   expect([...missed]).toEqual([0, 0]);
+});
+
+test("closing is waited for eight seconds, and SIGUSR2 ends nothing", async () => {
+  vi.useFakeTimers();
+  void untilEnded("d", async ({ onEnd }) => onEnd(() => new Promise(() => undefined))).then(() =>
+    closed.push("ended"),
+  );
+  for (const signal of ["SIGUSR2", "SIGTERM"]) listeners.get(signal)?.(signal);
+  await vi.advanceTimersByTimeAsync(7_999);
+  expect([closed, said[0]]).toEqual([
+    [],
+    expect.stringMatching(/^\S+Z SIGUSR2 has no effect here: SIGTERM ends d\n$/),
+  ]);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(closed).toEqual(["ended"]);
 });
