@@ -114,7 +114,13 @@ class PlainLines {
           .split("\n")
           .map((line) => `${this.#indent()}${event.host}: ${line}`);
       case "warning":
-        return [this.#line(event.atMs, this.#style.colours.yellow("warning"), placed(event))];
+        return [
+          this.#line(
+            event.atMs,
+            this.#style.colours.yellow("warning"),
+            cleanText(this.#style, placed(event)),
+          ),
+        ];
       case "run-end":
         return this.#runEnd(event);
       default:
