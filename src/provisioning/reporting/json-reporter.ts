@@ -25,7 +25,7 @@ const plainValue =
       code,
       message: hide(message),
       span: { ...span, sourceLine: isDecrypted(span) ? undefined : line },
-      why,
+      why: why && hide(why),
       fix: fix && hide(fix),
       also,
     };
