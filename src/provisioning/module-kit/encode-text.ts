@@ -12,7 +12,7 @@ export function encodeText(text: string, encoding: string): Uint8Array | undefin
   if (/^utf-?8-sig$/.test(name)) return bytesOf(`\uFEFF${text}`);
   const table = /^(?:latin-?1|iso-?8859-1|(?:us-)?ascii)$/.test(name)
     ? firstCharacters(name.endsWith("ascii") ? 0x80 : 0x100)
-    : singleBytes(name.replace(/^cp(?=125\d$)/, "windows-").replace(/^latin-/, "latin"));
+    : singleBytes(name.replace(/^latin-/, "latin"));
   if (table === undefined) return undefined;
   const bytes = [...text].map((char) => table.get(char));
   return bytes.includes(undefined) ? undefined : Uint8Array.from(bytes as number[]);
