@@ -1,8 +1,47 @@
 import { expect, test } from "vitest";
-import { outputResult } from "../../../src/provisioning/module-kit/answers.ts";
+import {
+  bytesOf,
+  linesOf,
+  namedLines,
+  outcomeOutput,
+  outputResult,
+  recordsSaid,
+  withoutLastLineEnds,
+} from "../../../src/provisioning/module-kit/answers.ts";
+import type { Outcome } from "../../../src/provisioning/module-kit/module.ts";
 
 test("a program that shows how far it is ends lines with carriage returns alone", () => {
   const { stdout, stdout_lines } = outputResult({ code: 0, stdout: "10%\r20%\r\ndone\n", stderr: "" });
   expect(stdout).toBe("10%\r20%\r\ndone\n");
   expect(stdout_lines).toEqual(["10%", "20%", "done"]);
+});
+
+test("all line ends at the end go, and no others", () => {
+  expect(["\na\n\nb \r\n\n", "a\r", "a"].map(withoutLastLineEnds)).toEqual(["\na\n\nb ", "a", "a"]);
+});
+
+test("an output's lines end either way, and only the last end makes no line", () => {
+  expect(["", "a\r\nb\r\n", "a\n\nb\n\n"].map(linesOf)).toEqual([[], ["a", "b"], ["a", "", "b", ""]]);
+});
+
+test("what stands between two NULs is one record, whatever lines it has", () => {
+  const stdout = bytesOf("a\n\nb\n\0c\nd\n\0e\nf\n\0g\nh\0i\nj\n");
+  expect(recordsSaid({ stdout })).toEqual(["a", "b", "c\nd", "e", "f", "g\nh", "i", "j"]);
+});
+
+test("a named line begins with the whole name", () => {
+  const { all, one, has } = namedLines({ stdout: bytesOf("gid 9\nidle 8\nid 1 2\r\nid\nid  3\nup\n") });
+  expect(all("id")).toEqual(["1 2\r", "", " 3"]);
+  expect([one("id"), one("i"), has("up"), has("i")]).toEqual(["1 2\r", "", true, false]);
+});
+
+test("several steps have the last one's code, and all that they printed", () => {
+  const steps = [1, 2, 3].map((code) => ({
+    result: { code, stdout: bytesOf(`o${code}`), stderr: bytesOf(`e${code}`) },
+  }));
+  expect(outcomeOutput({ steps } as unknown as Outcome)).toEqual({
+    code: 3,
+    stdout: "o1o2o3",
+    stderr: "e1e2e3",
+  });
 });

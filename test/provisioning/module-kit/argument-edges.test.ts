@@ -1,10 +1,15 @@
 /** Arguments as tasks really write them: empty, misspelt, of another kind, secret; and what is said of them. */
+
 import { describe, expect, test } from "vitest";
 import type { z } from "zod";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { asFloat, type JsonObject, type JsonValue } from "../../../src/base/json.ts";
 import { doubtsOf } from "../../../src/provisioning/module-kit/argument-doubts.ts";
-import { areForAnsible, wantsOneOf } from "../../../src/provisioning/module-kit/argument-problem.ts";
+import {
+  areForAnsible,
+  requires,
+  wantsOneOf,
+} from "../../../src/provisioning/module-kit/argument-problem.ts";
 import { secretsOf } from "../../../src/provisioning/module-kit/argument-secrets.ts";
 import {
   detailsOfIssues,
@@ -13,16 +18,29 @@ import {
 } from "../../../src/provisioning/module-kit/argument-words.ts";
 import {
   anyArgs,
+  argumentsOf,
+  choice,
+  content,
   decimal,
   defineArgs,
+  directoryMode,
   field,
   flag,
   list,
+  map,
+  mode,
+  path,
+  refused,
   text,
   textNames,
   whole,
 } from "../../../src/provisioning/module-kit/arguments.ts";
-import { anyTexts, members } from "../../../src/provisioning/module-kit/member-arguments.ts";
+import {
+  anyTexts,
+  listOfMembers,
+  members,
+  texts,
+} from "../../../src/provisioning/module-kit/member-arguments.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
 
 const argsOf = async (name: string) => (await loadModule(name)).args;
@@ -287,4 +305,203 @@ describe("modules of the controller", () => {
 
 test("a name that is no module's cannot be loaded", async () => {
   await expect(loadModule("constructor")).rejects.toThrow('there is no module "constructor"');
+});
+
+test.each(
+  Object.entries({
+    started: "running up on",
+    stopped: "off down",
+    directory: "dir folder",
+    link: "symlink",
+    absent: "deleted uninstalled",
+    present: "created exists",
+  }),
+)("%s is proposed for what is called %s elsewhere", (choice, words) => {
+  const choices = ["dirty", "present", "absent", "link", "directory", "stopped", "started"];
+  for (const word of words.split(" ")) expect(wantsOneOf(choices, word).fix).toBe(`write "${choice}"`);
+});
+
+test.each(["load", "not so reloaded"])(
+  "no choice is proposed for %j, which only shares letters with one",
+  (word) => {
+    expect(wantsOneOf(["up", "reloaded"], word).fix).toBe("write up or reloaded");
+  },
+);
+
+describe("a wrong argument", () => {
+  const noType = (type: string, article = "a") =>
+    `argument 'a' is of type <class 'str'> and we were unable to convert to ${type}: <class 'str'> cannot be converted to ${article} ${type}`;
+  test.each<[JsonValue | undefined, string, z.ZodType, string | undefined, string | undefined]>([
+    ["ture", 'wants true or false, not "ture"', flag(""), "write true", noType("bool")],
+    ["flase", 'wants true or false, not "flase"', flag(""), "write false", noType("bool")],
+    ["sometimes", 'wants true or false, not "sometimes"', flag(""), "write true or false", noType("bool")],
+    ["x", 'wants a whole number, not "x"', whole(""), "write a whole number", noType("int", "an")],
+    ["x", 'wants a number, not "x"', decimal(""), "write a number", noType("float")],
+    ["{x", 'wants a map, not "{x"', map(""), "write a map", undefined],
+    ["x", 'wants a map, not "x"', map(""), "write a map", undefined],
+    [
+      true,
+      "wants one of p, q, not true",
+      choice(["p", "q"])(""),
+      "write p or q",
+      "value of a must be one of: p, q, got: true",
+    ],
+    [
+      "q",
+      'wants a mode like "0644" or "u=rw,g=r", not "q"',
+      mode(""),
+      'write a mode like "0644" or "u=rw,g=r"',
+      "mode must be in octal or symbolic form",
+    ],
+    [undefined, "is required", text("", { required: true, whenMissing: "no a" }), 'add "a: …"', "no a"],
+    [{ k: true }, '"k" wants text, not true', texts(""), 'quote it: k: "…"', undefined],
+    [
+      { zzzzzz: 1 },
+      'has no member "zzzzzz"',
+      members(defineArgs({ p: text("", { aliases: ["q"] }) }))(""),
+      "its members: p, q",
+      undefined,
+    ],
+    [
+      [{ sorce: 1 }],
+      'has no member "sorce"',
+      listOfMembers(defineArgs({ p: text("", { aliases: ["source"], required: true }) }))(""),
+      'write "source"',
+      undefined,
+    ],
+  ])("%j %s", (a, message, kind, fix, registered) => {
+    const schema = defineArgs({ a: kind });
+    const issues = issuesOf(schema, { a });
+    const told = issues.map((issue) => {
+      const own = issue.code === "custom" ? issue.params?.["fix"] : undefined;
+      return [issue.message, typeof own === "function" ? own("a") : own];
+    });
+    expect([told, wordsOfIssues("m", schema, issues)]).toEqual([[[message, fix]], registered]);
+  });
+
+  const shape = { z: text("", { aliases: ["y"] }), b: text("", { aliases: ["c"] }) };
+  const needed = text("", { required: true });
+  test.each<[string, z.ZodType, JsonObject, string]>([
+    ["missing required arguments: b, z", defineArgs({ z: needed, b: needed }), {}, "is required"],
+    ["missing required arguments: z", defineArgs(shape, { oneOf: [["z"]] }), {}, '"z" is required'],
+    [
+      "one of the following is required: z, b",
+      defineArgs(shape, { oneOf: [["z", "b"]] }),
+      {},
+      "one of z, b is required",
+    ],
+    [
+      "parameters are mutually exclusive: z|b",
+      defineArgs(shape, { exclusive: [["z", "b"]] }),
+      { y: 1, b: 2 },
+      "only one of z, b may be given",
+    ],
+    [
+      "Unsupported parameters for (m) module: p, q. Supported parameters include: b, z (c, y).",
+      defineArgs(shape),
+      { q: 1, p: 2 },
+      expect.any(String),
+    ],
+  ])("registers %s", (words, schema, given, message) => {
+    const issues = issuesOf(schema, given);
+    expect([wordsOfIssues("m", schema, issues), issues[0]?.message]).toEqual([words, message]);
+  });
+
+  test("that is missing is told with when it is needed", () => {
+    expect(requires("src", "for a link", "src is needed")).toEqual({
+      message: '"src" is required for a link',
+      fix: 'add "src: …"',
+      says: "src is needed",
+    });
+  });
+
+  test("has the details of the first", () => {
+    const issues = issuesOf(defineArgs({ a: mode(""), b: mode("") }), { a: "p", b: "q" });
+    expect(detailsOfIssues(issues)).toEqual({ details: "bad symbolic permission for mode: p" });
+  });
+});
+
+test.each<[string, z.ZodType, JsonValue[], unknown[]]>([
+  [
+    "a flag",
+    flag(""),
+    "yes on TRUE 1 no off False 0".split(" "),
+    [true, true, true, true, false, false, false, false],
+  ],
+  ["a text", text(""), [{ a: true }], ["{'a': True}"]],
+  ["a map", map(""), ["a={b}  c=d"], [{ a: "{b}", c: "d" }]],
+  ["yes or no", choice(["yes", "no"])(""), [true, false], ["yes", "no"]],
+  ["on or off", choice(["on", "off"])(""), [true, false], ["on", "off"]],
+  ["true or false", choice(["true", "false"])(""), [true, false], ["true", "false"]],
+  ["a mode of folders", directoryMode(""), ["", "no", "true"], [undefined, undefined, undefined]],
+])("%s is read from all that Ansible takes for it", (_kind, schema, given, read) => {
+  expect(given.map((value) => schema.parse(value))).toEqual(read);
+});
+
+test("a mode of folders that only holds a yes or no is refused", () => {
+  expect(["eyes", "none"].filter((value) => directoryMode("").safeParse(value).success)).toEqual([]);
+});
+
+test("an argument keeps what the docs say of it, and its kind says whether it wants text", () => {
+  const schema = defineArgs({
+    a: choice(["p", "q"])("About a.", { default: "q" }),
+    b: refused("cannot be", { aliases: ["c"] }),
+    d: path(""),
+    e: mode(""),
+    f: content(""),
+    g: whole(""),
+  });
+  expect([...(argumentsOf(schema)?.values() ?? [])].slice(0, 2)).toEqual([
+    { about: "About a.", kind: "choice", required: false, aliases: [], default: "q", choices: ["p", "q"] },
+    {
+      about: "Left to the installed Ansible's module. Without one it cannot be.",
+      kind: "refused",
+      required: false,
+      aliases: ["c"],
+    },
+  ]);
+  expect([...textNames(schema)]).toEqual(["a", "d", "e"]);
+});
+
+test.each<[JsonObject, string[]]>([
+  [{ name: "a", pkg: "b" }, ['argument "name" does not count: it is also given as "pkg"']],
+  [{ name: null, pkg: "b" }, []],
+  [{ name: "a", pkg: null }, []],
+  [{ pkg: {} }, ['argument "pkg" is a mapping, and is taken as the text that Python shows of it']],
+  [
+    { dirs: 755 },
+    ['argument "dirs" is the decimal number 755, which is mode 01363: write "0755" if that is meant'],
+  ],
+  [{ dirs: "no" }, ['argument "dirs" has no effect: it wants a mode like "0755"']],
+])("%j is warned of by %j", (given, warnings) => {
+  expect(
+    doubtsOf(defineArgs({ name: text("", { aliases: ["pkg"] }), dirs: directoryMode("") }), given),
+  ).toEqual(warnings);
+});
+
+test("an invocation tells defaults and the name that was used, and no secret", () => {
+  const schema = defineArgs({
+    a: text("", { default: "usual" }),
+    b: text("", { aliases: ["c"] }),
+    d: text(""),
+    key: text("", { secret: true }),
+  });
+  expect(invocationOf(schema, { c: 1, key: "hush" })).toEqual({
+    module_args: { a: "usual", b: 1, c: 1, d: null, key: "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" },
+  });
+});
+
+test.each<[JsonObject, string[]]>([
+  [{ key: "hush" }, ["hush"]],
+  [
+    { urls: "redis://:a%40b@h/ http://u:c%20d@h http://u:@h http://h:80/a@b" },
+    ["a%40b", "a@b", "c%20d", "c d"],
+  ],
+  [
+    { headers: { Authorization: "Bearer a b", Cookie: "c=1; d e", Accept: "x", Token: "" } },
+    ["a b", "c=1; d e"],
+  ],
+  [{ headers: { "X-Token": 1, "X-Secret": 2, Password: 3, ApiKey: 4, "X-API-Key": 5 } }, [..."12345"]],
+])("the secrets of %j are %j", (given, secrets) => {
+  expect(secretsOf(defineArgs({ key: text("", { secret: true, aliases: ["k"] }) }), given)).toEqual(secrets);
 });

@@ -1,9 +1,12 @@
 import { expect, test } from "vitest";
 import {
   bitsOf,
+  chmodDigits,
   doubtOfMode,
+  octalDigits,
   readMode,
   resolveMode,
+  shownMode,
 } from "../../../src/provisioning/module-kit/file-mode.ts";
 
 test.each([
@@ -16,6 +19,16 @@ test.each([
   ["u=rw", 0o701, 0o601],
   ["a+X", 0o602, 0o602],
   ["a+X", 0o601, 0o711],
+  ["u+x-w", 0o644, 0o544],
+  ["g=u,o=g", 0o610, 0o666],
+  ["o=g", 0o751, 0o755],
+  ["u=o", 0o705, 0o505],
+  ["ug=rw,+x", 0o001, 0o771],
+  ["=rw", 0o777, 0o644],
+  ["a+X", 0o610, 0o711],
+  ["u+t", 0o755, 0o755],
+  ["+t", 0o755, 0o1755],
+  ["u=rw", 0o1001, 0o1601],
 ])("chmod %s", (clauses, before, after) => {
   expect(resolveMode({ kind: "symbolic", clauses }, { bits: before, isDirectory: false })).toBe(after);
 });
@@ -25,6 +38,7 @@ test.each([
   ["-rwsr-x---", 0o4750],
   ["drwxr-Sr--", 0o2744],
   ["drwxrwxrwt", 0o1777],
+  ["-rwxr-sr-x", 0o2755],
   ["-rwSrwSrwT+", 0o7666],
 ])("ls writes %s", (letters, bits) => {
   expect(bitsOf(letters)).toBe(bits);
@@ -52,4 +66,34 @@ test("a number is doubted where its decimal digits are a mode that people mean, 
   ];
   expect(numbers.filter(doubtOfMode)).toEqual([644, 755, 400, 2775]);
   expect(doubtOfMode(644)).toContain('mode 01204: write "0644"');
+});
+
+test.each<[string, object | undefined]>([
+  [" 0o640 ", { kind: "octal", bits: 0o640 }],
+  ["0104755", { kind: "octal", bits: 0o4755 }],
+  ["0", { kind: "octal", bits: 0 }],
+  ["preserve", { kind: "preserve" }],
+  ["u=rw,", { kind: "symbolic", clauses: "u=rw" }],
+  ["ug+r-w,o=u+Xst,a-x", { kind: "symbolic", clauses: "ug+r-w,o=u+Xst,a-x" }],
+  ...["x644", "644x", "648", "00000644", "xu=rw", "u=rw,,g=r", "u=go", "u", ""].map(
+    (text): [string, undefined] => [text, undefined],
+  ),
+])("the text %j is the mode %j", (text, mode) => {
+  const read = readMode(text);
+  expect("mode" in read ? read.mode : undefined).toEqual(mode);
+});
+
+test("a number with other digits than a mode's is not doubted", () => {
+  expect([6448, 10644, 644.5, "644"].filter(doubtOfMode)).toEqual([]);
+});
+
+test("a mode is written with four digits, for chmod with five, and in results with a zero before three or more", () => {
+  expect([0o7, 0o4755].flatMap((bits) => [octalDigits(bits), chmodDigits(bits), shownMode(bits)])).toEqual([
+    "0007",
+    "00007",
+    "0007",
+    "4755",
+    "04755",
+    "04755",
+  ]);
 });

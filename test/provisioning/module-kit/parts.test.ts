@@ -1,4 +1,5 @@
 /** What modules share, at its edges: kinds of arguments, requests, file texts, and the larger modules' calculations. */
+
 import { describe, expect, test } from "vitest";
 import type { z } from "zod";
 import type { JsonObject, JsonValue } from "../../../src/base/json.ts";
@@ -21,16 +22,27 @@ import {
   whole,
   wholes,
 } from "../../../src/provisioning/module-kit/arguments.ts";
-import { decodeFile, encodeFile, shownContent } from "../../../src/provisioning/module-kit/file-text.ts";
+import {
+  decodeFile,
+  encodeFile,
+  shownContent,
+  tableLines,
+  tableOf,
+  wholeLines,
+} from "../../../src/provisioning/module-kit/file-text.ts";
 import {
   answerText,
+  bodyDigest,
+  bodySource,
   bodyText,
   download,
   headerResult,
+  httpArgs,
   nameOfBody,
   requestOf,
   shownUrl,
   tlsOf,
+  wrongClient,
   wrongUrl,
 } from "../../../src/provisioning/module-kit/http-request.ts";
 import { argumentErrors } from "../../../src/provisioning/modules/parts/argument-spec.ts";
@@ -103,6 +115,9 @@ describe("a request", () => {
   test.each<[object, object]>([
     [{ url: "http://a%40:b@h/" }, { Authorization: `Basic ${btoa("a@:b")}` }],
     [{ url: "http://a:b@h/", url_username: "u" }, { Authorization: `Basic ${btoa("u:b")}` }],
+    [{ url_username: "u" }, { Authorization: `Basic ${btoa("u:")}` }],
+    [{ url: "http://a:b%40@h/" }, { Authorization: `Basic ${btoa("a:b@")}` }],
+    [{ url_username: "u", headers: { AUTHORIZATION: "x" } }, { AUTHORIZATION: "x" }],
     [{ url_password: "p" }, { Authorization: `Basic ${btoa(":p")}` }],
     [{ url_username: "u", headers: { authorization: 1 } }, { authorization: "1" }],
   ])("with %j has the headers %j", (more, wanted) => {
@@ -129,6 +144,56 @@ describe("a request", () => {
       maxBodyBytes: 2 ** 36,
       spool: { digests: ["md5"] },
     });
+  });
+
+  test("carries all that the task says", () => {
+    const tls = { cert: bytesOf("c"), key: bytesOf("k"), ca: bytesOf("a") };
+    const [url, body] = ["http://h/", bytesOf("b")];
+    const args = defineArgs(httpArgs).parse({
+      url,
+      user: "u",
+      password: "p",
+      use_proxy: false,
+      unix_socket: "/s",
+      unredirected_headers: "A,B",
+    });
+    expect(requestOf(args, { ...options, body, tls, more: { Accept: "x" }, digests: ["md5"] })).toEqual({
+      url,
+      body,
+      tls,
+      method: "POST",
+      timeoutMs: 1,
+      followRedirects: "none",
+      headers: { "User-Agent": "provision", Authorization: `Basic ${btoa("u:p")}`, Accept: "x" },
+      validateCerts: true,
+      useProxy: false,
+      decompress: true,
+      unixSocket: "/s",
+      unredirected: ["A", "B"],
+      maxBodyBytes: 2 ** 36,
+      spool: { aboveBytes: 2 ** 22, digests: ["md5"] },
+    });
+  });
+
+  test.each([
+    ["cert", "/c"],
+    ["key", "/k"],
+    ["ca", "/a"],
+    ["none", undefined],
+  ])("whose file %s cannot be read names %s", (name, file) => {
+    const read = { stat: { exists: false }, content: bytesOf("x") } as const;
+    const files = { cert: read, key: read, ca: read, [name]: { stat: read.stat } };
+    expect(wrongClient({ client_cert: "/c", client_key: "/k", ca_path: "/a" }, files)).toBe(
+      file && `"${file}" is not a file of the host that this user may read`,
+    );
+  });
+
+  test("is left to Ansible for ftp and file only", () => {
+    expect(["file:///a", "sftp://h", "ftps://h"].map((url) => wrongUrl(url)?.isForAnsible)).toEqual([
+      true,
+      false,
+      false,
+    ]);
   });
 
   test("goes to http or https only, and is shown without its password", () => {
@@ -165,6 +230,35 @@ describe("an answer", () => {
     });
   });
 
+  test("has all its headers under names for templates, and cookies that are empty or close together", () => {
+    expect(
+      headerResult(answer({ "X-Rate-Limit": "5", "Set-Cookie": "id=1,gone=; Path=/,  lang=de" })),
+    ).toEqual({
+      x_rate_limit: "5",
+      set_cookie: "id=1,gone=; Path=/,  lang=de",
+      cookies: { id: "1", gone: "", lang: "de" },
+      cookies_string: "id=1; gone=; lang=de",
+    });
+  });
+
+  test("is read by headers without quotes too, among others", () => {
+    const said = answer({
+      Server: "s",
+      "content-type": "x; charset=latin1",
+      "content-disposition": "inline; FileName=a.tgz; size=1",
+    });
+    expect([bodyText(said), nameOfBody(said)]).toEqual(["é", "a.tgz"]);
+    expect(bodyText(answer({}, { body: bytesOf("é") }))).toBe("é");
+  });
+
+  test("that went into a file has the digests that were made on the way", () => {
+    const large = answer({}, { file: { file: "/spool", sizeBytes: 9, digests: { sha256: "s", md5: "m" } } });
+    expect([bodySource(large), bodyDigest(large, "md5")]).toEqual([
+      { file: "/spool", sha256: "s", sizeBytes: 9 },
+      "m",
+    ]);
+  });
+
   test("is put into words, decoded and named as it says", () => {
     const all = [answer({ "Content-Length": "1" }, { status: 299 }), answer({}), answer({}, { status: 300 })];
     expect(all.map(answerText)).toEqual(["OK (1 bytes)", "OK (unknown bytes)", "HTTP Error 300:"]);
@@ -189,7 +283,22 @@ test("a file's bytes come back as they were; diffs show texts up to 200,000 byte
   expect(shownContent(bytesOf("a\0"))).toContain("binary, 2 bytes");
 });
 
+test("a diff shows a file that is no UTF-8 as Latin-1", () => {
+  expect([shownContent(Uint8Array.of(0xe9)), shownContent(bytesOf("é"))]).toEqual(["é", "é"]);
+});
+
+test("a file's lines are taken apart and put together with the empty ones", () => {
+  expect([tableLines("a\n\nb\n\n"), tableLines(""), wholeLines("a\n\nbc")]).toEqual([
+    ["a", "", "b", ""],
+    [],
+    ["a\n", "\n", "bc"],
+  ]);
+  expect([tableOf(["a", "b"]), tableOf([])]).toEqual(["a\nb\n", ""]);
+});
+
 test.each([
+  ["+ia", "-i-e-", "old", ["touches /f: chattr +ia -- /f"]],
+  ["=ie", "-e--i-", "old", []],
   ["+i", "--e", "old", ["touches /f: chattr +i -- /f"]],
   ["+i", "-ie", "old", []],
   ["+i", "-ie", "new", ["write", "touches /f: chattr +i -- /f"]],

@@ -1,23 +1,29 @@
 /** The plans that modules share: of a service, of a file's attributes and contents, of a program that is run. */
+
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import type { UnitAnswer } from "../../../src/provisioning/host/question.ts";
 import { bytesOf } from "../../../src/provisioning/module-kit/answers.ts";
-import { isJobId } from "../../../src/provisioning/module-kit/async-job.ts";
+import { isJobId, jobsFolder } from "../../../src/provisioning/module-kit/async-job.ts";
 import { newMode, wantedMode } from "../../../src/provisioning/module-kit/attributes.ts";
+import { copyPlaces, newFolders } from "../../../src/provisioning/module-kit/copy-file.ts";
 import { expandingWord, needsExpansion } from "../../../src/provisioning/module-kit/expanding-word.ts";
 import { resolveMode } from "../../../src/provisioning/module-kit/file-mode.ts";
 import { decodeFile, encodeFile } from "../../../src/provisioning/module-kit/file-text.ts";
+import { foldersAbove, hostPath, joinPath } from "../../../src/provisioning/module-kit/host-path.ts";
 import { readNamedFiles } from "../../../src/provisioning/module-kit/named-files.ts";
+import { destQuestion } from "../../../src/provisioning/module-kit/plan-file.ts";
+import { askGuards, readGuards } from "../../../src/provisioning/module-kit/run-guards.ts";
 import { runTimes } from "../../../src/provisioning/module-kit/run-times.ts";
 import {
   planService,
   type ServiceGoal,
   serviceResult,
+  unitName,
 } from "../../../src/provisioning/module-kit/service-plan.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
 import { contextOf } from "../modules/answering-host.ts";
-import { planned, scriptsIn } from "../modules/tried.ts";
+import { pathsIn, planned, scriptsIn } from "../modules/tried.ts";
 
 type Goal = Partial<ServiceGoal>;
 type Unit = Partial<UnitAnswer>;
@@ -123,6 +129,51 @@ describe("a service", () => {
       { enabled: "masked" },
       { runs: [] },
     ],
+    [
+      "that is only a mask cannot be stopped",
+      { state: "stopped" },
+      { exists: false, enabled: "masked" },
+      missing,
+    ],
+    [
+      "is stopped with the flags of systemctl",
+      { state: "stopped", flags: ["--user", "--force"] },
+      { active: "active" },
+      { runs: ["systemctl --user --force stop web"] },
+    ],
+    [
+      "that is starting is stopped",
+      { state: "stopped" },
+      { active: "activating" },
+      { runs: ["systemctl stop web"] },
+    ],
+    [
+      "that is stopping is waited for",
+      { state: "stopped" },
+      { active: "deactivating" },
+      { runs: ["systemctl stop web"] },
+    ],
+    ["that is reloading runs", { state: "started" }, { active: "reloading" }, { runs: [] }],
+    ["that is static counts as enabled", { enabled: true }, { enabled: "static" }, { runs: [] }],
+    ["that is an alias counts as enabled", { enabled: true }, { enabled: "alias" }, { runs: [] }],
+    [
+      "that is enabled until the next boot is enabled for good",
+      { enabled: true },
+      { enabled: "enabled", properties: { UnitFileState: "enabled-runtime" } },
+      { runs: ["systemctl enable web"] },
+    ],
+    [
+      "with an init script gets its levels and arguments",
+      { enabled: true, state: "reloaded", runlevels: ["2", "3"], arguments: " -a  bc\td" },
+      { manager: "sysvinit" },
+      { runs: ["update-rc.d web defaults", "update-rc.d web enable 2 3", "service web start -a bc d"] },
+    ],
+    [
+      "with an init script is disabled at its levels",
+      { enabled: false, runlevels: ["2"] },
+      { manager: "sysvinit", enabled: "enabled" },
+      { runs: ["update-rc.d web disable 2"] },
+    ],
     ["that is masked may be asked for", {}, { enabled: "masked" }, { runs: [] }],
     ["that is static is not disabled", { enabled: false }, { enabled: "static" }, { runs: [] }],
     ["that is an alias is not disabled", { enabled: false }, { enabled: "alias" }, { runs: [] }],
@@ -150,6 +201,31 @@ describe("a service", () => {
     [{ state: "stopped", enabled: false, masked: false }, {}, []],
   ])("shows of %j only what the task speaks of, where it differs", (goal, unit, sides) => {
     expect(planOf(goal, unit).diffs.flatMap(({ before, after }) => [before, after])).toEqual(sides);
+  });
+
+  test("that is missing says what to do, and registers Ansible's words", () => {
+    expect(planOf({ enabled: true }, { exists: false })).toMatchObject({
+      fix: 'install the package that brings "web" before this task, or mend the name',
+      registers: { msg: "Could not find the requested service web: host" },
+    });
+  });
+
+  test("whose files are read first has the same diff, and its restart leaves no trace", () => {
+    expect(planOf({ state: "restarted" }, { isUnread: true })).toMatchObject({
+      diffs: [{ path: "web", before: "state: stopped\n", after: "state: restarted\n" }],
+      leavesNoTrace: true,
+    });
+  });
+
+  test("is named by its file only where that is a whole path of a unit", () => {
+    const units = "service socket timer target path mount automount slice"
+      .split(" ")
+      .map((kind) => `a.${kind}`);
+    expect(units.flatMap((unit) => [`/${unit}`, `/x/y/${unit}`].map(unitName))).toEqual(
+      units.flatMap((unit) => [unit, unit]),
+    );
+    const others = ["x/a.service", "/x/a.service.d", "/x/aservice"];
+    expect(others.map(unitName)).toEqual(others);
   });
 
   test("leaves no trace of a restart or a reload, so that neither is done twice", () => {
@@ -244,6 +320,159 @@ describe("a file that is written", () => {
     expect(result({ ends: { backupPath: "/x.1~" } })).toMatchObject({ backup_file: "/x.1~" });
   });
 
+  test.each([
+    ["copy", { content: "new\n" }],
+    ["replace", { regexp: "old", replace: "new" }],
+  ])("by %s is kept, and written into if need be, where the task says so", async (name, args) => {
+    const given = { ...args, dest: "/x", backup: true, unsafe_writes: true, owner: "ann" };
+    const { plan, commands, result } = await planned(name, given, {
+      "path /x": { content: "old\n", inode: 7 },
+    });
+    expect(plan.steps[0]).toMatchObject({
+      do: "write",
+      backup: true,
+      intoOld: true,
+      owner: "ann",
+      replaces: { inode: 7 },
+    });
+    expect(commands).toEqual(["chown ann -- /x"]);
+    expect(result({ ends: { backupPath: "/x.1~" } })).toMatchObject({ backup_file: "/x.1~" });
+  });
+
+  test("is neither kept nor written into otherwise, and is made without force where it is missing", async () => {
+    expect((await copy({ force: false })).plan.steps).toMatchObject([{ backup: false, intoOld: false }]);
+  });
+
+  test("is not validated by a command whose quote is open", async () => {
+    expect((await copy({ validate: "check '%s" })).plan).toMatchObject({
+      fail: "cannot read validate: a ' is never closed",
+      fix: expect.stringContaining("close the quote"),
+    });
+  });
+
+  test.each([
+    [true, ["stat", "hash", "link", "content"]],
+    [false, ["stat", "hash", "link"]],
+  ])("is asked for, with a diff: %s, by %j", async (diff, want) => {
+    const { questions } = await planned(
+      "copy",
+      { content: "a", dest: "/x", follow: diff },
+      {},
+      { context: { diff } },
+    );
+    expect(questions).toEqual([{ of: "path", path: "/x", want, follow: diff, longest: 2 ** 26 }]);
+    expect(destQuestion("/x", 2 ** 27, { diff })).toMatchObject({ want, longest: 2 ** 27 });
+  });
+
+  const copied = (args: JsonObject, there = {}) =>
+    planned("copy", { src: "f", ...args }, there, { sources: { src: "" } });
+
+  test.each<[JsonObject, string[], string[]]>([
+    [{ dest: "/a/b/" }, [], ["mkdir -p -- /a/b/"]],
+    [{ dest: "/a/b", owner: "ann" }, [], []],
+    [{ dest: "/a/b/", owner: "ann" }, ["/a", "/a/b"], ["mkdir -p -- /a/b", "chown ann -- /a /a/b"]],
+    [{ dest: "/a/b/", group: "ops" }, ["/a", "/a/b"], ["mkdir -p -- /a/b", "chgrp ops -- /a /a/b"]],
+    [
+      { dest: "/a/b/", directory_mode: "750", mode: "600" },
+      ["/a", "/a/b"],
+      ["mkdir -p -- /a/b", "chmod 00750 -- /a /a/b"],
+    ],
+  ])("with %j asks for the folders %j, and makes them by %j", async (args, folders, wanted) => {
+    const { questions, commands } = await copied(args);
+    expect(
+      pathsIn(questions)
+        .slice(3)
+        .map(({ path }) => path),
+    ).toEqual(folders);
+    expect(commands).toEqual(wanted);
+  });
+
+  test("says what is set of its new folders", () => {
+    const whys = newFolders(["/a", "/a/b"], {
+      owner: "ann",
+      group: "ops",
+      mode: { kind: "octal", bits: 0o700 },
+    }).map(({ why }) => why);
+    expect(whys).toEqual([
+      "make the folder /a/b",
+      "set the owner of /a/b",
+      "set the group of /a/b",
+      "set the mode of /a/b",
+    ]);
+  });
+
+  test("may come to lie at its place or in it, wherever the home is", () => {
+    expect(copyPlaces({ dest: "~/d", fileName: "f" }, contextOf({ claim: "", args: {} }))).toEqual([
+      "/root/d",
+      "/root/d/f",
+    ]);
+  });
+
+  test("registers its own size, even none, and the digests of what was sent", async () => {
+    expect((await copied({ dest: "/x" }, { "path /x": { content: "old", size: 3 } })).result()).toMatchObject(
+      {
+        dest: "/x",
+        path: "/x",
+        state: "file",
+        size: 0,
+        checksum: "da39a3ee5e6b4b0d3255bfef95601890afd80709",
+        md5sum: "d41d8cd98f00b204e9800998ecf8427e",
+      },
+    );
+  });
+
+  test("by an editor is told as it is afterwards", async () => {
+    const { result } = await planned(
+      "ini_file",
+      { path: "/x", section: "s", option: "o", value: "v" },
+      { "path /x": { content: "" } },
+    );
+    expect(result({ afterwards: { "path /x": { size: 11, mode: "600" } } })).toMatchObject({
+      path: "/x",
+      size: 11,
+      mode: "0600",
+    });
+  });
+
+  test("by an editor registers what that has to tell", async () => {
+    const { result } = await planned(
+      "lineinfile",
+      { path: "/x", line: "a", state: "absent" },
+      { "path /x": { content: "a\na\n" } },
+    );
+    expect(result({ ends: { backupPath: "/x.1~" } })).toEqual({
+      backup: "/x.1~",
+      found: 2,
+      msg: "2 line(s) removed",
+    });
+  });
+
+  test("by an editor is read as Latin-1 where the task says so, and has one diff", async () => {
+    const { plan } = await planned(
+      "replace",
+      { path: "/x", regexp: "Ã©", replace: "é", encoding: "latin-1" },
+      { "path /x": { content: "é" } },
+    );
+    expect(plan.steps).toMatchObject([{ from: { bytes: Buffer.of(0xe9) } }]);
+    expect(await loadModule("replace")).toMatchObject({
+      name: "replace",
+      summary: expect.stringMatching(/^Replaces /),
+      hasOneDiff: true,
+    });
+  });
+
+  test.each(["dest", "destfile", "name"])("by an editor may be named by %s", async (name) => {
+    expect(
+      (await planned("lineinfile", { [name]: "/x", line: "a" }, { "path /x": { content: "" } })).whys,
+    ).toEqual(["write /x"]);
+  });
+
+  test.each(["+", "+i!", "!+i", "+-i"])("cannot have the flags %s", async (attr) => {
+    expect((await copy({ attr })).plan.fail).toBe(
+      `attributes are flags as chattr takes them, such as +i, -i or =e, not "${attr}"`,
+    );
+  });
+
   test("never takes the place of a folder", async () => {
     const { plan } = await planned(
       "assemble",
@@ -290,6 +519,8 @@ describe("a program that is run", () => {
       rc: 0,
       stdout: "skipped, since /x exists",
       start: null,
+      end: null,
+      delta: null,
       msg: `${verb} not run command since '/x' exists`,
     });
   });
@@ -316,11 +547,59 @@ describe("a program that is run", () => {
     const clock = { start: "2026-01-02 03:04:05.000000", end: "2026-01-02 03:04:07.000000" };
     expect(result({ ends: { clock } })).toMatchObject({ ...clock, delta: "0:00:02.000000" });
     expect(runTimes({ ...clock, end: "" })).toEqual({});
+    expect(runTimes({ ...clock, start: `date: ${clock.start}` })).toEqual({});
   });
 
   test("has a tilde expanded at the start of a word only, and keeps what sh sets for itself", () => {
     expect(["~/a", "a~"].map(needsExpansion)).toEqual([true, false]);
     expect(expandingWord("a$1")).toBe("'a''$1'");
+  });
+
+  test.each([
+    [{}, "out", "err"],
+    [{ strip_empty_ends: false }, "out\n\n", "err\r\n"],
+  ])("with %j registers %j and %j", async (args, stdout, stderr) => {
+    const { result } = await planned("command", { cmd: "make", ...args });
+    expect(result({ printed: "out\n\n", ends: { stderr: bytesOf("err\r\n") } })).toMatchObject({
+      stdout,
+      stderr,
+    });
+  });
+
+  test.each([
+    ["out/a", "~/src", { of: "path", path: "/root/src/out/a", want: ["stat"] }],
+    ["~/a", "/src", { of: "path", path: "/root/a", want: ["stat"] }],
+    ["a?", "/src", { of: "script", args: ["/src/a?"] }],
+    ["a", "/src[12]", { of: "script", args: ["/src[12]/a"] }],
+  ])("looks for %s from %s", (removes, chdir, question) => {
+    expect(askGuards({ removes, chdir }, contextOf({ claim: "", args: {} }))).toMatchObject({
+      creates: undefined,
+      removes: question,
+    });
+  });
+
+  test("is needless where what it removes is gone", () => {
+    expect(
+      readGuards({ creates: undefined, removes: { stat: { exists: false } } }, { removes: "/x" }),
+    ).toEqual({
+      ofScript: "/x does not exist, matching removes option",
+      said: "skipped, since /x does not exist",
+      since: "since '/x' does not exist",
+    });
+  });
+
+  test("as a job lies in ansible_async_dir, or in the home", () => {
+    const folders = ["/jobs", undefined].map((given) =>
+      jobsFolder((name) => (name === "ansible_async_dir" ? given : "other")),
+    );
+    expect(folders).toEqual(["/jobs", "~/.ansible_async"]);
+    expect(["a-b_c", "j".repeat(100), "j".repeat(101), "", "a b"].map(isJobId)).toEqual([
+      true,
+      true,
+      false,
+      false,
+      false,
+    ]);
   });
 
   test("as a job has no name that leads out of the folder of jobs", () => {
@@ -335,6 +614,34 @@ test("a module never takes the answer to another kind of question for its own", 
   expect(() =>
     module.read([{ of: "user", value: { exists: true } }], args, contextOf({ claim: "", args })),
   ).toThrow('an answer of "user" to "group"');
+});
+
+describe("a path of the host", () => {
+  test.each([
+    [["", "a", "", "b"], "a/b"],
+    [["/a/", "/./b/", "./c"], "/a/b/c"],
+    [["./a", "."], "a"],
+    [["/", "."], "/"],
+    [["/", ".hidden"], "/.hidden"],
+    [["a", "..", "b."], "a/../b."],
+    [["..", "a/"], "../a/"],
+    [["./\n", "."], "\n"],
+    [["./"], "./"],
+    [[""], "."],
+  ])("is joined from %j as %j", (parts, path) => expect(joinPath(...parts)).toBe(path));
+
+  test("has its folders above it, outermost first", () => {
+    expect(["/a/b/c", "a/b", "a", "/"].map(foldersAbove)).toEqual([["/a", "/a/b"], ["a"], [], []]);
+  });
+
+  test("is expanded where it begins with a tilde or names a variable", () => {
+    const context = contextOf({ claim: "", args: {}, facts: { home: "/home/ann" } });
+    const paths = ["~/a", "/$a", `/$\{B}`, "/$_", "/a~", "/$1", "/$"];
+    expect(paths.filter((path) => hostPath(path, { ...context, expand: () => "" }) === "")).toEqual(
+      paths.slice(0, 4),
+    );
+    expect(hostPath("~/a", context)).toBe("/home/ann/a");
+  });
 });
 
 describe("texts and bytes", () => {

@@ -1,9 +1,16 @@
 import { expect, test } from "vitest";
 import type { PathStat } from "../../../src/provisioning/host/question.ts";
 import {
+  askAfter,
+  askContent,
+  askContentAndLink,
+  askSourceFile,
+  attributeDiffs,
+  newMode,
   pathResult,
   planAttributes,
   type WantedAttributes,
+  wantedMode,
 } from "../../../src/provisioning/module-kit/attributes.ts";
 
 const file = {
@@ -28,6 +35,9 @@ test.each<[string, Partial<PathStat>, WantedAttributes, string]>([
   ["letters say more", {}, { mode: { kind: "symbolic", clauses: "g+w" } }, "chmod 0664"],
   ["chown would clear setuid", { mode: 0o4755 }, { owner: "bob", ...octal(0o4755) }, "chown bob, chmod 4755"],
   ["setuid is there, and nothing clears it", { mode: 0o4755 }, octal(0o4755), ""],
+  ["chgrp would clear setgid", { mode: 0o2755 }, { group: "ops", ...octal(0o2755) }, "chgrp ops, chmod 2755"],
+  ["chown leaves the sticky bit", { mode: 0o1777 }, { owner: "bob", ...octal(0o1777) }, "chown bob"],
+  ["a link has a group", { type: "link" }, { group: "ops" }, "chgrp -h ops"],
   ["a folder gets a digit more", { type: "directory", mode: 0o755 }, octal(0o700), "chmod 00700"],
   [
     "a link has an owner, and no mode",
@@ -60,4 +70,49 @@ test("a result tells numbers only of whom it knows", () => {
     group: "ops",
     mode: undefined,
   });
+});
+
+const letters = (clauses: string) => ({ kind: "symbolic", clauses }) as const;
+
+test("a diff tells owner, group and mode, before and after", () => {
+  expect(
+    attributeDiffs("/f", planAttributes("/f", file, { owner: "bob", group: "ops", ...octal(0o600) })),
+  ).toEqual([
+    {
+      path: "/f",
+      before: "owner: ann\ngroup: staff\nmode: 0644\n",
+      after: "owner: bob\ngroup: ops\nmode: 0600\n",
+    },
+  ]);
+});
+
+test("letters start from the mode that is there, even none, or from what a new file or folder gets", () => {
+  const more = letters("g+w");
+  expect([
+    wantedMode(more, { ...file, mode: 0 }),
+    wantedMode(more, undefined),
+    wantedMode(more, undefined, true),
+  ]).toEqual(["0020", "0664", "0775"]);
+  expect(pathResult(undefined, { mode: more }, true).mode).toBe("0775");
+});
+
+test.each([
+  ["+x", false, "=rw,a+x"],
+  ["+rX,+w,+x,u+x,+xs", false, "=rw,a+rX,+w,a+x,u+x,+xs"],
+  ["g+w", true, "u+rwx,g+w"],
+  ["g=rx", true, "u+rwx,g=rx,g-s"],
+  ["a=rX", true, "00555"],
+  ["go=rx", true, "00755"],
+  ["g=,o+rw", true, "u+rwx,g=,o+rw,g-s"],
+  ["go+rwx", true, "u+rwx,go+rwx"],
+])("%s of what is new (a folder: %s) is for chmod %s", (clauses, isFolder, word) => {
+  expect(newMode(letters(clauses), isFolder)).toBe(word);
+});
+
+test("a file is asked for through links, with what its reader needs", () => {
+  expect([askContent, askContentAndLink, askSourceFile, askAfter].map((ask) => ask("/f"))).toEqual(
+    [["stat", "content"], ["stat", "content", "link"], ["stat", "content", "source"], ["stat"]].map(
+      (want) => ({ of: "path", path: "/f", want, follow: true }),
+    ),
+  );
 });

@@ -21,6 +21,21 @@ test.each([
   ["a", "utf-16be", "0061"],
   ["a", "utf-32", undefined],
   ["a", "klingon", undefined],
+  ["a", "utf16le", "6100"],
+  ["a", "UTF16-BE", "0061"],
+  ["a", "UTF16", "fffe6100"],
+  ["a", "utf8_sig", "efbbbf61"],
+  ["\x7f", "ASCII", "7f"],
+  ["\x80", "ASCII", undefined],
+  ["\x80ÿ", "ISO_8859_1", "80ff"],
+  ["\x80", "iso8859-1", "80"],
+  ["Ā", "latin1", undefined],
+  ["€", "Latin_1", undefined],
+  ["ł", "latin-2", "b3"],
+  ["я", "cp1251", "ff"],
+  ...["utf-8", "utf-16", "utf-16le", "utf-16be", "utf-8-sig", "latin1"]
+    .flatMap((name) => [`x${name}`, `${name}x`])
+    .map((name): [string, string, undefined] => ["a", name, undefined]),
 ])("%s in %s is %s", (text, encoding, hex) => {
   const bytes = encodeText(text, encoding);
   expect(bytes && Buffer.from(bytes).toString("hex")).toBe(hex);

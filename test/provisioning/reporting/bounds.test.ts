@@ -1,12 +1,17 @@
 /** Where reporters begin to count, cut or say more. */
+
 import { structuredPatch } from "diff";
 import { describe, expect, test } from "vitest";
 import { ProvisionError, type Span } from "../../../src/base/errors.ts";
 import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
 import { palette } from "../../../src/provisioning/reporting/colour.ts";
 import { createReporter } from "../../../src/provisioning/reporting/create-reporter.ts";
-import { formatError, formatPlace } from "../../../src/provisioning/reporting/format-error.ts";
-import { maskSecrets } from "../../../src/provisioning/reporting/mask-secrets.ts";
+import {
+  formatAnyError,
+  formatError,
+  formatPlace,
+} from "../../../src/provisioning/reporting/format-error.ts";
+import { maskSecrets, stripControls } from "../../../src/provisioning/reporting/mask-secrets.ts";
 import type { ReporterOptions } from "../../../src/provisioning/reporting/reporter.ts";
 import { unifiedDiff } from "../../../src/provisioning/reporting/unified-diff.ts";
 
@@ -175,6 +180,8 @@ test("colours are those of ANSI, and nothing is painted that is empty", () => {
 
 test.each([
   ["abc", "abc", "abc"],
+  ["abcd", "abcd abcd abcd", "******** ******** ********"],
+  ["  12345678\n  1234567", "12345678,  1234567", "********,  1234567"],
   ["abcd", "<abcd>", "<********>"],
   ['a"bc', '"a\\"bc"', '"********"'],
   ["12345678\n1234567", "12345678 1234567", "******** 1234567"],
@@ -204,6 +211,45 @@ describe("an error", () => {
     ]);
   });
 
+  test("in a long line has 80 characters before its place", () => {
+    const sourceLine = `${"a".repeat(300)}${"b".repeat(300)}`;
+    expect(formatError(error({ span: { file: "f", line: 1, column: 301, sourceLine } }))).toContain(
+      `| ${"a".repeat(80)}${"b".repeat(80)}\n`,
+    );
+  });
+
+  test("has a blank for each tab, no line end in its line, and all lines of its reason below each other", () => {
+    const span = { file: "f", line: 12, column: 3, sourceLine: "\t\tab\r\n" };
+    expect(
+      formatError(error({ span, why: "1\n2\n3\n" }))
+        .split("\n")
+        .slice(3),
+    ).toEqual(["  12 |   ab", "     |   ^", "  why: 1", "       2", "       3"]);
+  });
+
+  test.each([
+    [50, "50 errors"],
+    [52, "52 errors, 2 not shown"],
+  ])("among %i is shown with fifty at most", (count, last) => {
+    const also = Array.from({ length: count - 1 }, () => error({}));
+    const parts = formatError(new ProvisionError({ code: "bad-usage", action: "a", state: "s" }, also)).split(
+      "\n\n",
+    );
+    expect(parts.slice(50)).toEqual([last]);
+  });
+
+  test("that is a defect has its stack, without secrets and control characters", () => {
+    const defect = Object.assign(new Error("message"), { stack: "at \u001b[2Jhush" });
+    expect(formatAnyError(defect, { mask: maskSecrets(["hush"]) })).toMatch(/lines:\n\nat \*{8}$/);
+  });
+
+  test("quotes a file that only has a vault among its values", () => {
+    // This file is one: $ANSIBLE_VAULT;
+    expect(
+      formatError(error({ span: { file: import.meta.filename, line: 1, column: 1, sourceLine: "plain" } })),
+    ).toContain("1 | plain");
+  });
+
   test("quotes its line from the file, where it has not brought it along", () => {
     const text = formatError(error({ span: { file: import.meta.filename, line: 1, column: 5 } }));
     expect(text).toMatch(/1 \| \/\*\* Where reporters.*\n {4}\| {5}\^$/);
@@ -223,6 +269,7 @@ describe("an error", () => {
     ["/a/b/c/f", "f"],
     ["/a/b/f", "../f"],
     ["/a/f", "/a/f"],
+    ["/a/b/c", "/a/b/c"],
     ["f", "f"],
   ])("in %s is placed, from /a/b/c, at %s", (file, near) => {
     expect(formatPlace({ file, line: 1, column: 2 }, "/a/b/c")).toBe(`${near}:1:2`);
@@ -252,4 +299,16 @@ test.each([
   ["a", "b\0"],
 ])("%j against %j is binary", (before, after) => {
   expect(unifiedDiff("f", before, after).at(-1)).toBe("  (binary)");
+});
+
+test("every carriage return begins a line, and escapes go whole, also without numbers or an end", () => {
+  expect(stripControls("a\rb\rc\u001b[md\u001bMe\u001b]0;t\u001b\\f\u009b\u2066g\u001b]0;open")).toBe(
+    "a\nb\ncdefg",
+  );
+});
+
+test("a place that is no whole path stays as it is, wherever the run was started", () => {
+  expect(formatPlace({ file: "--extra-vars", line: 1, column: 2 }, `${process.cwd()}/below`)).toBe(
+    "--extra-vars:1:2",
+  );
 });

@@ -14,6 +14,20 @@ describe("a line that an error quotes", () => {
     ],
     [`{"api_key": "abc", "port": 80}`, `{"api_key": *****, "port": 80}`],
     [`a: !vault "plain"`, `a: !vault *******`],
+    [
+      "PASSWD=a passphrase=b Passwort=c secret=d token=e apikey=f",
+      "PASSWD=* passphrase=* Passwort=* secret=* token=* apikey=*",
+    ],
+    [`pass="a b`, "pass=****"],
+    ["pass='a b", "pass=****"],
+    [`pass: "a, b`, "pass: *****"],
+    ["pass: 'a, b", "pass: *****"],
+    [`pass="" a="b" token='' c='d'`, `pass=** a="b" token=** c='d'`],
+    [`{pass: "", a: "b", token: '', c: 'd'}`, `{pass: **, a: "b", token: **, c: 'd'}`],
+    ["{ pass : ab }", "{ pass : ** }"],
+    ["pass: wow!", "pass: ****"],
+    ["pass: >abc", "pass: ****"],
+    ["pass: nobody", "pass: ******"],
     ["ansible_ssh_pass='a b'", "ansible_ssh_pass=*****"],
   ])("%s is shown as %s", (line, shown) => {
     expect(hideInQuotedLine(line).line).toBe(shown);
@@ -23,12 +37,54 @@ describe("a line that an error quotes", () => {
   test.each([
     'password: "{{ vaulted }}"',
     "password: !vault |",
+    "ask_pass: False",
+    "ask_pass: 'yes'",
+    "ask_pass: no",
+    "password: null",
+    "password: ~",
+    "password: |",
+    "password: >-",
     "ask_pass: true",
     "vault_password_file: ~/.pw",
     "bypass: everything",
     "msg: the password is asked for",
   ])("%s is shown as it is", (line) => {
     expect(hideInQuotedLine(line)).toEqual({ line, found: [] });
+  });
+
+  test("gives its values without their quotes, where they have four characters", () => {
+    expect(hideInQuotedLine(`pass="abc" pass='defg' pass=hi'jk' pass="lm no`).found).toEqual([
+      "defg",
+      "hi'jk'",
+      "lm no",
+    ]);
+  });
+
+  test("leaves an error all its fields in JSON, with the value in none", () => {
+    const span = { file: "f", line: 2, column: 3, sourceLine: "pass: s3cret" };
+    const error = new ProvisionError({
+      code: "bad-task",
+      action: "go",
+      state: "s3cret",
+      span,
+      why: "why s3cret",
+      fix: "fix s3cret",
+    });
+    let written = "";
+    jsonReporter({
+      write: (text) => {
+        written += text;
+      },
+      mask: String,
+    }).report({ type: "connect", atMs: 0, host: "a", state: "failed", elapsedMs: 1, error });
+    expect(JSON.parse(written).error).toEqual({
+      code: "bad-task",
+      message: "Cannot go: ********",
+      span: { ...span, sourceLine: "pass: ******" },
+      why: "why ********",
+      fix: "fix ********",
+      also: [],
+    });
   });
 
   test("its value is in no sentence either, as text and as JSON", () => {

@@ -143,6 +143,21 @@ describe("below the line of a task", () => {
     ["steps below one that leaves less", loop("a", did("a", x(100), x(49))), [`a [${x(49)}]`, `  ${x(71)}…`]],
     ["a long name, cut for its item", loop(x(100), did(x(100), "s", "1")), [`${x(69)}… [1]`, "  s"]],
     [
+      "a long name and a long item, with half of the line each",
+      loop(x(100), did(x(100), "s", "y".repeat(100))),
+      [`${x(33)}… [${"y".repeat(37)}…`, "  s"],
+    ],
+    [
+      "each thing that a host has to tell",
+      task(["a"], [show("a", "1"), heard("a", "changed", { steps: ["s"] })], debug),
+      ["a  1", "a  s"],
+    ],
+    [
+      "what debug shows of all hosts, without their names",
+      task(["a", "b"], [show("a", "1"), show("b", "1"), heard("a", "ok")], debug),
+      ["  1"],
+    ],
+    [
       "a failure below its name",
       loop("a", heard("a", "failed", { item: "1", failure: { message: "m" } })),
       ["a [1]", "  m", "  place: p:1"],
@@ -372,6 +387,27 @@ describe("a difference", () => {
     );
   });
 
+  test("of long files is searched up to four million pairs of lines, and beyond that all old lines go before all new ones", () => {
+    const [few, many] = [numbers(999), numbers(3999)];
+    expect(changes(["a", ...few], [...many, "b"])).toEqual([
+      "-a",
+      ...[...many.slice(999), "b"].map((line) => `+${line}`),
+    ]);
+    const [before, after] = [
+      ["a", ...few],
+      [...many, "b", "c"],
+    ];
+    expect(changes(before, after)).toEqual([
+      ...before.map((line) => `-${line}`),
+      ...after.map((line) => `+${line}`),
+    ]);
+  });
+
+  test("does not search an end that is the same, though it has moved", () => {
+    const many = numbers(2001);
+    expect(changes(["a", ...many], ["b", "c", ...many])).toEqual(["-a", "+b", "+c"]);
+  });
+
   test("of a long file is short where its ends are the same, and all of it where the search would take long", () => {
     const many = numbers(2001);
     expect(changes([...many, "a", ...many], [...many, "b", ...many])).toEqual(["-a", "+b"]);
@@ -383,5 +419,124 @@ describe("a difference", () => {
       diffLines({ path: "f", before: "", after: text(numbers(count)) }, { ...style, colours: palette(true) });
     expect([lines(997).length, lines(999).length]).toEqual([1000, 1001]);
     expect(lines(1)[2]).toBe(palette(true).cyan("@@ -0,0 +1,1 @@"));
+  });
+});
+
+describe.each(["plain", "terminal"] as const)("with -v the reporter %s", (kind) => {
+  test("tells a step once, and a task that was skipped everywhere", async () => {
+    const events = [...task(["a"], [did("a", "step")]), ...task(["a"], [heard("a", "skipped")])];
+    expect((await printed(events, { kind, verbosity: 1 })).join("\n").match(/step|skipped/g)).toEqual([
+      "step",
+      "skipped",
+    ]);
+  });
+});
+
+test.each(["plain", "terminal", "outputs", "json"] as const)(
+  "a warning of the reporter %s has no secret and no control character",
+  async (kind) => {
+    const [line] = await printed([{ type: "warning", message: "a\u001b[2J hush" }], {
+      kind,
+      mask: maskSecrets(["hush"]),
+    });
+    expect(line).toContain("a ********");
+  },
+);
+
+describe("a line of a log", () => {
+  const atMs = new Date(2026, 0, 1, 3, 4, 5).getTime();
+  const logged = (events: readonly object[], verbosity = 0) =>
+    printed(
+      events.map((event) => ({ atMs, ...event })),
+      { kind: "plain", verbosity },
+    );
+
+  test("has its time, and its text in a column behind 32 letters of a name at most", async () => {
+    const events = [
+      { type: "play-start", play: "P", hosts: [x(40)], batch: "1/2" },
+      { type: "task-progress", host: "a", what: "half" },
+      { type: "warning", place: "p:1", message: "m" },
+    ];
+    expect(await logged(events, 1)).toEqual([
+      "",
+      `03:04:05 play         P (batch 1/2): ${x(40)}`,
+      `03:04:05 …            ${"a".padEnd(32)}  half`,
+      "03:04:05 warning      p:1: m",
+    ]);
+  });
+
+  test("is of each host that its items have not told of, and of one that was lost among them", async () => {
+    const events = [did("a", "s", "1"), did("b", "t"), heard("a", "unreachable", { delegatedTo: "c" })];
+    expect((await logged(task(["a", "b"], events))).map((line) => line.slice(9))).toEqual([
+      "changed      a  T [1]: s",
+      "changed      b  T: t",
+      "unreachable  a → c  T",
+    ]);
+  });
+
+  test("never comes over the question of a pause", async () => {
+    vi.useFakeTimers({
+      now: 0,
+      toFake: ["Date", "setInterval", "setTimeout", "clearInterval", "clearTimeout"],
+    });
+    onTestFinished(() => void vi.useRealTimers());
+    expect(
+      await printed(
+        [start(["a"], { module: "pause" })],
+        { kind: "plain" },
+        () => void vi.advanceTimersByTime(60_000),
+      ),
+    ).toEqual([]);
+  });
+});
+
+describe("a terminal", () => {
+  const outcomes = Object.entries({
+    failed: "✖",
+    unreachable: "✖",
+    ignored: "!",
+    rescued: "!",
+    changed: "✔",
+    "would-change": "✔",
+    unsure: "?",
+    ok: "✔",
+  });
+
+  test.each(outcomes)(
+    "tells %s before all that is better, with the sign %s and the outcomes at column 60",
+    async (worst, sign) => {
+      const statuses = [...outcomes.map(([status]) => status), "skipped"];
+      const some = statuses.slice(statuses.indexOf(worst));
+      const tallies = some.map((status) => `${status} ${/ok|skipped/.test(status) ? 1 : "a"}`);
+      expect(
+        await printed(
+          task(
+            ["a"],
+            some.toReversed().map((status) => heard("a", status)),
+          ),
+          { columns: 300 },
+        ),
+      ).toEqual([`    ${sign} ${"T".padEnd(60)}  ${tallies.join("  ")}`]);
+    },
+  );
+
+  test("tells a play's batch, and cuts its title two columns before the edge", async () => {
+    const plays = [{ play: "P", batch: "1/2" }, { play: x(100) }].map((play) => ({
+      type: "play-start",
+      hosts: ["a"],
+      ...play,
+    }));
+    expect(await printed(plays)).toEqual(["", "P: a (batch 1/2)", "", `${x(77)}…`]);
+  });
+
+  test("shows at once, line by line, what a host says while debug runs on another", async () => {
+    expect(
+      await printed([start(["a"], { module: "debug" }), { type: "show", host: "b", text: "1\n2" }]),
+    ).toEqual(["      b: 1", "      b: 2"]);
+  });
+
+  test("has an empty line on either side of the slowest tasks", async () => {
+    const lines = await printed([...task(["a"], []), end()], { profile: true, columns: 200 });
+    expect(lines.map((line) => line === "")).toEqual([true, false, false, false, true, false]);
   });
 });

@@ -6,14 +6,20 @@ import { terminalReporter } from "../../../src/provisioning/reporting/terminal-r
 
 let screen: string[];
 let reporter: Reporter;
+let drawnColumns: number;
 
 vi.mock("../../../src/provisioning/reporting/live-task.ts", () => ({
-  showLive: (title: string, hosts: string[]) => {
+  showLive: (title: string, hosts: string[], columns: number) => {
+    drawnColumns = columns;
     screen.push(`draw ${title} on ${hosts}`);
     return {
       progress: (host: string, what: string) => screen.push(`${host}: ${what}`),
       done: (host: string) => screen.push(`${host} done`),
-      end: async () => screen.push("wipe"),
+      // Wiping takes its time.
+      end: async () => {
+        for (let turn = 0; turn < 5; turn++) await Promise.resolve();
+        screen.push("wipe");
+      },
     };
   },
 }));
@@ -124,4 +130,14 @@ test("a host that has connected is not drawn with those that connect later", asy
   tell({ type: "connect", host: "b", state: "connecting" });
   await aMoment();
   expect(screen).toEqual(["draw connecting on b"]);
+});
+
+test("a second task at the same time neither is drawn nor ends what is", async () => {
+  start();
+  tell({ type: "task-start", id: 2, task: "other", module: "apt", hosts: ["a"], place: "" });
+  await aMoment();
+  tell({ type: "task-host", id: 2, host: "a", status: "skipped", steps: [], diffs: [], result: {} });
+  tell({ type: "task-end", id: 2 });
+  await aMoment();
+  expect([screen, drawnColumns]).toEqual([["draw install on a,b,c"], 80]);
 });

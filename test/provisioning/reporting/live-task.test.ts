@@ -8,17 +8,21 @@ interface Line {
   isDone?: boolean;
   task(context: undefined, line: object): unknown;
 }
-const library = vi.hoisted(() => ({ lines: [] as Line[], options: {} }));
+const library = vi.hoisted(() => ({ lines: [] as Line[], options: {}, ofHosts: {} }));
 
 vi.mock("listr2", () => {
   const start = (lines: readonly Line[]): Promise<unknown> =>
     Promise.all(
       lines.map(async (line) => {
         library.lines.push(line);
-        await line.task(undefined, Object.assign(line, { newListr: start }));
+        await line.task(undefined, Object.assign(line, { newListr }));
         line.isDone = true;
       }),
     );
+  const newListr = (lines: readonly Line[], options: object) => {
+    library.ofHosts = options;
+    return start(lines);
+  };
   return {
     Listr: class {
       readonly run: () => Promise<unknown>;
@@ -74,6 +78,7 @@ test("hosts that have no row are counted, and in the end nothing is left", async
 });
 
 test.each([
+  [7, 3, 3],
   [3, 2, 3],
   [8, 2, 3],
   [50, 12, 13],
@@ -129,4 +134,23 @@ test("lines that were drawn anew in a narrow window are as narrow as that", () =
     stdout.emit("resize");
   }
   expect(stdout.write.mock.calls).toEqual([["\u001b[3A\r\u001b[J\n"]]);
+});
+
+test("a window that is narrowed is wiped of what the hosts have told, and of the line that counts the others", () => {
+  const stdout = windowOf(7, 32);
+  showLive("t", ["a", "b"], 80).progress("a", "x".repeat(60));
+  for (const columns of [29, 14]) {
+    stdout.columns = columns;
+    stdout.emit("resize");
+  }
+  expect(stdout.write.mock.calls).toEqual([["\u001b[4A\r\u001b[J\n\n\n"], ["\u001b[5A\r\u001b[J\n\n\n"]]);
+});
+
+test("hosts run side by side, a line each, which is cut and never broken", () => {
+  windowOf(24, 80);
+  showLive("t", ["a"], 80);
+  expect(library.ofHosts).toEqual({ concurrent: true });
+  expect(library.options).toMatchObject({
+    rendererOptions: { collapseSubtasks: false, formatOutput: "truncate" },
+  });
 });

@@ -57,3 +57,32 @@ test("of all else, only warnings and hosts that are not reached are told", () =>
   );
   expect(printed({ type: "warning", atMs: 0, message: "s3cret" })).toBe("warning: ***\n");
 });
+
+test.each<TaskHostEvent["result"]>([{}, { rc: -1 }, { rc: 1, stdout: "", stderr: "" }])(
+  "a difference is told once, below why it failed with %j",
+  (result) => {
+    const diffs = [{ path: "/f", before: "a\n", after: "b\n" }];
+    expect(
+      printed(ended({ ...failed, diffs, result }))
+        .split("\n")
+        .slice(1, -1),
+    ).toEqual(["it went wrong", "--- /f", "+++ /f", "@@ -1,1 +1,1 @@", "-a", "+b"]);
+  },
+);
+
+test("a command that said nothing has one line", () => {
+  const result = {
+    rc: 0,
+    stdout: "",
+    stderr: "",
+    stdout_lines: [],
+    stderr_lines: [],
+    cmd: "c",
+    delta: "d",
+    start: "s",
+    end: "e",
+  };
+  expect(printed(ended({ result: { ...result, failed: false, skipped: false, diff: [] } }))).toBe(
+    "a  exit code 0\n",
+  );
+});

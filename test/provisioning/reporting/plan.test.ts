@@ -92,6 +92,12 @@ describe.each(["plain", "terminal"] as const)("%s", (kind) => {
     );
   });
 
+  test("counts one task that depends on a change in the singular", async () => {
+    expect(await told({ changing: tasks.changing, waiting: tasks.waiting }, { kind })).toContain(
+      "\n1 task would change 1 host; 1 more depends on them,",
+    );
+  });
+
   test("says that nothing would change", async () => {
     expect(await told({ right: tasks.right }, { kind })).toContain("\nnothing would change\ndone");
   });

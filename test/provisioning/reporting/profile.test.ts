@@ -98,3 +98,16 @@ test.each([
   const barrier = (at: number) => ({ type: "barrier", task: "t", place: `x.yml:${at}`, reason: "why" });
   expect(linesOf(Array.from({ length }, (_, at) => barrier(at))).at(-1)).toBe(last);
 });
+
+test("times stand in columns, by how long the task took and not its network", () => {
+  const connect = { type: "connect", host: "a", state: "connected", elapsedMs: 1 };
+  const untimed = { type: "task-host", id: 2, host: "b", elapsedMs: 1 };
+  const lines = linesOf([connect, ...task(1, 20, { a: 1 }), ...task(2, 30), untimed, ...task(3, 10)]);
+  expect(lines.toSpliced(4, 1)).toEqual([
+    "    time   network      host        us  task (sums over hosts; slowest host)",
+    "   30 ms      0 ms      0 ms      0 ms  t2 (b)",
+    "   20 ms      1 ms      2 ms      3 ms  web: t1 (a)",
+    "   10 ms      0 ms      0 ms      0 ms  t3",
+    "    1 ms  to connect, and for facts (a)",
+  ]);
+});

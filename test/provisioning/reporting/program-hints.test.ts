@@ -19,6 +19,28 @@ test.each([
   ["curl: (6) Could not resolve host: a", "getent hosts"],
   ["Unit web.service not found.", 'brings "web"'],
   ["cat: '$dir/a': No such file or directory", "{{ dir }}"],
+  ...["Operation not permitted", "are you root?", "must be superuser", "must be root", "only root can"].map(
+    (said) => [said, "become: true on the task, or -b"],
+  ),
+  ["missing required argument: src", "give the module its src"],
+  ["chgrp: invalid group: 'www-data.1'", "group: {name: www-data.1}"],
+  ["chown: invalid user: 'a-b.c'", "user: {name: a-b.c}"],
+  ["cd: line: /srv: No such file", "path: /srv,"],
+  ...["export", "alias", "ulimit", "umask", "."].map((word) => [
+    `exec: ${word}: not found`,
+    "a word of the shell",
+  ]),
+  ["g++: not found", "the package that brings g++ before"],
+  ["sh: bin/run: not found", "the package that brings bin/run before"],
+  ["unexpected EOF while looking for matching", "close the quote"],
+  ...["temporary failure in name resolution", "Temporary failure resolving", "ENOTFOUND", "EAI_AGAIN"].map(
+    (said) => [said, "getent hosts"],
+  ),
+  ["Unit web.timer could not be found.", 'brings "web.timer"'],
+  [`cat: '$\{d}': No such file`, "{{ d }}"],
+  ["cat: '$dir': No such file", "{{ dir }}"],
+  ["sudo: a terminal is required", "-K asks"],
+  ["bad prefix: permission denied", "become: true on the task"],
   ["sudo: a password is required", "-K asks"],
   ["connect ECONNREFUSED 127.0.0.1:8080", "wait_for: {port: 8080}"],
 ])("a program that says %j is answered with %j", (said, fix) => {
@@ -36,3 +58,16 @@ test("nothing is guessed where the program says what to do", () => {
     hintOf({ message: "", stderr: "Cannot write /a: permission denied\n  fix: chown b /a" }),
   ).toBeUndefined();
 });
+
+test.each(["|", ">", ">>", "<", "&&", "||", ";", "2>&1", "&"])("%s is a word of the shell", (word) => {
+  expect(hintOf({ message: "", argv: ["a", word] })).toBe(
+    `${word} is of the shell, and command runs without one: use the module shell`,
+  );
+});
+
+test.each(["the big key: not found", "fix: this\npermission denied"])(
+  "nothing is guessed from %j",
+  (message) => {
+    expect(hintOf({ message })).toBeUndefined();
+  },
+);

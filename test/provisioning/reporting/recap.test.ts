@@ -26,3 +26,38 @@ test.each([
 ])("a host with %j has the colour of the worst", (counts, paint) => {
   expect(rowOf(counts)).toContain(paint("web1"));
 });
+
+test.each([
+  [
+    {},
+    200,
+    "host                    ok  changed  failed      time",
+    "a-long-name-of-a-web     0        0       0      1 ms",
+  ],
+  [
+    { ok: 1, changed: 2, unreachable: 3, failed: 4, skipped: 5, rescued: 6, ignored: 7 },
+    40,
+    "host            ok  changed  unreachable  failed  skipped  rescued  ignored      time",
+    "a-long…a-web     1        2            3       4        5        6        7      1 ms",
+  ],
+])(
+  "the table of %j in %i columns has three counts always, and twelve letters of a name at least",
+  (counts, width, head, row) => {
+    const recap = [{ host: "a-long-name-of-a-web", ...none, elapsedMs: 1, roundTrips: 1, ...counts }];
+    const style = { colours: palette(false), colour: false, verbosity: 0, mask: String, cwd: "/" };
+    const event = {
+      type: "run-end",
+      atMs: 0,
+      recap,
+      elapsedMs: 2,
+      exitCode: 0,
+      stopped: "Stopped.",
+    } as const;
+    expect(recapLines(event, style, { width })).toEqual([head, row, "Stopped.", "done in 2 ms"]);
+    expect(recapLines(event, style, { width, sentence: "Said." })).toEqual([
+      "Said.",
+      "Stopped.",
+      "done in 2 ms",
+    ]);
+  },
+);

@@ -1,10 +1,13 @@
 import { expect, test } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
 import type { TaskStatus } from "../../../src/provisioning/engine/api/events.ts";
 import { paintStatus, palette } from "../../../src/provisioning/reporting/colour.ts";
 import {
   diffLines,
   isWorthTelling,
   ms,
+  nearPlace,
+  oneLine,
   type TaskHostEvent,
   taskHostDetails,
 } from "../../../src/provisioning/reporting/task-lines.ts";
@@ -35,6 +38,7 @@ test.each<[TaskStatus, string]>([
   ["unreachable", "red"],
 ])("%s is %s", (status, colour) => {
   expect(paintStatus(status, named)).toBe(`${colour} ${status}`);
+  expect(paintStatus(status, named, "web")).toBe(`${colour} web`);
 });
 
 const event = (more: object): TaskHostEvent =>
@@ -123,11 +127,75 @@ test("a diff has its colours", () => {
 
 test.each([
   [0.4, "0 ms"],
+  [0.6, "1 ms"],
   [994, "994 ms"],
   [995, "1.0 s"],
   [59_949, "59.9 s"],
   [59_950, "1 min 00 s"],
+  [119_000, "1 min 59 s"],
   [125_000, "2 min 05 s"],
 ])("%d ms are shown as %s", (value, text) => {
   expect(ms(value)).toBe(text);
+});
+
+const numbered = (length: number): string => Array.from({ length }, (_, at) => `${at}\n`).join("");
+
+test("one line too many is cut too, and a line of output at 2000 columns", () => {
+  const last = (count: number) =>
+    taskHostDetails(event({ status: "changed", message: numbered(count) }), style).at(-1);
+  expect([last(20), last(21)]).toEqual(["19", "… 1 more lines: -v shows them"]);
+  expect([20, 21].map((count) => failed({ stderr: numbered(count) })[2])).toEqual([
+    "stderr:",
+    "stderr: (the last 20 lines)",
+  ]);
+  expect(failed({ stderr: "x".repeat(2001) })[3]).toBe(`  ${"x".repeat(1999)}…`);
+});
+
+test("-v shows all of a long diff, and -vv the result", () => {
+  expect(
+    diffLines({ path: "f", before: "", after: numbered(1200) }, { ...style, verbosity: 1 }),
+  ).toHaveLength(1203);
+  expect(taskHostDetails(event({ result: { a: 1 } }), { ...style, verbosity: 2 })).toEqual([
+    "{",
+    '  "a": 1',
+    "}",
+  ]);
+});
+
+test("a line of a diff has the colour of its first sign, and no secret", () => {
+  const mask = (text: string) => text.replace("hush", "*");
+  expect(
+    diffLines(
+      { path: "/hush", before: "@@ --- +++\na\n", after: "@@ --- +++\nb-c\n" },
+      { ...style, colours: named, mask },
+    ),
+  ).toEqual(["bold --- /*", "bold +++ /*", "cyan @@ -1,2 +1,2 @@", " @@ --- +++", "red -a", "green +b-c"]);
+});
+
+test("a failure has no empty lines around its message and its command", () => {
+  expect(failed({ message: "m\n", argv: ["sh", "-c", "\nx; exec y\n"] }, { cmd: ["z"] })).toEqual([
+    "m",
+    "place: site.yml:3",
+    "command: x; exec y",
+  ]);
+});
+
+test("an error of a task is told in the run's colours, from its folder and without its secrets", () => {
+  const span = { file: "/w/f", line: 1, column: 2, sourceLine: "" };
+  const error = new ProvisionError({ code: "bad-task", action: "go", state: "hush", span });
+  const { bold, red } = palette(true);
+  const mask = (text: string) => text.replace("hush", "*");
+  expect(
+    taskHostDetails(event({ failure: { message: "m", error } }), { ...style, colour: true, mask }),
+  ).toEqual([`${bold("f:1:2")}: ${red("error[bad-task]")}`, "Cannot go: *"]);
+  expect(failed({ error: new ProvisionError({ code: "bad-task", action: "go", state: "no" }) })).toEqual([
+    "error[bad-task]",
+    "Cannot go: no",
+    "  place: site.yml:3",
+  ]);
+});
+
+test("a name loses its line breaks with the blanks around them, and a place only the folder that it begins with", () => {
+  expect(oneLine(style, "a \n  b  c\nd")).toBe("a b  c d");
+  expect(["/x/w/f:1", "/ww/f:1"].map((place) => nearPlace(place, style))).toEqual(["/x/w/f:1", "/ww/f:1"]);
 });

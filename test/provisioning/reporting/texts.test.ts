@@ -257,6 +257,7 @@ describe("a terminal", () => {
     [7, "a bbbbbbb", ["a bbbbb", "  bb"]],
     [5, "aa bbbb", ["aa", "  bbb", "  b"]],
     [8, "  aaaa bbb", ["  aaaa", "    bbb"]],
+    [10, "aaaaaa bbb ccc", ["aaaaaa bbb", "  ccc"]],
     [4, "😀😀😀", ["😀😀", "  😀"]],
     [3, "\u001b[31mabc\u001b[39md", ["\u001b[31mabc\u001b[39m", " d"]],
   ])(
