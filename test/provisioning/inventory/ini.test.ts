@@ -162,3 +162,57 @@ test("a value is what stands behind the first =, up to a comment", () => {
     ["m", { node: { value: "e=f", span: { line: 4, column: 6, length: 3 } } }],
   ]);
 });
+
+test.each<[string, object]>([
+  [
+    "port=22",
+    {
+      state: "a variable stands without a host",
+      why: expect.stringContaining("a section of their own"),
+      fix: "[all:vars] above it",
+    },
+  ],
+  ["{{ h }}", { why: "names of hosts are not rendered", fix: "write the host's name" }],
+  ["- h", { why: "lists with dashes are YAML's", fix: "leave the dash out" }],
+  ["  h port: 2222 a=1", { fix: "write port=2222", span: { column: 5, length: 5 } }],
+  ["h x port:22 a=1", { fix: "one host a line; variables are name=value" }],
+  ["h 'a", { why: "a quote holds a value with blanks together", fix: expect.stringContaining("close it") }],
+  [
+    "\n  [web];x  ",
+    {
+      why: expect.stringContaining("without blanks"),
+      fix: "begin the comment after a section with #",
+      span: { line: 2, column: 3, length: 7 },
+    },
+  ],
+  ["[a [b]", { state: '"[a [b]" is no section' }],
+  ["[a]:22x", { state: '"[a]:22x" is no section' }],
+  ["[a:vars]\n[a:vars]", { state: "[a:vars] is for a group that is declared nowhere", span: { line: 1 } }],
+  ["[p:children]\na\n[a:vars]", { state: '[p:children] names group "a", which is declared nowhere' }],
+  ["[a:children]\nb\n[b:children]\na", { fix: 'take "a" out of [b:children]' }],
+])("%j is answered with what to do", (text, said) => expect(refusal(text)).toMatchObject(said));
+
+test("a line has 100000 characters at most, and a hundred mistakes are told at most", () => {
+  expect(read(`h a=${"x".repeat(99_996)}`).hosts.size).toBe(1);
+  expect(refusal("x".repeat(100_001)).why).toBe("it has 100001 characters; a line has at most 100000");
+  expect(refusal("-\n".repeat(101)).also).toHaveLength(99);
+});
+
+test("hosts know their lines and variables their layers, among comments and Windows' ends of lines", () => {
+  const { hosts, groups } = read("[g]#\r\n[A:B]x a=1\r\n[::1]:22\r\n[g:vars]\r\n # c\r\nb=2\r\n");
+  expect([...hosts.values()].map(({ name, file, span }) => `${name} ${file}:${span?.line}`)).toEqual([
+    "Ax hosts.ini:2",
+    "Bx hosts.ini:2",
+    "::1 hosts.ini:3",
+  ]);
+  const variables = [
+    hosts.get("Ax")?.vars.get("a"),
+    hosts.get("::1")?.vars.get("ansible_port"),
+    groups.get("g")?.vars.get("b"),
+  ];
+  expect(variables.map((each) => each?.origin.layer)).toEqual([
+    "inventory line of host Ax",
+    "inventory line of host ::1",
+    "inventory vars of group g",
+  ]);
+});

@@ -388,3 +388,189 @@ describe("what Python reads, with a script in its place", () => {
     ).toEqual([`a1,a2, ${cwd}/hosts ${cwd}/program ${cwd}/p.yml --list`, [["prod", "YWJj"]]]);
   });
 });
+
+describe("what is read", () => {
+  const hostsOf = async (
+    files: Record<string, string>,
+    source = ".",
+    options: Parameters<typeof loadInventory>[1] = {},
+  ) => [...(await loadInventory([source], { cwd: folderWith(files), ...options })).hosts.keys()];
+
+  test("of a folder is all but backups, documents and variables, in the order of bytes", async () => {
+    const endings = ".pyc .pyo .swp .bak ~ .rpm .md .txt .rst .orig .ini .cfg .retry".split(" ");
+    const passed = [
+      ...endings.map((ending) => `x${ending}`),
+      "README",
+      "LICENSE",
+      "Makefile",
+      "Vagrantfile",
+      "vars_plugins/x",
+      "host_vars/x",
+      "group_vars/x",
+      "sub/README",
+    ];
+    const files = {
+      ...Object.fromEntries(passed.map((name) => [name, "passed"])),
+      "😀": "d",
+      ｚ: "c",
+      "a.md.x": "b",
+      B: "a",
+    };
+    expect(await hostsOf(files)).toEqual(["a", "b", "c", "d"]);
+    expect(
+      await hostsOf({ "a.ini": "a", "b.x": "b", c1: "c" }, ".", {
+        ignoredEndings: [".x"],
+        ignoredPatterns: [/^z/, /\d/],
+      }),
+    ).toEqual(["a"]);
+  });
+
+  test.each([
+    ["h", "\n \n# c\nall: #\n  hosts: a", ["a"]],
+    ["h", "all:\r\n  hosts: a\r\n", ["a"]],
+    ["h", "all: # c\r\n  hosts: a\r\n", ["a"]],
+    ["h", "a:22 x={} # c\nb", ["a", "b"]],
+    ["h.yml", "a\n[web]\nb", ["a", "b"]],
+    ["h.yml", "all:\n  hosts: a\n  vars:\n    x: [web]", ["a"]],
+    ["a,b", "c", ["c"]],
+  ])("of the file %s with %j is %j", async (name, text, hosts) =>
+    expect(await hostsOf({ [name]: text }, name)).toEqual(hosts),
+  );
+
+  test("of a list are its names without blanks, each at its column", async () => {
+    const { hosts } = await loadInventory(["ab,a:22, c "], { cwd: root });
+    expect([...hosts.keys()]).toEqual(["ab", "a", "c"]);
+    expect(hosts.get("a")?.span).toEqual({
+      file: "ab,a:22, c ",
+      line: 1,
+      column: 4,
+      length: 4,
+      sourceLine: "ab,a:22, c ",
+    });
+  });
+
+  test("has valid names of groups if that is asked for", async () => {
+    const { groups } = await loadInventory(["h"], {
+      cwd: folderWith({ h: "[1-a.2]" }),
+      validGroupNames: true,
+    });
+    expect([...groups.keys()]).toEqual(["all", "ungrouped", "__a_2"]);
+  });
+
+  test.each([
+    ["h.yml", "a: {hosts: {a: , a: }}", ["stands twice", "is a host and a group"]],
+    ["h", "[a]\na", ["is a host and a group"]],
+  ])("of %s with %j comes with warnings", async (name, text, said) => {
+    const warn = vi.fn();
+    await hostsOf({ [name]: text }, name, { warn });
+    expect(warn.mock.calls.map(([message]) => message)).toEqual(
+      said.map((words) => expect.stringContaining(words)),
+    );
+  });
+
+  test("of a vault is opened with its place, and a binary is a program", async () => {
+    const decrypt = vi.fn(() => "a");
+    expect(
+      await hostsOf({ h: "$ANSIBLE_VAULT;", elf: "\x7fELF\x02\0" }, ".", { decrypt, filesOnly: true }),
+    ).toEqual(["a"]);
+    expect(decrypt.mock.calls).toEqual([
+      ["$ANSIBLE_VAULT;", { file: expect.stringMatching(/\/h$/), line: 1, column: 1 }],
+    ]);
+  });
+
+  const holds = "a group holds hosts:, children: and vars:";
+  test.each<[string, string, object]>([
+    [
+      "sub/hots",
+      "",
+      {
+        action: 'read inventory "sub/hots"',
+        why: expect.stringContaining("a comma"),
+        fix: 'write "sub/hosts"',
+      },
+    ],
+    [
+      "/dev/zero",
+      "",
+      { why: expect.stringContaining("as a whole"), fix: expect.stringContaining("write it into a file") },
+    ],
+    [
+      "docs",
+      "",
+      {
+        why: expect.stringContaining("passed over"),
+        fix: expect.stringMatching(/^name a file: -i \S+\/docs\/a.ini$/),
+      },
+    ],
+    ["h.yml", "\x7fELF", { fix: expect.stringMatching(/^chmod \+x \S+\/h.yml$/) }],
+    ["h.yml", "text", { why: expect.stringContaining("a map of groups"), fix: "begin with all:" }],
+    ["h.yml", "1: {}", { fix: 'write "1":' }],
+    ["h.yml", "g: {hosts: {2: }}", { fix: 'write "2":' }],
+    ["h.yml", "g: [a]", { action: expect.stringContaining("h.yml"), why: holds }],
+    ["h.yml", "g: {host: }", { why: holds }],
+    ["h.yml", "g: {vars: a}", { why: '"vars" holds a map', fix: undefined }],
+    [
+      "h.yml",
+      "g: {hosts: {my_ansible_a: b}}",
+      {
+        why: "a host holds a map of its variables, or nothing",
+        fix: 'write "my_ansible_a:", with name: value below it',
+      },
+    ],
+    [
+      "h.yml",
+      "#!/bin/sh\nseq 21 >&2; exit 1",
+      {
+        state: expect.stringMatching(/^"--list" ended with 1: 2\n3\n[\d\n]+\n21$/),
+        why: expect.stringContaining("is run with --list"),
+        fix: expect.stringMatching(/^see what it says: \S+\/h.yml --list$/),
+      },
+    ],
+  ])("of %s with %j is refused with advice", async (source, text, said) => {
+    expect(
+      await refusalAwaited(hostsOf({ "h.yml": text, "sub/hosts": "", "docs/a.ini": "" }, source)),
+    ).toMatchObject(said);
+  });
+
+  test("of a program may be megabytes long, and an empty line for a host", async () => {
+    const program = `#!/bin/sh\nif [ "$1" = --list ]; then printf '{"g": ["a"]}%2000000s' ''; else echo; fi`;
+    expect(await hostsOf({ h: program }, "h")).toEqual(["a"]);
+  });
+});
+
+test("a host's layers stand in Ansible's order, each once and by its name, plugins below the files of their folder", async () => {
+  const files = ["i", "p"].flatMap((dir) =>
+    ["group_vars/all", "group_vars/x", "host_vars/x"].map((name) => [`${dir}/${name}`, "v: 1"]),
+  );
+  const cwd = folderWith({
+    ...Object.fromEntries(files),
+    "i/a": "[x]\nx v=1",
+    "i/b": "",
+    "p/host_vars/x": "v: 1\nv: 2",
+  });
+  const inventory = await loadInventory(["i/a", "i/b"], { cwd });
+  const [warn, beside] = [vi.fn(), join(cwd, "i")];
+  const variables = ({ name, folder }: { name: string; folder: string }) =>
+    name === "x" && folder === beside ? { json: '{"v": 1}' } : undefined;
+  const layers = new HostLayers(inventory, {
+    playbookDirs: [join(cwd, "p"), beside],
+    plugins: { variables } as never,
+    warn,
+  });
+  const origins = [...inventory.hosts.values()]
+    .flatMap((host) => layers.ofHost(host))
+    .map((vars) => vars.get("v")?.origin);
+  expect(origins.map((each) => each?.layer)).toEqual([
+    "group_vars of group all, beside the inventory",
+    "group_vars of group all, beside the playbook",
+    "plugins, of group x",
+    "group_vars of group x, beside the inventory",
+    "group_vars of group x, beside the playbook",
+    "inventory line of host x",
+    "plugins, of host x",
+    "host_vars of host x, beside the inventory",
+    "host_vars of host x, beside the playbook",
+  ]);
+  expect([origins[2]?.span?.file, origins[7]?.span?.file]).toEqual([beside, join(beside, "host_vars/x")]);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("stands twice"), expect.anything()]]);
+});

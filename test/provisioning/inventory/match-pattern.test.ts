@@ -4,9 +4,10 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { InventoryBuilder } from "../../../src/provisioning/inventory/inventory-builder.ts";
-import { matchPattern } from "../../../src/provisioning/inventory/match-pattern.ts";
+import { isImplicitLocalhost, matchPattern } from "../../../src/provisioning/inventory/match-pattern.ts";
 import { parseIni } from "../../../src/provisioning/inventory/parse-ini.ts";
 import fc from "../../support/property.ts";
+import { folderWith, refusalOf } from "../written-files.ts";
 
 const builder = new InventoryBuilder();
 const text =
@@ -132,4 +133,57 @@ describe("what is wrong with a pattern", () => {
     expect(told("g[0:1]", "[g]\na\nb\nc")).toBe("a b");
     expect(told("g*", "g1\n[g]\na")).toBe("a g1");
   });
+});
+
+describe("a mark counts at the start of a term only", () => {
+  const odd = new InventoryBuilder();
+  parseIni("a!b\na&b\na@b\na~b\nw1\nw2", "hosts", odd);
+  test.each([
+    ["a!b,a&b,a@b,w1", "a!b a&b a@b w1"],
+    ["a~*", "a~b"],
+    ["a[!&@~]b", "a!b"],
+    [" ::1 , w1", "::1 w1"],
+    ["~(?P<a>w)(?P<b>2)", "w2"],
+    ["~(?:w)\\p{Nd},!~(?:w1)", "w2"],
+    ["localhost[0]", "localhost"],
+    ["w*[1]", "w2"],
+    ["@list", "w2 w1"],
+  ])("%j chooses %s", (pattern, hosts) => {
+    const cwd = folderWith({ list: " w2 \r\n  # no\r\nw1\r\n" });
+    expect(matchPattern(pattern, odd.build([]), { cwd }).join(" ")).toBe(hosts);
+  });
+});
+
+const span = { file: "site.yml", line: 3, column: 4 };
+test.each<[string, object]>([
+  [
+    "@nowhere",
+    { span, why: '"@" is followed by a file of patterns', fix: expect.stringContaining("--limit @failed") },
+  ],
+  [
+    "web,!",
+    { span, action: 'choose hosts by "web,!"', why: "it stands before a group, a host or a pattern" },
+  ],
+  ["~(", { cause: expect.any(SyntaxError) }],
+  ["w.exampel.com", { fix: 'write "w.example.com"' }],
+  ["zz~zz", { state: 'the inventory has no host and no group "zz~zz"' }],
+  [":", { state: 'the inventory has no host and no group ":"' }],
+  ["web[-10:]", { why: expect.stringContaining("a slice counts") }],
+  ["web[:-1]", { why: expect.stringContaining("a slice counts") }],
+  ["web[:1]", { why: expect.stringContaining("ranges like") }],
+  ["web[a:]", { why: expect.stringContaining("ranges like") }],
+])("%j is refused with its reason", (pattern, said) => {
+  expect(refusalOf(() => matchPattern(pattern, inventory, { span }))).toMatchObject(said);
+});
+
+test("who lets a subscript of no group pass is told the group that is near", () => {
+  const near: unknown[] = [];
+  expect(matchPattern("wbe[0],d1", inventory, { onUnmatched: (each) => near.push(each.near) })).toEqual([
+    "d1",
+  ]);
+  expect(near).toEqual(["web"]);
+});
+
+test("only the controller's own names need no inventory", () => {
+  expect(["::1", "other"].map((name) => isImplicitLocalhost(name, inventory))).toEqual([true, false]);
 });

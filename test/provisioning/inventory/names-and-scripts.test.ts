@@ -13,6 +13,7 @@ import { fromJson } from "../../../src/provisioning/source/from-json.ts";
 import { readableText } from "../../../src/provisioning/source/readable-text.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
 import { plainValue } from "../../../src/provisioning/source/yaml-scalar.ts";
+import { refusalFrom } from "../written-files.ts";
 
 const span = { file: "f", line: 1, column: 1 };
 
@@ -145,4 +146,46 @@ test.each([
 ])("a file with %j is refused at its place", (text, words, line, column) => {
   const refusal = { state: expect.stringContaining(words), span: expect.objectContaining({ line, column }) };
   expect(() => readableText(Buffer.from(text, "latin1"), "f")).toThrow(expect.objectContaining(refusal));
+});
+
+test.each([
+  ["[9:29:10]", "9 19 29"],
+  ["[10:100:90]", "10 100"],
+  ["a][1:2]", "a]1 a]2"],
+])("the range %s, with numbers of several widths, is %s", (range, names) =>
+  expect(expandRange(range)).toEqual({ names: names.split(" ") }),
+);
+
+test.each([
+  ["[7]", '"[7]" is no begin:end or begin:end:step'],
+  ["[1:5:x2]", 'the step "x2" is no number above 0'],
+  ["[1:5:2x]", 'the step "2x" is no number above 0'],
+  ...["x1:5", "1x:5", "1:x5", "1:5x", "a:bc"].map((text) => [
+    `[${text}]`,
+    `"[${text}]" goes from "${text.replace(":", '" to "')}"`,
+  ]),
+])("the range %s has a problem: %s", (range, problem) => expect(expandRange(range)).toEqual({ problem }));
+
+test("an address may hold several ranges, each with a step, and a port is all digits", () => {
+  const good = ["1:2:3:4:5:6:[1:9:2]:[A:F]", "::[1:3].249.255.199", "É[a:c:2]-x.y[:3]"];
+  expect(good.map((text) => parseHostAddress(text)?.host)).toEqual(good);
+  expect(["[::1]:22x", "[::1]:", "x[::1]:22", "-a", "a-"].filter(parseHostAddress)).toEqual([]);
+});
+
+test.each<[string, object]>([
+  ["web[01-10]", { why: expect.stringContaining("both ends included"), fix: 'write "web[01:10]"' }],
+  ["web[1..3].x", { fix: 'write "web[1:3].x"' }],
+  ["web[12]", { fix: undefined }],
+  ["h:0", { why: "ports are 1 to 65535", fix: "22 is the usual one" }],
+])("the host %s is refused with advice", (text, said) =>
+  expect(refusalFrom(() => hostNames(text, span))).toMatchObject(said),
+);
+
+test("nothing is offered for what only holds a section or a pair", () => {
+  expect(["[x] [a vars]", "[a vars] x", "[myvars"].map(sectionFix)).toEqual([
+    "write [name]",
+    "write [name]",
+    "write [myvars]",
+  ]);
+  expect(["a b: c", "a:1"].map(pairFix)).toEqual([undefined, "write a=1"]);
 });

@@ -8,6 +8,7 @@ import {
 } from "../../../src/provisioning/inventory/plugin-variables.ts";
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
+import { refusalOf } from "../written-files.ts";
 
 test("a plugin that fails, or finds something else than variables, is told with its folder", () => {
   const said = (answer: Parameters<typeof pluginVariables>[0]) => () => pluginVariables(answer, "", "/p");
@@ -44,4 +45,25 @@ test("a plugin is told where a host stands, and which of its variables are close
   expect(inventoryForPlugins(builder.build([]))).toHaveProperty("hosts", [
     { name: "h", vars: { inventory_file: "/i/h.yml", inventory_dir: "/i", ...vars } },
   ]);
+});
+
+test("a plugin is told the groups with their members and variables", () => {
+  const builder = new InventoryBuilder();
+  parseYamlInventory(parseYaml("g: {hosts: h, vars: {a: 1}}", "h"), "h", builder);
+  expect(inventoryForPlugins(builder.build([]))).toHaveProperty("groups.2", {
+    name: "g",
+    hosts: ["h"],
+    children: [],
+    vars: { a: 1 },
+    priority: 1,
+    depth: 1,
+  });
+});
+
+test("a plugin's failure is one of the inventory, and says how to see it", () => {
+  expect(refusalOf(() => pluginVariables({ problem: "x" }, "", "/p"))).toMatchObject({
+    code: "bad-inventory",
+    span: { file: "/p" },
+    fix: "ansible-inventory --list shows what they say there",
+  });
 });

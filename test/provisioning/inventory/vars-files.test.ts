@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { findVarsFiles, VarsFolder } from "../../../src/provisioning/inventory/vars-files.ts";
+import { findVarsFiles, readVarsFile, VarsFolder } from "../../../src/provisioning/inventory/vars-files.ts";
 import { inNewFolders } from "../../support/run-playbook.ts";
-import { folderWith } from "../written-files.ts";
+import { folderWith, refusalOf } from "../written-files.ts";
 
 let folder = "";
 inNewFolders((made) => {
@@ -43,4 +43,36 @@ test("a file that another hides is told once", () => {
   );
   expect([folder.read("host_vars", "h").length, folder.read("host_vars", "h").length]).toEqual([1, 1]);
   expect(warn.mock.calls).toEqual([[expect.stringContaining('h.yaml" is not read'), undefined]]);
+});
+
+test("a name may hold a slash, and of two files the one that counts is named", () => {
+  const [warn, folder] = [
+    vi.fn(),
+    folderWith({ "host_vars/a/b.yml": "", "host_vars/a/b.json": "", "host_vars/c/d~e": "" }),
+  ];
+  const vars = new VarsFolder(folder, undefined, warn);
+  const [first, second, other] = ["a/b.yml", "a/b.json", "c/d~e"].map((name) =>
+    join(folder, "host_vars", name),
+  );
+  expect(["a/b", "c"].flatMap((name) => vars.read("host_vars", name)).map(({ path }) => path)).toEqual([
+    first,
+    other,
+  ]);
+  expect(warn.mock.calls).toEqual([
+    [`"${second}" is not read: "${first}" stands beside it, and one of them counts`, undefined],
+  ]);
+});
+
+test.each([
+  ["port=8080", 'write "port: 8080"'],
+  ["the port=8080", 'write "name: value", a line each'],
+  ["port=", 'write "name: value", a line each'],
+  ["$ANSIBLE_VAULT;", "add --vault-password-file FILE or --ask-vault-pass"],
+])("a file with %j is refused at its start: %s", (text, fix) => {
+  const file = join(folderWith({ v: text }), "v");
+  expect(refusalOf(() => readVarsFile(file))).toMatchObject({
+    action: expect.stringContaining(file),
+    span: { file, line: 1, column: 1 },
+    fix,
+  });
 });

@@ -4,7 +4,11 @@ import { describe, expect, test } from "vitest";
 import { ForeignModules } from "../../../src/provisioning/foreign/foreign-modules.ts";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
 import { catalogue } from "../../../src/provisioning/modules/index.ts";
-import { shortRoleName } from "../../../src/provisioning/playbook/find-role.ts";
+import {
+  collectionAround,
+  shortRoleName,
+  usualCollectionsPath,
+} from "../../../src/provisioning/playbook/find-role.ts";
 import { isNameNotKnownYet } from "../../../src/provisioning/playbook/import-names.ts";
 import type { Block, IncludeTasks, Task } from "../../../src/provisioning/playbook/model.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
@@ -232,4 +236,13 @@ test("only {{ makes the name of an import a template, and of an empty play nothi
     state: "it is nothing",
     fix: undefined,
   });
+});
+
+test("collections are looked for at home first, and a folder lies in one by whole names", () => {
+  expect(usualCollectionsPath("/h")).toEqual(["/h/.ansible/collections", "/usr/share/ansible/collections"]);
+  expect(
+    ["/ansible_collections/ns/co", "/x/ansible_collections/ns/co-old", "/x/ansible_collections/ns/"].map(
+      collectionAround,
+    ),
+  ).toEqual([{ root: "/ansible_collections", name: "ns.co" }, undefined, undefined]);
 });

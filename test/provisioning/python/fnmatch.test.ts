@@ -19,3 +19,7 @@ test.each([
   for (const name of taken.split(" ").filter((each) => each !== "")) expect(made.test(name), name).toBe(true);
   for (const name of left.split(" ")) expect(made.test(name), name).toBe(false);
 });
+
+test("in a set, ! negates at the start only, and every backslash and bracket stands for itself", () => {
+  expect([..."a!b[\\"].filter((name) => fnmatch("[a![\\]").test(name))).toEqual([..."a![\\"]);
+});

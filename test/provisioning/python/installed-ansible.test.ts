@@ -76,3 +76,21 @@ test("what Ansible 2.19 imports by names that it puts together travels with a mo
   const files = moduleFiles({ pythonName: "ansible.modules.own", source: "" }, places, []);
   expect(files.has(`ansible/${profile}`)).toBe(true);
 });
+
+test.each(["installs/python", "installs/ansible"])(
+  "asdf and mise: the newest in %s, by each of its numbers",
+  (folder) => {
+    const [, ansible] = ["2.9.27", "2.16.10", "2.16.9", "1.99.0"].map((version) =>
+      install(`${folder}/${version}`),
+    );
+    write("shims/ansible-playbook");
+    expect(installedAnsible({ PATH: `${dir}/shims` }).ansible).toBe(ansible);
+  },
+);
+
+test("a program without a package beside it has that of its Python, and none of Python 2", () => {
+  const ansible = install("env");
+  write("own/lib/python2.7/site-packages/ansible/module_utils/basic.py");
+  write("own/bin/ansible-playbook", `#! ${dir}/env/bin/python -s\n`);
+  expect(installedAnsible({ PATH: `${dir}/own/bin` })).toEqual({ ansible, python: `${dir}/env/bin/python` });
+});

@@ -138,3 +138,22 @@ test("a time is written as the clock of this place shows it", () => {
   onTestFinished(() => zone.mockRestore());
   expect(pythonTime(Date.UTC(2026, 0, 2, 3, 4, 5, 678))).toBe("2026-01-02 05:04:05.678000");
 });
+
+test.each([
+  ["00.5", "0.5"],
+  ["01e1", "10.0"],
+  ["-010", "'-010'"],
+  ["0xE", "14"],
+  ["5 #", "5"],
+  ["[1, #\n 2]", "[1, 2]"],
+  ["'\\x4z'", `"'\\\\x4z'"`],
+  ["'\\x-1'", `"'\\\\x-1'"`],
+  ["'\\a\\b\\f\\r\\t\\v\\\n\\U000e0001'", "'\\x07\\x08\\x0c\\r\\t\\x0b\\U000e0001'"],
+  ["'\\U0001d173'", "'\\U0001d173'"],
+])("the repr of %j is %s", (text, repr) => expect(pythonRepr(nodeOf(text))).toBe(repr));
+
+test("a tagged text in JSON is indented as deep as it stands", () => {
+  expect(pythonJson([{ kind: "scalar", value: "a", tag: "!unsafe", span: nodeOf("").span }])).toBe(
+    '[\n    {\n        "__ansible_unsafe": "a"\n    }\n]',
+  );
+});

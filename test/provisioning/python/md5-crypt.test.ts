@@ -18,3 +18,27 @@ test.each([
   expect(scheme?.saltRule).toBe(`${count} letters, digits, points or slashes`);
   expect([least - 1, least].map((length) => scheme?.salt.test("a".repeat(length)))).toEqual([false, true]);
 });
+
+test.each([
+  ["md5_crypt", "abcdefghijklmnopq", { salt: "xy" }, "$1$xy$uARuJgnsBGqGbPr.nFp551"],
+  [
+    "sha256",
+    "secret",
+    { salt: "ab", rounds: 999 },
+    "$5$rounds=1000$ab$bw4PhTdETPYycBP1S/MfHGVqzf4cldTXkxqJJ2X8w.3",
+  ],
+  [
+    "bcrypt",
+    "secret",
+    { salt: "abcdefghijklmnopqrstuu", rounds: 4 },
+    "$2b$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW",
+  ],
+  [
+    "blowfish",
+    "secret",
+    { salt: "abcdefghijklmnopqrstuu", rounds: 5, ident: "2a" },
+    "$2a$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a",
+  ],
+])("the scheme %s hashes as crypt(3) does", (name, password, given, hash) => {
+  expect(schemeOf(name)?.hash({ password, ...given })).toBe(hash);
+});

@@ -32,3 +32,6 @@ test("a shuffle takes as many draws as Python's, and the state lasts beyond its 
   expect(random.shuffle([1, 2, 3])).toEqual([2, 3, 1]);
   expect(Array.from({ length: 1400 }, () => random.below(1000)).slice(-3)).toEqual([71, 730, 273]);
 });
+
+test("a number of 33 bits takes two words", () =>
+  expect(new PythonRandom(7).below(2 ** 32 + 5)).toBe(647892279));

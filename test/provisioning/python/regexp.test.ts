@@ -116,3 +116,42 @@ describe("as Python's re", () => {
     });
   });
 });
+
+/** As re.search finds them. */
+test.each([
+  ["(?is)a.b", "A\nB", "A\nB"],
+  ["(?s)(?i:a.)", "A\n", "A\n"],
+  ["(?si)(?-si:a.)", "Axa\nay", "ay"],
+  ["(?x)a#\nb(?#)", "ab", "ab"],
+  ["a #b", "a #b", "a #b"],
+  ["a{2}b{1,}", "aaabb", "aabb"],
+  ["xa*+b", "xaab", "xaab"],
+  ["(?P<one>a)(?P=one)", "aa", "aa"],
+  ["(?P<g1>a)?(?(g1)b|c)", "ab", "ab"],
+  ["(?>x)(a)(b)\\1\\2", "xabab", "xabab"],
+  [`(?>x)${"(a)".repeat(9)}(b)\\10`, "xaaaaaaaaabb", "xaaaaaaaaabb"],
+  ["\\U0001F600\\a\\f\\r\\t\\v", "😀\x07\f\r\t\v", "😀\x07\f\r\t\v"],
+])("%j searches %j and finds %j", (pattern, text, found) => {
+  const made = pythonRegExp(pattern);
+  expect("regexp" in made ? made.regexp.exec(text)?.[0] : made).toBe(found);
+});
+
+test.each([
+  ["[\\A]", "there is no escape \\A"],
+  ["a(?is)", "flags such as (?i) stand at the beginning"],
+  ["(?)", "there is no such group"],
+])("%s is no expression: %s", (pattern, why) =>
+  expect(pythonRegExp(pattern)).toHaveProperty("refused", expect.stringContaining(why)),
+);
+
+test("a replacement finds a tenth group, and names with digits, behind a group that is atomic", () => {
+  const made = pythonRegExp(`${"(a)".repeat(8)}(?>x)(?P<g1>b)(c)`);
+  if ("refused" in made) throw new Error(made.refused);
+  const replacement = pythonReplacement("\\10\\g<g1>\\9", made.regexp);
+  expect(
+    "expand" in replacement && replacement.expand(made.regexp.exec("aaaaaaaaxbc") as RegExpExecArray),
+  ).toBe("cbb");
+  expect(pythonReplacement("a\\g<1x>", made.regexp)).toEqual({
+    refused: '"a\\g<1x>" names a group "1x", which the expression does not have',
+  });
+});

@@ -42,3 +42,15 @@ test("a vault is refused", () => {
   } as const;
   expect(() => pythonToml(new Map([["a", vault]]))).toThrow("a vault value at a");
 });
+
+test("texts keep their quotes, control characters become codes, and an empty key is quoted", () => {
+  expect(tomlOf(String.raw`{'': '\'a\' "b"', 'c': "it's \\' \x01\x02"}`)).toBe(
+    `"" = "'a' \\"b\\""\nc = "it's \\\\' \\u0001\\u0002"\n`,
+  );
+});
+
+test("what TOML cannot hold, YAML can", () => {
+  expect(() => tomlOf("{'a': None}")).toThrow(
+    expect.objectContaining({ why: "TOML cannot hold it", fix: "-y instead of --toml" }),
+  );
+});

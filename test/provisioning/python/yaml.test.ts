@@ -174,3 +174,12 @@ test("a shared vault or tuple stands once, but no text and no empty tuple", () =
   expect(twice(vault)).toBe("- &id001 !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3132\n- *id001\n");
   expect(pythonYaml(vault)).toBe("!vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3132\n");
 });
+
+test("every quote is doubled, a vault without a last end says so, and what looks like a number is quoted", () => {
+  expect(pythonYaml(["'a'b'", { ...vault, value: "a\nb" }])).toBe("- '''a''b'''\n- !vault |-\n  a\n  b\n");
+  const texts =
+    "null Null NULL Yes YES no No NO true True TRUE false False FALSE on On ON off Off OFF << 0b1 -0b1 0 1_0 0x1F 1.5e+3 .5e-1 1:30.5 -.Inf .INF .nan .NaN .NAN 2026-1-2T3:04:05".split(
+      " ",
+    );
+  expect(texts.filter((text) => styleOf(text, { inFlow: false, unicode: true }) !== "single")).toEqual([]);
+});

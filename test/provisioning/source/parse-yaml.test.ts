@@ -4,12 +4,14 @@ import { asFloat, parseData } from "../../../src/base/json.ts";
 import { InventoryBuilder } from "../../../src/provisioning/inventory/inventory-builder.ts";
 import { parseYamlInventory } from "../../../src/provisioning/inventory/parse-yaml-inventory.ts";
 import { fromJson } from "../../../src/provisioning/source/from-json.ts";
+import { withoutBuiltin } from "../../../src/provisioning/source/full-names.ts";
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
 import { readableText } from "../../../src/provisioning/source/readable-text.ts";
-import { refuseHugeText } from "../../../src/provisioning/source/source-text.ts";
+import { refuseHugeText, SourceText } from "../../../src/provisioning/source/source-text.ts";
 import { entryOf, keyOf, toPlain } from "../../../src/provisioning/source/to-plain.ts";
 import { mutatedYaml } from "../../support/mutated-yaml.ts";
 import fc from "../../support/property.ts";
+import { refusalOf } from "../written-files.ts";
 
 const values: readonly (readonly [string, unknown])[] = [
   ["yes", true],
@@ -268,4 +270,54 @@ test("maps that are merged count for what a file may hold", () => {
   const levels = Array.from({ length: 5 }, (_, at) => `a${at + 1}: &a${at + 1} [${`*a${at}, `.repeat(10)}]`);
   const text = `a0: &a0 {<<: {a: 1, b: 1, c: 1, d: 1, e: 1, f: 1}}\n${levels.join("\n")}`;
   expect(() => parseYaml(text, "x")).toThrow("its aliases multiply without end");
+});
+
+test.each<[string, unknown]>([
+  ["!!python/unicode 1", "1"],
+  ["!!int 1.9", 1],
+  ["! a", "a"],
+  ["!!pairs [a: 1]", [["a", 1]]],
+  ["!unsafe [1, {a: 2}]", ["1", { a: "2" }]],
+  ["{010: a}", { 8: "a" }],
+])("%j means %j", (text, value) => expect(toPlain(parseYaml(text, "x"))).toEqual(value));
+
+test("the old tag of a vault is the new one, and a key that stands twice names the line that does not count", () => {
+  expect(parseYaml("!vault-encrypted a", "x")).toMatchObject({ tag: "!vault" });
+  const said: string[] = [];
+  parseYaml("a: 1\nb: 1\nwhen: 1\nwhen: 2", "x", (message) => said.push(message));
+  expect(said).toEqual([
+    'the key "when" stands twice in one map: the one in line 3 does not count; as one list, a line each, all of it must hold',
+  ]);
+});
+
+test("a place ends with its line, which is shown without Windows' end", () => {
+  const source = new SourceText("a\rb\ncde\r\n", "f");
+  expect([source.span(0, 9), source.span(6, 9)]).toEqual([
+    { file: "f", line: 1, column: 1, length: 3, sourceLine: "a\rb" },
+    { file: "f", line: 2, column: 3, length: 1, sourceLine: "cde" },
+  ]);
+});
+
+test("what is too large, too deep or no text is refused with its limit or its place", () => {
+  expect(refusalOf(() => refuseHugeText("x".repeat(10_000_001), "f"))).toMatchObject({
+    span: { file: "f", line: 1, column: 1 },
+    why: "a source file has at most 10000000",
+  });
+  expect(refusal("[".repeat(102)).why).toBe("lists and maps stand in each other at most 100 deep");
+  expect(refusalOf(() => readableText(Buffer.from("a\0\0"), "f"))).toMatchObject({
+    code: "bad-yaml",
+    span: { column: 2 },
+  });
+  expect(refusalOf(() => readableText(Buffer.from([255]), "f"))).toMatchObject({
+    code: "bad-yaml",
+    fix: "iconv -f latin1 -t utf-8 f",
+  });
+});
+
+test("only Ansible's own collections are left out of a name", () => {
+  expect(["ansible.builtin.a", "ansible.legacy.b", "my_ansible.builtin.c"].map(withoutBuiltin)).toEqual([
+    "a",
+    "b",
+    "my_ansible.builtin.c",
+  ]);
 });

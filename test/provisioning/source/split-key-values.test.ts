@@ -70,3 +70,15 @@ test.each([
   ['"a\\"', '"a\\"'],
   ['"\\a"', "\\a"],
 ])("%s without its quotes is %j", (text, bare) => expect(unquote(text)).toBe(bare));
+
+test("a pair knows where it stands, and one within a word is none", () => {
+  expect(splitKeyValues("--a=1 b=\\x41\\u00e9\\a\\f\\r\\t\\v\\' c=\\n d={##} e=xax ")).toEqual({
+    pairs: [
+      { key: "b", value: "Aé\x07\f\r\t\v'", start: 6, end: 30 },
+      { key: "c", value: "\n", start: 31, end: 35 },
+      { key: "d", value: "{##}", start: 36, end: 42 },
+      { key: "e", value: "xax", start: 43, end: 48 },
+    ],
+    rest: "--a=1",
+  });
+});

@@ -68,3 +68,53 @@ test.each<[string, object]>([
 ])("%j is told with its mend", (text, said) => {
   expect(refusalFrom(() => parseYaml(text, "x.yml"))).toMatchObject(said);
 });
+
+const mendOf = (text: string) => {
+  const { at, why, fix } = refusalFrom(() => parseYaml(text, "x.yml"));
+  return `${at}; ${why}; ${fix}`;
+};
+const further = "the keys of one map begin in one column; move line 2 to the column of this key";
+const behind = "a value that begins with a quote ends with it; put the quotes around the whole value";
+const braces = 'YAML takes { for the start of a map; put the whole value in quotes: "{{ … }}"';
+
+test.each([
+  [
+    "a: 1\n=======\nb: 1\n",
+    "2:1; both sides stand in it, between <<<<<<<, ======= and >>>>>>>; keep one side, and delete the three marks",
+  ],
+  ["a: 1\n========\nb: 1\n", '2:1; most often a ":" is missing at its end; undefined'],
+  ["a: 1\nxx yy ======= z\nb: 1\n", '2:1; most often a ":" is missing at its end; undefined'],
+  [
+    "a: >-\n  \nno indent\nb: 1\n",
+    "3:1; what follows | or > belongs to it while it stands further right than its key; indent these lines two columns deeper than the key",
+  ],
+  ["a: b|c\nhosts\nb: 1\n", '2:1; it is a key with lines of its own below it; write "hosts:"'],
+  ["a: 1\nport:80\nb: 1\n", '2:1; undefined; write "port: 80"'],
+  [
+    "copy: src=a\n  b: 1\n",
+    "1:7; a task takes one of the two; write all of them below the module, as key: value, a line each",
+  ],
+  ["a: x y=1\n  b: 1\n", `1:4; ${further}`],
+  ["a: x:y\n  b: 1\n", `1:4; ${further}`],
+  ["a:  {{ b }} c\n", `1:13; ${braces}`],
+  ["a: {b: c{{ d }}}\n", `1:9; ${braces}`],
+  [
+    "  a: 1\n b: 2\n",
+    "2:2; the keys of one play, task or map begin in one column; indent it like the lines above",
+  ],
+  ["a: 'x' y {{ z }}\n", `1:8; ${behind}`],
+  ["a: '[x] [y]' z\n", `1:14; ${behind}`],
+  ["a: {b: [1], c: 'x' 'y'}\n", '1:20; undefined; write ","'],
+  ["a: [1", "1:4; what follows was read as part of it; write ] where it ends"],
+  ["a: {b: 1\nc: [2\n", "1:4; noticed in line 2; write } where it ends"],
+  ["[1, ''", "1:1; what follows was read as part of it; write ] where it ends"],
+  ["a: 'x", "1:4; what follows was read as part of it; write ' where it ends"],
+  ["a: !unsave x", "1:4; tags are !vault and !unsafe; write !unsafe"],
+  ["\ta: 1\n", "1:1; YAML indents with spaces only; replace the tab by spaces"],
+  [
+    'a: "\\d"',
+    "1:5; in double quotes a backslash begins an escape, such as \\n; use single quotes, or write \\\\",
+  ],
+  ["a: @b", "1:4; % @ ` and the like mean something to YAML; put the value in quotes"],
+  ["{[a]: {{b}}}", "1:2; keys are words or numbers; undefined"],
+])("%j is explained: %s", (text, said) => expect(mendOf(text)).toBe(said));
