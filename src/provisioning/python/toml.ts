@@ -96,7 +96,8 @@ function tomlString(text: string): string {
   const repr = pythonRepr({ kind: "scalar", value: text, span });
   const body = repr.slice(1, -1);
   const quoted = repr.startsWith("'") ? body.replaceAll("\\'", "'").replaceAll('"', '\\"') : body;
-  return `"${quoted.replace(/\\x([0-9a-f]{2})/g, "\\u00$1")}"`;
+  // Escapes are taken in turn: the x behind a doubled backslash is a letter.
+  return `"${quoted.replace(/\\./g, (pair) => (pair === "\\x" ? "\\u00" : pair))}"`;
 }
 
 const unwritable = (path: string, what: string): Error =>

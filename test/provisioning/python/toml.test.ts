@@ -54,3 +54,7 @@ test("what TOML cannot hold, YAML can", () => {
     expect.objectContaining({ why: "TOML cannot hold it", fix: "-y instead of --toml" }),
   );
 });
+
+test("a backslash before an x is no code of a character", () => {
+  expect(pythonToml(new Map([["a", "C:\\xab\\\x01"]]))).toBe('a = "C:\\\\xab\\\\\\u0001"\n');
+});
