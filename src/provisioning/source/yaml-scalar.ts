@@ -15,8 +15,8 @@ const nulls: ReadonlySet<string> = new Set(["", "~", "null", "Null", "NULL"]);
 
 const decimal = /^[-+]?(?:0|[1-9][0-9_]*)$/;
 const octal = /^[-+]?0[0-7_]+$/;
-const hexadecimal = /^[-+]?0x[0-9a-fA-F_]+$/;
-const binary = /^[-+]?0b[01_]+$/;
+const hexadecimal = /^[-+]?0x_*[0-9a-fA-F][0-9a-fA-F_]*$/;
+const binary = /^[-+]?0b_*[01][01_]*$/;
 const sexagesimal = /^[-+]?[1-9][0-9_]*(?::[0-5]?[0-9])+$/;
 const float = /^[-+]?(?:[0-9][0-9_]*)\.[0-9_]*(?:[eE][-+][0-9]+)?$/;
 const pointFloat = /^\.[0-9][0-9_]*(?:[eE][-+][0-9]+)?$/;

@@ -17,7 +17,7 @@ test.each<[string, object]>([
 
 test("what only begins or ends like a number or a time is text", () => {
   const texts =
-    "nULL 10x1f 0x1g 0x 10b1 0b12 0b 0_b1 1.0e+ .5x .5e+ 1-1:30.5 1:30.5x 1.inf .info ._inf 1.nan .nano 12026-01-02 2026-01-023 12026-01-02T03:04:05 2026-01-02T03:04:05x 2026-1-2".split(
+    "nULL 10x1f 0x1g 0x 0x_ 0b_ 10b1 0b12 0b 0_b1 1.0e+ .5x .5e+ 1-1:30.5 1:30.5x 1.inf .info ._inf 1.nan .nano 12026-01-02 2026-01-023 12026-01-02T03:04:05 2026-01-02T03:04:05x 2026-1-2".split(
       " ",
     );
   expect(texts.map(plainValue)).toEqual(texts.map((value) => ({ value })));
