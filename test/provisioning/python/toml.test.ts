@@ -42,3 +42,19 @@ test("a vault is refused", () => {
   } as const;
   expect(() => pythonToml(new Map([["a", vault]]))).toThrow("a vault value at a");
 });
+
+test("texts keep their quotes, control characters become codes, and an empty key is quoted", () => {
+  expect(tomlOf(String.raw`{'': '\'a\' "b"', 'c': "it's \\' \x01\x02"}`)).toBe(
+    `"" = "'a' \\"b\\""\nc = "it's \\\\' \\u0001\\u0002"\n`,
+  );
+});
+
+test("what TOML cannot hold, YAML can", () => {
+  expect(() => tomlOf("{'a': None}")).toThrow(
+    expect.objectContaining({ why: "TOML cannot hold it", fix: "-y instead of --toml" }),
+  );
+});
+
+test("a backslash before an x is no code of a character", () => {
+  expect(pythonToml(new Map([["a", "C:\\xab\\\x01"]]))).toBe('a = "C:\\\\xab\\\\\\u0001"\n');
+});
