@@ -112,7 +112,7 @@ describe("an app", () => {
         /^\/www goes back to what it was at .+\n {2}labels.team: a → \(none\)\nNothing runs .*\nDone\.\n$/,
       ),
     });
-    expect(await shown("www")).toMatchObject({ labels: {} });
+    expect(await shown("www")).toHaveProperty("labels", {});
     expect((await app("rollback", "www", labelled.version)).code).toBe(0);
     expect(await shown("www")).toMatchObject({ labels: { team: "a" } });
     expect((await app("rollback", "www", "2000")).errors).toMatch(

@@ -42,6 +42,7 @@ export default defineControllerModule({
         validate_args_context,
       },
       failed: true,
+      fix: "set these variables as the specification says: in the inventory, in vars, or with -e NAME=VALUE",
     };
   },
 });

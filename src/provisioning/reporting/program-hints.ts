@@ -17,6 +17,7 @@ const hints: readonly Hint[] = [
     when: /permission denied|operation not permitted|are you root|must be (?:superuser|root)|only root can/i,
     fix: () => "if this takes root: become: true on the task, or -b",
   },
+  // Of modules in Python: ours bring their own fix.
   { when: /missing required arguments?: (.+)/, fix: (names) => `give the module its ${names}` },
   {
     when: /Failed to import the required Python library/,

@@ -36,6 +36,8 @@ export class HttpCallError extends Error {
   override readonly name = "HttpCallError";
   readonly url: string;
   readonly sent: boolean;
+  /** The message without the address. */
+  readonly reason: string;
 
   constructor(options: { url: string; message: string; sent: boolean; cause?: unknown }) {
     // Tokens and signatures stand in the query. The password goes first, as it may hold a question mark.
@@ -43,6 +45,7 @@ export class HttpCallError extends Error {
     super(hideUrlPasswords(`${shown}: ${options.message}`), { cause: options.cause });
     this.url = options.url;
     this.sent = options.sent;
+    this.reason = hideUrlPasswords(options.message);
   }
 }
 

@@ -71,7 +71,7 @@ test("a new file changes what it says, keeps what was scaled, and can be taken b
   expect(after).toMatchObject({ instances: 2, labels: { team: "a" } });
   expect((await app(["scale", "www", "3"])).code).toBe(0);
   expect((await app(["rollback", "www"])).code).toBe(0);
-  expect(await shown("www")).toMatchObject({ instances: 3, labels: {} });
+  expect(await shown("www")).toEqual(expect.objectContaining({ instances: 3, labels: {} }));
 });
 
 test("what is ended comes back as another instance, followed in its log", async () => {

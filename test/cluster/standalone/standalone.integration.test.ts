@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type RunningStandalone, runStandalone } from "../../../src/cluster/standalone/standalone.ts";
+import { because } from "../../support/because.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "standalone-"));
 let files: Server;
@@ -139,8 +140,13 @@ test("state is not taken from a folder that others write to", async () => {
   const theirs = mkdtempSync(join(folder, "theirs-"));
   chmodSync(theirs, 0o1777);
   await expect(start(theirs)).rejects.toMatchObject({ code: "bad-flag" });
-  if (process.getuid?.() !== 0) return;
-  chmodSync(theirs, 0o700);
-  chownSync(theirs, 65534, 65534);
-  await expect(start(theirs)).rejects.toMatchObject({ code: "bad-flag" });
 });
+
+test.skipIf(because(process.getuid?.() !== 0 && "it needs root"))(
+  "nor from another user's folder",
+  async () => {
+    const theirs = mkdtempSync(join(folder, "theirs-"));
+    chownSync(theirs, 65534, 65534);
+    await expect(start(theirs)).rejects.toMatchObject({ code: "bad-flag" });
+  },
+);

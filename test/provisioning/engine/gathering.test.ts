@@ -393,7 +393,7 @@ describe("include_vars", () => {
     ["{dir: d, files_matching: '('}", "choose the files of variables", {}],
   ])("%s is refused at its line", async (args, message, more) => {
     expect(endings(await read(args))[0]).toMatchObject({
-      result: { message: expect.stringContaining(message), ansible_facts: {} },
+      result: expect.objectContaining({ message: expect.stringContaining(message), ansible_facts: {} }),
       failure: { error: { code: "bad-argument", span: { line: 2 }, ...more } },
     });
   });

@@ -13,7 +13,7 @@ import { pipeline } from "node:stream/promises";
 import { fileURLToPath } from "node:url";
 import { hideUrlPasswords } from "../../../base/hide-url-passwords.ts";
 import { percentDecoded } from "../../../base/percent-decoded.ts";
-import { openCall } from "../../http/http-client.ts";
+import { HttpCallError, openCall } from "../../http/http-client.ts";
 import type { CommandUri } from "../protocol/task.ts";
 import { chores } from "./chores.ts";
 import { keepingReserve } from "./disk-space.ts";
@@ -86,7 +86,8 @@ async function fetchEach(fetching: Fetching): Promise<void> {
       );
     } catch (cause) {
       const said = cause instanceof Error ? cause.message : String(cause);
-      const why = said.replace(`${hideUrlPasswords(uri.value)}: `, "");
+      // Where a redirect led is worth telling; the address itself stands before the reason already.
+      const why = cause instanceof HttpCallError && cause.url === uri.value ? cause.reason : said;
       // A message is cut at its end, where the reason stands.
       const shown = withoutSecrets(uri.value).replace(/^(.{500}).+/su, "$1…");
       throw new FetchFailed(`Failed to fetch all URIs for container: '${shown}': ${withoutSecrets(why)}`, {

@@ -17,6 +17,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { makeFolder } from "../../../../src/base/make-folder.ts";
 import { openLog } from "../../../../src/scheduler/mesos/daemon/log-file.ts";
+import { because } from "../../../support/because.ts";
 import { testFolder } from "../../disk-watch.ts";
 
 vi.mock("../../../../src/base/make-folder.ts", { spy: true });
@@ -60,16 +61,23 @@ test("a log is begun where there is none, and a failure after it was well again 
   expect(openLog("none", undefined).path).toBeUndefined();
 });
 
-test("a FIFO in the place of the log is not waited for, and another user's link is not written through", () => {
-  vi.spyOn(process.stderr, "write").mockReturnValue(true);
+test("a FIFO in the place of the log is not waited for", () => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   execFileSync("mkfifo", [join(folder, "fifo.INFO")]);
   openLog("fifo", folder).log("a line");
-  if (process.getuid?.() !== 0) return;
-  symlinkSync(join(folder, "roots"), join(folder, "link.INFO"));
-  lchownSync(join(folder, "link.INFO"), 65534, 65534);
-  openLog("link", folder).log("a line");
-  expect(existsSync(join(folder, "roots"))).toBe(false);
+  expect(write).toHaveBeenCalledWith(expect.stringContaining("a line"));
 });
+
+test.skipIf(because(process.getuid?.() !== 0 && "it needs root"))(
+  "another user's link is not written through",
+  () => {
+    vi.spyOn(process.stderr, "write").mockReturnValue(true);
+    symlinkSync(join(folder, "roots"), join(folder, "link.INFO"));
+    lchownSync(join(folder, "link.INFO"), 65534, 65534);
+    openLog("link", folder).log("a line");
+    expect(existsSync(join(folder, "roots"))).toBe(false);
+  },
+);
 
 test("a folder that is gone from a read-only /var/log keeps no daemon from starting", () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
