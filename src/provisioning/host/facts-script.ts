@@ -96,6 +96,7 @@ const filesOf: Readonly<Record<FactKind, readonly string[]>> = {
     "/proc/cpuinfo",
     "/proc/modules",
     "/sys/class/dmi/id/product_name",
+    "/sys/class/dmi/id/product_family",
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/bios_vendor",
     "/sys/hypervisor/type",

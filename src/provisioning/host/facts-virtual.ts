@@ -52,25 +52,35 @@ const products: readonly (readonly [RegExp, string])[] = [
 ];
 const vendors: readonly (readonly [RegExp, string])[] = [
   [/^Amazon EC2/, "kvm"],
-  [/^QEMU|^Nutanix|^Google|^DigitalOcean|^Hetzner/, "kvm"],
+  [/^QEMU|^Nutanix|^Google|^DigitalOcean|^Hetzner|^Scaleway/, "kvm"],
+  [/^KubeVirt/, "KubeVirt"],
+  [/^OpenStack Foundation/, "openstack"],
+  [/^Xen$/, "xen"],
   [/^Microsoft Corporation/, "VirtualPC"],
   [/^innotek/, "virtualbox"],
   [/^oVirt/, "oVirt"],
   [/^Parallels/, "parallels"],
+];
+const processors: readonly (readonly [RegExp, string])[] = [
+  [/QEMU Virtual CPU|Common KVM processor/, "kvm"],
+  [/^(?:vendor_id.*User Mode Linux|model name.*UML)/m, "uml"],
 ];
 
 const first = (table: readonly (readonly [RegExp, string])[], text: string): string | undefined =>
   table.find(([pattern]) => pattern.test(text))?.[1];
 
 function machines({ file, section }: RawFacts): Guess[] {
+  const firmware = (name: string): string => file(`/sys/class/dmi/id/${name}`).trim();
+  const isRhv = firmware("sys_vendor") === "Red Hat" && firmware("product_family") === "RHV";
   const type =
     (section("container").split("\n").includes("xen") || file("/sys/hypervisor/type").trim() === "xen"
       ? "xen"
       : undefined) ??
-    first(products, file("/sys/class/dmi/id/product_name").trim()) ??
-    first(vendors, file("/sys/class/dmi/id/sys_vendor").trim()) ??
-    first(vendors, file("/sys/class/dmi/id/bios_vendor").trim()) ??
-    (/QEMU Virtual CPU|Common KVM processor/.test(file("/proc/cpuinfo")) ? "kvm" : undefined);
+    (isRhv ? "RHV" : undefined) ??
+    first(products, firmware("product_name")) ??
+    first(vendors, firmware("sys_vendor")) ??
+    first(vendors, firmware("bios_vendor")) ??
+    first(processors, file("/proc/cpuinfo"));
   return type === undefined ? [] : [{ type, role: "guest" }];
 }
 

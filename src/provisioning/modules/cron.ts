@@ -10,7 +10,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { tableLines } from "../module-kit/file-text.ts";
 import { joinPath } from "../module-kit/host-path.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
-import { nothing, refuse } from "../module-kit/plan.ts";
+import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { fileAt } from "../module-kit/plan-file.ts";
 import { cronNames, editCron, hasVariable } from "./parts/cron-table.ts";
 
@@ -90,7 +90,14 @@ function read({ own, file }: Answered<ReturnType<typeof ask>>): CronState {
 const installSh = `if [ -n "$1" ] && [ "$1" != "$(id -un)" ]; then crontab -u "$1" -; else crontab -; fi`;
 const backupSh = `f=$(mktemp /tmp/crontab.XXXXXX) && cat >"$f" && printf 'backup: %s\\n' "$f"`;
 
+const systemTable = told(
+  "/etc/crontab is the system's own table, and cron_file is for a file that holds nothing else",
+  "Will not manage /etc/crontab via cron_file, see documentation.",
+  { fix: 'write "cron_file: NAME", for a file in /etc/cron.d' },
+);
+
 function plan(args: CronArgs, state: CronState, context: ModuleContext): Plan {
+  if (args.cron_file === "/etc/crontab") return refuse(systemTable);
   if (state.distrust !== undefined) return refuse(state.distrust);
   if (!state.hasCrontab) {
     return refuse("there is no crontab on the host: install the package cron");

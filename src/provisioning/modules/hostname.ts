@@ -4,6 +4,7 @@ import { defineArgs, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing } from "../module-kit/plan.ts";
+import { fileAt } from "../module-kit/plan-file.ts";
 import { isChrootSh } from "./parts/in-chroot.ts";
 
 const namesSh = `printf 'now %s\\nsaved %s\\n' "$(hostname)" "$(head -n 1 /etc/hostname 2>/dev/null)"
@@ -32,18 +33,17 @@ export default defineModule({
   example: "- name: called as in the inventory\n  hostname: {name: '{{ inventory_hostname }}'}\n",
   reads: "host",
   ask: () => ({
-    of: "script",
-    sh: namesSh,
-    args: [],
+    names: { of: "script", sh: namesSh, args: [] },
+    file: { of: "path", path: "/etc/hostname", want: ["stat"], follow: true },
   }),
-  read(answer, { name }) {
-    const said = namedLines(answer);
+  read({ names, file }, { name }) {
+    const said = namedLines(names);
     // The kernel of a chroot is another machine's, and keeps its name.
     const now = said.has("chroot") ? name : said.one("now");
-    return { now, saved: said.one("saved").trim(), hosts: said.all("hosts").join("\n") };
+    return { now, saved: said.one("saved").trim(), hosts: said.all("hosts").join("\n"), stat: fileAt(file) };
   },
   /** Not by hostnamectl, which fails where /etc/hostname is mounted, as in containers. */
-  plan({ name }, { now, saved }): Plan {
+  plan({ name }, { now, saved, stat }): Plan {
     if (now === name && saved === name) return nothing;
     const diffs = [{ path: "hostname", before: `${now === name ? saved : now}\n`, after: `${name}\n` }];
     const file = {
@@ -51,7 +51,8 @@ export default defineModule({
       why: "write /etc/hostname",
       path: "/etc/hostname",
       from: { bytes: bytesOf(`${name}\n`) },
-      mode: "0644",
+      mode: stat === undefined ? "0644" : undefined,
+      replaces: stat,
     };
     const argv = name.includes("_") ? ["sh", "-c", tellKernelSh, "sh", name] : ["hostname", name];
     const live = { do: "run" as const, why: `name the host ${name}`, argv };

@@ -1,4 +1,5 @@
 import type { JsonObject } from "../../base/json.ts";
+import type { PathAnswer } from "../host/question.ts";
 import { safeReadsSh } from "../host/safe-paths.ts";
 import { defineArgs, path } from "../module-kit/arguments.ts";
 import { askSourceFile } from "../module-kit/attributes.ts";
@@ -9,6 +10,11 @@ import { nothing, refuse, told } from "../module-kit/plan.ts";
 const wholeSh = `${safeReadsSh}
 take "$1"; cat <&5`;
 
+interface Source extends PathAnswer {
+  /** Asked in a second round, of a folder alone: no slurp that works pays for it. */
+  readonly isClosed: boolean | undefined;
+}
+
 export default defineModule({
   kind: "host",
   name: "slurp",
@@ -17,8 +23,11 @@ export default defineModule({
   example: "- name: read the host's id\n  slurp: {src: /etc/machine-id}\n  register: id\n",
   reads: "host",
   readOnly: true,
-  ask: (args, context) => ({ file: askSourceFile(hostPath(args.src, context)) }),
-  read: ({ file }) => file,
+  ask: (args, context, known: Source | undefined) => ({
+    file: askSourceFile(hostPath(args.src, context)),
+    opens: known && { of: "script", sh: '[ -r "$1" ]', args: [hostPath(args.src, context)] },
+  }),
+  read: ({ file, opens }): Source => ({ ...file, isClosed: opens && opens.code !== 0 }),
   plan(args, current, context) {
     const path = hostPath(args.src, context);
     if (current.content !== undefined) return nothing;
@@ -28,16 +37,13 @@ export default defineModule({
         steps: [{ do: "run", why: `read ${path}`, argv: ["sh", "-c", wholeSh, "sh", path], secret: true }],
         diffs: [],
       };
-    const why = !current.stat.exists
-      ? "does not exist"
-      : current.stat.type === "file"
-        ? "may not be read"
-        : `is a ${current.stat.type}`;
-    const missing = told(`"${path}" ${why}`, `file not found: ${path}`);
-    if (!current.stat.exists) return refuse(missing);
-    const isFolder = current.stat.type === "directory";
-    const msg = `source is a directory and must be a file: ${path}`;
-    return refuse(told(`"${path}" ${why}`, isFolder ? msg : `file is not readable: ${path}`));
+    const unreadable = `file is not readable: ${path}`;
+    if (current.denied || current.isClosed) return refuse(told(`"${path}" may not be read`, unreadable));
+    if (!current.stat.exists) return refuse(told(`"${path}" does not exist`, `file not found: ${path}`));
+    const { type } = current.stat;
+    if (type === "directory" && current.isClosed === undefined) return { ...nothing, again: true };
+    const msg = type === "directory" ? `source is a directory and must be a file: ${path}` : unreadable;
+    return refuse(told(`"${path}" ${type === "file" ? "may not be read" : `is a ${type}`}`, msg));
   },
   result(current, { failed, steps }, args, context): JsonObject {
     const content = current.content ?? steps[0]?.result.stdout;

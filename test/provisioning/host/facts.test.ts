@@ -202,6 +202,10 @@ test.each([
   ["sys_vendor", "Microsoft Corporation", "VirtualPC"],
   ["sys_vendor", "oVirt", "oVirt"],
   ["sys_vendor", "Parallels Software International Inc.", "parallels"],
+  ["sys_vendor", "Scaleway", "kvm"],
+  ["sys_vendor", "KubeVirt", "KubeVirt"],
+  ["sys_vendor", "OpenStack Foundation", "openstack"],
+  ["bios_vendor", "Xen", "xen"],
   ["bios_vendor", "Hetzner", "kvm"],
   ["bios_vendor", "innotek GmbH", "virtualbox"],
 ])("a firmware whose %s begins with %j is that of %s", (name, text, type) => {
@@ -216,6 +220,10 @@ test.each<[Read["files"], string]>([
   [{ "/proc/1/cgroup": "0::/docker/1\n" }, "docker"],
   [{ "/proc/1/cgroup": "0::/docker.service\n" }, "NA"],
   [{ "/proc/cpuinfo": "model name : Common KVM processor\n" }, "kvm"],
+  [{ "/proc/cpuinfo": "processor : 0\nvendor_id : User Mode Linux\n" }, "uml"],
+  [{ "/proc/cpuinfo": "processor : 0\nmodel name : UML\n" }, "uml"],
+  [{ "/sys/class/dmi/id/sys_vendor": "Red Hat\n", "/sys/class/dmi/id/product_family": "RHV\n" }, "RHV"],
+  [{ "/sys/class/dmi/id/sys_vendor": "Red Hat\n" }, "NA"],
 ])("%j is virtualized by %s", (files, type) => {
   expect(virtualFacts(rawOf({ files }))["virtualization_type"]).toBe(type);
 });

@@ -353,9 +353,10 @@ describe("slurp", () => {
   test.each<[Answers, string]>([
     [{}, "file not found: /f"],
     [{ "path /f": folder }, "source is a directory and must be a file: /f"],
+    [{ "path /f": folder, "script 0": { code: 1 } }, "file is not readable: /f"],
     [{ "path /f": {} }, "file is not readable: /f"],
   ])("of %j registers: %s", async (answers, msg) => {
-    const { plan, result } = await planned("slurp", { src: "/f" }, answers);
+    const { plan, result } = await planned("slurp", { src: "/f" }, [answers, answers]);
     expect([plan.registers?.msg, result({ failed: true })]).toEqual([msg, {}]);
   });
 
