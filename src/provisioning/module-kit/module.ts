@@ -38,6 +38,10 @@ export interface HostModule<Args, Asked extends Asking, State, After extends Ask
   readonly reads: "host" | "world";
   /** Acts each time (command, shell, script, raw, …), so the law "a second run has nothing to do" does not hold. */
   readonly alwaysActs?: boolean;
+  /** Tells all of its result without acting: what follows from it is sure in check mode, if it never counts as a change. */
+  readonly foretellsResult?: boolean;
+  /** Another name, under which Ansible has a copy of the module: that has `module_defaults` of its own. */
+  readonly twin?: string;
   /** Registers its `diff` as a mapping, as Ansible's module does; others register a list. */
   readonly hasOneDiff?: boolean;
   /** Its result says whether it has changed something, failed, or left its work out. */

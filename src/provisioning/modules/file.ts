@@ -257,6 +257,7 @@ export default defineFlagged(
     example:
       "- name: where the data lies\n  file: {path: /var/lib/zookeeper, state: directory, owner: root, mode: '0755'}\n",
     reads: "host",
+    foretellsResult: true,
     ask,
     read,
     plan,

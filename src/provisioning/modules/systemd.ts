@@ -148,6 +148,7 @@ function planUnit(args: SystemdArgs, state: UnitAnswer | undefined, context: Mod
 export default defineModule({
   kind: "host",
   name: "systemd",
+  twin: "systemd_service",
   summary: "Starts, stops, enables and masks a unit of systemd, and lets systemd read its files.",
   args,
   example:

@@ -21,7 +21,16 @@ export function bareValue(renderer: Renderer, expression: string, span: Span): V
   return renderer.expression(withoutBraces(text), span, text);
 }
 
-export function holds(renderer: Renderer, expression: string, span: Span, depth = 0): boolean {
+export function holds(renderer: Renderer, expression: string, span: Span): boolean {
+  try {
+    return holdsAt(renderer, expression, span, 0);
+  } catch (error) {
+    if (error instanceof Fault) error.condition = expression;
+    throw error;
+  }
+}
+
+function holdsAt(renderer: Renderer, expression: string, span: Span, depth: number): boolean {
   const text = expression.trim();
   if (!isTemplate(text)) return truth(renderer.expression(expression, span));
   if (!isAllInBraces(text) && !/\{%[\s\S]*%\}/.test(text))
@@ -32,7 +41,7 @@ export function holds(renderer: Renderer, expression: string, span: Span, depth 
   const isExpression = looksLikeCondition(value) || renderer.context.scope.lookup(name) !== undefined;
   const from = { kind: "scalar", value: text, span } as const;
   const written = isExpression && depth < mostDepth ? sourceOf(renderer, value, from) : undefined;
-  return written === undefined ? wordHolds(value, span) : holds(renderer, written, span, depth + 1);
+  return written === undefined ? wordHolds(value, span) : holdsAt(renderer, written, span, depth + 1);
 }
 
 /** `text` is what an argument was rendered to, of those that are written as `from`. */

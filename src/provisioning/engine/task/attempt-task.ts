@@ -5,7 +5,6 @@ import { doubtsOf } from "../../module-kit/argument-doubts.ts";
 import { invocationOf } from "../../module-kit/argument-words.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
-import type { SourceNode } from "../../source/node.ts";
 import type { Session } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
 import { showOwed } from "../handlers/owed-handlers.ts";
@@ -35,6 +34,7 @@ import {
   moduleContext,
   type PreparedTask,
   prepareAtItsTurn,
+  writtenArguments,
 } from "./prepare-task.ts";
 import { type ModuleOutcome, type ModuleRequest, runModule } from "./run-module.ts";
 import { HostMessages } from "./send-task-messages.ts";
@@ -86,12 +86,13 @@ async function runOnController(
   const { task, host } = work;
   const { args, check, diff, noLog } = prepared;
   const { variables } = attempt;
+  const written = writtenArguments(module, work);
   let ended = module.run(args, {
     host: host.name,
     check,
     evaluate: (expression) => variables.evaluate(expression, task.span),
-    evaluateArgument: (text) => variables.argumentValue(text, writtenArguments(task)),
-    holds: (text) => variables.argumentHolds(text, writtenArguments(task)),
+    evaluateArgument: (text) => variables.argumentValue(text, written),
+    holds: (text) => variables.argumentHolds(text, written),
     callAction: (name, given) => variables.callAction(name, given, { check, diff, noLog }),
   });
   while (ended.onHost !== undefined) {
@@ -121,12 +122,6 @@ async function runOnController(
     message: failed ? undefined : message,
   };
 }
-
-const writtenArguments = ({ args: { map, variable }, span }: Task): SourceNode => ({
-  kind: "list",
-  items: variable === undefined ? [map] : [map, variable],
-  span,
-});
 
 interface Attempt {
   readonly variables: TaskVariables;
@@ -313,6 +308,7 @@ function outcomeOf(
     failed,
     skipped: isSkipped,
     wouldAct,
+    isForetold: prepared.module.kind === "host" && prepared.module.foretellsResult,
     unsure,
     result: prepared.diff && diff.length > 0 && !("diff" in base) ? { ...base, diff: registered } : base,
     steps,

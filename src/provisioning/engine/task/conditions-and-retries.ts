@@ -166,11 +166,10 @@ function giveUp(outcome: TaskOutcome, attempts: number, task: Task): TaskOutcome
 function judged(work: HostTask, variables: TaskVariables, outcome: TaskOutcome): TaskOutcome {
   const { task } = work;
   if (outcome.unreachable || outcome.skipped) return outcome;
-  // The task counts as unchanged whatever it does, and what it would have said is not known.
+  // The task counts as unchanged whatever it does, and what it would have said is seldom known.
   if (outcome.wouldAct && isNeverChanged(task)) {
     const result = { ...outcome.result, changed: false };
-    // Only file tells all of its result without acting.
-    const unsure = outcome.unsure || task.module !== "file";
+    const unsure = outcome.unsure || outcome.isForetold !== true;
     return { ...outcome, changed: false, wouldAct: false, unsure, result };
   }
   if (outcome.wouldAct && task.register !== undefined && Object.keys(outcome.result).length <= 2)

@@ -13,6 +13,7 @@ import { textNames } from "../../module-kit/arguments.ts";
 import type { AnyModule, ModuleContext, TaskCall } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import { lastName } from "../../source/full-names.ts";
+import type { SourceNode } from "../../source/node.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import { omitPlaceholder } from "../../vars/expressions/omit-placeholder.ts";
 import { isTrue } from "../../vars/is-true.ts";
@@ -99,6 +100,13 @@ function delegateOf(point: TaskPoint, variables: TaskVariables): string | undefi
   return name === "" ? undefined : name;
 }
 
+/** All that `argsOf` renders. Were one left out, what a host said in it would pass for an expression of the project. */
+export function writtenArguments(module: AnyModule, point: TaskPoint): SourceNode {
+  const { map, variable, freeForm } = point.task.args;
+  const items = [...moduleDefaults(module, point), variable, map, freeForm];
+  return { kind: "list", items: items.filter((node) => node !== undefined), span: point.task.span };
+}
+
 /** module_defaults come first, then `args: "{{ … }}"`, then the task's own. `omit` leaves an argument out, and its default too. */
 function argsOf(
   module: AnyModule,
@@ -106,7 +114,9 @@ function argsOf(
   variables: TaskVariables,
 ): Pick<PreparedTask, "module" | "args" | "given"> {
   const { play, task } = point;
-  const given: Record<string, JsonValue> = { ...moduleDefaults(point, variables) };
+  const given: Record<string, JsonValue> = {};
+  for (const node of moduleDefaults(module, point))
+    Object.assign(given, objectOf(variables.value(node), task));
   if (task.args.variable !== undefined)
     Object.assign(given, objectOf(variables.value(task.args.variable), task));
   const texts = textNames(module.args);
@@ -170,7 +180,7 @@ function withRenderedNames(task: Task, args: JsonObject, variables: TaskVariable
 const isTemplate = (name: unknown): boolean => String(name).includes("{{");
 
 /** Of one module, and of one group, the innermost defaults count, all of them and no others. Its own win over a group's. */
-function moduleDefaults({ play, task, around }: TaskPoint, variables: TaskVariables): JsonObject {
+function moduleDefaults(module: AnyModule, { play, task, around }: TaskPoint): readonly SourceNode[] {
   const entries = [...around.chain, task].flatMap(({ moduleDefaults: node }) => node?.entries ?? []);
   const innermost = new Map(entries.map(({ key, value }) => [String(key.value), value]));
   const { isInGroup } = play.run.request.environment;
@@ -180,14 +190,15 @@ function moduleDefaults({ play, task, around }: TaskPoint, variables: TaskVariab
         name.startsWith("group/") && isInGroup?.(task.module, name.slice("group/".length), play.play.baseDir),
     )
     .map(([, value]) => value);
-  const own = entries.findLast(({ key }) => namesModule(String(key.value), task));
-  const nodes = own === undefined ? ofGroups : [...ofGroups, own.value];
-  return Object.assign({}, ...nodes.map((node) => objectOf(variables.value(node), task)));
+  const isTwin = module.kind === "host" && module.twin === lastName(task.action);
+  const names = isTwin ? [task.action] : [task.module, task.action];
+  const own = entries.findLast(({ key }) => namesModule(String(key.value), names));
+  return own === undefined ? ofGroups : [...ofGroups, own.value];
 }
 
 /** A module may be named in full here and by its last name there. */
-const namesModule = (name: string, { module, action }: Task): boolean =>
-  [module, action].some((own) => own === name || own === lastName(name) || lastName(own) === name);
+const namesModule = (name: string, names: readonly string[]): boolean =>
+  names.some((own) => own === name || own === lastName(name) || lastName(own) === name);
 
 function objectOf(value: JsonValue, task: Task): JsonObject {
   if (isJsonObject(value)) return value;

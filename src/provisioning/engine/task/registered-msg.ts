@@ -45,7 +45,7 @@ export function wordsOf(error: ProvisionError): string | undefined {
   const lack = cause.says ?? lackOf(missing);
   // If the mistake is in a variable that is a template itself, that template is named as well.
   const said = through.length === 0 || located?.text === undefined ? lack : `${located.text}: ${lack}`;
-  const condition = located?.expression;
+  const condition = cause.condition ?? located?.expression;
   return condition === undefined
     ? `The task includes an option with an undefined variable. The error was: ${said}. ${said}`
     : `The conditional check '${condition}' failed. The error was: error while evaluating conditional (${condition}): ${said}. ${said}`;

@@ -11,6 +11,8 @@ export interface TaskOutcome {
   readonly unreachable: boolean;
   /** Check mode ended before steps that a real run would take. */
   readonly wouldAct: boolean;
+  /** The result is whole even so. */
+  readonly isForetold?: boolean;
   /** The task has a check mode of its own: what it calls a change was not made. */
   readonly isProbe?: boolean;
   /** Check mode left out a change before it: the answer may be wrong (rule: unsure in check mode). */

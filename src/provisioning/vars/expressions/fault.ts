@@ -38,6 +38,8 @@ export class Fault extends Error {
   readonly says: string | undefined;
   /** Set once the text that it happened in is known. */
   located: FaultLocation | undefined;
+  /** The condition that was asked, however deep in its variables the mistake lies. */
+  condition: string | undefined;
   /** The lazy variables through which the mistake was reached, innermost first. */
   readonly through: string[] = [];
   constructor(message: string, at?: number, { fix, missing, says }: Help = {}) {

@@ -35,7 +35,7 @@ const textFilters: ReadonlySet<string> = new Set([
  * True if the template ends with a filter that makes text, or with a lookup that says `convert_data=False`. Its result
  * stays text, even if it looks like a list.
  */
-export const isWrittenAsText = ({ body }: Template): boolean => {
+const isWrittenAsText = ({ body }: Template): boolean => {
   const last = body.at(-1);
   if (last?.type !== "output") return false;
   const { expression } = last;
@@ -47,6 +47,23 @@ const isUnconverted = ({ name, value }: Arguments["kwargs"][number]): boolean =>
   name === "convert_data" && value.type === "constant" && value.value === false;
 
 const anywhere: Span = { file: "", line: 1, column: 1 };
+
+/**
+ * The data that a template's text is, if any. A value that brings a `#` cannot make a comment of the template's end:
+ * with it a host would make a list, which is true, of the condition `["{{ said }}"] == ["a"]`.
+ */
+export function renderedData(
+  text: string,
+  written: string,
+  template: Template,
+  isNative: boolean,
+): Value | undefined {
+  if (isWrittenAsText(template)) return undefined;
+  const read = isNative ? literalIn : dataIn;
+  const mayBeCut = text.includes("#") && !written.includes("#");
+  // Only a comment takes up whatever is added.
+  return mayBeCut && read(`${text.trimEnd()}?`) !== undefined ? undefined : read(text);
+}
 
 export function dataIn(text: string): Value | undefined {
   if (text === "True" || text === "False") return text === "True";

@@ -24,14 +24,7 @@ import { changesValues, Locals, type TemplateFile, type TextPosition } from "./l
 import { locatingFaults, locatingFaultsInFile } from "./locate-faults.ts";
 import { isPlain, memberSource } from "./member-source.ts";
 import { Output } from "./output.ts";
-import {
-  dataIn,
-  isWrittenAsText,
-  literalIn,
-  nameAlone,
-  withLastNewlines,
-  withoutLastNewline,
-} from "./rendered-string.ts";
+import { nameAlone, renderedData, withLastNewlines, withoutLastNewline } from "./rendered-string.ts";
 import { runTemplate, type TemplateHost } from "./run-template.ts";
 import type { RenderFileOptions, Runtime } from "./runtime.ts";
 import { fileSyntax } from "./template-syntax.ts";
@@ -216,8 +209,7 @@ export class Renderer implements Runtime {
       const value = output.value(this.#none);
       const isNative = this.context.settings?.native === true;
       if (typeof value === "string") {
-        const data =
-          asText || isWrittenAsText(template) ? undefined : isNative ? literalIn(value) : dataIn(value);
+        const data = asText ? undefined : renderedData(value, text, template, isNative);
         return data ?? withLastNewlines(value, text);
       }
       if (isNative) return value;

@@ -27,23 +27,25 @@ import { yamlText } from "../yaml-text.ts";
 function json(
   input: Value,
   call: Invocation,
-  usual: { indent?: number; sortKeys: boolean; ascii: boolean },
+  usual: { indent?: number; sortKeys: boolean; ascii: boolean; separators?: readonly [string, string] },
 ): string {
   const given = Object.fromEntries(call.kwargs);
-  const indent = call.args[0] ?? given.indent;
+  const [indent = given.indent] = call.args;
   const { separators } = given;
   const pair =
     separators !== undefined && isList(separators) ? separators.map((part) => textOf(part, "")) : undefined;
   return jsonText(input, {
     indent:
-      indent === undefined || indent === null
+      indent === undefined
         ? usual.indent
-        : typeof indent === "string" && indent.length <= 16
-          ? indent
-          : wholeOf(indent, 4),
+        : indent === null
+          ? undefined
+          : typeof indent === "string" && indent.length <= 16
+            ? indent
+            : wholeOf(indent, 4),
     sortKeys: flagOf(given.sort_keys, usual.sortKeys),
     ascii: flagOf(given.ensure_ascii, usual.ascii),
-    separators: pair === undefined ? undefined : [pair[0] ?? ", ", pair[1] ?? ": "],
+    separators: pair === undefined ? usual.separators : [pair[0] ?? ", ", pair[1] ?? ": "],
   });
 }
 
@@ -148,7 +150,8 @@ const markup: Readonly<Record<string, string>> = {
 
 export const dataFilters: Readonly<Record<string, Filter>> = {
   to_json: (input, call) => json(input, call, { sortKeys: false, ascii: true }),
-  to_nice_json: (input, call) => json(input, call, { indent: 4, sortKeys: true, ascii: true }),
+  to_nice_json: (input, call) =>
+    json(input, call, { indent: 4, sortKeys: true, ascii: true, separators: [",", ": "] }),
   tojson: (input, call) =>
     json(input, call, { sortKeys: true, ascii: true }).replace(/[<>&']/g, (char) => markup[char] ?? char),
   from_json: (input) => (typeof input === "string" ? guarded("JSON", () => parseData(input)) : input),
