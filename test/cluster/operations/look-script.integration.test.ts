@@ -1,13 +1,15 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: sh and dpkg have them
 /** All that the script of a look asks a host's programs, and prints of their answers and of its files. */
+import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { chmodSync, closeSync, ftruncateSync, openSync, rmSync, symlinkSync } from "node:fs";
+import { chmodSync, truncateSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
+import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { type Depth, lookScript } from "../../../src/cluster/operations/look/look-script.ts";
 import { services } from "../../../src/cluster/services/services.ts";
-import { type HostInFolder, hostInFolder } from "./support/host-in-folder.ts";
+import { madeUpHost, program, type Texts } from "../../support/made-up-host.ts";
 
 const lines = (...all: readonly string[]): string => all.join("\n");
 const prints = (...all: readonly string[]): string => `cat <<'END'\n${lines(...all)}\nEND`;
@@ -24,14 +26,14 @@ const unit = (name: string, pid: number, state = "active", restarts = 0, year = 
     `LoadState=${state === "absent" ? "not-found" : "loaded"}`,
     `ActiveState=${state}`,
   );
-const processOf = (pid: number, program: string) => ({
+const processOf = (pid: number, file: string) => ({
   [`/proc/${pid}/stat`]: stat("S", 100 + pid),
   [`/proc/${pid}/limits`]: "Max processes 9 9 processes\nMax open files 1024 4096 files\n",
   [`/proc/${pid}/fd/0`]: "",
-  [`/proc/${pid}/exe`]: `-> ${program}`,
+  [`/proc/${pid}/exe`]: `-> ${file}`,
 });
 
-const bare: HostInFolder = {
+const bare = {
   files: {
     "/proc/uptime": "100.5 7\n",
     "/proc/stat": "cpu 1\ncpu0 1\ncpu1 1\ncpu10 1\nbtime 1700\nprocesses 9\n",
@@ -54,9 +56,44 @@ const bare: HostInFolder = {
 };
 const scriptOf = (depth: Depth): string =>
   lookScript({ services, names: ["m1", "m2"], slaveNames: ["s1"], depth, busyMs: 4_100 });
-const hostWith = ({ files, programs }: Partial<HostInFolder>) =>
-  hostInFolder({ files: { ...bare.files, ...files }, programs: { ...bare.programs, ...programs } });
-const looked = (depth: Depth, more: Partial<HostInFolder> = {}) => hostWith(more).run(scriptOf(depth));
+const tools =
+  "bash cat sed grep awk head tail tr cut sort find stat readlink realpath sha256sum base64 cmp xargs test";
+const timeout = program('export CALL_PREFIX="$1 s: "; shift; exec "$@"');
+type More = { readonly files?: Texts; readonly programs?: Texts };
+
+function hostWith({ files, programs }: More) {
+  const host = madeUpHost({
+    files: { "/bin/timeout": timeout },
+    programs: { ...bare.programs, ...programs },
+    tools,
+  });
+  // The script follows the paths that it reads in files.
+  for (const [path, text] of Object.entries({ ...bare.files, ...files })) host.put(path, host.inside(text));
+
+  /** What it prints, by sections; and what the programs were told, each behind its time limit, sorted. */
+  async function run(script: string) {
+    // This process goes on meanwhile: it plays HAProxy.
+    const [first = "", ...words] = host.command(["sh", "-c", script]);
+    const { stdout } = await promisify(execFile)(first, words);
+    const [, ...parts] = host.outside(stdout).split(`\n${stdout.slice(0, stdout.indexOf("\n"))} `);
+    const sections: Record<string, string | undefined> = Object.fromEntries(
+      parts.map((part) => [part.slice(0, part.indexOf("\n")), part.slice(part.indexOf("\n")).trim()]),
+    );
+    return {
+      sections,
+      told: [
+        ...new Set(
+          host
+            .calls(" ")
+            .map((line) => line.trim())
+            .filter(Boolean),
+        ),
+      ].sort(),
+    };
+  }
+  return { ...host, run };
+}
+const looked = (depth: Depth, more: More = {}) => hostWith(more).run(scriptOf(depth));
 const filled = (sections: object) =>
   Object.fromEntries(Object.entries(sections).filter(([, text]) => text !== ""));
 
@@ -182,13 +219,13 @@ test.each([
   ["mesos-master", "/opt/provision/v1/bin/node", "no"],
   ["mesos-slave", "/opt/provision/v1/bin/node", "no"],
   ["mesos-slave", "/usr/sbin/mesos-slave", ""],
-])("a %s that runs from %s, and whose file is newer, says %j of it", async (name, program, said) => {
+])("a %s that runs from %s, and whose file is newer, says %j of it", async (name, file, said) => {
   const files = {
     [`/etc/${name}/quorum`]: "x",
     [`/opt/provision/current/bin/${name}`]: "#!/bin/sh\necho no",
   };
   const programs = { systemctl: prints(unit(name, 11)) };
-  const { sections } = await looked("services", { files: { ...files, ...processOf(11, program) }, programs });
+  const { sections } = await looked("services", { files: { ...files, ...processOf(11, file) }, programs });
   expect(sections[`refusal ${name}`]).toBe(said);
 });
 
@@ -604,14 +641,13 @@ test("a disk is searched from 90 % of its room or its inodes on, also for large 
     [3, 10],
     [4, 11],
   ] as const) {
-    const open = openSync(`${host.root}/var/a/gone`, "w");
-    onTestFinished(() => closeSync(open));
-    ftruncateSync(open, megabytes * 1024 * 1024);
-    rmSync(`${host.root}/var/a/gone`);
-    symlinkSync(`/proc/${process.pid}/fd/${open}`, `${host.root}/proc/11/fd/${fd}`);
+    host.put(`/var/a/gone${fd}`, "");
+    truncateSync(host.at(`/var/a/gone${fd}`), megabytes * 1024 * 1024);
+    host.put(`/proc/11/fd/${fd}`, `-> /proc/self/fd/${fd + 3}`);
   }
+  const holding = "exec 6</var/a/gone3 7</var/a/gone4; /bin/rm /var/a/gone?\n";
   // On an overlay a file may have another device than its folder.
-  const { sections } = await host.run(scriptOf("doctor").replace('%d "$place"', '%d "$place/x"'));
+  const { sections } = await host.run(holding + scriptOf("doctor").replace('%d "$place"', '%d "$place/x"'));
   expect(Object.keys(sections).filter((name) => name.startsWith("large "))).toEqual([
     "large /var/a",
     "large /var/b",

@@ -1,9 +1,6 @@
 /** The scripts that the engine itself sends to hosts, run by sh in a folder that stands for the host. */
-import { spawnSync } from "node:child_process";
-import { readdirSync, realpathSync, statSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { describe, expect, test } from "vitest";
-import { makeFolder } from "../../../src/base/make-folder.ts";
+import { statSync } from "node:fs";
+import { beforeEach, describe, expect, test } from "vitest";
 import {
   OwedNotes,
   owedListScript,
@@ -20,28 +17,24 @@ import type { Handler } from "../../../src/provisioning/engine/state/handler-typ
 import type { HostPoint } from "../../../src/provisioning/engine/state/hosts-at-statement.ts";
 import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
 import type { Frame, Session } from "../../../src/provisioning/transport/session.ts";
-import { inNewFolders, runText } from "../../support/run-playbook.ts";
+import { type MadeUpHost, madeUpHost, type Texts } from "../../support/made-up-host.ts";
+import { runText } from "../../support/run-playbook.ts";
 import { LoggingHosts } from "./logging-hosts.ts";
 import { play } from "./short-plays.ts";
 
-let root = "";
-inNewFolders((made) => {
-  root = realpathSync(made);
+let host: MadeUpHost;
+beforeEach(() => {
+  host = madeUpHost({ tools: "awk cat chmod env grep head id ls mkdir mv readlink rm sed stat tr" });
+  host.env["HOME"] = host.at("my home");
 });
 
-function put(files: Record<string, string>): void {
-  for (const [name, text] of Object.entries(files)) {
-    makeFolder(dirname(join(root, name)));
-    writeFileSync(join(root, name), text, { mode: 0o755 });
-  }
+function put(files: Texts): void {
+  for (const [name, text] of Object.entries(files)) host.put(name, text);
 }
-const program = (name: string, body: string) => put({ [`bin/${name}`]: `#!/bin/sh\n${body}\n` });
 
-/** The host's own folders are looked for below `root`. */
-function sh(script: string, env: Record<string, string> = {}) {
-  const moved = script.replaceAll(/(?<=[\s=<])\/(?=var\/lib\/provision|etc\/|proc\/)/g, `${root}/`);
-  const all = { PATH: `${root}/bin:/usr/bin:/bin`, HOME: `${root}/my home`, ...env };
-  return spawnSync("sh", ["-c", `umask 077\n${moved}`], { cwd: root, env: all, encoding: "utf8" });
+function sh(script: string, env: Texts = {}) {
+  const settings = Object.entries(env).map(([name, value]) => `${name}=${value}`);
+  return host.run(["env", ...settings, "sh", "-c", `umask 077\n${script}`]);
 }
 
 describe("notes of owed handlers", () => {
@@ -53,7 +46,7 @@ describe("notes of owed handlers", () => {
     const point = { play: { playbookFile: "/web/site.yml" }, host: { writtenNotes: new Map() } } as HostPoint;
     const handlers = names.map((name) => ({ kind: "block", name }) as Handler);
     const [frame] = new OwedNotes(point, machine, actingAsLogin).framesFor(handlers);
-    return { status: sh(frame?.script ?? "", env).status, keys: [...point.host.writtenNotes.keys()] };
+    return { status: sh(frame?.script ?? "", env).code, keys: [...point.host.writtenNotes.keys()] };
   }
   const listed = (env: Record<string, string> = {}) =>
     readOwed(Buffer.from(sh(owedListScript, env).stdout))
@@ -64,23 +57,21 @@ describe("notes of owed handlers", () => {
     [0, "var/lib/provision/owed", 0o644],
     [1000, "my home/.local/state/provision/owed", 0o600],
   ])("of user %i are written to %s, listed and removed", async (uid, folder, mode) => {
-    program("id", `[ "$*" = -u ] && echo ${uid}`);
+    host.standIn("id", `[ "$*" = -u ] && echo ${uid}`);
     const { status, keys } = write();
-    const modes = keys.map((key) => statSync(join(root, folder, key)).mode & 0o777);
+    const modes = keys.map((key) => statSync(host.at(`${folder}/${key}`)).mode & 0o777);
     expect([status, modes, listed()]).toEqual([0, [mode, mode], names]);
     await removeNotes(machine, actingAsLogin, ["gone", ...keys.slice(0, 1)]);
     expect(listed()).toEqual(["other"]);
   });
 
   test("lie below XDG_STATE_HOME where it is set, and one that cannot be written is a failure", () => {
-    program("id", "echo 1000");
-    const env = { XDG_STATE_HOME: `${root}/state` };
+    host.standIn("id", "echo 1000");
+    const env = { XDG_STATE_HOME: host.at("state") };
     const { keys } = write(env);
-    expect([readdirSync(`${root}/state/provision/owed`).length, listed(env)]).toEqual([2, names]);
+    expect([host.list("state/provision/owed").length, listed(env)]).toEqual([2, names]);
     put({ [`taken/provision/owed/${keys[0]}/x`]: "", file: "" });
-    expect(["taken", "file"].map((name) => write({ XDG_STATE_HOME: `${root}/${name}` }).status)).toEqual([
-      1, 1,
-    ]);
+    expect(["taken", "file"].map((name) => write({ XDG_STATE_HOME: host.at(name) }).status)).toEqual([1, 1]);
   });
 });
 
@@ -124,10 +115,8 @@ test.each([
   [["link/new", "real"], [], 1],
   [["broken/new", "real"], [], 1],
 ])("items in the folders %j that look at %j are guarded with the code %i", (folders, noLinks, code) => {
-  put({ "real/file": "" });
-  symlinkSync("real", join(root, "link"));
-  symlinkSync("none", join(root, "broken"));
-  const below = (names: string[]) => names.map((name) => join(root, name));
+  put({ "real/file": "", link: "-> real", broken: "-> none" });
+  const below = (names: string[]) => names.map(host.at);
   const item = {
     index: 0,
     delivery: { by: "nothing" },
@@ -138,7 +127,7 @@ test.each([
   } as const;
   const bulk = { items: [item], guarded: { folders: below(folders), noLinks: below(noLinks) } };
   const [guard] = bulkFrames(bulk, { stepTimeoutMs: 1, withEnvironment: String }).frames;
-  expect(sh(guard?.script ?? "").status).toBe(code);
+  expect(sh(guard?.script ?? "").code).toBe(code);
 });
 
 test.each([

@@ -10,10 +10,24 @@ import { systemFacts } from "../../../src/provisioning/host/facts-system.ts";
 import { virtualFacts } from "../../../src/provisioning/host/facts-virtual.ts";
 import type { PathQuestion, Question } from "../../../src/provisioning/host/question.ts";
 import { readAnswers } from "../../../src/provisioning/host/read-answers.ts";
-import { type MadeUpHost, program, runOn } from "./made-up-host.ts";
+import { type MadeUp, madeUpHost, program } from "../../support/made-up-host.ts";
 import { below, guest, rawOf, server } from "./sample-hosts.ts";
 
-function ask(host: MadeUpHost, questions: readonly Question[]) {
+const tools = "awk cat date env grep head id ls readlink sed sha256sum stat timeout uname".split(" ");
+type OtherHost = Pick<MadeUp, "files" | "programs"> & { readonly without?: readonly string[] };
+
+/** Its programs stand in sbin, which the login's PATH lacks. */
+function runOn({ files = {}, programs = {}, without = [] }: OtherHost, script: string) {
+  const host = madeUpHost({
+    files,
+    tools: tools.filter((name) => !(name in programs) && !without.includes(name)).join(" "),
+    env: { HOME: "/home/ann" },
+  });
+  for (const [name, sh] of Object.entries(programs)) host.standIn(`/usr/sbin/${name}`, sh);
+  return { ...host.runForBytes(["sh", "-c", script]), calls: host.calls(" ") };
+}
+
+function ask(host: OtherHost, questions: readonly Question[]) {
   const ran = runOn(host, compileQuestions(questions).script);
   return { answers: readAnswers(ran, questions).map(({ value }) => value), calls: ran.calls };
 }
@@ -73,7 +87,7 @@ describe("accounts", () => {
   });
 });
 
-test.each<[string, NonNullable<MadeUpHost["programs"]>, string[]]>([
+test.each<[string, NonNullable<OtherHost["programs"]>, string[]]>([
   [
     "dpkg",
     {
@@ -143,7 +157,7 @@ describe("units", () => {
       "/etc/init.d/f": program(),
       "/etc/init.d/g": "no program",
       "/etc/systemd/system/own-file.service": "",
-      "/etc/systemd/system/own-link.service": "->a.service",
+      "/etc/systemd/system/own-link.service": "-> a.service",
     };
     const systemctl = `shift 2; for u do echo Id=$u; case $u in own*) printf 'LoadState=loaded\\nFragmentPath=/lib/x\\n';; esac; echo; done`;
     const names = "a b.timer c d e f.service own-file g own-link own-none";
@@ -158,14 +172,14 @@ describe("units", () => {
 });
 
 describe("paths", () => {
-  const files = { "/a b": "one", "/c": "two", "/d/": "", "/l m": "->a b", "/dead": "->none", "/empty": "" };
+  const files = { "/a b": "one", "/c": "two", "/d/": "", "/l m": "-> a b", "/dead": "-> none", "/empty": "" };
   const paths = (want: PathQuestion["want"], names: readonly string[], more = {}): PathQuestion[] =>
     names.map((path) => ({ of: "path", path, want, ...more }));
   const hashOf = (text: string) => createHash("sha256").update(text).digest("hex");
 
   test.each<[string, Record<string, string>, string]>([
-    ["shasum", { shasum: `shift 2; PATH=/usr/bin:/bin sha256sum "$@"`, openssl: "" }, "shasum -a 256 a b"],
-    ["openssl", { openssl: `shift 3; PATH=/usr/bin:/bin sha256sum -b "$@"` }, "openssl dgst -sha256 -r a b"],
+    ["shasum", { shasum: `shift 2; real sha256sum "$@"`, openssl: "" }, "shasum -a 256 a b"],
+    ["openssl", { openssl: `shift 3; real sha256sum -b "$@"` }, "openssl dgst -sha256 -r a b"],
   ])("are hashed by %s where there is no sha256sum", (_tool, programs, call) => {
     expect(ask({ files, programs, without: ["sha256sum"] }, paths(["hash"], ["d", "a b"]))).toMatchObject({
       answers: [{ sha256: undefined }, { sha256: hashOf("one") }],
@@ -179,8 +193,8 @@ describe("paths", () => {
 
   test("are not read for a hash if too long, or if a link leads to what says that it is empty", () => {
     const host = {
-      files: { ...files, "/long": "four", "/void": "->empty" },
-      programs: { sha256sum: `PATH=/usr/bin:/bin sha256sum "$@"` },
+      files: { ...files, "/long": "four", "/void": "-> empty" },
+      programs: { sha256sum: `real sha256sum "$@"` },
     };
     expect(
       ask(host, paths(["hash"], ["c", "long", "void", "l m", "d"], { longest: 3, follow: true })),
@@ -191,7 +205,7 @@ describe("paths", () => {
   });
 
   const knowingNo = (flag: string, name: string) => ({
-    [name]: `[ "$1" != ${flag} ] || exit 1; PATH=/usr/bin:/bin exec ${name} "$@"`,
+    [name]: `[ "$1" != ${flag} ] || exit 1; real ${name} "$@"`,
   });
   test.each([
     ["all at once", "-Y", ["readlink -z -- l m dead"]],
@@ -232,7 +246,7 @@ describe("paths", () => {
 const id = `case $1 in -u) echo 0;; -un) echo toor;; *) echo 'uid=0(toor) gid=5(tty)';; esac`;
 const having = (...names: string[]) => ({ id, ...Object.fromEntries(names.map((name) => [name, ""])) });
 
-test.each<[MadeUpHost, object]>([
+test.each<[OtherHost, object]>([
   [
     {
       files: { "/run/systemd/system/": "", "/etc/init.d/": "", "/etc/machine-id": "abc\n" },
@@ -263,7 +277,7 @@ test.each<[MadeUpHost, object]>([
 });
 
 describe("facts", () => {
-  function gather(host: MadeUpHost, subset = ["min"]) {
+  function gather(host: OtherHost, subset = ["min"]) {
     const ran = runOn(host, gatherFactsScript(subset).script);
     return { facts: readGatheredFacts(ran, 0), calls: ran.calls };
   }
@@ -305,12 +319,12 @@ describe("facts", () => {
     ["tini", "apk", first("tini"), ["apk"]],
     ["systemd", "pacman", { ...first("bash"), "/run/systemd/system/": "" }, ["pacman"]],
     ["systemd", "unknown", { "/dev/.run/systemd/": "" }, []],
-    ["systemd", "unknown", { ...initScripts, "/sbin/init": "->/lib/systemd/systemd" }, ["systemctl"]],
+    ["systemd", "unknown", { ...initScripts, "/sbin/init": "-> /lib/systemd/systemd" }, ["systemctl"]],
     ["openrc", "unknown", { ...initScripts, "/run/openrc/": "" }, []],
     ["openrc", "unknown", { ...initScripts, "/sbin/openrc-run": program() }, []],
     ["upstart", "unknown", { ...initScripts, "/etc/init/": "" }, ["initctl"]],
     ["sysvinit", "unknown", initScripts, ["initctl", "systemctl"]],
-    ["service", "unknown", { "/etc/init/": "", "/sbin/init": "->/lib/systemd/systemd" }, []],
+    ["service", "unknown", { "/etc/init/": "", "/sbin/init": "-> /lib/systemd/systemd" }, []],
   ])("name %s and %s on a host with %j and %j", (service_mgr, pkg_mgr, files, programs) => {
     expect(gather({ files, programs: having(...programs) }).facts).toMatchObject({ service_mgr, pkg_mgr });
   });
@@ -338,7 +352,7 @@ describe("facts", () => {
         uname: `[ "$*" = -m ] && echo armv7l`,
         python3: `[ "$*" = --version ] && echo Python 3.11.20 >&2`,
         capsh: `[ "$*" = --print ] && printf 'Bounding set =a\\nCurrent: =ep\\n'`,
-        date: `TZ=CET-1 PATH=/usr/bin:/bin exec date -d @1770350706.123456789 "$@"`,
+        date: `export TZ=CET-1; real date -d @1770350706.123456789 "$@"`,
       },
       without: ["head"],
     };
@@ -370,14 +384,14 @@ describe("facts", () => {
         "/run/.containerenv": "",
         "/proc/vz/": "",
         "/proc/xen/": "",
-        "/dev/kvm": "->/dev/null",
+        "/dev/kvm": "-> /dev/null",
       },
       ["docker", "podman", "openvz", "container", "xen"],
       ["kvm"],
     ],
     [{ "/proc/vz/": "", "/proc/bc/": "", "/dev/kvm": "no device" }, [], []],
   ])("a host with %j is a guest of %j and a host of %j", (files, guests, hosts) => {
-    expect(gather({ files: { ...files, "/proc/1/root": "->/" } }, ["virtual"]).facts).toMatchObject({
+    expect(gather({ files: { ...files, "/proc/1/root": "-> /" } }, ["virtual"]).facts).toMatchObject({
       virtualization_tech_guest: guests,
       virtualization_tech_host: hosts,
       is_chroot: false,
@@ -408,13 +422,17 @@ describe("facts", () => {
     ];
     const files = {
       "/proc/mounts": mounts.map((line) => `${line} rw 0 0\n`).join(""),
-      ...below("/dev/disk", { "by-id/i": "->../../a", "by-uuid/u": "->../../a", "by-label/l": "->../../a" }),
+      ...below("/dev/disk", {
+        "by-id/i": "-> ../../a",
+        "by-uuid/u": "-> ../../a",
+        "by-label/l": "-> ../../a",
+      }),
     };
     const programs = { id, vgs: "", stat: "", timeout: "echo '  data,1,2,3,4'" };
     const { facts, calls } = gather({ files, programs }, ["hardware"]);
     const lvm = (name: string, columns: string) =>
       `timeout 5 ${name} --noheadings --nosuffix --units g --separator , -o ${columns}`;
-    expect(calls.filter((call) => !call.startsWith("id "))).toEqual([
+    expect(calls.filter((call) => !/^id\b/.test(call))).toEqual([
       "stat -f -c size=%s\tblocks=%b\tavailable=%a\tinodes=%c\tinodesFree=%d\tpath=%n /one /two",
       lvm("vgs", "vg_name,vg_size,vg_free,lv_count,pv_count"),
       lvm("lvs", "lv_name,lv_size,vg_name"),
@@ -431,7 +449,7 @@ describe("facts", () => {
       "a b.fact": "1",
       "run.fact": program("echo 2; echo noise >&2"),
       "bad.fact": program("exit 3"),
-      "link.fact": "->a b.fact",
+      "link.fact": "-> a b.fact",
       "folder.fact/": "",
       "other.txt": "4",
     });

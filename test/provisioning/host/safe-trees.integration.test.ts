@@ -1,37 +1,29 @@
 /** The sh functions that modules build on, each by itself: in root's folder "etc", and in "his" of another user. */
-import { spawnSync } from "node:child_process";
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { chownSync } from "node:fs";
+import { beforeEach, describe, expect, test } from "vitest";
 import { directSh, takeSh, vetSh } from "../../../src/provisioning/host/safe-paths.ts";
 import { safeTreesSh } from "../../../src/provisioning/host/safe-trees.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
+import { type MadeUpHost, madeUpHost } from "../../support/made-up-host.ts";
 
 /** `which COMMAND WORD…` prints the words for which it succeeds. */
-const helpers = `umask 022
+const helpers = `cd 'a b' || exit
 which() { what=$1; shift; for it do (eval "$what") >/dev/null 2>&1 && echo "$it"; done; }
 tree() { find his -mindepth 1 -printf '%P:%y\\n' | LC_ALL=C sort; }
 link() { ln -s "$1" "his/$2" && chown -h 4321 "his/$2"; }`;
 
 describe.skipIf(because(whyNotRoot))("root's sh", () => {
-  let root = "";
+  const tools =
+    "cat chgrp chmod chown find head id ln ls mkdir mktemp mv readlink rm rmdir sort stat touch yes";
+  let host: MadeUpHost;
   beforeEach(() => {
-    root = realpathSync(mkdtempSync(join(tmpdir(), "provision trees-")));
-    for (const name of ["", "etc", "his"]) {
-      mkdirSync(join(root, name), { recursive: true });
-      chmodSync(join(root, name), 0o755);
-    }
-    chownSync(join(root, "his"), 4321, 0);
+    host = madeUpHost({ files: { "a b/etc/": "", "a b/his/": "" }, tools });
+    chownSync(host.at("a b/his"), 4321, 0);
   });
-  afterEach(() => rmSync(root, { recursive: true }));
   const run = (script: string) =>
-    spawnSync("sh", ["-c", [safeTreesSh, takeSh, vetSh, directSh, helpers, script].join("\n")], {
-      cwd: root,
-      encoding: "utf8",
-    });
+    host.ask({ sh: [helpers, safeTreesSh, takeSh, vetSh, directSh, script].join("\n") });
   const said = (script: string): string =>
-    run(script).stdout.replaceAll(root, "").trim().replaceAll("\n", ", ");
+    run(script).stdout.replaceAll("/a b", "").trim().replaceAll("\n", ", ");
 
   test.each([
     [
@@ -161,7 +153,7 @@ describe.skipIf(because(whyNotRoot))("root's sh", () => {
     ["PIPE", 141],
     ["TERM", 143],
   ])("ended by %s leaves nothing that was staged", (signal, code) => {
-    const { status } = run(`stage his; mkdir -p a/b; : >../.c; kill -s ${signal} $$`);
-    expect([status, readdirSync(join(root, "his"))]).toEqual([code, []]);
+    const ended = run(`stage his; mkdir -p a/b; : >../.c; kill -s ${signal} $$`);
+    expect([ended.code, host.list("a b/his")]).toEqual([code, []]);
   });
 });

@@ -1,10 +1,7 @@
 /** The sh that modules share, in a real shell. */
-import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync, realpathSync, statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { existsSync, statSync } from "node:fs";
+import { beforeEach, describe, expect, test } from "vitest";
 import type { ScriptQuestion } from "../../../src/provisioning/host/question.ts";
-import type { Step } from "../../../src/provisioning/host/step.ts";
 import { bytesOf, textOf } from "../../../src/provisioning/module-kit/answers.ts";
 import {
   jobStatusSh,
@@ -19,38 +16,28 @@ import { askGuards } from "../../../src/provisioning/module-kit/run-guards.ts";
 import { patternQuestion } from "../../../src/provisioning/module-kit/service-plan.ts";
 import { vetFirstSh } from "../../../src/provisioning/module-kit/vet-paths.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
-import { inNewFolders } from "../../support/run-playbook.ts";
+import { type MadeUpHost, madeUpHost } from "../../support/made-up-host.ts";
 import { contextOf } from "../modules/answering-host.ts";
 import { planned } from "../modules/tried.ts";
 
-let dir = "";
-inNewFolders((folder) => {
-  dir = realpathSync(folder);
+const tools =
+  "awk base64 cat chown cut date grep head id ln ls mkdir mkfifo mv od readlink rm sed setsid sleep stat touch tr wc";
+let host: MadeUpHost;
+beforeEach(() => {
+  host = madeUpHost({ tools });
 });
-
-const run = ([program = "", ...words]: readonly string[], input?: Uint8Array) =>
-  spawnSync(program, words, {
-    cwd: dir,
-    input,
-    encoding: "utf8",
-    env: { HOME: dir, PATH: `${dir}:${process.env["PATH"]}` },
-  });
-const sh = (script: string, ...words: readonly string[]) => run(["sh", "-c", script, "sh", ...words]);
-const ask = (question?: ScriptQuestion) => sh(question?.sh ?? "", ...(question?.args ?? []));
-const carryOut = (step: Step) => (step.do === "run" ? run(step.argv, step.stdin) : undefined);
-const standIn = (name: string, script: string) =>
-  writeFileSync(join(dir, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+const sh = (script: string, ...args: readonly string[]) => host.ask({ sh: script, args });
 
 describe("a job", () => {
   const job = { folder: "~/my jobs/all", jobId: "j1", timeoutSeconds: 60, stdin: undefined };
   const ended = () =>
-    expect.poll(() => existsSync(join(dir, "my jobs/all/j1/rc")), { timeout: 20_000 }).toBe(true);
+    expect.poll(() => existsSync(host.at("home/my jobs/all/j1/rc")), { timeout: 20_000 }).toBe(true);
 
   test("reads its input where it was started, leaves its outputs to its user alone, and is removed", async () => {
-    const folder = join(dir, "my jobs/all/j1");
+    const folder = "/home/my jobs/all/j1";
     const script = "cat; pwd -P; umask >&2; exit 3";
-    expect(carryOut(startJob({ ...job, script, stdin: bytesOf("in\n") }))).toMatchObject({
-      status: 0,
+    expect(host.act(startJob({ ...job, script, stdin: bytesOf("in\n") }))).toMatchObject({
+      code: 0,
       stdout: folder,
     });
     await ended();
@@ -61,39 +48,40 @@ describe("a job", () => {
       "code 3",
       time("start"),
       time("end"),
-      `stdout-bytes ${bytesOf(dir).length + 4}`,
+      `stdout-bytes ${bytesOf(host.root).length + 4}`,
       "",
       "in",
-      dir,
+      host.outside(host.root),
       sh("umask").stdout.trim(),
       "",
     ]);
-    expect(statSync(folder).mode & 0o777).toBe(0o700);
-    expect([sh(removeJobSh, job.folder, "j1").status, readdirSync(join(folder, ".."))]).toEqual([0, []]);
+    expect(statSync(host.at(folder)).mode & 0o777).toBe(0o700);
+    expect([sh(removeJobSh, job.folder, "j1").code, host.list(`${folder}/..`)]).toEqual([0, []]);
   });
 
   test("is ended at its time limit", async () => {
-    standIn("sleep", 'until [ -e "$HOME/begun" ]; do :; done; echo "$1" >"$HOME/limit"');
-    carryOut(startJob({ ...job, script: "mkfifo never; : >begun; read -r line <never" }));
+    sh("mkfifo begun never");
+    host.standIn("sleep", 'read -r line <"$HOME/../begun"; echo "$1" >"$HOME/limit"');
+    host.act(startJob({ ...job, script: "echo >begun; read -r line <never" }));
     await ended();
-    expect(["limit", "my jobs/all/j1/rc"].map((name) => readFileSync(join(dir, name), "utf8"))).toEqual([
+    expect(["limit", "my jobs/all/j1/rc"].map((name) => host.read(`home/${name}`))).toEqual([
       "60\n",
       "143\n",
     ]);
   });
 
   test("that is waited for only makes the folder of jobs, which may be there", () => {
-    expect([1, 2].map(() => carryOut(makeJobsFolder(job.folder))?.status)).toEqual([0, 0]);
-    expect(readdirSync(join(dir, "my jobs/all"))).toEqual([]);
+    expect([1, 2].map(() => host.act(makeJobsFolder(job.folder)).code)).toEqual([0, 0]);
+    expect(host.list("home/my jobs/all")).toEqual([]);
   });
 
   test("is found behind a link to the folder of jobs, and never behind one in it", () => {
     sh("mkdir -p real/j1; ln -s real jobs; ln -s j1 real/j2; cd real/j1; touch stdout stderr; echo 0 >rc");
-    expect(["j1", "j2", "j3"].map((id) => sh(jobStatusSh, "jobs", id).status)).toEqual([0, 7, 7]);
+    expect(["j1", "j2", "j3"].map((id) => sh(jobStatusSh, "jobs", id).code)).toEqual([0, 7, 7]);
   });
 
   test.skipIf(because(whyNotRoot))("is not looked for in the home of somebody else", () => {
-    standIn("getent", "echo root:x:0:0:root:/own:/bin/sh");
+    host.standIn("getent", "echo root:x:0:0:root:/own:/bin/sh");
     expect(sh(`mkdir his; chown 4321 his; HOME=$PWD/his; ${jobStatusSh}`, "~/jobs", "j1").stdout).toBe(
       "folder /own/jobs/j1\n",
     );
@@ -105,15 +93,15 @@ test.each([
   ["kill -HUP $$", 129],
   ["kill -INT $$", 130],
   ["kill -TERM $$", 143],
-])("a script that ends by %s clears up, and has the code %i", (end, status) => {
-  expect(sh(`${cleanUpSh("echo cleared")}; ${end}; echo on`)).toMatchObject({ status, stdout: "cleared\n" });
+])("a script that ends by %s clears up, and has the code %i", (end, code) => {
+  expect(sh(`${cleanUpSh("echo cleared")}; ${end}; echo on`)).toMatchObject({ code, stdout: "cleared\n" });
 });
 
 test("a word has its variables and its tilde expanded, and all else stays", () => {
   const rows = [
     [`$AB/$\{AB}c`, "x y/x yc"],
-    ["~/a b", `${dir}/a b`],
-    ["~", dir],
+    ["~/a b", "/home/a b"],
+    ["~", "/home"],
     ["~$AB", "~x y"],
     ["a/~/$AB", "a/~/x y"],
     [`$NONE $\{NONE} $\{}`, `$NONE $\{NONE} $\{}`],
@@ -136,7 +124,7 @@ test("files of any name come in one answer", () => {
     ["-n", ""],
     ["c\nd", "\0é\n"],
   ] as const;
-  for (const [name, text] of files) writeFileSync(join(dir, name), text);
+  for (const [name, text] of files) host.put(name, text);
   const { stdout } = sh(`for f; do ${printNamedFileSh}; done`, ...files.map(([name]) => name));
   expect(readNamedFiles(bytesOf(stdout)).map(({ name, bytes }) => [name, textOf(bytes)])).toEqual(files);
 });
@@ -145,7 +133,7 @@ test("a guard's pattern may have blanks, and finds links that lead nowhere", () 
   sh("touch 'a b.o'; ln -s nowhere c.so");
   const codes = ["a b*", "*.so", "z *"].map(
     (creates) =>
-      ask(askGuards({ creates }, contextOf({ claim: "", args: {} })).creates as ScriptQuestion).status,
+      host.ask(askGuards({ creates }, contextOf({ claim: "", args: {} })).creates as ScriptQuestion).code,
   );
   expect(codes).toEqual([0, 0, 1]);
 });
@@ -159,14 +147,14 @@ test("a service's pattern is plain text, and fits neither the shell that asks no
     "'5 web sh -a.b'",
     "'6 web -a.b'",
   ];
-  standIn("ps", `[ "$*" = "ax -o pid= -o args=" ] && printf '%s\\n' ${lines.join(" ")}`);
-  expect(ask(patternQuestion("-a.b")).stdout).toBe("5 web sh -a.b\n");
+  host.standIn("ps", `[ "$*" = "ax -o pid= -o args=" ] && printf '%s\\n' ${lines.join(" ")}`);
+  expect(host.ask(patternQuestion("-a.b")).stdout).toBe("5 web sh -a.b\n");
 });
 
 test("a file's flags are the first word that lsattr says of it", async () => {
-  standIn("lsattr", `[ "$1 $2" = "-d --" ] && [ $# = 3 ] && echo "--i-e- $3"`);
+  host.standIn("lsattr", `[ "$1 $2" = "-d --" ] && [ $# = 3 ] && echo "--i-e- $3"`);
   const { scripts } = await planned("copy", { content: "", dest: "/a b\nc", attributes: "+i" });
-  expect(ask(scripts[0]).stdout).toBe("--i-e-\n");
+  expect(host.ask(scripts[0]).stdout).toBe("--i-e-\n");
 });
 
 test("a question ends before its program gets what is no file", () => {
@@ -176,7 +164,7 @@ test("a question ends before its program gets what is no file", () => {
     ["pipe", "plain"],
   ].map((files) => sh(`${vetFirstSh({ files })}echo on`));
   expect(ends).toMatchObject([
-    { status: 0, stdout: "on\n" },
-    { status: 93, stdout: "", stderr: "pipe is no regular file\n" },
+    { code: 0, stdout: "on\n" },
+    { code: 93, stdout: "", stderr: "pipe is no regular file\n" },
   ]);
 });

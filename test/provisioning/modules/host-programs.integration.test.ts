@@ -1,55 +1,20 @@
 /** What modules say to the host's programs and read in their answers: by real sh, with programs that only note their words. */
-import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { madeUpHost, type Texts } from "../../support/made-up-host.ts";
 import { type Answers, planned } from "./tried.ts";
 
-const root = fs.mkdtempSync(join(tmpdir(), "provision-programs-"));
-afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
-// No other program of this machine can be reached.
-const tools = join(root, "tools");
-fs.mkdirSync(tools);
-const linking =
-  'for t in sh cat sed grep head mktemp rm chmod stat tar wc; do ln -s "$(command -v $t)" .; done';
-execFileSync("sh", ["-c", linking], { cwd: tools });
-
-/** A folder stands for /etc, /tmp and /proc. */
-function host(programs: Record<string, string>, files: Record<string, string> = {}, more = {}) {
-  const cwd = fs.mkdtempSync(join(root, "host-"));
-  const at = (name: string) => join(cwd, name);
-  const put = (name: string, text: string, mode = 0o640) => {
-    fs.mkdirSync(dirname(at(name)), { recursive: true });
-    fs.writeFileSync(at(name), text);
-    fs.chmodSync(at(name), mode);
-  };
-  fs.mkdirSync(at("tmp"));
-  for (const [name, text] of Object.entries({ calls: "", ...files })) put(name, text);
-  for (const [name, sh] of Object.entries(programs))
-    put(`bin/${name}`, `#!/bin/sh\n(set -- ${name} "$@"; IFS='|'; echo "$*" >>calls)\n${sh}\n`, 0o755);
-  const env = { PATH: `${at("bin")}:${tools}`, TMPDIR: at("tmp"), ...more };
-  const run = (argv: readonly string[], input?: Uint8Array) => {
-    const [program = "", ...words] = argv.map((word) =>
-      word.replaceAll(/(?<![\w/])\/(etc|tmp|proc)\//g, "$1/"),
-    );
-    const { status, stdout } = spawnSync(program, words, { cwd, env, input, encoding: "utf8" });
-    return { code: status, stdout: stdout.replaceAll("etc/apt/", "/etc/apt/") };
-  };
-  const text = (name: string) => fs.readFileSync(at(name), "utf8");
+function host(programs: Texts, files: Texts = {}, env: Texts = {}) {
+  const here = madeUpHost({ programs, env, tools: "cat sed grep head mktemp rm chmod stat tar wc" });
+  for (const [name, text] of Object.entries(files)) here.put(name, text, 0o640);
   return {
-    at,
-    text,
-    calls: () => text("calls").split("\n").slice(0, -1),
+    ...here,
     async task(name: string, args: JsonObject, others: Answers = {}) {
       const { scripts } = await planned(name, args);
-      const said = scripts.map(({ sh, args = [] }, index) => [
-        `script ${index}`,
-        run(["sh", "-c", sh, "sh", ...args]),
-      ]);
+      const said = scripts.map((script, index) => [`script ${index}`, here.ask(script)]);
       const task = await planned(name, args, { ...Object.fromEntries(said), ...others });
-      return { ...task, act: () => task.runs.map(({ argv, stdin }) => run(argv, stdin)) };
+      return { ...task, act: () => task.runs.map(here.act).map(({ code, stdout }) => ({ code, stdout })) };
     },
   };
 }
@@ -74,7 +39,7 @@ describe("cron", () => {
   ])("with %j names the user only where it is another one", async (args, calls) => {
     const here = host(programs, { table: "A=1\n" });
     (await here.task("cron", { name: "n", job: "j", ...args })).act();
-    expect([here.calls(), here.text("table")]).toEqual([calls, "A=1\n#Ansible: n\n* * * * * j\n"]);
+    expect([here.calls(), here.read("table")]).toEqual([calls, "A=1\n#Ansible: n\n* * * * * j\n"]);
   });
 
   test("keeps the old table in a file that only its owner reads", async () => {
@@ -82,8 +47,8 @@ describe("cron", () => {
     const task = await here.task("cron", { name: "n", job: "j", backup: true });
     const printed = { "keep the old table": task.act()[0]?.stdout ?? "" };
     const file = String(task.result({ printed })?.backup_file);
-    expect(file).toMatch(/^tmp\/crontab\.\w{6}$/);
-    expect([here.text(file), fs.statSync(here.at(file)).mode & 0o777]).toEqual(["A=1\n", 0o600]);
+    expect(file).toMatch(/^\/tmp\/crontab\.\w{6}$/);
+    expect([here.read(file), fs.statSync(here.at(file)).mode & 0o777]).toEqual(["A=1\n", 0o600]);
   });
 
   test("of a user without a table makes one, and keeps no old one", async () => {
@@ -128,7 +93,7 @@ describe("hostname", () => {
   ])("tells the kernel itself only what the program refuses: %s", async (sh, name) => {
     const here = host({ hostname: sh }, { "proc/sys/kernel/hostname": "old\n" });
     (await here.task("hostname", { name: "a_b" })).act();
-    expect([here.calls(), here.text("proc/sys/kernel/hostname")]).toEqual([
+    expect([here.calls(), here.read("proc/sys/kernel/hostname")]).toEqual([
       ["hostname", "hostname|a_b"],
       name,
     ]);
@@ -185,7 +150,7 @@ describe("debconf", () => {
   ])("a %s that shall be %j is answered by %j", async (vtype, value, said, whys) => {
     const here = host({ "debconf-communicate": "cat >asked; cat said" }, { said: `${said}\n` });
     const task = await here.task("debconf", { name: "p 1", question: "p/q", vtype, value });
-    expect([task.whys, here.calls(), here.text("asked")]).toEqual([
+    expect([task.whys, here.calls(), here.read("asked")]).toEqual([
       whys,
       ["debconf-communicate|p 1"],
       "GET p/q\nFGET p/q seen\n",
@@ -276,7 +241,7 @@ describe("Docker", () => {
       { docker: `echo '[{"Id": "sha256:abc"}]'` },
       { "manifest.json": id, "index.json": name },
     );
-    execFileSync("tar", ["-cf", "a b.tar", "manifest.json", "index.json"], { cwd: here.at("") });
+    expect(here.run(["tar", "-cf", "a b.tar", "manifest.json", "index.json"]).code).toBe(0);
     const args = { name: "app:1", source: "local", archive_path: "a b.tar" };
     expect((await here.task("docker_image", args, { "script 2": {} })).whys).toEqual(
       Array(count).fill("write app:1 to a b.tar"),
@@ -323,28 +288,24 @@ describe("apt_key", () => {
     expect(here.calls()).toEqual(
       Object.keys(files)
         .slice(0, 3)
-        .map((file) => `${words}|${file}`),
+        .map((file) => `${words}|/${file}`),
     );
   });
 
   test("takes only its own key for expired, and only from the keyring that is named", async () => {
     const ring = listing("e", `${id}11`) + listing("-", `33${id}`) + listing("e", `22${id}`);
-    const here = host({ gpg: shows }, { ring, "etc/apt/trusted.gpg": ring });
-    const args = { id, keyserver: "k", keyring: here.at("ring") };
+    const here = host({ gpg: shows }, { "srv/ring": ring, "etc/apt/trusted.gpg": ring });
+    const args = { id, keyserver: "k", keyring: "/srv/ring" };
     // The script without the look at the way to the keyring, which needs more programs.
     const { scripts } = await planned("apt_key", { id, keyserver: "k" });
     const [own] = (await planned("apt_key", args)).scripts;
-    const env = { PATH: `${here.at("bin")}:${tools}` };
-    const stdout = execFileSync("sh", ["-c", scripts[0]?.sh ?? "", "sh", ...(own?.args ?? [])], {
-      cwd: here.at(""),
-      env,
-    });
-    const { runs, plan } = await planned("apt_key", args, { "script 0": { stdout: String(stdout) } });
+    const { stdout } = here.ask({ sh: scripts[0]?.sh ?? "", args: own?.args ?? [] });
+    const { runs, plan } = await planned("apt_key", args, { "script 0": { stdout } });
     expect([runs.map(({ argv }) => argv.slice(4)), plan.again]).toEqual([[[args.keyring, `22${id}`]], true]);
   });
 
   const gpg = (more: string) =>
-    `stat -c %a "$GNUPGHOME" >home; case $* in ${more};; *--export*) echo new;; esac`;
+    `stat -c %a "$GNUPGHOME" >home-mode; case $* in ${more};; *--export*) echo new;; esac`;
   const removal = (file: string) => [
     `gpg|-q|--batch|--no-autostart|--import|${file}`,
     `gpg|-q|--batch|--no-autostart|--yes|--delete-keys|${id}`,
@@ -361,11 +322,11 @@ describe("apt_key", () => {
     const here = host({ gpg: gpg(does) }, { [file]: "old\n" });
     const task = await here.task("apt_key", { id, state: "absent" }, { "script 0": { stdout: `${file}\n` } });
     expect(task.act()).toEqual([{ code, stdout: "" }]);
-    expect([fs.existsSync(here.at(file)) && here.text(file), here.calls()]).toEqual([
+    expect([fs.existsSync(here.at(file)) && here.read(file), here.calls()]).toEqual([
       left,
       [...removal(file), ...calls],
     ]);
-    expect([here.text("home"), fs.readdirSync(here.at("tmp"))]).toEqual(["700\n", []]);
+    expect([here.read("home-mode"), fs.readdirSync(here.at("tmp"))]).toEqual(["700\n", []]);
   });
 
   const place = `${folder}/provision-${id}.gpg`;
@@ -386,9 +347,9 @@ describe("apt_key", () => {
     );
     expect(await receive(here)).toBe(0);
     expect([
-      here.text(place),
+      here.read(place),
       fs.statSync(here.at(place)).mode & 0o777,
-      here.text("conf"),
+      here.read("conf"),
       here.calls().slice(1),
     ]).toEqual([
       "old\nnew\n",
@@ -402,7 +363,7 @@ describe("apt_key", () => {
     "fails and adds nothing where no key comes: %j",
     async (programs) => {
       const here = host(programs, { [place]: "old\n" });
-      expect([await receive(here), here.text(place)]).toEqual([1, "old\n"]);
+      expect([await receive(here), here.read(place)]).toEqual([1, "old\n"]);
     },
   );
 });

@@ -1,28 +1,32 @@
 /** The scripts with which modules look at folders and files, on real ones with a blank in their path. */
 import { createHash } from "node:crypto";
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
+import { madeUpHost } from "../../support/made-up-host.ts";
 import { LocalHost, localFacts } from "./local-host.ts";
 import { planned } from "./tried.ts";
 
-const root = mkdtempSync(join(tmpdir(), "provision looks-"));
-chmodSync(root, 0o755);
-const here = new LocalHost({ shell: ["sh"], facts: localFacts(root) });
-afterAll(async () => {
-  await here.sh(`chmod -R u+rwx '${root}'`);
-  rmSync(root, { recursive: true, force: true });
+const made = madeUpHost({
+  files: { "/a b/": "", "/var/tmp/": "" },
+  tools: `awk base64 cat chgrp chmod chown cp cut dirname env find getent grep head id ln ls md5sum mkdir mktemp mv printf readlink rm rmdir sed
+setpriv sha1sum sha512sum sort stat tail touch tr wc xargs`,
 });
+const root = made.at("a b");
+const here = new LocalHost({ shell: made.command(["sh"]), facts: localFacts(root) });
+afterAll(() => void made.run(["chmod", "-R", "u+rwx", root]));
 const asNobody = ["env", "-C", "/", "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
 /** One to whom modes matter. */
-const user = new LocalHost({ shell: [...(whyNotRoot ? [] : asNobody), "sh"], facts: localFacts(root) });
+const user = new LocalHost({
+  shell: made.command([...(whyNotRoot ? [] : asNobody), "sh"]),
+  facts: localFacts(root),
+});
 
 async function folder(setup: string): Promise<string> {
   const dir = mkdtempSync(join(root, "d"));
-  const { code, stderr } = await here.sh(`set -e; umask 022; cd '${dir}'; chmod 755 .; ${setup}`);
+  const { code, stderr } = await here.sh(`set -e; cd '${dir}'; chmod 755 .; ${setup}`);
   expect([code, String(stderr)]).toEqual([0, ""]);
   return dir;
 }
@@ -187,8 +191,11 @@ test.skipIf(because(whyNotRoot)).each([
     const args = { repo: "a b", dest, executable: `${dir}/git`, recursive: false };
     const clone = (await planned("git", args, { "script 0": { stdout: `refs\n${"a".repeat(40)}\tHEAD\n` } }))
       .runs[1];
-    expect(clone && (await here.act(clone)).code).toBe(code);
-    const words = readFileSync(`${dir}/git.words`, "utf8").trim().split("\n");
+    expect(clone && (await here.act({ ...clone, argv: clone.argv.map(made.inside) })).code).toBe(code);
+    const words = made
+      .outside(readFileSync(`${dir}/git.words`, "utf8"))
+      .trim()
+      .split("\n");
     expect(words).toEqual([
       "clone",
       "--origin",
@@ -197,6 +204,9 @@ test.skipIf(because(whyNotRoot)).each([
       "a b",
       expect.stringMatching(/^\/var\/tmp\/provision-\w+\/it$/),
     ]);
-    expect([existsSync(`${dest}/f`), existsSync(join(words[5] ?? "", ".."))]).toEqual([code === 0, false]);
+    expect([existsSync(`${dest}/f`), existsSync(made.at(join(words[5] ?? "", "..")))]).toEqual([
+      code === 0,
+      false,
+    ]);
   },
 );

@@ -3,10 +3,25 @@ import { statSync } from "node:fs";
 import { createServer } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
-import { type Files, machine, type Programs } from "./pretended-machine.ts";
-import { planned, says } from "./tried.ts";
+import { madeUpHost, program, type Texts } from "../../support/made-up-host.ts";
+import { type Answers, type Circumstances, planned, says } from "./tried.ts";
 
-const program = (sh = "") => `#!/bin/sh\n${sh}\n`;
+const tools =
+  "cat chmod cmp cut dirname grep head id ls md5sum mkdir mktemp mv nohup readlink rm rmdir sed sha1sum stat tail tr";
+
+function machine(files: Texts = {}, programs: Texts = {}, env: Texts = {}) {
+  const host = madeUpHost({ files, programs, tools, env });
+  return {
+    ...host,
+    /** As `planned`, with this machine's answers to the scripts. */
+    async ask(name: string, args: JsonObject, answers: Answers = {}, more: Circumstances = {}) {
+      const said = (await planned(name, args, answers, more)).scripts.map(host.ask);
+      const named = Object.fromEntries(said.map((each, at) => [`script ${at}`, each]));
+      return { ...(await planned(name, args, { ...answers, ...named }, more)), said };
+    },
+  };
+}
+
 const lines = (...all: string[]) => all.map((line) => `${line}\n`).join("");
 const prints = (...all: string[]) => `printf '%s' '${lines(...all)}'`;
 const ended = (code: number, stdout = "", stderr = "") => ({ code, stdout, stderr });
@@ -15,7 +30,7 @@ const unbooted = { facts: { serviceManager: "sysvinit" } };
 describe("modprobe", () => {
   const programs = { modprobe: "", uname: '[ "$1" = -r ] && echo 6.1' };
 
-  test.each<[Files, string]>([
+  test.each<[Texts, string]>([
     [{ "/proc/modules": "a_b_c 1 0\n" }, "loaded\n"],
     [{ "/proc/modules": "", "/lib/modules/6.1/modules.builtin": "kernel/a-b-c.ko\n" }, "loaded\n"],
     [
@@ -82,7 +97,7 @@ describe("mount", () => {
   const remount = "mount|-t|ext4|-o|remount,ro|/dev/a|/srv/a b";
   const [look, off] = ["findmnt|-S|LABEL=x y|-M|/srv/a b", "umount|/srv/a b"];
 
-  test.each<[string, JsonObject, Programs, number, string[]]>([
+  test.each<[string, JsonObject, Texts, number, string[]]>([
     ["other options by a remount", {}, {}, 0, [remount]],
     ["anew where a remount fails", {}, noRemount, 0, [remount, off, "mount|-t|ext4|-o|ro|/dev/a|/srv/a b"]],
     ["nothing over what is busy", {}, { ...noRemount, umount: "exit 5" }, 5, [remount, off]],
@@ -101,7 +116,7 @@ describe("mount", () => {
       [look, off, "mount|-t|ext4|-o|ro|LABEL=x y|/srv/a b"],
     ],
     ...["tmpfs", "devtmpfs", "devpts", "proc", "sysfs"].map(
-      (fstype): [string, JsonObject, Programs, number, string[]] => [
+      (fstype): [string, JsonObject, Texts, number, string[]] => [
         `${fstype} by its kind`,
         { src: "none", fstype },
         {},
@@ -139,17 +154,17 @@ describe("reboot", () => {
   const args = { pre_reboot_delay: 3, msg: "so long", search_paths: ["/srv/a", "/srv/b"] };
   const programs = { sleep: "", systemctl: "", shutdown: "", reboot: "", id: '[ "$1" = -u ] && echo 0' };
   const noteOf = "/run/provision-reboot";
-  async function sentDown(given: JsonObject, files: Files, more: Programs = {}) {
+  async function sentDown(given: JsonObject, files: Texts, more: Texts = {}) {
     const host = machine({ "/run/": "", ...files }, { ...programs, ...more });
     const { steps } = (await planned("reboot", { ...args, ...given }, says("old"))).plan;
     expect(host.act(steps[0])).toEqual(ended(0));
     return { host, isBack: () => host.run(steps[1]?.do === "reconnect" ? (steps[1].test ?? []) : []) };
   }
 
-  test.each<[JsonObject, Files, Programs, string[]]>([
+  test.each<[JsonObject, Texts, Texts, string[]]>([
     [{}, { "/run/systemd/system/": "" }, {}, ["systemctl|reboot|--message=so long"]],
     [{}, {}, {}, ["shutdown|-r|now|so long"]],
-    [{}, {}, { shutdown: "exit 1" }, ["shutdown|-r|now|so long", "reboot|"]],
+    [{}, {}, { shutdown: "exit 1" }, ["shutdown|-r|now|so long", "reboot"]],
     [{ reboot_command: "own 'a  b'" }, { "/srv/b/own": program('reboot "$@"') }, {}, ["reboot|a  b"]],
   ])("with %j, %j and %j waits, then calls %j", async (given, files, more, calls) => {
     const { host } = await sentDown(given, { [noteOf]: "of an earlier run", ...files }, more);
@@ -196,7 +211,7 @@ describe("reboot", () => {
 });
 
 const asRoot = { id: '[ "$1" = -u ] && echo 0', sleep: "" };
-test.each<[number, Programs, object, string[]]>([
+test.each<[number, Texts, object, string[]]>([
   [59, { shutdown: "", systemctl: "" }, ended(0), ["sleep|1", "shutdown|-h|now|so long"]],
   [-90, { systemctl: "" }, ended(0), ["sleep|1", "systemctl|poweroff"]],
   [120, { shutdown: "exit 4" }, ended(4), ["shutdown|-h|+2|so long"]],
@@ -216,7 +231,7 @@ test("shutdown prefers the program in its search_paths", async () => {
 
 describe("package_facts", () => {
   /** Prints the format that it is given, with these values for its fields. */
-  const fills = (format: string, ...rows: Files[]) =>
+  const fills = (format: string, ...rows: Texts[]) =>
     rows
       .map((row) => Object.entries(row).map(([name, value]) => `s/[$%]{${name}}/${value}/`))
       .map((row) => `printf '%b' "${format}" | sed '${row.join(";")}'`)
@@ -308,7 +323,7 @@ else ${prints("up.service    enabled  enabled", "m.service static -", "n.service
     ]);
   });
 
-  test.each<[Files, string]>([
+  test.each<[Texts, string]>([
     [{}, "/run/user/7"],
     [{ XDG_RUNTIME_DIR: "/own" }, "/own"],
   ])("systemd of a user is asked with %j in %s", async (env, folder) => {
@@ -487,7 +502,7 @@ describe("user", () => {
   };
   const ann = ["shadow ann:h:1", "own-group"];
 
-  test.each<[JsonObject, Files, string[]]>([
+  test.each<[JsonObject, Texts, string[]]>([
     [{ name: "bob", group: "none" }, {}, ["shadow ", "group ", "host web1"]],
     [
       { group: "33", groups: ["4", "no such"] },

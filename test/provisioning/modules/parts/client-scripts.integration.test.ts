@@ -29,15 +29,15 @@ describe("docker", () => {
 
   test("a question ends with 127 where there is none", () => {
     const t = scratch();
-    t.only();
+    t.only("");
     expect(t.ask(askDocker(web(), "ps"))).toEqual({ ...silent, code: 127 });
-    t.program("bin/docker", 'echo "$*"');
+    t.standIn("bin/docker", 'echo "$*"');
     expect(t.ask(askDocker(web(), "ps", "-a"))).toEqual(printed("ps -a"));
   });
 
   test.each([
     ["201 Created", '{"Id":"1"}', printed('{"Id":"1"}')],
-    ["409 Conflict", '{"message":"\\"web\\" is taken"}', { code: 1, out: "", err: '"web" is taken\n' }],
+    ["409 Conflict", '{"message":"\\"web\\" is taken"}', { code: 1, stdout: "", stderr: '"web" is taken\n' }],
   ])("the answer %s of the Engine is told without its head", (status, body, wanted) => {
     const request =
       'POST /make HTTP/1.0\r\nHost: docker\r\nContent-Type: application/json\r\nContent-Length: 10\r\n\r\n{"a":"é"}';
@@ -52,12 +52,12 @@ describe("docker", () => {
     ["echo removal is already in progress; exit 1", 0, "", [inspect]],
     ["echo busy >&2; exit 1", 1, "busy\n", []],
     ["", 1, "it is still being removed\n", [inspect, "sleep|1", inspect, "sleep|1", inspect]],
-  ])("a removal at which docker does `%s` ends with %i", (docker, code, err, calls) => {
+  ])("a removal at which docker does `%s` ends with %i", (docker, code, stderr, calls) => {
     const t = scratch({ docker, sleep: "" });
     expect(t.act(removal(web({ removal_wait_timeout: 1.2, keep_volumes: false }), {})[0])).toEqual({
       code,
-      out: "",
-      err,
+      stdout: "",
+      stderr,
     });
     expect(t.calls()).toEqual(["docker|rm|--force|--volumes|--|web", ...calls]);
   });
@@ -69,8 +69,8 @@ describe("docker", () => {
     const t = scratch({ docker: "case $1 in start) echo said; exit 3;; container) exit 1;; esac" });
     expect(t.act(stateChange(web({ detach: false, cleanup }), undefined).steps[0])).toEqual({
       code: 3,
-      out: "said\n",
-      err: "",
+      stdout: "said\n",
+      stderr: "",
     });
     expect(t.calls()).toEqual(["docker|start|--attach|--|web", ...calls]);
   });
@@ -83,9 +83,9 @@ describe("docker", () => {
     ["exit 4", 2, 4, "", 0],
   ])(
     "the wait for health where docker does `%s`, for %d s, ends with %i",
-    (docker, healthy_wait_timeout, code, err, pauses) => {
+    (docker, healthy_wait_timeout, code, stderr, pauses) => {
       const t = scratch({ docker, sleep: ": >slept" });
-      expect(t.act(untilHealthy(web({ healthy_wait_timeout })))).toEqual({ code, out: "", err });
+      expect(t.act(untilHealthy(web({ healthy_wait_timeout })))).toEqual({ code, stdout: "", stderr });
       const asked =
         "docker|container|inspect|--format|{{if .State.Health}}{{.State.Health.Status}}{{end}}|--|web";
       expect(t.calls()).toEqual([asked, ...Array.from({ length: pauses }, () => ["sleep|1", asked]).flat()]);
@@ -119,10 +119,10 @@ describe("MySQL", () => {
     [{}, 7, ""],
     [{ mysql: "echo denied >&2; exit 1" }, 8, "denied\ndenied\n"],
     [{ mysql: "grep -q 'DO 0'" }, 9, ""],
-  ])("with the clients %j a question ends with %i", (clients, code, err) => {
+  ])("with the clients %j a question ends with %i", (clients, code, stderr) => {
     const t = scratch(clients);
-    t.only("mktemp", "rm", "cat", "grep");
-    expect(t.ask(question)).toMatchObject({ code, err });
+    t.only("mktemp rm cat grep");
+    expect(t.ask(question)).toMatchObject({ code, stderr });
   });
 
   test("the client reads defaults, config_file and the login in that order from a private file, and has no home", () => {
@@ -183,7 +183,7 @@ describe("PostgreSQL", () => {
     t.only("cat");
     const question = askPostgresql("A;", { ssl_mode: "prefer", ca_cert: "" }, undefined);
     expect(t.ask(question)).toEqual({ ...silent, code: 7 });
-    t.program("bin/psql", psql, "psql");
+    t.standIn("bin/psql", psql);
     expect(t.ask(question)).toEqual(printed(",,postgres,,UTF8", "A;"));
     Object.assign(t.env, { PGHOST: "h", PGPORT: "1", PGUSER: "u", PGPASSWORD: "p" });
     expect([t.ask(question), t.calls()[0]]).toEqual([
@@ -226,7 +226,7 @@ describe("a dump", () => {
     ]);
     expect(t.tree("d")).toEqual({ "a b": "640 new", twin: "640 old", fresh: expect.stringMatching(/ new$/) });
     expect(t.tree(".")).not.toHaveProperty("own");
-    expect(t.ask(write("d")).err).toContain("d is a directory");
+    expect(t.ask(write("d")).stderr).toContain("d is a directory");
   });
 
   test("is unpacked on its way to the client", () => {
@@ -244,7 +244,7 @@ describe("a dump", () => {
       t.sh("mkdir d; mkdir -m 1777 open; touch d/a; mkfifo open/p; chown 12:34 d/a open/p");
       expect([t.ask(write("d/a")), t.owners("d")]).toEqual([silent, { a: "12:34" }]);
       for (const script of [write("open/p"), { sh: readDumpSh, args: ["open/p", "cat"] }])
-        expect(t.ask(script).err).toContain("open/p is no regular file, and another user's");
+        expect(t.ask(script).stderr).toContain("open/p is no regular file, and another user's");
     },
   );
 });

@@ -29,7 +29,7 @@ describe("apt", () => {
         ...aptArgs,
         policy_rc_d: 101,
       });
-      expect(t.run(step.argv.map(t.moved))).toEqual({ code: 101, out: "755\n", err: "" });
+      expect(t.run(step.argv)).toEqual({ code: 101, stdout: "755\n", stderr: "" });
       expect(t.tree("usr/sbin")).toEqual(left);
     },
   );
@@ -49,7 +49,7 @@ describe("apt", () => {
 
   test("the lists are counted and dated, and a holder of the lock and an interrupted dpkg are told", () => {
     const t = scratch();
-    const ask = () => t.ask({ sh: t.moved(listsSh), args: [] });
+    const ask = () => t.ask({ sh: listsSh, args: [] });
     expect(ask()).toEqual(printed("lists 0"));
     t.sh(`mkdir -p var/lib/apt/lists var/lib/apt/periodic var/lib/dpkg/updates proc/1/fd proc/2/fd proc/3/fd proc/47/fd; cd var/lib
       touch apt/lists/a_Packages apt/lists/b_Packages.lz4 apt/lists/c_Sources apt/lists/d_Release dpkg/lock-frontend dpkg/updates/0001 dpkg/updates/0002
@@ -92,7 +92,7 @@ describe("apt", () => {
         "printf '%s\\n' 'installed mta (= 1), awk:any, vi' 'installed ' 'config-files gone' 'installed awk'",
       "apt-get": "printf '%s\\n' 'Del a' 'No Del' 'Del b'",
     });
-    const ask = (script?: { sh: string }) => t.ask({ sh: t.moved(script?.sh ?? ""), args: [] });
+    const ask = (script?: { sh: string }) => t.ask({ sh: script?.sh ?? "", args: [] });
     const asked = askApt({ ...aptArgs, name: ["a"], clean: true }, context);
     expect(ask(asked.archives)).toEqual(printed("0"));
     t.put(
@@ -127,11 +127,11 @@ describe("apt", () => {
     ],
     ["always", "config-files 2", control, "name web\nversion 2\ninstalled \n", false],
     ["needless", "", "no package", "", false],
-  ])("a package file that goes when %s, with %j, is looked into", (drop, status, text, out, stays) => {
+  ])("a package file that goes when %s, with %j, is looked into", (drop, status, text, stdout, stays) => {
     const t = scratch({ "dpkg-deb": dpkgDeb, "dpkg-query": `[ "$1 $3" = '-W web' ] && echo '${status}'` });
     t.put("in/a b.deb", text);
     const { file } = askDeb({ ...aptArgs, deb: "https://example.com/a.deb" }, { ...context, round: 2 });
-    expect(t.ask({ sh: file?.sh ?? "", args: ["in/a b.deb", drop] })).toEqual({ ...silent, out });
+    expect(t.ask({ sh: file?.sh ?? "", args: ["in/a b.deb", drop] })).toEqual({ ...silent, stdout });
     expect("a b.deb" in t.tree("in")).toBe(stays);
   });
 
@@ -161,8 +161,8 @@ describe("apt", () => {
       "etc/apt/sources.list.d/c.list",
     ];
     for (const name of [...names, "etc/apt/sources.list.d/d.save"]) t.put(name, "new");
-    expect(readSources(Buffer.from(t.ask({ sh: t.moved(sourcesSh), args: [] }).out))).toEqual(
-      names.map((name) => ({ path: t.at(name), text: "new" })),
+    expect(readSources(Buffer.from(t.ask({ sh: sourcesSh, args: [] }).stdout))).toEqual(
+      names.map((name) => ({ path: `/${name}`, text: "new" })),
     );
     const old = names.map((path, index) => ({ path, text: ["one", "%s 'two'\n", ""][index] ?? "" }));
     expect(t.act(orElseBack({ do: "run", why: "", argv: ["sh", "-c", "exit 3"] }, old)).code).toBe(3);
@@ -173,11 +173,11 @@ describe("apt", () => {
     ["ID=ubuntu\nVERSION_CODENAME=noble", "noble\n"],
     ["ID=mint\nID_LIKE='ubuntu debian'\nVERSION_CODENAME=wilma\nUBUNTU_CODENAME=noble", "noble\n"],
     ["ID=notubuntu\nVERSION_CODENAME=other", ""],
-  ])("the release for a PPA of %j is %j", (release, out) => {
+  ])("the release for a PPA of %j is %j", (release, stdout) => {
     const t = scratch();
     t.put("etc/os-release", release);
     const sh = askPpa({ repo: "ppa:a/b", validate_certs: true }, context, undefined)?.release.sh ?? "";
-    expect(t.ask({ sh: t.moved(sh), args: [] })).toEqual({ ...silent, out });
+    expect(t.ask({ sh: sh, args: [] })).toEqual({ ...silent, stdout });
   });
 });
 
@@ -232,18 +232,18 @@ describe("pip", () => {
     ["nothing", ["", "", "", "."], {}, 7],
   ])("packages are listed with %s", (_, args, programs, wanted) => {
     const t = scratch();
-    t.only();
-    for (const [path, sh] of Object.entries(programs)) t.program(path, sh);
-    const { code, out } = t.ask({ sh: t.moved(listPackagesSh), args });
-    expect(code || out.replace(t.dir, "").trimEnd().split("\n")).toEqual(wanted);
+    t.only("");
+    for (const [path, sh] of Object.entries(programs)) t.standIn(path, sh);
+    const { code, stdout } = t.ask({ sh: listPackagesSh, args });
+    expect(code || stdout.trimEnd().split("\n")).toEqual(wanted);
   });
 
   test.skipIf(because(whyNo("python3")))(
     "Python lists the first of each package, sorted, and nothing of the folder that it runs in",
     () => {
       const t = scratch();
-      t.program("e/bin/python", 'PYTHONPATH=$T/one:$T/two exec /usr/bin/python3 -S "$@"');
-      for (const name of ["activate", "pip"]) t.program(`e/bin/${name}`, "");
+      t.standIn("e/bin/python", 'export PYTHONPATH=$T/one:$T/two; real python3 -S "$@"');
+      for (const name of ["activate", "pip"]) t.standIn(`e/bin/${name}`, "");
       for (const [folder, name, version] of [
         ["one", "b", 1],
         ["two", "b", 2],
@@ -251,8 +251,8 @@ describe("pip", () => {
         [".", "c", 4],
       ])
         t.put(`${folder}/${name}-${version}.dist-info/METADATA`, `Name: ${name}\nVersion: ${version}\n`);
-      const { out } = t.ask({ sh: listPackagesSh, args: ["e", "", "", "."] });
-      expect(out).toBe("word e/bin/pip\na==3\nb==1\n");
+      const { stdout } = t.ask({ sh: listPackagesSh, args: ["e", "", "", "."] });
+      expect(stdout).toBe("word e/bin/pip\na==3\nb==1\n");
     },
   );
 
@@ -262,7 +262,7 @@ describe("pip", () => {
     ["py", "py", "-c venv e v"],
   ])("an environment for %s is made by %s", (python, maker, words) => {
     const t = scratch({ [maker]: 'case $2 in *runpy*) echo "$1 $3 $4";; *) echo "$*";; esac' });
-    t.only();
+    t.only("");
     const step = makeEnvironment({
       path: "e v",
       command: undefined,
@@ -272,7 +272,7 @@ describe("pip", () => {
       cwd: "/",
       umask: "77",
     });
-    expect(t.run(argvOf("refused" in step ? undefined : step).map(t.moved))).toEqual(printed(words));
+    expect(t.run(argvOf("refused" in step ? undefined : step))).toEqual(printed(words));
   });
 });
 
@@ -296,8 +296,8 @@ describe("the look at a checkout", () => {
       ];
       const known = ["exists", `head ${id}`, expect.stringMatching(/^url .*r p$/) as string];
       const lines = (folder: string, bare = "") => {
-        const { out, err } = look(folder, bare);
-        return (err + out).trimEnd().split("\n");
+        const { stdout, stderr } = look(folder, bare);
+        return (stderr + stdout).trimEnd().split("\n");
       };
       const main = `local refs/heads/main ${id}`;
       expect([look("empty"), look("full")]).toEqual([printed(...refs), printed("occupied", ...refs)]);
@@ -334,7 +334,7 @@ describe("the look at a checkout", () => {
     t.sh("mkdir -p c/.git; touch c/.gitmodules");
     const look = (git: string) =>
       t.ask({ sh: lookSh, args: [git, "c", "r", "o", "", "ssh -i k", "'a=b c'"] });
-    expect(look("g").out).toBe(`exists\nhead \nurl \nbranch \n${told}refs\n0,ssh -i k,'a=b c'\n`);
+    expect(look("g").stdout).toBe(`exists\nhead \nurl \nbranch \n${told}refs\n0,ssh -i k,'a=b c'\n`);
     expect(look("no-git")).toEqual({ ...silent, code: 7 });
   });
 });

@@ -22,7 +22,7 @@ import {
 } from "../../../../src/provisioning/modules/parts/unarchive-command.ts";
 import { homeStep, planUser } from "../../../../src/provisioning/modules/parts/user-plan.ts";
 import { because, whyNotRoot } from "../../../support/because.ts";
-import { absent, argvOf, context, octal, there, userArgs, userState } from "./given.ts";
+import { absent, context, octal, there, userArgs, userState } from "./given.ts";
 import { printed, scratch, silent, whyNo } from "./scratch.ts";
 
 const asRoot = test.skipIf(because(whyNotRoot));
@@ -50,8 +50,8 @@ describe("copy of a folder of the host", () => {
   ])("after `%s`, with %j, the copy differs: %s", (change, more, differs) => {
     const t = scratch();
     t.sh(`${tree}; cp -a s d; ${change}`);
-    const { code, out, err } = t.ask(askRemote(args(more), context).differs);
-    expect([code, out.slice(0, 8), differs ? "" : err]).toEqual([0, differs ? "differs\n" : "", ""]);
+    const { code, stdout, stderr } = t.ask(askRemote(args(more), context).differs);
+    expect([code, stdout.slice(0, 8), differs ? "" : stderr]).toEqual([0, differs ? "differs\n" : "", ""]);
   });
 
   test("the sums that a task registers are of files only", () => {
@@ -63,8 +63,8 @@ describe("copy of a folder of the host", () => {
         askRemote(args({ src: path }), context).sha1,
         askRemoteAfter(args({ dest: path }), state, context).md5,
       ].map((script) => {
-        const { out, err } = t.ask(script);
-        return out + err;
+        const { stdout, stderr } = t.ask(script);
+        return stdout + stderr;
       });
     expect(["a b", "tmp"].map(sums)).toEqual([
       ["a9993e364706816aba3e25717850c26c9cd0d89d\n", "900150983cd24fb0d6963f7d28e17f72\n"],
@@ -133,7 +133,7 @@ describe("file", () => {
     const listed = (path: string) =>
       t
         .ask({ sh: contentSh, args: [path] })
-        .out.split(/[\0\n]+/)
+        .stdout.split(/[\0\n]+/)
         .filter(Boolean)
         .sort();
     expect(["s t", "link", "s t/.h"].map(listed)).toEqual([
@@ -215,18 +215,18 @@ test.each([
   ["none", "0", ""],
 ])(
   "where the first process has the root %s and SYSTEMD_OFFLINE is %j, the host says %j",
-  (root, offline, out) => {
+  (root, offline, stdout) => {
     const t = scratch();
     t.env.SYSTEMD_OFFLINE = offline;
     t.sh(`mkdir -p proc/1; ln -s "${root === "/" ? root : t.at(root)}" proc/1/root`);
-    expect(t.ask({ sh: t.moved(offlineSh), args: [] })).toEqual({ ...silent, out });
+    expect(t.ask({ sh: offlineSh, args: [] })).toEqual({ ...silent, stdout });
   },
 );
 
 describe.skipIf(because(whyNo("zip", "unzip", "busybox")))("unarchive", () => {
   const pack = {
     tar: "tar -cf a -C s .",
-    busybox: "tar -cf a -C s .; ln -s /usr/bin/busybox bin/tar",
+    busybox: "tar -cf a -C s .; ln -s $(command -v busybox) bin/tar",
     zip: "(cd s; zip -qr ../a.zip . -x l); mv a.zip a",
   };
   const compare = (
@@ -261,7 +261,7 @@ describe.skipIf(because(whyNo("zip", "unzip", "busybox")))("unarchive", () => {
   asRoot.each(["chown 12", "chgrp 12", "chmod 600"])("to root a tar differs after %s", (change) => {
     const t = scratch();
     t.sh(`${tree}; cp -a s d; ${pack.tar}; ${change} d/.h`);
-    expect(compare(t).out).toMatch(/verdict differs\n$/);
+    expect(compare(t).stdout).toMatch(/verdict differs\n$/);
   });
 
   test("members are listed by the names that they get, and their modes where the task's is in letters", () => {
@@ -276,9 +276,9 @@ describe.skipIf(because(whyNo("zip", "unzip", "busybox")))("unarchive", () => {
     const t = scratch();
     t.sh("printf PK >zip; printf text >tar");
     const verdicts = (...names: string[]) =>
-      names.map((name) => /verdict (.*)\n$/.exec(compare(t, [], name).out)?.[1]);
+      names.map((name) => /verdict (.*)\n$/.exec(compare(t, [], name).stdout)?.[1]);
     expect(verdicts("none", "tmp", "zip", "tar")).toEqual(["missing", "no-file", "unreadable", "unreadable"]);
-    t.only("head", "od", "tr", "stat", "id", "readlink", "ls");
+    t.only("head od tr stat id readlink ls");
     expect(verdicts("zip", "tar")).toEqual(["no-unzip", "no-tar"]);
   });
 
@@ -295,7 +295,7 @@ describe.skipIf(because(whyNo("zip", "unzip", "busybox")))("unarchive", () => {
       kind,
       from: { file: t.at("a"), isOurs },
     });
-    expect(t.act(step)).toMatchObject({ code: 0, err: "" });
+    expect(t.act(step)).toMatchObject({ code: 0, stderr: "" });
   }
 
   asRoot.each([{}, { creates: "x" }, { keep_newer: true }])(
@@ -367,7 +367,7 @@ describe.skipIf(because(whyNo("zip", "unzip", "busybox")))("unarchive", () => {
 });
 
 describe.skipIf(because(whyNotRoot))("a user", () => {
-  const id = 'case $* in "-g -- 12") echo 34;; *) exec /usr/bin/id "$@";; esac';
+  const id = 'case $* in "-g -- 12") echo 34;; *) real id "$@";; esac';
 
   test.each([
     ["", undefined, "755"],
@@ -380,12 +380,7 @@ describe.skipIf(because(whyNotRoot))("a user", () => {
       const t = scratch({ id });
       t.sh(tree);
       t.put("etc/login.defs", defs);
-      const make = () =>
-        t.run(
-          argvOf(homeStep({ name: "12", umask, skeleton: t.at("s") }, t.at("h/a n"))).map((word, at) =>
-            at === 2 ? t.moved(word) : word,
-          ),
-        );
+      const make = () => t.act(homeStep({ name: "12", umask, skeleton: t.at("s") }, t.at("h/a n")));
       expect(make()).toEqual(silent);
       t.put("s/late", "");
       expect([make(), t.shown("h/a n"), t.tree("h/a n"), t.owners("h/a n")]).toEqual([
@@ -402,11 +397,11 @@ describe.skipIf(because(whyNotRoot))("a user", () => {
     () => {
       const t = scratch({ id, getent: 'echo "12:x:12:34::$T/h:/bin/sh"' });
       t.sh("mkdir h");
-      const { out, ...end } = t.act(
+      const { stdout, ...end } = t.act(
         planUser({ ...userArgs, name: "12", generate_ssh_key: true }, userState).steps[0],
       );
-      expect(end).toEqual({ code: 0, err: "" });
-      expect(out).toMatch(/^ssh-ed25519 \S+ ansible-generated on web1\n256 SHA256:.*\(ED25519\)\n$/);
+      expect(end).toEqual({ code: 0, stderr: "" });
+      expect(stdout).toMatch(/^ssh-ed25519 \S+ ansible-generated on web1\n256 SHA256:.*\(ED25519\)\n$/);
       expect([t.shown("h/.ssh"), t.owners("h")]).toEqual([
         "700",
         { ".ssh": "12:34", ".ssh/id_ed25519": "12:34", ".ssh/id_ed25519.pub": "12:34" },
