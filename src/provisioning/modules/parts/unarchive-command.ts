@@ -72,7 +72,7 @@ const wholeSh = `whole() { cd -- "$d" && files=$(printf '%s\\n' "$l" | while IFS
 each() { printf '%s\\n' "$files" | tr '\\n' '\\0' | xargs -0 "$@"; }
 [ "$(each stat -c %s)" = "$(eval "unzip -Z \\"\\$f\\" $z" | while read -r p v s a t c y h n; do
   case $v:$n in [0-9]*.[0-9]:*[!/]) echo "$a";; esac; done)" ] &&
-[ "$(each cat | sha256sum)" = "$(eval "unzip -p \\"\\$f\\" $z" | sha256sum)" ]; }`;
+sum=$(each cat | sha256sum) && [ "$sum" = "$(eval "unzip -p \\"\\$f\\" $z" | sha256sum)" ]; }`;
 
 /**
  * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 more words for GNU tar, $7 which members of a zip, perhaps --list, then --exclude=…, --, members. Prints named lines:

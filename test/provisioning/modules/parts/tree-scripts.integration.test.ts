@@ -258,6 +258,16 @@ describe.skipIf(because(whyNo("zip", "unzip", "busybox")))("unarchive", () => {
     expect(compare(t, words)).toEqual(printed(...head, `verdict ${verdict}`));
   });
 
+  test.each([
+    [":", "same"],
+    ["printf TWO >d/.h", "differs"],
+  ])("without sha256sum a zip after `%s`: %s", (change, verdict) => {
+    const t = scratch();
+    t.sh(`${tree}; cp -a s d; ${pack.zip}; ${change}`);
+    t.only("cat cmp cut find grep head id ls od readlink sed sort stat tr unzip xargs");
+    expect(compare(t).stdout).toMatch(new RegExp(`verdict ${verdict}\n$`));
+  });
+
   asRoot.each(["chown 12", "chgrp 12", "chmod 600"])("to root a tar differs after %s", (change) => {
     const t = scratch();
     t.sh(`${tree}; cp -a s d; ${pack.tar}; ${change} d/.h`);
