@@ -449,6 +449,7 @@ describe("the name of an import sees", () => {
   test.each<[string, Files?]>([
     [`tasks: [{vars: {x: a}, block: [{vars: {y: b}, block: ${byX}}]}]`],
     ["tasks: [{import_tasks: x.yml, vars: {x: a}}]"],
+    ["tasks: [{vars: {x: b}, block: [{import_tasks: '{{ x }}.yml', vars: {x: a}}]}]"],
     ["tasks: [{import_role: {name: r}, vars: {x: a}}]"],
     ["tasks: [{import_role: {role: '{{ x }}', public: '{{ p }}'}, vars: {x: a, p: yes}}]"],
     ["tasks: [{import_role: {name: r, tasks_from: '{{ x }}'}, vars: {x: a}}]"],

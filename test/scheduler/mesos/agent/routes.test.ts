@@ -70,6 +70,10 @@ test.each<[string, object]>([
     },
   ],
   ["GET_HEALTH", { healthy: true }],
+  [
+    "GET_VERSION",
+    { version_info: { build_user: "provision", version: expect.stringMatching(/^1\.\d+\.\d+$/) } },
+  ],
 ])("%s", async (type, wanted) => {
   expect(await asked(JSON.stringify({ type }))).toMatchObject({
     status: 200,
