@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import type { Span } from "../base/errors.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { catalogue } from "../provisioning/modules/index.ts";
-import { freshContext } from "../provisioning/playbook/load-context.ts";
+import { freshContext, type LoadOptions } from "../provisioning/playbook/load-context.ts";
 import { loadStatements } from "../provisioning/playbook/load-statements.ts";
 import type { Playbook } from "../provisioning/playbook/model.ts";
 import type { MapNode, SourceNode } from "../provisioning/source/node.ts";
@@ -17,13 +17,18 @@ export async function runAdHoc(
   { options, io }: { readonly options: ParsedOptions; readonly io: CliIo },
 ): Promise<number> {
   const timeout = options.number("task-timeout", 1);
-  const cwd = resolve(io.cwd, options.value("playbook-dir") ?? ".");
+  let cwd = io.cwd;
   const whole = timeout === undefined ? task : { ...task, timeout: scalar(String(timeout)) };
   const { prepareRun } = await import("./prepare-run.ts");
   const prepared = await prepareRun({
     options,
     io,
-    playbooks: () => [adHocPlaybook({ pattern, task: whole, cwd })],
+    folders: (_, config) => {
+      const named = options.value("playbook-dir") ?? config.playbookDir;
+      cwd = resolve(io.cwd, named ?? ".");
+      return named === undefined ? [] : [cwd];
+    },
+    playbooks: (_load, _hosts, loading) => [adHocPlaybook({ pattern, task: whole, cwd, loading })],
   });
   // A playbook may name what this inventory lacks; who types a pattern means hosts.
   matchPattern(pattern, prepared.inventory, { cwd: io.cwd });
@@ -40,6 +45,8 @@ export interface AdHocTask {
   /** The task as it would stand in a list of tasks. */
   readonly task: Readonly<Record<string, SourceNode>>;
   readonly cwd: string;
+  /** Without it the task knows only what is built in. */
+  readonly loading?: LoadOptions;
 }
 
 export const place: Span = { file: "the command line", line: 1, column: 1 };
@@ -60,9 +67,9 @@ export const mapOf = (members: Readonly<Record<string, SourceNode>>): MapNode =>
   })),
 });
 
-export function adHocPlaybook({ pattern, task, cwd }: AdHocTask): Playbook {
+export function adHocPlaybook({ pattern, task, cwd, loading }: AdHocTask): Playbook {
   const file = join(cwd, "the command line");
-  const context = freshContext({ catalogue, rolesPath: [] }, file, loadStatements);
+  const context = freshContext(loading ?? { catalogue, rolesPath: [] }, file, loadStatements);
   const tasks = loadStatements("the task", { kind: "list", items: [mapOf(task)], span: place }, context);
   context.errors.throwIfAny();
   return {

@@ -21,6 +21,7 @@ export interface AnsibleConfig {
   readonly inventory: readonly string[];
   readonly rolesPath: readonly string[];
   readonly collectionsPath: readonly string[];
+  readonly playbookDir?: string;
   readonly library: readonly string[];
   readonly moduleUtils: readonly string[];
   readonly actionPlugins: readonly string[];
@@ -93,6 +94,9 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.filter_plugins": "ANSIBLE_FILTER_PLUGINS",
   "defaults.test_plugins": "ANSIBLE_TEST_PLUGINS",
   "defaults.lookup_plugins": "ANSIBLE_LOOKUP_PLUGINS",
+  "defaults.playbook_dir": "ANSIBLE_PLAYBOOK_DIR",
+  // The Ansible that calls inventory plugins reads it by itself.
+  "defaults.inventory_plugins": "",
   "defaults.executable": "ANSIBLE_EXECUTABLE",
   "defaults.interpreter_python": "ANSIBLE_PYTHON_INTERPRETER",
   // It has no variable.
@@ -210,6 +214,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     collectionsPath: ["defaults.collections_path", "defaults.collections_paths"].flatMap((name) =>
       read.paths(name, /:/),
     ),
+    playbookDir: read.path("defaults.playbook_dir"),
     library: read.paths("defaults.library", /:/),
     moduleUtils: read.paths("defaults.module_utils", /:/),
     actionPlugins: read.paths("defaults.action_plugins", /:/),

@@ -1,10 +1,10 @@
 /** `provision inventory`: what `ansible-inventory` prints, and where a variable's value comes from. */
 import { existsSync } from "node:fs";
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { writeNamedFile } from "../base/named-place.ts";
-import { foreignPlaces } from "../provisioning/foreign/places.ts";
+import { foreignPlaces, withFolders } from "../provisioning/foreign/places.ts";
 import { PythonPlugins } from "../provisioning/foreign/python-plugins.ts";
 import { HostLayers } from "../provisioning/inventory/host-layers.ts";
 import type { Inventory } from "../provisioning/inventory/inventory.ts";
@@ -16,6 +16,7 @@ import { pythonYaml } from "../provisioning/python/yaml.ts";
 import type { DecryptText } from "../provisioning/source/readable-text.ts";
 import { LayeredScope } from "../provisioning/vars/precedence.ts";
 import { type AnsibleConfig, readAnsibleConfig } from "./ansible-config.ts";
+import { inventoryPluginFolders, isOwnFolder, pluginsWhere } from "./code-folders.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import { explainVariable } from "./explain-variable.ts";
 import { readExtraVars } from "./extra-vars.ts";
@@ -80,19 +81,29 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
   refusePlanted(io.cwd, sources);
   const { decrypt, passwords } = await openVaults(given, io, config);
   const warn = warnOn(io);
+  const named = given.value("playbook-dir") ?? config.playbookDir;
+  const playbookDir = resolve(io.cwd, named ?? ".");
+  const playbook = given.value("playbook");
+  const folders = [
+    ...(named === undefined ? [] : [playbookDir]),
+    ...(playbook === undefined ? [] : [dirname(resolve(io.cwd, playbook))]),
+  ];
   const inventory = await loadInventory(sources, {
     cwd: io.cwd,
     warn,
     ...config.inventoryOptions,
     ...decrypt,
     vaultSecrets: passwords,
+    pluginFolders: inventoryPluginFolders(folders, sources, io.cwd),
   });
-  const playbookDir = resolve(io.cwd, given.value("playbook-dir") ?? ".");
   const layers = new HostLayers(inventory, {
     playbookDirs: [playbookDir],
     warn,
     ...decrypt,
-    plugins: new PythonPlugins(foreignPlaces(config, io.env), new Set(), passwords),
+    plugins: pluginsWhere(
+      new PythonPlugins(foreignPlaces(config, io.env), new Set(), passwords),
+      (folder) => folders.includes(folder) || isOwnFolder(folder),
+    ),
   });
   const extraVars = readExtraVars(given.all("extra-vars"), io.cwd, decrypt.decrypt);
   const view = new InventoryView({
@@ -101,7 +112,7 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
     extraVars,
     isExport: given.has("export"),
     limit: limitOf(given, inventory, io),
-    countsPlaybooks: given.has("playbook-dir"),
+    countsPlaybooks: named !== undefined,
   });
   const text = given.has("explain")
     ? await explanation({ given, io, config, view, decrypt: decrypt.decrypt })
@@ -154,10 +165,12 @@ async function explanation({ given, io, config, view, decrypt }: ExplainRequest)
   const { loadPlaybook } = await import("../provisioning/playbook/load-playbook.ts");
   const { catalogue } = await import("../provisioning/modules/index.ts");
   const { playbookLayers } = await import("./playbook-layers.ts");
-  const file = given.value("playbook") ?? defaultPlaybook(io, view.inventory);
-  const playbook = loadPlaybook(resolve(io.cwd, file), {
-    catalogue,
-    ...rolePlaces(io, config),
+  const { ForeignModules } = await import("../provisioning/foreign/foreign-modules.ts");
+  const file = resolve(io.cwd, given.value("playbook") ?? defaultPlaybook(io, view.inventory));
+  const places = withFolders(foreignPlaces(config, io.env), [dirname(file)]);
+  const playbook = loadPlaybook(file, {
+    catalogue: { ...catalogue, foreign: new ForeignModules(places) },
+    ...rolePlaces(io, config, places),
     decrypt,
   });
   const scope = new LayeredScope({

@@ -8,17 +8,18 @@ import type { Warn } from "../base/warn.ts";
 import { limits } from "../provisioning/engine/api/run-limits.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import { ForeignModules } from "../provisioning/foreign/foreign-modules.ts";
-import { type ForeignPlaces, foreignPlaces } from "../provisioning/foreign/places.ts";
+import { type ForeignPlaces, foreignPlaces, withFolders } from "../provisioning/foreign/places.ts";
 import { PythonPlugins } from "../provisioning/foreign/python-plugins.ts";
 import { hostsByGroup } from "../provisioning/inventory/group-order.ts";
 import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import { loadInventory } from "../provisioning/inventory/load-inventory.ts";
 import { catalogue, loadModule } from "../provisioning/modules/index.ts";
 import { usualCollectionsPath } from "../provisioning/playbook/find-role.ts";
-import { loadPlaybook } from "../provisioning/playbook/load-playbook.ts";
+import { type LoadOptions, loadPlaybook } from "../provisioning/playbook/load-playbook.ts";
 import type { Playbook } from "../provisioning/playbook/model.ts";
 import { openSession } from "../provisioning/transport/open-session.ts";
 import { type AnsibleConfig, readAnsibleConfig } from "./ansible-config.ts";
+import { inventoryPluginFolders, isOwnFolder, modulesWhere, pluginsWhere } from "./code-folders.ts";
 import { connectionOf } from "./connection-defaults.ts";
 import { readExtraVars } from "./extra-vars.ts";
 import { factCache } from "./fact-cache.ts";
@@ -50,7 +51,13 @@ export interface PrepareFields {
   readonly io: CliIo;
   /** Inventory given as a plain argument. */
   readonly inventory?: string;
-  readonly playbooks: (load: (file: string) => Playbook, inventory: Inventory) => readonly Playbook[];
+  /** The folders of the playbooks, or what stands for one. Their code counts from the inventory on, and in all plays. */
+  readonly folders?: (sources: readonly string[], config: AnsibleConfig) => readonly string[];
+  readonly playbooks: (
+    load: (file: string) => Playbook,
+    inventory: Inventory,
+    loading: LoadOptions,
+  ) => readonly Playbook[];
   readonly check?: boolean;
   readonly diff?: boolean;
 }
@@ -64,6 +71,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   refusePlanted(io.cwd, sources);
   const vaults = await openVaults(options, io, config);
   const warn = warnOn(io);
+  const folders = fields.folders?.(sources, config) ?? [];
   const reload = (): Promise<Inventory> =>
     loadInventory(sources, {
       cwd: io.cwd,
@@ -71,27 +79,35 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
       ...config.inventoryOptions,
       ...vaults.decrypt,
       vaultSecrets: vaults.passwords,
+      pluginFolders: inventoryPluginFolders(folders, sources, io.cwd),
     });
   const inventory = await reload();
   const given = options.all("module-path").flatMap((text) => text.split(":"));
-  const library = [...given.map((folder) => resolve(io.cwd, folder)), ...config.library];
-  const places = foreignPlaces({ ...config, library }, io.env);
+  const usual = foreignPlaces(config, io.env);
+  const library = [...given.map((folder) => resolve(io.cwd, folder)), ...usual.library];
+  const places = withFolders({ ...usual, library }, folders);
   const foreign = new ForeignModules(places);
   const extraVars = readExtraVars(options.all("extra-vars"), io.cwd, vaults.decrypt.decrypt);
-  const load = (file: string): Playbook =>
-    loadPlaybook(file, {
-      catalogue: { ...catalogue, foreign },
-      extraVars,
-      cwd: io.cwd,
-      groups: () => hostsByGroup(inventory),
-      warn,
-      ...rolePlaces(io, config, places),
-      ...vaults.decrypt,
-    });
+  let hereCounts = folders.includes(io.cwd) || isOwnFolder(io.cwd);
+  const counts = (folder: string): boolean => hereCounts || folder !== io.cwd;
+  const loading: LoadOptions = {
+    catalogue: { ...catalogue, foreign: modulesWhere(foreign, counts) },
+    extraVars,
+    cwd: io.cwd,
+    groups: () => hostsByGroup(inventory),
+    warn,
+    ...rolePlaces(io, config, places),
+    ...vaults.decrypt,
+  };
+  const load = (file: string): Playbook => {
+    // A playbook comes to this folder only if it lies here, or imports one that does.
+    hereCounts = true;
+    return loadPlaybook(file, loading);
+  };
   const playbooks =
     lack === undefined
-      ? fields.playbooks(load, inventory)
-      : withoutHosts(() => fields.playbooks(load, inventory), lack, warn);
+      ? fields.playbooks(load, inventory, loading)
+      : withoutHosts(() => fields.playbooks(load, inventory, loading), lack, warn);
   const limit = limitOf(fields, playbooks, sources);
   const request: RunRequest = {
     playbooks,
@@ -136,7 +152,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
       openSession,
       loadModule: (name) => foreign.load(name) ?? loadModule(name),
       isInGroup: foreign.isInGroup,
-      plugins: new PythonPlugins(places, foreign.usedRoles, vaults.passwords),
+      plugins: pluginsWhere(new PythonPlugins(places, foreign.usedRoles, vaults.passwords), counts),
       random: Math.random,
       env: io.env,
       cwd: io.cwd,

@@ -1,6 +1,6 @@
 /** `provision INVENTORY [PLAYBOOK…]`: load everything, then run it, or only say what would be run. */
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { relative, resolve } from "node:path";
+import { dirname, relative, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import type { JsonValue } from "../base/json.ts";
@@ -33,11 +33,19 @@ export async function runPlaybooksCommand(
     return exitCodes.fine;
   }
   const { inventory, files } = namedFiles(options, io);
+  const filesFor = (sources: readonly string[]): readonly string[] =>
+    files.length === 0 ? [defaultPlaybook(io, { sources })] : files;
   const prepared = await prepareRun({
     options,
     io,
     inventory,
-    playbooks: (load, hosts) => loadAll(files.length === 0 ? [defaultPlaybook(io, hosts)] : files, load),
+    // Neither a collection's playbook, which is named by no path, nor the toolkit's own has a folder of the user.
+    folders: (sources) =>
+      filesFor(sources)
+        .filter((file) => existsSync(file))
+        .map(dirname)
+        .filter((folder) => folder !== io.packageRoot),
+    playbooks: (load, { sources }) => loadAll(filesFor(sources), load),
     check: kind.plan,
     diff: kind.plan,
   });

@@ -71,6 +71,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
     { collectionsPath: [`${work}/c`, `${work}/d`] },
   ],
   ["defaults", "library", "ANSIBLE_LIBRARY", "m", { library: [`${work}/m`] }],
+  ["defaults", "playbook_dir", "ANSIBLE_PLAYBOOK_DIR", "p", { playbookDir: `${work}/p` }],
   ["defaults", "module_utils", "ANSIBLE_MODULE_UTILS", "u", { moduleUtils: [`${work}/u`] }],
   ["defaults", "vars_plugins", "ANSIBLE_VARS_PLUGINS", "v", { varsPlugins: [`${work}/v`] }],
   ["defaults", "vars_plugins_enabled", "ANSIBLE_VARS_ENABLED", "a, b", { enabledVarsPlugins: ["a", "b"] }],

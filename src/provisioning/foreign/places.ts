@@ -1,4 +1,5 @@
 /** Where a user keeps what others wrote for Ansible: the installed Ansible itself, collections, single modules. */
+import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { installedAnsible } from "../python/installed-ansible.ts";
@@ -20,6 +21,8 @@ export interface ForeignPlaces {
   readonly actionPlugins: readonly string[];
   /** Folders with filters, tests and lookups in Python. */
   readonly plugins: PluginFolders;
+  /** Those of the command line: their `vars_plugins/` count in every play. */
+  readonly playbookDirs?: readonly string[];
 }
 
 type PluginFolders = Readonly<Record<PluginKind, readonly string[]>>;
@@ -71,6 +74,27 @@ export function foreignPlaces(
       filter: orUsual(plugins.filter, "plugins/filter"),
       test: orUsual(plugins.test, "plugins/test"),
       lookup: orUsual(plugins.lookup, "plugins/lookup"),
+    },
+  };
+}
+
+/** What lies beside a playbook of the command line counts in the others too, and in those that it imports. */
+export function withFolders(places: ForeignPlaces, folders: readonly string[]): ForeignPlaces {
+  const first = (inner: string, others: readonly string[]): readonly string[] => [
+    ...folders.map((folder) => join(folder, inner)).filter((folder) => existsSync(folder)),
+    ...others,
+  ];
+  return {
+    ...places,
+    playbookDirs: folders,
+    collections: first("collections/ansible_collections", places.collections),
+    library: first("library", places.library),
+    moduleUtils: first("module_utils", places.moduleUtils),
+    actionPlugins: first("action_plugins", places.actionPlugins),
+    plugins: {
+      filter: first("filter_plugins", places.plugins.filter),
+      test: first("test_plugins", places.plugins.test),
+      lookup: first("lookup_plugins", places.plugins.lookup),
     },
   };
 }

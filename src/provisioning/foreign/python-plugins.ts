@@ -143,7 +143,8 @@ export class PythonPlugins implements Plugins {
 
   variables({ of, name, folder, near, inventory }: VariablesWanted): PluginAnswer | undefined {
     // A role that merely lies beside the others sets no variables.
-    const sources = [...near, ...this.rolesWithVariables()].map(varsPluginsOf);
+    const { playbookDirs = [] } = this.#places;
+    const sources = [...new Set([...playbookDirs, ...near, ...this.rolesWithVariables()])].map(varsPluginsOf);
     if (!this.#findVariables(sources)) return undefined;
     const number = this.#inventories.get(inventory) ?? ++this.#inventoryCount;
     this.#inventories.set(inventory, number);

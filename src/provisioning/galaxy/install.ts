@@ -1,5 +1,5 @@
 /** Installs roles and collections, and what they depend on. What is there already stays, unless it is to be replaced. */
-import { existsSync } from "node:fs";
+import { existsSync, lstatSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
@@ -183,6 +183,7 @@ async function installRole(role: Requirement, options: InstallOptions): Promise<
     return [];
   }
   const [folder = "roles"] = options.rolesPath;
+  refuseWithinOthers(folder, name);
   return inWorkFolder(folder, async (workFolder) => {
     const found = await located(role, options);
     const { version } = found;
@@ -196,6 +197,16 @@ async function installRole(role: Requirement, options: InstallOptions): Promise<
     options.tell(`${name}${shown(version)} is installed: ${target}`);
     return roleDependencies(target, options.reader);
   });
+}
+
+/** A stranger's role names what it depends on: `web/library` would put code into another role, or wherever a link leads. */
+function refuseWithinOthers(folder: string, name: string): void {
+  for (let above = dirname(name); above !== "."; above = dirname(above)) {
+    const path = join(folder, above);
+    const isRole = ["tasks", "meta", "defaults"].some((part) => existsSync(join(path, part)));
+    if (isRole || lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === false)
+      throw failed(`install ${name}`, `${path} is ${isRole ? "another role" : "a link or a file"}`);
+  }
 }
 
 /** All that lie at this place. */
@@ -245,14 +256,14 @@ const downloaded = (artifact: Artifact): Located => ({
 });
 
 /** A role's name becomes the address of an archive. */
-async function located({ name, origin, version }: Requirement, options: InstallOptions): Promise<Located> {
+async function located({ origin, version }: Requirement, options: InstallOptions): Promise<Located> {
   if (origin.from !== "server") return { origin, version };
   const servers = options.servers(origin.server);
   for (const server of servers) {
-    const found = await server.role(name, version);
+    const found = await server.role(origin.name, version);
     if (found !== undefined) return downloaded(found);
   }
-  throw unknownAt(servers, name);
+  throw unknownAt(servers, origin.name);
 }
 
 /** Beside the place where things will stay, so that they get there in one move. */

@@ -197,9 +197,9 @@ const lastPart = (src: string): string =>
     .replace(/^.*[/:]/, "")
     .replace(/\.(?:git|tar|tgz|tar\.\w+)$/, "");
 
-/** It becomes the name of a folder. */
+/** It becomes the name of a folder, which may lie in others. */
 function checkedName(name: string, span?: Span): string {
-  if (/^[\w][\w.+-]*$/.test(name)) return name;
+  if (name.split("/").every((part) => /^\w[\w.+-]*$/.test(part))) return name;
   throw new ProvisionError({
     code: "bad-role",
     action: "read what to install",

@@ -26,6 +26,8 @@ export interface LoadInventoryOptions {
   readonly decrypt?: DecryptText;
   /** For inventory plugins, which open vaults themselves. */
   readonly vaultSecrets?: readonly VaultSecret[];
+  /** Inventory plugins may lie in `inventory_plugins/` and `collections/` of these. */
+  readonly pluginFolders?: readonly string[];
   readonly warn?: Warn | undefined;
   /** What is no letter, digit or _ in the name of a group becomes _. */
   readonly validGroupNames?: boolean;
@@ -181,9 +183,7 @@ async function readSource(
   if (!isYaml(text, file)) return parseIni(text, file, builder);
   const node = parseYaml(text, file, options.warn);
   if (isPluginSetup(node))
-    return options.filesOnly === true
-      ? undefined
-      : runInventoryPlugin(file, before, builder, options.vaultSecrets ?? []);
+    return options.filesOnly === true ? undefined : runInventoryPlugin(file, before, builder, options);
   parseYamlInventory(node, file, builder, options.warn);
 }
 

@@ -2,13 +2,16 @@ import { kindsProgram } from "../python/kinds-program.ts";
 
 /**
  * Has the installed Ansible read the sources that it is given, and prints what an inventory script would. The vault's ids
- * and passwords come on stdin. Of variables it tells only those that the last source has set: the others we have read
- * ourselves, with their places.
+ * and passwords come on stdin, and the folders of the playbooks.
+ * Of variables it tells only those that the last source has set: the others we have read ourselves, with their places.
  */
 export const pluginInventoryProgram = `
 ${kindsProgram}
 from ansible.inventory.manager import InventoryManager
-sources, secrets, before = sys.argv[1:-1], json.load(sys.stdin), {}
+from ansible.utils.collection_loader import AnsibleCollectionConfig
+sources, (secrets, folders), before = sys.argv[1:-1], json.load(sys.stdin), {}
+for folder in folders: loader.add_all_plugin_dirs(folder)
+if folders: AnsibleCollectionConfig.playbook_paths = folders
 use_vault([name for name, _ in secrets], lambda at: secrets[at][1])
 
 def variables(entity):

@@ -18,6 +18,11 @@ export async function runInventoryScript(file: string, builder: InventoryBuilder
   await new ScriptInventory(file, builder, { program: file, args: [], env: {}, why }).read();
 }
 
+interface PluginSettings {
+  readonly vaultSecrets?: readonly VaultSecret[];
+  readonly pluginFolders?: readonly string[];
+}
+
 /**
  * A file that sets up one of Ansible's inventory plugins. They are Ansible's own, so it is asked for what they find. Some
  * work on what was read before. Files of variables are read by us.
@@ -26,7 +31,7 @@ export async function runInventoryPlugin(
   file: string,
   before: readonly string[],
   builder: InventoryBuilder,
-  secrets: readonly VaultSecret[],
+  { vaultSecrets: secrets = [], pluginFolders = [] }: PluginSettings,
 ): Promise<void> {
   const sources = [...before, file];
   const passwords = secrets.map((secret) => [secret.id, Buffer.from(secret.password()).toString("base64")]);
@@ -34,9 +39,13 @@ export async function runInventoryPlugin(
     program: installedAnsible(process.env).python,
     args: ["-c", pluginInventoryProgram, ...sources],
     env: { ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: "1" },
-    stdin: JSON.stringify(passwords),
+    stdin: JSON.stringify([passwords, pluginFolders]),
     nodeOf: nodeFromPython,
-    byHand: ["ansible-inventory", ...sources.flatMap((source) => ["-i", source])].join(" "),
+    byHand: [
+      "ansible-inventory",
+      ...pluginFolders.slice(0, 1).flatMap((folder) => ["--playbook-dir", folder]),
+      ...sources.flatMap((source) => ["-i", source]),
+    ].join(" "),
     why: "it is read by an inventory plugin of Ansible, which runs there: apt-get install ansible",
   }).read();
 }
@@ -88,7 +97,7 @@ class ScriptInventory {
     if (!isStrings(children)) throw this.#error(`the children of group "${name}" are no list of names`);
     if (!isJsonObject(vars)) throw this.#error(`the vars of group "${name}" are no object`);
     for (const host of hosts) this.#hosts.add(host);
-    this.#builder.addHosts({ names: hosts, group: name, file: this.#file });
+    if (hosts.length > 0) this.#builder.addHosts({ names: hosts, group: name, file: this.#file });
     for (const [key, value] of Object.entries(vars)) this.#builder.setGroupVar(name, key, this.#node(value));
     for (const child of children) {
       this.#builder.addGroup(child);

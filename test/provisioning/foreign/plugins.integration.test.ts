@@ -1,5 +1,6 @@
 /** Plugins in Python on the controller, called by a real Ansible. */
 
+import { chmodSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { runCommandLine } from "../../../src/cli/main.ts";
 import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
@@ -135,6 +136,56 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
     expect(found.groups.get("webs")?.hosts).toEqual(["web1", "web2", "web3", "web4"]);
     expect([...found.groups.keys()]).toEqual(expect.arrayContaining(["webs", "c_red"]));
     expect(found.hosts.get("web1")?.vars.get("colour")?.origin.span?.file).toBe(`${dir}/first.ini`);
+  });
+
+  describe("code beside the playbook", () => {
+    const finder = (name: string): string => `from ansible.plugins.inventory import BaseInventoryPlugin
+class InventoryModule(BaseInventoryPlugin):
+    NAME = '${name}'
+    def parse(self, inventory, loader, path, cache=True): inventory.add_host('by_${name}')
+`;
+    const project = {
+      "p/1.yml": "plugin: own",
+      "p/2.yml": "plugin: acme.x.theirs",
+      "p/inventory_plugins/own.py": finder("own"),
+      "p/collections/ansible_collections/acme/x/plugins/inventory/theirs.py": finder("theirs"),
+      "p/library/mine.sh": `#!/bin/sh\n# WANT_JSON\necho '{"msg": "mine ran"}'\n`,
+      "p/filter_plugins/f.py":
+        "class FilterModule:\n    def filters(self): return {'twice': lambda x: x * 2}\n",
+      "p/vars_plugins/v.py": `from ansible.plugins.vars import BaseVarsPlugin
+class VarsModule(BaseVarsPlugin):
+    def get_vars(self, loader, path, entities): return {'glue': '+'}
+`,
+      "p/top.yml": "- import_playbook: sub/play.yml",
+      "p/sub/play.yml": `- {hosts: by_own, gather_facts: false, tasks: [{meta: refresh_inventory}, {mine: {}}, {${say("groups.all | join(glue) | twice")}}]}`,
+    };
+    const typed = async (folder: string, line: string): Promise<string> => {
+      const io = capturedIo({ cwd: `${dir}${folder}`, env: { HOME: dir } });
+      await runCommandLine(line.split(" "), io);
+      return io.output() + io.errors();
+    };
+
+    test("finds hosts, also anew, and serves imported playbooks", async () => {
+      await run([], { folder: dir, files: project });
+      const said = await typed("", "-i p/1.yml -i p/2.yml -c local p/top.yml");
+      expect(said).toContain("by_own+by_theirsby_own+by_theirs");
+      expect(said).not.toContain("range");
+    });
+
+    test("serves commands without a playbook; in a folder that is open to all, only if that is named", async () => {
+      await run([], { folder: dir, files: project });
+      const lines = [
+        ["task all -i h, -c local -m mine -v", "mine ran"],
+        ["task all -i h, -c local -m debug -a msg={{'ab'|twice}}", "abab"],
+        ["inventory 1.yml --graph", "by_own"],
+      ] as const;
+      for (const [line, sign] of lines) expect(await typed("/p", line)).toContain(sign);
+      chmodSync(`${dir}/p`, 0o777);
+      for (const [line, sign] of lines) {
+        expect(await typed("/p", line)).not.toContain(sign);
+        expect(await typed("/p", `${line} --playbook-dir .`)).toContain(sign);
+      }
+    });
   });
 
   test("plugins open vaults with a password that was typed, and know the groups of a host", async () => {

@@ -60,6 +60,16 @@ describe("galaxy install", () => {
     expect(readFileSync(join(roles, "site/tasks/main.yml"), "utf8")).toContain("old");
   });
 
+  test("a role may lie in a folder, but neither in another role nor behind a link", async () => {
+    write({ "r/tasks/main.yml": "[]\n", "out/a": "" });
+    sh("tar czf r.tar.gz r");
+    expect(await galaxy("install", "./r.tar.gz,,sub/dir")).toMatchObject({ exitCode: 0 });
+    expect(existsSync(join(folder, ".ansible/roles/sub/dir/tasks/main.yml"))).toBe(true);
+    sh("ln -s ../../out .ansible/roles/link");
+    expect((await galaxy("install", "./r.tar.gz,,sub/dir/library")).stderr).toContain("is another role");
+    expect((await galaxy("install", "./r.tar.gz,,link/x")).stderr).toContain("is a link");
+  });
+
   test.each([
     ["a link that leads out", "ln -s /etc/passwd r/files/x", /"r\/files\/x" in it is a link/],
     ["a link that what follows is written through", "ln -s ../../../out r/files", /link|Cannot/],

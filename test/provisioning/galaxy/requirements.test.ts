@@ -214,7 +214,7 @@ test.each<Refused>([
     "it takes roles, collections",
     'write "roles" instead of "rolls"',
   ],
-  ["- {name: a/b, src: a.b}", "bad-role", "1:3", expect.stringContaining("the role's folder"), undefined],
+  ["- {name: a/../b, src: a.b}", "bad-role", "1:3", expect.stringContaining("the role's folder"), undefined],
   ["- {src: x, scm: hg}", "bad-keyword", "1:3", "roles come from git, or as archives", undefined],
   ["- include: requirements.yml", "bad-keyword", "1:12", undefined, undefined],
   ...[

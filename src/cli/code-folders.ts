@@ -1,0 +1,47 @@
+/** The folders whose `library/`, `collections/` and `…_plugins/` count for a command. */
+import { existsSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { isOurs } from "../base/named-place.ts";
+import { statPath } from "../base/stat-path.ts";
+import type { ModuleSearch } from "../provisioning/foreign/find-module.ts";
+import type { ForeignModules } from "../provisioning/foreign/foreign-modules.ts";
+import type { ModuleCatalogue } from "../provisioning/playbook/model.ts";
+import type { Plugins } from "../provisioning/vars/plugins.ts";
+
+/** Ansible takes no code from a folder that nobody has named. We do, where nobody else can have left it. */
+export function isOwnFolder(folder: string): boolean {
+  const found = statPath(folder);
+  return found !== undefined && isOurs(found.uid) && (found.mode & 0o002) === 0;
+}
+
+/** Without a named folder, those where a run would look for site.yml: an inventory serves all commands alike. */
+export function inventoryPluginFolders(
+  named: readonly string[],
+  sources: readonly string[],
+  cwd: string,
+): readonly string[] {
+  if (named.length > 0) return named;
+  const beside = sources.map((source) => dirname(resolve(cwd, source)));
+  return [...beside.filter((folder) => existsSync(join(folder, "site.yml"))), cwd].filter(isOwnFolder);
+}
+
+type Counts = (folder: string) => boolean;
+
+export const pluginsWhere = (plugins: Plugins, counts: Counts): Plugins => ({
+  mayHave: (kind, name, near) => plugins.mayHave(kind, name, near.filter(counts)),
+  hasOwn: (kind, name, near) => plugins.hasOwn(kind, name, near.filter(counts)),
+  call: (call) => plugins.call({ ...call, near: call.near.filter(counts) }),
+  variables: (wanted) => plugins.variables({ ...wanted, near: wanted.near.filter(counts) }),
+  rolesWithVariables: () => plugins.rolesWithVariables(),
+});
+
+export function modulesWhere(modules: ForeignModules, counts: Counts): ModuleCatalogue["foreign"] {
+  const within = (search: ModuleSearch): ModuleSearch => ({ ...search, near: search.near.filter(counts) });
+  return {
+    useRole: modules.useRole,
+    takes: modules.takes,
+    miss: modules.miss,
+    find: (name, search) => modules.find(name, within(search)),
+    beside: (name, search) => modules.beside(name, within(search)),
+  };
+}
