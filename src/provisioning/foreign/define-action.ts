@@ -42,7 +42,8 @@ function outcomeOf(name: string, answer: PluginAnswer): ControllerOutcome {
   const result = Object.fromEntries(Object.entries(said).filter(([key]) => !isInternal(key)));
   const { changed, failed: hasFailed, ansible_facts: facts } = result;
   const effects = isJsonObject(facts) ? [{ effect: "add-facts", facts } as const] : [];
-  return { result, changed: changed === true, failed: hasFailed === true, effects };
+  const hidden = said["_ansible_no_log"] === true ? { noLog: true } : {};
+  return { result, changed: changed === true, failed: hasFailed === true, effects, ...hidden };
 }
 
 const isInternal = (key: string): boolean => key === "invocation" || key.startsWith("_ansible_");

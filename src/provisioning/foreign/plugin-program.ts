@@ -39,6 +39,12 @@ def written(value):
     if list(value) == ['__ansible_unsafe']: return as_data(value['__ansible_unsafe'])
     return {k: written(v) for k, v in value.items()}
 
+# A filter may render what it is given. Text without braces stays a plain str, which every library takes.
+def inert(value):
+    if isinstance(value, str): return as_data(value) if any(mark in value for mark in ('{{', '{%', '{#')) else value
+    if isinstance(value, (list, tuple)): return type(value)(inert(v) for v in value)
+    return {inert(k): inert(v) for k, v in value.items()} if isinstance(value, dict) else value
+
 class GivenUp(BaseException): pass
 
 def ask(**question):
@@ -98,8 +104,13 @@ def act(name, given, options, variables):
     task.check_mode = context.check_mode = options['check']
     task.no_log, context.diff = options['noLog'], options['diff']
     task.set_loader(files)
-    variables.setdefault('ansible_facts', {})
-    action = loader.action_loader.get(name, task=task, connection=connection(context, variables), play_context=context, loader=files,
+    # Ansible would run this fact as a command, and a host has said it: perhaps another one than is acted on.
+    variables['ansible_facts'] = {k: v for k, v in variables.get('ansible_facts', {}).items() if not str(k).startswith('discovered_interpreter_')}
+    there = variables
+    if 'delegate' in options:
+        task.delegate_to, there = options['delegate'], dict(as_data(options['settings']), ansible_facts={})
+        variables['ansible_delegated_vars'] = {task.delegate_to: there}
+    action = loader.action_loader.get(name, task=task, connection=connection(context, there), play_context=context, loader=files,
         templar=Templar(loader=files, variables=variables), shared_loader_obj=loader)
     if action is None: return {'unknown': True}
     try: result = action.run(task_vars=variables)
@@ -159,6 +170,7 @@ def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping
     if is_new:
         expression = '%s %s %s(*_given[1:], **_options)' % ('_nothing' if lacksInput else '_given[0]', '|' if kind == 'filter' else 'is', name)
         return evaluate(expression, variables, _given=args, _options=options)
+    args, options = inert(args), inert(options)
     if lacksInput: args[0] = environment.undefined()
     call = environment.call_filter if kind == 'filter' else environment.call_test
     context = environment.from_string('').new_context(variables)

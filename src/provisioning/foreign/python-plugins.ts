@@ -21,14 +21,17 @@ const leftToAnsible: readonly string[] = [
   ...["password_hash", "to_yaml", "to_nice_yaml"].map((name) => `ansible.builtin.${name}`),
 ];
 
-/** Whoever renders waits, so somebody else must talk to the process. */
+/**
+ * Whoever renders waits, so somebody else must talk to the process. Its last words are told only to the call during which
+ * it said them: that one may have no_log.
+ */
 const relay = `
 const { workerData: { port, signal, python, program, env, firstLine } } = require("node:worker_threads");
 const { spawn } = require("node:child_process");
 const child = spawn(python, ["-c", program], { stdio: ["pipe", "pipe", "pipe"], env: { ...process.env, ...env } });
 let text = "", said = "", ended;
 const answer = (line) => { port.postMessage(line); Atomics.store(signal, 0, 1); Atomics.notify(signal, 0); };
-const end = (why) => { ended = JSON.stringify({ problem: why + (said.trim() === "" ? "" : ": " + said.trim().split("\\n").at(-1)) }); answer(ended); };
+const end = (why) => { ended = JSON.stringify({ problem: why }); answer(JSON.stringify({ problem: why + (said.trim() === "" ? "" : ": " + said.trim().split("\\n").at(-1)) })); };
 child.on("error", (error) => end(error.message));
 child.on("close", () => end("the Python that calls plugins has ended"));
 child.stdin.on("error", () => undefined);
@@ -42,7 +45,7 @@ child.stdout.setEncoding("utf8").on("data", (data) => {
   text = text.slice(end + 1);
   answer(line);
 });
-port.on("message", (line) => ended === undefined ? child.stdin.write(line + "\\n") : answer(ended));
+port.on("message", (line) => { said = ""; ended === undefined ? child.stdin.write(line + "\\n") : answer(ended); });
 `;
 
 type Question = Omit<PluginCall, "near" | "kind"> & {

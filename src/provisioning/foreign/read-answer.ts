@@ -1,5 +1,12 @@
 /** What a module of others has printed → its result. Around the JSON there may be anything. */
-import { isJsonObject, type JsonObject, type JsonValue, parseData } from "../../base/json.ts";
+import {
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  objectOfPairs,
+  pairsIn,
+  parseData,
+} from "../../base/json.ts";
 import type { Output } from "../module-kit/answers.ts";
 import { splitLines } from "../python/split-lines.ts";
 
@@ -49,11 +56,19 @@ function completed({ invocation: _invocation, ...answer }: JsonObject, code: num
     ...withLines("stdout", stdout),
     ...withLines("stderr", stderr),
     ...Object.fromEntries(Object.entries(answer).filter(([name]) => !name.startsWith("_ansible_"))),
+    ...ownFacts(answer["ansible_facts"]),
     ...asTexts("warnings", answer["warnings"], (msg) => msg),
     ...asTexts("deprecations", answer["deprecations"], (msg) => ({ msg })),
     changed: isYes(answer["changed"]),
     failed: isYes(failed),
   };
+}
+
+/** Which Python was found is not for a module to say: playbooks and Ansible run it. */
+function ownFacts(facts: JsonValue | undefined): JsonObject {
+  if (!isJsonObject(facts)) return {};
+  const own = pairsIn(facts).filter(([name]) => !/^(?:ansible_)?discovered_interpreter_/.test(String(name)));
+  return { ansible_facts: objectOfPairs(own) };
 }
 
 /** Since 2.19 each has its text within an event. */

@@ -284,6 +284,8 @@ export interface ControllerOutcome {
   /** Of a failure: what to type. */
   readonly fix?: string | undefined;
   readonly effects?: readonly Effect[];
+  /** An action plugin hides its own result. */
+  readonly noLog?: boolean;
   /** An action plugin is not done yet: it goes on with the result of this module, which takes no arguments. */
   readonly onHost?: { readonly module: AnyModule; goOn(result: JsonObject): ControllerOutcome };
 }

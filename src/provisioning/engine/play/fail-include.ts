@@ -9,6 +9,7 @@ import { hostVariables } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { keyword, type StatementContext } from "../state/statement-context.ts";
+import { censored, mayHaveNoLog } from "../task/no-log.ts";
 import { outcomeOfError } from "../task/outcome-of-error.ts";
 import type { TaskOutcome } from "../task/task-outcome.ts";
 
@@ -30,30 +31,33 @@ export function failTask(work: FailedInclude, { host, around }: WhereItFailed, e
   if (include.register !== undefined) host.setVars.set(include.register, setVariable(outcome.result));
   if (flagOf(keyword(around, include, "ignoreErrors"), { play, host, around, task: include })) {
     host.count("ignored");
-    tellFailure(work, host, outcome, "ignored");
+    tellFailure(work, { host, around }, outcome, "ignored");
   } else if (around.rescuable) {
     host.count("rescued");
     host.stop = { why: "failed", task: undefined, result: outcome.result };
-    tellFailure(work, host, outcome, "rescued");
-  } else failInclude(work, host, error);
+    tellFailure(work, { host, around }, outcome, "rescued");
+  } else failInclude(work, { host, around }, error);
 }
 
-export function failInclude(work: FailedInclude, host: HostState, error: unknown): void {
+export function failInclude(work: FailedInclude, { host, around }: WhereItFailed, error: unknown): void {
   const outcome = outcomeOfError(error);
   const status = outcome.unreachable ? "unreachable" : "failed";
   host.count(status);
   host.stop = { why: "failed", task: undefined, result: outcome.result };
   work.play.run.noteFailed(host, status);
-  tellFailure(work, host, outcome, status);
+  tellFailure(work, { host, around }, outcome, status);
 }
 
 function tellFailure(
   { play, include }: FailedInclude,
-  host: HostState,
-  { result, failure }: TaskOutcome,
+  { host, around }: WhereItFailed,
+  outcome: TaskOutcome,
   status: TaskStatus,
 ): void {
   const { run } = play;
+  const { result, failure } = mayHaveNoLog({ play, host, around, task: include })
+    ? censored(outcome)
+    : outcome;
   const id = run.nextTaskId();
   const module = include.kind === "include-role" ? "include_role" : "include_tasks";
   const task = taskTitle({ name: include.name, action: module }, hostVariables(play, host));

@@ -70,7 +70,7 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
   if (inclusions === undefined) return;
   const loaded = inclusions.map((each) => ({
     ...each,
-    statements: tryLoad(work, each.hosts, () => include.load(each.request, each.vars)),
+    statements: tryLoad(work, { ...point, hosts: each.hosts }, () => include.load(each.request, each.vars)),
   }));
   applyLimits(play, include, point);
   for (const { statements, vars, hosts, through } of loaded) {
@@ -96,7 +96,9 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
   if (inclusions === undefined) return;
   const loaded = inclusions.map((each) => ({
     ...each,
-    invocation: tryLoad(work, each.hosts, () => include.load(each.request.load, each.vars)),
+    invocation: tryLoad(work, { ...point, hosts: each.hosts }, () =>
+      include.load(each.request.load, each.vars),
+    ),
   }));
   applyLimits(play, include, point);
   for (const { request, invocation, vars, hosts, through } of loaded) {
@@ -133,7 +135,7 @@ async function enterStatements(
   point: Point,
 ): Promise<void> {
   const { play, include } = work;
-  const { hosts, around } = point;
+  const { around } = point;
   if (around.depth > limits.includeDepth) {
     throw new ProvisionError({
       code: "bad-task",
@@ -145,17 +147,17 @@ async function enterStatements(
   }
   await play.run.loadModules(modulesIn(statements));
   play.publicRoles.push(...importedRoles(statements));
-  if (tryLoad(work, hosts, () => checkTags(play, around, statements)) === undefined) return;
+  if (tryLoad(work, point, () => checkTags(play, around, statements)) === undefined) return;
   play.handlers = withEntries(play.handlers, importedHandlers(statements, around));
   await work.runStatements(play, statements, point);
 }
 
 /** If it cannot be read, the hosts that wanted it have failed. */
-function tryLoad<T>(work: IncludeWork, hosts: readonly HostState[], load: () => T): T | undefined {
+function tryLoad<T>(work: IncludeWork, { hosts, around }: Point, load: () => T): T | undefined {
   try {
     return load();
   } catch (error) {
-    for (const host of hosts) failInclude(work, host, error);
+    for (const host of hosts) failInclude(work, { host, around }, error);
     return undefined;
   }
 }

@@ -51,6 +51,8 @@ export function variablesOfTarget(
   });
   const lookup = (name: string): Variable | undefined => {
     const found = either(name);
+    // What one host said has no part in how another is reached, unless the task itself names it.
+    if (found?.origin.layer === "facts" && own.lookup(name) === undefined) return undefined;
     return found?.kind === "template" && layersOfTask.has(found.origin.layer)
       ? dataVariable(asTaskSees.value(found.node), found.origin.layer)
       : found;

@@ -56,7 +56,7 @@ async function applyEffect(
       return outcome;
     }
     case "add-facts":
-      for (const name of Object.keys(effect.facts).filter(isNoFact))
+      for (const name of outcome.noLog ? [] : Object.keys(effect.facts).filter(isNoFact))
         play.run.tell(`the fact ${name} does not become a variable: no host may set it`, work.task.span);
       for (const target of targets) {
         target.moduleFacts = { ...target.moduleFacts, ...bareNames(effect.facts) };
@@ -78,7 +78,7 @@ async function applyEffect(
       return pause(work, effect, outcome);
     case "show":
       if (effect.verbosity <= play.run.request.verbosity) {
-        play.run.emit({ type: "show", host: host.name, text: effect.text });
+        if (!outcome.noLog) play.run.emit({ type: "show", host: host.name, text: effect.text });
         return outcome;
       }
       return belowVerbosity;

@@ -11,6 +11,7 @@ import { showOwed } from "../handlers/owed-handlers.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
 import type { Machine } from "../machine/machine.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
+import { delegateSettings } from "../scope/delegate-settings.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { Handler } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -47,7 +48,7 @@ export async function attemptTask(
 ): Promise<TaskOutcome> {
   const prepared = await prepareAtItsTurn(work, variables);
   const doubts = doubtsOf(prepared.module.args, prepared.given);
-  for (const doubt of doubts) work.play.run.tell(doubt, work.task.span);
+  if (!prepared.noLog) for (const doubt of doubts) work.play.run.tell(doubt, work.task.span);
   // A module that only looks never changes anything, so it notifies nobody, unless changed_when says otherwise.
   const { module } = prepared;
   const isHarmless = module.kind === "controller" ? module.judgesItself !== true : module.readOnly === true;
@@ -65,7 +66,7 @@ export async function attemptTask(
       : await runOnMachine(work, prepared, { variables, loop, notified, job });
   for (const { message, fix, span } of unknown)
     work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
-  const marked = { ...ended, isProbe: prepared.isProbe };
+  const marked = { ...ended, isProbe: prepared.isProbe, noLog: prepared.noLog || ended.noLog };
   const outcome = work.task.register === undefined ? marked : withWarnings(marked, doubts);
   return prepared.delegatedTo === undefined ? outcome : { ...outcome, delegatedTo: prepared.delegatedTo };
 }
@@ -84,8 +85,10 @@ async function runOnController(
   attempt: Attempt,
 ): Promise<TaskOutcome> {
   const { task, host } = work;
-  const { args, check, diff, noLog } = prepared;
+  const { args, check, diff, noLog, delegatedTo: delegate, target } = prepared;
   const { variables } = attempt;
+  const there = (): JsonObject =>
+    delegate === undefined ? {} : { delegate, settings: delegateSettings(work, variables, target) };
   const written = writtenArguments(module, work);
   let ended = module.run(args, {
     host: host.name,
@@ -93,7 +96,7 @@ async function runOnController(
     evaluate: (expression) => variables.evaluate(expression, task.span),
     evaluateArgument: (text) => variables.argumentValue(text, written),
     holds: (text) => variables.argumentHolds(text, written),
-    callAction: (name, given) => variables.callAction(name, given, { check, diff, noLog }),
+    callAction: (name, given) => variables.callAction(name, given, { check, diff, noLog, ...there() }),
   });
   while (ended.onHost !== undefined) {
     const part = { ...prepared, module: ended.onHost.module, args: {} };
@@ -115,6 +118,7 @@ async function runOnController(
     failed,
     result: { changed, failed, ...ended.result },
     effects: ended.effects ?? [],
+    noLog: ended.noLog,
     ...(module.judgesItself === true ? asActionSays(ended.result, prepared) : {}),
     ...(failed
       ? { failure: { message: ended.why ?? message ?? `"${task.module}" failed`, fix: ended.fix } }
@@ -148,6 +152,7 @@ async function runOnMachine(
     machine,
     actingUser: actingUserOfTask(prepared),
     readsHost: module.reads === "host",
+    noLog: prepared.noLog,
     notified,
     stepTimeoutMs,
     deadline: job === undefined && timeoutMs !== undefined ? performance.now() + timeoutMs : undefined,
@@ -181,7 +186,7 @@ async function runOnMachine(
         ? asItSays(ran, isPretending(prepared))
         : withAnswer(ran, prepared);
   // That a module which only looks has found nothing is an answer, and stays in its result.
-  const warnings = module.readOnly === true ? [] : warningsIn(ended.result);
+  const warnings = module.readOnly === true || prepared.noLog ? [] : warningsIn(ended.result);
   for (const warning of warnings) work.play.run.warn(warning, placeOf(work.task));
   if (isDetached && !ended.acted) machine.jobEnds();
   if (module.name === "async_status" && ended.result["finished"] === 1) machine.jobEnds();

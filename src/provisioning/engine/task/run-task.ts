@@ -21,8 +21,9 @@ import type { HostState } from "../state/host-state.ts";
 import type { Point } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { noteRole } from "../state/roles-done.ts";
-import { keyword } from "../state/statement-context.ts";
+import { keyword, settingsOf } from "../state/statement-context.ts";
 import { failedTaskOf } from "./failed-task-variable.ts";
+import { censored, hasNoLog, mayHaveNoLog } from "./no-log.ts";
 import { runTaskOnHost } from "./run-task-on-host.ts";
 import type { ItemOutcome, TaskOutcome } from "./task-outcome.ts";
 
@@ -139,7 +140,11 @@ class TaskRun {
     const play = this.#play;
     const { run } = play;
     const startedAt = run.clock.monotonic();
-    const noLog = await this.#hides(host);
+    const point = { play, host, around: this.#point.around, task: this.#task };
+    let noLog = await withFacts(play, async () => hasNoLog(point));
+    const isAllHidden = noLog;
+    // Steps of several items are taken together, and no_log may hold for any of them.
+    const showsSteps = !noLog && !this.#mayHideItems();
     const sharers = once ? this.#sharers() : [host];
     const items: ItemOutcome[] = [];
     const outcome = await runTaskOnHost({
@@ -151,15 +156,19 @@ class TaskRun {
       upcoming: this.#point.upcoming,
       onItem: (item) => {
         items.push(item);
-        this.#emitItem(host, item, noLog);
+        const isHidden = isAllHidden || item.outcome.noLog === true || mayHaveNoLog(point, item.vars);
+        // The result of the loop holds those of its items.
+        noLog ||= isHidden;
+        this.#emitItem(host, item, isHidden);
       },
       onStep: (what) => {
-        if (!noLog) run.emit({ type: "task-progress", id: this.#id, host: host.name, what });
+        if (showsSteps) run.emit({ type: "task-progress", id: this.#id, host: host.name, what });
       },
     });
+    noLog ||= outcome.noLog === true;
     const elapsedMs = run.clock.monotonic() - startedAt;
     host.elapsedMs += elapsedMs;
-    const isIgnored = await this.#ignores(host, outcome, items);
+    const isIgnored = await this.#ignores(host, outcome, items, noLog);
     const status = this.#settle(host, outcome, isIgnored);
     this.#collectMetas(host, outcome);
     // Before any host goes on to a task that may depend on it (rule: shared before use).
@@ -176,7 +185,7 @@ class TaskRun {
   }
 
   #asked(
-    name: "runOnce" | "noLog" | "ignoreErrors" | "ignoreUnreachable",
+    name: "runOnce" | "ignoreErrors" | "ignoreUnreachable",
     host: HostState,
     item: JsonObject = {},
   ): Promise<boolean> {
@@ -187,14 +196,10 @@ class TaskRun {
     );
   }
 
-  async #hides(host: HostState): Promise<boolean> {
-    try {
-      return await this.#asked("noLog", host);
-    } catch (error) {
-      // If no_log itself cannot be evaluated, the result is hidden.
-      if (error instanceof ProvisionError) return true;
-      throw error;
-    }
+  #mayHideItems(): boolean {
+    if (this.#task.loop === undefined) return false;
+    const settings = [...settingsOf(this.#point.around, this.#task, "noLog")];
+    return settings.some((node) => node.kind === "scalar" && String(node.value).includes("{"));
   }
 
   /** Counts the outcome, and stops a host that failed for good. */
@@ -215,7 +220,12 @@ class TaskRun {
   }
 
   /** ignore_errors, ignore_unreachable. In a loop they are evaluated for each failed item, as they may use `item`. */
-  async #ignores(host: HostState, outcome: TaskOutcome, items: readonly ItemOutcome[]): Promise<boolean> {
+  async #ignores(
+    host: HostState,
+    outcome: TaskOutcome,
+    items: readonly ItemOutcome[],
+    noLog: boolean,
+  ): Promise<boolean> {
     if (outcome.unreachable)
       return this.#asked("ignoreUnreachable", host, items.findLast((item) => item.outcome.unreachable)?.vars);
     if (!outcome.failed) return false;
@@ -227,7 +237,8 @@ class TaskRun {
     } catch (error) {
       if (!(error instanceof ProvisionError)) throw error;
       // As in Ansible, what cannot be rendered is a text, and so it is true.
-      this.#play.run.warn(`the failure is ignored, as ignore_errors cannot be read: ${error.message}`);
+      const why = noLog ? "the reason is hidden by no_log" : error.message;
+      this.#play.run.warn(`the failure is ignored, as ignore_errors cannot be read: ${why}`);
       return true;
     }
   }
@@ -314,20 +325,7 @@ class TaskRun {
 
   #hostEvent({ host, outcome, status, elapsedMs, noLog }: Ended) {
     const { networkMs, hostMs } = outcome;
-    const shown: JsonObject = noLog
-      ? {
-          censored: "hidden by no_log",
-          changed: outcome.changed,
-          ...(outcome.failed ? { failed: true } : {}),
-        }
-      : outcome.result;
-    const failure =
-      noLog && outcome.failure !== undefined
-        ? {
-            message: "failed; the reason is hidden by no_log",
-            fix: "no_log: false on the task, for one run, shows it",
-          }
-        : outcome.failure;
+    const { result, failure } = noLog ? censored(outcome) : outcome;
     return {
       type: "task-host" as const,
       id: this.#id,
@@ -340,7 +338,7 @@ class TaskRun {
       diffs: noLog ? [] : outcome.diffs,
       message: noLog ? undefined : outcome.message,
       failure,
-      result: shown,
+      result,
       delegatedTo: outcome.delegatedTo,
       attempts: outcome.attempts,
     };

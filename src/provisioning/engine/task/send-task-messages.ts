@@ -26,6 +26,7 @@ export interface TaskAttempt {
   readonly actingUser: ActingUser;
   /** The module asks about nothing but the host, so answers hold until something changes the host. */
   readonly readsHost: boolean;
+  readonly noLog: boolean;
   /** Handlers that are notified if something changes. */
   readonly notified: readonly Handler[];
   readonly stepTimeoutMs: number;
@@ -168,12 +169,13 @@ export class HostMessages implements ModuleHost {
 
   /** Tells once what is waited for. */
   async wait(ms: number, what: string | undefined): Promise<void> {
-    const { work, deadline } = this.#attempt;
+    const { work, deadline, noLog } = this.#attempt;
     const { run } = work.play;
     if (what !== undefined && !this.#waitedFor.has(what)) {
       this.#waitedFor.add(what);
       work.onStep(`waits for ${what}`);
-      run.warn(`${work.host.name} waits for ${what}`, `${work.task.span.file}:${work.task.span.line}`);
+      const shown = noLog ? "something that is hidden by no_log" : what;
+      run.warn(`${work.host.name} waits for ${shown}`, `${work.task.span.file}:${work.task.span.line}`);
     }
     const leftMs = msUntil(deadline);
     await sleep(Math.min(ms, leftMs));

@@ -26,6 +26,8 @@ export interface TaskOutcome {
   readonly failure?: ShownFailure;
   readonly effects: readonly Effect[];
   readonly delegatedTo?: string;
+  /** Nothing of it is shown. Where it is not set, the task's no_log may hold all the same. */
+  readonly noLog?: boolean;
   readonly attempts?: number;
   readonly networkMs: number;
   readonly hostMs: number;

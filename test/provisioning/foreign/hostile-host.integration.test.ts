@@ -1,0 +1,85 @@
+/** What must not get through the plugins that the installed Ansible calls: a host's words as code, and secrets. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { because, whyNoAnsible } from "../../support/because.ts";
+import { failures, inNewFolders, runText, shown } from "../../support/run-playbook.ts";
+
+let dir = "";
+inNewFolders((folder) => {
+  dir = folder;
+});
+
+const action = (body: string): string => `import os, sys
+from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        ${body}
+`;
+const files = {
+  "action_plugins/wrap.py": action("return self._execute_module('ping', {}, task_vars=task_vars)"),
+  "action_plugins/says.py": action("return dict(self._task.args)"),
+  "action_plugins/whose.py": action("return {'to': self._task.delegate_to}"),
+  "action_plugins/loud.py": action("print(self._task.args['s'], file=sys.stderr, flush=True); return {}"),
+  "action_plugins/dies.py": action(
+    "print(self._task.args.get('s', ''), file=sys.stderr, flush=True); os._exit(1)",
+  ),
+  "filter_plugins/again.py": `from ansible.template import Templar
+class FilterModule:
+    def filters(self): return {'again': lambda value, more: Templar(loader=None).template([value, more])}
+`,
+};
+
+const run = (...tasks: string[]) =>
+  runText({
+    playbook: `- hosts: a\n  gather_facts: false\n  tasks:\n${tasks.map((task) => `    - {${task}}\n`).join("")}`,
+    inventory: "a ansible_connection=local\nb ansible_connection=local\n",
+    extraVars: [JSON.stringify({ evil: `touch ${dir}/ran; /usr/bin/python3`, s: "XYZZY" })],
+    files,
+  });
+
+describe.skipIf(because(whyNoAnsible))("plugins", () => {
+  const found = 'says: {ansible_facts: {discovered_interpreter_python: "{{ evil }}"}}';
+  test.each([
+    [found, "delegate_to: b"],
+    [found, "connection: local"],
+    [
+      `says: {ansible_facts: {ansible_interpreter_python_fallback: ["'; {{ evil }} -V '"]}}`,
+      "delegate_to: b",
+    ],
+    ['set_fact: {ansible_python_interpreter: "{{ evil }}"}', "delegate_to: b"],
+  ])("after %s, an action with %s runs nothing of it", async (first, where) => {
+    const ran = await run(first, `wrap: , register: r, ${where}`, 'debug: {msg: "{{ r.ping }}"}');
+    expect(shown(ran)).toEqual(["a: pong"]);
+    expect(existsSync(join(dir, "ran"))).toBe(false);
+  });
+
+  test("an action knows its delegate, and uses the Python that is set for the task", async () => {
+    const ran = await run(
+      "whose: , delegate_to: b, register: r",
+      'debug: {msg: "{{ r.to }}"}',
+      'wrap: , delegate_to: b, vars: {ansible_python_interpreter: "{{ evil }}"}',
+    );
+    expect(shown(ran)).toEqual(["a: b"]);
+    expect(existsSync(join(dir, "ran"))).toBe(true);
+  });
+
+  test("a filter that renders what it is given leaves a host's braces alone", async () => {
+    const ran = await run(
+      `command: "printf '%s{ 6 * 7 }%s' { }", register: r`,
+      "debug: {msg: \"x{{ r.stdout | again(more={'k': r.stdout}) | to_json }}\"}",
+    );
+    expect(shown(ran)).toEqual(['a: x["{{ 6 * 7 }}", {"k": "{{ 6 * 7 }}"}]']);
+  });
+
+  test("an action may hide its own result", async () => {
+    const ran = await run('says: {msg: "{{ s }}", _ansible_no_log: true}');
+    expect(JSON.stringify(ran.events)).toContain("hidden by no_log");
+    expect(JSON.stringify(ran.events)).not.toContain("XYZZY");
+  });
+
+  test.each(["loud", "dies"])("what %s printed under no_log is not told of a later task", async (name) => {
+    const ran = await run(`${name}: {s: "{{ s }}"}, no_log: true, ignore_errors: true`, "dies: ");
+    expect(failures(ran).at(-1)).toBe("the Python that calls plugins has ended");
+  });
+});
