@@ -112,10 +112,8 @@ test("the process is told where plugins lie, is started only where one may set v
     },
   });
   const problem = "the Python that calls plugins has ended";
-  expect([plugins.variables(wanted), plugins.variables(wanted)]).toEqual([
-    { problem: `${problem}: last words` },
-    { problem },
-  ]);
+  const ended = { problem: `${problem}: last words` };
+  expect([plugins.variables(wanted), plugins.variables(wanted)]).toEqual([ended, { problem }]);
   for (const more of [{ enabledVarsPlugins: ["a", "b"] }, { varsPlugins: [`${dir}/used/vars_plugins`] }]) {
     const other = new PythonPlugins({ ...places, ...more });
     expect([other.variables(wanted), other.variables(wanted)]).toMatchObject([
