@@ -112,6 +112,17 @@ describe("the state of an app", () => {
       undefined,
     ],
     ["failing", { healthChecks: [{}], lastTaskFailure: failure("2026-01-01") }, undefined, "TASK_FAILED"],
+    // Scaling makes a version, and the instance that failed after it is still one of now.
+    [
+      "failing",
+      { ...none, version: "2026-01-02", lastTaskFailure: failure("2026-01-01") },
+      undefined,
+      undefined,
+    ],
+    ["running", { waitsFor: [] }, undefined, undefined],
+    ["deploying", { deployments: [{ id: "d" }], waitsFor: ["a"] }, undefined, "a"],
+    ["waiting", { ...none, waitsFor: ["old"] }, { ...entry(true, []), waitsFor: ["a", "b"] }, "a; b"],
+    ["waiting", none, entry(true, ["A", "B"]), "no agent fits: A (2 offers), B (2 offers)"],
     // What an update is there to mend.
     [
       "deploying",

@@ -103,6 +103,7 @@ test("a file's address is below its sandbox, and that of the sandbox has no slas
     "/frameworks/F1/executors/www.1/runs/latest/a b/c",
     "/frameworks/F1/executors/www.1/runs/latest",
   ]);
+  expect(fileUrl({ ...sandbox, agent: "../S?" }, "read", "")).toContain("/agents/..%2FS%3F/files/read?");
 });
 
 test("no character is cut in two, wherever a piece begins or ends", async () => {
@@ -125,6 +126,8 @@ test("no character is cut in two, wherever a piece begins or ends", async () => 
 test("the last lines are told without colours", async () => {
   write("stderr", "one\n\u001b[31mtwo\u001b[0m\nthree\n\n");
   expect(await lastLines(sandbox, "stderr", 2)).toBe("two\nthree");
+  write("stderr", "  at one\n");
+  expect(await lastLines(sandbox, "stderr", 2)).toBe("  at one");
   write("stderr", "");
   expect(await lastLines(sandbox, "stderr", 2)).toBe("");
 });

@@ -1,9 +1,11 @@
 import { existsSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { consoleFiles } from "../../src/console/console-files.ts";
 import { consoleRoutes } from "../../src/console/console-routes.ts";
 import { requestBytes } from "../../src/scheduler/http/http-client.ts";
 import { createServer } from "../../src/scheduler/http/http-server.ts";
 import { reachableAs } from "../../src/scheduler/http/reachable-hosts.ts";
+import type { HttpRequest } from "../../src/scheduler/http/request.ts";
 
 const server = createServer({ routes: consoleRoutes("master", "/"), limits: { closeGraceMs: 50 } });
 let url = "";
@@ -19,6 +21,24 @@ test("a page is loaded once, then known by its tag", async () => {
     const headers = { "If-None-Match": String(first.headers.etag) };
     expect((await requestBytes({ url: `${url}${path}`, headers })).status).toBe(304);
   }
+});
+
+test("the files are built once, and the tag of one does not pass for another", async () => {
+  expect(consoleFiles()).toBe(consoleFiles());
+  const headers = { "If-None-Match": String((await requestBytes({ url })).headers.etag) };
+  expect((await requestBytes({ url: `${url}/ui/console.css`, headers })).status).toBe(200);
+});
+
+test("the page stands where its daemon wants it, under that daemon's name, and the icon leads there", async () => {
+  const routes = consoleRoutes("marathon", "/ui/");
+  const ask = (path: string) =>
+    routes
+      .find((route) => route.path === path)
+      ?.handle({ header: () => undefined } as unknown as HttpRequest);
+  expect(await ask("/ui/")).toMatchObject({
+    body: { bytes: expect.toSatisfy((bytes: Buffer) => bytes.includes('data-server="marathon"')) },
+  });
+  expect(Object.values((await ask("/favicon.ico"))?.headers ?? {})).toEqual(["/ui/"]);
 });
 
 test("a page may run what its daemon serves, and nothing that stands in it or comes from elsewhere", async () => {

@@ -114,6 +114,17 @@ describe("a draft on top of what its app has become", () => {
     ["what only others changed stays", 1, 1, 2, 2, []],
     ["what only others removed stays away", 1, 1, undefined, undefined, []],
     ["what only the draft changed holds", 1, 2, 1, 2, []],
+    ["what only the draft removed stays away", 1, undefined, 1, undefined, []],
+    [
+      "what the draft removed and others changed stays away, and is named",
+      1,
+      undefined,
+      2,
+      undefined,
+      ["env"],
+    ],
+    ["a text is not the number that it spells", 1, "1", 2, "1", ["env"]],
+    ["the order of a list counts", [1, 2], [2, 1], [1, 2], [2, 1], []],
     ["what both changed alike undoes nothing", 1, 2, 2, 2, []],
     ["what both changed is the draft's, and is named", 1, 2, 3, 2, ["env"]],
     ["maps are merged by their names", { A: 1, B: 1 }, { A: 2, B: 1 }, { A: 1, B: 3 }, { A: 2, B: 3 }, []],
@@ -129,6 +140,18 @@ describe("a draft on top of what its app has become", () => {
       undone,
     });
   });
+});
+
+test("a merged draft keeps the order of its own fields, and names all that it undoes", () => {
+  const { definition, undone } = mergeDraft({
+    begun: { a: 0, b: { c: { d: 0 } } },
+    draft: { b: { c: { d: 1 } }, a: 1 },
+    now: { z: 2, a: 2, b: { c: { d: 2 } } },
+  });
+  expect([Object.keys(definition), undone]).toEqual([
+    ["b", "a", "z"],
+    ["b.c.d", "a"],
+  ]);
 });
 
 test("a definition has nothing of what Marathon adds when it shows an app", () => {

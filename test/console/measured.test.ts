@@ -35,6 +35,11 @@ test.each([
   );
 });
 
+test("an idle task takes 0 CPUs, which is not the same as unknown, and memory is told in whole bytes", () => {
+  expect(usageText({ cpus: 0, mem: 0.0005 })).toBe("0 CPUs, 524 B");
+  expect(sumOfUsages([1, 2].map((cpus) => ({ cpus, mem: 10 * cpus })))).toEqual({ cpus: 3, mem: 30 });
+});
+
 test("a counter that an agent leaves out is none, and nothing takes nothing", () => {
   const bare = { executor_id: "a", statistics: { timestamp: 10 } };
   expect(usageBetween([bare], [measured("a", 12, 3, 4)]).get("a")?.cpus).toBe(3.5);

@@ -1,11 +1,14 @@
+import { TLSSocket } from "node:tls";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { agentOrders } from "../../src/console/agent-orders.ts";
+import { marathonRoute } from "../../src/console/marathon-routes.ts";
 import { addressOfAgent, mesosRoutes } from "../../src/console/mesos-routes.ts";
-import { ownAddress } from "../../src/console/proxied.ts";
+import { asData, ownAddress } from "../../src/console/proxied.ts";
 import type { HostTls } from "../../src/scheduler/host-tls.ts";
 import { createServer, type Route } from "../../src/scheduler/http/http-server.ts";
 import type { HostPort } from "../../src/scheduler/http/origin.ts";
 import { proxyRequest } from "../../src/scheduler/http/proxy-request.ts";
+import type { HttpRequest } from "../../src/scheduler/http/request.ts";
 import { requestJson } from "../../src/scheduler/http/request-json.ts";
 import { jsonResponse, textResponse } from "../../src/scheduler/http/response.ts";
 
@@ -23,6 +26,7 @@ test("of an agent's headers a browser gets only those that describe the data", a
     "Set-Cookie": "a=b",
     "Access-Control-Allow-Origin": "*",
     "Content-Disposition": "attachment",
+    "Content-Encoding": "identity",
     "Retry-After": "3",
     "X-Console-Via": "a:1",
     "X-Content-Type": "a",
@@ -34,6 +38,7 @@ test("of an agent's headers a browser gets only those that describe the data", a
   const { headers } = await fetch(`http://127.0.0.1:${own}/ui/mesos/agents/S1/state`, { method: "HEAD" });
   expect(Object.keys(said).filter((name) => headers.has(name))).toEqual([
     "Content-Disposition",
+    "Content-Encoding",
     "Retry-After",
     "X-Console-Via",
   ]);
@@ -132,6 +137,33 @@ describe("through the daemon that serves the console", () => {
     },
   );
 });
+
+test("another daemon cannot lift the sandbox from its answer", () => {
+  const { headers } = asData({ status: 200, headers: { "content-security-policy": "default-src *" } });
+  expect(headers?.["content-security-policy"]).toBe("sandbox");
+});
+
+test.each([
+  [false, "/v2/apps", "m1:5050 (leader)"],
+  [true, "/ui/marathon/v2/apps", "m1:5050"],
+])(
+  "who comes by TLS is passed on to a master's certificate; through the leader: %s",
+  async (isThroughMaster, path, self) => {
+    const tls = { masters: "masters", hosts: "hosts" } as unknown as HostTls;
+    const marathon = () => ({ host: "127.0.0.1", port: 1, isThroughMaster });
+    const request = { path: "/ui/marathon/v2/apps", search: "", socket: Object.create(TLSSocket.prototype) };
+    vi.mocked(proxyRequest).mockResolvedValueOnce({ status: 200 });
+    await marathonRoute({ self: () => "m1:5050", marathon, tls }).handle(request as HttpRequest);
+    expect(vi.mocked(proxyRequest).mock.lastCall?.[1]).toEqual({
+      host: "127.0.0.1",
+      port: 1,
+      path,
+      tls: "masters",
+      viaHeader: "X-Console-Via",
+      self,
+    });
+  },
+);
 
 test("a daemon that listens everywhere reaches itself by loopback", () => {
   expect(["0.0.0.0", "::", "10.0.0.1"].map((ip) => ownAddress(ip, 1).host)).toEqual([

@@ -88,12 +88,26 @@ test("who scrolls a box to a button has aimed at it", async () => {
   expect(click(other)).toEqual([true, true]);
 });
 
-test("a finger rests nowhere, so nothing comes under it", async () => {
-  const { other, under, tick, click } = twoButtons("touch");
-  under.button = other;
+test("what stands within a button is held back with it", async () => {
+  const { other, tick, click } = twoButtons();
+  const word = other.appendChild(document.createElement("b"));
+  document.elementFromPoint = () => word;
   await tick();
-  expect(click(other)).toEqual([true, true]);
+  expect([click(word), click(other)]).toEqual([
+    [false, false],
+    [false, false],
+  ]);
 });
+
+test.each(["touch", "pen"])(
+  "a pointer of the kind %s rests nowhere, so nothing comes under it",
+  async (kind) => {
+    const { other, under, tick, click } = twoButtons(kind);
+    under.button = other;
+    await tick();
+    expect(click(other)).toEqual([true, true]);
+  },
+);
 
 test("a button is held back for half a second, at the very place where the mouse rests", async () => {
   const { mine, other, under, tick, click } = twoButtons();

@@ -45,9 +45,10 @@ test("times are told in one unit; those of a clock that was set back are none", 
 });
 
 test("an address of IPv6 stands in brackets", () => {
-  expect([linkTo("10.0.0.1", 80), linkTo("fd00::1", 80)]).toEqual([
+  expect([linkTo("10.0.0.1", 80), linkTo("fd00::1", 80), linkTo("fd00:1:2:3:4:5:6:7", 81)]).toEqual([
     "http://10.0.0.1:80",
     "http://[fd00::1]:80",
+    "http://[fd00:1:2:3:4:5:6:7]:81",
   ]);
 });
 
@@ -155,6 +156,8 @@ test.each([
   ["error.expected.jsboolean", "true or false is expected"],
   ["error.expected.jsarray", "a list is expected"],
   ["error.expected.jsobject", "a map is expected"],
+  ["error.unknown.option: a", "this option is not known, or its value does not fit: a"],
+  ["error.constraint.size: 2 or 3", "a constraint is a list of 2 or 3"],
   ["got error.path.missing", "got error.path.missing"],
 ])("%s is told as: %s", (code, words) => expect(inPlainWords(code)).toBe(words));
 

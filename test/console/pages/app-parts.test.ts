@@ -4,6 +4,7 @@ import { h } from "preact";
 import { describe, expect, test, vi } from "vitest";
 import { AppPage } from "../../../src/console/ui/app-page.tsx";
 import { AppsPage } from "../../../src/console/ui/apps-page.tsx";
+import { Configuration } from "../../../src/console/ui/configuration.tsx";
 import { Deployments, LastFailed } from "../../../src/console/ui/deployments.tsx";
 import { History } from "../../../src/console/ui/history.tsx";
 import { Instances } from "../../../src/console/ui/instances.tsx";
@@ -99,6 +100,14 @@ describe("an instance", () => {
       {},
       "wait: not healthy yet",
       ["a check passed 2 s ago"],
+    ],
+    [
+      "fails the second check of two",
+      [http, command],
+      [good, ill],
+      {},
+      "bad: unhealthy",
+      ["/up passed 2 s ago", "COMMAND failed 1 s ago: timeout"],
     ],
     ["is from before its app had a check", [http], [], old, "good: running", []],
     ["passes a check of before", [http], [good], old, "good: healthy", ["a check passed 2 s ago"]],
@@ -227,6 +236,13 @@ describe("why an app lacks instances", () => {
   test.each<[string, Partial<App>, QueueEntry | undefined, string[]]>([
     ["nothing", {}, undefined, []],
     ["what it waits for", { waitsFor }, undefined, ["It waits: 1 CPU short."]],
+    ["all that it waits for", { waitsFor: ["a", "b"] }, undefined, ["It waits: a; b."]],
+    [
+      "all that it waits for in the queue",
+      { waitsFor: ["a", "b"] },
+      entry(true),
+      ["1 instance to start since 5 s: a; b. "],
+    ],
     ["its failure", { lastTaskFailure }, undefined, [told]],
     [
       "its place in the queue",
@@ -272,6 +288,24 @@ describe("why an app lacks instances", () => {
     expect(pageText()).toContain("on slave3: no a.out.");
   });
 
+  test("while it is put off names no offers, reads stderr, and has its own Marathon try now", async () => {
+    const lastUnusedOffers = [{ offer: { hostname: "s1", agentId: "S1", resources: [] }, reason: [] }];
+    const { reads, changes } = await show(
+      h(Why, {
+        app: app("/web", { lastTaskFailure }),
+        entry: { ...entry(false), lastUnusedOffers },
+        framework: "F1",
+        marathon: "/m",
+      }),
+    );
+    await clickOn("Try now");
+    expect([all("table, pre"), reads, changes]).toEqual([
+      [],
+      [expect.stringContaining("%2FF1%2Fexecutors%2Fweb.0%2Fruns%2Flatest%2Fstderr&")],
+      ["DELETE /m/v2/queue/web/delay"],
+    ]);
+  });
+
   test("shows what the newest failure wrote, even if the one before is read later", async () => {
     const late = Promise.withResolvers();
     const read = logsOf({ "web.0": () => late.promise, "web.1": "new\n" });
@@ -283,6 +317,7 @@ describe("why an app lacks instances", () => {
 
   test.each([
     ["1\n2\n3\n4\n", ["1\n2\n3\n4"]],
+    ["  at a\n", ["  at a"]],
     ["0\n1\n2\n3\n4\n", ["1 line before", "0", "1\n2\n3\n4"]],
   ])("folds all but four lines of %j", async (text, shown) => {
     await show(h(LastWords, { text }));
@@ -321,6 +356,14 @@ describe("deployments", () => {
 });
 
 describe("the history of an app", () => {
+  test.each([
+    ["/slow", never, "…"],
+    ["/a?b", new Refusal(503, { message: "No leader" }), "No leader"],
+  ])("%s that is not read says why", async (id, answer, said) => {
+    await show(h(History, { id, marathon: "" }), { [`/v2/history${id.replace("?", "%3F")}`]: answer });
+    expect(pageText()).toBe(said);
+  });
+
   test("says when nothing has happened, and keeps its rows when a new one comes on top", async () => {
     const history: object[] = [];
     await show(h(History, { id: "/web", marathon: "" }), { "/v2/history/web": { history } });
@@ -336,6 +379,11 @@ describe("the history of an app", () => {
   });
 });
 
+test("a configuration is as old as the app's version, which scaling makes too", async () => {
+  await show(h(Configuration, { app: app("/web", { version: ago(5) }) }));
+  expect(texts("time")).toEqual(["5 s"]);
+});
+
 describe("the page of an app", () => {
   const page = (at: string) => h(AppPage, { route: routeOf(`#/app${at}`), marathon: "" });
 
@@ -345,6 +393,14 @@ describe("the page of an app", () => {
       ["#/apps", "#/apps?search=%2Fa%2F", "#/apps?search=%2Fa%2Fb%2F"],
       ["There is no app /a/b/c."],
       "#/here",
+    ]);
+  });
+
+  test("asks for no other app or group than its address names", async () => {
+    const { reads } = await show(page("/a%3Fb"));
+    expect(reads.filter((path) => /apps|groups/.test(path))).toEqual([
+      "/v2/apps/a%3Fb?embed=app.waitsFor",
+      "/v2/groups/a%3Fb?embed=group.groups",
     ]);
   });
 

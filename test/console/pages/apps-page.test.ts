@@ -238,6 +238,28 @@ describe("every page", () => {
     },
   );
 
+  test("of one app takes nothing along to another's, and on a master a new one goes to its Marathon", async () => {
+    const two = {
+      "/ui/marathon/v2/apps/a": { app: app("/a") },
+      "/ui/marathon/v2/apps/b": { app: app("/b") },
+    };
+    const { changes } = await visit({ server: "master", at: "#/app/b", answers: two });
+    await finds("Instances");
+    await act(() => replaceRoute("#/app/a"));
+    await fill("Instances", "5");
+    const scrolled = vi.spyOn(globalThis, "scrollTo");
+    onTestFinished(() => scrolled.mockRestore());
+    await act(() => replaceRoute("#/app/b"));
+    expect([((await finds("Instances")) as HTMLInputElement).value, scrolled.mock.calls]).toEqual([
+      "1",
+      [[0, 0]],
+    ]);
+    await act(() => replaceRoute("#/new"));
+    await click("Create");
+    await once(() => expect(location.hash).toBe("#/app/hello"));
+    expect(changes).toEqual([expect.stringMatching(/^POST \/ui\/marathon\/v2\/apps /)]);
+  });
+
   test("holds back a click on a button that has just come under the mouse", async () => {
     await visit({ at: "#/apps", answers });
     const button = await finds("shop");

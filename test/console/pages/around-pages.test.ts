@@ -7,7 +7,7 @@ import { call, RequestRefused } from "../../../src/console/ui/call.ts";
 import { useHostLinks } from "../../../src/console/ui/hosts.ts";
 import { readAgain, useLive } from "../../../src/console/ui/live.ts";
 import { type Shell, useShell } from "../../../src/console/ui/shell.tsx";
-import { useFocusOnArrival, useScrolling } from "../../../src/console/ui/use-route.ts";
+import { replaceRoute, useFocusOnArrival, useScrolling } from "../../../src/console/ui/use-route.ts";
 import { all, clickOn, doing, draw, never, pass, show, texts } from "./show.ts";
 import { answerWith, pageText, Refusal } from "./visit.ts";
 
@@ -49,6 +49,15 @@ describe("what a page shows", () => {
     const Nothing = () => JSON.stringify(useLive(undefined));
     await show(h(Nothing, null));
     expect(pageText()).toBe("{}");
+  });
+
+  test("is read a tenth as often while nobody sees it, and so is what tasks take", async () => {
+    const Taken = () => useActualUsage(["S1"]).size;
+    const { reads } = await show(null);
+    vi.spyOn(document, "hidden", "get").mockReturnValue(true);
+    await draw([h(Read, { path: "/unseen" }), h(Taken, null)]);
+    await pass(19_999);
+    expect(reads).toHaveLength(2);
   });
 
   test("is never what another path said", async () => {
@@ -158,6 +167,34 @@ test("the CPUs that a task takes are known from the second look on, and nobody i
   expect(reads).toEqual([path, path]);
 });
 
+test("what a task takes is counted since the look before, in whatever order agents are named, until its agent fails", async () => {
+  const Taken = ({ agents }: { agents: string[] }) => String(useActualUsage(agents).get("a")?.cpus);
+  const worked = [0, 5, 15];
+  const measure = () => {
+    const statistics = {
+      timestamp: Date.now() / 1000,
+      cpus_user_time_secs: worked.shift(),
+      mem_rss_bytes: 1,
+    };
+    return statistics.cpus_user_time_secs === undefined ? undefined : [{ executor_id: "a", statistics }];
+  };
+  const agents = ["S/1", "S2"];
+  await show(h(Taken, { agents }), { "/ui/mesos/agents/S%2F1/monitor/statistics": measure });
+  await draw(h(Taken, { agents: agents.toReversed() }));
+  for (const cpus of ["1", "2", "undefined"]) {
+    await pass(5_000);
+    expect(pageText()).toBe(cpus);
+  }
+});
+
+test("what is typed into a search makes no step in the browser's history", async () => {
+  await show(null);
+  const pushed = vi.spyOn(history, "pushState");
+  const { length } = history;
+  replaceRoute("#/here?search=a");
+  expect([location.hash, history.length, pushed.mock.calls]).toEqual(["#/here?search=a", length, []]);
+});
+
 describe("the shell", () => {
   async function shellWith(answers = {}) {
     const got: Shell[] = [];
@@ -233,6 +270,12 @@ describe("the shell", () => {
     await draw(null);
     await clickOn("End that deployment and do it");
     expect(changes).toEqual(["PUT /v2/apps/a?force=false", "PUT /v2/apps/a?force=true"]);
+  });
+
+  test("shows all warnings of all that was done", async () => {
+    const { shell } = await shellWith();
+    await doing(() => shell.act(async (_force, warn) => [warn(["a", "b"]), warn(["c"])]));
+    expect(texts("#problem p").slice(1)).toEqual(["a", "b", "c"]);
   });
 
   test("calls a change unconfirmed after three seconds", async () => {

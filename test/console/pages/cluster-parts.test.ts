@@ -63,12 +63,22 @@ describe("the cluster", () => {
     );
   });
 
+  test.each([
+    [never, "…"],
+    [new Refusal(503, { message: "No leader" }), "No leader"],
+    [{ roles: [] }, "None."],
+  ])("whose roles are %j says: %s", async (roles, said) => {
+    await showCluster("roles", {}, { "/ui/mesos/roles": roles });
+    expect(texts(".empty, table")).toEqual([said]);
+  });
+
   test("sets the numbers of its roles as numbers", async () => {
-    const roles = [{ name: "*", weight: 1, frameworks: [], resources: { cpus: 0, mem: 0, disk: 0 } }];
+    const roles = [{ name: "*", weight: 1 / 3, frameworks: [], resources: { cpus: 0, mem: 0, disk: 0 } }];
     await showCluster("roles", {}, { "/ui/mesos/roles": { roles } });
     expect(columnsOf("Roles").join(" ")).toBe(
       "Role Frameworks Weight.number CPUs.number Memory.number Disk.number",
     );
+    expect(rowsOf("Roles")).toEqual([["*", "", "0.333", "0", "0 MB", "0 MB"]]);
   });
 
   test("has a map that counts each agent's tasks, and that the Tab key passes by", async () => {
@@ -80,6 +90,22 @@ describe("the cluster", () => {
       "slave-S1, active: 0 of 4 CPUs, 0 MB of 4 GB, 2 tasks",
       "-1",
     ]);
+  });
+
+  test("has a map on which each agent has the colour of its state, whatever its disk holds", async () => {
+    const kinds = [
+      { active: false },
+      { deactivated: true },
+      { used_resources: { cpus: 0, mem: 0, disk: 9_000 } },
+    ];
+    const agents = Array.from({ length: 8 }, (_, index) => agent(`S${index}`, kinds[index]));
+    await show(h(AgentMap, { agents, found: new Set(agents), tasks: new Map() }));
+    expect(
+      all(".map a")
+        .map(({ className }) => className)
+        .slice(0, 3),
+    ).toEqual(["bad", "wait", "good"]);
+    expect(all(".map i")[2]?.style.height).toBe("0%");
   });
 
   test("counts a task's time from its newest state", async () => {
@@ -144,6 +170,12 @@ describe("an agent", () => {
     expect(texts("button")).toEqual(buttons);
   });
 
+  test("whose id is from the address stays within the path of an order", async () => {
+    const { changes } = await show(orders("../S?"), { "/ui/mesos/slaves": { slaves: [agent("S1")] } });
+    for (const name of ["Mark gone", "Mark it gone"]) await clickOn(name);
+    expect(changes).toEqual(["POST /ui/mesos/agents/..%2FS%3F/gone"]);
+  });
+
   test("is drained only after a yes, and Marathon is not told to move nothing", async () => {
     const answers = { "/ui/mesos/slaves": { slaves: [agent("S1")] }, "/v2/tasks": { tasks: [] } };
     const { changes } = await show(orders("S1"), answers);
@@ -186,8 +218,8 @@ describe("a search", () => {
   test.each([
     ["agents", ["one", "s1", "active", "first"], "One"],
     ["tasks", ["a.1", "first", "alpha", "one"], "a.1"],
-    ["frameworks", ["alpha", "f1"], "Alpha"],
-    ["roles", ["gold"], "Gold"],
+    ["frameworks", ["alpha", "lph", "f1"], "Alpha"],
+    ["roles", ["gold", "go", "ol", "ld"], "Gold"],
   ])("among %s for each of %j finds %s alone", async (tab, words, found) => {
     const resources = { cpus: 0, mem: 0, disk: 0 };
     await showCluster(tab, state, {
@@ -252,6 +284,23 @@ test("the map begins with eight agents, and each bar leads to its agent", async 
     "#/agent/S0",
     "slave-S0, active: 0.25 of 0.5 CPUs, 1 MB of 8 MB, 0 tasks",
     "50%",
+  ]);
+});
+
+test("a master is known on ZooKeeper's host by its address too, and who stops answering is not shown as before", async () => {
+  const answers: Record<string, unknown> = {
+    "/ui/mesos/masters": { masters: [{ hostname: "m1", host: "10.0.0.1", port: 5050, leads: true }] },
+    "/n/v2/leader": { leader: "m1:8080" },
+    "/ui/mesos/zookeeper": { servers: [{ server: "10.0.0.1:2181" }, { server: "10.0.0.2:2181" }] },
+  };
+  await show(h(MastersTab, { marathon: "/n" }), answers);
+  expect(rowsOf("Masters").map(([name]) => name)).toEqual(["m1", "10.0.0.2"]);
+  for (const path of Object.keys(answers)) answers[path] = new Refusal(503, { message: path });
+  await pass(5_000);
+  expect([texts("[role=alert], .empty"), rowsOf("Marathons"), rowsOf("ZooKeeper")]).toEqual([
+    ["/ui/mesos/masters", "/n/v2/leader"],
+    [],
+    [],
   ]);
 });
 

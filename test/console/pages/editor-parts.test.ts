@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { AppForm } from "../../../src/console/ui/app-form.tsx";
 import type { Violation } from "../../../src/console/ui/call.ts";
 import type { JsonObject } from "../../../src/console/ui/definition.ts";
-import { keepDraft, keptDraft } from "../../../src/console/ui/drafts.ts";
+import { forgetDraft, keepDraft, keptDraft } from "../../../src/console/ui/drafts.ts";
 import { EditAppPage, NewAppPage } from "../../../src/console/ui/editor.tsx";
 import { routeOf } from "../../../src/console/ui/route.ts";
 import { all, clickOn, doing, draw, never, pass, show, texts, write } from "./show.ts";
@@ -365,11 +365,29 @@ describe("the JSON", () => {
     ["Tab", {}, false, '{"cmd": ""', 0],
     ["Tab", { shiftKey: true }, true, '{"cm', 1],
     ["d", {}, true, '{"cm', 1],
+    ["ArrowUp", {}, true, '{"cm', 0],
     ["ArrowLeft", {}, true, '{"cm', 0],
   ])("takes the key %s with %j behind half a word", async (key, more, goesOn, text, offered) => {
     const { area } = await json('{"cm');
     await doing(() => expect(press(key, more)).toBe(goesOn));
     expect([area.value, all(".hints button").length]).toEqual([text, offered]);
+  });
+
+  test.each<[string, (area: HTMLElement) => Promise<void>, string]>([
+    ["Tab takes the first", () => doing(() => press("Tab")), '{"cmd": ""}'],
+    ["a click takes its own", () => clickOn("cpus"), '{"cpus": }'],
+    [
+      "a click into the text takes none",
+      (area) => doing(() => area.dispatchEvent(new Event("pointerdown"))),
+      '{"c}',
+    ],
+  ])("of several words for the middle of a text, %s", async (_what, choose, text) => {
+    const { area } = await json('{"c}');
+    area.setSelectionRange(3, 3);
+    await doing(() => area.dispatchEvent(new Event("input")));
+    expect(texts(".hints button")).toEqual(["cmd", "cpus", "container", "constraints"]);
+    await choose(area);
+    expect([area.value, texts(".hints button")]).toEqual([text, []]);
   });
 
   test("is completed by a click too, and one writes on between the quotes; else Tab leaves it", async () => {
@@ -423,6 +441,17 @@ describe("the JSON", () => {
       "/hello",
     ]);
   });
+});
+
+test("each app has a draft of its own, which ends with the browser's window", async () => {
+  await show(null);
+  for (const name of ["/a", "/b"]) keepDraft(name, { text: name, begun: "b", version: "v", at: 1 });
+  forgetDraft("/a");
+  expect([keptDraft("/a"), keptDraft("/b"), sessionStorage.length]).toEqual([
+    undefined,
+    { text: "/b", begun: "b", version: "v", at: 1 },
+    1,
+  ]);
 });
 
 describe("saving", () => {

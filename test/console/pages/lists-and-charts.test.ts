@@ -79,9 +79,18 @@ test.each<[string, KeyboardEventInit, string]>([
   expect(isListed ? "list" : document.activeElement?.id || "nothing").toBe(opened);
 });
 
-test("who types may type a slash and a question mark", async () => {
-  await show([h(Keys, null), h("textarea", null)]);
-  all("textarea")[0]?.focus();
+test("rows that begin with a button, as groups do, are entered and walked too", async () => {
+  const children = (id: string) => h("td", null, h("button", { id }));
+  await show([
+    h(Keys, null),
+    h(VirtualRows<string>, { label: "l", columns: [], rows: ["a", "b"], keyOf: String, children }),
+  ]);
+  for (const id of ["a", "b"]) expect([press("ArrowDown"), document.activeElement?.id]).toEqual([false, id]);
+});
+
+test.each(["textarea", "input"])("who types in a %s may type a slash and a question mark", async (field) => {
+  await show([h(Keys, null), h(field, null)]);
+  all(field)[0]?.focus();
   expect([press("/"), press("?"), document.querySelector("dialog")?.open]).toEqual([true, true, false]);
 });
 

@@ -81,6 +81,7 @@ describe("a merged log", () => {
     ["a line waits for its end", ["1\n2", "1\n23\n4"], ["a  1\n", "a  23\n"]],
     ["but only until nothing more comes", ["1", "1", "1", "12\n"], ["", "a  1\n", "", "a  2\n"]],
     ["a bar of progress is shown at once", ["1\n10%\r20%"], ["a  1\na  10%\r20%\n"]],
+    ["half the end of a line is no bar of progress", ["1\r", "1\r\n"], ["", "a  1\r\n"]],
     ["empty lines are kept", ["\n\n", "\n\n\n10%\r20%"], ["a  \na  \n", "a  \na  10%\r20%\n"]],
     ["an empty file has no lines", ["", "", "1\n"], ["", "", "a  1\n"]],
     ["a file that is begun anew says so, and ends no line of before", ["1\nhalf", "x\n"], ["a  1\n", gap]],
@@ -231,6 +232,13 @@ describe("the log of an app", () => {
     expect(shown()).toBe(said);
   });
 
+  test("is of the instance that failed last while the next has not started", async () => {
+    const tasks = [instance("b", { startedAt: undefined })];
+    const failing = { ...app("/web", { tasks }), lastTaskFailure: { taskId: "a", slaveId: "S1" } };
+    await show(view([], { app: failing }), agentWith({ a: "bye\n" }));
+    expect(shown()).toBe("a  bye\n");
+  });
+
   test("is loading from the first moment", async () => {
     await show(view([instance("a")]), agentWith({ a: never }));
     expect(shown()).toBe("Loading…");
@@ -343,6 +351,12 @@ test("the page keeps 64 pieces of one instance's log, the newest", async () => {
   expect([all(".log pre span").length, all<HTMLButtonElement>(".log button")[0]?.disabled]).toEqual([
     64,
     false,
+  ]);
+  // What is earlier takes the place of the newest.
+  await clickOn("Earlier");
+  expect([all(".log pre span").length, all<HTMLButtonElement>(".log button")[0]?.disabled]).toEqual([
+    64,
+    true,
   ]);
 });
 
