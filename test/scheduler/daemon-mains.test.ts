@@ -186,6 +186,31 @@ test("masters and agents are told who leads until they leave, and a master knows
   expect(stops).toHaveBeenCalledTimes(2);
 });
 
+test("an agent that finds no master says where it looked; a master, which is about to stand, does not", async () => {
+  const where = { client: played.client, path: "/empty", log: vi.fn() };
+  played.put("/empty/registry", "");
+  const watcher = { elected: vi.fn(), deposed: vi.fn(), leaderChanged: vi.fn() };
+  const standing = zookeeperElectorate(where).stand(info("A"), watcher);
+  const unwatch = zookeeperLeaders(where).watch(vi.fn());
+  await turn();
+  await Promise.all([standing.withdraw(), unwatch()]);
+  expect(where.log.mock.calls).toEqual([
+    [expect.stringMatching(/^no Mesos master leads at \/empty .*--master/)],
+  ]);
+});
+
+test("a master may lead only while its election says so", async () => {
+  const watcher = { elected: vi.fn(), deposed: vi.fn(), leaderChanged: vi.fn() };
+  const standing = zookeeperElectorate({ client: played.client, path: "/", log: vi.fn() }).stand(
+    info("A"),
+    watcher,
+  );
+  const isLeader = vi.fn().mockReturnValueOnce(true).mockReturnValueOnce(false);
+  Object.assign(vi.mocked(LeaderElection).mock.instances.at(-1) ?? {}, { isLeader });
+  expect([standing.mayLead(), standing.mayLead()]).toEqual([true, false]);
+  await standing.withdraw();
+});
+
 test("the contenders are told in the order in which they came", async () => {
   for (const number of [2, 1])
     played.put(`/own/json.info_000000000${number}`, encodeMasterInfo(info(`M${number}`)), {

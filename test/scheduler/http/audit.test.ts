@@ -27,6 +27,7 @@ test("whoever is refused by the thousand, and however, pushes out nothing that o
 test.each([
   ["Basic d3Jvbmc=", 401, 1],
   ["Basic cmlnaHQ=", 200, 0],
+  ["Basic cmlnaHQ=", 403, 0],
   [undefined, 401, 0],
 ])("of a reader who shows %s and gets %d there are %d lines", (shown, status, lines) => {
   const log: string[] = [];
@@ -34,6 +35,42 @@ test.each([
   new AuditLog((line) => log.push(line)).note(Object.assign(asked(), { method: "GET", header }), { status });
   expect(log).toHaveLength(lines);
   expect(log.join()).not.toContain("Basic");
+});
+
+test("a line tells all that is known of a change, and its path as it was sent", () => {
+  const log: string[] = [];
+  const noted = { about: ["/a", "/b"], dryRun: true, passedTo: "m2:8080" };
+  const header = (name: string) => (name === "x-forwarded-for" ? "10.0.0.9" : undefined);
+  const request = Object.assign(asked("ann"), {
+    noted,
+    header,
+    path: "/v2//a%20b",
+    remoteAddress: "10.0.0.1",
+  });
+  new AuditLog((line) => log.push(line)).note(request, { status: 302, call: "FORGET_IT" });
+  expect(log.map((line) => JSON.parse(line.slice("audit ".length)))).toEqual([
+    {
+      time: expect.stringMatching(/T.*Z$/),
+      user: "ann",
+      address: "10.0.0.1",
+      forwardedFor: "10.0.0.9",
+      method: "POST",
+      path: "/v2//a%20b",
+      call: "FORGET_IT",
+      about: "/a /b",
+      dryRun: true,
+      status: 302,
+      passedTo: "m2:8080",
+    },
+  ]);
+});
+
+test("only methods that change are noted", () => {
+  const log: string[] = [];
+  const audit = new AuditLog((line) => log.push(line));
+  for (const method of ["GET", "HEAD", "OPTIONS", "PUT", "PATCH", "DELETE"])
+    audit.note(Object.assign(asked(), { method }), { status: 200 });
+  expect(log.map((line) => /"method":"(\w+)"/.exec(line)?.[1])).toEqual(["PUT", "PATCH", "DELETE"]);
 });
 
 test("a call that is only sent to the leader is no change", () => {

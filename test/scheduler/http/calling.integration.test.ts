@@ -2,14 +2,14 @@
 
 import { lookup } from "node:dns";
 import { getEventListeners, once } from "node:events";
-import { get, IncomingMessage } from "node:http";
+import { Agent, get, IncomingMessage } from "node:http";
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { hostAddresses } from "../../../src/scheduler/host-addresses.ts";
 import type { TlsPeers } from "../../../src/scheduler/host-tls.ts";
-import { isReset, openCall, requestBytes } from "../../../src/scheduler/http/http-client.ts";
+import { HttpCallError, isReset, openCall, requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { createServer } from "../../../src/scheduler/http/http-server.ts";
 import { openEventStream, openRecordStream } from "../../../src/scheduler/http/open-stream.ts";
 import { probe, probeOver, soonMs } from "../../../src/scheduler/http/probe.ts";
@@ -111,6 +111,54 @@ describe("a call", () => {
     ]);
     const lines = ["POST / HTTP/1.1", "Accept: application/json", "Own: a", "sec-fetch-site: none"];
     expect([linesOf(said), json]).toEqual([expect.arrayContaining(lines), read]);
+  });
+
+  test.each([
+    ["application/json", '"é"', "é"],
+    ["text/plain", " é\n", " é\n"],
+    ["application/json", "", undefined],
+  ])(
+    "in JSON may send null under a type of its own, and hears status and headers with %s %j",
+    async (type, body, json) => {
+      const { url, asked, answers } = await peer();
+      answers(
+        `HTTP/1.1 409 No\r\nContent-Type: ${type}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
+      );
+      const headers = { Accept: "a/b", "Content-Type": "c/d" };
+      const [{ said }, answer] = await Promise.all([asked(), requestJson({ url, json: null, headers })]);
+      expect(linesOf(said)).toEqual(expect.arrayContaining(["Accept: a/b", "Content-Type: c/d", "null"]));
+      expect(answer).toEqual({
+        status: 409,
+        headers: expect.objectContaining({ "content-type": type }),
+        json,
+      });
+    },
+  );
+
+  test("goes by the agent that it is given, and decodes the user of its address", async () => {
+    const { port, asked, answers } = await peer();
+    answers(ok);
+    withoutNameServer();
+    const agent = Object.assign(new Agent(), { createConnection: () => connect(port, "127.0.0.1") });
+    const [{ said }] = await Promise.all([
+      asked(),
+      requestBytes({ url: "http://a%40b:c@far.invalid/", agent }),
+    ]);
+    expect(said).toContain(`Basic ${btoa("a@b:c")}`);
+  });
+
+  test("that fails keeps its cause, and tells its reason without a password", () => {
+    const error = new HttpCallError({
+      url: "http://h/",
+      message: "by http://ann:pw@p",
+      sent: false,
+      cause: "c",
+    });
+    expect([error.message, error.reason, error.cause]).toEqual([
+      "http://h/: by http://…@p",
+      "by http://…@p",
+      "c",
+    ]);
   });
 
   test("keeps its connection for the next, and leaves neither a timer nor a listener", async () => {
@@ -229,6 +277,21 @@ describe("a stream", () => {
       headers: { location: "//m2" },
       body: "ask m2",
     });
+  });
+
+  test("that is refused is told in UTF-8, without the password of its address", async () => {
+    const { url, answers } = await peer();
+    answers("HTTP/1.1 401 No\r\nContent-Length: 3\r\n\r\né\n");
+    expect(await failure(openRecordStream({ url: url.replace("//", "//ann:pw@"), onRecord }))).toMatchObject({
+      message: `${url.replace("//", "//…@")}: answered 401 é`,
+      body: "é\n",
+    });
+  });
+
+  test("is refused by any status but 200", async () => {
+    const { url, answers } = await peer();
+    answers("HTTP/1.1 202 Taken\r\nContent-Length: 0\r\n\r\n");
+    expect(await failure(openRecordStream({ url, onRecord }))).toMatchObject({ status: 202 });
   });
 
   test("of events asks for those, with its caller's headers; 200 characters of a refusal are told", async () => {
@@ -557,6 +620,7 @@ describe("a probe", () => {
 
   test.each([
     ["::1", "[::1]:80"],
+    ["fd00:1:2:3:4:5:6:7", "[fd00:1:2:3:4:5:6:7]:80"],
     ["web", "web:80"],
   ])("over a given connection names %s as %s, and waits for an answer in pieces", async (host, named) => {
     const { port, asked } = await peer();

@@ -27,7 +27,8 @@ test("beyond the limit the oldest are broken off, as many as needed, and never t
   const holder = (name: string) =>
     Object.assign(new EventEmitter(), { destroy: () => cut.push(name) }) as unknown as ServerResponse;
   const [done, a, b, c] = [holder("done"), holder("a"), holder("b"), holder("c")];
-  held.add(done, 90);
+  held.add(done, 50);
+  held.add(done, 40);
   held.release(done);
   done.emit("close");
   const after = (response: ServerResponse, bytes: number) => {

@@ -1,8 +1,11 @@
 /** Who is let in while a cluster changes over to certificates: many daemons still speak plain text then. */
-import { expect, test } from "vitest";
+
+import { TLSSocket } from "node:tls";
+import { describe, expect, test, vi } from "vitest";
 import type { HostTls } from "../../../src/scheduler/host-tls.ts";
+import { AuditLog } from "../../../src/scheduler/http/audit.ts";
 import type { HttpError } from "../../../src/scheduler/http/http-error.ts";
-import { forPersonHeader, identify } from "../../../src/scheduler/http/identify.ts";
+import { identify } from "../../../src/scheduler/http/identify.ts";
 import { Passwords } from "../../../src/scheduler/http/passwords.ts";
 import type { HttpRequest } from "../../../src/scheduler/http/request.ts";
 
@@ -59,7 +62,48 @@ test("what is routine between daemons needs a password where it comes in plain t
   await expect(identify(plain(), { tls: over })).rejects.toThrow("Plain text is not taken");
 });
 
+describe("who shows a certificate", () => {
+  function shown(role: string, subjectAltName: string, authorizationError?: string): HttpRequest {
+    const socket = Object.assign(Object.create(TLSSocket.prototype), {
+      authorized: authorizationError === undefined,
+      authorizationError,
+      getPeerX509Certificate: () => ({ subject: `CN=${role}`, subjectAltName }),
+    });
+    return Object.assign(plain(), { socket, noted: {} });
+  }
+  const host = { takesPlainText: true, holder: { role: "slave", names: ["s1", "a"] } } as unknown as HostTls;
+  const doors = { tls: { host, slavesMay: ["POST /", "POST /xy"] } };
+
+  test.each([
+    ["master", "DNS:m1", "CERT_NOT_YET_VALID", "look at the clocks"],
+    ["slave", "DNS:s1, DNS:b", undefined, "A slave may not ask for this: POST /x"],
+    ["slave", "DNS:s1", undefined, "A slave may not ask for this: POST /x"],
+  ])("of a %s with %s (%s) is refused", async (role, names, fault, words) => {
+    await expect(identify(shown(role, names, fault), doors)).rejects.toMatchObject({
+      status: 403,
+      message: expect.stringContaining(words),
+    });
+  });
+
+  test("needs no password, and is asked for the one that he brings unless it is routine", async () => {
+    const check = vi.fn(async () => undefined);
+    const passwords = { areThere: true, isForPlainText: true, check } as unknown as Passwords;
+    const looks: number[] = [];
+    for (const isRoutine of [true, false]) {
+      await identify(shown("master", "DNS:m1"), { ...doors, passwords, isRoutine: () => isRoutine });
+      looks.push(check.mock.calls.length);
+    }
+    expect(looks).toEqual([0, 1]);
+  });
+
+  test("is noted by his first name", () => {
+    const log = vi.fn();
+    new AuditLog(log).note(shown("master", "DNS:m1, DNS:other"), { status: 200 });
+    expect(log).toHaveBeenCalledWith(expect.stringContaining('"host":"m1"'));
+  });
+});
+
 test("what was passed on for a person is refused without his password, whoever brings it", async () => {
-  const header = (name: string) => (name === forPersonHeader ? "true" : undefined);
+  const header = (name: string) => (name === "x-provision-for-person" ? "true" : undefined);
   await expect(identify(Object.assign(plain(), { header }), { tls })).rejects.toMatchObject({ status: 401 });
 });

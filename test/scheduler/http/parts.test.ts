@@ -6,7 +6,8 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { hostAddresses } from "../../../src/scheduler/host-addresses.ts";
 import type { TlsPeers } from "../../../src/scheduler/host-tls.ts";
 import { corsHeaders } from "../../../src/scheduler/http/cors-headers.ts";
-import { findRoute } from "../../../src/scheduler/http/find-route.ts";
+import { findRoute, longestKnown } from "../../../src/scheduler/http/find-route.ts";
+import { HttpError } from "../../../src/scheduler/http/http-error.ts";
 import { JsonList, JsonText } from "../../../src/scheduler/http/json-text.ts";
 import { asScript, callbackOf } from "../../../src/scheduler/http/jsonp.ts";
 import { originOf as originOfPort } from "../../../src/scheduler/http/origin.ts";
@@ -18,12 +19,20 @@ import {
   refuseUnknownHost,
 } from "../../../src/scheduler/http/page-policy.ts";
 import { prometheusText } from "../../../src/scheduler/http/prometheus-text.ts";
+import { timesThrough } from "../../../src/scheduler/http/proxy-request.ts";
 import { Query } from "../../../src/scheduler/http/query.ts";
 import { reachableAs, reachableHosts } from "../../../src/scheduler/http/reachable-hosts.ts";
 import { readAnswer } from "../../../src/scheduler/http/read-answer.ts";
 import { RecordDecoder } from "../../../src/scheduler/http/record-io.ts";
 import { HttpRequest } from "../../../src/scheduler/http/request.ts";
-import { compilePattern } from "../../../src/scheduler/http/route-pattern.ts";
+import {
+  emptyResponse,
+  jsonResponse,
+  redirectResponse,
+  streamResponse,
+  textResponse,
+} from "../../../src/scheduler/http/response.ts";
+import { compilePattern, splitPath } from "../../../src/scheduler/http/route-pattern.ts";
 import { type Outgoing, sendResponse } from "../../../src/scheduler/http/send-response.ts";
 import { StreamBacklog } from "../../../src/scheduler/http/stream-backlog.ts";
 
@@ -62,11 +71,59 @@ describe("a request", () => {
     expect(requestWith({ accept }).accepts("application/json")).toBe(wanted);
   });
 
+  test("has its caller's port, its letters in UTF-8, and no query where it has no question mark", async () => {
+    const socket = { remoteAddress: "fd00::ffff:1", remotePort: 7, localPort: 8, bytesRead: 0 };
+    const incoming = Object.assign(Readable.from([Buffer.from("é€")]), {
+      url: "/a%20b",
+      headers: {},
+      socket,
+    });
+    const onBytes = vi.fn();
+    const first = new HttpRequest(incoming as unknown as IncomingMessage, 5, onBytes);
+    const request = first.with({ id: "x" });
+    request.noted.dryRun = true;
+    expect(request).toMatchObject({
+      path: "/a%20b",
+      search: "",
+      remoteAddress: "fd00::ffff:1",
+      remotePort: 7,
+    });
+    expect([await request.text(), onBytes.mock.calls, first.noted]).toEqual(["é€", [[5]], { dryRun: true }]);
+  });
+
+  test("has come through a daemon as often as its way names just that one", () => {
+    const request = requestWith({ via: "1.1 m:80, 1.1 m:8080,1.1 m:80, 1.1 am:80" });
+    expect(["m:80", "m:8080", "m:8"].map((self) => timesThrough(request, "Via", self))).toEqual([2, 1, 0]);
+  });
+
   test("may have a body of just the limit, which is read once for all its copies", async () => {
     const request = requestWith({ "content-length": "4" }, "\ufeff1");
     expect([await request.json(), await request.with({}).text()]).toEqual([1, "1"]);
     await expect(requestWith({ "content-length": "5" }).bytes()).rejects.toMatchObject({ status: 413 });
   });
+});
+
+test("each kind of answer has the status and the headers that it is given", () => {
+  const [headers, stream] = [{ Own: "a" }, vi.fn()];
+  expect([
+    jsonResponse(201, [1], headers),
+    textResponse(400, " a\n", headers),
+    emptyResponse(202, headers),
+    streamResponse(206, headers, stream),
+    redirectResponse(303, "/a b?c"),
+  ]).toEqual([
+    { status: 201, headers, body: { json: [1] } },
+    { status: 400, headers, body: { text: " a\n", type: "text/plain; charset=utf-8" } },
+    { status: 202, headers },
+    { status: 206, headers, body: { stream } },
+    { status: 303, headers: { Location: "/a b?c" } },
+  ]);
+});
+
+test("an error that is an answer keeps all that it is told", () => {
+  const fields = { status: 409, message: "m", details: ["d"], headers: { Own: "a" }, cause: "c" };
+  const { name, status, message, details, headers, cause } = new HttpError(fields);
+  expect([name, { status, message, details, headers, cause }]).toEqual(["HttpError", fields]);
 });
 
 describe("an answer that is sent", () => {
@@ -96,6 +153,7 @@ describe("an answer that is sent", () => {
     [2_048, "gzip;q=0", undefined, "Accept-Encoding"],
     [2_048, "gzip;q=0.", undefined, "Accept-Encoding"],
     [2_048, "gzip;q=0.001;seq=0", "gzip", "Accept-Encoding"],
+    [2_048, "x-gzip, gzip2", undefined, "Accept-Encoding"],
     [2_048, "br", undefined, "Accept-Encoding"],
   ])("of %d bytes to who takes %s is packed by %s", async (bytes, taken, packed, vary) => {
     const { headers } = await sent(text(bytes), taken);
@@ -109,6 +167,17 @@ describe("an answer that is sent", () => {
     });
     const empty = await Promise.all([202, 204, 304].map((status) => sent({ status })));
     expect(empty.map(({ headers }) => headers)).toEqual([{ "Content-Length": 0 }, {}, {}]);
+  });
+
+  test.each([
+    [{ text: "é€", type: "a/b" }, "a/b", 5, "é€"],
+    [{ bytes: Buffer.from("é"), type: "c/d" }, "c/d", 2, "é"],
+    [{ json: ["é\u2028"] }, "application/json", 9, '["é\u2028"]'],
+  ])("is UTF-8, and its length counts bytes (%#)", async (body, type, length, said) => {
+    expect(await sent({ status: 200, body })).toEqual({
+      headers: { "Content-Type": type, "Content-Length": length },
+      body: said,
+    });
   });
 
   test("as a script has no line ends in its texts", async () => {
@@ -145,6 +214,14 @@ describe("an answer that a check reads", () => {
     [`${ok}Content-Length: 2\r\n\r\na`, true, "broke off"],
     [`${early.repeat(11)}${ok}\r\n`, true, "without end"],
   ])("%j (all: %s) is refused", (text, isAll, words) => expect(() => read(text, isAll)).toThrow(words));
+
+  test("has the headers of its last head, each by its whole name", () => {
+    const first = "HTTP/1.1 100\nLocation: /early\n\nHTTP/1.1 199\n\n";
+    const last = "HTTP/1.1 302\nContent-Location: /other\nLocation-Of: /more\nLOCATION:/a b\n\n";
+    expect(read(first + last, false, false)).toEqual({ status: 302, location: "/a b" });
+    expect(read(`${ok}\r\nLocation: /body`, false, false)).toEqual({ status: 200 });
+    expect(read(`${ok}Transfer-Encoding: identity, chunked\r\n\r\n2\r\né\r\n0\r\n`)?.body).toBe("é");
+  });
 
   test("is done with 4,096 characters, or with its head where no body is wanted", () => {
     expect([4_095, 4_096, 5_000].map((size) => read(`${ok}\r\n${"a".repeat(size)}`)?.body?.length)).toEqual([
@@ -194,11 +271,42 @@ test("of streams that are behind the slowest are cut off, until half of the limi
 
 test.each([
   ["http://a", "http://a"],
+  ["http://a.evil", "http://c"],
+  ["http://b", "http://b"],
   ["http://elsewhere", "http://c"],
   [undefined, "http://c"],
 ])("a page of %s hears that %s may read", (origin, allowed) => {
   const headers = corsHeaders(requestWith({ origin }), ["http://a", "http://b", "http://c"]);
   expect(headers["Access-Control-Allow-Origin"]).toBe(allowed);
+});
+
+test("a path is cut at its slashes before it is decoded, once", () => {
+  expect(splitPath("//a%2Fb/%C3%A9+%2541%3F/")).toEqual(["a/b", "é+%41?"]);
+});
+
+test("a longer path is served by the longest beginning that is known, and by the first route that fits", () => {
+  const routes = ["/a", "/a/b", "/:any/b"].map((path) => ({
+    route: { method: "GET", path },
+    pattern: compilePattern(path),
+  }));
+  const known = ["a/b/c/d", "a/b", "a/c/b", "x/y"].map((path) =>
+    longestKnown(routes, path.split("/")).join("/"),
+  );
+  expect(known).toEqual(["a/b", "a/b", "a", "x/y"]);
+  expect(findRoute(routes, "HEAD", ["a", "b"]).route.path).toBe("/a/b");
+});
+
+test("streams that were cut off make room, and one that was closed before it began takes none", () => {
+  const backlog = new StreamBacklog(100);
+  const streams = [200, 51, 50].map((writableLength, at) =>
+    Object.assign(new EventEmitter(), { writableLength, closed: at === 0, destroy: vi.fn() }),
+  );
+  for (const stream of streams) backlog.open(stream as unknown as ServerResponse);
+  const cutAfter = (bytes: number) => {
+    backlog.wrote(bytes);
+    return streams.map(({ destroy }) => destroy.mock.calls.length).join("");
+  };
+  expect([60, 41, 50, 1].map(cutAfter)).toEqual(["000", "010", "010", "020"]);
 });
 
 test("a pattern with two wildcards is a defect", () => {
@@ -212,6 +320,15 @@ test("a number that nobody has explained goes to Prometheus without help", () =>
 test("only JSON is wrapped in a script", () => {
   for (const answer of [{ status: 202 }, { status: 400, body: { text: "no", type: "text/plain" } }])
     expect(asScript(answer, "f")).toEqual(answer);
+});
+
+test("an answer that becomes a script keeps its status and headers, and may be loaded from elsewhere", () => {
+  const headers = { Own: "a", "Cross-Origin-Resource-Policy": "same-origin" };
+  expect(asScript({ status: 404, headers, body: { json: 1 } }, "f")).toEqual({
+    status: 404,
+    headers: { Own: "a", "Cross-Origin-Resource-Policy": "cross-origin" },
+    body: { json: 1, callback: "f" },
+  });
 });
 
 test("a chunk with line ends in it is taken by its length", () => {
@@ -258,6 +375,13 @@ describe("a page", () => {
     ["GET", { referer: "http://evil/" }, true],
     ["POST", { referer: "http://evil/" }, false],
     ["GET", { origin: "http://reader" }, true],
+    ["HEAD", { origin: "http://reader" }, true],
+    ["DELETE", { origin: "http://reader" }, false],
+    ["GET", { origin: "http://reader.evil" }, false],
+    ["POST", { origin: "http://own.evil" }, false],
+    ["POST", { origin: "http://ow" }, false],
+    ["POST", { origin: "http://evil", referer: "http://own/" }, false],
+    ["POST", { referer: "http://own/page" }, true],
     ["POST", { origin: "http://reader" }, false],
     ["POST", { origin: "http://own" }, true],
     ["POST", { origin: "https://own", "sec-fetch-site": "cross-site" }, false],
@@ -380,6 +504,18 @@ test.each([
   }).toThrow(expect.objectContaining({ status: 403, message, details: expect.stringContaining(help) }));
 });
 
+test.each([
+  ["2001:db8:1:2:3:4:5:6", "http://[2001:db8:1:2:3:4:5:6]:80"],
+  ["::ffff:10.0.0.1", "http://[::ffff:10.0.0.1]:80"],
+  ["10.0.0.1", "http://10.0.0.1:80"],
+])("port 80 of %s is dialled as %s", (host, origin) => {
+  expect(originOfPort({ host, port: 80 }, undefined)).toBe(origin);
+});
+
+test("who leaves the name of the host empty, as libprocess does, is answered", () => {
+  expect(() => refuseUnknownHost(requestWith({ host: "" }), {}, false)).not.toThrow();
+});
+
 test("a script's function has a name of up to 128 characters, and only a GET is answered by one", () => {
   const callback = (name: string, method = "GET") => {
     const request = requestWith({ "sec-fetch-site": "none" }, "", method);
@@ -454,6 +590,8 @@ test.each([
   ["s1", false, "10.127.0.5", "10.127.0.5"],
   ["s1", false, "::12", "::12"],
   ["s1", false, "127.0.1.1", "s1"],
+  ["s1", false, "fd00::1", "fd00::1"],
+  ["s1.example", false, "10.0.0.5", "s1.example"],
   ["s1", false, "::1", "s1"],
   ["s1", true, "127.0.1.1", "127.0.1.1"],
   ["s1", true, undefined, "s1"],
@@ -466,6 +604,7 @@ test.each([
 
 test.each([
   ["[fd00::12]:5050", "fd00::12"],
+  ["[fd00:1:2:3:4:5:6:7]:80", "fd00:1:2:3:4:5:6:7"],
   ["[fd00::12]", "fd00::12"],
   ["10.0.0.1", "::ffff:10.0.0.1"],
 ])(

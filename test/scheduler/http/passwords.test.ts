@@ -57,6 +57,7 @@ test.each([
   [" Basic  YTo+Pj4/Pz8= ", { name: "a", password: ">>>???" }],
   ["Bearer a~b~c.~", { name: "a.b.c", password: "~" }],
   ["Basic YX5iOmM=", { name: "a~b", password: "c" }],
+  ["Basic w6k64oKs", { name: "é", password: "€" }],
   ["BasicOnB3", undefined],
   ["not token=ann.secret", undefined],
   ["Bearer ann.secret more", undefined],
@@ -278,6 +279,31 @@ describe("with hashes that take no time", () => {
     ]);
     change({ ann, bob: ann });
     expect([await ask("ann:right"), hashed.mock.calls.length]).toEqual(["ann", 2]);
+  });
+
+  test("a user has the rights and groups of his line while it stays as it is, and the one of a flag has all", async () => {
+    const { passwords, change } = played();
+    const user = await passwords.check(asked(basic("ann:right")));
+    expect(user).toMatchObject({ name: "ann", rights: "deploy", groups: ["/team-a"] });
+    change({ ann: { ...ann, groups: ["/team-b"] } });
+    expect(user?.isStill?.()).toBe(false);
+    const byFlag = new Passwords({ realm: "", admin: { user: "ab", password: "c" }, log: expect.fail });
+    expect([await byFlag.check(asked(basic("ab:c"))), await statusOf(byFlag, basic("a:bc"))]).toEqual([
+      { name: "ab", rights: "admin", groups: ["/"] },
+      401,
+    ]);
+  });
+
+  test("guesses from one IPv6 network count together, also against who is known there", async () => {
+    const { ask } = played();
+    await ask("ann:right");
+    const answers: unknown[] = [];
+    for (let index = 0; index < 70; index += 1) answers.push(await ask(`ann:${index}`, `fd00::${index}`));
+    expect([
+      answers.indexOf(429),
+      await ask("ann:right", "fd00::a"),
+      await ask("ann:right", "fd01::a"),
+    ]).toEqual([6, 429, "ann"]);
   });
 
   test("passwords are hashed one after another, and a hundred may wait for it", async () => {

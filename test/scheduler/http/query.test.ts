@@ -7,6 +7,7 @@ test.each([
   ["?force=True", true],
   ["?force=1", true],
   ["?force=false", false],
+  ["?force=FALSE&force=true", false],
   ["?force=0", false],
 ])("the flag of %j", (search, means) => {
   const query = new Query(search);
@@ -19,6 +20,22 @@ test("what is neither is refused, and names may repeat", () => {
   expect(() => new Query("?force=maybe").flag("force", false)).toThrow("must be true or false");
   expect(() => new Query("?n=1e3").integer("n", 0)).toThrow("must be an integer");
   expect(new Query("?a=1&a[]=2&a=3").all("a")).toEqual(["1", "3", "2"]);
+});
+
+test("a query is decoded as a form is, and knows its names in order, each once", () => {
+  const query = new Query("?b=%C3%A9+X&a&b=2&c=");
+  expect([query.names(), ["a", "c", "d"].map((name) => query.has(name))]).toEqual([
+    ["b", "a", "c"],
+    [true, true, false],
+  ]);
+  expect(["b", "c", "d"].map((name) => query.get(name))).toEqual(["é X", "", undefined]);
+});
+
+test("a number has fifteen decimal digits at most, and nothing beside", () => {
+  const read = (text: string) => new Query(`n=${text}`).integer("n", 7);
+  expect(["0", "010", "999999999999999"].map(read)).toEqual([0, 10, 999_999_999_999_999]);
+  for (const text of ["1".repeat(16), "1.5", "x1", "1x", "-", "--1"])
+    expect(() => read(text)).toThrow('"n" must be an integer');
 });
 
 test("a number that is empty is absent, and what cannot be read is the caller's fault", () => {

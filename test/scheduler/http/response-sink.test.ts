@@ -18,6 +18,14 @@ test("a reader that falls too far behind is cut off", () => {
   expect(sink.write("x")).toBe(false);
 });
 
+test.each([
+  [1_000, true],
+  [1_001, false],
+])("a reader that may be 1,000 bytes behind is kept at %i: %s", (value, isKept) => {
+  const response = Object.defineProperty(unread(), "writableLength", { value });
+  expect(responseSink(response, 1_000, new StreamBacklog(1e9)).write("x")).toBe(isKept);
+});
+
 test("a reader that was gone before his stream began is told of as any other", async () => {
   const response = unread();
   response.destroy();

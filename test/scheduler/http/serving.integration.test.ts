@@ -218,6 +218,13 @@ describe("a server", () => {
     expect(log).toEqual(["GET / broke off"]);
   });
 
+  test("lets its owner word what a handler threw, which is no defect then", async () => {
+    const onError = (error: unknown, { path }: HttpRequest) => textResponse(418, `${path} ${String(error)}`);
+    const { url, log } = await serve(() => Promise.reject(new Error("own")), { onError });
+    const { status, bytes } = await requestBytes({ url });
+    expect([status, String(bytes), log]).toEqual([418, "/ Error: own", []]);
+  });
+
   test("logs a defect that comes after the whole body was read", async () => {
     const { url, log } = await serve(async (each) => expect.fail(await each.text()));
     expect((await requestBytes({ url, body: "x" })).status).toBe(500);

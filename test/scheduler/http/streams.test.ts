@@ -196,6 +196,36 @@ test("a record may be as long as the limit, and no byte longer", () => {
   expect(() => new RecordDecoder(3).push(encodeRecord("abcd"))).toThrow("more than 3");
 });
 
+test("the writers of records and of events say whether their reader is there, and end the answer", () => {
+  const [write, end, reader] = [vi.fn((_chunk: unknown) => false), vi.fn(), new AbortController()];
+  const told: unknown[] = [];
+  const start = (writer: RecordWriter | EventWriter): void => {
+    told.push(writer.send(Buffer.from("ab")), writer.closed === reader.signal);
+    writer.end();
+  };
+  const answers = [
+    recordStreamResponse("a/b", { Own: "1" }, start),
+    eventStreamResponse({ headers: { "Cache-Control": "no-store" }, start }),
+  ];
+  for (const { body } of answers)
+    if (body !== undefined && "stream" in body)
+      void body.stream({ write, end, pipe: vi.fn(), closed: reader.signal });
+  reader.abort();
+  expect(answers).toMatchObject([
+    { status: 200, headers: { "Content-Type": "a/b", Own: "1" } },
+    { headers: { "Cache-Control": "no-store" } },
+  ]);
+  expect([told, write.mock.calls.map(String), end.mock.calls.length]).toEqual([
+    [false, true, false, true],
+    ["2\nab", "ab"],
+    2,
+  ]);
+});
+
+test("an event is written in UTF-8", () => {
+  expect(new TextDecoder().decode(frameEvent("e", "é€"))).toBe("event: e\r\ndata: é€\r\n\r\n");
+});
+
 test("a record may have 64 MiB where nothing else is said", () => {
   expect(new RecordDecoder().push(Buffer.from("67108864\n"))).toEqual([]);
   expect(() => new RecordDecoder().push(Buffer.from("67108865\n"))).toThrow("more than 67108864");

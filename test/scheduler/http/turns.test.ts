@@ -34,8 +34,9 @@ test("who asks for much waits for himself alone, and the event loop turns betwee
 
 test.each([
   [2, "a b turn"],
+  [undefined, "a b turn"],
   [0, "a turn b"],
-])("answers that take no time, with slices of %i ms: %s", async (sliceMs, wanted) => {
+])("answers that take no time, with slices of %s ms: %s", async (sliceMs, wanted) => {
   const now = vi.spyOn(performance, "now").mockReturnValue(1_000);
   onTestFinished(() => now.mockRestore());
   const turns = new Turns(sliceMs);

@@ -1,3 +1,4 @@
+import { hostname } from "node:os";
 import { expect, test } from "vitest";
 import { clusterPages } from "../../../../src/scheduler/mesos/daemon/cluster-pages.ts";
 import { masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
@@ -21,9 +22,28 @@ test.each([
   ["s1:5050", true],
   ["m2:8080", true],
   ["m1.example.com:80", false],
+  ["m2:8081", false],
+  ["m2", false],
+  ["s1:505", false],
+  ["as1:5050", false],
   ["evil.example.com:5050", false],
 ])("the page of %s may read across the cluster's hosts: %s", (page, may) => {
   expect(pages().mayLoadScripts?.(page)).toBe(may);
+});
+
+test("a daemon answers to its own name, the machine's, and those that are allowed", () => {
+  expect(pages().hosts).toEqual(["s1", hostname(), "mesos.example.com"]);
+});
+
+test("the masters' pages are on the leader's port", () => {
+  const other = masterInfo({ id: "M", hostname: "m1", ip: "10.0.0.1", port: 7 });
+  const { mayLoadScripts } = clusterPages({
+    hostname: "s1",
+    allowedHosts: [],
+    leader: () => other,
+    frameworks: () => [],
+  });
+  expect(["m1:7", "m1:5050"].map((page) => mayLoadScripts?.(page))).toEqual([true, false]);
 });
 
 test("without a leader no master's page may", () => {

@@ -20,6 +20,8 @@ import { createServer, type HttpServer } from "../../../../src/scheduler/http/ht
 import { groupName, userName } from "../../../../src/scheduler/mesos/daemon/account-names.ts";
 import { filesRoutes } from "../../../../src/scheduler/mesos/daemon/files-api.ts";
 
+vi.mock("../../../../src/scheduler/mesos/daemon/account-names.ts", { spy: true });
+
 let base = "";
 let url = "";
 let server: HttpServer;
@@ -139,6 +141,12 @@ test.each([
   expect(await (await fetch(`${url}/read?path=/log${query}`)).json()).toEqual(wanted);
 });
 
+test("a file is read as UTF-8, also with two dots in its name; a link to itself is not there", async () => {
+  writeFileSync(join(base, "sandbox/a..b"), "é€");
+  symlinkSync("loop", join(base, "sandbox/loop"));
+  expect([await dataOf("/box/a..b"), (await ask("read", "/box/loop")).status]).toEqual(["é€", 404]);
+});
+
 test("one read gives 64 KiB at most", async () => {
   writeFileSync(join(base, "sandbox/stdout"), "x".repeat(70_000));
   const answer = await fetch(`${url}/read?path=/log&offset=0&length=70000`);
@@ -154,6 +162,9 @@ test.each([
   ["read?path=/box/none", 404, "Failed to find"],
   ["read?path=/log/below", 404, "Failed to find"],
   ["read?path=/box/app-1/../stdout", 404, "Failed to find"],
+  ["read?path=/box/stdout/below", 404, "Failed to find the path"],
+  [`read?path=/box/${"x".repeat(256)}`, 404, "Failed to find the path"],
+  ["read?path=/boxstdout", 404, "Failed to find the path"],
   ["read?path=elsewhere", 404, "Failed to find"],
 ])("%s is answered %d", async (question, status, words) => {
   const answer = await fetch(`${url}/${question}`);
@@ -176,6 +187,13 @@ test("an entry is told as ls tells it, with its time in whole seconds", async ()
       gid: groupName(gid),
     },
   ]);
+});
+
+test("an owner is named as a user and a group as a group, each asked for once", async () => {
+  const { uid, gid } = statSync(join(base, "sandbox/stdout"));
+  vi.mocked(userName).mockImplementationOnce((id) => `user ${id}`);
+  vi.mocked(groupName).mockImplementationOnce((id) => `group ${id}`);
+  expect(await entriesOf("/box")).toMatchObject(Array(2).fill({ uid: `user ${uid}`, gid: `group ${gid}` }));
 });
 
 test("an empty file is downloaded as well", async () => {

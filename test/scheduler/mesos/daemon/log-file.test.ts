@@ -105,6 +105,15 @@ test("a line goes to stderr too, and into a file that all may read unless somebo
   ]);
 });
 
+test("lines are added to the file one after another, and go to stderr alone where there is no folder", () => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const { log, path = "" } = openLog("d", testFolder());
+  for (const line of ["é one", "two"]) log(line);
+  expect(readFileSync(path, "utf8")).toMatch(/^.+é one\n.+two\n$/);
+  openLog("d", undefined).log("three");
+  expect(write).toHaveBeenLastCalledWith(expect.stringContaining("three"));
+});
+
 test("a log is put aside once it has more than 64 MB", () => {
   vi.spyOn(process.stderr, "write").mockReturnValue(true);
   const { log, path = "" } = openLog("d", testFolder());

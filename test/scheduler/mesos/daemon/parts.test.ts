@@ -1,14 +1,24 @@
 /** What master and agent share, piece by piece. */
 
+import { readFileSync, statSync } from "node:fs";
 import { hostname, networkInterfaces, userInfo } from "node:os";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { emptyResponse, jsonResponse, textResponse } from "../../../../src/scheduler/http/response.ts";
 import { findAccount, groupName, userName } from "../../../../src/scheduler/mesos/daemon/account-names.ts";
 import { addressesOf, fixedMasterInfo } from "../../../../src/scheduler/mesos/daemon/addresses.ts";
 import { BufferedStream } from "../../../../src/scheduler/mesos/daemon/buffered-stream.ts";
-import { commonRoutes, withHelp } from "../../../../src/scheduler/mesos/daemon/common-routes.ts";
+import {
+  alsoUnder,
+  commonRoutes,
+  get,
+  post,
+  withHelp,
+} from "../../../../src/scheduler/mesos/daemon/common-routes.ts";
 import { soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
+import { readJson, refuseRequest } from "../../../../src/scheduler/mesos/daemon/json-call.ts";
+import { commonAnswer } from "../../../../src/scheduler/mesos/daemon/operator-calls.ts";
 import { masterHostPort } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
+import { WireError } from "../../../../src/scheduler/mesos/protocol/wire.ts";
 
 vi.mock("node:os", async (real) => {
   const os = await real<typeof import("node:os")>();
@@ -19,6 +29,11 @@ vi.mock("node:os", async (real) => {
     totalmem: () => 4,
   };
   return { ...os, ...host, networkInterfaces: vi.fn(os.networkInterfaces) };
+});
+
+vi.mock("node:fs", async (real) => {
+  const fs = await real<typeof import("node:fs")>();
+  return { ...fs, readFileSync: vi.fn(fs.readFileSync), statSync: vi.fn(fs.statSync) };
 });
 
 describe("a stream that may not be open yet", () => {
@@ -60,6 +75,18 @@ describe("a stream that may not be open yet", () => {
     expect([sent, counts()]).toEqual([["[1]"], [0, 1]]);
   });
 
+  test("that we end while it is open ends its writer, after all that waited", () => {
+    const { stream, attach, sent, counts } = opened();
+    for (const number of [1, 2]) stream.send({ number });
+    attach();
+    stream.end();
+    stream.send({ number: 3 });
+    expect([sent, counts()]).toEqual([
+      ['{"number":1}', '{"number":2}'],
+      [0, 1],
+    ]);
+  });
+
   test("is closed by a reader that was gone before, takes no more, or never comes", () => {
     const [gone, full, fullEarly, never] = [opened(), opened(0), opened(0), opened()];
     gone.reader.abort();
@@ -82,6 +109,15 @@ test.each<[object, object]>([
     { ip: "10.0.0.1", advertise_ip: "10.0.0.2" },
     { bindIp: "10.0.0.1", ip: "10.0.0.2" },
   ],
+  [
+    { ip: "", advertise_ip: "fd00::2" },
+    { bindIp: "0.0.0.0", ip: "fd00::2" },
+  ],
+  [{ ip: "::" }, { bindIp: "::", ip: expect.stringMatching(/^[1-9]\d*\./) }],
+  [
+    { ip: "::1", hostname: "m", advertise_port: 1 },
+    { bindIp: "::1", ip: "::1", hostname: "m" },
+  ],
   [{ hostname_lookup: true }, { hostname: hostname(), ip: expect.not.stringMatching(/^0\./) }],
   [
     { hostname_lookup: true, hostname: "m", allowed_hosts: ["x"] },
@@ -89,6 +125,18 @@ test.each<[object, object]>([
   ],
 ])("with %j a daemon is %j", (flags, wanted) => {
   expect(addressesOf(flags as Parameters<typeof addressesOf>[0])).toMatchObject(wanted);
+});
+
+test.each([
+  ["advertise_port", 0],
+  ["advertise_ip", "0.0.0.0"],
+  ["advertise_ip", "::"],
+  ["advertise_ip", "a b"],
+  ["hostname", "a b"],
+])("nobody could dial --%s=%s", (flag, value) => {
+  expect(() => addressesOf({ [flag]: value } as never)).toThrow(
+    expect.objectContaining({ code: "bad-flag", action: `start with --${flag}`, obstacle: { flag } }),
+  );
 });
 
 test("a master is named with or without its port and the name of its process", () => {
@@ -104,6 +152,29 @@ test("accounts are known as the system knows them, and strangers by their number
   const { username: name, uid, gid, homedir: home } = userInfo();
   expect([findAccount(name), findAccount("no such user")]).toEqual([{ name, uid, gid, home }, undefined]);
   expect([userName(0), groupName(0), userName(1_234_567)]).toEqual(["root", "root", "1234567"]);
+});
+
+test("users and groups have each their own file, which is read again once it has changed", () => {
+  const files: Record<string, string> = {
+    "/etc/passwd": "anna:x:70:7::/a:/bin/sh\nann:x:7:8:Ann:/home/é:/bin/sh\n",
+    "/etc/group": "staff:x:7:ann\n",
+  };
+  onTestFinished(() => {
+    for (const each of [readFileSync, statSync]) vi.mocked(each).mockReset();
+  });
+  vi.mocked(readFileSync).mockImplementation((path, encoding) =>
+    Buffer.from(files[String(path)] ?? "").toString(encoding as never),
+  );
+  const namesAt = (stats?: object) => {
+    vi.mocked(statSync).mockReturnValue(stats as never);
+    return `${userName(7)} ${groupName(7)}`;
+  };
+  expect([namesAt({ mtimeMs: 1 }), findAccount("ann")]).toEqual([
+    "ann staff",
+    { name: "ann", uid: 7, gid: 8, home: "/home/é" },
+  ]);
+  files["/etc/passwd"] = "bob:x:7:8::/:";
+  expect([{ mtimeMs: 1 }, { mtimeMs: 2 }, undefined].map(namesAt)).toEqual(["ann staff", "bob staff", "7 7"]);
 });
 
 const loopback = { family: "IPv4", internal: true, address: "127.0.0.1" };
@@ -138,9 +209,77 @@ test("a master's address is whole, and one that is none is told how to be writte
     address: { hostname: "m", ip: "m", port: 17 },
   });
   expect(fixedMasterInfo("m:1").port).toBe(1);
+  for (const text of ["m:0", "m:", "m:7x", "a b", "m/x"])
+    expect(() => fixedMasterInfo(text)).toThrow(
+      expect.objectContaining({ code: "bad-flag", obstacle: { flag: "master" } }),
+    );
   expect(() => fixedMasterInfo(":7", "masters")).toThrow(
     expect.objectContaining({ fix: expect.stringMatching(/ --masters=host:5050$/) }),
   );
+});
+
+describe("a call", () => {
+  test.each([
+    ["POST", "Application/JSON ; charset=utf-8", undefined],
+    ["PUT", undefined, { status: 405, headers: { Allow: "POST" } }],
+    ["POST", undefined, { status: 400, headers: {} }],
+    ["POST", "application/jsonl", { status: 415, headers: {} }],
+    ["POST", "", { status: 415, headers: {} }],
+  ])("by %s of the type %j is refused with %j", (method, type, refusal) => {
+    const header = (name: string) => (name === "content-type" ? type : undefined);
+    expect(refuseRequest({ method, header } as never)).toEqual(refusal && expect.objectContaining(refusal));
+  });
+
+  test("that is no JSON or does not fit has a problem; a defect is none of its own", async () => {
+    const read = (text: string, error?: Error) =>
+      readJson({ text: async () => text } as never, (json) => {
+        if (error !== undefined) throw error;
+        return [json];
+      });
+    expect([await read("1"), await read("{"), await read("1", new WireError("odd"))]).toEqual([
+      { value: [1] },
+      { problem: expect.any(String) },
+      { problem: "odd" },
+    ]);
+    await expect(read("1", new TypeError("a defect"))).rejects.toThrow("a defect");
+  });
+
+  const around = { flags: { a: "b" }, metrics: () => ({ own: 7 }) };
+  const metrics = expect.arrayContaining([
+    { name: "own", value: 7 },
+    { name: "system/cpus_total", value: 2 },
+  ]);
+  test.each([
+    ["GET_HEALTH", { get_health: { healthy: true } }],
+    ["GET_FLAGS", { get_flags: { flags: [{ name: "a", value: "b" }] } }],
+    ["GET_METRICS", { get_metrics: { metrics } }],
+    ["GET_LOGGING_LEVEL", { get_logging_level: { level: 0 } }],
+  ])("of an operator, %s, is answered below its name", (type, answer) => {
+    expect(commonAnswer(type, around)).toEqual(jsonResponse(200, { type, ...answer }));
+  });
+});
+
+test("routes are served below each of a daemon's names too, and help names a path once", async () => {
+  const handle = () => emptyResponse(200);
+  const routes = withHelp(alsoUnder(["/m", "/n"], [post("/a", handle), get("/a", handle)]));
+  expect(routes.map(({ method, path }) => `${method} ${path}`).join()).toBe(
+    "POST /a,GET /a,POST /m/a,GET /m/a,POST /n/a,GET /n/a,GET /help",
+  );
+  expect(await routes.at(-1)?.handle({} as never)).toEqual(textResponse(200, "/a\n/m/a\n/n/a\n"));
+});
+
+test("Prometheus hears of the process, the host, the daemon, and what others were asked for", async () => {
+  using _uptime = vi.spyOn(process, "uptime").mockReturnValue(8);
+  using _rss = vi.spyOn(process.memoryUsage, "rss").mockReturnValue(9);
+  const routes = commonRoutes({
+    flags: {},
+    metrics: () => ({ own: 6 }),
+    askedMetrics: async () => ({ asked: 7 }),
+  });
+  const answer = await routes.find(({ path }) => path === "/metrics")?.handle({} as never);
+  const lines =
+    /\nmesos_process_resident_set_bytes 9\n.*\nmesos_process_uptime_secs 8\n.*\nmesos_system_load_5min 5\n.*\nmesos_own 6\nmesos_asked 7\n$/s;
+  expect(answer).toMatchObject({ status: 200, body: { text: expect.stringMatching(lines) } });
 });
 
 describe("every daemon", () => {

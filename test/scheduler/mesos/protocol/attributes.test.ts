@@ -39,6 +39,14 @@ test("an agent's attributes may take 16 Ki characters, and not one more", () => 
   ]);
 });
 
+test("an operator's attributes are shown whatever they are called, several ranges too", () => {
+  expect(attributesModel(parseAttributes("provision.dockers:é;provision:0;ids:[7-8,1-2]"))).toEqual({
+    "provision.dockers": "é",
+    provision: 0,
+    ids: "[1-2,7-8]",
+  });
+});
+
 test("blanks around names and values do not count", () => {
   expect(parseAttributes(" rack : r 1 ; ;")).toEqual([
     { name: "rack", type: "TEXT", text: { value: "r 1" } },

@@ -18,6 +18,7 @@ test.each<[string, ContainerInfo, RegExp | undefined]>([
   ["nothing of its own", mesos({ volumes: [], network_infos: [{}] }), undefined],
   ["a volume without an image", mesos({ volumes: [{ container_path: "/d" }] }), /no image/],
   ["a network without an image", mesos({ network_infos: [{ name: "net" }] }), /no image/],
+  ["an image and a volume", mesos({ mesos: { image }, volumes: [{ container_path: "/d" }] }), undefined],
   ["an image of another kind", mesos({ mesos: { image: {} } }), /none of Docker's/],
   ["a terminal", { type: "DOCKER", docker: { image: "x" }, tty_info: { window_size: {} } }, /tty_info/],
   ["DOCKER without DockerInfo", { type: "DOCKER" }, /no DockerInfo/],
@@ -34,6 +35,24 @@ test.each([
   expect(forEngine(mesos({ mesos: { image: { ...image, cached } } })).docker?.force_pull_image).toBe(
     isPulled,
   );
+});
+
+test("the first network that has a name is the container's, and without one it is on the host's", () => {
+  const networks = [undefined, "a", "b"].map((name, at) => ({
+    name,
+    port_mappings: [{ host_port: at, container_port: 80 }],
+  }));
+  const dockerOf = (count: number) =>
+    forEngine(mesos({ mesos: { image }, network_infos: networks.slice(0, count) })).docker;
+  expect([dockerOf(1), dockerOf(3)]).toEqual([
+    { image: "nginx", network: "HOST", force_pull_image: false },
+    {
+      image: "nginx",
+      network: "USER",
+      force_pull_image: false,
+      port_mappings: [{ host_port: 1, container_port: 80 }],
+    },
+  ]);
 });
 
 test.each(["linux_info", "rlimit_info", "tty_info"])("%s is refused unless it is empty", (field) => {

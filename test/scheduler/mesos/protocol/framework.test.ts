@@ -15,6 +15,7 @@ test("a framework has 500 roles at most", () => {
 test.each([
   ["https://ann:pw@m1:8080/a", "https://m1:8080/a"],
   ["ann:pw@m1:8080", "m1:8080"],
+  ["http://ann:p@w@m1/", "http://m1/"],
   ["http://@m1", "http://m1"],
   ["http://m1/a@b?to=http://c@d", "http://m1/a@b?to=http://c@d"],
 ])("the page %s is shown as %s", (webui_url, shown) => {

@@ -1,7 +1,11 @@
 import { describe, expect, test, vi } from "vitest";
 import { attributesModel, parseAttributes } from "../../../../src/scheduler/mesos/protocol/attributes.ts";
 import type { Resource } from "../../../../src/scheduler/mesos/protocol/resource.ts";
-import { parseResources, Resources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
+import {
+  checkResources,
+  parseResources,
+  Resources,
+} from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import fc from "../../../support/property.ts";
 
 describe("resources", () => {
@@ -58,6 +62,22 @@ describe("resources", () => {
     expect(plus).not.toHaveBeenCalled();
     plus.mockRestore();
     expect(Resources.sum([]).isEmpty).toBe(true);
+  });
+
+  test("scalars are summed by name over all roles, and sums keep roles and sets", () => {
+    const all = ["cpus:0.1;mem:2;ports:[1-2];d:{a}", "cpus(web):0.2;mem:3;d:{b}"].map(parseResources);
+    expect(Object.fromEntries(Resources.scalarsOf(all))).toEqual({ cpus: 0.3, mem: 5 });
+    expect(String(Resources.sum(all))).toBe("cpus:0.1;mem:5;ports:[1-2];d:{a,b};cpus(web):0.2");
+  });
+
+  test("what is not there is not taken away, and what is filtered out is gone", () => {
+    const some = parseResources("cpus:2;mem:3");
+    const left = [
+      some.minus(parseResources("cpus:2;disk:1")),
+      Resources.none.minus(some),
+      some.filter(({ name }) => name === "cpus"),
+    ];
+    expect(left.map(String)).toEqual(["mem:3", "", "cpus:2"]);
   });
 
   test("roles keep their resources apart", () => {
@@ -180,6 +200,19 @@ test.each<Partial<Resource>>([
   expect(Resources.fromWire(given).toWire()).toEqual(given);
 });
 
+test("of a stack of reservations the last one counts, whatever the old field says", () => {
+  const reservations: Resource["reservations"] = [
+    { type: "STATIC", role: "all" },
+    { type: "DYNAMIC", role: "all/web", principal: "ann" },
+  ];
+  expect(Resources.fromWire([{ ...cpus(1), reservations }]).toWire()).toEqual([
+    { ...cpus(1), role: "all/web", reservation: { principal: "ann" } },
+  ]);
+  expect(Resources.fromWire([cpus(1)]).toWire({ refined: true })).toEqual([
+    { name: "cpus", type: "SCALAR", scalar: { value: 1 } },
+  ]);
+});
+
 test("the model adds roles up, and shows what is revocable under a name of its own", () => {
   const all = Resources.fromWire([cpus(1), { ...cpus(2), role: "web" }, { ...cpus(4), revocable: {} }]);
   expect(all.toModel()).toEqual({ cpus: 3, cpus_revocable: 4, gpus: 0, mem: 0, disk: 0 });
@@ -206,8 +239,14 @@ test.each([
 ])("%j is refused with %j", (text, words) => expect(() => parseResources(text)).toThrow(words));
 
 test.each<[Partial<Resource>, string]>([
+  [{ scalar: { value: -0.5 } }, "resource 'cpus' is negative"],
+  [
+    { name: "ports", type: "RANGES", ranges: { range: [{ begin: 1, end: 65_536 }] } },
+    "the last port is 65535",
+  ],
   [{ type: "SET", ranges: { range: [] } }, "resource 'cpus' is said to be SET and holds no such value"],
   [{ type: "RANGES", ranges: { range: [{ begin: 5, end: 1 }] } }, "resource 'cpus' has the range 5-1"],
 ])("%j from the wire is refused", (fields, words) => {
   expect(() => Resources.fromWire([{ ...cpus(1), ...fields }])).toThrow(words);
+  expect(() => checkResources([cpus(1), { ...cpus(1), ...fields }])).toThrow(words);
 });

@@ -14,11 +14,16 @@ import {
 } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
 import {
   checkChangeSchema,
+  decodeCheckChange,
+  encodeCheckChange,
   labelsOfMark,
   markIn,
 } from "../../../../src/scheduler/mesos/protocol/check-change.ts";
 import { exitCodeIn, exitedWith } from "../../../../src/scheduler/mesos/protocol/exit-words.ts";
-import { exposedPortsLabel } from "../../../../src/scheduler/mesos/protocol/exposed-ports.ts";
+import {
+  exposedPortsLabel,
+  formatExposedPorts,
+} from "../../../../src/scheduler/mesos/protocol/exposed-ports.ts";
 import { frameworkInfoSchema } from "../../../../src/scheduler/mesos/protocol/framework.ts";
 import { checkHostFlag } from "../../../../src/scheduler/mesos/protocol/host-name.ts";
 import {
@@ -48,6 +53,7 @@ import {
   pullMessages,
   shownOf,
   taskInfoSchema,
+  taskKey,
   taskStates,
   taskStatusSchema,
 } from "../../../../src/scheduler/mesos/protocol/task.ts";
@@ -55,6 +61,7 @@ import {
   chosenIdSchema,
   idSchema,
   integerSchema,
+  isUsableId,
   parseWire,
   salvageWire,
   WireError,
@@ -71,6 +78,19 @@ describe("a master's information", () => {
       '{"address":{"hostname":"m1","ip":"10.0.0.1","port":5050},' +
         '"capabilities":[{"type":"AGENT_UPDATE"}],' +
         '"hostname":"m1","id":"a-b","ip":16777226,"pid":"master@10.0.0.1:5050","port":5050,"version":"1.11.0"}',
+    );
+  });
+
+  test("has the port that the master has, and is UTF-8", () => {
+    const other = masterInfo({ id: "é", hostname: "m", ip: "10.0.0.1", port: 7 });
+    expect(decodeMasterInfo(encodeMasterInfo(other))).toMatchObject({
+      id: "é",
+      port: 7,
+      pid: "master@10.0.0.1:7",
+      address: { port: 7 },
+    });
+    expect(() => decodeMasterInfo(Buffer.from("{"))).toThrow(
+      expect.objectContaining({ name: "WireError", message: expect.stringMatching(/^the message: /) }),
     );
   });
 
@@ -329,7 +349,14 @@ test.each([
   ["hostname", "--hostname=host1.example.com"],
   ["advertise_ip", "--advertise_ip=10.0.0.5"],
 ] as const)("a --%s with a port is refused with an example of its kind", (flag, fix) => {
-  expect(() => checkHostFlag(flag, "m1:5050")).toThrow(expect.objectContaining({ fix }));
+  expect(() => checkHostFlag(flag, "m1:5050")).toThrow(
+    expect.objectContaining({
+      fix,
+      code: "bad-flag",
+      obstacle: { flag },
+      message: `Cannot start with --${flag}: "m1:5050" is no name or address of a host`,
+    }),
+  );
 });
 
 test("daemons of different versions run side by side, so what they go by stays as it is", () => {
@@ -390,8 +417,37 @@ test("four states hold resources, and two more are no end", () => {
   ]);
 });
 
+test("a change of checks travels as JSON in UTF-8 and Base64, and any other message is none", () => {
+  const change = { mark: "é€???>>>", isTrusted: true };
+  const data = "eyJtYXJrIjoiw6nigqw/Pz8+Pj4iLCJpc1RydXN0ZWQiOnRydWV9";
+  expect([encodeCheckChange(change), decodeCheckChange(data)]).toEqual([data, change]);
+  expect(["", "{", '{"mark":"m"}'].map((said) => decodeCheckChange(btoa(said)))).toEqual([
+    undefined,
+    undefined,
+    undefined,
+  ]);
+});
+
+test("host ports are listed in the order in which they are given", () => {
+  expect(formatExposedPorts([31_007, 31_002])).toBe("31007,31002");
+});
+
+test("no two tasks share a key, wherever their frameworks' ids end", () => {
+  const keys = ["", "-", ".", ":", " ", "_"].flatMap((mark) => [
+    taskKey(`a${mark}b`, "c"),
+    taskKey("a", `b${mark}c`),
+  ]);
+  expect(new Set(keys).size).toBe(12);
+});
+
+test("an id may have dots, blanks and any letter, but no control character", () => {
+  const good = ["...", ".a", "a..", "a b", "é", "pC{c}"];
+  expect([...good, "a\u007f", "a\u0085", "\0"].filter(isUsableId)).toEqual(good);
+});
+
 test("a check's mark is found among other labels, up to its 64th character", () => {
   const labels = [
+    { key: "health_check_mark_of_old", value: "o" },
     { key: "other", value: "o" },
     { key: "health_check_mark", value: `a${"x".repeat(64)}` },
   ];
@@ -406,8 +462,9 @@ test("a whole number as text is digits, perhaps behind a minus", () => {
 });
 
 test("a host is called by a name or an address of either kind, and nothing beside", () => {
-  for (const name of ["M_1.example-a.com", "fd00::5", undefined]) checkHostFlag("hostname", name);
-  for (const name of ["", "a b", "a/", "/a"])
+  for (const name of ["M_1.example-a.com", "fd00::5", "fd00:1:2:3:4:5:6:7", "fe80::1%eth0", undefined])
+    checkHostFlag("hostname", name);
+  for (const name of ["", "a b", "a/", "/a", "a::b::c", "10.0.0.1:80", "a\nb"])
     expect(() => checkHostFlag("hostname", name)).toThrow(
       expect.objectContaining({ why: expect.stringContaining("others dial it") }),
     );
@@ -422,6 +479,30 @@ test("a master is dialled at its address, which also tells it from others; its n
     false,
   ]);
   expect(text(encodeMasterInfo(at("a", 2)))).toBe('{"address":{"ip":"a","port":2},"id":"2","ip":0,"port":1}');
+});
+
+test("of the options of docker run others hear the names alone, also beside a check by command", () => {
+  const task = (value: string) => ({
+    container: {
+      type: "DOCKER" as const,
+      hostname: "h",
+      docker: { image: "i", parameters: ["env", "label"].map((key) => ({ key, value })) },
+    },
+    health_check: { command: { value } },
+  });
+  const info = task("pw");
+  expect([shownOf(info), shownOf(info), info]).toEqual([task("…"), task("…"), task("pw")]);
+});
+
+test("an update whose labels are too long loses its data and its container's status with them", () => {
+  const status = { task_id: { value: "t" }, state: "TASK_RUNNING", healthy: true };
+  const long = {
+    ...status,
+    data: "AA==",
+    container_status: {},
+    labels: { labels: [{ key: "x".repeat(50_000) }] },
+  };
+  expect(parseWire(taskStatusSchema, long)).toEqual(status);
 });
 
 test("of a check by command others hear all but the command", () => {
