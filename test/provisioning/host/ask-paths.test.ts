@@ -66,6 +66,11 @@ describe("the script", () => {
       [ask("/a\\b", "hash"), ask("/c")],
       ["set -- /c", "S s0 ''", "set -- '/a\\b'", "S s1 ''", "H1 h0"],
     ],
+    [
+      "of a name with a carriage return by itself",
+      [ask("/a\rb", "hash")],
+      ["set -- '/a\rb'", "S s0 ''", "H1 h0"],
+    ],
   ])("asks %s", (_what, questions, calls) => expect(callsOf(questions)).toEqual(calls));
 
   test.each([
@@ -218,6 +223,21 @@ describe("the answer", () => {
       [ask("/a", "hash", { longest: 0 })],
       { s0: stat("/a"), b0: "" },
       [{ is: "file" }],
+    ],
+    [
+      "names and targets in any language",
+      [ask("/é", "hash"), ask("/ö", "link")],
+      { s0: stat("/é") + stat("/ö", link), h0: `${hash}  /é\n`, "l0 0": "ü\0" },
+      [
+        { is: "file", sha256: hash },
+        { is: "link", linkTarget: "ü" },
+      ],
+    ],
+    [
+      "what is closed by its whole name, and only behind the link",
+      [ask("/a/b", "stat", follow), ask("/b", "stat", follow), ask("/a/b")],
+      { s0: stat("/a/b", link), S0: "", "S0 denied": "stat: cannot statx '/a/b': Permission denied\n" },
+      [{ is: "missing", denied: true }, { is: "missing" }, { is: "link" }],
     ],
     ["no target where nothing is a link", [ask("/a", "link")], { s0: stat("/a") }, [{ is: "file" }]],
   ])("tells %s", (_what, questions, sections, wanted) =>

@@ -17,6 +17,8 @@ test.each([
   ["JSON", '{"rack": 7}', { rack: 7 }],
   ["sections", "# a\n[one]\nA = 1\nb: x = y\n[two]\n", { one: { a: "1", b: "x = y" }, two: {} }],
   ["a section in two parts", "[one]\na=1\n[two]\n[one]\nb=2\n", { one: { a: "1", b: "2" }, two: {} }],
+  ["the first sign parts name and value", "[One]\na=b:c\nd:e:f\n", { One: { a: "b:c", d: "e:f" } }],
+  ["lines that go on behind a tab", "[one]\na=1\n\t2\n\tb=3\n", { one: { a: "1\n2\nb=3" } }],
   ["lines that go on", "[one]\na=1\n  2\nb=3\n", { one: { a: "1\n2", b: "3" } }],
   ["defaults of all sections", "[DEFAULT]\na=1\nb=2\n[one]\nb=3\n", { one: { a: "1", b: "3" } }],
   [

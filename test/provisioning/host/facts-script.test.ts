@@ -1,13 +1,27 @@
 /** Which parts of the facts are asked for, and how a host's output is taken apart. */
 import { describe, expect, test } from "vitest";
 import { readBaseFacts } from "../../../src/provisioning/host/base-facts.ts";
-import { kindsWanted, unknownSubsets } from "../../../src/provisioning/host/fact-subsets.ts";
+import { factSubsets, kindsWanted, unknownSubsets } from "../../../src/provisioning/host/fact-subsets.ts";
 import { gatherFactsScript, readGatheredFacts } from "../../../src/provisioning/host/facts-script.ts";
 import { type Bodies, badAnswer, contents, printed } from "./printed.ts";
 
 test.each([
   [[], ["network", "hardware", "virtual", "local"]],
   [["!hardware"], ["local"]],
+  [["!min"], []],
+  [["!local"], []],
+  [
+    ["network", "!network"],
+    ["network", "local"],
+  ],
+  [
+    ["!all", "virtual"],
+    ["virtual", "local"],
+  ],
+  [
+    ["all", "!min"],
+    ["network", "hardware", "virtual", "local"],
+  ],
   [["all", "!all"], ["local"]],
   [["!min", "mounts"], ["hardware"]],
   [
@@ -18,6 +32,19 @@ test.each([
 
 test("a subset has one of Ansible's names, unless it is left out", () => {
   expect(unknownSubsets(["min", "mounts", "", "colour", "!colour", "min!"])).toEqual(["", "colour", "min!"]);
+});
+
+test("the subsets are listed in order, with those of the minimum, which ask for nothing more", () => {
+  const ofMinimum =
+    "apparmor date_time distribution dns env os_family pkg_mgr platform python selinux service_mgr user facter ohai".split(
+      " ",
+    );
+  expect(factSubsets.slice(0, 3)).toEqual(["all", "all_ipv4_addresses", "all_ipv6_addresses"]);
+  expect([unknownSubsets(ofMinimum), [...kindsWanted(ofMinimum)]]).toEqual([[], ["local"]]);
+});
+
+test("a host's own facts are looked for in the folder that is named, whatever its name", () => {
+  expect(gatherFactsScript(["local"], "/my facts").script).toContain("for f in '/my facts'/*.fact;");
 });
 
 test.each(["network", "hardware", "local"])("what %s alone needs is run for it alone", (kind) => {
@@ -81,6 +108,16 @@ describe("gathered facts", () => {
     );
   });
 
+  test("hold texts in any language", () => {
+    const sections = {
+      kinds: "local\n",
+      user: "a:x:1:1:Zoë:/h:/s\n",
+      "local a.fact": '"é"',
+      [`one ${hostname}`]: "büro\n",
+    };
+    expect(read(sections)).toMatchObject({ user_gecos: "Zoë", hostname: "büro", local: { a: "é" } });
+  });
+
   test("know the last second of the year 9999", () => {
     expect(read({ date: "epoch=253402300799\n" })["date_time"]).toMatchObject({
       iso8601: "9999-12-31T23:59:59Z",
@@ -103,6 +140,11 @@ describe("the base facts", () => {
       packageManager: "dnf",
     });
     expect(readBaseFacts(Buffer.from(said.replace("=abc", "=")))).not.toHaveProperty("machineId");
+  });
+
+  test("are found by their whole names, and keep blanks and letters of any language", () => {
+    const odd = "machine_id=7\nroot_home=/root\nid=0\nuser=zoë\nhome=/home/zoë a=b\nend=\n";
+    expect(readBaseFacts(Buffer.from(odd))).toMatchObject({ uid: 0, user: "zoë", home: "/home/zoë a=b" });
   });
 
   test.each(["end=\n", "id=1000\n"])("are a bad answer without %j", (line) => {

@@ -160,6 +160,8 @@ test("lsb-release says what lsb is, and os-release what that leaves out", () => 
 });
 
 test.each<[Read["files"], Read["said"], object]>([
+  [{ "/proc/sys/kernel/hostname": "a.b.c\n" }, {}, { hostname: "a", nodename: "a.b.c", domain: "b.c" }],
+  [{}, { uname: "i486\n" }, { architecture: "i386", userspace_architecture: "i386" }],
   [{}, { uname: "s390x\n" }, { userspace_bits: "64" }],
   [{}, { uname: "ppc64le\n" }, { userspace_bits: "64" }],
   [{}, { uname: "alpha\n" }, { userspace_bits: "64" }],
@@ -223,6 +225,12 @@ test.each<[Read["files"], string]>([
   [{ "/proc/cpuinfo": "processor : 0\nvendor_id : User Mode Linux\n" }, "uml"],
   [{ "/proc/cpuinfo": "processor : 0\nmodel name : UML\n" }, "uml"],
   [{ "/sys/class/dmi/id/sys_vendor": "Red Hat\n", "/sys/class/dmi/id/product_family": "RHV\n" }, "RHV"],
+  [below("/sys/class/dmi/id", { product_family: "RHV" }), "NA"],
+  [below("/sys/class/dmi/id", { product_name: "OpenStack Nova", sys_vendor: "QEMU" }), "openstack"],
+  [below("/sys/class/dmi/id", { sys_vendor: "Amazon EC2", bios_vendor: "Xen" }), "kvm"],
+  [below("/sys/class/dmi/id", { sys_vendor: "Xenon" }), "NA"],
+  [{ "/sys/class/dmi/id/bios_vendor": "Xen", "/proc/cpuinfo": "QEMU Virtual CPU" }, "xen"],
+  [{ "/sys/hypervisor/type": "xen", "/sys/class/dmi/id/product_name": "KVM" }, "xen"],
   [{ "/sys/class/dmi/id/sys_vendor": "Red Hat\n" }, "NA"],
 ])("%j is virtualized by %s", (files, type) => {
   expect(virtualFacts(rawOf({ files }))["virtualization_type"]).toBe(type);

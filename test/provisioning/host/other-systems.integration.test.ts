@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { baseFactsScript, readBaseFacts } from "../../../src/provisioning/host/base-facts.ts";
 import { compileQuestions } from "../../../src/provisioning/host/compile-questions.ts";
+import { compileStep } from "../../../src/provisioning/host/compile-step.ts";
 import { hardwareFacts } from "../../../src/provisioning/host/facts-hardware.ts";
 import { networkFacts } from "../../../src/provisioning/host/facts-network.ts";
 import { gatherFactsScript, readGatheredFacts } from "../../../src/provisioning/host/facts-script.ts";
@@ -33,6 +34,45 @@ function ask(host: OtherHost, questions: readonly Question[]) {
 }
 const named = (of: "user" | "group" | "unit", names: string): Question[] =>
   names.split(" ").map((name) => ({ of, name }));
+
+test("programs that are asked speak the C locale and are found in every sbin, whatever a script before them did", () => {
+  const host = madeUpHost({
+    tools: "env",
+    programs: { "/usr/local/sbin/a": 'echo "$LC_ALL"', "/sbin/b": "echo b" },
+  });
+  const questions = ["LC_ALL=de_DE PATH=", "a; b"].map((sh): Question => ({ of: "script", sh, args: [] }));
+  const [, answer] = readAnswers(
+    host.runForBytes(["sh", "-c", compileQuestions(questions).script]),
+    questions,
+  );
+  expect(answer?.value).toEqual({ code: 0, stdout: Buffer.from("C\nb\n"), stderr: Buffer.of() });
+});
+
+test.each(["/usr/local/sbin", "/sbin"])("facts know of a package manager in %s", (folder) => {
+  const host = madeUpHost({ tools: "id date", programs: { [`${folder}/apk`]: "" } });
+  const ran = (script: string) => host.runForBytes(["sh", "-c", script]);
+  expect(readBaseFacts(ran(baseFactsScript().script).stdout).packageManager).toBe("apk");
+  expect(readGatheredFacts(ran(gatherFactsScript(["min"]).script), 0)["pkg_mgr"]).toBe("apk");
+});
+
+test("a file is synced unseen by others, and what it replaces is kept with its mode under the time of day", () => {
+  const host = madeUpHost({
+    tools: "chmod cp id ls mkdir rm rmdir stat",
+    programs: {
+      dd: 'umask; real dd "$@"',
+      date: 'real date -d @1770394146 "$@"',
+      mv: '[ "$3" != ./f ] || [ "$LC_ALL" = C ] && real mv "$@"',
+    },
+  });
+  host.put("/srv/f", "old", 0o666);
+  host.run(["chmod", "666", "/srv/f"]);
+  const bytes = Buffer.from("new");
+  const { script } = compileStep({ do: "write", why: "", path: "/srv/f", from: { bytes }, backup: true });
+  const kept = host.run(["sh", "-c", script], bytes).stdout.trim().split(" ").at(-1) ?? "";
+  expect(kept).toMatch(/^\/srv\/f\.\d+\.2026-02-06@16:09:06~$/);
+  expect([host.read("/srv/f"), host.run(["stat", "-c", "%a", kept]).stdout]).toEqual(["0077\nnew", "666\n"]);
+  expect(host.calls(" ")[0]).toMatch(/^dd .*conv=fsync/);
+});
 
 describe("accounts", () => {
   const files = below("/etc", {
@@ -147,6 +187,15 @@ describe("units", () => {
     ]);
   });
 
+  test("are enabled by any runlevel but those of stopping and repair", () => {
+    const levels = [..."0123456S"];
+    const files = Object.fromEntries(levels.map((level) => [`/etc/rc${level}.d/S20u${level}`, ""]));
+    const { answers } = ask({ files }, named("unit", levels.map((level) => `u${level}`).join(" ")));
+    expect(answers).toMatchObject(
+      levels.map((level) => ({ enabled: "016".includes(level) ? "disabled" : "enabled" })),
+    );
+  });
+
   test("are unread where a file lies that systemd does not know", () => {
     const files = {
       "/etc/systemd/system/a.service": "",
@@ -185,6 +234,42 @@ describe("paths", () => {
       answers: [{ sha256: undefined }, { sha256: hashOf("one") }],
       calls: [call],
     });
+  });
+
+  test("have each number and name from the letter that stat has for it", () => {
+    const letters = {
+      f: "81a4",
+      u: 1,
+      g: 2,
+      s: 3,
+      Y: 4,
+      X: 5,
+      Z: 6,
+      i: 7,
+      d: 8,
+      h: 9,
+      U: "ann",
+      G: "ops",
+      n: "c",
+    };
+    const edits = Object.entries(letters).map(([letter, value]) => `s/%[.9]*${letter}/${value}/`);
+    const programs = { stat: `echo "$2" | sed '${edits.join(";")}'` };
+    const times = { mtime: 4, atime: 5, ctime: 6 };
+    expect(ask({ programs }, paths(["stat"], ["c"])).answers).toMatchObject([
+      {
+        stat: {
+          uid: 1,
+          gid: 2,
+          size: 3,
+          ...times,
+          inode: 7,
+          device: 8,
+          nlink: 9,
+          owner: "ann",
+          group: "ops",
+        },
+      },
+    ]);
   });
 
   test("are not said to be closed where nothing can hash them", () => {
@@ -271,7 +356,7 @@ test.each<[OtherHost, object]>([
     uid: 0,
     user: "toor",
     home: "/home/ann",
-    rootHome: expect.stringMatching(/^\//),
+    rootHome: expect.stringMatching(/^\/(?!home\/ann)/),
     ...facts,
   });
 });
@@ -444,11 +529,17 @@ describe("facts", () => {
     });
   });
 
+  test("of LVM are not asked for by who is not root", () => {
+    const programs = { id: "echo 7", vgs: "", timeout: "echo '  data,1,2,3,4'" };
+    expect(gather({ programs }, ["hardware"]).facts["lvm"]).toBe("N/A");
+  });
+
   test("of a host's own are its files, and what its programs print", () => {
     const files = below("/etc/ansible/facts.d", {
       "a b.fact": "1",
       "run.fact": program("echo 2; echo noise >&2"),
       "bad.fact": program("exit 3"),
+      "locale.fact": program(`echo "\\"$LC_ALL\\""`),
       "link.fact": "-> a b.fact",
       "folder.fact/": "",
       "other.txt": "4",
@@ -456,6 +547,7 @@ describe("facts", () => {
     expect(gather({ files }).facts["local"]).toEqual({
       "a b": 1,
       run: 2,
+      locale: "C",
       bad: "Failure executing fact script (bad.fact), rc: 3",
       link: 1,
     });

@@ -13,6 +13,7 @@ test.each([
     "x/y\nz",
   ],
   ["a1ff 0 0 5 1.5 -2,5 000000003 10 11 1/a/b/l", { type: "link", mtime: 1.5, atime: -2.5, ctime: 3 }, "l"],
+  ["81a4 0 0 5 1.?N 2? 3.25x 10 11 1/a/b/x", { mtime: 1, atime: 2, ctime: 3.25 }, "x"],
   ["89ed 0 0 5 1 2 3 10 11 1///x", { type: "file", mode: 0o4755, owner: "", group: "" }, "x"],
 ])("%j is a line of stat", (line, stat, name) => {
   expect(parseStat(line)).toMatchObject({ name, stat });
@@ -37,6 +38,10 @@ test("a host whose stat has no -c is read from ls", () => {
   ]);
   expect(parseListing(undefined)).toEqual([]);
   expect(() => parseListing(Buffer.from("/a\0ls: cannot\n"))).toThrow("is no line of ls");
+});
+
+test("ls names paths in any language", () => {
+  expect(parseListing(Buffer.from("/é\0 1 -rw------- 1 0 0 0\n\0"))).toMatchObject([["/é", { mode: 0o600 }]]);
 });
 
 test("each field of stat has its own place, and a number without an account stands for its name", () => {

@@ -2,11 +2,13 @@ import { spawnSync } from "node:child_process";
 import { describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { decodeHostText, encodeHostText } from "../../../src/base/host-text.ts";
-import { compileQuestions } from "../../../src/provisioning/host/compile-questions.ts";
+import { compileQuestions, newNonce } from "../../../src/provisioning/host/compile-questions.ts";
 import { gatherFactsScript, readGatheredFacts } from "../../../src/provisioning/host/facts-script.ts";
 import { parseListing, permissionBits } from "../../../src/provisioning/host/path-stat.ts";
+import { printfFormat } from "../../../src/provisioning/host/printf-format.ts";
 import type { AnswerOf, Question } from "../../../src/provisioning/host/question.ts";
 import { readAnswers } from "../../../src/provisioning/host/read-answers.ts";
+import { splitSections } from "../../../src/provisioning/host/sections.ts";
 import fc from "../../support/property.ts";
 import { type Bodies, badAnswer, nonce, printed } from "./printed.ts";
 
@@ -225,6 +227,44 @@ test("output is read from any bytes that open with the mark, and from no others"
     expect(() => read(bytes)).toThrow("the output does not open with its mark");
 });
 
+test("sections are found by their whole first word, in a part of a larger buffer too, and only behind the mark", () => {
+  const text = `\nN a 0\nbefore|\nN a 1\nx N a 2\nNa 3\n\nN ab 4\n\nN b a 5\n\nN a 6 7\nlast|after`;
+  const part = new TextEncoder().encode(text).subarray(text.indexOf("|") + 1, text.lastIndexOf("|"));
+  expect(
+    splitSections(part, "N")
+      .startingWith("a")
+      .map(([name, body]) => [name, String(body)]),
+  ).toEqual([
+    ["1", "x N a 2\nNa 3\n"],
+    ["6 7", "last"],
+  ]);
+});
+
+test("each mark is new, and has 128 bits", () => {
+  expect(newNonce()).toMatch(/^[0-9a-f]{32}$/);
+  expect(newNonce()).not.toBe(newNonce());
+});
+
+test("a format for printf is no option, has no directives, and holds only the bytes that were given", () => {
+  const bytes = new TextEncoder().encode("x--%%\\'\x001éy").subarray(1, -1);
+  expect(String(printfFormat(bytes))).toBe(String.raw`'\055-%%%%\\'\''\0001é'`);
+});
+
+test("what a host says of accounts and units may be in any language", () => {
+  expect(values({ accounts: "u:zoë:x:1:2:Zoë:/h:/s\n" }, [{ of: "user", name: "zoë" }])).toMatchObject([
+    { gecos: "Zoë" },
+  ]);
+  expect(values({ systemd: "Id=a.service\nDescription=Büro\n" }, [{ of: "unit", name: "a" }])).toMatchObject([
+    { properties: { Description: "Büro" } },
+  ]);
+});
+
+test("scripts whose arguments are only parted otherwise are not the same", () => {
+  const questions = [["a b"], ["a", "b"], ["a,b"]].map((args) => ({ of: "script" as const, sh: "ls", args }));
+  const sections = { x0: "", "z0 1": "", x1: "", "z1 2": "", x2: "", "z2 127": "" };
+  expect(values(sections, questions).map(({ code }) => code)).toEqual([1, 2, 127]);
+});
+
 describe("ls instead of stat", () => {
   test.each([
     ["-rwsr-xr-t", 0o5755],
@@ -421,8 +461,11 @@ test("scripts with the same arguments are not the same", () => {
   ]);
 });
 
-test.each([`>${nonce}`, `${nonce}>`, "a".repeat(15)])("%j is no mark", (line) => {
-  expect(() => readAnswers({ stdout: Buffer.from(`${line}\n`), stderr: Buffer.of() }, [])).toThrow(
-    "does not open with its mark",
-  );
-});
+test.each([`>${nonce}`, `${nonce}>`, "a".repeat(15), "g".repeat(32), "A".repeat(32)])(
+  "%j is no mark",
+  (line) => {
+    expect(() => readAnswers({ stdout: Buffer.from(`${line}\n`), stderr: Buffer.of() }, [])).toThrow(
+      "does not open with its mark",
+    );
+  },
+);

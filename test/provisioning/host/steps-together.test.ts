@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { compileFiles, fileKind, readDone } from "../../../src/provisioning/host/compile-files.ts";
-import { compileRuns, isRepeatable } from "../../../src/provisioning/host/compile-runs.ts";
+import { changesPaths, compileRuns, isRepeatable } from "../../../src/provisioning/host/compile-runs.ts";
 import { limits } from "../../../src/provisioning/host/limits.ts";
 import type { PathStat } from "../../../src/provisioning/host/question.ts";
-import type { Step } from "../../../src/provisioning/host/step.ts";
+import type { RunStep, Step } from "../../../src/provisioning/host/step.ts";
 
 const run = (argv: string, more: object = {}): Step => ({
   do: "run",
@@ -32,9 +32,22 @@ test.each([
   [run("rm -- /a", { okCodes: [1] }), false],
   [run("rm -- /a", { env: { LANG: "C" } }), true],
   [run("rm -- /a", { env: { "A B": "C" } }), false],
+  [run("rm -- /a", { env: { LANG: "C", "A B": "C" } }), false],
   [run("rm -- /a", { stdin: new Uint8Array() }), false],
 ])("%j may run again, and with others: %s", (step, wanted) => {
   expect(isRepeatable(step)).toBe(wanted);
+});
+
+test.each(["rmdir -- /a", "chattr +i -- /a"])("%s goes the safe way to its path too", (command) => {
+  expect(changesPaths(run(command) as RunStep)).toBe(true);
+});
+
+test("steps share a program only with those of the same environment, and chgrp spares a link that is put there", () => {
+  const touch = (TZ: string, path: string) => run(`touch -- ${path}`, { env: { TZ } });
+  const steps = [touch("A", "/a"), touch("B", "/b"), touch("A", "/c"), run("chgrp 1 -- /d")] as RunStep[];
+  const script = compileRuns(steps.map((step) => [step]));
+  expect(script).toContain("then TZ=A touch -- /a /c &&\nTZ=B touch -- /b &&\n");
+  expect(script).toContain("change chgrp follow 'chgrp -h 1 --' /d");
 });
 
 const file = { exists: true, type: "file", mode: 0o4640, uid: 1, gid: 2 } as PathStat;
@@ -49,6 +62,12 @@ test("new files of a folder are of one kind, whatever they hold", () => {
   for (const more of [{ path: "/e/a" }, { mode: "0600" }, { owner: "ann" }, { group: "staff" }])
     expect(kind(more), JSON.stringify(more)).not.toBe(kind());
   expect(kind({}, file)).not.toBe(kind());
+});
+
+test("files in two folders of one parent are of two kinds, and so are a new and an old one that end alike", () => {
+  expect(kind({ path: "/d/x/a" })).not.toBe(kind({ path: "/d/y/a" }));
+  const all = { owner: "1", group: "2", mode: "0640" };
+  expect(kind(all)).not.toBe(kind(all, file));
 });
 
 test("a file that is there keeps what is not named, without setuid", () => {

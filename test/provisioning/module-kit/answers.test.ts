@@ -6,6 +6,7 @@ import {
   outcomeOutput,
   outputResult,
   recordsSaid,
+  textOf,
   withoutLastLineEnds,
 } from "../../../src/provisioning/module-kit/answers.ts";
 import type { Outcome } from "../../../src/provisioning/module-kit/module.ts";
@@ -27,6 +28,27 @@ test("an output's lines end either way, and only the last end makes no line", ()
 test("what stands between two NULs is one record, whatever lines it has", () => {
   const stdout = bytesOf("a\n\nb\n\0c\nd\n\0e\nf\n\0g\nh\0i\nj\n");
   expect(recordsSaid({ stdout })).toEqual(["a", "b", "c\nd", "e", "f", "g\nh", "i", "j"]);
+});
+
+test("an output is UTF-8, and the name of a file keeps bytes that are none", () => {
+  const stdout = Uint8Array.of(0xc3, 0xa9, 0xff);
+  expect(textOf(stdout)).toBe("é\ufffd");
+  expect(recordsSaid({ stdout }).map((name) => [...bytesOf(name)])).toEqual([[...stdout]]);
+});
+
+test("each stream has its own lines, and no step at all has gone well", () => {
+  expect(outputResult({ code: 2, stdout: "a", stderr: "b\nc" })).toEqual({
+    rc: 2,
+    stdout: "a",
+    stdout_lines: ["a"],
+    stderr: "b\nc",
+    stderr_lines: ["b", "c"],
+  });
+  expect(outcomeOutput({ changed: false, failed: false, steps: [] })).toEqual({
+    code: 0,
+    stdout: "",
+    stderr: "",
+  });
 });
 
 test("a named line begins with the whole name", () => {

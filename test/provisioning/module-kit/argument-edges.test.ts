@@ -41,6 +41,7 @@ import {
   members,
   texts,
 } from "../../../src/provisioning/module-kit/member-arguments.ts";
+import { metaActions } from "../../../src/provisioning/module-kit/meta-actions.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
 
 const argsOf = async (name: string) => (await loadModule(name)).args;
@@ -141,6 +142,14 @@ describe("warnings of arguments", () => {
     expect(doubtsOf(await argsOf(name), args)).toEqual(warnings);
   });
 
+  test("another name of an argument is proposed too, and any of them outweighs the first", () => {
+    const schema = defineArgs({ name: text("", { aliases: ["pkg", "package"] }) }, { passesOver: true });
+    expect(doubtsOf(schema, { packge: 1, name: "a", package: "" })).toEqual([
+      'argument "packge" is not known, and has no effect: write "package"',
+      'argument "name" does not count: it is also given as "package"',
+    ]);
+  });
+
   test("what a module passes over is dropped, and warned of; other modules refuse it", () => {
     const shape = { name: text("x") };
     const [lenient, strict] = [defineArgs(shape, { passesOver: true }), defineArgs(shape)];
@@ -202,6 +211,17 @@ test("an invocation tells a command as _raw_params too, and arguments of any nam
   const schema = defineArgs({ cmd: text("x", { aliases: ["free_form", "_raw_params"] }) });
   expect(invocationOf(schema, { cmd: "ls" })).toEqual({ module_args: { cmd: "ls", _raw_params: "ls" } });
   expect(invocationOf(anyArgs, { mine: 1 })).toEqual({ module_args: { mine: 1 } });
+});
+
+test("an invocation tells what is false or empty as it is, and hides no secret that was not given", () => {
+  const schema = defineArgs({
+    on: flag("", { default: true }),
+    name: text(""),
+    key: text("", { secret: true }),
+  });
+  expect(invocationOf(schema, { on: false, name: "" })).toEqual({
+    module_args: { on: false, name: "", key: null },
+  });
 });
 
 test("arguments that want text are known by all their names", () => {
@@ -277,6 +297,12 @@ describe("modules of the controller", () => {
     [1, true],
   ])("to assert %j is %s, as to Python", async (value, holds) => {
     expect((await run("assert", { that: [value] })).failed !== true).toBe(holds);
+  });
+
+  test("meta knows all of Ansible's actions", () => {
+    expect(metaActions.toSorted().join(" ")).toBe(
+      "clear_facts clear_host_errors end_batch end_host end_play end_role flush_handlers noop refresh_inventory reset_connection",
+    );
   });
 
   test("debug shows a message that is null as such", async () => {
@@ -402,6 +428,18 @@ describe("a wrong argument", () => {
       { q: 1, p: 2 },
       expect.any(String),
     ],
+    [
+      "Unsupported parameters for (m) module: p. Supported parameters include: a.",
+      defineArgs({ a: text("") }),
+      { p: 1 },
+      expect.any(String),
+    ],
+    [
+      "value of a must be one of: x, got: y",
+      defineArgs({ a: choice(["x"])("") }),
+      { p: 1, a: "y" },
+      expect.any(String),
+    ],
   ])("registers %s", (words, schema, given, message) => {
     const issues = issuesOf(schema, given);
     expect([wordsOfIssues("m", schema, issues), issues[0]?.message]).toEqual([words, message]);
@@ -427,6 +465,18 @@ test.each<[string, z.ZodType, JsonValue[], unknown[]]>([
     flag(""),
     "yes on TRUE 1 no off False 0".split(" "),
     [true, true, true, true, false, false, false, false],
+  ],
+  [
+    "a map of texts",
+    texts(""),
+    [{ a: 1, b: asFloat(2), c: "x" }, "a=b"],
+    [{ a: "1", b: "2.0", c: "x" }, { a: "b" }],
+  ],
+  [
+    "a list of maps",
+    listOfMembers(defineArgs({ a: whole("") }))(""),
+    [{ a: "1" }, ["a=1", { a: 2 }]],
+    [[{ a: 1 }], [{ a: 1 }, { a: 2 }]],
   ],
   ["a text", text(""), [{ a: true }], ["{'a': True}"]],
   ["a map", map(""), ["a={b}  c=d"], [{ a: "{b}", c: "d" }]],
@@ -492,6 +542,8 @@ test("an invocation tells defaults and the name that was used, and no secret", (
 });
 
 test.each<[JsonObject, string[]]>([
+  [{ url: "http://u:a:b@h/" }, ["a:b", "a:b"]],
+  [{ key: "k", url: "a://u:p@h", headers: { "Proxy-Authorization": "Basic b" } }, ["k", "p", "p", "b"]],
   [{ key: "hush" }, ["hush"]],
   [
     { urls: "redis://:a%40b@h/ http://u:c%20d@h http://u:@h http://h:80/a@b" },

@@ -22,6 +22,7 @@ import {
   whole,
   wholes,
 } from "../../../src/provisioning/module-kit/arguments.ts";
+import { digestAlgorithms, digestOf } from "../../../src/provisioning/module-kit/digest.ts";
 import {
   decodeFile,
   encodeFile,
@@ -32,6 +33,7 @@ import {
 } from "../../../src/provisioning/module-kit/file-text.ts";
 import {
   answerText,
+  askClient,
   bodyDigest,
   bodySource,
   bodyText,
@@ -58,6 +60,7 @@ import {
   type UserArgs,
   type UserState,
 } from "../../../src/provisioning/modules/parts/user-plan.ts";
+import { contextOf } from "../modules/answering-host.ts";
 import { says, tried } from "../modules/tried.ts";
 
 describe("an argument", () => {
@@ -188,6 +191,25 @@ describe("a request", () => {
     );
   });
 
+  test("has its certificates read as sources, from the home too, and tells why one is not trusted", () => {
+    const args = { client_cert: "~/c", client_key: "/k", ca_path: "/a" };
+    const source = (path: string) => ({ path, want: ["stat", "content", "source"] });
+    expect(askClient(args, contextOf({ claim: "", args }))).toMatchObject({
+      cert: source("/root/c"),
+      key: source("/k"),
+      ca: source("/a"),
+    });
+    const key = { stat: { exists: false }, distrust: "his link" } as const;
+    expect(wrongClient(args, { cert: undefined, key, ca: undefined })).toBe("his link");
+  });
+
+  test("for a download has the headers and the time that are given; a task may keep its answer packed", () => {
+    const { headers, timeoutMs } = download("http://h/", { headers: { A: 1 }, timeoutMs: 5 }).request;
+    expect([headers, timeoutMs]).toEqual([{ "User-Agent": "provision", A: "1" }, 5]);
+    const args = defineArgs(httpArgs).parse({ url: "http://h/", username: "u", decompress: false });
+    expect(requestOf(args, options)).toMatchObject({ decompress: false, useProxy: true, unredirected: [] });
+  });
+
   test("is left to Ansible for ftp and file only", () => {
     expect(["file:///a", "sftp://h", "ftps://h"].map((url) => wrongUrl(url)?.isForAnsible)).toEqual([
       true,
@@ -259,6 +281,14 @@ describe("an answer", () => {
     ]);
   });
 
+  test("is told with the server's reason, or with why there is none", () => {
+    const all = [
+      answer({}, { status: 404, reason: "Not Found" }),
+      answer({}, { status: -1, failure: "refused" }),
+    ];
+    expect(all.map(answerText)).toEqual(["HTTP Error 404: Not Found", "refused"]);
+  });
+
   test("is put into words, decoded and named as it says", () => {
     const all = [answer({ "Content-Length": "1" }, { status: 299 }), answer({}), answer({}, { status: 300 })];
     expect(all.map(answerText)).toEqual(["OK (1 bytes)", "OK (unknown bytes)", "HTTP Error 300:"]);
@@ -281,6 +311,20 @@ test("a file's bytes come back as they were; diffs show texts up to 200,000 byte
   expect(shownContent(bytesOf("a".repeat(200_000)))).toHaveLength(200_000);
   expect(shownContent(bytesOf("a".repeat(200_001)))).toContain("too long");
   expect(shownContent(bytesOf("a\0"))).toContain("binary, 2 bytes");
+});
+
+test("digests are hexadecimal, by each of six algorithms, and of a text those of its UTF-8", () => {
+  expect(digestAlgorithms.map((name) => digestOf("", name).length * 4)).toEqual([
+    128, 160, 224, 256, 384, 512,
+  ]);
+  expect(digestOf("é", "md5")).toBe(digestOf(Uint8Array.of(0xc3, 0xa9), "md5"));
+});
+
+test("a carriage return ends no line of a file", () => {
+  expect([wholeLines("a\r\nb\rc"), tableLines("a\r\nb")]).toEqual([
+    ["a\r\n", "b\rc"],
+    ["a\r", "b"],
+  ]);
 });
 
 test("a diff shows a file that is no UTF-8 as Latin-1", () => {

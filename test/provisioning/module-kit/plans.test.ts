@@ -2,18 +2,27 @@
 
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
-import type { UnitAnswer } from "../../../src/provisioning/host/question.ts";
+import type { PathAnswer, UnitAnswer } from "../../../src/provisioning/host/question.ts";
 import { bytesOf } from "../../../src/provisioning/module-kit/answers.ts";
 import { isJobId, jobsFolder } from "../../../src/provisioning/module-kit/async-job.ts";
 import { newMode, wantedMode } from "../../../src/provisioning/module-kit/attributes.ts";
 import { copyPlaces, newFolders } from "../../../src/provisioning/module-kit/copy-file.ts";
+import { blankDiffs } from "../../../src/provisioning/module-kit/edit-file.ts";
 import { expandingWord, needsExpansion } from "../../../src/provisioning/module-kit/expanding-word.ts";
 import { resolveMode } from "../../../src/provisioning/module-kit/file-mode.ts";
 import { decodeFile, encodeFile } from "../../../src/provisioning/module-kit/file-text.ts";
 import { foldersAbove, hostPath, joinPath } from "../../../src/provisioning/module-kit/host-path.ts";
 import { readNamedFiles } from "../../../src/provisioning/module-kit/named-files.ts";
-import { destQuestion } from "../../../src/provisioning/module-kit/plan-file.ts";
-import { askGuards, readGuards } from "../../../src/provisioning/module-kit/run-guards.ts";
+import { refuse, told as toldAs } from "../../../src/provisioning/module-kit/plan.ts";
+import { destQuestion, registersBlankDiff } from "../../../src/provisioning/module-kit/plan-file.ts";
+import {
+  askGuards,
+  givenPath,
+  leftOut,
+  notSupported,
+  readGuards,
+  refusedRun,
+} from "../../../src/provisioning/module-kit/run-guards.ts";
 import { runTimes } from "../../../src/provisioning/module-kit/run-times.ts";
 import {
   planService,
@@ -21,9 +30,10 @@ import {
   serviceResult,
   unitName,
 } from "../../../src/provisioning/module-kit/service-plan.ts";
+import { askVetted, distrustIn } from "../../../src/provisioning/module-kit/vet-paths.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
 import { contextOf } from "../modules/answering-host.ts";
-import { pathsIn, planned, scriptsIn } from "../modules/tried.ts";
+import { pathsIn, planned, scriptsIn, vettedIn } from "../modules/tried.ts";
 
 type Goal = Partial<ServiceGoal>;
 type Unit = Partial<UnitAnswer>;
@@ -173,6 +183,36 @@ describe("a service", () => {
       { enabled: false, runlevels: ["2"] },
       { manager: "sysvinit", enabled: "enabled" },
       { runs: ["update-rc.d web disable 2"] },
+    ],
+    [
+      "that is missing may be masked",
+      { state: "stopped", masked: true },
+      { exists: false },
+      { runs: ["systemctl mask web"] },
+    ],
+    [
+      "is unmasked, then enabled, then started",
+      { state: "started", enabled: true, masked: false },
+      { enabled: "masked" },
+      { runs: ["systemctl unmask web", "systemctl enable web", "systemctl start web"] },
+    ],
+    [
+      "that is indirect is enabled",
+      { enabled: true },
+      { enabled: "indirect" },
+      { runs: ["systemctl enable web"] },
+    ],
+    [
+      "that has failed is started for a restart",
+      { state: "restarted" },
+      { active: "failed" },
+      { runs: ["systemctl start web"] },
+    ],
+    [
+      "that runs is reloaded",
+      { state: "reloaded" },
+      { active: "active" },
+      { runs: ["systemctl reload web"] },
     ],
     ["that is masked may be asked for", {}, { enabled: "masked" }, { runs: [] }],
     ["that is static is not disabled", { enabled: false }, { enabled: "static" }, { runs: [] }],
@@ -473,6 +513,68 @@ describe("a file that is written", () => {
     );
   });
 
+  test("shows its flags before and after, in order, capitals too", async () => {
+    const there = { "path /x": { content: "new" }, "script 0": { stdout: "--i-e-\n" } };
+    const { plan } = await planned(
+      "lineinfile",
+      { path: "/x", line: "a", state: "absent", attr: "+Aa" },
+      there,
+    );
+    expect(plan).toMatchObject({
+      diffs: [{ path: "/x", before: "attributes: ei\n", after: "attributes: Aaei\n" }],
+      unchanged: false,
+    });
+  });
+
+  test("by an editor is no folder, which is registered in Ansible's words", async () => {
+    const { plan } = await planned(
+      "lineinfile",
+      { path: "/x", line: "a" },
+      { "path /x": { type: "directory" } },
+    );
+    expect([plan.fail, plan.registers]).toEqual([
+      '"/x" is not a file but a directory',
+      { rc: 256, msg: "Path /x is a directory !" },
+    ]);
+  });
+
+  test.each([
+    [{ contentTooLarge: true }, '"/x" is too large to be edited'],
+    [{ denied: true }, '"/x" may not be read by this user: become: true may help'],
+    [{ denied: true, distrust: "his link" }, "his link"],
+  ])("by an editor is left alone where the host says %j", async (said, fail) => {
+    const module = await loadModule("lineinfile");
+    if (module.kind !== "host") throw new Error("lineinfile asks no host");
+    const args: unknown = module.args.parse({ path: "/x", line: "a" });
+    const context = contextOf({ claim: "", args: {} });
+    const value = { stat: { exists: true, type: "file" }, ...said } as PathAnswer;
+    expect(module.plan(args, module.read([{ of: "path", value }], args, context), context)).toMatchObject({
+      steps: [],
+      fail,
+    });
+  });
+
+  test.each([
+    [true, false, false, true, true],
+    [true, false, true, false, true],
+    [true, false, true, true, false],
+    [true, true, false, false, false],
+    [false, false, false, false, false],
+  ])(
+    "registered: %s, failed: %s, shown: %s, changed: %s, has a blank diff: %s",
+    (registers, failed, diff, changed, isBlank) => {
+      const context = { ...contextOf({ claim: "", args: {} }), registers, diff };
+      expect(registersBlankDiff({ changed, failed, steps: [] }, context)).toBe(isBlank);
+    },
+  );
+
+  test("by an editor has blank diffs of its content and its attributes", () => {
+    expect(blankDiffs("/x")).toEqual([
+      { before: "", after: "", before_header: "/x (content)", after_header: "/x (content)" },
+      { before_header: "/x (file attributes)", after_header: "/x (file attributes)" },
+    ]);
+  });
+
   test("never takes the place of a folder", async () => {
     const { plan } = await planned(
       "assemble",
@@ -578,6 +680,51 @@ describe("a program that is run", () => {
     });
   });
 
+  test("registers that it was left out, as a change where a path guards it, and that it is none", () => {
+    const silent = { stdout: "", stdout_lines: [], stderr: "", stderr_lines: [] };
+    const said = { ...silent, rc: 0, msg: "Command would have run if not in check mode" };
+    expect([{}, { creates: "/a" }, { removes: "/a" }].map(leftOut)).toEqual([
+      { ...said, changed: false, skipped: true },
+      { ...said, changed: true },
+      { ...said, changed: true },
+    ]);
+    expect(refusedRun).toEqual({ ...silent, cmd: null, rc: 256 });
+    expect(notSupported).toEqual({
+      changed: false,
+      skipped: true,
+      msg: "Check mode is not supported for this task.",
+    });
+  });
+
+  test("is needless for what it removes also where what it creates is missing", () => {
+    const gone = { stat: { exists: false } } as const;
+    expect(readGuards({ creates: gone, removes: gone }, { creates: "/a", removes: "/b" })?.said).toBe(
+      "skipped, since /b does not exist",
+    );
+  });
+
+  test("gets the PATH of its task, and no other name with it", () => {
+    const pathOf = (environment: object) =>
+      givenPath({ call: { environment } } as Parameters<typeof givenPath>[0]);
+    expect([{ PATH: "/a", B: "c" }, { PATH: "" }, { B: "c" }].map(pathOf)).toEqual([
+      { PATH: "/a" },
+      { PATH: "" },
+      undefined,
+    ]);
+  });
+
+  test("has the home of another user expanded, and keeps an empty word and the shell's prompts", () => {
+    expect(["~a.b-c/d", "", "$PS4$10"].map(expandingWord)).toEqual(["~a.b-c/'d'", "''", "'$PS4''$10'"]);
+  });
+
+  test("has its times to the microsecond, which are zeros where the host tells none", () => {
+    expect(runTimes({ start: "2026-01-02 03:04:05.%N", end: "2026-01-02 03:04:05.123456789" })).toEqual({
+      start: "2026-01-02 03:04:05.000000",
+      end: "2026-01-02 03:04:05.123456",
+      delta: "0:00:00.123456",
+    });
+  });
+
   test("is needless where what it removes is gone", () => {
     expect(
       readGuards({ creates: undefined, removes: { stat: { exists: false } } }, { removes: "/x" }),
@@ -616,6 +763,22 @@ test("a module never takes the answer to another kind of question for its own", 
   ).toThrow('an answer of "user" to "group"');
 });
 
+test("a refusal keeps its fix and what it registers, and its own msg counts", () => {
+  const none = { steps: [], diffs: [] };
+  expect([refuse("a", "b"), refuse(toldAs("a", "m", { fix: "b", registers: { rc: 1, msg: "x" } }))]).toEqual([
+    { ...none, fail: "a", fix: "b" },
+    { ...none, fail: "a", fix: "b", registers: { rc: 1, msg: "m" } },
+  ]);
+});
+
+test("paths are vetted for what a program does with them, and only that refusal is distrust", () => {
+  const { sh } = askVetted({ files: ["/f"], read: ["/r", undefined], used: ["/u"] }) ?? {};
+  expect(vettedIn(sh)).toEqual(["file /f", "read /r", "use /u"]);
+  expect(askVetted({ files: [undefined], used: [""] })).toBeUndefined();
+  const ends = [93, 1, 0].map((code) => ({ code, stdout: bytesOf("out"), stderr: bytesOf("his link\n") }));
+  expect(ends.map(distrustIn)).toEqual(["his link", undefined, undefined]);
+});
+
 describe("a path of the host", () => {
   test.each([
     [["", "a", "", "b"], "a/b"],
@@ -647,6 +810,10 @@ describe("a path of the host", () => {
 describe("texts and bytes", () => {
   test("bytes that are no UTF-8 come back as they were", () => {
     expect([...bytesOf(decodeFile(Uint8Array.of(0x61, 0xff)))]).toEqual([0x61, 0xff]);
+  });
+
+  test("a list of files has names in any language, and sizes that wc may have padded", () => {
+    expect(readNamedFiles(bytesOf("é\0      2\nab"))).toEqual([{ name: "é", bytes: bytesOf("ab") }]);
   });
 
   test("a file is UTF-8 unless it is said to be Latin-1", () => {

@@ -70,6 +70,26 @@ describe("a job", () => {
     ]);
   });
 
+  test("leads a group of its own, and outlives a hang-up", async () => {
+    const script = 'kill -HUP $$; read -r a b c d group e </proc/self/stat; [ "$group" = $$ ] && exit 3';
+    host.act(startJob({ ...job, script }));
+    await ended();
+    expect(host.read("home/my jobs/all/j1/rc")).toBe("3\n");
+  });
+
+  test("without a code runs while its process does, is lost after a second look, and is removed alone", () => {
+    host.standIn("sleep", "");
+    const { stdout } = sh(
+      `cd; mkdir j1 j2; echo $$ >j1/pid; echo none >j2/pid; for j in j1 j2; do (set -- '~' $j; ${jobStatusSh}); done`,
+    );
+    expect([stdout.match(/^(runs|lost|code.*)$/gm), host.calls(" ")]).toEqual([
+      ["runs", "lost"],
+      ["sleep 1"],
+    ]);
+    sh(removeJobSh, "~", "j2");
+    expect(host.list("home")).toEqual(["j1"]);
+  });
+
   test("that is waited for only makes the folder of jobs, which may be there", () => {
     expect([1, 2].map(() => host.act(makeJobsFolder(job.folder)).code)).toEqual([0, 0]);
     expect(host.list("home/my jobs/all")).toEqual([]);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { asFloat } from "../../../src/base/json.ts";
 import type { PathStat } from "../../../src/provisioning/host/question.ts";
 import { statResult } from "../../../src/provisioning/module-kit/stat-result.ts";
 
@@ -54,6 +55,11 @@ test("each bit of the mode has its name", () => {
     "isuid",
   ];
   expect(names.map((_, bit) => claims({ mode: 1 << bit })[1])).toEqual(names);
+});
+
+test("times are floats, whole ones too", () => {
+  const { atime, mtime, ctime } = resultOf({ atime: 1, mtime: 2, ctime: 3 });
+  expect([atime, mtime, ctime]).toEqual([1, 2, 3].map(asFloat));
 });
 
 test("numbers stand under Ansible's names, and an owner without a name has none", () => {

@@ -72,6 +72,13 @@ test("a result tells numbers only of whom it knows", () => {
   });
 });
 
+test("a result names a group that was given by its number, and has no number of one that is new", () => {
+  expect(["2", "ops"].map((group) => pathResult(file, { group }))).toMatchObject([
+    { group: "staff", uid: 1, gid: 2 },
+    { group: "ops", uid: 1, gid: undefined },
+  ]);
+});
+
 const letters = (clauses: string) => ({ kind: "symbolic", clauses }) as const;
 
 test("a diff tells owner, group and mode, before and after", () => {
