@@ -3,6 +3,7 @@
  * newline, the nonce and the section's name. Bodies may hold any bytes: nobody can have written the nonce before.
  */
 import { ProvisionError } from "../../base/errors.ts";
+import { decodeHostText } from "../../base/host-text.ts";
 
 export interface Sections {
   readonly nonce: string;
@@ -31,7 +32,7 @@ export function splitSections(stream: Uint8Array, nonce: string): Sections {
     const nameEnd = bytes.indexOf(10, at + marker.length);
     if (nameEnd === -1) break;
     const next = bytes.indexOf(marker, nameEnd);
-    const name = bytes.toString("latin1", at + marker.length, nameEnd);
+    const name = decodeHostText(bytes.subarray(at + marker.length, nameEnd));
     found.set(name, bytes.subarray(nameEnd + 1, next === -1 ? bytes.length : next));
     at = next;
   }

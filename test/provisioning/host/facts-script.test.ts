@@ -112,10 +112,10 @@ describe("gathered facts", () => {
     const sections = {
       kinds: "local\n",
       user: "a:x:1:1:Zoë:/h:/s\n",
-      "local a.fact": '"é"',
+      "local ä.fact": '"é"',
       [`one ${hostname}`]: "büro\n",
     };
-    expect(read(sections)).toMatchObject({ user_gecos: "Zoë", hostname: "büro", local: { a: "é" } });
+    expect(read(sections)).toMatchObject({ user_gecos: "Zoë", hostname: "büro", local: { ä: "é" } });
   });
 
   test("know the last second of the year 9999", () => {
