@@ -269,6 +269,17 @@ describe("ansible.cfg", () => {
     expect(io.errors()).toContain("everybody may write to this folder");
   });
 
+  test("of a folder that only a group may write to is read", () => {
+    chmodSync(work, 0o775);
+    const { config } = read({ cfg: "[defaults]\nremote_user = ann\n" });
+    chmodSync(work, 0o755);
+    expect(config.remoteUser).toBe("ann");
+  });
+
+  test("may have keys with dashes and dots, which are not used", () => {
+    expect(read({ cfg: "[other]\na-b.c = 1\n" }).io.errors()).toContain("not used here: other.a-b.c\n");
+  });
+
   test("asks only within a section whether another key is meant", () => {
     const { io } = read({ cfg: "[defaults]\nlog_path = x\nrole_path = y\n" });
     expect(io.errors()).toContain("defaults.log_path, defaults.role_path (is defaults.roles_path meant?)");
@@ -320,6 +331,48 @@ test("a value that cannot be read is told by its key, with one that can", () => 
 });
 
 test.each<[string, Given["env"], object]>([
+  [
+    "[defaults]\nmodule_utils = /a:/b\naction_plugins = /c:/d\nvars_plugins = /e:/f",
+    {},
+    { moduleUtils: ["/a", "/b"], actionPlugins: ["/c", "/d"], varsPlugins: ["/e", "/f"] },
+  ],
+  [
+    "[defaults]\nfilter_plugins = /a:/b\ntest_plugins = /c:/d\nlookup_plugins = /e:/f",
+    {},
+    { plugins: { filter: ["/a", "/b"], test: ["/c", "/d"], lookup: ["/e", "/f"] } },
+  ],
+  ["[defaults]\ninventory = /new\nhostfile = /old", {}, { inventory: ["/new"] }],
+  [
+    "[defaults]\ncollections_paths = /old\ncollections_path = /new",
+    {},
+    { collectionsPath: ["/new", "/old"] },
+  ],
+  [
+    "[defaults]\nansible_managed = 'é#1;2'\n[tags]\nrun = a b",
+    {},
+    { ansibleManaged: "é#1;2", tags: ["a", "b"] },
+  ],
+  [
+    "[defaults]\nhost_key_checking = no\n[ssh_connection]\nhost_key_checking = yes",
+    {},
+    { hostKeyChecking: true },
+  ],
+  [
+    "[defaults]\nhash_behaviour = replace\ngathering = smart",
+    {},
+    { mergesMaps: false, gathersExplicitly: false },
+  ],
+  [
+    "[defaults]\ninventory_ignore_extensions = .a\n[inventory]\nignore_extensions = .b",
+    {},
+    { inventoryOptions: { ignoredEndings: [".b"] } },
+  ],
+  ["[defaults]\nlibrary = own", { ANSIBLE_LIBRARY: "/env" }, { library: ["/env"] }],
+  [
+    "[galaxy]\nserver_list = a\n[galaxy_server.a]\ntoken = t",
+    { ANSIBLE_GALAXY_SERVER_A_TOKEN: "env" },
+    { galaxyServers: { a: { token: "env" } } },
+  ],
   ["[defaults]\ntask_timeout = 0", {}, { taskTimeoutSeconds: undefined }],
   ["#\n;\n [defaults] ;\r\nremote_user = bob  #\r\nforks=12", {}, { remoteUser: "bob", forks: 12 }],
   ["[defaults]\nansible_managed = see [docs]", {}, { ansibleManaged: "see [docs]" }],

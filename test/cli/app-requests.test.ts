@@ -264,6 +264,14 @@ describe("a deploy", () => {
     expect(bodies[2]).toMatchObject([{ id: "/www" }, { id: "/db" }]);
   });
 
+  test("by force says so to Marathon, for apps and for groups", async () => {
+    await deploy(`${www}, ${group("/g")}`, "--force");
+    expect(sent.slice(1)).toEqual([
+      "!PUT /v2/apps?partialUpdate=false&force=true",
+      "!PUT /v2/groups/g?&force=true",
+    ]);
+  });
+
   test("of all there is goes to the root", async () => {
     await deploy(group("/"));
     expect(sent).toEqual([putGroup("")]);
@@ -494,6 +502,28 @@ describe("a look", () => {
     const widest = async (isTTY: boolean) =>
       Math.max(...(await app("list", { isTTY, columns: 90 })).out.split("\n").map(({ length }) => length));
     expect([(await widest(true)) <= 90, (await widest(false)) <= 90]).toEqual([true, false]);
+  });
+
+  test.each([
+    ["list", ["/v2/apps?embed=apps.lastTaskFailure&embed=apps.waitsFor", "/v2/queue?embed=waitsFor"]],
+    ["show www", ["/v2/apps/www?embed=app.waitsFor", "/v2/queue?embed=waitsFor"]],
+  ])("by %s asks why apps wait", async (words, paths) => {
+    await app(words);
+    expect(vi.mocked(Marathon.prototype.ask).mock.calls.map(([path]) => path)).toEqual(paths);
+  });
+
+  test("at logs prints their lines, and does not fail for a host that is away for now", async () => {
+    vi.mocked(readInstanceLogs).mockImplementation(async (_, { print, away }) => {
+      print({ at: undefined, host: "s1", source: "www", text: "hello" });
+      away?.("s2 is away\u0007");
+    });
+    const { signal } = new AbortController();
+    expect(await app("logs www", { signal })).toEqual({
+      code: 0,
+      out: "s1 www | hello\n",
+      errors: "s2 is away\n",
+    });
+    expect(vi.mocked(readInstanceLogs).mock.lastCall?.[1].signal).toBe(signal);
   });
 
   test("at one app is text or JSON", async () => {

@@ -74,6 +74,24 @@ test.each([
   expect(readdirSync(cwd)).toEqual([]);
 });
 
+test("the program is run as root, in the folder of scheduler_runtime_dir, and may speak any language", async () => {
+  const program = vi.fn(async () => ({
+    output: () => [bytes],
+    code: async () => 0,
+    stderr: Buffer.from("déjà\n"),
+  }));
+  const connect = async () => ({ program, close: async () => undefined });
+  mastersAsRoot.mockReturnValue([{ connect, become: () => "root", variable: (name: string) => `/${name}` }]);
+  const io = capturedIo({ cwd });
+  await backupCommand(["named"], io);
+  const prepare = expect.stringMatching(/^folder=\/scheduler_runtime_dir; program=/);
+  expect([program.mock.calls, io.errors(), readdirSync(cwd)]).toEqual([
+    [[{ prepare, script: 'exec "$program"' }, "root"]],
+    "déjà\n",
+    ["named"],
+  ]);
+});
+
 test("a file that is there stays as it is", async () => {
   mastersAsRoot.mockReturnValue([master("m1")]);
   writeFileSync(join(cwd, "inventory.ini"), "m1\n");

@@ -1,6 +1,6 @@
 /** Verbs that change a cluster: what they do in which order. The lock, the run and the daemons are stand-ins that take notes. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { homedir, hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../src/base/errors.ts";
@@ -9,7 +9,7 @@ import { runCommandLine } from "../../src/cli/main.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
 import { type Prepared, prepareRun } from "../../src/cli/prepare-run.ts";
 import { inventoryOptions } from "../../src/cli/run-options.ts";
-import { runtimeVars } from "../../src/cli/runtime-vars.ts";
+import { runtimeCacheDir, runtimeVars } from "../../src/cli/runtime-vars.ts";
 import { showAdminPassword } from "../../src/cli/user.ts";
 import type { Rival } from "../../src/cluster/operations/cluster-report.ts";
 import type { UserFile } from "../../src/scheduler/http/users.ts";
@@ -44,6 +44,8 @@ const fresh = () => ({
   /** What looks at hosts, and words with the leaders, were given. */
   looks: [] as object[],
   drains: [] as object[],
+  locker: {} as { who?: string; signal?: AbortSignal },
+  playbooks: [] as readonly object[],
 });
 let world = fresh();
 beforeEach(() => {
@@ -58,11 +60,13 @@ vi.mock("../../src/cluster/operations/cluster-lock.ts", () => ({
     what,
     steals,
     masters,
+    ...locker
   }: {
     what: string;
     steals: boolean;
     masters: { name: string }[];
   }) => {
+    world.locker = locker;
     void note(`${steals ? "steal" : "lock"} ${masters.map(({ name }) => name)}: ${what}`);
     const taken = world.isLocked ? Promise.reject(lockedError()) : Promise.resolve();
     return { taken, lost: world.lock.signal, release: () => note("release") };
@@ -72,6 +76,7 @@ vi.mock("../../src/cli/report-run.ts", () => ({
   reportRun: async ({ request }: Prepared, _options: unknown, io: CliIo) => {
     const told = [...request.extraVars].map(([name, one]) => [name, one.kind === "data" ? one.value : null]);
     world.told = { ...Object.fromEntries(told), limit: request.limit };
+    world.playbooks = request.playbooks;
     world.duringRun();
     await note(`${io.signal.aborted ? "break off" : "run"} ${request.playbooks[0]?.file.split("/").at(-1)}`);
     return world.runCode;
@@ -373,6 +378,28 @@ describe("the lock", () => {
     },
   );
 
+  test("names its holder and the playbooks of a run, which Ctrl-C still interrupts", async () => {
+    const ctrlC = new AbortController();
+    for (const name of ["a.yml", "b.yml"]) writeFileSync(join(dir, name), "- hosts: all\n");
+    world.duringRun = () => ctrlC.abort();
+    await runCommandLine(
+      ["hosts.ini", "a.yml", "b.yml"],
+      capturedIo({ cwd: dir, env: { HOME: dir }, signal: ctrlC.signal }),
+    );
+    expect(world.done).toEqual(["lock m1,m2,m3: a.yml b.yml", "break off a.yml", "release"]);
+    expect([world.locker.who?.split(" on ")[1], world.locker.signal?.aborted]).toEqual([hostname(), true]);
+  });
+
+  test("is not taken where there are no masters", async () => {
+    await provision("stop haproxy -i slaves.ini");
+    expect(world.done).toEqual(["run stop.yml"]);
+  });
+
+  test("a renewal that is broken off leaves its restarts to the site", async () => {
+    await provision("renew");
+    expect(world.playbooks).toMatchObject([{ owedTo: join(packageRoot, "site.yml") }]);
+  });
+
   test("is stolen on demand", async () => {
     await provision("renew --steal-lock");
     expect(world.done).toEqual(["steal m1,m2,m3: renew", "run renew.yml", "release"]);
@@ -399,6 +426,13 @@ describe("users", () => {
     await provision("user remove ann");
     expect(Object.keys(world.users)).toEqual(["bob"]);
     expect((await provision("user remove ann")).errors).toContain('nobody is called "ann"');
+  });
+
+  test("may get groups by several options, and leave the others as they are", async () => {
+    const bob = { rights: "admin", groups: ["/"], password: "hash" } as const;
+    Object.assign(world.users, { bob });
+    expect((await provision("user add ann --group /a --group /b")).out).toMatch(/^ann: read, \/a, \/b\n/);
+    expect([world.users["bob"], world.done[0]]).toEqual([bob, "lock m1,m2,m3: user add ann"]);
   });
 
   test("who is added again keeps the rights and the groups that are not said anew", async () => {
@@ -473,6 +507,10 @@ test("masters whose zoo_id is wrong stop a run of the site before any host is to
 describe("the daemons' archives", () => {
   const [own, foreign] = process.arch === "x64" ? ["x86_64", "aarch64"] : ["aarch64", "x86_64"];
   const cpus = { x86_64: "x64", aarch64: "arm64" } as Record<string, string>;
+
+  test.each([{}, { XDG_CACHE_HOME: "" }])("lie below ~/.cache with %j", (env) => {
+    expect(runtimeCacheDir(capturedIo({ env }))).toBe(join(homedir(), ".cache/provision"));
+  });
 
   test("are this machine's, and those of another CPU once provision runtime has fetched its Node", async () => {
     const io = capturedIo({ cwd: dir, packageRoot, env: { HOME: dir, XDG_CACHE_HOME: join(dir, "cache") } });
@@ -738,6 +776,21 @@ test("who starts services within a limit keeps it, beside the hosts that have le
   expect((await provision("start zookeeper -l m3")).errors).toMatch(
     /Cannot start zookeeper: .*why: its services.*fix: a run brings it back/s,
   );
+});
+
+test("all hosts that have left are left out", async () => {
+  world.left = ["m3", "s1"];
+  expect((await provision("start haproxy")).errors).toMatch(/^m3, s1 left the cluster/);
+  expect(world.told["limit"]).toEqual(["!m3", "!s1"]);
+});
+
+test("several hosts leave together", async () => {
+  const { errors } = await provision("decommission s1 s2");
+  expect([world.done[0], world.told["leaving"], errors]).toEqual([
+    "lock m1,m2,m3: decommission s1 s2",
+    "s1,s2",
+    expect.stringContaining("take s1, s2 out"),
+  ]);
 });
 
 test("a rival for a port is named by its unit, where it has one", async () => {

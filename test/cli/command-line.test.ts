@@ -232,6 +232,7 @@ describe("what is said", () => {
   test.each([
     [["all", "-m", "ping"], "provision task all -m ping"],
     [["exec", "all", "-m", "ping"], "provision task"],
+    [["all", "-a", "uptime"], "provision task all -a uptime"],
     [["exec", "all", "uptime"], "provision exec all -- uptime"],
     [["task", "all"], "provision task all -m ping"],
   ])("%j: what Ansible's users type is answered with what to type", async (argv, fix) => {
@@ -377,6 +378,27 @@ describe("in a folder of its own", () => {
     ["hosts site.yml --list-hosts", head + hosts],
   ])("%s prints just that", async (words, out) => {
     expect(await among({}, words)).toEqual({ code: 0, out, err: "" });
+  });
+
+  test("plays are numbered within their playbook, and a tag of several tasks is listed once", async () => {
+    const two = "- {name: x, hosts: h1, tags: [z, y], tasks: [{ping: }, {ping: }]}\n- {name: w, hosts: h2}\n";
+    const { out } = await among({ "two.yml": two }, "hosts two.yml site.yml --list-tags");
+    expect(out.split("\n").flatMap((line) => line.trim() || [])).toEqual([
+      "playbook: two.yml",
+      "play #1 (h1): x\tTAGS: [y, z]",
+      "TASK TAGS: [y, z]",
+      "play #2 (h2): w\tTAGS: []",
+      "TASK TAGS: []",
+      "playbook: site.yml",
+      "play #1 (all): p\tTAGS: []",
+      "TASK TAGS: [a, b]",
+    ]);
+  });
+
+  test("--syntax-check tells the mistakes in the variables of each host, and beside the playbook", async () => {
+    const files = { "host_vars/h1.yml": "a: [", "pb/host_vars/h2.yml": "a: [", "pb/site.yml": site };
+    const { err } = await among(files, "hosts pb/site.yml --syntax-check");
+    expect(err.match(/h\d(?=\.yml\S* error)/g)).toEqual(["h1", "h2"]);
   });
 
   test("--list-tags leaves out the tags of tasks that are not chosen", async () => {

@@ -11,6 +11,7 @@ import { capturedIo } from "../support/captured-io.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "provision-connection-"));
 writeFileSync(join(cwd, "secret"), "from a file\n", { mode: 0o600 });
+writeFileSync(join(cwd, "other"), "sésame\n", { mode: 0o600 });
 afterAll(() => rmSync(cwd, { recursive: true }));
 
 /** What options and variables of ansible.cfg come to, and what was asked on the way. */
@@ -55,6 +56,16 @@ test.each([
   ["", { ANSIBLE_REMOTE_USER: "eve", ANSIBLE_BECOME: "true" }, { user: "eve", become: true }],
   ["", { ANSIBLE_HOST_KEY_CHECKING: "false" }, { hostKeyChecking: "off" }],
   ["--accept-new-host-keys", { ANSIBLE_HOST_KEY_CHECKING: "false" }, { hostKeyChecking: "accept-new" }],
+  [
+    "-k --connection-password-file other",
+    { ANSIBLE_CONNECTION_PASSWORD_FILE: "secret" },
+    { password: "sésame", asked: [] },
+  ],
+  [
+    "-K --become-password-file other",
+    { ANSIBLE_BECOME_PASSWORD_FILE: "secret" },
+    { becomePassword: "sésame", asked: [] },
+  ],
   ["--ssh-config none", {}, { sshConfigFile: "none" }],
   ["--ssh-config own", {}, { sshConfigFile: join(cwd, "own") }],
   [
@@ -80,6 +91,14 @@ test.each([
   ["--become-method magic", '--become-method is "magic"'],
 ])("%s is refused", async (line, state) => {
   await expect(read(line)).rejects.toThrow(state);
+});
+
+test("without a terminal nobody is asked for a passphrase, or to trust a key", async () => {
+  const io = capturedIo({ cwd, env: { HOME: cwd } });
+  expect(await connectionOf(parseOptions([], []), io, readAnsibleConfig(io))).toMatchObject({
+    askSecret: undefined,
+    confirmHostKey: undefined,
+  });
 });
 
 test("no password and no passphrase is shown while it is typed", async () => {

@@ -19,11 +19,19 @@ test("-e @~/FILE is read from the home folder, and later ones win", () => {
   ]);
 });
 
+test.each([
+  ["a={{ b", "has a pair of braces that"],
+  ["@none.yml", '"/nowhere/none.yml"'],
+])("-e %j is refused: %s", (text, said) => {
+  expect(() => readExtraVars([text], "/nowhere")).toThrow(said);
+});
+
 test("blanks around a mapping do not count, and an @ within a value names no file", () => {
   expect([...readExtraVars([' {"a": 1} ', "mail=ann@example.com"], "/").keys()]).toEqual(["a", "mail"]);
 });
 
 test.each([
+  ["vars.yaml", "-e @vars.yaml"],
   ["a=1 vars.json", "-e @vars.json"],
   ["port: 80 or so", "-e 'port=80 or so'"],
   ["my-port: 80", `-e '{"name": "value"}'`],

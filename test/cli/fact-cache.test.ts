@@ -22,6 +22,21 @@ test("facts are kept for their owner alone, inside the folder whatever the host'
   expect([readdirSync(folder), warnings]).toEqual([[], []]);
 });
 
+test("facts come back in any alphabet, the last that were written, until their time is over", () => {
+  for (const os of ["x", "größe"]) cache().write("a", { os });
+  const afterMinutes = (minutes: number) => {
+    const then = new Date(Date.now() - minutes * 60_000);
+    utimesSync(join(folder, "of-a"), then, then);
+    return cache().read("a");
+  };
+  writeFileSync(join(folder, "of-b"), '{"os": "größe"}');
+  expect([afterMinutes(50), afterMinutes(70), cache().read("b")]).toEqual([
+    { os: "größe" },
+    undefined,
+    { os: "größe" },
+  ]);
+});
+
 test("what is old, damaged or no mapping is gathered anew", () => {
   cache().write("old", { os: "x" });
   utimesSync(join(folder, "of-old"), 1, 1);

@@ -70,6 +70,13 @@ async function driftsOf(task: string, { leftMs = 60_000, host, openSession }: As
   return await findDrifts(prepared, asked, { doneMs: performance.now() + leftMs, io });
 }
 
+test("a folder that is missing is named", async () => {
+  const path = join(folder, "absent");
+  expect((await driftsOf(`file: {path: ${path}, state: directory}`)).drifts).toEqual([
+    { host: "m1", paths: [path] },
+  ]);
+});
+
 test("a file that lacks a line is named, though lineinfile registers no path", async () => {
   const path = join(folder, "edited");
   writeFileSync(path, "other\n");

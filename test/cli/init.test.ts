@@ -172,6 +172,22 @@ Change it:               provision new/inventory.ini
   );
 });
 
+test("--hosts may be given twice, and a folder with a blank is quoted in what to type", async () => {
+  const { out } = await provision("init", "my own", "--hosts", "a_1", "--hosts", "B-2.x");
+  expect(out).toContain("provision plan 'my own/inventory.ini'\n");
+  expect(written("my own/inventory.ini")).toMatch(/\na_1 zoo_id=1\n.*\[mesos_slaves\]\nB-2.x\n$/s);
+  expect(written("my own/site.yml")).toContain("\n# What is yours.");
+});
+
+test("a user and a name that are given are not asked for", async () => {
+  const { io, asked } = answering("a");
+  await provisionWith(io, "init", "--user", "AD\\a.b+c-d@e", "--name", "v1.2-b");
+  expect([asked.length, written("group_vars/all.yml")]).toEqual([
+    1,
+    expect.stringMatching(/ansible_user: AD\\a.b\+c-d@e\n.*mesos_cluster: v1.2-b\n/s),
+  ]);
+});
+
 test("hosts behind the folder are told to be an option", async () => {
   expect((await provision("init", "new", "a,b")).err).toContain("fix: --hosts a,b");
 });

@@ -210,6 +210,24 @@ describe("of an inventory with a group below two others", () => {
     ]);
   });
 
+  test("--explain takes a file below vars/ before one beside the playbook, and the later role's defaults", async () => {
+    const lines = await explained({
+      "site.yml": "- {hosts: a, vars: {level: 2}, vars_files: [v.yml], roles: [r, s]}",
+      "v.yml": "level: 3",
+      "vars/v.yml": "level: 4",
+      "roles/r/defaults/main.yml": "level: 5",
+      "roles/s/defaults/main.yml": "level: 6",
+      "roles/r/vars/main.yml": "level: 7",
+    });
+    expect(lines.join("\n").match(/(?<=is |overrides )\d/g)).toEqual(["7", "4", "2", "1", "6", "5"]);
+  });
+
+  test("--explain names the variables that there are in their order", async () => {
+    await expect(shown("--host b --explain level -e z=1 -e c=1")).rejects.toMatchObject({
+      why: "set are c, z",
+    });
+  });
+
   test("--host takes a pattern that means one host", async () => {
     expect(JSON.parse(await shown("--host low[0]"))).toEqual({ level: 1 });
   });

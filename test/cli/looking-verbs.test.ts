@@ -59,6 +59,14 @@ const seeing = (cluster: Cluster) => vi.mocked(gatherCluster).mockResolvedValue(
 const pauses = () => vi.mocked(pause).mock.calls.map(([ms]) => ms);
 const dockerDown = { services: { docker: { state: "failed" } } } as const;
 
+test.each(["doctor", "status"])("%s asks masters and slaves, as patiently as -T says", async (depth) => {
+  seeing({});
+  await provision(`${depth} -T 12`);
+  expect(vi.mocked(gatherCluster).mock.calls).toMatchObject([
+    [{}, { hosts: "mesos_masters:mesos_slaves", depth, patience: { connectMs: 12_000 } }],
+  ]);
+});
+
 describe("doctor", () => {
   test("says of a cluster that is well just that, also while a run is at work", async () => {
     seeing({ hosts: { m1: { details: { isLocked: true } } } });
@@ -92,6 +100,20 @@ describe("doctor", () => {
     expect((await provision("doctor")).errors).toBe(`${unseen}\n`);
     seeing({});
     expect(await provision("doctor")).toEqual({ code: 2, out: expect.stringContaining(unseen), errors: "" });
+  });
+
+  test("compares files within its time, and names commands with the inventory that it was given", async () => {
+    seeing({ hosts: { s1: dockerDown } });
+    expect((await provision("doctor -i ./inventory.ini")).out).toContain("-i ./inventory.ini");
+    expect(vi.mocked(findDrifts).mock.lastCall?.[2].doneMs).toBe(13_500);
+  });
+
+  test("looks again at the services of all hosts whose daemon has just ended", async () => {
+    meanwhile = [() => undefined];
+    const ended = { services: { docker: { restarts: 1, startedAt: ago(1) } } };
+    seeing({ hosts: { s1: ended, s2: ended } });
+    await provision("doctor");
+    expect(vi.mocked(gatherCluster).mock.lastCall?.[1]).toMatchObject({ hosts: "s1,s2", depth: "services" });
   });
 
   test("breaks its sentences for a terminal, and not for a file", async () => {
@@ -172,6 +194,13 @@ describe("status", () => {
     };
     expect(await asked("status docker")).toEqual(["docker"]);
     expect(await asked("status")).toEqual(expect.arrayContaining(["docker", "zookeeper"]));
+  });
+
+  test("leaves apps for Tab under the inventory that is named", async () => {
+    seeing({ apps: [app("/far")] });
+    writeFileSync(join(dir, "far.ini"), "m1\n");
+    await provision("status -i far.ini");
+    expect(knownApps(ioWith(), { inventory: "./far.ini" })).toEqual(["/far"]);
   });
 
   test("leaves the leader's apps for Tab, which keeps them while nobody leads", async () => {
@@ -264,6 +293,8 @@ describe("logs", () => {
 
   test.each([
     ["marathon", ["m1"]],
+    ["haproxy", ["m1", "s1"]],
+    ["marathon /www", ["m1", "s1"]],
     ["/www", ["s1"]],
   ])("of %s are read on %j", async (words, hosts) => {
     reading(["one"]);
@@ -293,6 +324,24 @@ describe("logs", () => {
 });
 
 describe("forget", () => {
+  test("asks all hosts of the inventory that stands first, and prints no control character of theirs", async () => {
+    vi.mocked(forgetOwedHandlers).mockResolvedValue([
+      { host: "x", handlers: ["a\u0007", "b"], failure: "off\u0007" },
+    ]);
+    expect(await provision("forget x,y, a b")).toEqual({
+      code: 4,
+      out: "x: forgot a\nx: forgot b\n",
+      errors: "x: off\n",
+    });
+    const [request, names, around] = vi.mocked(forgetOwedHandlers).mock.lastCall ?? [];
+    expect([
+      [...(request?.inventory.hosts.keys() ?? [])],
+      request?.playbooks[0]?.plays[0]?.hosts,
+      names,
+    ]).toMatchObject([["x", "y"], { value: "all" }, ["a", "b"]]);
+    expect(around?.signal).toBe(ctrlC.signal);
+  });
+
   const none = { host: "m1", handlers: [] };
 
   test.each([

@@ -28,6 +28,16 @@ describe("options", () => {
     }
   });
 
+  test("the last value counts, and keeps each = of its own; a lone dash is a word", () => {
+    const options = parse("-u", "a", "--user=b=c", "-", "-l=x=y", "--tags=");
+    expect([options.value("user"), options.value("limit"), options.value("tags"), options.rest]).toEqual([
+      "b=c",
+      "x=y",
+      "",
+      ["-"],
+    ]);
+  });
+
   test("what stands after -- is left alone", () => {
     expect(parse("web", "--", "ls", "-l").afterDashes).toEqual(["ls", "-l"]);
   });

@@ -45,6 +45,19 @@ test("a rehearsal's run waits for the cluster's lock, and gives it back", async 
   expect(done).toEqual(["locked: rehearse", "ran", "released"]);
 });
 
+test("it has the rehearsal's options, and all inventories and playbooks in their order", async () => {
+  const playbooks = ["b.yml", "a.yml"].map((name) => join(dir, name));
+  for (const file of playbooks) writeFileSync(file, "- hosts: all\n");
+  const run = playbookRunner(["-v"], capturedIo({ cwd: dir, env: { HOME: dir } }));
+  await run({ inventories: ["y,", "x,"], playbooks, limit: ["x", "y"] });
+  expect([...(asked?.inventory.hosts.keys() ?? [])]).toEqual(["y", "x"]);
+  expect(asked).toMatchObject({
+    verbosity: 1,
+    limit: ["x", "y"],
+    playbooks: playbooks.map((file) => ({ file })),
+  });
+});
+
 test("it has its limit, its variables and the daemons' archives, and tells which task changed which host", async () => {
   const playbook = join(dir, "site.yml");
   writeFileSync(playbook, "- {hosts: all, roles: [scheduler-runtime]}\n");

@@ -5,10 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
 import { readAnsibleConfig } from "../../src/cli/ansible-config.ts";
+import { defaultPlaybook } from "../../src/cli/default-playbook.ts";
 import { asRoot } from "../../src/cli/gather-cluster.ts";
 import { inventoryCommand } from "../../src/cli/inventory.ts";
 import { beginsOnController, usualInventory } from "../../src/cli/inventory-source.ts";
 import type { CliIo } from "../../src/cli/io.ts";
+import { isOwnRole } from "../../src/cli/own-role.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
 import { patienceOf } from "../../src/cli/patience.ts";
 import {
@@ -20,6 +22,7 @@ import {
 import { noTerminal } from "../../src/cli/process-io.ts";
 import { runCommand } from "../../src/cli/run.ts";
 import { allRunOptions } from "../../src/cli/run-options.ts";
+import { vaultSources } from "../../src/cli/vault-passwords.ts";
 import { encryptVault } from "../../src/provisioning/vars/vault/vault.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
@@ -96,6 +99,8 @@ test("a path of ansible.cfg takes the place of the usual ones", () => {
 test.each([
   ["", 1],
   ["-T 1", 1],
+  ["-T 9", 1.5],
+  ["-T 3600", 600],
   ["-T 60", 10],
 ])("a look at the cluster with %j waits %i times as long as usual", (words, times) => {
   const usual = { connectMs: 6000, connectedMs: 8000, toldMs: 10_500, doneMs: 13_500 };
@@ -119,6 +124,8 @@ describe("a run", () => {
     ["a.yml -t all --skip-tags never", ""],
     ["a.yml -t onr", '--tags: no task has the tag "onr" (--tags one?)'],
     ["a.yml --skip-tags two", '--skip-tags: no task has the tag "two" (the tags are one)'],
+    ["a.yml -t one,all --skip-tags one,never", "--tags one,all with --skip-tags one,never leaves no task"],
+    ["a.yml -l b -l b", "--limit b,b: no play"],
     ["a.yml --skip-tags one", "--skip-tags one leaves no task to run"],
     ["none.yml -t all", ""],
     ["none.yml -t one", "(no task has any tag)"],
@@ -295,6 +302,51 @@ test.each([
   writeFileSync(join(dir, "first.yml"), `- hosts: ${hosts}\n- hosts: localhost\n`);
   const { load } = await prepareRun({ options: optionsOf("-i a,"), io: ioWith(), playbooks: () => [] });
   expect(beginsOnController([load(join(dir, "first.yml"))])).toBe(begins);
+});
+
+test("site.yml is that of the first inventory that has one, and without any a playbook is asked for", () => {
+  const cwd = join(dir, "sites");
+  for (const name of ["one", "two"]) {
+    mkdirSync(join(cwd, name), { recursive: true });
+    writeFileSync(join(cwd, name, "site.yml"), "");
+  }
+  const io = ioWith({ cwd, packageRoot: cwd });
+  expect(defaultPlaybook(io, { sources: ["none/hosts", "two/hosts", "one/hosts"] })).toBe(
+    join(cwd, "two/site.yml"),
+  );
+  expect(() => defaultPlaybook(io, { sources: [] })).toThrow(
+    expect.objectContaining({ code: "missing-file", fix: "provision INVENTORY PLAYBOOK" }),
+  );
+});
+
+test.each([
+  ["/pkg/roles/a", true],
+  ["/pkg/roles/a/roles/b", false],
+  ["/pkg/own/a", false],
+  ["/site/roles/a", false],
+])("the role in %s is one of the toolkit's: %s", (dir, isOwn) => {
+  expect(isOwnRole({ dir } as Parameters<typeof isOwnRole>[0], "/pkg")).toBe(isOwn);
+});
+
+test("the inventory that stands first is read before those of -i", async () => {
+  const options = optionsOf("-i b, -i c,");
+  const { sources } = await prepareRun({ options, io: ioWith(), inventory: "a,", playbooks: () => [] });
+  expect(sources).toEqual(["a,", "b,", "c,"]);
+});
+
+test("vault passwords are tried by ids, by files, by asking, and then by the ids of ansible.cfg", () => {
+  const config = readAnsibleConfig(ioWith({ env: { ANSIBLE_VAULT_IDENTITY_LIST: "c@cfg" } }));
+  const options = optionsOf(
+    "-J --vault-password-file f --vault-password-file g --vault-id a@x --vault-id b@y",
+  );
+  expect(vaultSources(options, config).map(({ id, source }) => `${id}@${source}`)).toEqual([
+    "a@x",
+    "b@y",
+    "default@f",
+    "default@g",
+    "default@prompt",
+    "c@cfg",
+  ]);
 });
 
 test("the usual inventory is $PROVISION_INVENTORY, else that of ansible.cfg, else inventory.ini, else inventory/", () => {

@@ -49,6 +49,8 @@ test.each([
   [{ NO_COLOR: "" }, true, true],
   [{ TERM: "dumb" }, true, false],
   [{ FORCE_COLOR: "1", NO_COLOR: "1" }, false, true],
+  [{ FORCE_COLOR: "0" }, true, true],
+  [{ FORCE_COLOR: "" }, false, true],
   [{ FORCE_COLOR: "0" }, false, false],
 ])("with %j, and a terminal: %s, there is colour: %s", (env, isTTY, colour) => {
   expect(inProcess(env, { isTTY }).io).toMatchObject({ isTTY, colour });
@@ -78,6 +80,8 @@ test("a reader that left early loses nothing; a full disk does, and the first lo
   const { own } = inProcess({});
   const fail = (code: string, why: string) =>
     own.stdout.emit("error", Object.assign(new Error(`${code}: ${why}, write`), { code }));
+  fail("ERR_STREAM_DESTROYED", "closed");
+  own.stderr.emit("error", Object.assign(new Error("broken pipe"), { code: "EPIPE" }));
   fail("EPIPE", "broken pipe");
   expect(lostOutput()).toBeUndefined();
   fail("ENOSPC", "no space left on device");

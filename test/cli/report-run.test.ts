@@ -14,6 +14,7 @@ import type { RunRequest, RunSummary } from "../../src/provisioning/engine/api/r
 import { runPlaybooks } from "../../src/provisioning/engine/run-playbooks.ts";
 import { createReporter } from "../../src/provisioning/reporting/create-reporter.ts";
 import type { ReporterOptions } from "../../src/provisioning/reporting/reporter.ts";
+import { encryptVault } from "../../src/provisioning/vars/vault/vault.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
 
@@ -81,11 +82,52 @@ test.each([
 });
 
 test.each([
+  [
+    "site.yml",
+    {
+      check: false,
+      diff: false,
+      limit: undefined,
+      prompt: undefined,
+      environment: { cwd: dir, env: { HOME: dir } },
+    },
+  ],
+  ["site.yml -vvv -l a -l b --start-at-task t", { verbosity: 3, limit: ["a", "b"], startAtTask: "t" }],
+  [
+    "task b --playbook-dir sub -m ping",
+    { playbooks: [{ plays: [{ name: "b", hosts: { value: "b" }, baseDir: join(dir, "sub") }] }] },
+  ],
   ["plan site.yml", { check: true, diff: true }],
   ["task a -m ping --task-timeout 1", { playbooks: [{ plays: [{ tasks: [{ timeout: { value: "1" } }] }] }] }],
 ])("%s asks for %j", async (words, wanted) => {
   await played(words);
   expect(lastRequest()).toMatchObject(wanted);
+});
+
+test.each([
+  ["site.yml", { oneLine: false, verbosity: 0, profile: false, columns: 77, cwd: dir }],
+  ["site.yml -vv --profile", { oneLine: false, verbosity: 2, profile: true }],
+  ["task a -m ping -o", { oneLine: true, profile: false }],
+])("%s is shown with %j", async (words, wanted) => {
+  await played(words, undefined, { columns: 77 });
+  expect(lastReporter()).toMatchObject(wanted);
+});
+
+test("the password of sudo is masked, and what a vault held from when it is opened", async () => {
+  const sealed = encryptVault(Buffer.from("vault-word"), {
+    id: "default",
+    password: () => Buffer.from("sudo-word"),
+  });
+  const shown: unknown[] = [];
+  const show = () =>
+    shown.push(["sudo-word", "vault-word"].filter((word) => lastReporter()?.mask?.(word) === word));
+  const course = ({ openVault }: RunRequest) => {
+    show();
+    openVault?.(sealed, { file: "f", line: 1, column: 1 });
+    show();
+  };
+  await played("site.yml -K -J", course, { prompt: async () => "sudo-word" });
+  expect(shown).toEqual([["vault-word"], []]);
 });
 
 test("passwords are masked from the start, and secrets from when they are known", async () => {
@@ -156,6 +198,14 @@ describe("hosts that failed", () => {
     await played("site.yml -l @failed", failing(), more);
     expect(lastRequest()?.limit).toEqual(["b"]);
     expect(readdirSync(join(ownState(more.env ?? {}), "failed"))).toEqual([]);
+  });
+
+  test("stay so through a run that leaves them out", async () => {
+    const more = withHome();
+    await played("site.yml", failing("a", "b"), more);
+    await played("site.yml -l a", () => ({ recap: [{ host: "a" }] }), more);
+    await played("site.yml -l @failed", failing(), more);
+    expect(lastRequest()?.limit).toEqual(["b"]);
   });
 
   test("and cannot be read are not said to be none", () => {

@@ -135,6 +135,17 @@ test("an error names the place in a vault, and does not quote its line", async (
   expect(own.errors()).not.toContain("hunter2");
 });
 
+test("-e wins over the inventory, and its names are looked at too", async () => {
+  const own = newIo();
+  const options = parseOptions(allRunOptions, ["-e", "backup_kept=3 backup_kep=3"]);
+  const inventory = inventoryWith("[all:vars]\nbackup_kept=0");
+  const prepared = await prepareRun({ options, io, inventory, playbooks: () => request.playbooks });
+  expect([checkCluster(prepared.request, own), own.errors()]).toEqual([
+    [],
+    expect.stringContaining("is backup_kept meant?"),
+  ]);
+});
+
 test("a name that is one letter off is told once, with its place, and others are not", async () => {
   const own = newIo();
   const lines = "[all:vars]\nhaproxy_certificate_file=a.pem\nhaproxy_front=true\nhaproxy_frontend=x";

@@ -1,6 +1,6 @@
 /** Commands that are typed in a folder like /tmp, where another user was first. */
 import { execFileSync } from "node:child_process";
-import { chmodSync, chownSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { refusePlanted } from "../../src/cli/refuse-planted.ts";
@@ -52,6 +52,27 @@ describe.skipIf(because(whyNotRoot))("in a folder that is open to all", () => {
       if (isRefused) expect(look).toThrow("belongs to the user 4321");
       else expect(look).not.toThrow();
     }
+  });
+
+  test("of another user's names those are refused that count without being named", () => {
+    const isRefused = (name: string, look: () => void): boolean => {
+      writeFileSync(join(dir, name), "");
+      chownSync(join(dir, name), 4321, 4321);
+      try {
+        look();
+        return false;
+      } catch {
+        return true;
+      } finally {
+        rmSync(join(dir, name));
+      }
+    };
+    const counting =
+      "group_vars host_vars collections library module_utils action_plugins files templates vars".split(" ");
+    const names = [...counting, "my-vars", "vars.yml", "site.yml.old", "my-site.yml"];
+    expect(names.filter((name) => isRefused(name, () => refusePlanted(dir)))).toEqual(counting);
+    const beside = () => refusePlanted(join(dir, "mine"), ["../hosts"]);
+    expect(names.filter((name) => isRefused(name, beside))).toEqual(["group_vars", "host_vars"]);
   });
 
   test("what belongs to the folder's owner counts, as on a mount without modes", async () => {

@@ -12,7 +12,7 @@ import { standaloneCommand } from "../../src/cli/standalone.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
 
-const { done, taken, listen, daemon } = vi.hoisted(() => {
+const { done, taken, listen, daemon, tunnels } = vi.hoisted(() => {
   const [done, taken] = [[] as string[], new Set<number>()];
   const listen = (port: number): number => {
     if (taken.has(port)) throw Object.assign(new Error("in use"), { code: "EADDRINUSE" });
@@ -25,7 +25,7 @@ const { done, taken, listen, daemon } = vi.hoisted(() => {
       const stop = () => done.push(name);
       return { port: listen(port), url: `http://${name}:${port}`, stop, endTasks: () => done.push("tasks") };
     };
-  return { done, taken, listen, daemon };
+  return { done, taken, listen, daemon, tunnels: vi.fn() };
 });
 vi.mock("../../src/cluster/operations/leader-tunnel.ts", () => ({
   LeaderTunnel: class {
@@ -33,6 +33,7 @@ vi.mock("../../src/cluster/operations/leader-tunnel.ts", () => ({
     close: () => void;
     credentials: string;
     constructor({ service, port, names }: { service: { port: number }; port: number; names: string[] }) {
+      tunnels(service);
       this.credentials = `for ${[service.port, ...names]}`;
       this.open = async () => listen(port === 0 && service.port === 81 ? 10 : port);
       this.close = () => done.push(`${port} to ${service.port}`);
@@ -70,6 +71,21 @@ describe("open", () => {
       "marathon   http://127.0.0.1:8080/ui/\nmesos      http://127.0.0.1:9/\nCtrl-C closes.\n",
     );
     expect(done).toEqual(["8080 to 81", "0 to 5050"]);
+  });
+
+  test("finds each leader in that service's way, at the port of its own variable", async () => {
+    writeFileSync(join(dir, "ports.ini"), "[mesos_masters]\nm1 mesos_master_port=82\n");
+    tunnels.mockClear();
+    await ran(openCommand, "-i ports.ini");
+    expect(tunnels.mock.calls.flat()).toEqual([
+      {
+        name: "marathon",
+        port: 8080,
+        leaderPath: "/v2/leader",
+        credentialsFile: expect.stringContaining("marathon"),
+      },
+      { name: "mesos", port: 82, leaderPath: "/redirect" },
+    ]);
   });
 
   test("stays open until Ctrl-C", async () => {
@@ -145,6 +161,7 @@ describe("standalone", () => {
     for (const words of [
       "http://master:5050/",
       `${dir}/w\n`,
+      " http://marathon:0/v2/apps\n",
       "no: docker",
       "and ends the tasks",
       "ending the tasks",

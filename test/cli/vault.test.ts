@@ -8,6 +8,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,7 +24,7 @@ const read = (name: string): string => readFileSync(join(folder, name), "utf8");
 const write = (name: string, text: string, mode = 0o644): void =>
   writeFileSync(join(folder, name), text, { mode });
 
-const text = "user: admin\npassword: sesame\n";
+const text = "user: admin\npassword: sésame\n";
 beforeEach(() => {
   write("pass", "first\n");
   write("other", "second\n");
@@ -78,6 +79,14 @@ describe("a file", () => {
     expect((await vault("view clear.yml --vault-id a@pass --vault-id prod@other")).out).toBe(text);
   });
 
+  test("and a second one get the password of another file, also behind a link", async () => {
+    write("out", "more\n");
+    symlinkSync("out", join(folder, "link"));
+    await vault(`encrypt clear.yml link ${first}`);
+    await vault(`rekey clear.yml link ${first} --new-vault-password-file other`);
+    expect((await vault("view clear.yml out --vault-password-file other")).out).toBe(`${text}more\n`);
+  });
+
   test("is made and changed in an editor, and left as it is where nothing was changed", async () => {
     write("editor", '#!/bin/sh\necho "more: 1" >>"$1"\n', 0o755);
     const env = { HOME: folder, EDITOR: join(folder, "editor") };
@@ -103,6 +112,17 @@ describe("values for a YAML file", () => {
     expect(out.match(/^\S.*$/gm)).toEqual(["a: !vault |", "b: !vault |"]);
     expect(out).toMatch(/^ {10}\$ANSIBLE_VAULT/m);
     expect((await vault(`encrypt-string one ${first}`)).out).toMatch(/^!vault \|\n {2}\$ANSIBLE_VAULT/);
+  });
+
+  test.each([
+    ["één", true],
+    ["--prompt", true],
+    ["--prompt --show-input", false],
+  ])("hold the text of %s, which is hidden when it is typed: %s", async (words, isHidden) => {
+    const prompt: CliIo["prompt"] = async (_, { hidden } = {}) => (hidden === isHidden ? "één" : "other");
+    const { out } = await vault(`encrypt-string ${words} ${first}`, { prompt });
+    write("out", out.replace(/^.*\n/, "").replaceAll(" ", ""));
+    expect((await vault(`view out ${first}`)).out).toBe("één");
   });
 
   test("come from standard input, or from whoever is asked", async () => {
@@ -253,6 +273,14 @@ describe("an editor", () => {
     expect([dirname(dirname(place)), basename(place), readdirSync(memory)]).toEqual([memory, "out", []]);
   });
 
+  test.skipIf(!existsSync("/dev/shm"))(
+    "is started here, on a file in /dev/shm where the session has no folder",
+    async () => {
+      await editing(`create ./out ${first}`, `sh -c 'cat pass >"$0"; printf %s "$0" >>"$0"'`);
+      expect((await vault(`view out ${first}`)).out).toMatch(/^first\n\/dev\/shm\/provision-vault-\w+\/out$/);
+    },
+  );
+
   test("works elsewhere where the folder of the session is gone", async () => {
     expect(
       (await editing(`create out ${first}`, "true", { XDG_RUNTIME_DIR: join(folder, "gone") })).code,
@@ -281,7 +309,7 @@ describe("an editor", () => {
 
 test("a file keeps its mode and its owner", async () => {
   write("out", text);
-  chmodSync(join(folder, "out"), 0o640);
+  chmodSync(join(folder, "out"), 0o1640);
   // Only root can give a file away.
   if (process.getuid?.() === 0) chownSync(join(folder, "out"), 4321, 4322);
   const { mode, uid, gid } = statSync(join(folder, "out"));

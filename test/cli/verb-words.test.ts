@@ -13,6 +13,7 @@ import { rememberFailed, resolveFailed } from "../../src/cli/failed-hosts.ts";
 import { gatherCluster } from "../../src/cli/gather-cluster.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
+import { patienceOf } from "../../src/cli/patience.ts";
 import { holdsPlays } from "../../src/cli/run.ts";
 import { failedAs, follow, isOverInTime, type Outcome } from "../../src/cluster/operations/apps/follow.ts";
 import { marathonApps, marathonFramework } from "../../src/cluster/operations/logs/marathon-framework.ts";
@@ -64,6 +65,8 @@ test.each<[string[], object]>([
   [["task", "h", "-a", " ls "], { command: "ls" }],
   [["task", "h", "-m", "file", "-a", '{"path": "/a"}'], { file: { path: "/a" } }],
   [["task", "h", "-a", "ls [ab]"], { command: "ls [ab]" }],
+  [["task", "h", "-a", "[a, b]"], { command: ["a", "b"] }],
+  [["task", "h", "-m", "stat", "--list-hosts"], { stat: {} }],
   [["task", "h", "--list-hosts"], { ping: {} }],
   [["task", "h", "-m", "ping", "-B", "9"], { ping: {}, async: "9", poll: "15" }],
   [["task", "h", "-m", "ping", "-B", "1", "-P", "0"], { ping: {}, async: "1", poll: "0" }],
@@ -116,6 +119,10 @@ describe("logs", () => {
     ["marathon --since 1m2m", { since: "-1min2min" }],
     ["marathon --since 1w2d10min", { since: "-1w2d10min" }],
     ["marathon /a --grep x -n 20000", { appLines: 20_000 }],
+    ["marathon --since 2020-01-02T03:04+02:00", { since: "@1577927040" }],
+    ["marathon --since 2020-01-02T03:04-02:00", { since: "@1577941440" }],
+    ["/a haproxy /b/c", { apps: ["/a", "/b/c"], services: [{ name: "haproxy" }] }],
+    ["marathon -T 12", { silentMs: 63_000 }],
     ["marathon --since 2h", { since: "-2h" }],
     ["marathon --since 1h30m5s", { since: "-1h30min5s" }],
   ])("%s asks for %j", async (words, wanted) => {
@@ -125,6 +132,7 @@ describe("logs", () => {
   });
 
   test.each([
+    ["12:59:58", "2026-01-02T03:59:58Z"],
     ["03:04", "2026-01-01T18:04:00Z"],
     ["today", "2026-01-01T15:00:00Z"],
     ["yesterday", "2025-12-31T15:00:00Z"],
@@ -184,6 +192,26 @@ describe("logs", () => {
   test.each(["a\\-b", '{"a', "\\[main]", "\\p{Lu}", "(?i)MAIN"])("--grep takes %s", async (pattern) => {
     having(['[main] {"a-b": "Ä"}', "pear"]);
     expect((await provision(`logs -i c.ini marathon --grep ${pattern}`)).out).toMatch(/^[^\n]*"}\n$/);
+  });
+
+  test.each([
+    ["Main", "Main"],
+    ["(?i)main", "Main main"],
+    ["^😀{2}$", "😀😀"],
+  ])("--grep %s finds %s", async (pattern, found) => {
+    having(["Main", "main", "😀😀"]);
+    const { out } = await provision(`logs -i c.ini marathon --grep ${pattern}`);
+    expect(out.match(/\S+$/gm)?.join(" ")).toBe(found);
+  });
+
+  test("a line without a time has null for it, and a host that is away for now is told", async () => {
+    const line = { at: undefined, host: "s1", source: "/a", text: "x" };
+    vi.mocked(readLogs).mockImplementation((_, { onGone }) => {
+      onGone?.(part({ host: "m1", why: "off\u0007" }));
+      return part({ sources: [[line]], done: Promise.resolve([]) });
+    });
+    const { out, errors } = await provision("logs -i c.ini marathon --json");
+    expect([JSON.parse(out), errors]).toEqual([{ ...line, at: null }, "m1: off; going on once it is back\n"]);
   });
 
   test("shows what matches, and explains silence only where nothing was filtered", async () => {
@@ -296,6 +324,21 @@ describe("the end of a deployment", () => {
     expect(vi.mocked(follow).mock.lastCall?.[2].timeoutMs).toBe(600_000);
   });
 
+  test("is followed aloud, without control characters, until Ctrl-C", async () => {
+    vi.mocked(follow).mockImplementation(async (_marathon, _what, { say }) => {
+      say("1 of 2\u0007");
+      return part({ kind: "done", proxiesBehind: ["m2\u0007"] });
+    });
+    const { io, call } = callWith({ seconds: 7 });
+    await followToEnd(call, part({ ids: [] }));
+    expect([io.output(), io.errors()]).toEqual([
+      "1 of 2\nDone.\n",
+      expect.stringMatching(/^HAProxy on m2 has/),
+    ]);
+    expect(vi.mocked(follow).mock.lastCall?.[2].timeoutMs).toBe(7_000);
+    expect(vi.mocked(follow).mock.lastCall?.[2].signal).toBe(io.signal);
+  });
+
   test("an instance is ended by its whole name, or by a part that only it has", async () => {
     const ask = vi.fn(async (_path: string) => ({
       app: { id: "/a", tasks: [{ id: "a.1" }, { id: "a.12" }] },
@@ -334,6 +377,24 @@ test.each([
 ])("%s with %j holds plays: %s", (name, text, wanted) => {
   writeFileSync(join(dir, name), text);
   expect(holdsPlays(join(dir, name))).toBe(wanted);
+});
+
+test("a quick look ends with Ctrl-C, puts its questions as they are, and has none where nobody can be asked", async () => {
+  const [ctrlC, patience] = [new AbortController(), patienceOf(parseOptions([], []))];
+  const connection = { user: "ann", askSecret: async (question: string) => `to ${question}` };
+  const { request, signal } = connectingQuickly(
+    part({ connection, forks: 3, environment: { cwd: "/c" } }),
+    ctrlC.signal,
+    patience,
+  );
+  expect(await request.connection.askSecret?.("this")).toBe("to this");
+  expect(request).toMatchObject({
+    forks: 3,
+    connection: { user: "ann", confirmHostKey: undefined },
+    environment: { cwd: "/c" },
+  });
+  ctrlC.abort("stop");
+  expect(signal.reason).toBe("stop");
 });
 
 test("who wants a quick answer waits no longer for hosts, but as long as it takes for a person", async () => {

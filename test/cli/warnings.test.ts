@@ -52,6 +52,13 @@ test.each<[string, Files, Files]>([
   expect(await told(deserving)).toContain(warning);
 });
 
+test("a warning names its file and line, and is another one in another line", () => {
+  const io = capturedIo();
+  const warn = warnOn(io);
+  for (const line of [2, 3, 2]) warn("odd", { file: "a.yml", line, column: 7 });
+  expect(io.errors()).toBe("warning: a.yml:2: odd\nwarning: a.yml:3: odd\n");
+});
+
 test("a warning is told once", () => {
   const io = capturedIo();
   const warn = warnOn(io);
