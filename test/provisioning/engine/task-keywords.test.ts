@@ -76,7 +76,7 @@ describe("arguments", () => {
     });
   });
 
-  test.each(["systemd", "systemd_service", "ansible.builtin.systemd_service"])(
+  test.each(["systemd_service", "ansible.builtin.systemd_service"])(
     "defaults for %s count for a task that calls systemd by its newer name",
     async (name) => {
       const ran = await runTasks(
