@@ -50,16 +50,48 @@ def ask(**question):
     if reply is None: raise GivenUp()
     return reply
 
-class HostVars(Mapping):
-    __UNSAFE__ = True
+# A host chooses the names of its facts too.
+def variables_of(variables, templates):
+    return dict((k, written(received(v))) if k in templates else (guarded(k), as_data(received(v))) for k, v in variables.items())
+
+# Only text that could be rendered is marked: libraries that filters use know no other kind than str.
+def guarded(value):
+    if isinstance(value, str): return as_data(value) if any(mark in value for mark in ('{{', '{%', '{#')) else value
+    if isinstance(value, (list, tuple)): return type(value)(map(guarded, value))
+    return {guarded(k): guarded(v) for k, v in value.items()} if isinstance(value, dict) else value
+
+class Asked(Mapping):
     def __init__(self, *path): self.path = path
-    def __iter__(self): return iter(ask(asks='hostvars', path=self.path)['value'])
-    def __len__(self): return len(ask(asks='hostvars', path=self.path)['value'])
+    def names(self): return guarded(ask(asks='hostvars', path=self.path)['value'])
+    def __iter__(self): return iter(self.names())
+    def __len__(self): return len(self.names())
     def __deepcopy__(self, _): return self
-    def __getitem__(self, name):
-        reply = ask(asks='hostvars', path=self.path + (str(name),))
+    def __repr__(self): return repr(dict(self))
+    def member(self, name, **how):
+        reply = ask(asks='hostvars', path=self.path + (str(name),), **how)
         if 'value' not in reply: raise KeyError(name)
-        return as_data(received(reply['value'])) if self.path else HostVars(name)
+        return reply['value']
+
+class VariablesOfHost(Asked):
+    def __contains__(self, name): return name in self.names()
+    def __getitem__(self, name): return as_data(received(self.member(name)))
+
+class HostVars(Asked):
+    # What a template makes of it is data.
+    __UNSAFE__ = True
+    def raw_get(self, name): return variables_of(**self.member(name, isRaw=True))
+    def __getitem__(self, name):
+        # To ask for all its names would have its facts gathered.
+        if 'value' not in ask(asks='hostvars', path=(str(name), 'inventory_hostname')): raise KeyError(name)
+        return VariablesOfHost(str(name))
+
+if not is_new:
+    from ansible.module_utils.common.json import AnsibleJSONEncoder
+    from ansible.parsing.yaml.dumper import AnsibleDumper
+    AnsibleDumper.add_multi_representer(Asked, lambda dumper, value: dumper.represent_dict(dict(value)))
+    # It would take whatever is marked as data for text.
+    usual_json = AnsibleJSONEncoder.default
+    AnsibleJSONEncoder.default = lambda self, value: dict(value) if isinstance(value, Asked) else usual_json(self, value)
 
 def connection(context, variables):
     from ansible.plugins.connection import ConnectionBase
@@ -84,6 +116,8 @@ def connection(context, variables):
             content = base64.b64decode(self.must('base64 <' + quote(source)))
             with open(to, 'wb') as f: f.write(content)
     made = Relayed(context, None)
+    # Whose home "~" is.
+    made.default_user = context.become_user if context.become else None
     # The user of the task may have no home.
     made._shell.set_options(direct={'remote_tmp': str(variables.get('ansible_remote_tmp', '/tmp'))})
     return made
@@ -97,6 +131,8 @@ def act(name, given, options, variables):
     task.action, task.args, task.diff, task.environment = name, as_data(given), options['diff'], []
     task.check_mode = context.check_mode = options['check']
     task.no_log, context.diff = options['noLog'], options['diff']
+    context.remote_user, context.become_user = as_data(options.get('remoteUser')), as_data(options.get('becomeUser') or 'root')
+    context.become = bool(options.get('becomeUser'))
     task.set_loader(files)
     variables.setdefault('ansible_facts', {})
     action = loader.action_loader.get(name, task=task, connection=connection(context, variables), play_context=context, loader=files,
@@ -134,10 +170,18 @@ def evaluate(expression, variables, **own):
     templar = Templar(loader=files, variables=dict(variables or {}, **own))
     return {'json': json.dumps(sent(templar.evaluate_expression(as_template(expression))))}
 
+# As in a template, a variable is rendered when it is looked at.
+def context_with(variables):
+    from ansible.template.vars import AnsibleJ2Vars
+    templar = Templar(loader=files, variables=variables)
+    empty = templar.environment.from_string('')
+    templar.cur_context = empty.new_context(AnsibleJ2Vars(templar, empty.globals), shared=True)
+    return templar.cur_context
+
 def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping=False, templates=(), task=None):
     args, options = received(args), {k: received(v) for k, v in options.items()}
     if variables:
-        variables = {k: (written if k in templates else as_data)(received(v)) for k, v in variables.items()}
+        variables = variables_of(variables, templates)
         variables['hostvars'] = HostVars()
         variables['vars'] = dict(variables)
         files.set_basedir(str(variables.get('playbook_dir', '.')))
@@ -161,8 +205,8 @@ def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping
         return evaluate(expression, variables, _given=args, _options=options)
     if lacksInput: args[0] = environment.undefined()
     call = environment.call_filter if kind == 'filter' else environment.call_test
-    context = environment.from_string('').new_context(variables)
-    made = call(name, args[0], args[1:], options, context=context)
+    context = context_with(variables) if variables else environment.from_string('').new_context()
+    made = call(name, guarded(args[0]), guarded(args[1:]), guarded(options), context=context)
     return {'json': json.dumps(sent(made) if kind == 'filter' else bool(made))}
 
 def serve(call):

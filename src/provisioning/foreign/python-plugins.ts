@@ -52,7 +52,7 @@ type Question = Omit<PluginCall, "near" | "kind"> & {
 
 /** `password`: of the vault id at this place. It is read, and leaves this process, only when a plugin opens something. */
 type Wish =
-  | { readonly asks: "hostvars"; readonly path: readonly string[] }
+  | { readonly asks: "hostvars"; readonly path: readonly string[]; readonly isRaw?: boolean }
   | { readonly asks: "inventory" }
   | { readonly asks: "password"; readonly at: number };
 type Grant = (wish: Wish) => JsonValue | undefined;
@@ -134,7 +134,7 @@ export class PythonPlugins implements Plugins {
   #ask({ hostvars, inventory, ...call }: Question, near: readonly string[]): PluginAnswer {
     const process = this.#process ?? this.#start(near);
     const grant: Grant = (wish) => {
-      if (wish.asks === "hostvars") return hostvars?.(wish.path);
+      if (wish.asks === "hostvars") return hostvars?.(wish.path, wish.isRaw);
       if (wish.asks === "inventory") return inventory?.();
       return Buffer.from(this.#secrets[wish.at]?.password() ?? []).toString("base64");
     };

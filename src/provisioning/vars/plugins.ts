@@ -21,8 +21,11 @@ export interface PluginCall {
   readonly variables: JsonObject | null;
   /** Those of the variables that may still be templates. All others are data, and never rendered. */
   readonly templates?: readonly string[];
-  /** Asked when the plugin looks. `[]`: the names of hosts; `[host]`: those of its variables; `[host, name]`: a value. */
-  readonly hostvars?: (path: readonly string[]) => JsonValue | undefined;
+  /**
+   * Asked when the plugin looks. `[]`: the names of hosts; `[host]`: those of its variables; `[host, name]`: a value.
+   * `isRaw`, with `[host]`: its `variables` and `templates`, as above.
+   */
+  readonly hostvars?: (path: readonly string[], isRaw?: boolean) => JsonValue | undefined;
 }
 
 export type PluginAnswer =

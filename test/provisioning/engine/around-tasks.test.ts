@@ -269,7 +269,7 @@ describe("a play with facts", () => {
       request: { factCache },
     });
     expect(shown(ran)).toEqual(["a: True 1"]);
-    expect(write.mock.calls).toMatchObject([["a", { ansible_module_setup: true, mine: 1 }]]);
+    expect(write.mock.calls).toMatchObject([["a", { module_setup: true, mine: 1 }]]);
   });
 
   test("gathers anew, as another user, when one of an earlier play is touched", async () => {

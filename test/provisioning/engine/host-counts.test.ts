@@ -28,5 +28,5 @@ test("the recap has a host's time in whole milliseconds, and its round trips", (
 
 test("only a prefix at its start tells a cached fact from one that a playbook has set", () => {
   const host = new HostState("a", { ansible_os: 1, my_ansible_x: 2 });
-  expect([host.facts, [...host.ownFactNames]]).toEqual([{ os: 1, my_ansible_x: 2 }, ["my_ansible_x"]]);
+  expect([host.facts, host.moduleFacts]).toEqual([{ os: 1 }, { my_ansible_x: 2 }]);
 });

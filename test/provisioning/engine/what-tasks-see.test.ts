@@ -212,6 +212,18 @@ describe("facts of an earlier run", () => {
     expect(await seen(play(`tasks: [${show(expressions)}]`), { request })).toBe(words);
   });
 
+  test("are kept by the names of their variables, also where two differ by the prefix alone", async () => {
+    let kept: unknown;
+    const write = (_host: string, facts: unknown) => {
+      kept = facts;
+    };
+    const had = { ansible_os: "x", os: "own", module_setup: true };
+    const tasks = `{set_fact: {os: new, cacheable: true}}, ${show("ansible_os; os")}`;
+    const factCache = { read: () => had, write };
+    expect(await seen(play(`tasks: [${tasks}]`), { request: { factCache } })).toBe("x new");
+    expect(kept).toEqual({ ...had, os: "new" });
+  });
+
   test("are gone after clear_facts", async () => {
     const tasks = `{meta: clear_facts}, ${show("ansible_os; ansible_facts | length; 'ansible_facts' in hostvars.a | list")}`;
     expect(await seen(play(`tasks: [${tasks}]`), { request })).toBe("- 0 False");

@@ -51,6 +51,20 @@ const run = (lines: readonly string[], rest: Partial<PlaybookText> = {}) =>
 const say = (expression: string): string => `debug: {msg: "{{ ${expression} }}"}`;
 
 describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
+  test("see the facts of modules by the names that a cache keeps", async () => {
+    let kept: string[] = [];
+    const write = (_host: string, facts = {}) => {
+      kept = Object.keys(facts);
+    };
+    const ran = await run(["getent: {database: passwd, key: root}", say("query('names') | join")], {
+      files: {
+        "lookup_plugins/names.py": lookup.replace(/\[prefix.*/, "[n for n in variables if 'getent' in n]"),
+      },
+      request: { factCache: { read: () => undefined, write } },
+    });
+    expect([shown(ran), kept]).toEqual([[expect.stringMatching(/\bgetent_passwd$/)], ["getent_passwd"]]);
+  });
+
   test("filters, tests and lookups beside a playbook, and those of collections", async () => {
     const ran = await run([
       say("'a' | shout ~ ('b' | shout('?', times=2)) ~ ('c' | seen)"),

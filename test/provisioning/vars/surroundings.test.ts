@@ -434,10 +434,10 @@ describe("a plugin", () => {
     const paths = [[], ["a"], ["b"], ["a", "port"], ["a", "bad"], ["a", "gone"]];
     expect(paths.map((path) => calls[0]?.hostvars?.(path))).toEqual([
       ["a"],
-      ["port", "bad", "facts"],
+      ["port", "bad", "facts", "ansible_facts"],
       undefined,
       "80",
-      null,
+      "{{ gone }}",
       undefined,
     ]);
   });

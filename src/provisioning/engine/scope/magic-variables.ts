@@ -126,7 +126,15 @@ const ofDelegate: Readonly<Record<string, (delegate: SourceNode) => SourceNode>>
   }),
 };
 
-export const magicNames: readonly string[] = Object.keys({ ...ofPlay, ...makers, ...ofDelegate });
+const allNames: readonly string[] = Object.keys({ ...ofPlay, ...makers, ...ofDelegate });
+/** Only these are made in order to list them: others cost as much as there are hosts. */
+const mayLack: ReadonlySet<string> = new Set([
+  ...Object.keys({ ...ofRole, ...ofDelegate }),
+  ...["ansible_limit", "inventory_dir", "inventory_file"],
+]);
+
+export const magicNames = (request: MagicRequest): readonly string[] =>
+  allNames.filter((name) => !mayLack.has(name) || magicVariable(request, name) !== undefined);
 
 export const magicVariable = (request: MagicRequest, name: string): Variable | undefined =>
   magicOfPlay({ run: request.run, play: request.play.play }, name) ??

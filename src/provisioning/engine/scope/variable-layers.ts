@@ -7,6 +7,7 @@ import type { Inherited, Role } from "../../playbook/model.ts";
 import { type Layer, LayeredScope, layerOf, type ScopeParts } from "../../vars/precedence.ts";
 import type { HostDirectory, RenderContext } from "../../vars/render-context.ts";
 import { dataVariable, type Scope, type Variable } from "../../vars/variable.ts";
+import { bareNames, prefixed, tellsOfGathering } from "../state/fact-names.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -15,7 +16,7 @@ import type { RoleInUse } from "../state/statement-context.ts";
 import { impliedVariables } from "./default-connection-variables.ts";
 import { inventoryVariables } from "./inventory-variables.ts";
 import { type MagicRequest, magicNames, magicVariable } from "./magic-variables.ts";
-import { isNoFact, MissingFacts, tellsOfGathering } from "./missing-facts.ts";
+import { isNoFact, MissingFacts } from "./missing-facts.ts";
 import { searchPath } from "./search-path.ts";
 import { TaskVariables } from "./task-variables.ts";
 import { withoutEffects, withUnknown } from "./unknown-ahead.ts";
@@ -148,7 +149,7 @@ const defaultsFirst = (own: readonly RoleInUse[], around: readonly RoleInUse[]):
 
 const magicLayer = (request: MagicRequest): Layer => ({
   get: (name) => magicVariable(request, name),
-  keys: () => magicNames,
+  keys: () => magicNames(request),
 });
 
 /** A snapshot: names that are registered later are seen by later scopes only. */
@@ -167,7 +168,7 @@ function factLayer(host: HostState): Layer {
   const isOld = host.gathersOnDemand && host.factKinds === undefined;
   const get = (name: string): Variable | undefined => {
     if (name === "ansible_facts") {
-      const all = hasOwn ? { ...facts, ...moduleFacts } : (facts ?? {});
+      const all = hasOwn ? { ...facts, ...bareNames(moduleFacts) } : (facts ?? {});
       return isWhole || !host.gathersOnDemand ? dataVariable(withLocal(all), "facts") : undefined;
     }
     // Facts are what a host says. With ansible_connection among them it would have its tasks run on the controller.
@@ -177,18 +178,16 @@ function factLayer(host: HostState): Layer {
       : tellsOfGathering(name)
         ? name
         : undefined;
-    const learnt = ownFact(moduleFacts, bare ?? name);
+    const learnt = ownFact(moduleFacts, name);
     if (isOld && learnt === undefined && bare !== undefined && ownFact(facts ?? {}, bare) !== undefined)
       throw new MissingFacts(host);
-    const key = host.ownFactNames.has(name) ? name : bare;
-    const value = learnt ?? (key === undefined || facts === undefined ? undefined : ownFact(facts, key));
+    const gathered = bare === undefined || facts === undefined ? undefined : ownFact(facts, bare);
+    const value = learnt === undefined ? gathered : learnt;
     return value === undefined ? undefined : dataVariable(value, "facts");
   };
   const keys = (): readonly string[] => [
     ...(isWhole ? ["ansible_facts"] : []),
-    ...Object.keys({ ...facts, ...moduleFacts })
-      .map((name) => (host.ownFactNames.has(name) ? name : prefix + name))
-      .filter((name) => !isNoFact(name)),
+    ...Object.keys({ ...prefixed(facts ?? {}), ...moduleFacts }).filter((name) => !isNoFact(name)),
   ];
   return { get, keys };
 }

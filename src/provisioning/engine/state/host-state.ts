@@ -8,6 +8,7 @@ import type { HostRecap, TaskStatus } from "../api/events.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { QuestionBy } from "../machine/message-types.ts";
+import { bareNames, isLikeGathered, prefixed } from "./fact-names.ts";
 import type { FoundNote, Handler, WrittenNote } from "./handler-types.ts";
 
 /** Why a host takes part in the play no longer. */
@@ -52,10 +53,11 @@ export class HostState {
   factsBy: string | undefined;
   /** What had been done to the host when they were gathered, and when that was: see gather-keywords.ts. */
   factsOf = { epoch: 0, atMs: 0 };
-  /** Learnt by modules (getent, service_facts, …), without the prefix. Tasks see them beside the gathered ones. */
+  /**
+   * Learnt by modules (getent, service_facts, …) or set with `cacheable`, by the names of their variables, with or
+   * without the prefix. Tasks see them beside the gathered ones.
+   */
   moduleFacts: JsonObject = {};
-  /** Facts whose variables have no prefix, as `set_fact` made them in this run or an earlier one. */
-  readonly ownFactNames = new Set<string>();
   /** Values of register and set_fact. They are data: never rendered. */
   readonly setVars = new Map<string, Variable>();
   readonly includeVars = new Map<string, Variable>();
@@ -105,10 +107,21 @@ export class HostState {
   /** `cached`: facts of an earlier run, by the names of their variables. */
   constructor(name: string, cached?: JsonObject) {
     this.name = name;
-    if (cached === undefined) return;
-    const entries = Object.entries(cached);
-    this.facts = Object.fromEntries(entries.map(([key, value]) => [key.replace(/^ansible_/, ""), value]));
-    for (const [key] of entries) if (!key.startsWith("ansible_")) this.ownFactNames.add(key);
+    if (cached !== undefined) this.keepFacts(cached);
+  }
+
+  /** By the names of their variables. Those that gathering gives too last until it does so. */
+  keepFacts(facts: JsonObject): void {
+    const entries = Object.entries(facts);
+    const gathered = Object.fromEntries(entries.filter(([name]) => isLikeGathered(name)));
+    const others = Object.fromEntries(entries.filter(([name]) => !isLikeGathered(name)));
+    this.facts = { ...this.facts, ...bareNames(gathered) };
+    this.moduleFacts = { ...this.moduleFacts, ...others };
+  }
+
+  /** All facts, by the names of their variables. */
+  get factVariables(): JsonObject {
+    return { ...prefixed(this.facts ?? {}), ...this.moduleFacts };
   }
 
   get isActive(): boolean {

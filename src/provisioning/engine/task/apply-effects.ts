@@ -13,9 +13,10 @@ import { keepingTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { gatherForTask, noteGathered } from "../facts/gather-facts.ts";
 import { flagOf } from "../scope/keyword-values.ts";
-import { isNoFact, tellsOfGathering } from "../scope/missing-facts.ts";
+import { isNoFact } from "../scope/missing-facts.ts";
 import { readPlayVarsFiles } from "../scope/read-vars-files.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
+import { prefixed } from "../state/fact-names.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { RunState } from "../state/run-state.ts";
 import { keyword } from "../state/statement-context.ts";
@@ -59,7 +60,7 @@ async function applyEffect(
       for (const name of Object.keys(effect.facts).filter(isNoFact))
         play.run.tell(`the fact ${name} does not become a variable: no host may set it`, work.task.span);
       for (const target of targets) {
-        target.moduleFacts = { ...target.moduleFacts, ...bareNames(effect.facts) };
+        target.moduleFacts = { ...target.moduleFacts, ...effect.facts };
       }
       return outcome;
     case "load-vars":
@@ -131,9 +132,6 @@ function targetsOf(work: HostTask, { delegatedTo }: TaskOutcome): readonly HostS
 }
 
 /** As `ansible_facts` names them. */
-const bareNames = (facts: JsonObject): JsonObject =>
-  Object.fromEntries(Object.entries(facts).map(([name, value]) => [name.replace(/^ansible_/, ""), value]));
-
 function setFacts(
   host: HostState,
   { facts, cacheable }: Extract<Effect, { effect: "set-facts" }>,
@@ -141,16 +139,8 @@ function setFacts(
 ): void {
   for (const [name, value] of Object.entries(facts))
     host.setVars.set(name, keepingTimes(value, name, written));
-  if (!cacheable) return;
-  host.facts = { ...(host.facts ?? {}), ...bareNames(facts) };
-  for (const name of Object.keys(facts)) if (!name.startsWith("ansible_")) host.ownFactNames.add(name);
+  if (cacheable) host.keepFacts(facts);
 }
-
-/** Names as a task registers them. */
-const prefixed = (facts: JsonObject): JsonObject =>
-  Object.fromEntries(
-    Object.entries(facts).map(([name, value]) => [tellsOfGathering(name) ? name : `ansible_${name}`, value]),
-  );
 
 async function gather(
   work: HostTask,

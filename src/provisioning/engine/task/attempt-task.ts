@@ -15,6 +15,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import type { Handler } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
+import { usersOf } from "./action-users.ts";
 import {
   asJob,
   endedJobOf,
@@ -93,7 +94,8 @@ async function runOnController(
     evaluate: (expression) => variables.evaluate(expression, task.span),
     evaluateArgument: (text) => variables.argumentValue(text, written),
     holds: (text) => variables.argumentHolds(text, written),
-    callAction: (name, given) => variables.callAction(name, given, { check, diff, noLog }),
+    callAction: (name, given) =>
+      variables.callAction(name, given, { check, diff, noLog, ...usersOf(work, prepared, variables) }),
   });
   while (ended.onHost !== undefined) {
     const part = { ...prepared, module: ended.onHost.module, args: {} };

@@ -3,6 +3,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { type JsonValue, parseData } from "../../../base/json.ts";
 import type { SourceNode } from "../../source/node.ts";
 import type { PluginCall, PluginKind } from "../plugins.ts";
+import { AllVariables } from "./all-variables.ts";
 import { omitPlaceholder } from "./omit-placeholder.ts";
 import { fromPython, nodeToPython, toPython } from "./python-kinds.ts";
 import type { Runtime } from "./runtime.ts";
@@ -74,15 +75,26 @@ export function variablesFor(runtime: Runtime): Pick<PluginCall, "variables" | "
     }
   }
   const variables = { ...known, ansible_search_path: searchPath };
-  return { variables, templates, hostvars: (path) => ofHosts(path, runtime) };
+  return { variables, templates, hostvars: (path, isRaw = false) => ofHosts(path, isRaw, runtime) };
 }
 
-function ofHosts([host, name]: readonly string[], runtime: Runtime): JsonValue | undefined {
+function ofHosts([host, name]: readonly string[], isRaw: boolean, runtime: Runtime): JsonValue | undefined {
   if (host === undefined) return [...(runtime.context.hosts?.names() ?? [])];
   const other = runtime.host(host);
-  if (name === undefined) return other && [...other.context.scope.names()];
-  const value = other?.variable(name);
-  return value === undefined ? undefined : value instanceof Undefined ? null : toPython(value);
+  if (other === undefined) return undefined;
+  if (isRaw) {
+    const { variables, templates = [] } = variablesFor(other);
+    return { variables, templates };
+  }
+  if (name === undefined) {
+    // As for its own host: facts that the play would gather are among the names.
+    other.context.scope.lookup("ansible_facts");
+    return [...new Set([...other.context.scope.names(), "ansible_facts"])];
+  }
+  const value = other.variable(name);
+  if (value === undefined) return undefined;
+  // As in Ansible, the members that only a play can render stay as they are written, and the others are there.
+  return toPython(value instanceof Undefined ? new AllVariables(other).listed(name) : value);
 }
 
 /** Text with a tag is data, and is marked as Ansible marks it in JSON. */

@@ -1,7 +1,7 @@
 /** Names that every expression knows: functions, `omit`, `vars` and `hostvars`. A variable of the same name wins. */
 
 import type { SourceNode } from "../../source/node.ts";
-import { toPlain } from "../../source/to-plain.ts";
+import { AllVariables, beingListed } from "./all-variables.ts";
 import { makeDateTime } from "./date-time.ts";
 import { keyValue } from "./key-value.ts";
 import { limitItems } from "./limit-size.ts";
@@ -69,75 +69,6 @@ function range(start: number, stop: number, step: number): number[] {
   const count = Math.max(0, Math.ceil((stop - start) / step));
   limitItems(count);
   return Array.from({ length: count }, (_, index) => start + index * step);
-}
-
-const holdsVault = (node: SourceNode): boolean =>
-  node.kind === "scalar"
-    ? node.tag === "!vault"
-    : (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).some(holdsVault);
-
-const beingListed = new WeakSet<SourceNode>();
-
-function orElse(make: () => Value, otherwise: () => Value): Value {
-  try {
-    const value = make();
-    return value instanceof Undefined ? otherwise() : value;
-  } catch (error) {
-    if (error instanceof Fault) return otherwise();
-    throw error;
-  }
-}
-
-/** `vars`: the scope itself, each member rendered when it is used. */
-class AllVariables extends PyObject {
-  override readonly typeName = "dict";
-  readonly #renderer: Runtime;
-  constructor(renderer: Runtime) {
-    super();
-    this.#renderer = renderer;
-  }
-  override attribute(name: string): Value | undefined {
-    return this.#renderer.variable(name);
-  }
-  /**
-   * Among all variables there are some that only a certain play can render, and the one that is going through them:
-   * they stay as they are written.
-   */
-  override listed(name: string): Value {
-    const found = this.#renderer.context.scope.lookup(name);
-    // A value that no password opens is an error: its cipher must not be taken for it.
-    if (found?.kind !== "template" || holdsVault(found.node)) return super.listed(name);
-    if (beingListed.has(found.node)) return toPlain(found.node);
-    beingListed.add(found.node);
-    try {
-      return orElse(
-        () => this.#renderer.variable(name) ?? null,
-        () => this.#asFarAsItGoes(found.node),
-      );
-    } finally {
-      beingListed.delete(found.node);
-    }
-  }
-  #asFarAsItGoes(node: SourceNode): Value {
-    const member = (inner: SourceNode): Value =>
-      orElse(
-        () => this.#renderer.renderNode(inner),
-        () => this.#asFarAsItGoes(inner),
-      );
-    if (node.kind === "scalar") return node.value;
-    if (node.kind === "list") return node.items.map(member);
-    return Dict.of(node.entries.map(({ key, value }) => [keyValue(key), member(value)] as const));
-  }
-  override readonly hasKeys = true;
-  override keys(): readonly string[] {
-    return [...this.#renderer.context.scope.names()];
-  }
-  override lacks(name: string) {
-    const host = this.#renderer.variable("inventory_hostname");
-    const message =
-      typeof host === "string" ? `host "${host}" has no variable ${name}` : `there is no variable ${name}`;
-    return { of: "member", message } as const;
-  }
 }
 
 /** `vars` also reaches `hostvars` and `omit`, which are not among another host's variables. */

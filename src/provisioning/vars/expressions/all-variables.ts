@@ -1,0 +1,75 @@
+/** All variables of a scope as one mapping, for `vars`, `hostvars[name]` and plugins. */
+import type { SourceNode } from "../../source/node.ts";
+import { toPlain } from "../../source/to-plain.ts";
+import { keyValue } from "./key-value.ts";
+import type { Runtime } from "./runtime.ts";
+import { Dict, Fault, PyObject, Undefined, type Value } from "./value.ts";
+
+const holdsVault = (node: SourceNode): boolean =>
+  node.kind === "scalar"
+    ? node.tag === "!vault"
+    : (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).some(holdsVault);
+
+export const beingListed = new WeakSet<SourceNode>();
+
+function orElse(make: () => Value, otherwise: () => Value): Value {
+  try {
+    const value = make();
+    return value instanceof Undefined ? otherwise() : value;
+  } catch (error) {
+    if (error instanceof Fault) return otherwise();
+    throw error;
+  }
+}
+
+/** `vars`: the scope itself, each member rendered when it is used. */
+export class AllVariables extends PyObject {
+  override readonly typeName = "dict";
+  readonly #renderer: Runtime;
+  constructor(renderer: Runtime) {
+    super();
+    this.#renderer = renderer;
+  }
+  override attribute(name: string): Value | undefined {
+    return this.#renderer.variable(name);
+  }
+  /**
+   * Among all variables there are some that only a certain play can render, and the one that is going through them:
+   * they stay as they are written.
+   */
+  override listed(name: string): Value {
+    const found = this.#renderer.context.scope.lookup(name);
+    if (found?.kind !== "template") return super.listed(name);
+    // A value that no password opens is an error: its cipher must not be taken for it.
+    if (beingListed.has(found.node)) return holdsVault(found.node) ? super.listed(name) : toPlain(found.node);
+    beingListed.add(found.node);
+    try {
+      return orElse(
+        () => this.#renderer.variable(name) ?? null,
+        () => this.#asFarAsItGoes(found.node),
+      );
+    } finally {
+      beingListed.delete(found.node);
+    }
+  }
+  #asFarAsItGoes(node: SourceNode): Value {
+    const member = (inner: SourceNode): Value =>
+      orElse(
+        () => this.#renderer.renderNode(inner),
+        () => this.#asFarAsItGoes(inner),
+      );
+    if (node.kind === "scalar") return node.tag === "!vault" ? this.#renderer.renderNode(node) : node.value;
+    if (node.kind === "list") return node.items.map(member);
+    return Dict.of(node.entries.map(({ key, value }) => [keyValue(key), member(value)] as const));
+  }
+  override readonly hasKeys = true;
+  override keys(): readonly string[] {
+    return [...this.#renderer.context.scope.names()];
+  }
+  override lacks(name: string) {
+    const host = this.#renderer.variable("inventory_hostname");
+    const message =
+      typeof host === "string" ? `host "${host}" has no variable ${name}` : `there is no variable ${name}`;
+    return { of: "member", message } as const;
+  }
+}
