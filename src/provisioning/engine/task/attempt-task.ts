@@ -11,6 +11,7 @@ import { showOwed } from "../handlers/owed-handlers.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
 import type { Machine } from "../machine/machine.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
+import { delegateSettings } from "../scope/delegate-settings.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { Handler } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -48,7 +49,7 @@ export async function attemptTask(
 ): Promise<TaskOutcome> {
   const prepared = await prepareAtItsTurn(work, variables);
   const doubts = doubtsOf(prepared.module.args, prepared.given);
-  for (const doubt of doubts) work.play.run.tell(doubt, work.task.span);
+  if (!prepared.noLog) for (const doubt of doubts) work.play.run.tell(doubt, work.task.span);
   // A module that only looks never changes anything, so it notifies nobody, unless changed_when says otherwise.
   const { module } = prepared;
   const isHarmless = module.kind === "controller" ? module.judgesItself !== true : module.readOnly === true;
@@ -66,7 +67,7 @@ export async function attemptTask(
       : await runOnMachine(work, prepared, { variables, loop, notified, job });
   for (const { message, fix, span } of unknown)
     work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
-  const marked = { ...ended, isProbe: prepared.isProbe };
+  const marked = { ...ended, isProbe: prepared.isProbe, noLog: prepared.noLog || ended.noLog };
   const outcome = work.task.register === undefined ? marked : withWarnings(marked, doubts);
   return prepared.delegatedTo === undefined ? outcome : { ...outcome, delegatedTo: prepared.delegatedTo };
 }
@@ -85,8 +86,10 @@ async function runOnController(
   attempt: Attempt,
 ): Promise<TaskOutcome> {
   const { task, host } = work;
-  const { args, check, diff, noLog } = prepared;
+  const { args, check, diff, noLog, delegatedTo: delegate, target } = prepared;
   const { variables } = attempt;
+  const there = (): JsonObject =>
+    delegate === undefined ? {} : { delegate, settings: delegateSettings(work, variables, target) };
   const written = writtenArguments(module, work);
   let ended = module.run(args, {
     host: host.name,
@@ -95,7 +98,13 @@ async function runOnController(
     evaluateArgument: (text) => variables.argumentValue(text, written),
     holds: (text) => variables.argumentHolds(text, written),
     callAction: (name, given) =>
-      variables.callAction(name, given, { check, diff, noLog, ...usersOf(work, prepared, variables) }),
+      variables.callAction(name, given, {
+        check,
+        diff,
+        noLog,
+        ...usersOf(work, prepared, variables),
+        ...there(),
+      }),
   });
   while (ended.onHost !== undefined) {
     const part = { ...prepared, module: ended.onHost.module, args: {} };
@@ -117,6 +126,7 @@ async function runOnController(
     failed,
     result: { changed, failed, ...ended.result },
     effects: ended.effects ?? [],
+    noLog: ended.noLog,
     ...(module.judgesItself === true ? asActionSays(ended.result, prepared) : {}),
     ...(failed
       ? { failure: { message: ended.why ?? message ?? `"${task.module}" failed`, fix: ended.fix } }
@@ -150,6 +160,7 @@ async function runOnMachine(
     machine,
     actingUser: actingUserOfTask(prepared),
     readsHost: module.reads === "host",
+    noLog: prepared.noLog,
     notified,
     stepTimeoutMs,
     deadline: job === undefined && timeoutMs !== undefined ? performance.now() + timeoutMs : undefined,
@@ -183,7 +194,7 @@ async function runOnMachine(
         ? asItSays(ran, isPretending(prepared))
         : withAnswer(ran, prepared);
   // That a module which only looks has found nothing is an answer, and stays in its result.
-  const warnings = module.readOnly === true ? [] : warningsIn(ended.result);
+  const warnings = module.readOnly === true || prepared.noLog ? [] : warningsIn(ended.result);
   for (const warning of warnings) work.play.run.warn(warning, placeOf(work.task));
   if (isDetached && !ended.acted) machine.jobEnds();
   if (module.name === "async_status" && ended.result["finished"] === 1) machine.jobEnds();
