@@ -24,7 +24,7 @@ test.each([
   "psrp_proxy",
 ])("no fact becomes ansible_%s", async (name) => {
   const ran = await runTasks([
-    `put: {result: {ansible_facts: {${name}: x, own: y}}}`,
+    `put: {result: {ansible_facts: {ansible_${name}: x, ansible_own: y}}}`,
     `debug: {msg: "{{ ansible_${name} | default('none') }} {{ ansible_own }}"}`,
   ]);
   expect(shown(ran)).toEqual(["a: none y"]);
