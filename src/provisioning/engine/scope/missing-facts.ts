@@ -24,7 +24,3 @@ const ofPlugins =
   /^ansible_(interpreter_python\w*|python_module_rlimit_nofile|module_compression|pipelining|socket|network_os|connection_user|system_tmpdirs|admin_users|common_remote_group|no_target_syslog|(?:scp|sftp|docker)_extra_args|(?:paramiko|winrm|psrp)_\w+)$/;
 
 export const isNoFact = (name: string): boolean => notFacts.test(name) || ofPlugins.test(name);
-
-/** These facts are variables without the prefix `ansible_`. Roles ask them whether facts have been gathered. */
-export const tellsOfGathering = (name: string): boolean =>
-  name === "gather_subset" || name === "module_setup";
