@@ -10,16 +10,29 @@ import { makeFolder } from "../../../src/base/make-folder.ts";
 import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
 import type { RunRequest } from "../../../src/provisioning/engine/api/run-request.ts";
 import { forgetOwedHandlers } from "../../../src/provisioning/engine/forget-owed-handlers.ts";
+import { aroundHandlers } from "../../../src/provisioning/engine/handlers/play-handlers.ts";
 import { reachableHosts } from "../../../src/provisioning/engine/hosts-for-commands.ts";
 import { listPlays } from "../../../src/provisioning/engine/list-plays.ts";
+import { Machine } from "../../../src/provisioning/engine/machine/machine.ts";
+import { createRunState } from "../../../src/provisioning/engine/play/create-run-state.ts";
 import { refuseSureMistakes } from "../../../src/provisioning/engine/play/refuse-sure-mistakes.ts";
 import { runPlaybooks } from "../../../src/provisioning/engine/run-playbooks.ts";
+import { importedRolesOf } from "../../../src/provisioning/engine/state/imported-role-vars.ts";
+import {
+  aroundPlay,
+  conditionsOf,
+  environmentsOf,
+  settingsOf,
+  tagsOf,
+} from "../../../src/provisioning/engine/state/statement-context.ts";
+import { upcomingStatements } from "../../../src/provisioning/engine/state/upcoming-statements.ts";
 import { checkPlaybooks } from "../../../src/provisioning/engine/syntax-check.ts";
 import { ForeignModules } from "../../../src/provisioning/foreign/foreign-modules.ts";
 import { foreignPlaces } from "../../../src/provisioning/foreign/places.ts";
 import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
 import { catalogue, loadModule } from "../../../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
+import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
 import type { Plugins } from "../../../src/provisioning/vars/plugins.ts";
 import { inNewFolders, noConfig } from "../../support/run-playbook.ts";
 import { LoggingHosts } from "./logging-hosts.ts";
@@ -98,6 +111,9 @@ describe("--syntax-check", () => {
     [`tasks: [{block: [${wrong}]}]`, "error"],
     ["tasks: [{file: {path: /x, state: nonsense}, ignore_errors: true}]", ""],
     ["tasks: [{file: {path: '{{ x }}', state: nonsense}}]", ""],
+    ["tasks: [{file: {path: '/a/{% if x %}b{% endif %}', state: nonsense}}]", ""],
+    ["tasks: [{file: {path: '/a/{x}', state: nonsense}}]", "error"],
+    ["tasks: [{debug: {}, tags: never, when: 1 +}, {debug: {mgs: x}, tags: t}]", "error error"],
     ["tasks: [{file: {path: !unsafe '{{ x }}', state: nonsense}}]", "error"],
     ["tasks: [{file: {path: !vault '$ANSIBLE_VAULT;1.1;AES256', state: nonsense}}]", ""],
     ["tasks: [{file: {path: /x, state: directory}}]", ""],
@@ -217,6 +233,129 @@ describe("an unknown argument", () => {
   });
 });
 
+describe("a run's state", () => {
+  async function started(more: Partial<RunRequest> = {}) {
+    const request = await requestOf(play("tasks: []"));
+    const environment = { ...request.environment, clock: { now: () => 7, monotonic: () => 1 } };
+    const events: EngineEvent[] = [];
+    const { signal } = new AbortController();
+    return {
+      events,
+      run: createRunState({ ...request, environment, ...more }, (event) => events.push(event), signal),
+    };
+  }
+
+  test("tells each oddity and each barrier of a place once, by the wall clock", async () => {
+    const { run, events } = await started();
+    for (const [text, line] of [
+      ["x", 2],
+      ["x", 2],
+      ["y", 2],
+      ["x", 3],
+    ] as const) {
+      run.tell(text, { file: "f", line, column: 9 });
+      run.noteBarrier({ task: () => "t", place: `f:${line}`, reason: text });
+    }
+    expect(events).toEqual(
+      [
+        ["x", "f:2"],
+        ["y", "f:2"],
+        ["x", "f:3"],
+      ].flatMap(([text, place]) => [
+        { type: "warning", atMs: 7, message: text, place },
+        { type: "barrier", atMs: 7, task: "t", reason: text, place },
+      ]),
+    );
+    expect([run.startedAtMs, run.nextTaskId(), run.nextTaskId()]).toEqual([7, 1, 2]);
+  });
+
+  test("has one controller, and a host that was unreachable once stays that", async () => {
+    const { run } = await started({ limit: [] });
+    const names = ["a", "127.0.0.1", "localhost", "b"];
+    expect(names.map((name) => run.hostNamed(name).name)).toEqual(["a", "127.0.0.1", "127.0.0.1", "b"]);
+    for (const how of ["failed", "unreachable", "failed"] as const) run.noteFailed(run.hostNamed("a"), how);
+    expect([[...run.failures], run.limited(names)]).toEqual([[["a", "unreachable"]], names]);
+  });
+
+  test("puts a question to the terminal, or names it where there is none", async () => {
+    const prompt = async (question: string, hidden: boolean) => `${question} ${hidden}`;
+    expect(await (await started({ prompt })).run.ask("who", true)).toBe("who true");
+    await expect((await started()).run.ask("db: who: ", false)).rejects.toMatchObject({
+      code: "no-terminal",
+      action: 'ask "db: who"',
+    });
+  });
+});
+
+describe("what stands around a statement", () => {
+  async function loaded(rest: string, files: Record<string, string> = {}) {
+    const first = (await requestOf(play(rest), files)).playbooks[0]?.plays[0] ?? expect.fail("no play");
+    const list = { statements: first.tasks, from: 0, around: aroundPlay(first), next: undefined };
+    return { first, list };
+  }
+
+  test("counts from the outside in, and nothing of its conditions or its rescue for a handler", async () => {
+    const at = (name: string) => `tags: [${name}, same], become_user: ${name}, environment: {${name}: 1}`;
+    const inner = `{block: [{ping: {}, when: t, ${at("t")}}], when: b, notify: h, ${at("b")}}`;
+    const { list } = await loaded(`${at("p")}, tasks: [{block: [${inner}], when: o, rescue: [{ping: {}}]}]`);
+    const { statement, around } = [...upcomingStatements(list)][0] ?? expect.fail("no task");
+    expect(tagsOf(around, statement)).toEqual(["p", "same", "b", "t"]);
+    expect(conditionsOf(around, statement).map(({ expression }) => expression)).toEqual(["o", "b", "t"]);
+    expect(environmentsOf(around, statement).map((node) => toPlain(node))).toEqual([
+      { p: 1 },
+      { b: 1 },
+      { t: 1 },
+    ]);
+    expect([...settingsOf(around, statement, "becomeUser")].map((node) => toPlain(node))).toEqual([
+      "t",
+      "b",
+      "p",
+    ]);
+    expect(around).toMatchObject({ rescuable: true, handlers: false, depth: 0 });
+    const ofHandler = aroundHandlers({ ...around, depth: 2 });
+    expect(ofHandler).toMatchObject({ rescuable: false, handlers: true, depth: 0, notify: [] });
+    expect(ofHandler.chain.flatMap(({ tags, when }) => [...tags, ...when])).toEqual([]);
+    expect([...settingsOf(ofHandler, undefined, "becomeUser")]).toHaveLength(2);
+  });
+
+  test("what comes next is the rest of its list, with blocks and their always, and then the lists behind it", async () => {
+    const named = (name: string) => `{name: ${name}, ping: {}}`;
+    const block = `{block: [${named("b")}], rescue: [${named("r")}], always: [${named("a")}]}`;
+    const { list } = await loaded(`tasks: [${named("x")}, ${block}, ${named("z")}]`);
+    const upcoming = [...upcomingStatements({ ...list, from: 1, next: { ...list, from: 2 } })];
+    expect(upcoming.map(({ statement: { name } }) => name && toPlain(name)).join("")).toBe("bazz");
+  });
+
+  test("roles that are imported count in the order of the play, each behind those that it imports", async () => {
+    const names = ["pre", "inner", "task", "post"];
+    const imports = (name: string) => `[{import_role: {name: ${name}}}]`;
+    const files = Object.fromEntries(
+      names.map((name) => [
+        `roles/${name}/tasks/main.yml`,
+        name === "task" ? imports("inner") : "[{ping: {}}]",
+      ]),
+    );
+    const { first } = await loaded(
+      `post_tasks: ${imports("post")}, tasks: ${imports("task")}, pre_tasks: ${imports("pre")}`,
+      files,
+    );
+    expect(importedRolesOf(first).map(({ role }) => role.name)).toEqual(names);
+  });
+});
+
+test("a task is listed with its role and the tags of that, between pre_tasks and tasks, and a play by a plain name", async () => {
+  const text = play(
+    "name: '{x}', tasks: [{ping: {}}], roles: [{role: r, tags: t}], pre_tasks: [{ansible.builtin.debug: {}}]",
+  );
+  const listed = listPlays(await requestOf(text, { "roles/r/tasks/main.yml": "[{name: 1, ping: {}}]" }))[0];
+  expect([listed?.file, listed?.plays[0]?.name]).toEqual([join(folder, "site.yml"), "{x}"]);
+  expect(listed?.plays[0]?.tasks.map(({ title, tags, role }) => [title, tags, role?.name])).toEqual([
+    ["ansible.builtin.debug", [], undefined],
+    ["r : 1", ["t"], "r"],
+    ["ping", [], undefined],
+  ]);
+});
+
 test("tasks are listed as Ansible lists them, those of blocks too", async () => {
   const ofRole = "[{name: named, debug: {}}, {name: brings, include_role: {name: x}}, {ping: {}}]";
   const tasks =
@@ -317,6 +456,19 @@ describe("--syntax-check looks at", () => {
     expect(await told(rest, files)).toHaveLength(1);
   });
 
+  test("a template by its whole path, and at its role's before the playbook's", async () => {
+    const uses = (src: string) => `[{template: {dest: /x, src: ${src}}}]`;
+    const files = {
+      "t.j2": "{{ 1 + }}",
+      "roles/r/templates/t.j2": "",
+      "roles/r/tasks/main.yml": uses("t.j2"),
+    };
+    expect(await told("roles: [r]", files)).toEqual([]);
+    expect(await told(`tasks: ${uses(join(folder, "t.j2"))}`)).toMatchObject([
+      { span: { file: join(folder, "t.j2") } },
+    ]);
+  });
+
   test("no file that only has .j2 within its name", async () => {
     expect(await told("tasks: [{template: {dest: /x, src: t.j2.txt}}]", { "t.j2.txt": "{{ 1 + }}" })).toEqual(
       [],
@@ -359,7 +511,7 @@ test.each([
 test("all parts of a play are listed in their order, and its hosts by the default of a prompt", async () => {
   const named = (name: string) => `[{name: ${name}, ping: {}}]`;
   const block = `[{block: ${named("b")}, rescue: ${named("r")}, always: ${named("a")}}]`;
-  const head = "name: '{{ n }}', tags: t, vars_prompt: [{name: where, default: a}]";
+  const head = "name: 'on {{ n }}', tags: t, vars_prompt: [{name: where, default: a}]";
   const text = play(
     `${head}, post_tasks: ${named("post")}, tasks: ${block}, pre_tasks: ${named("pre")}`,
     "['{{ where }}', z]",
@@ -372,6 +524,19 @@ test("all parts of a play are listed in their order, and its hosts by the defaul
     ["t"],
     true,
   ]);
+});
+
+test("owed handlers are forgotten by their whole names, and root's by the play's way to become him", async () => {
+  const tasks = "tasks: [{command: do-x, notify: [h, hh]}, {command: do-fail}]";
+  const handlers = "handlers: [{name: h, command: do-h}, {name: hh, command: do-h}]";
+  const request = await requestOf(play(`become: true, become_method: su, ${tasks}, ${handlers}`));
+  const io = { emit: () => undefined, signal: new AbortController().signal };
+  await runPlaybooks(request, io.emit, io.signal);
+  const run = vi.spyOn(Machine.prototype, "run");
+  await forgetOwedHandlers(request, ["hh", "other"], io);
+  const become = run.mock.lastCall?.[0].become;
+  run.mockRestore();
+  expect([hosts.owed, become]).toMatchObject([["h"], { user: "root", method: "su" }]);
 });
 
 test("a host whose owed handlers cannot be forgotten says why", async () => {

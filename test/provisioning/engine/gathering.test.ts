@@ -1,9 +1,13 @@
 /** When facts are gathered, by whom, and who gets them; and variables that tasks read from files. */
+
 import { rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
-import { readFactsFrames } from "../../../src/provisioning/engine/facts/gather-facts.ts";
+import { learnFacts, readFactsFrames } from "../../../src/provisioning/engine/facts/gather-facts.ts";
+import { actingUserOf } from "../../../src/provisioning/engine/machine/acting-user.ts";
+import { HostState } from "../../../src/provisioning/engine/state/host-state.ts";
+import type { RunState } from "../../../src/provisioning/engine/state/run-state.ts";
 import { failures, newFolder, shown } from "../../support/run-playbook.ts";
 import {
   endings,
@@ -142,6 +146,33 @@ describe("facts are gathered", () => {
     const needs = `look: {path: "/{{ lookup('vars', 'ansible' + '_architecture') }}"}`;
     const { trips } = await onTableHosts(gatheringPlay(["put: {path: /a}", needs]));
     expect(trips).toEqual(["ahead /a", "write /a", "ask /of-a"]);
+  });
+
+  test("of each host whose facts one expression touches", async () => {
+    const of = (host: string) => `hostvars.${host}['ansible' + '_architecture']`;
+    const task = `${say(`${of("b")} ~ ${of("c")}`)}, run_once: true`;
+    const ran = await onTableHosts(gatheringPlay([task]), { inventory: "a\nb\nc\n" });
+    expect([ran.gatherings.map(({ host }) => host), shown(ran)]).toEqual([["b", "c"], ["a: of-bof-c"]]);
+  });
+
+  test("by setup as the user whom its delegate's variables name", async () => {
+    const inventory = "a ansible_become_user=ofa\nb ansible_become_user=ofb\n";
+    const ran = await runTasks(["setup: , delegate_to: b, become: true"], {
+      inventory,
+      request: { limit: ["a"] },
+    });
+    expect(ran.gatherings).toMatchObject([{ host: "b", user: "ofb" }]);
+  });
+
+  test("over those of before, with the play's environment over the shell's", () => {
+    const host = new HostState("a", { ansible_old: 1, ansible_both: 1 });
+    const run = { machines: { epochOf: () => 3 }, clock: { monotonic: () => 7 } } as unknown as RunState;
+    const actingUser = actingUserOf(null, { A: "play" });
+    learnFacts(run, host, { subset: [], actingUser }, { both: 2, env: { A: "shell", B: "shell" } });
+    expect([host.facts, host.factsOf]).toEqual([
+      { old: 1, both: 2, env: { A: "play", B: "shell" } },
+      { epoch: 3, atMs: 7 },
+    ]);
   });
 
   test("over the connection that the play has", async () => {
@@ -320,6 +351,7 @@ test.each<[string, JsonObject | undefined, unknown[]]>([
   ["set_fact: {my_ansible_x: 1, cacheable: true}", { ansible_y: 2 }, [{ my_ansible_x: 1, ansible_y: 2 }]],
   ["set_fact: {x: 1}", undefined, []],
   ["put: {result: {ansible_facts: {ansible_y: 2}}}", undefined, [{ ansible_y: 2 }]],
+  ["put: {result: {ansible_facts: {ansible_y: 2}}}", { ansible_y: 1 }, [{ ansible_y: 2 }]],
   ["debug: ", { ansible_y: 2 }, []],
   ["meta: clear_facts", { ansible_y: 2 }, [undefined]],
 ])("after %s a cache that had %j is given %j", async (task, had, expected) => {

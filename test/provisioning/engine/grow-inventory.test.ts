@@ -42,6 +42,16 @@ test("group_by puts a group below its parents, once, and makes no host", () => {
   expect(growInventory(start, { ...growth, name: "nobody" })).toBe(start);
 });
 
+test("each group goes below each parent, and a new host comes from no file", () => {
+  const grown = growInventory(start, { name: "n", groups: ["x", "y"], parents: ["p", "q"], vars: new Map() });
+  expect(["p", "q"].map((name) => grown.groups.get(name)?.children)).toEqual([
+    ["x", "y"],
+    ["x", "y"],
+  ]);
+  expect(grown.hosts.get("n")).toEqual({ name: "n", file: null, groups: ["x", "y"], vars: new Map() });
+  expect([start.hosts.has("n"), start.groups.has("x")]).toEqual([false, false]);
+});
+
 test("a host of a group that gains a variable does not become ungrouped", () => {
   const grouped = growInventory(start, { name: "a", groups: ["web"], vars: new Map() });
   const vars = new Map([["x", dataVariable(1, "add_host")]]);

@@ -130,6 +130,22 @@ test.each<[string, "ahead" | "task", (machines: Machines) => unknown, number]>([
   },
 );
 
+test.each([
+  ["play", "not there"],
+  ["ahead", undefined],
+  ["task", undefined],
+] as const)("why a host was not reached for a %s is told as %j", async (asker, message) => {
+  const emit = vi.fn();
+  const firstContact = () => Promise.reject(new Error("not there"));
+  const { signal } = new AbortController();
+  const clock = { now: () => 7, monotonic: () => 1 };
+  const machines = new Machines({ openSession: vi.fn(), signal, clock, emit, firstContact });
+  await expect(machines.connected("a", {} as ConnectionPlan, asker)).rejects.toThrow();
+  expect(emit.mock.lastCall).toEqual([
+    { type: "connect", atMs: 7, host: "a", state: "failed", elapsedMs: 0, message },
+  ]);
+});
+
 test("a machine's mounts are those that its latest name has found", async () => {
   const firstContact = async (_: unknown, host: string) => ({
     base: {} as Contact["base"],

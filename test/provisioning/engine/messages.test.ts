@@ -1,4 +1,5 @@
 /** What one message to a machine holds, and what is made of its answer. The machine is played. */
+
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
 import { limits } from "../../../src/provisioning/engine/api/run-limits.ts";
@@ -9,9 +10,11 @@ import {
   bulkFrames,
   type Delivery,
 } from "../../../src/provisioning/engine/machine/bulk-steps.ts";
+import { HostRequests } from "../../../src/provisioning/engine/machine/http-from-host.ts";
 import { Machine, NotContacted } from "../../../src/provisioning/engine/machine/machine.ts";
 import { type Contact, Machines } from "../../../src/provisioning/engine/machine/machines.ts";
 import type { Message } from "../../../src/provisioning/engine/machine/message-types.ts";
+import { framedQuestions } from "../../../src/provisioning/engine/machine/message-types.ts";
 import {
   mayHaveMounted,
   networkMountsScript,
@@ -140,6 +143,18 @@ describe("steps", () => {
     expect([timing.networkMs + timing.hostMs, steps[1]]).toMatchObject([5, { code: 0, elapsedMs: 2 }]);
   });
 
+  test.each([
+    [["test", "-e", "a b"], "test -e 'a b'"],
+    [undefined, "exit 0"],
+  ])("that wait for a host try %j as the task's user", async (test, script) => {
+    const { send, sent } = world();
+    await send({
+      actingUser: root,
+      steps: [{ do: "reconnect", why: "wait", delayMs: 0, timeoutMs: 1, test }],
+    });
+    expect(sent).toEqual([{ user: "root", kind: "step", script, timeoutMs: 120_000 }]);
+  });
+
   test("whose questions were not answered behind them have these asked again", async () => {
     const { send, machines } = world(({ isOptional }) => (isOptional ? late : undefined));
     expect((await send({ steps: [run("one")], own: [script] })).own).toHaveLength(1);
@@ -256,6 +271,58 @@ describe("items of a loop behind the steps", () => {
     expect(frames[2]?.script.match(/older|second|newer/g)).toEqual(["newer", "second"]);
   });
 
+  test.each([
+    ["rmdir", false],
+    ["ln", false],
+    ["rmmod", true],
+    ["confirm", true],
+  ])("that run %s may be in a folder with a second name: %s", (program, may) => {
+    const [guard] = framesOf([item(0, { by: "itself" }, run(program, "rm"))]);
+    expect(guard?.script.includes("|| exit 0")).toBe(may);
+  });
+
+  test("have the step's time, programs their environment, and shared scripts stop nothing by failing", () => {
+    const options = { stepTimeoutMs: 7, withEnvironment: (text: string) => `ENV ${text}` };
+    const { frames } = bulkFrames({ items: items.slice(0, 6), guarded }, options);
+    expect(
+      frames.map(({ script, timeoutMs, okCodes }) => [script.startsWith("ENV"), timeoutMs, okCodes]),
+    ).toEqual([
+      [false, 7, undefined],
+      [true, 7, [0, 1, 2, 126, 127]],
+      [false, 7, [0, 1, 2, 126, 127]],
+    ]);
+  });
+
+  test.each([skipped, ended(0, "", { timedOut: true }), undefined])(
+    "are not done where a script has not ended: %#",
+    (cut) => {
+      const { read } = bulkFrames(
+        { items: items.slice(0, 6), guarded },
+        { stepTimeoutMs: 1, withEnvironment: String },
+      );
+      expect(read([cut, ended(), ended()])).toEqual([]);
+      expect(read([ended(), cut, cut]).map(({ index }) => index)).toEqual([4]);
+    },
+  );
+
+  test("of unlike kinds have a script each, and one that others have served before the bulk is done", () => {
+    const other = file(1, "/d/g", "second");
+    const some = [
+      file(0, "/d/f", "first"),
+      { ...other, delivery: { ...other.delivery, kind: "other" } as Delivery },
+      item(2, { by: "others", path: "/d/before" }),
+    ];
+    const { frames, read } = bulkFrames(
+      { items: some, guarded },
+      { stepTimeoutMs: 1, withEnvironment: String },
+    );
+    expect(frames).toHaveLength(3);
+    expect(read([ended(), ended(1), ended()])).toMatchObject([
+      { index: 2, results: [] },
+      { index: 1, results: [{ ok: true, code: 0 }] },
+    ]);
+  });
+
   test("may be in a single folder with a second name, unless one of them removes something", () => {
     const excuses = (some: readonly BulkItem[]) => framesOf(some)[0]?.script.includes("|| exit 0");
     const removes = item(7, { by: "itself" }, write("/d/h"), run("rm", "/d"));
@@ -272,6 +339,60 @@ describe("questions", () => {
     ]);
     expect([await knows("a", root), await knows()]).toEqual([true, false]);
     await world(() => late).send({ ahead: [{ actingUser: root, question: script }] });
+  });
+
+  test("are asked once each, the task's own first, and by script only", () => {
+    const tcp = { of: "tcp", host: "h", port: 1, timeoutMs: 1 } as const;
+    const ahead = ["/c", "/a"].map((path) => ({ actingUser: root, question: pathOf(path) }));
+    const own = [pathOf("/a"), tcp, pathOf("/b")];
+    const message = { actingUser: root, own, ahead, steps: [], stepTimeoutMs: 1 };
+    expect(framedQuestions(message)).toEqual(["/a", "/b", "/c"].map(pathOf));
+  });
+
+  test("have the environment of who asks", async () => {
+    const { send, sent } = world();
+    await send({ actingUser: actingUserOf(null, { A: "1" }), own: [script] });
+    expect(sent[0]?.script).toMatch(/^export A=1\n/);
+  });
+
+  test("look at few tasks after a change, and at four times as many with each quiet message", async () => {
+    const { ahead } = await world().machine();
+    expect([false, true, false, false, false].map((acts) => ahead.nextWindow(acts))).toEqual([
+      400, 25, 100, 400, 400,
+    ]);
+  });
+
+  test.each([
+    [5000, true],
+    [5001, false],
+  ])("of other hosts are believed after a step of %i ms: %s (rule: answers age)", async (ms, known) => {
+    const all = world((frame) => {
+      if (frame.kind === "step") all.time.ms += ms;
+      return undefined;
+    });
+    await all.send({ own: [script] }, "here");
+    await all.send({ steps: [run("slow")] });
+    expect(await all.knows("here")).toBe(known);
+  });
+
+  test("are not believed beside a job, nor after it (rule: not beside a job)", async () => {
+    const { send, knows, machine } = world();
+    await send({ own: [script] });
+    (await machine()).jobStarts();
+    expect(await knows()).toBe(false);
+    (await machine()).jobEnds();
+    expect(await knows()).toBe(false);
+  });
+
+  test("are the same for the login user and who becomes him, whose home needs no shell", async () => {
+    const { send, knows, machine } = world();
+    const ann = actingUserOf({ user: "ann", method: "sudo" }, {});
+    await send({ own: [script] });
+    expect(await knows("a", ann)).toBe(true);
+    expect([(await machine()).baseOf(ann), (await machine()).baseOf(root).user]).toEqual([
+      { user: "ann" },
+      "root",
+    ]);
   });
 
   test("of the first message try no password", async () => {
@@ -338,6 +459,17 @@ describe("a task's timeout", () => {
     },
   );
 
+  test("bounds a request, whose answer is one of HTTP", async () => {
+    stopTimeAt(1000);
+    const http = vi.fn(async () => ({ status: 200, headers: {}, body: Buffer.of(), url: "", elapsedMs: 0 }));
+    const own = [{ of: "http", request: { url: "http://x/", timeoutMs: 500 } as HttpRequest }] as const;
+    const reply = await world(undefined, { http }).send({ own, deadline: 1100 });
+    expect([reply.own, http.mock.calls]).toMatchObject([
+      [{ of: "http", value: { status: 200 } }],
+      [[{ url: "http://x/", timeoutMs: 100 }, {}]],
+    ]);
+  });
+
   test("ends the wait for a host that reboots", async () => {
     stopTimeAt(1000);
     const steps = [{ do: "reconnect", why: "wait", delayMs: 600_000, timeoutMs: 1 }] as const;
@@ -363,6 +495,40 @@ test("a host's proxies are read once, and again when its logins may have changed
   expect(await looks()).toBe(1);
   await machines.reset("a");
   expect(await looks()).toBe(1);
+});
+
+test("each user has his own proxies, and only a distrusted server is asked again, with the rest of its TLS", async () => {
+  const requests = new HostRequests(async (script, { become }) =>
+    Buffer.from(script.startsWith("env") ? `http_proxy=${become?.user ?? "zoë"}\n` : "bundle"),
+  );
+  const asked: unknown[] = [];
+  const cert = Buffer.from("mine");
+  for (const [user, failedBy] of [
+    [actingAsLogin, "timeout"],
+    [root, "trust"],
+  ] as const) {
+    const http = async ({ tls }: HttpRequest, env: object) => {
+      asked.push([tls, env]);
+      return { failedBy };
+    };
+    const request = { url: "https://1270.example/", useProxy: true, tls: { cert } } as unknown as HttpRequest;
+    await requests.send({ http } as unknown as Session, request, user);
+  }
+  expect(asked).toEqual([
+    [{ cert }, { http_proxy: "zoë" }],
+    [{ cert }, { http_proxy: "root" }],
+    [{ cert, ca: Buffer.from("bundle") }, { http_proxy: "root" }],
+  ]);
+});
+
+test("a host that is reached in two ways has the round trips of both, and the later epoch", async () => {
+  const { machines, send } = world();
+  await send({ steps: [run("ls")] });
+  const plan = { host: "a", connection: "ssh", user: "other" } as ConnectionPlan;
+  const other = await machines.connected("a", plan);
+  expect(other).not.toBe(await machines.connected("a", { ...plan, user: "third" }));
+  await other.run(root, []);
+  expect([machines.roundTripsOf("a"), machines.epochOf("a")]).toEqual([2, 2]);
 });
 
 test("connecting is told with its time, and what it warns of once", async () => {

@@ -134,6 +134,13 @@ describe("handlers", () => {
       `tasks: [{notify: h, block: [{block: [{set_fact: {n: 1}, changed_when: true}]}]}], handlers: [${h("h")}]`,
       "h",
     ],
+    [`tasks: [{notify: g, block: [${notify("h")}]}], handlers: [${h("g")}, ${h("h")}]`, "h"],
+    [
+      `tasks: [{notify: g, block: [{notify: h, block: [{set_fact: {n: 1}, changed_when: true}]}]}], handlers: [${h("g")}, ${h("h")}]`,
+      "h",
+    ],
+    [`roles: [ends], handlers: [${h("own")}]`, "first own"],
+    [`tasks: [{import_role: {name: ends}}], handlers: [${h("own")}]`, "first handled1"],
     [`tasks: [${notify("[null, '', '{{ omit }}']")}, ${say(1)}]`, "1"],
     [`tasks: [${notify("h")}, {fail: {}}], handlers: [${h("h")}]`, ""],
     [
@@ -233,6 +240,20 @@ describe("a run", () => {
     expect(eventsOf(ran, "play-end").map(({ play }) => play)).toEqual(["one", "two"]);
     expect(ran.events.at(-1)).toMatchObject({ type: "run-end", exitCode: 0, recap: [] });
     expect(ran.summary).toStrictEqual({ exitCode: 0, recap: [], failedHosts: [] });
+  });
+
+  test("begins with its playbooks and the hosts within its limit, and one that is away outweighs one that failed", async () => {
+    const text = play(`tasks: [${aFails}, {command: x, ${on("b")}}]`);
+    const ran = await run(text, { inventory: "a\nb\nc\n", request: { limit: ["b", "a"] } });
+    expect([ran.events[0], ran.summary]).toMatchObject([
+      {
+        type: "run-start",
+        playbooks: [expect.stringMatching(/site\.yml$/)],
+        check: false,
+        hosts: ["a", "b"],
+      },
+      { exitCode: 4, failedHosts: ["a", "b"] },
+    ]);
   });
 
   test("warns of a misspelt group, which is an error if no play had hosts", async () => {

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { playbookKey } from "../../../src/provisioning/engine/api/owed-notes-folder.ts";
 import { noteKey, readOwed } from "../../../src/provisioning/engine/handlers/owed-notes.ts";
 
 test("of what a host says only whole notes count, with whose they are", () => {
@@ -15,6 +16,12 @@ test("of what a host says only whole notes count, with whose they are", () => {
     { ...note, byRoot: true },
     { ...note, byRoot: false },
   ]);
+});
+
+test("a note names its playbook by its folder and file, and its handler in any letters", () => {
+  const note = { playbook: "web/site.yml", role: "", handler: "größe {x}" };
+  expect(playbookKey("/srv/all/web/site.yml")).toBe(note.playbook);
+  expect(readOwed(Buffer.from(`/my home ${JSON.stringify(note)}\n`))).toEqual([{ ...note, byRoot: false }]);
 });
 
 test("a note has the file name that other versions give it too: they remove each other's", () => {

@@ -49,6 +49,7 @@ describe("questions", () => {
       [script, { of: "unit", name: "u" }, { of: "tcp", host: "h", port: 1, timeoutMs: 1 }],
       "questions about a script, u, tcp",
     ],
+    [[{ of: "http" } as Question, pathOf("/p")], "questions about http, /p"],
     [[..."abcd"].map(pathOf), "questions about a, b, c and others"],
   ])("that are late are named: %#", (questions, named) => {
     expect(() => answersOf(questions, late, false)).toThrow(

@@ -61,6 +61,20 @@ test.each([
   await expect(relay(end([planned], near), end([], far))).rejects.toMatchObject({ code: "connection-lost" });
 });
 
+test.each([
+  [12, 127, 127],
+  [23, 1, 23],
+  [23, 0, 23],
+])("ends with the codes %i and %i fail with %i, and with what both have said", async (near, far, code) => {
+  const result = await relay(end([planned], near), end([], far));
+  expect([result.ok, result.code, result.stdout.length, Buffer.from(result.stderr).toString()]).toEqual([
+    false,
+    code,
+    0,
+    "said\nsaid",
+  ]);
+});
+
 test("at its time limit it is ended, and what it has printed so far is kept", async () => {
   const relaying = relay(end([], 143, true), end([]));
   await vi.advanceTimersByTimeAsync(1000);

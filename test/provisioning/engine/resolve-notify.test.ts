@@ -45,6 +45,11 @@ test.each([
   expect(notified(name, role)).toEqual(ids);
 });
 
+test("a topic is meant by its whole name only, as a handler is", () => {
+  for (const name of ["change", "changed too", "restart now"])
+    expect(() => notified(name, "web")).toThrow("no handler");
+});
+
 test("a name that nobody has is refused, with the nearest", () => {
   expect(() => notified("restrat", "web")).toThrow("no handler of the play has this name");
 });

@@ -158,6 +158,26 @@ describe("a path with ~ or $", () => {
     expect(shell.run).toHaveBeenCalledTimes(2);
   });
 
+  test("is asked in the user's environment, in any letters, and a ~ within its answer is kept", async () => {
+    const run = vi.fn(async () => [ended(0, { stdout: Buffer.from("/zoë/~x") })]);
+    const paths = new ShellExpansion({ ...shell, run });
+    const who = user("a", { X: "1" });
+    expect(await paths.expanding(who, async () => paths.of(who, "$X"))).toBe("/zoë/~x");
+    expect(paths.of(who, "$X")).toBe("/zoë/~x");
+    const script = expect.stringMatching(/^export X=1\nprintf %s /);
+    expect(run.mock.calls).toEqual([[who, [{ kind: "ask", script, timeoutMs: 120_000 }]]]);
+  });
+
+  test("of a user who is not there is kept while another work goes on", async () => {
+    const paths = new ShellExpansion({
+      ...shell,
+      run: async () => [ended(0, { stdout: Buffer.from("~ann") })],
+    });
+    const of = async () => paths.of(user("a"), "~ann");
+    const outer = async () => [await paths.expanding(user("a"), of), await of().catch(String)];
+    expect(await paths.expanding(user("a"), outer)).toEqual(["~ann", "~ann"]);
+  });
+
   test("the home of a user who was not there is asked again", async () => {
     const answers = ["~ann/x", "/home/ann/x"];
     const run = async () => [ended(0, { stdout: Buffer.from(answers.shift() ?? "") })];

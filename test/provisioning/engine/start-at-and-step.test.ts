@@ -31,6 +31,15 @@ test.each([
   await expect(run({ startAtTask })).rejects.toMatchObject({ code: "no-task", fix });
 });
 
+test("a start is a whole name, the role's spelling is suggested too, and --step asks from the start on", async () => {
+  await expect(run({ startAtTask: "start" })).rejects.toMatchObject({ action: 'start at task "start"' });
+  await expect(run({ startAtTask: "web : prepar" })).rejects.toMatchObject({
+    fix: '--start-at-task "web : prepare"',
+  });
+  const confirmTask = async (task: string) => (task === "start it" ? "no" : "yes");
+  expect(await run({ startAtTask: "start it", confirmTask })).toBe("four");
+});
+
 test("--step runs what is agreed to, and asks no more after continue", async () => {
   const answers = ["yes", "no", "continue"] as const;
   const asked: string[] = [];

@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
-import { asWritten, isWritten } from "../../../src/provisioning/engine/machine/steps-after-lost-reply.ts";
+import {
+  asWritten,
+  isWritten,
+  nobodyKnows,
+} from "../../../src/provisioning/engine/machine/steps-after-lost-reply.ts";
 import type { Answers } from "../../../src/provisioning/host/question.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
+import { lostConnection } from "../../support/lost-connections.ts";
 
 const write = (text: string, path = "/a"): Step => ({
   do: "write",
@@ -25,6 +30,19 @@ test.each<[string, readonly Step[], readonly Step[], Answers, boolean]>([
   ["there was nothing to do", [], [], found("new"), false],
 ])("%s", (_what, steps, later, now, wanted) => {
   expect(isWritten({ questions: [], answers: found("old"), steps, later }, now)).toBe(wanted);
+});
+
+test.each([
+  [false, "the connection was lost while it ran: nobody knows whether it ended"],
+  [true, "the connection was lost twice while it ran: nobody knows whether it ended"],
+])("a step whose end nobody knows is named, and whether that was the second time: %s", (isSecond, state) => {
+  const cause = lostConnection();
+  expect(nobodyKnows("restart", isSecond, cause)).toMatchObject({
+    code: "connection-lost",
+    action: 'carry out "restart"',
+    state,
+    cause,
+  });
 });
 
 test("a write is done if the content of a later one stands in its file, and counts as a success", () => {

@@ -47,6 +47,12 @@ test.each<[string, readonly Step[], Found, string]>([
   ],
   ["the largest small file does not", [write("/d/a", 0), write("/d/b", hostLimits.inlineBytes)], new_, "0 1"],
   ["a large file goes alone", [write("/d/a"), write("/d/b", hostLimits.inlineBytes + 1)], new_, "0 | 1"],
+  [
+    "small files add up to a full message",
+    [..."abcdefghi"].map((name) => write(`/d/${name}`, 131_072)),
+    new_,
+    "0 1 | 2 3 | 4 5 | 6 7 // 0",
+  ],
   ["what is read back ends the message", [write("/d/a"), fetch, write("/d/b")], new_, "0 // fetch // 0"],
   [
     "a message holds so much",

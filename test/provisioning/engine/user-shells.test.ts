@@ -38,6 +38,12 @@ test("before a user is removed, shells of all but root are ended and waited for,
   expect(done).toEqual(["end non-root", "wait for ann"]);
 });
 
+test("all users but root are waited for, and nobody where root alone has acted", async () => {
+  const [many, alone] = [await usedBy("ann", "root", "bob"), await usedBy("root")];
+  for (const { shells } of [many, alone]) await shells.makeWayFor(running("userdel", "ann"));
+  expect([many.done, alone.done]).toEqual([["end non-root", "wait for ann bob"], []]);
+});
+
 test("root's shell is renewed only after what surely changes accounts, and nobody's after a plain user's step", async () => {
   const { shells, done } = await usedBy("root", "ann");
   await shells.renewAfter(running("usermod", "-G", "adm", "ann"), as("ann"));
