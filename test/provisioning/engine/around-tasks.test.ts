@@ -80,6 +80,14 @@ describe("a handler that is notified", () => {
     expect([hosts.owed, hosts.take(/do-h/)]).toEqual([[], ["a ann do-h"]]);
   });
 
+  test("is noted by its name as written, and without a name by what it does", async () => {
+    const unnamed = "{listen: t, command: do-h}, {listen: t, include_tasks: h.yml}";
+    const named =
+      "{listen: t, name: 'h{{ 1 }}', command: do-h}, {listen: t, name: whole, block: [{command: do-h}]}";
+    await run(play(`tasks: [{command: do-x, notify: t}, ${fails}], handlers: [${unnamed}, ${named}]`));
+    expect(hosts.owed).toEqual(["command", "include_tasks", "h{{ 1 }}", "whole"]);
+  });
+
   test("stays owed when it fails itself", async () => {
     await run(play(`tasks: [${notifies()}], handlers: [{name: h, command: do-fail}]`));
     expect(hosts.owed).toEqual(["h"]);

@@ -47,6 +47,7 @@ test("a job that is forgotten has only started, whatever came of it: async_statu
     changed: false,
     failed: false,
     ansible_job_id: "j",
+    erased: "",
   });
   expect(status(play)).toBeUndefined();
 });

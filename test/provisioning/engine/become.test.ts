@@ -133,6 +133,14 @@ test("flags, program and method are the host's, else the task's, else the option
   ]);
 });
 
+test("the method's own password comes before ansible_become_pass, and that before ansible_become_password", () => {
+  const host = { ansible_become_pass: "short", ansible_become_password: "long" };
+  const passwords = [host, { ...host, ansible_sudo_pass: "own" }].map(
+    (each) => become(each, { become: true }).secrets,
+  );
+  expect(passwords).toEqual([["short"], ["own"]]);
+});
+
 test("user 0 and the password 0 are values like others", () => {
   const host = { ansible_become_user: 0, ansible_become_pass: 0, ansible_become_password: "other" };
   expect(become(host, { become: true, becomeUser: "ann" }).become).toMatchObject({

@@ -25,6 +25,7 @@ import {
 import { BadSource } from "../../../src/provisioning/engine/task/registered-msg.ts";
 import type { SourceRequest } from "../../../src/provisioning/module-kit/module.ts";
 import { inNewFolders } from "../../support/run-playbook.ts";
+import { contextOf } from "../vars/contexts.ts";
 
 let folder = "";
 const vault = "$ANSIBLE_VAULT;1.1;AES256\n00\n";
@@ -85,6 +86,23 @@ test("what is too large for a message is only hashed", () => {
     sizeBytes: large.length,
     mode: 0o2641,
   });
+});
+
+test("a file of more than a mebibyte is hashed to its end", () => {
+  const text = `${"x".repeat(1 << 20)}end`;
+  put("huge", text);
+  expect(read(ofFiles("huge"))).toMatchObject({ sha256: sum(text) });
+});
+
+test("a template is opened and rendered, keeps its mode, and has the sum of what it comes to", () => {
+  put("role/templates/t", vault);
+  const variables = { context: contextOf({ data: { x: "ü" } }) } as TaskVariables;
+  const { src } = readSources(
+    { src: { from: "template", path: "t" } as SourceRequest },
+    search("ä {{ x }}"),
+    variables,
+  );
+  expect(src?.kind === "file" && { ...src, bytes: Buffer.from(src.bytes) }).toEqual(file("ä ü"));
 });
 
 test("in a tree links are followed, but for those that lead nowhere or in a circle; or all are kept", () => {

@@ -79,6 +79,12 @@ test.each<[string, JsonObject, boolean, object]>([
     { diffs: [{ before: "", after: "+a" }] },
   ],
   [
+    "a diff that is ready, of a file",
+    { diff: { prepared: "+a", after_header: "/f", before: "x" } },
+    false,
+    { diffs: [{ path: "/f", before: "", after: "+a" }] },
+  ],
+  [
     "a diff of data",
     { diff: { after: { a: 1 } } },
     false,
@@ -110,6 +116,16 @@ test("one that never ran, or could not be brought, has nothing to say", () => {
     { ...ran, failed: true, result },
   ])
     expect(asItSays(given, false)).toBe(given);
+});
+
+test("the job of a module that gave no answer has failed with what it printed", () => {
+  const result = { finished: 1, rc: 3, stdout: "out", stderr: "trace" };
+  const status = { module: { name: "async_status" }, args: { jid: "j1m" } } as PreparedTask;
+  expect(withAnswer({ ...ran, result }, status)).toMatchObject({
+    failed: true,
+    failure: { code: 3, stderr: "trace" },
+    result: { module_stdout: "out" },
+  });
 });
 
 test("the job of a module that has left itself out is skipped", () => {

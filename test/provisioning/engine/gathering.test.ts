@@ -1,5 +1,5 @@
 /** When facts are gathered, by whom, and who gets them; and variables that tasks read from files. */
-import { rmSync, symlinkSync } from "node:fs";
+import { rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
@@ -369,6 +369,7 @@ describe("include_vars", () => {
     ["{dir: d}", { a: 1, b: 1, c: 1, d: 1 }],
     ["{dir: d, depth: 2}", { a: 1, b: 1, c: 1 }],
     ["{dir: d, files_matching: '^[ac]'}", { a: 1, c: 1 }],
+    ["{dir: d, depth: 1, ignore_files: [a]}", { a: 1, b: 1 }],
     ["{dir: d, ignore_files: [a.yml, c.yml]}", { b: 1, d: 1 }],
   ])("%s registers %j", async (args, facts) => {
     expect(endings(await read(args))[0]?.result["ansible_facts"]).toEqual(facts);
@@ -405,6 +406,16 @@ describe("include_vars", () => {
     expect(endings(await read(`{dir: ${folder}}`))[0]).toMatchObject({ status: "ok" });
   });
 
+  test("reads a folder once, though a link leads back to it", async () => {
+    const folder = newFolder();
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    writeFileSync(join(folder, "x.yml"), "x: 1");
+    symlinkSync(".", join(folder, "again"));
+    expect(endings(await read(`{dir: ${folder}}`))[0]?.result["ansible_included_var_files"]).toEqual([
+      join(folder, "x.yml"),
+    ]);
+  });
+
   test("reads before failed_when is asked", async () => {
     const ran = await runTasks(["include_vars: d/a.yml, failed_when: a != 1"], { files });
     expect(failures(ran)).toEqual([]);
@@ -426,6 +437,7 @@ test("files beside the file of a task are found, and a template is told of itsel
     "sub/templates/deep/t.j2":
       "<< v >> << template_path >> << template_destpath >> {% include 'near' %} {% include 'far' %}",
     "sub/templates/deep/near": "1",
+    near: "of the playbook",
     far: "2",
   };
   const ran = await runTasks(["import_tasks: sub/tasks.yml"], {
@@ -514,7 +526,7 @@ test("a command in the arguments of a task is not run again for its rescue", asy
 
 test.each([
   ["name: t, tags: [x, '{{ 1 }}']", { name: "t", tags: ["x", "{{ 1 }}"] }],
-  ["", { name: "", tags: [] }],
+  ["", { name: "", tags: [], loop: null, register: null, when: [] }],
 ])(
   "a rescue is told of the task {%s}, and what cannot be rendered stays as it is written",
   async (keywords, told) => {

@@ -82,6 +82,33 @@ describe("hosts that fail", () => {
     expect([said(ran), ran.summary.stopped]).toEqual(["", fatal]);
   });
 
+  test.each([
+    ["any_errors_fatal: false", undefined],
+    ["any_errors_fatal: true", "Stopped: any_errors_fatal: a, b failed."],
+  ])("at a task with %s end the play by that, whatever the settings say", async (keyword, stopped) => {
+    const text = play(`tasks: [{fail: {}, when: inventory_hostname < 'c', ${keyword}}]`);
+    const request = { anyErrorsFatal: stopped === undefined };
+    expect((await run(text, { inventory: "a\nb\nc\n", request })).summary.stopped).toBe(stopped);
+  });
+
+  test("at an include tell the rescue why, and of no task", async () => {
+    const what = say(
+      "{{ 'none.yml' in ansible_failed_result.msg }}{{ 'nope' in ansible_failed_result.msg }}<{{ ansible_failed_task.name }}{{ ansible_failed_task.action }}>",
+    );
+    const block = (more: string) => `{block: [{include_tasks: none.yml, ${more}}], rescue: [${what}]}`;
+    expect(said(await run(play(`tasks: [${block("")}, ${block("when: nope")}]`, "a")))).toBe(
+      "aTrueFalse<> aFalseTrue<>",
+    );
+  });
+
+  test("by not being reached in a wave spare those behind it too", async () => {
+    const ran = await run(play(`tasks: [{name: roll, rolling: 1, block: [${say(1)}, ${aIsLost}]}]`));
+    expect([said(ran), ran.summary.stopped]).toEqual([
+      "a1",
+      'Stopped: a did not get through rolling "roll".',
+    ]);
+  });
+
   test("in one play are back after a later one has cleared their errors", async () => {
     const ran = await run(play(`tasks: [${aFails}]`) + play(`tasks: [${say(1)}, ${clear}]`) + next);
     expect([said(ran), ran.summary.exitCode]).toEqual(["b1 a9 b9", 0]);
@@ -198,6 +225,20 @@ describe("handlers", () => {
     expect(said(await run(text, { request: { forceHandlers: true } }))).toBe("ah");
   });
 
+  test("are not forced where the play says no, whatever the settings say", async () => {
+    const text = play(
+      `force_handlers: false, tasks: [${notify("h")}, {fail: {}}], handlers: [${h("h")}]`,
+      "a",
+    );
+    expect(said(await run(text, { request: { forceHandlers: true } }))).toBe("");
+  });
+
+  test("that are one task roll too, and are named as rendered where a wave is lost", async () => {
+    const handlers = `handlers: [{name: "h{{ n }}", rolling: "{{ n }}", vars: {n: 1}, fail: {}}]`;
+    const ran = await run(play(`tasks: [${notify("h1")}], ${handlers}`));
+    expect(ran.summary.stopped).toBe('Stopped: a did not get through rolling "h1".');
+  });
+
   test("run whatever tags are chosen, and in waves where they roll", async () => {
     const files = { "roles/r/handlers/main.yml": `[${h("g")}]` };
     const rolls = `{name: h, rolling: 1, block: [${say(1)}, ${say(2)}]}`;
@@ -264,6 +305,26 @@ describe("a run", () => {
         place: expect.stringMatching(/yml:1$/),
       },
     ]);
+  });
+
+  test("in check mode warns of wrong arguments in rescue, always, handlers and roles", async () => {
+    const wrong = (name: string) => `[{name: ${name}, debug: {${name}: x}, when: false}]`;
+    const files = {
+      "roles/r/tasks/main.yml": wrong("q1"),
+      "roles/r/handlers/main.yml": wrong("q2"),
+      "roles/i/handlers/main.yml": wrong("q3"),
+    };
+    const block = `{block: [{import_role: {name: i}}], rescue: ${wrong("q4")}, always: ${wrong("q5")}}`;
+    const ran = await run(play(`roles: [r], tasks: [${block}], handlers: ${wrong("q6")}`, "a"), {
+      files,
+      request: { check: true },
+    });
+    expect(
+      warnings(ran)
+        .map((line) => /q(\d)/.exec(line)?.[1])
+        .sort()
+        .join(""),
+    ).toBe("123456");
   });
 
   test("keeps the hosts that it added when the inventory is read anew", async () => {
@@ -364,6 +425,8 @@ test.each([
   ["strategy: ansible.builtin.host_pinned", "a1 a2 b1 b2"],
   ["strategy: mitogen_host_pinned", "a1 a2 b1 b2"],
   ["strategy: ansible.legacy.linear", "a1 b1 a2 b2"],
+  ["strategy: free", "a1 b1 a2 b2"],
+  [`strategy: linear, serial: "{{ omit }}", order: "{{ '' }}"`, "a1 b1 a2 b2"],
   ["strategy: debug", "a1 b1 a2 b2"],
   ["name: by the settings", "a1 a2 b1 b2"],
 ])("a play with {%s} goes in the order %s", async (head, order) => {

@@ -83,6 +83,7 @@ describe("includes", () => {
         results: [{ changed: false, failed: false, include: "x.yml", item: 1, ansible_loop_var: "item" }],
       },
     ],
+    ["when: false", { changed: false, skipped: true, skip_reason: "Conditional result was False" }],
     ["when: nope, ignore_errors: true", expect.objectContaining({ failed: true })],
   ])("register their result {%s}", async (more, result) => {
     const ran = await include(
@@ -140,6 +141,7 @@ describe("what an include brings", () => {
     "roles/imports/tasks/main.yml": "[{import_tasks: '{{ item }}.yml'}]",
     "roles/imports/tasks/x.yml": `[${say("x")}]`,
     "imports.yml": "[{import_tasks: '{{ item }}.yml'}]",
+    "sets.yml": `[${say(1, "run_once: false")}]`,
     "outer.yml": "[{include_tasks: x.yml, vars: {y: 2}}]",
     "x.yml": `[${say("{{ item }}{{ y | default('') }}")}]`,
   };
@@ -155,11 +157,27 @@ describe("what an include brings", () => {
     [`{include_role: {name: needs}, ${forA}}, {include_role: {name: needs}}`, "ap bp"],
     [`{include_role: {name: imports}, loop: [x], ${forA}}`, "ax"],
     [`{include_tasks: imports.yml, loop: [x], ${forA}}`, "ax"],
+    [
+      `{include_tasks: "{{ 'x' if inventory_hostname == 'a' else 'roles/plain/tasks/main' }}.yml", loop: [1]}`,
+      "a1 bp",
+    ],
+    ["{block: [{include_tasks: sets.yml}], run_once: true}", "a1 b1"],
+    [`{include_tasks: {file: x.yml, apply: {${forA}}}, loop: [1]}`, "a1"],
     ["{include_tasks: outer.yml, loop: [1]}", "a12 b12"],
     ["{include_tasks: x.yml, loop: [1], run_once: '{{ once }}', vars: {once: true}}", "a1"],
     [`{include_tasks: x.yml, when: nope, ignore_errors: '{{ i }}', vars: {i: true}}, ${say(1)}`, "a1 b1"],
   ])("%s shows %j", async (tasks, words) => {
     expect(said(await run(play(`tasks: [${tasks}]`), { files }))).toBe(words);
+  });
+
+  test("notifies what apply says, or else what the block around it does", async () => {
+    const tasks =
+      "{notify: g, block: [{include_tasks: {file: c.yml, apply: {notify: h}}}, {meta: flush_handlers}, {include_tasks: c.yml}]}";
+    const handlers = [say("g", "name: g"), say("h", "name: h")];
+    const changes = { "c.yml": "[{set_fact: {n: 1}, changed_when: true}]" };
+    expect(said(await run(play(`tasks: [${tasks}], handlers: [${handlers}]`, "a"), { files: changes }))).toBe(
+      "ah ag",
+    );
   });
 
   test("is told with the include's place where it cannot be read", async () => {

@@ -25,6 +25,16 @@ test("a failed step shows what it ran and said, unless that is a secret", () => 
   });
 });
 
+test("what it said is read as UTF-8, keeps its indentation, and its command is registered in quotes", () => {
+  const said = Buffer.from("  größer \n\n");
+  expect(stepFailure(taken({}, { stdout: said, stderr: said }))).toMatchObject({
+    stdout: "  größer",
+    stderr: "  größer",
+  });
+  const failure = { message: "m", argv: ["x", "a b"], code: 127, stderr: "sh: 1: x: not found" };
+  expect(failureWords(failure, { rc: 127 }, undefined)["cmd"]).toBe("x 'a b'");
+});
+
 const command = (code: number, stderr: string) => ({ message: "m", argv: ["/bin/x", "a"], code, stderr });
 test.each([
   [

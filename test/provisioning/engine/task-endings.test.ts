@@ -65,6 +65,14 @@ describe("what is told of a task", () => {
     expect(failure?.message).toBe("failed; the reason is hidden by no_log");
   });
 
+  test("with no_log, that an item is hidden, and how to see why it failed", async () => {
+    const [item] = endings(await runTasks([`${fails}, loop: [1], no_log: true`]));
+    expect([item?.item, item?.failure?.fix]).toEqual([
+      "(hidden)",
+      "no_log: false on the task, for one run, shows it",
+    ]);
+  });
+
   test("the steps of a loop once, with their items", async () => {
     const ran = await runTasks(['put: {path: "/{{ item }}"}, loop: [a, b]']);
     expect(endings(ran).map(({ item, steps }) => [item, steps])).toEqual([
@@ -410,6 +418,27 @@ describe("how tasks follow each other", () => {
     [['fail: , loop: [1, 2], failed_when: item == 1, ignore_errors: "{{ item == 1 }}"'], "failed ok ignored"],
     [[`${put}, check_mode: "{{ true }}", delegate_to: b`, look], "would-change ok"],
     [["debug: , loop: [1, 2, 3], loop_control: {break_when: [item > 0, item == 2]}"], "ok ok ok"],
+    [["meta: end_host, loop: [1]", "debug: "], ""],
+    [
+      ["put: {result: {ansible_facts: {x: 1}}}", "meta: clear_facts", "debug: , when: x is defined"],
+      "changed skipped",
+    ],
+    [
+      [
+        "set_fact: {x: 1, cacheable: true}",
+        "set_fact: {x: 2, cacheable: true}",
+        "assert: {that: ansible_facts.x == 2}",
+      ],
+      "ok ok ok",
+    ],
+    [
+      [
+        "set_fact: {x: 1, cacheable: true}",
+        "put: {result: {ansible_facts: {x: 2}}}",
+        "assert: {that: [ansible_facts.x == 2, ansible_x == 2]}",
+      ],
+      "ok changed ok",
+    ],
     [["debug: , loop: []"], "skipped"],
     [["add_host: {name: c}"], "changed", two],
     [["add_host: {name: a}"], "ok"],

@@ -170,6 +170,36 @@ describe("a module is told where and how it runs", () => {
     expect([context?.call?.loginHome(), context?.call?.controllerHome()]).toEqual(["/home/me", homedir()]);
   });
 
+  test("with an environment of texts as Python writes them, less what is omitted", async () => {
+    const environment = '{A: true, B: null, C: 2.0, D: [x], E: "{{ omit }}"}';
+    const result = vi.fn<NonNullable<Module["result"]>>(() => ({}));
+    await runTasks([`here: , environment: ${environment}`], {
+      modules: { here: madeUp({ result } as object) },
+    });
+    expect(result.mock.lastCall?.[3].call?.environment).toEqual({
+      A: "True",
+      B: "None",
+      C: "2.0",
+      D: "['x']",
+    });
+  });
+
+  test("with the facts of its delegate, the name of its own host, and the user around an omitted one", async () => {
+    const result = vi.fn<NonNullable<Module["result"]>>(() => ({}));
+    const tasks = [
+      "set_fact: {of: b, cacheable: true}, delegate_to: b, delegate_facts: true",
+      'here: , delegate_to: b, become_user: "{{ omit }}"',
+    ];
+    const world = { modules: { here: madeUp({ result } as object) }, inventory, request: { limit: ["a"] } };
+    const { messages } = await runTasks(tasks, world, "become: true, become_user: ann");
+    const context = result.mock.lastCall?.[3];
+    expect([context?.host, context?.facts.ansible, messages[0]?.actingUser.become?.user]).toEqual([
+      "a",
+      { of: "b" },
+      "ann",
+    ]);
+  });
+
   test("a delegate's own variables say whom a task becomes there", async () => {
     const inventory = "a ansible_become_user=ann\nb ansible_become_user=bob\n";
     const tasks = ["here", "sync", "setup"].map((name) => `${name}: , delegate_to: b, become: true`);
@@ -241,6 +271,13 @@ describe("an action plugin", () => {
       message: '"plugin" failed',
       fix: "try y",
     });
+  });
+
+  test("that is only asked by a check mode of its own leaves nothing unsure", async () => {
+    const tasks = ["plugin: {changed: true}, check_mode: true, register: r", "debug: {msg: '{{ r.more }}'}"];
+    expect(statuses(await runTasks(tasks, { modules, request: { check: true } }))).toBe(
+      "would-change failed",
+    );
   });
 
   test("keeps its arguments from the module that it runs", async () => {
@@ -384,6 +421,10 @@ describe("async", () => {
     const modules = { job: madeUp({ judgesItself: true }) };
     const ran = await runTasks(["job: , async: 5, poll: 0"], { modules, losses: { 0: "unanswered" } });
     expect([ran.acts.length, statuses(ran)]).toEqual([1, "unreachable"]);
+  });
+
+  test("of 0 seconds makes no job", async () => {
+    expect((await first(["act: , async: 0, poll: 0"]))?.result).toEqual({ changed: true, failed: false });
   });
 
   test("check mode starts no job", async () => {
@@ -530,6 +571,16 @@ describe("time", () => {
   test("the answers that come with a step are due by the task's timeout, too", async () => {
     const { messages } = await runTasks(["put: {path: /a}, timeout: 700"]);
     expect(messages.map(({ deadline }) => typeof deadline)).toEqual(["number"]);
+  });
+
+  test.each([
+    [1, "linear", "ask /a,write /a,ask /b,write /b,ask /c,write /c"],
+    [1, "free", "ask /a,write /a,ask /b,write /b,ask /c,write /c"],
+    [3, "linear", "ask /a,ask /b,ask /c,write /a,write /b,write /c"],
+  ])("a throttle of %d under strategy %s lets so many hosts work at once", async (most, strategy, trips) => {
+    const task = `put: {path: "/{{ inventory_hostname }}"}, throttle: ${most}`;
+    const world = { inventory: "a\nb\nc\n", request: { askAhead: false } };
+    expect((await runTasks([task], world, `strategy: ${strategy}`)).trips.join()).toBe(trips);
   });
 
   test("a throttle of 0 is none, and no time is told that was not taken", async () => {

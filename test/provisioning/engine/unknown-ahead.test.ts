@@ -1,10 +1,12 @@
 import { expect, test } from "vitest";
+import { loopVariables } from "../../../src/provisioning/engine/scope/loop-variables.ts";
 import { TaskVariables } from "../../../src/provisioning/engine/scope/task-variables.ts";
 import {
   isUnknownAhead,
   withoutEffects,
   withUnknown,
 } from "../../../src/provisioning/engine/scope/unknown-ahead.ts";
+import type { Loop } from "../../../src/provisioning/playbook/model.ts";
 import { contextOf, renderText, span } from "../vars/contexts.ts";
 
 const variables = new TaskVariables(contextOf({ data: { a: 1, b: 2 }, templates: { through: "{{ a }}" } }));
@@ -24,6 +26,30 @@ test("a name that may have another value by then is unknown, also through others
     "unknown: a",
     2,
   ]);
+});
+
+test("names are still listed where some are unknown or noted, and only those that are asked for are noted", () => {
+  const seen = new Set<string>();
+  const noting = variables.noting(new Set(["a", "c"]), seen);
+  expect([printed(noting, "{{ through }}-{{ b }}"), [...seen]]).toEqual(["1-2", ["a"]]);
+  for (const { context } of [noting, withUnknown(variables, new Set(["a"]))])
+    expect([...context.scope.names()].sort()).toEqual(["a", "b", "through"]);
+});
+
+test.each([
+  ...["loop", "list", "items", "dict", "nested", "together", "subelements", "flattened", "indexed_items"].map(
+    (form) => [form, true] as const,
+  ),
+  ...["file", "lines", "my_items", "dicts"].map((form) => [form, false] as const),
+])("an item of the form %s is made of what its loop says: %s", (form, isSo) => {
+  const over = { kind: "list", items: [], span };
+  const item = loopVariables({ form, over, loopVar: "item" } as unknown as Loop, ["x"], 0).get("item");
+  expect(item).toEqual({
+    kind: "data",
+    value: "x",
+    origin: { layer: "loop" },
+    madeOf: isSo ? over : undefined,
+  });
 });
 
 test("what differs from time to time is unknown, and no command is run", () => {

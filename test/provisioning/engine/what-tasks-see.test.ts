@@ -239,6 +239,60 @@ test("the name of a play that only a host can render is seen as written", async 
   expect(await seen(text, { inventory: "a own=1\n" })).toBe("on {{ own }}");
 });
 
+test("the name of a play sees -e before its own variables, its files and its vaults", async () => {
+  const vars = `vars: {e: own, locked: !vault "$ANSIBLE_VAULT;1.1;AES256\\n00"}`;
+  const name = `name: "{{ e }} {{ lookup('file', 'word.txt') }} {{ locked }}"`;
+  const rest = {
+    files: { "word.txt": "read" },
+    extraVars: ["e=extra"],
+    request: { openVault: () => "open" },
+  };
+  expect(await seen(play(`${name}, ${vars}, tasks: [${show("ansible_play_name")}]`), rest)).toBe(
+    "extra read open",
+  );
+});
+
+test("a task sees the tags that were chosen, the inventory's sources, and the roles that its play names", async () => {
+  const files = { "roles/top/meta/main.yml": "dependencies: [base]", "roles/base/tasks/main.yml": "[]" };
+  const all =
+    "ansible_run_tags | join; ansible_inventory_sources | map('basename') | join; role_names | join; ansible_config_file is none";
+  const request = { tags: { only: ["x", "y"], skip: [] } };
+  expect(await seen(play(`roles: [top], tasks: [${show(all, "tags: x")}]`), { files, request })).toBe(
+    "xy hosts.ini top True",
+  );
+});
+
+test("of roles within roles the innermost counts, and its parents are named from the inside out", async () => {
+  const files = {
+    "roles/p/tasks/main.yml": "[{import_role: {name: q}}]",
+    "roles/p/vars/main.yml": "v: p",
+    "roles/q/tasks/main.yml": "[{import_role: {name: r}}]",
+    "roles/r/vars/main.yml": "v: r",
+    "roles/r/tasks/main.yml": `[${show("ansible_role_name; ansible_parent_role_names | join; ansible_parent_role_paths | map('basename') | join; v")}, {meta: end_role}, ${say("never")}]`,
+  };
+  expect(await seen(play(`roles: [p], tasks: [${say("on")}]`), { files })).toBe("r qp qp r | on");
+});
+
+test("of blocks, of includes and of the play's roles the innermost or last variable counts", async () => {
+  const files = {
+    "roles/p/defaults/main.yml": "d: p",
+    "roles/p/vars/main.yml": "v: p",
+    "roles/q/defaults/main.yml": "d: q",
+    "roles/q/vars/main.yml": "v: q",
+    "outer.yml": "[{include_tasks: inner.yml, vars: {i: inner}}]",
+    "inner.yml": `[{vars: {b: outer, t: outer}, block: [{vars: {b: inner, t: inner}, block: [${show("d; v; i; b; t", "vars: {t: task}")}]}]}]`,
+  };
+  const text = play("roles: [p, q], tasks: [{include_tasks: outer.yml, vars: {i: outer}}]");
+  expect(await seen(text, { files })).toBe("q q inner inner task");
+});
+
+test("files of variables are UTF-8, and a name that stands twice in one is warned of", async () => {
+  const files = { "v.yml": "x: 1\nx: größer", "group_vars/all.yml": "y: 1\ny: 2" };
+  const ran = await run(play(`vars_files: [v.yml], tasks: [${show("x; y")}]`), { files });
+  const places = eventsOf(ran, "warning").map(({ place }) => place?.replace(/.*\//, ""));
+  expect([shown(ran), places.sort()]).toEqual([["a: größer 2"], ["all.yml:2", "v.yml:2"]]);
+});
+
 test("the controller is one host by both of its names", async () => {
   const first = play("tasks: [{set_fact: {x: 1}}]", "localhost");
   expect(await seen(first + play(`tasks: [${show("x")}]`, "127.0.0.1") + play(`tasks: [${show("x")}]`))).toBe(
@@ -299,10 +353,10 @@ describe("with files in a folder of their own", () => {
     const role = "ansible_collections/my/tools/roles/web";
     const files = {
       "roles/outer/tasks/main.yml": `[{include_role: {name: ${folder}/${role}}}]`,
-      [`${role}/tasks/main.yml`]: `[${show("ansible_collection_name; ansible_parent_role_paths | join; ansible_search_path | join(',')")}]`,
+      [`${role}/tasks/main.yml`]: `[${show("role_name; ansible_role_name; ansible_collection_name; ansible_parent_role_paths | join; ansible_search_path | join(',')")}]`,
     };
     expect((await seen(play("roles: [outer]"), { files, folder })).replaceAll(folder, "~")).toBe(
-      `my.tools ~/roles/outer ~/${role},~/roles/outer,~/${role}/tasks,~`,
+      `web my.tools.web my.tools ~/roles/outer ~/${role},~/roles/outer,~/${role}/tasks,~`,
     );
   });
 
@@ -349,6 +403,7 @@ describe("before its hosts are chosen", () => {
   test.each([
     ["{{ d }} {{ v }} {{ beside }}", "q q p"],
     ["{{ f }} {{ e }} {{ asked }}", "two extra usual"],
+    ["on {{ hostvars.a.inventory_hostname }}", "on {{ hostvars.a.inventory_hostname }}"],
     ["{{ groups.all | join }} {{ lookup('file', 'word.txt') }}", "a read"],
   ])("a play's name %s is %j", async (name, title) => {
     const head = "vars: {e: play, f: play, last: two}, vars_files: ['{{ first }}.yml', '{{ last }}.yml']";
@@ -358,6 +413,18 @@ describe("before its hosts are chosen", () => {
       extraVars: ["e=extra first=one"],
     });
     expect(eventsOf(ran, "play-start").map(({ play }) => play)).toEqual([title]);
+  });
+
+  test("a play's name sees the roles that it imports, and an answer before its own variable", async () => {
+    const head = `name: "{{ v }} {{ x }}", vars: {x: own}, vars_prompt: [{name: x, default: answer}]`;
+    const ran = await run(play(`${head}, tasks: [{import_role: {name: q}}]`), { files });
+    expect(eventsOf(ran, "play-start").map(({ play }) => play)).toEqual(["q answer"]);
+  });
+
+  test("a tag may come to a number, and one that comes to nothing is none", async () => {
+    const tasks = [say(1, "tags: '{{ 7 }}'"), say(2, `tags: "{{ '' }}"`), say(3, "tags: '{{ 8 }}'")];
+    const request = { tags: { only: ["7", "untagged"], skip: [] } };
+    expect(await seen(play(`tasks: [${tasks}]`), { request })).toBe("1 | 2");
   });
 
   test("tags see the role, the parameters of the innermost include, files, vaults and the environment", async () => {
@@ -431,6 +498,24 @@ describe("a prompt", () => {
         ["X (again): ", true],
       ],
     ]);
+  });
+
+  test("and its default are rendered with the play's variables", async () => {
+    const prompt = vi.fn(async () => "");
+    const entry = `{name: x, prompt: "For {{ v }}", default: "{{ v }}2", private: false}`;
+    const said = await seen(play(`vars: {v: w}, vars_prompt: [${entry}], tasks: [${show("x")}]`), {
+      request: { prompt },
+    });
+    expect([said, prompt.mock.calls]).toEqual(["w2", [["For w [w2]: ", false]]]);
+  });
+
+  test("with a salt that is of no use says what a salt has", async () => {
+    await expect(ask("encrypt: md5_crypt, salt: '$'", ["word"]).said).rejects.toMatchObject({
+      code: "bad-argument",
+      action: 'hash "x"',
+      span: { line: 1 },
+      why: expect.stringMatching(/^a salt of md5_crypt has .*8/),
+    });
   });
 
   test("gives up after three tries", async () => {

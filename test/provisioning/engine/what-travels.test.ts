@@ -172,6 +172,12 @@ describe("later messages", () => {
       {},
       ["ahead /1", "ask GET POST", "ask /1"],
     ],
+    [
+      "believe nothing after a wave",
+      [look(1), "rolling: 1, block: [{debug: }]", look(1)],
+      {},
+      ["ahead /1", "ask /1"],
+    ],
     ["believe all after a GET", [http("get"), look(1)], {}, ["ahead /1", "ask get"]],
     ["and after HEAD and OPTIONS", [http("HEAD", "OPTIONS"), look(1)], {}, ["ahead /1", "ask HEAD OPTIONS"]],
     ["but not after GETX", [http("GETX"), look(1)], {}, ["ahead /1", "ask GETX", "ask /1"]],
