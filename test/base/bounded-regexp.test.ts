@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { boundedRegexps, regexpLimitMs } from "../../src/base/bounded-regexp.ts";
+import { boundedRegexps } from "../../src/base/bounded-regexp.ts";
 import fc from "../support/property.ts";
 
 const long = "a".repeat(40);
@@ -10,7 +10,7 @@ describe("a time limit for regular expressions", () => {
     const regexp = new RegExp(slow);
     const done = boundedRegexps([slow, "plain"], long.length, () => regexp.test(`${long}!`));
     expect(done).toEqual({
-      refused: `the regular expression "${slow}" takes more than ${regexpLimitMs} ms on this text: its repetitions multiply`,
+      refused: `the regular expression "${slow}" takes more than 500 ms on this text: its repetitions multiply`,
     });
   });
 
@@ -18,12 +18,26 @@ describe("a time limit for regular expressions", () => {
     ["^a=", 1_000_000, false],
     ["a+", 1_999, false],
     ["a+", 2_000, true],
+    ["a*", 2_000, true],
+    ["a{12,}", 2_000, true],
+    ["a?b", 2_000, true],
+    ["(?:a)(?=b)(?!c)(?<d>e)(?P<f>g){x}", 2_000, false],
     ["(a+)+", 15, false],
     ["(a+)+", 16, true],
   ])("%s on %i characters has one: %s", (source, chars, isLimited) => {
     // V8 can be interrupted in a context of its own alone.
     const work = (): boolean => new Error("where").stack?.includes("runInContext") === true;
     expect(boundedRegexps([source], chars, work)).toMatchObject({ made: isLimited });
+  });
+
+  test("of several expressions all that may be slow are named", () => {
+    const stopped = () => {
+      throw Object.assign(new Error("stopped"), { code: "ERR_SCRIPT_EXECUTION_TIMEOUT" });
+    };
+    expect(boundedRegexps(["a+b+", "c", "d*e*"], 16, stopped)).toEqual({
+      refused: expect.stringContaining('expression "a+b+" or "d*e*" takes'),
+    });
+    expect(boundedRegexps(["c"], 16, () => 7)).toEqual({ made: 7, cpuMs: 0 });
   });
 
   test("limited or not, what comes of it is the same", () => {

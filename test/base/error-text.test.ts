@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { errorText, lastErrorIn } from "../../src/base/error-text.ts";
-import { ErrorCollector, type Obstacle, ProvisionError } from "../../src/base/errors.ts";
+import { ErrorCollector, isErrorOf, type Obstacle, ProvisionError } from "../../src/base/errors.ts";
 
 test("a daemon's log has the place, the sentence and what to do; a stack for a defect alone", () => {
   const flag = { code: "bad-flag", action: "read --zk", state: "it names no server" } as const;
@@ -23,6 +23,40 @@ test("the last error of a log is read back with its fix and with what stood in t
   expect(lastErrorIn(log({ file: "/a" }, { file: "/b" }, { port: 5050 }))).toEqual({ ...read, port: 5050 });
   expect(lastErrorIn(log({ port: 5050 }, { file: "/a" }))).toEqual({ ...read, file: "/a" });
   expect(lastErrorIn("all is well\n")).toBeUndefined();
+});
+
+test("an error is known by its code only if it is one of ours", () => {
+  const ours = new ProvisionError({ code: "bad-flag", action: "a", state: "b" });
+  expect([
+    isErrorOf(ours, "bad-flag"),
+    isErrorOf(ours, "bad-app"),
+    isErrorOf({ code: "bad-flag" }, "bad-flag"),
+  ]).toEqual([true, false, false]);
+});
+
+test("what was only noted is told beside an error, and the first is told with all that it has", () => {
+  const span = { file: "f", line: 1, column: 2 };
+  const first = {
+    code: "bad-flag",
+    action: "a",
+    state: "b",
+    span,
+    why: "c",
+    fix: "d",
+    isTooEarly: true,
+    cause: "e",
+  } as const;
+  const second = new ProvisionError({ code: "bad-app", action: "x", state: "y" });
+  const errors = new ErrorCollector();
+  errors.note(new ProvisionError(first));
+  expect(() => errors.throwIfAny()).not.toThrow();
+  errors.add(second);
+  expect(() => errors.throwIfAny()).toThrow(expect.objectContaining({ ...first, also: [second] }));
+});
+
+test("what a log says of an error is read from the lines that are set in below it", () => {
+  const log = "error[bad-flag]: no\n  why: see the file: x\n  fix: go on\nlater\n  port: 1\n";
+  expect(lastErrorIn(log)).toEqual({ code: "bad-flag", message: "no", fix: "go on" });
 });
 
 test("a defect of ours is never gathered among a user's mistakes", () => {

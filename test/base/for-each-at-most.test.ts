@@ -12,6 +12,12 @@ test("a failure is thrown when the others have ended", async () => {
   expect(ended.sort()).toEqual([3, 5]);
 });
 
+test("of several failures that of the first item is thrown", async () => {
+  await expect(forEachAtMost(2, ["a", "b"], (item) => Promise.reject(new Error(item)))).rejects.toEqual(
+    new Error("a"),
+  );
+});
+
 test.each([
   [0, 1],
   [1, 1],

@@ -3,6 +3,8 @@ import { hideUrlPasswords } from "../../src/base/hide-url-passwords.ts";
 
 test.each([
   ["--zk=zk://bob:s3cret@h1:2181,h2:2181/mesos", "--zk=zk://…@h1:2181,h2:2181/mesos"],
+  ["'a:s3cret@x'\tb:s3cret@y\nzk://c:s3cret@z", "'…@x'\t…@y\nzk://…@z"],
+  ["HTTP_PROXY=s3://s3cret@x a:s3=cret@y", "HTTP_PROXY=s3://…@x …@y"],
   ["zk://s3cret@h1:2181", "zk://…@h1:2181"],
   ["bob:s3cret@h1:2181", "…@h1:2181"],
   ["zk://bob:s3@c/ret@h1", "zk://…@h1"],
@@ -13,9 +15,14 @@ test.each([
   expect(hideUrlPasswords(text)).toBe(shown);
 });
 
-test.each(["zk://h1:2181/mesos", "leader master@10.0.0.1:5050", "slave(1)@10.0.0.1:5051", "a: b@c", "@", ""])(
-  "%j stays",
-  (text) => {
-    expect(hideUrlPasswords(text)).toBe(text);
-  },
-);
+test.each([
+  "zk://h1:2181/mesos",
+  "leader master@10.0.0.1:5050",
+  "slave(1)@10.0.0.1:5051",
+  "a: b@c",
+  "zk://@h1",
+  "@",
+  "",
+])("%j stays", (text) => {
+  expect(hideUrlPasswords(text)).toBe(text);
+});

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { compact } from "../../src/base/compact.ts";
 import {
   asWhole,
   Float,
@@ -9,11 +10,14 @@ import {
   parseData,
   pythonJson,
 } from "../../src/base/json.ts";
+import { ownEntry } from "../../src/base/own-entry.ts";
 
 test.each([
   ["8", 8],
   ["8.5", 8.5],
   ["8.0", new Float(8)],
+  ["1E3", new Float(1000)],
+  ["-9007199254740993", -9_007_199_254_740_993n],
   ["1e3", new Float(1000)],
   ["12345678901234567890", 12_345_678_901_234_567_890n],
 ])("%s is read as Python means it", (text, value) => {
@@ -23,6 +27,26 @@ test.each([
 test("JSON is written as Python writes it", () => {
   const value = parseData('{"a": [1, 2.0, null], "é": "\u{1f600}", "b": {}}');
   expect(pythonJson(value)).toBe(String.raw`{"a": [1, 2.0, null], "\u00e9": "\ud83d\ude00", "b": {}}`);
+});
+
+test("long whole numbers keep their digits in any JSON, and whole floats are numbers there", () => {
+  const text = String.raw`[12345678901234567891, 8.0, "~\u007f\u00e4\uffff"]`;
+  expect(pythonJson(parseData(text))).toBe(text);
+  expect(JSON.stringify([12_345_678_901_234_567_891n, new Float(8)])).toBe("[12345678901234567891,8]");
+});
+
+test("keys of digits keep their places with blanks and lines around them", () => {
+  expect(pythonJson(parseData('{\n\t"9" : 1,\n\t"8"\n: 2, "7": 3}'))).toBe('{"9": 1, "8": 2, "7": 3}');
+});
+
+test("only what is undefined is left out of an object, and a table has only its own entries", () => {
+  const kept = { a: null, b: 0, c: "", d: false };
+  expect(compact<object>({ ...kept, e: undefined })).toStrictEqual(kept);
+  expect(["b", "constructor", "__proto__"].map((name) => ownEntry(kept, name))).toEqual([
+    0,
+    undefined,
+    undefined,
+  ]);
 });
 
 test("a list, a whole float and nothing are no objects", () => {

@@ -7,6 +7,7 @@ describe("did you mean", () => {
   test.each([
     ["stat", ["state", "mode"], "state"],
     ["tempalte", ["template", "copy"], "template"],
+    ["copy", ["COPY"], "COPY"],
     ["COPY", ["copy"], "copy"],
     ["x", ["yy", "zzz"], undefined],
     ["something", ["else"], undefined],

@@ -1,6 +1,38 @@
 import { homedir } from "node:os";
-import { expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { ownState } from "../../src/base/own-state.ts";
+
+afterEach(() => {
+  for (const name of ["node:os", "node:fs", "node:fs/promises"]) vi.doUnmock(name);
+  vi.resetModules();
+  vi.restoreAllMocks();
+});
+
+test.each([
+  ["ann", () => ({ username: "ann" })],
+  [
+    "4321",
+    () => {
+      throw new Error("no entry in passwd");
+    },
+  ],
+])("who runs this goes by %s, and the system is asked once", async (name, answer) => {
+  const userInfo = vi.fn(answer);
+  vi.doMock("node:os", () => ({ userInfo }));
+  vi.spyOn(process as { getuid(): number }, "getuid").mockReturnValue(4321);
+  const { ownName } = await import("../../src/base/own-name.ts");
+  expect([ownName(), ownName(), userInfo.mock.calls.length]).toEqual([name, name, 1]);
+});
+
+test.each(["site.yml", "package.json"])("a folder with only a %s is not the package's", async (name) => {
+  vi.doMock("node:fs", () => ({ existsSync: (path: string) => path.endsWith(name) }));
+  await expect(import("../../src/base/package-root.ts")).rejects.toThrow("the package's folder is gone");
+});
+
+test("a process's start is found whatever its name holds", async () => {
+  vi.doMock("node:fs/promises", () => ({ readFile: async () => `7 (a) b (c) S ${"0 ".repeat(18)}99 1` }));
+  expect(await (await import("../../src/base/process-mark.ts")).markOf(7)).toBe("7 99");
+});
 
 test("what is kept lies where XDG says, else at home; an empty variable says nothing", () => {
   expect(ownState({ HOME: "/h", XDG_STATE_HOME: "/s" })).toBe("/s/provision");

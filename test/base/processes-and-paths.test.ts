@@ -71,6 +71,12 @@ test("a process that is gone is not alive, whatever started under its number", a
   expect(await isAlive(mark)).toBe(false);
 });
 
+test("limited work is told with the milliseconds that it had of the processor, and its error is its own", () => {
+  vi.spyOn(process, "cpuUsage").mockReturnValue({ user: 2_000, system: 500 });
+  expect(withinTime(60_000, () => undefined)).toEqual({ made: undefined, cpuMs: 2.5 });
+  expect(() => withinTime(60_000, () => JSON.parse("{"))).toThrow(SyntaxError);
+});
+
 test("limited work may limit some of its own", () => {
   const inner = () => withinTime(60_000, () => 1);
   expect(withinTime(60_000, inner)).toMatchObject({ made: { made: 1 } });
@@ -110,6 +116,7 @@ describe("in a folder", () => {
     ["motd.conf", ["files"], 'write "motd" instead of "motd.conf"'],
     ["other", ["files", "none"], "put it at files/other, or write its whole path"],
     ["motd", ["files"], "put it at files/motd, or write its whole path"],
+    ["a..b", ["files/motd"], "put it at files/motd/a..b, or write its whole path"],
     ["other", ["/nowhere"], "put it at /nowhere/other, or write its whole path"],
     ["other", [], "write its whole path"],
   ])("for %s, which was looked for in %j, the fix is: %s", (given, folders, fix) => {
@@ -126,6 +133,32 @@ describe("in a folder", () => {
     symlinkSync("files", join(dir, "near"));
     symlinkSync(join(dir, "near/new"), join(dir, "far"));
     expect(realPlace(join(dir, "far/below"))).toBe(join(dir, "files/new/below"));
+  });
+
+  test("a relative place begins in the folder at hand, and .. leads up from where a link has led", () => {
+    vi.spyOn(process, "cwd").mockReturnValue(dir);
+    symlinkSync("files/deep", join(dir, "link"));
+    symlinkSync("link/../motd", join(dir, "up"));
+    expect(["link/../x", "up"].map(realPlace)).toEqual([join(dir, "files/x"), join(dir, "files/motd")]);
+  });
+
+  test("what stands at a link is what it leads to, and nothing where it leads in a circle", () => {
+    symlinkSync("files", join(dir, "link"));
+    symlinkSync("circle", join(dir, "circle"));
+    expect(["link", "circle"].map((name) => statPath(join(dir, name))?.isDirectory())).toEqual([
+      true,
+      undefined,
+    ]);
+  });
+
+  test("a shared folder lists its names in order, dots and all, and tells a link as a link", async () => {
+    for (const name of ["z", "...", "a..", ".a"]) symlinkSync("files", join(dir, name));
+    await using folder = await SharedFolder.open(dir);
+    expect((await folder.entries(9)).map(({ name }) => name)).toEqual(["...", ".a", "a..", "files", "z"]);
+    expect([(await folder.stat(".a")).isSymbolicLink(), (await folder.stat("files/motd")).size]).toEqual([
+      true,
+      8,
+    ]);
   });
 
   test("forty links are followed, as the system does, and no more", () => {

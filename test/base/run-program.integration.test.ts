@@ -34,6 +34,16 @@ test("of much output the last 64 KiB are kept", async () => {
   expect([said.length, said.slice(-4)]).toEqual([65_536, "xend"]);
 });
 
+test("both streams are read as UTF-8 and told with their indents, and last words are the last 64 KiB", async () => {
+  const lines: string[] = [];
+  await sh("echo ' ä'; echo ' ö' >&2", { onLine: (line) => void lines.push(line) });
+  expect(lines.toSorted()).toEqual([" ä", " ö"]);
+  const { output } = await sh("cat >&2; exit 1", { stdin: `${"x".repeat(70_000)}end` }).catch(
+    (error) => error,
+  );
+  expect([output.length, output.slice(-4)]).toEqual([65_536, "xend"]);
+});
+
 test("input that it does not read is no failure", async () => {
   expect(await sh("echo fine", { stdin: Buffer.alloc(2 ** 20) })).toBe("fine\n");
 });

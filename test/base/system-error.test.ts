@@ -1,6 +1,14 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { hasCode, isNoTls, reasonOf, systemProblem, whileWriting } from "../../src/base/system-error.ts";
+import {
+  hasCode,
+  isExhausted,
+  isNoTls,
+  isUnsigned,
+  reasonOf,
+  systemProblem,
+  whileWriting,
+} from "../../src/base/system-error.ts";
 
 function thrownBy(work: () => unknown): unknown {
   try {
@@ -37,6 +45,39 @@ test("a full disk is told by where was written, and no other error is", () => {
   expect(systemProblem(whileWriting("/cache", missing))?.message).toContain("/nonexistent/x");
 });
 
+const failed = (code: string, syscall = "open", path = "/x") =>
+  Object.assign(new Error(`${code}: why, ${syscall}`), { code, syscall, path });
+
+test.each([
+  [failed("EACCES", "scandir"), 'list the folder "/x": why', "ls -ld"],
+  [failed("EROFS", "mkdir"), 'make the folder "/x": why', "can be written to"],
+  [failed("EMFILE", "spawn sh"), 'start "/x": why', "ulimit -n 65536"],
+  [failed("ENFILE"), 'open "/x": why', "end other programs"],
+  [whileWriting("/y", failed("EDQUOT")), 'write "/y": why', "quota"],
+])("%s is told as: Cannot %s", (error, message, fix) => {
+  expect(systemProblem(error)).toMatchObject({
+    code: "system-error",
+    message: `Cannot ${message}`,
+    fix: expect.stringContaining(fix),
+  });
+});
+
+test("a name that is no UTF-8 is why a file is missing, and a reason comes without the system's code", () => {
+  expect(systemProblem(failed("ENOENT", "open", "/a\ufffdb"))?.state).toContain("no UTF-8");
+  expect([failed("E2BIG"), new Error("see EIO: a, b")].map(reasonOf)).toEqual(["why", "see EIO: a, b"]);
+});
+
+test.each([
+  [isExhausted, "EMFILE ENFILE ENOBUFS ENOMEM EAGAIN EADDRNOTAVAIL"],
+  [
+    isUnsigned,
+    "DEPTH_ZERO_SELF_SIGNED_CERT SELF_SIGNED_CERT_IN_CHAIN UNABLE_TO_GET_ISSUER_CERT UNABLE_TO_GET_ISSUER_CERT_LOCALLY UNABLE_TO_VERIFY_LEAF_SIGNATURE",
+  ],
+])("%o holds of %s", (is, codes) => {
+  const all = `${codes} ECONNREFUSED EADDRINUSE ENOSPC CERT_HAS_EXPIRED`.split(" ");
+  expect(all.filter((code) => is(failed(code))).join(" ")).toBe(codes);
+});
+
 test("a defect of ours is none", () => {
   for (const error of [new TypeError("x"), Object.assign(new Error("x"), { code: "ERR_X" }), "text"])
     expect(systemProblem(error)).toBeUndefined();
@@ -54,6 +95,7 @@ test("an error is known by any of its codes", () => {
 test.each([
   ["EPROTO", "SSL routines:wrong version number", true],
   ["ERR_SSL_PACKET_LENGTH_TOO_LONG", "packet length too long", true],
+  ["ERR_SSL_WRONG_VERSION_NUMBER", "wrong version number", true],
   ["EPROTO", "SSL routines:alert handshake failure", false],
   ["EINVAL", "wrong version number", false],
 ])("%s with %j says that the other side speaks no TLS: %s", (code, message, isPlain) => {

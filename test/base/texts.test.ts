@@ -1,12 +1,17 @@
 /** Text as hosts send it, and as a narrow window shows it. */
 
+import { homedir } from "node:os";
 import { describe, expect, test } from "vitest";
+import { basicHeader } from "../../src/base/basic-header.ts";
 import { expandHome } from "../../src/base/expand-home.ts";
 import { foldLines } from "../../src/base/fold-lines.ts";
 import { decodeHostText, encodeHostText } from "../../src/base/host-text.ts";
+import { isPlainName } from "../../src/base/is-plain-name.ts";
 import { isPort } from "../../src/base/is-port.ts";
 import { namedFields } from "../../src/base/named-fields.ts";
+import { percentDecoded } from "../../src/base/percent-decoded.ts";
 import { proxyVariables } from "../../src/base/proxy-variables.ts";
+import { shellQuote, shellWords } from "../../src/base/shell-quote.ts";
 
 describe("a host's bytes are read as Python's surrogateescape reads them, and go back as they came", () => {
   test.each([
@@ -16,6 +21,7 @@ describe("a host's bytes are read as Python's surrogateescape reads them, and go
     ["the first character of two bytes, after such a byte", "ffc280", "\udcff\u0080"],
     ["the first of three", "ffe0a080", "\udcff\u0800"],
     ["the first of four", "fff0908080", "\udcff\u{10000}"],
+    ["whole characters around such a byte", "c3a4ff7fc3b6", "ä\udcff\x7fö"],
     ["a character that is cut off", "61e282", "a\udce2\udc82"],
     ["a slash that is written too long", "c0af", "\udcc0\udcaf"],
     ["characters whose second half looks like an escape", "f0908280f48fb3bfff", "\u{10080}\u{10fcff}\udcff"],
@@ -40,6 +46,9 @@ test.each([
     16,
     "provision x\n  [-i FILE]",
   ],
+  ["a command that is set in goes on further in too", " provision x y", 12, " provision x\n   y"],
+  ["a short remark in brackets stays whole", `a [${"x".repeat(26)} y]`, 9, `a\n[${"x".repeat(26)} y]`],
+  ["a longer one does not", `a [${"x".repeat(27)} y]`, 9, `a\n[${"x".repeat(27)}\ny]`],
   ["a sentence about a command does not", "provision x does it.", 12, "provision x\ndoes it."],
   ["two blanks within a line begin no column", "one two  six ten", 12, "one two six\nten"],
   ["what only ends like a command is none", "see provision x y", 15, "see provision x\ny"],
@@ -50,11 +59,42 @@ test.each([
 
 test("a row of named fields keeps empty values, and a value may hold what looks like a field", () => {
   expect(namedFields("one=a b=c\ttwo=\t=x\tno name=y\tsix=6")).toEqual({ one: "a b=c", two: "", six: "6" });
+  expect(namedFields("Mode_2= x ")).toEqual({ Mode_2: " x " });
 });
 
 test("only a tilde that stands first, and alone, is the home", () => {
   const paths = ["~", "~/a", "~ann/a", "a/~/b", "a~"];
   expect(paths.map((path) => expandHome(path, "/$&"))).toEqual(["/$&", "/$&/a", "~ann/a", "a/~/b", "a~"]);
+  expect(expandHome("~/a")).toBe(`${homedir()}/a`);
+});
+
+test("a login is sent as UTF-8, in base64 with its padding and both of its signs", () => {
+  expect(["test:123£", "???>>>"].map(basicHeader)).toEqual(["Basic dGVzdDoxMjPCow==", "Basic Pz8/Pj4+"]);
+});
+
+test("a plain name is a letter or an underscore, and then digits too", () => {
+  const plain = ["a", "Z", "_", "aB_9"];
+  expect([...plain, "", "9a", "a-b", "a.b", "a b", "a\n", "-a", "ä"].filter(isPlainName)).toEqual(plain);
+});
+
+test("in a part of a URL all that is encoded is decoded, once; a plus and a lone % stand for themselves", () => {
+  const parts = ["a%40b%2Fc%20%c3%a4", "%2540", "a+b", "100%", "%zz%41"];
+  expect(parts.map(percentDecoded)).toEqual(["a@b/c ä", "%40", "a+b", "100%", "%zzA"]);
+});
+
+test("only what means nothing to sh goes without quotes, and every quote within is kept", () => {
+  const ascii = Array.from({ length: 128 }, (_, code) => String.fromCharCode(code));
+  const bare = ascii.filter((char) => shellQuote(`a${char}b`) === `a${char}b`);
+  expect(bare.join("").replace(/[a-z\d]/gi, "")).toBe("%+,-./:=@_");
+  expect(shellWords(["echo", "", "'a'"])).toBe(String.raw`echo '' ''\''a'\'''`);
+});
+
+test("a proxy has a scheme only with ://, and a variable in lower case wins though it is empty", () => {
+  expect(proxyVariables({ http_proxy: "httpd:1", https_proxy: "", HTTPS_PROXY: "b:2" })).toMatchObject({
+    http_proxy: "http://httpd:1",
+    https_proxy: "",
+  });
+  expect(proxyVariables({ https_proxy: "socks5://a" }).https_proxy).toBe("socks5://a");
 });
 
 test("a port is a whole number from 1 to 65535", () => {

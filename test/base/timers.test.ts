@@ -1,5 +1,6 @@
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { momentOf, systemClock } from "../../src/base/clock.ts";
 import { atMost, every, isLateHere, later, pause } from "../../src/base/timers.ts";
 
 const dayMs = 86_400_000;
@@ -48,6 +49,21 @@ describe("timers", () => {
     vi.advanceTimersByTime(20 * dayMs);
     expect(work).not.toHaveBeenCalled();
     timer.stop();
+  });
+
+  test("an interval comes again and again until it is stopped", () => {
+    const work = vi.fn();
+    const timer = every(100, work).unref();
+    vi.advanceTimersByTime(300);
+    timer.stop();
+    expect([work.mock.calls.length, vi.getTimerCount()]).toEqual([3, 0]);
+  });
+
+  test("a date that is set anew leaves the monotonic clock alone", () => {
+    const before = momentOf(systemClock);
+    vi.setSystemTime(5_000);
+    vi.advanceTimersByTime(7);
+    expect(momentOf(systemClock)).toEqual({ date: 5_007, monotonic: before.monotonic + 7 });
   });
 
   test("a pause ends early when its signal aborts, before or after it began", async () => {

@@ -76,6 +76,28 @@ describe("a daemon's flags", () => {
     expect(read(["--zk=zk://5/mesos"]).values.zk).toBe("zk://5/mesos");
   });
 
+  test("the daemon's own default file wins over the common one, and knows its variables", () => {
+    write("default/mesos", "IP=1\nPLACE=2\n");
+    write("default/mesos-master", "IP=$PLACE\n");
+    expect(read().values.ip).toBe("2");
+  });
+
+  test("every file is read as UTF-8", () => {
+    write("mesos/zk", "ä");
+    write("word", "ö");
+    write("default/mesos", `IP=ü$(cat ${etc}/word)`);
+    write("mesos-master/password", `file://${etc}/word`);
+    write("mesos-master/attributes/rack", "ß");
+    expect(read().values).toMatchObject({ zk: "ä", ip: "üö", password: "ö", attributes: "rack:ß" });
+    write("mesos-master/ip", "é");
+    expect(read().values.ip).toBe("é");
+  });
+
+  test("a file may deny a flag in Marathon's way too", () => {
+    write("mesos-master/?disable_checkpoint", "");
+    expect(read([], { MESOS_CHECKPOINT: "true" }).values.checkpoint).toBe(false);
+  });
+
   test("files of flags: booleans, folders, older names", () => {
     write("mesos-master/?checkpoint", "");
     write("mesos-master/attributes/rack", "r1\n");
@@ -202,6 +224,15 @@ describe("a daemon's flags", () => {
     expect(failure(() => read(argv))).toMatchObject({ message, fix });
   });
 
+  test("a refusal shows no password, leads to the help where nothing is near, and takes no flag for a value", () => {
+    expect(failure(() => read(["--port=zk://a:s3cret@h"])).state).toBe(
+      '"zk://…@h" is not a port (0 to 65535)',
+    );
+    expect(failure(() => read(["--nothing_like_it"])).fix).toBe("mesos-master --help lists the flags");
+    expect(failure(() => read(["--zk", "--checkpoint"])).state).toBe("it has no value");
+    expect(failure(() => read(["--checkpoint", "false"])).state).toBe("it is no --flag");
+  });
+
   test("a line of /etc/default that only a shell could read is refused with its place", () => {
     write("default/mesos", "A=1\nif true; then B=2; fi\n");
     expect(failure(() => read())).toMatchObject({ code: "bad-flag", span: { line: 2 } });
@@ -210,6 +241,7 @@ describe("a daemon's flags", () => {
   });
 
   test("help names each flag with its default", () => {
+    expect(daemonHelp(spec)).toContain("  --zk=VALUE\n      where ZooKeeper is\n");
     expect(daemonHelp(spec)).toContain(
       "--agent_ping_timeout=10secs\n      how long a ping may take (default 15secs)",
     );
@@ -335,6 +367,7 @@ describe("a line of /etc/default", () => {
     ["A=ann:pa#ss\nB=#x", ["ann:pa#ss", "#x"]],
     [String.raw`A=a\ b'$Old c'`, ["a b$Old c"]],
     [`A=\${Old}x$Old/$None\nB="\${Old}x$Old/$None$A"`, ["oxo/", "oxo/oxo/"]],
+    ['A="\\`x\\`"', ["`x`"]],
     [String.raw`A="\\ \n"`, [String.raw`\ \n`]],
     ["A=`cat ETC/zk`-` cat  ETC/zk `-$(cat ETC/zk)-$( cat  ETC/zk )", ["z-z-z-z"]],
     ['A="`cat ETC/zk`-` cat  ETC/zk `-$(cat ETC/zk)-$( cat  ETC/zk )"', ["z-z-z-z"]],

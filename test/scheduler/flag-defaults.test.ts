@@ -3,15 +3,22 @@
 import { expect, test } from "vitest";
 import type { FlagSet } from "../../src/scheduler/daemon-spec.ts";
 import { durationText, flagKinds } from "../../src/scheduler/flag-kinds.ts";
+import { leaderWait } from "../../src/scheduler/leader-wait.ts";
 import { marathonFlags, marathonSpec } from "../../src/scheduler/marathon/flags.ts";
 import { agentFlags } from "../../src/scheduler/mesos/agent/flags.ts";
 import { masterFlags } from "../../src/scheduler/mesos/master/flags.ts";
+import { usualPorts } from "../../src/scheduler/usual-ports.ts";
 
 test("a duration is told in the largest unit that gives a whole number, and read back", () => {
   const told = [0, 250, 15_000, 90_000, 600_000, 14 * 86_400_000].map(durationText);
   expect(told).toEqual(["0secs", "250ms", "15secs", "90secs", "10mins", "2weeks"]);
   expect(flagKinds.duration.read("90secs")).toBe(90_000);
   expect(masterFlags.agent_reregister_timeout.default).toBe("10mins");
+});
+
+test("daemons listen where the originals do, and a request outwaits the 12 seconds of a change of leader", () => {
+  expect(usualPorts).toEqual({ zookeeper: 2181, master: 5050, agent: 5051, marathon: 8080 });
+  expect(leaderWait).toEqual({ mostMs: 20_000, inAHurryMs: 2_500, lookAgainMs: 250 });
 });
 
 test("every flag, what it takes and what holds without it", async () => {

@@ -47,6 +47,18 @@ test("a host with several addresses keeps the first, in whatever order name serv
   expect(found).toEqual(["10.0.0.1", "10.0.0.1", "10.0.0.2"]);
 });
 
+test("a connection gets all addresses or the first with its family, and one of IPv6 is its own", async () => {
+  const all = [{ address: "fd00::1", family: 6 }, ...at("10.0.0.1")];
+  const hosts = new HostAddresses({ resolve: async () => all });
+  const told = (options: { all?: boolean }) =>
+    new Promise((resolve) => hosts.lookup("a", options, (...given) => resolve(given)));
+  expect([await told({ all: true }), await told({}), await hosts.find("fd00::9")]).toEqual([
+    [null, all],
+    [null, "fd00::1", 6],
+    "fd00::9",
+  ]);
+});
+
 test("one name that nobody answers for keeps no other waiting", async () => {
   const hosts = new HostAddresses({
     resolve: (host) => (host === "dead" ? new Promise(() => undefined) : Promise.resolve(at("10.0.0.1"))),

@@ -43,6 +43,7 @@ test("who wrote names the file where the error does not", () => {
   expect(hostError(thrown("ENOSPC", { syscall: "write" }), "/log")).toMatchObject({
     message: 'Cannot use "/log": why',
   });
+  expect(hostError(thrown("ENOSPC", { path: "/own" }), "/log")).toMatchObject({ action: 'use "/own"' });
 });
 
 test("anything else stays as it is", () => {
@@ -56,6 +57,9 @@ test.each<[string, object, string, string]>([
   ["EACCES", listen, "bad-flag", "from 1024 on"],
   ["ENOTFOUND", { syscall: "getaddrinfo" }, "bad-flag", "ip address"],
   ["EACCES", {}, "unusable-folder", "to the daemon's user"],
+  ["EEXIST", {}, "unusable-folder", "give the daemon a folder"],
+  ["ENAMETOOLONG", {}, "unusable-folder", "a shorter path"],
+  ["ENOENT", {}, "unusable-folder", "can be made"],
   ["EDQUOT", {}, "unusable-folder", "quota"],
   ["EMFILE", {}, "unusable-folder", "LimitNOFILE="],
   ["ELOOP", {}, "unusable-folder", "circle of links"],

@@ -11,6 +11,8 @@ import { KeyIndex } from "../../src/scheduler/key-index.ts";
 import { lastAtMost } from "../../src/scheduler/last-at-most.ts";
 import { lockFolder } from "../../src/scheduler/lock-folder.ts";
 import { makeOwnFolder } from "../../src/scheduler/own-folder.ts";
+import { StoreClosed, StoreUnavailable } from "../../src/scheduler/store.ts";
+import { checkStoredFormat } from "../../src/scheduler/stored-format.ts";
 import { because, whyNotRoot } from "../support/because.ts";
 import { errno } from "../support/errno.ts";
 import { testStoreContract } from "../support/store-contract.ts";
@@ -194,6 +196,23 @@ describe("a journal on its disk", () => {
     expect(decodeJournal(Buffer.concat([Buffer.from("PRVJRNL1"), record]), "j").entries).toEqual(entries);
   });
 
+  test("keeps keys of any script, and versions beyond two bytes", () => {
+    const entries = [
+      { op: "delete", key: "/ä€" },
+      { op: "put", key: "/ö", version: 70_000, value: Buffer.from("v") },
+    ] as const;
+    expect(
+      decodeJournal(Buffer.concat([Buffer.from("PRVJRNL1"), encodeRecord(entries)]), "j").entries,
+    ).toEqual(entries);
+  });
+
+  test("keeps a value as it was committed, whatever its owner does with the bytes", async () => {
+    const [store, operation] = [await open({ folder: await newFolder() }), put("/a", "old")];
+    await store.commit([operation]);
+    operation.value.fill(0);
+    expect(String((await store.get("/a"))?.value)).toBe("old");
+  });
+
   test("that is closed takes no commit, and surely has not", async () => {
     const store = await JournalStore.open({ folder: await newFolder() });
     await store.close();
@@ -227,6 +246,20 @@ describe("what the daemons' stores and queues are made of", () => {
     ]);
     const listsAfter = (key: string) => index.remove(key) ?? `${index.list("/")} ${index.list("/b")}`;
     expect(["/b/x", "/b/y", "/a"].map(listsAfter)).toEqual(["a,b y", "a ", " "]);
+  });
+
+  test("a store that is away has written nothing and may come back, unless it says otherwise", () => {
+    expect(new StoreUnavailable("away", { cause: "cut" })).toMatchObject({
+      mayHaveHappened: false,
+      isFinal: false,
+      cause: "cut",
+    });
+    expect(new StoreClosed("/a/b").message).toMatch(/^\/a\/b in the store cannot be listed: .* setAcl /);
+  });
+
+  test("what was stored without a format, or in none later than ours, is read", () => {
+    for (const format of [undefined, 0, 1]) expect(() => checkStoredFormat("It", format)).not.toThrow();
+    expect(() => checkStoredFormat("It", 2)).toThrow(/^It was written by a later .* left as it is/);
   });
 
   test("the last that is not above a limit", () => {

@@ -2,7 +2,7 @@ import { setFlagsFromString } from "node:v8";
 import { Worker } from "node:worker_threads";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../src/base/errors.ts";
-import { type DaemonProcess, runDaemon, untilEnded } from "../../src/scheduler/run-daemon.ts";
+import { type DaemonProcess, logLine, runDaemon, untilEnded } from "../../src/scheduler/run-daemon.ts";
 import { endIfHung } from "../../src/scheduler/watchdog.ts";
 
 vi.mock("node:v8", () => ({ setFlagsFromString: vi.fn() }));
@@ -67,6 +67,18 @@ test("a start that breaks off closes all the same, says its error once, and ends
   ]);
 });
 
+test("what the host refuses is said with what to do, and without a stack", async () => {
+  await untilEnded("d", () => Promise.reject(Object.assign(new Error("ENOSPC: full"), { code: "ENOSPC" })));
+  expect(said).toEqual([
+    "error[unusable-folder]: Cannot write to disk: full\n  fix: df -h shows which disk is full\n",
+  ]);
+});
+
+test("an entry of the log has its time in UTC, no password, and its further lines set in", () => {
+  vi.useFakeTimers({ now: 0 });
+  expect(logLine("zk://a:s3cret@h\nmore")).toBe("1970-01-01T00:00:00.000Z zk://…@h\n  more\n");
+});
+
 test("an error that nobody catches ends it with 1, also where closing hangs", async () => {
   vi.useFakeTimers();
   const ended = untilEnded("d", async ({ onEnd }) => onEnd(() => new Promise(() => undefined)));
@@ -112,6 +124,7 @@ test("a daemon warns of flags without effect, hides secrets from the list of pro
   });
   try {
     await run(["--password=s3cret", "--user=ann", "--password", "s3\ncret", "--firewall=on"]);
+    await run(["--user=nothing to hide"]);
   } finally {
     Object.defineProperty(process, "title", { configurable: true, writable: true, value: title });
   }
@@ -129,6 +142,12 @@ test.each([broken, new Error("defect")])(
     await expect(run([], check)).rejects.toBe(error);
   },
 );
+
+test("help is given whatever the values are, and wins over the version", async () => {
+  const [write, check] = [vi.spyOn(process.stdout, "write").mockReturnValue(true), vi.fn()];
+  expect(await run(["--version", "--help"], check)).toBe(0);
+  expect([write.mock.calls, check.mock.calls]).toEqual([[[expect.stringMatching(/^Usage: d /)]], []]);
+});
 
 test("a daemon that works tells its watch so every 5 s, which gives it a minute", () => {
   vi.useFakeTimers();

@@ -102,6 +102,11 @@ test.each([
 
 test.each([
   ["Connections: 3\nMode: leader\nNode count: 7\n", { mode: "leader", nodes: 7, connections: 3 }],
+  [
+    "Old Mode: x\nConnections: 31\nMode: follower\nNode count: 705\n",
+    { mode: "follower", nodes: 705, connections: 31 },
+  ],
+  ["außer Dienst", { trouble: "außer Dienst" }],
   ["\nnot serving\nmore", { trouble: "not serving" }],
   ["\n", { trouble: "it says nothing" }],
   ["", { trouble: "no answer within 2 s" }],

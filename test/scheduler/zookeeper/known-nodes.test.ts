@@ -14,6 +14,25 @@ test("what a contender has read is known when he leads, and not when he stands a
   expect(known.recall(put)).toEqual(nothing);
 });
 
+test("what is asked for at another version, or is to be deleted unseen, has to be looked at", () => {
+  const known = new KnownNodes();
+  known.note("/a", there, undefined);
+  const asked: StoreOperation[] = [
+    { ...put, version: 3 },
+    { ...put, version: 0 },
+    { ...put, key: "/b", version: -1 },
+    { op: "delete", key: "/b" },
+  ];
+  expect(asked.map((operation) => known.recall(operation))).toEqual([there, undefined, undefined, undefined]);
+});
+
+test("a folder that was given a value is known one version on, with its children", () => {
+  const known = new KnownNodes();
+  const seen = [{ ...there, isFolder: true, childrenCount: 2 }];
+  known.noteCommit({ operations: [put], seen, values: new Map([["/a", Buffer.from("x")]]) });
+  expect(known.recall(put)).toEqual({ exists: true, isFolder: false, version: 4, childrenCount: 2 });
+});
+
 test("a node that was deleted is known no more", () => {
   const known = new KnownNodes();
   known.note("/a", there, undefined);

@@ -132,6 +132,13 @@ test("an error that nobody expects is told, and all is tried again after half a 
   expect(election.isLeader()).toBe(true);
 });
 
+test("a contender may stand right below the root", async () => {
+  const { tree, start } = contend({ path: "/" });
+  const made = vi.spyOn(tree, "create").mockReturnValue(new Promise(() => undefined));
+  await start();
+  expect(made.mock.lastCall?.[0]).toBe("/n");
+});
+
 test("the folder is made where it is missing", async () => {
   const { tree, told, start } = contend();
   tree.nodes.delete("/e");

@@ -251,6 +251,22 @@ describe("access lists of before", () => {
     expect(Math.max(...open)).toBe(1);
   });
 
+  test("are replaced below a chroot, 16 at a time, and what is named as the servers' own is not looked for", async () => {
+    const played = Object.assign(
+      new PlayedClient(Array.from({ length: 17 }, (_, at) => `/${at}`)),
+      certified,
+    );
+    const [{ client, open }, log] = [played.slowly(), vi.fn()];
+    takeOverNodes(client, "/", log);
+    await expect.poll(() => played.nodes.get("/")?.acl, { interval: 1 }).toEqual(creatorAllAnyoneReadAcl);
+    await turn();
+    expect([played.nodes.get("/16")?.acl, Math.max(...open), log.mock.calls]).toEqual([
+      creatorAllAnyoneReadAcl,
+      16,
+      [],
+    ]);
+  });
+
   test("are opened again where there are no certificates any more", async () => {
     const played = new PlayedClient(paths);
     for (const path of ["/m", "/"])
@@ -346,6 +362,19 @@ describe("the detector", () => {
       await turn();
     }
     expect(looks.mock.calls).toEqual([["/e", { watch: expect.any(Function) }]]);
+  });
+
+  test("tells of a new term, though the same one leads", async () => {
+    const played = new PlayedClient();
+    const { detector, told, hear, stand } = detecting(played);
+    stand("a");
+    detector.start();
+    await turn();
+    played.nodes.delete("/e/m_0000000001");
+    played.put("/e/m_0000000002", "a", { ephemeralOwner: 7n });
+    hear();
+    await turn();
+    expect(told).toEqual(["a", "a"]);
   });
 
   test("finds a leader right below the root", async () => {

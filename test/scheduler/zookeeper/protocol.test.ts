@@ -15,12 +15,13 @@ const bytes = (...hex: readonly string[]): Buffer => Buffer.from(hex.join("").re
 const endOfMulti = "ffffffff 01 ffffffff";
 
 test.each([
+  ["the end of a session", 7, () => requests.close(), ["00000008 00000007 fffffff5"]],
   ["a ping", xid.ping, () => requests.ping(), ["00000008 fffffffe 0000000b"]],
   [
     "a login",
     xid.auth,
-    () => requests.auth("s", "c"),
-    ["00000016 fffffffc 00000064", "00000000 00000001 73 00000001 63"],
+    () => requests.auth("s", "ä"),
+    ["00000017 fffffffc 00000064", "00000000 00000001 73 00000002 c3a4"],
   ],
   [
     "watches",

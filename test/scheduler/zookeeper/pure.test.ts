@@ -1,4 +1,5 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import { callListener } from "../../../src/scheduler/zookeeper/call-listener.ts";
 import {
   BadZooKeeperAddress,
   formatServer,
@@ -25,6 +26,8 @@ describe("an address of ZooKeeper", () => {
     ["zk://localhost:2181/mesos", { servers: [server("localhost")], path: "/mesos" }],
     ["h1:2181,h2:2181/marathon/", { servers: [server("h1"), server("h2")], path: "/marathon" }],
     ["h1, h2/a//", { servers: [server("h1"), server("h2")], path: "/a" }],
+    ["zk://[FE80::A%eth0]/ä b/.c", { servers: [server("FE80::A%eth0")], path: "/ä b/.c" }],
+    ["zk://a-1.example.org//", { servers: [server("a-1.example.org")], path: "/" }],
     ["zk://h1", { servers: [server("h1")], path: "/" }],
     [" zk://[fd00::1]:2181/a/b\n", { servers: [server("fd00::1")], path: "/a/b" }],
     [
@@ -48,6 +51,11 @@ describe("an address of ZooKeeper", () => {
     "zk://h1/../b",
     "zk://h1/./b",
     "zk://h1/a\x7f",
+    "zk://h1/a\x1fb",
+    "zk://h1/a\x9f",
+    "zk://h1/a\ue000",
+    "zk://h1/a\ufff0",
+    "zk://h1/a/..",
     "zk://h1:65536",
     "zk://[]:1",
     "h1zk://h2",
@@ -85,7 +93,7 @@ describe("an address of ZooKeeper", () => {
   });
 
   test("a server is written as it is read", () => {
-    for (const text of ["h1:2181", "[fd00::1]:2181"]) {
+    for (const text of ["h1:2181", "[fd00::1]:2181", "[fd00:1:2:3:4:5:6:7]:2182"]) {
       expect(parseZooKeeperAddress(text).servers.map(formatServer)).toEqual([text]);
     }
   });
@@ -308,6 +316,27 @@ test("a flag whose address cannot be read is named, with an example", () => {
 test("a contender's name is its prefix and a sequence, which may have run over, and nothing else", () => {
   const names = ["n0000000002", "n-2147483648", "nx0000000001", "n0000000001x", "n000000001", "0n0000000001"];
   expect(sortContenders(names, "n")).toEqual(["n-2147483648", "n0000000002"]);
+});
+
+test("what a listener throws surfaces later, and not in its caller", () => {
+  const later: (() => void)[] = [];
+  const queued = vi.spyOn(globalThis, "queueMicrotask").mockImplementation((work) => void later.push(work));
+  try {
+    callListener(() => JSON.parse("{"));
+  } finally {
+    queued.mockRestore();
+  }
+  expect(later[0]).toThrow(SyntaxError);
+});
+
+test("only nodes that differ are written, and the fence in any case", () => {
+  const tree = (texts: Record<string, string>) =>
+    new Map(Object.entries(texts).map(([path, text]) => [path, Buffer.from(text)]));
+  const now = tree({ "/down": "2", "/fence": "1", "/same": "1", "/up": "1" });
+  const wanted = tree({ "/down": "1", "/fence": "1", "/same": "1", "/up": "2" });
+  expect(changesBetween(now, wanted, "/fence")).toEqual(
+    ["/down", "/fence", "/up"].map((path) => ({ op: "set", path, data: wanted.get(path) })),
+  );
 });
 
 test("all who watch a node are told, each once", () => {

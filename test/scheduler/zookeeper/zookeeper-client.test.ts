@@ -92,6 +92,39 @@ describe("a session", () => {
     expect(server.dials[0]?.maxAnswerBytes).toBe(64 * 2 ** 20);
   });
 
+  test("asks for each watch again by its kind, from the newest change that it has seen", async () => {
+    const { server, client } = await begin();
+    const watch = () => undefined;
+    await Promise.all([client.exists("/e", { watch }), server.answer(jute(), noNode)]);
+    await Promise.all([client.getChildren("/c", { watch }), server.answer(jute().int(0))]);
+    // Events have no number of a change.
+    server.dials[0]?.onFrame(jute().int(xid.watchEvent).long(-1n).int(0).int(3).int(3).string("/x").finish());
+    server.is = "silent";
+    server.cut();
+    await pass(200);
+    expect(server.last.subarray(12)).toEqual(
+      jute().long(7n).int(0).int(1).string("/root/e").int(1).string("/root/c").finish(),
+    );
+  });
+
+  test("shows its certificate to whomever it dials or asks, and gives an attempt up when it is closed", async () => {
+    const tls = {} as ZooKeeperOptions["tls"];
+    const { server, client } = await begin({ is: "down" }, { tls });
+    await client.askServers();
+    await client.close();
+    expect(vi.mocked(askServer).mock.lastCall).toEqual([{ server: { host: "a", port: 1 }, tls }]);
+    expect([server.dials[0]?.tls, server.dials[0]?.signal.aborted]).toEqual([tls, true]);
+  });
+
+  test("tells nothing more to who has stopped listening", async () => {
+    const { server, client, told } = await begin();
+    const listener = vi.fn();
+    client.onSession(listener)();
+    server.cut();
+    await pass();
+    expect([told.at(-1), listener.mock.calls]).toEqual(["disconnected", []]);
+  });
+
   test("logs in with what it was given, and with what it is given later", async () => {
     const { server, client } = await begin({}, { auth: { scheme: "digest", credentials: "ann:one" } });
     client.addAuth("digest", "bob:two");
@@ -334,6 +367,7 @@ describe("a request", () => {
     ["write /a", (client) => client.setData("/a", data, 7), 5, at().buffer(data).int(7)],
     ["read the access list of /a", (client) => client.getAcl("/a"), 6, at()],
     ["set the access list of /a", (client) => client.setAcl("/a", [], 7), 7, at().int(0).int(7)],
+    ["sync /", (client) => client.sync(), 9, jute().string("/root")],
     ["sync /a", (client) => client.sync("/a"), 9, at()],
     ["list /a", (client) => client.getChildren("/a", { watch: vi.fn() }), 12, at().bool(true)],
     [

@@ -5,6 +5,7 @@ import {
   isUnavailable,
   isZooKeeperError,
   serverError,
+  ZooKeeperError,
 } from "../../../src/scheduler/zookeeper/zookeeper-error.ts";
 
 test.each([
@@ -12,6 +13,9 @@ test.each([
   [-101, "NoNode", false, "the node does not exist"],
   [-103, "BadVersion", false, "the node was changed by somebody else"],
   [-110, "NodeExists", false, "the node exists already"],
+  [-108, "NoChildrenForEphemerals", false, "an ephemeral node cannot have children"],
+  [-111, "NotEmpty", false, "the node has children"],
+  [-125, "QuotaExceeded", false, "the quota is used up"],
   [-112, "SessionExpired", true, "the session has expired"],
   [-118, "SessionMoved", false, "ZooKeeper answered SessionMoved"],
   [-127, "Throttled", true, "ZooKeeper answered Throttled"],
@@ -25,6 +29,13 @@ test.each([
     true,
     false,
   ]);
+});
+
+test("of the client's own failures all may pass but a request that is too large", () => {
+  const reasons = ["Timeout", "Busy", "Closed", "TooLarge"] as const;
+  expect(
+    reasons.map((reason) => isUnavailable(new ZooKeeperError({ reason, action: "", state: "" }))),
+  ).toEqual([true, true, true, false]);
 });
 
 test("what is gone is passed over, and nothing else", () => {

@@ -38,6 +38,13 @@ test("no key is neither read nor listed, and a name with a dot is a name", async
   expect(await store.list("/")).toEqual(["a."]);
 });
 
+test("a store may have the chroot itself", async () => {
+  const tree = new PlayedClient();
+  const store = new ZooKeeperStore({ client: tree.client, root: "/" });
+  await store.commit([put("/a")]);
+  expect([[...tree.nodes.keys()], await store.list("/")]).toEqual([["/", "/a"], ["a"]]);
+});
+
 test("a commit that changes nothing writes nothing", async () => {
   const { tree, store, another } = played();
   await store.commit([remove("/a/b")]);
