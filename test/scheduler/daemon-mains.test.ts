@@ -186,6 +186,24 @@ test("masters and agents are told who leads until they leave, and a master knows
   expect(stops).toHaveBeenCalledTimes(2);
 });
 
+test("masters and agents come with their certificates, and ZooKeeper only hears of the masters' side", async () => {
+  const tls = { masters: "masters", hosts: "hosts" } as unknown as HostTls;
+  vi.spyOn(HostTls, "in").mockImplementation((folder) => (folder === "/tls" ? tls : undefined));
+  const words = `--work_dir=${dir} --tls_dir=/tls`;
+  const master = await started(masterMain, runMaster, `${words} --zk=zk://z:2181/own`);
+  await master.stop();
+  const agent = await started(agentMain, runAgent, `${words} --master=zk://z:2181/own --masters=m1:7,m2`);
+  const asking = vi.mocked(askMasters).mock.lastCall?.[0];
+  await asking?.whereRefused?.watch(vi.fn())();
+  await agent.stop();
+  expect([master.options.tls, agent.options.tls]).toEqual([tls, tls]);
+  expect(asking).toMatchObject({ tls: "masters", masters: [{ port: 7 }, { host: "m2", port: 5050 }] });
+  expect(vi.mocked(ZooKeeperClient.open).mock.calls).toMatchObject([
+    [{ tls: "masters" }],
+    [{ tls: "masters" }],
+  ]);
+});
+
 test("the contenders are told in the order in which they came", async () => {
   for (const number of [2, 1])
     played.put(`/own/json.info_000000000${number}`, encodeMasterInfo(info(`M${number}`)), {
@@ -228,11 +246,14 @@ describe("an agent", () => {
     await (await lockFolder(folder))();
   });
 
-  test("starts on a disk that is too full for its lock, which it is there to clear", async () => {
-    vi.mocked(lockFolder).mockRejectedValueOnce(Object.assign(new Error("full"), { code: "ENOSPC" }));
-    const { stop } = await started(agentMain, runAgent, `--work_dir=${dir} --master=m`);
-    expect([await stop(), closed]).toEqual([0, ["daemon"]]);
-  });
+  test.each(["ENOSPC", "EDQUOT", "EROFS", "EACCES"])(
+    "starts where its lock fails by %s: it clears a disk, or says what is wrong",
+    async (code) => {
+      vi.mocked(lockFolder).mockRejectedValueOnce(Object.assign(new Error("full"), { code }));
+      const { stop } = await started(agentMain, runAgent, `--work_dir=${dir} --master=m`);
+      expect([await stop(), closed]).toEqual([0, ["daemon"]]);
+    },
+  );
 
   test("that is told of its masters asks them, and not ZooKeeper", async () => {
     const words = `--work_dir=${dir} --master=zk://z:2181/own --masters=m1:7`;

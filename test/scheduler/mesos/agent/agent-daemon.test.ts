@@ -148,6 +148,16 @@ describe("between a master, a disk and containers that are played, an agent", ()
     expect(link.send.mock.calls).toEqual([["new", { type: "PONG" }, undefined]]);
   });
 
+  test("trusts only masters on its link, and says hello as who it is", () => {
+    const tls = { masters: "masters", hosts: "hosts" } as never;
+    startDaemon({}, { tls, firstBackoffMs: 7 });
+    const given = vi.mocked(MasterLink).mock.lastCall?.[0];
+    expect([given, given?.hello("b", 3)]).toMatchObject([
+      { tls: "masters", firstBackoffMs: 7 },
+      { boot: "b", attempt: 3, info: { hostname: "h" } },
+    ]);
+  });
+
   test("has a task on disk from before its start until its end is acknowledged", async () => {
     const { disk, log, obey, begin, task } = scene();
     const kept: unknown[] = [];

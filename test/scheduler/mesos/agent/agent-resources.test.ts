@@ -1,3 +1,4 @@
+import { availableParallelism } from "node:os";
 import { describe, expect, test } from "vitest";
 import {
   checkCompatible,
@@ -40,6 +41,26 @@ describe("an agent that keeps its id", () => {
     expect(change("rack:a;zone:b", "zone:b;rack:a")).not.toThrow();
     expect(change("rack:a;zone:b", "rack:a;zone:c")).toThrow();
   });
+});
+
+test("an agent offers all CPUs and the ports of Mesos, and adds nothing to what is said, be it reserved", async () => {
+  const found = await detectResources("mem(db):5;disk:6", "/");
+  expect(found.toModel()).toMatchObject({
+    cpus: availableParallelism(),
+    mem: 5,
+    disk: 6,
+    ports: "[31000-32000]",
+  });
+});
+
+test("a change that is refused is told from before to now, with the policy and the way out", () => {
+  expect(() => checkCompatible(offering("cpus:2", "rack:a;zone:b"), offering("cpus:1"), "additive")).toThrow(
+    expect.objectContaining({
+      message: expect.stringContaining("it had cpus:2 and attributes rack, zone, now it has cpus:1 and none"),
+      why: expect.stringContaining("--reconfiguration_policy=additive refuses"),
+      fix: expect.stringContaining("--reconfiguration_policy=any accepts"),
+    }),
+  );
 });
 
 test("what is not said is detected, and the host keeps a part of it", async () => {

@@ -9,6 +9,7 @@ import { masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info
 let course: string[] = [];
 let asked: string[] = [];
 let limits = {};
+let lastUrl = "";
 /** The end of each stream. */
 let done = Promise.resolve();
 /** The leaders that each stream names before it ends, or why there is no stream. */
@@ -26,6 +27,7 @@ vi.mock("../../../../src/scheduler/http/open-stream.ts", async (real) => ({
   }) => {
     asked.push(`${Date.now()} ${new URL(url).hostname}`);
     limits = rest;
+    lastUrl = url;
     if (answer instanceof Error) throw answer;
     for (const id of answer) {
       const leader = id && masterInfo({ id, hostname: id, ip: "10.0.0.1", port: 5050 });
@@ -84,6 +86,22 @@ test.each([403, 404])("ZooKeeper is watched only while masters answer %d", async
   expect((await rounds(["x"], refusal(status), ["x"], refusal(status))).join("; ")).toBe(
     `x leads; ${trouble}; watch; x leads; ${relief}; unwatch; ${trouble}; watch; stop; unwatch`,
   );
+});
+
+test("with certificates a master is asked by TLS, and its words are read as UTF-8", async () => {
+  const [tls, heard] = [{ own: "certificate" }, vi.fn()];
+  answer = ["größe"];
+  const masters = [{ host: "m", port: 7 }];
+  const stop = askMasters({ masters, tls: tls as never, whereRefused: undefined, log: expect.fail }).watch(
+    heard,
+  );
+  await vi.advanceTimersByTimeAsync(0);
+  await stop();
+  expect([lastUrl, limits, heard.mock.calls]).toMatchObject([
+    "https://m:7/api/v1/agent-link/leader",
+    { tls },
+    [[{ id: "größe" }]],
+  ]);
 });
 
 test("no other master is asked as long as one tells", async () => {

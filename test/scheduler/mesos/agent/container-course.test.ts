@@ -129,6 +129,17 @@ describe("a container", () => {
     expect((await toEnd()).at(-1)).toBe("stop");
   });
 
+  test("is stopped as hard and with as much grace as was asked for", () => {
+    const [stop, task] = [vi.fn(), taskWith({ process: {} })];
+    const { containers } = course({ stop });
+    containers.stop(task, true, 0);
+    containers.stop(task, false, 7);
+    expect(stop.mock.calls).toEqual([
+      [task, true, 0],
+      [task, false, 7],
+    ]);
+  });
+
   test("that is stopped while its supervisor is made is never let go", async () => {
     const { containers, start, toEnd } = course();
     const made = vi.mocked(supervise).getMockImplementation();
@@ -366,6 +377,13 @@ test("only variables that a shell would lose go past it, and never in the argume
   expect(argv.join()).not.toContain("secret");
 });
 
+test("an equals sign among the arguments needs no program in between", () => {
+  expect(pastShell({ argv: ["p", "a=b"], env: { "1st": "x=y" } })).toMatchObject({
+    argv: ["/usr/bin/env", "-S", expect.any(String), "p", "a=b"],
+    env: { PROVISION_VARIABLE_0: "1st=x=y" },
+  });
+});
+
 test("each variable that a shell sets by itself gets its name back, and none that is only like one", () => {
   const names = "_ IFS PWD OLDPWD PPID OPTIND OPTARG LINENO RANDOM SHLVL PS1 PS2 PS4 go code".split(" ");
   const isWrapped = (name: string) => !(name in pastShell({ argv: ["p"], env: { [name]: "" } }).env);
@@ -399,6 +417,22 @@ test.each([
     maxBuffer: 4_194_304,
     killSignal: "SIGKILL",
   });
+});
+
+test("four questions are asked at once, and the fifth when one is answered", async () => {
+  const real = await vi.importActual<{ askTool: typeof askTool }>(
+    "../../../../src/scheduler/mesos/agent/run-tool.ts",
+  );
+  const waiting: ((error: null) => void)[] = [];
+  vi.mocked(execFile).mockImplementation(((...all: typeof waiting) =>
+    waiting.push(...all.slice(3))) as never);
+  const asked = Array.from({ length: 5 }, () => real.askTool("t", []));
+  const answered = async (): Promise<number> => {
+    for (let count = 0; count < 20; count++) await turn();
+    return waiting.splice(0).map((answer) => answer(null)).length;
+  };
+  expect([await answered(), await answered()]).toEqual([4, 1]);
+  await Promise.all(asked);
 });
 
 test("of what a tool says one line is told, without blanks around it", () => {

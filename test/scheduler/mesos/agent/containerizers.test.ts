@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { AgentOptions } from "../../../../src/scheduler/mesos/agent/agent-options.ts";
 import type { AgentTask } from "../../../../src/scheduler/mesos/agent/agent-state.ts";
 import { commandWays } from "../../../../src/scheduler/mesos/agent/command-container.ts";
+import { missingContainerizer } from "../../../../src/scheduler/mesos/agent/containerizer.ts";
 import { openContainerizers, type Shared } from "../../../../src/scheduler/mesos/agent/containerizers.ts";
 import { isFull, usualReserveBytes } from "../../../../src/scheduler/mesos/agent/disk-space.ts";
 import { watchDisk } from "../../../../src/scheduler/mesos/agent/disk-watch.ts";
@@ -155,6 +156,33 @@ test.each([
     expect(await vi.mocked(commandWays).mock.lastCall?.[0].remark({} as AgentTask)).toBe(remark);
   },
 );
+
+test("orphans are looked for by this agent's own program and mark, and logs have the limits of its flags", async () => {
+  const [isKnown, signal, logLimits] = [() => true, AbortSignal.abort(), { stdout: {} }];
+  const options = {
+    containerizers: ["docker"],
+    docker: { docker: "/d" },
+    logLimits,
+  } as unknown as AgentOptions;
+  await openContainerizers(options, { workDir: "/w", kindsLeft: [] } as unknown as Shared).removeOrphans(
+    isKnown,
+    signal,
+  );
+  expect(removeOrphans).toHaveBeenLastCalledWith(
+    { docker: "/d", around: expect.objectContaining({ logLimits }) },
+    `${hostname()}:/w`,
+    isKnown,
+    signal,
+  );
+});
+
+test("a task that is found without its containerizer ends a moment later, and passes no check", async () => {
+  const [missing, ended, task] = [missingContainerizer("docker"), vi.fn(), {} as AgentTask];
+  missing.recover(task, { ended } as never);
+  expect(ended).not.toHaveBeenCalled();
+  expect(await missing.check(task, { name: "", user: "" }, {}, {} as never)).toBeUndefined();
+  expect(ended.mock.calls).toMatchObject([[{ reason: "REASON_CONTAINER_LAUNCH_FAILED" }]]);
+});
 
 test("containers are told the address that others dial, and have limits of time and of logs", () => {
   const [log, cgroups] = [vi.fn(), { cfsQuota: true }];

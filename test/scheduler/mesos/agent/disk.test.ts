@@ -81,6 +81,16 @@ test("work is ended as soon as it takes from the reserve, and is not begun witho
   expect([work.mock.calls.length, vi.getTimerCount()]).toEqual([1, 0]);
 });
 
+test("work on a disk with room still ends by its own signal, and a reserve is told rounded up", async () => {
+  const limits = { path: "/", reserveBytes: 1.25 * mb, signal: AbortSignal.abort("stopped") };
+  has(2 * mb);
+  expect(await keepingReserve(limits, async ({ reason }) => reason)).toBe("stopped");
+  has(mb);
+  await expect(keepingReserve(limits, async () => 0)).rejects.toThrow(
+    "1 MB are free, of which the agent needs 2",
+  );
+});
+
 test("old sandboxes are swept once a minute, and at each look while the disk is full, one sweep at a time", async () => {
   const course: string[] = [];
   const note = (line: string): void => void course.push(`${Date.now() / 1_000} ${line}`);
@@ -195,6 +205,15 @@ test.each<[string, number, Held[], number | undefined]>([
   }));
   const eviction = chooseEviction(holders, { of: "bytes", free: free * mb }, 64 * mb);
   expect(eviction && holders.findIndex(({ task }) => task === eviction.task)).toBe(chosen);
+});
+
+test("an eviction tells what was held, what was asked for and what was left", () => {
+  const task = { info: { resources: parseResources("mem:7;disk:5").toWire() } } as AgentTask;
+  expect(
+    chooseEviction([{ task, held: 900 * mb, mostFree: 950 * mb }], { of: "bytes", free: 3 * mb }, mb)?.why,
+  ).toBe(
+    "Disk limit exceeded: its sandbox held 900 MB, it asked for 5 MB of disk, and the agent's disk had room for 3 MB more",
+  );
 });
 
 test("the blocks that only root may take are no part of a disk", async () => {

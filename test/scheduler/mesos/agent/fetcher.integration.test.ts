@@ -3,6 +3,7 @@ import { once } from "node:events";
 import {
   chmodSync,
   chownSync,
+  existsSync,
   lstatSync,
   mkdirSync,
   mkdtempSync,
@@ -10,6 +11,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { createServer, type Server } from "node:http";
@@ -338,11 +340,37 @@ test.each([
   ["http://files.invalid/", { http_proxy: "http://proxy.invalid:1" }],
   ["https://files.invalid/", { http_proxy: "http://proxy.invalid:1" }],
   ["http://localhost/", {}],
+  ["http://127.0.0.1:1/", {}],
+  ["https://[::1]:1/", {}],
+  ["http://localhost.invalid/", { http_proxy: "http://proxy.invalid:1" }],
 ])("the way to %s knows the proxies %j, also on a host without authorities", async (url, proxies) => {
   const env = { http_proxy: "http://proxy.invalid:1", SSL_CERT_FILE: join(base, "none") };
   const agent = await downloadAgent(new URL(url), env);
   const { proxyEnv } = (agent as unknown as { options: { proxyEnv: Record<string, string> } }).options;
   expect({ http_proxy: proxyEnv["http_proxy"] }).toEqual(proxies);
+});
+
+test("authorities are read again only when they are others: by their file, its date or its size", async () => {
+  const contextOf = async (env: NodeJS.ProcessEnv): Promise<unknown> => {
+    const agent = await downloadAgent(new URL("https://files.invalid/"), env);
+    return (agent as unknown as { options: { secureContext: unknown } }).options.secureContext;
+  };
+  const contexts: unknown[] = [];
+  for (const [name, text, date] of [
+    ["a", "x", 1],
+    ["a", "x", 1],
+    ["a", "x", 2],
+    ["a", "xx", 2],
+    ["b", "xx", 2],
+  ] as const) {
+    const file = join(base, name);
+    writeFileSync(file, text);
+    utimesSync(file, date, date);
+    contexts.push(await contextOf({ SSL_CERT_FILE: file }));
+  }
+  expect(contexts.map((context) => contexts.indexOf(context))).toEqual([0, 0, 2, 3, 4]);
+  const hosts = "/etc/ssl/certs/ca-certificates.crt";
+  expect(await contextOf({})).toBe(existsSync(hosts) ? await contextOf({ SSL_CERT_FILE: hosts }) : undefined);
 });
 
 test("an answer that is not the file is hung up on, however long it goes on", async () => {

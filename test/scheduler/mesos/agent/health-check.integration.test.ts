@@ -1,15 +1,23 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer as createPlainServer } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { probeInside } from "../../../../src/scheduler/mesos/agent/probe-inside.ts";
 import { identifyProcess } from "../../../../src/scheduler/mesos/agent/process-table.ts";
 import { runCheck } from "../../../../src/scheduler/mesos/agent/run-check.ts";
 import type { HealthCheck } from "../../../../src/scheduler/mesos/protocol/task.ts";
 import { StageCluster } from "../stage-cluster.ts";
 import { TestFramework } from "../test-framework.ts";
+
+vi.mock("node:child_process", async (real) => {
+  const processes = await real<typeof import("node:child_process")>();
+  return { ...processes, spawn: vi.fn(processes.spawn) };
+});
 
 describe("a command beside a task", () => {
   let directory = "";
@@ -52,6 +60,14 @@ describe("a command beside a task", () => {
     ).toBe(127);
   });
 
+  test("reads nothing, and has variables whose names a shell would lose", async () => {
+    const argv = ["grep", "-qzx", "a.b=c d", "/proc/self/environ"];
+    const env = { PATH: "/bin:/usr/bin", "a.b": "c d" };
+    const command = { argv, directory, env, account: undefined, confine: () => undefined };
+    expect(await runCheck(command, { timeoutMs: 20_000, signal: new AbortController().signal })).toBe(0);
+    expect(await run('test "$(readlink /proc/$$/fd/0)" = /dev/null')).toBe(0);
+  });
+
   test("may end its parent, which is not this process", async () => {
     expect(await run("kill -9 $PPID; sleep 1000")).toBeUndefined();
   });
@@ -76,6 +92,22 @@ describe("a command beside a task", () => {
       expect(await isGone(pidOf())).toBe(true);
     }
   });
+});
+
+test("a look from inside a container passes the question on and the answer back, and sees a closed port", async () => {
+  const server = createPlainServer(({ url }, answer) => answer.writeHead(url === "/up" ? 204 : 500).end());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
+  const look = () => {
+    // Without nsenter and its three words: the network is ours already.
+    vi.mocked(spawn).mockImplementationOnce((_nsenter, [, , , shell = "", ...words], options) =>
+      spawn(shell, words, options),
+    );
+    return probeInside(1)({ protocol: "HTTP", host: "127.0.0.1", port, path: "/up", timeoutMs: 20_000 });
+  };
+  const open = await look();
+  await once(server.close(), "close");
+  expect([open, await look()]).toMatchObject([{ status: 204 }, { failure: expect.any(String) }]);
 });
 
 describe("a health check", () => {

@@ -39,6 +39,21 @@ test.each([
   expect(() => logLimitsOf(modules, name)).toThrow(state);
 });
 
+test("every module of every library counts, and needs no parameters", () => {
+  const parameters = [{ key: "max_stderr_size", value: "8KB" }];
+  const beside = (name: string) =>
+    logLimitsOf(
+      JSON.stringify({
+        libraries: [{ modules: [{ name: logger }] }, { modules: [{ name: logger }, { name, parameters }] }],
+      }),
+      undefined,
+    );
+  expect(beside(logger).stderr.maxBytes).toBe(8_192);
+  expect(() => beside("other")).toThrow(
+    expect.objectContaining({ code: "bad-flag", obstacle: { flag: "modules" } }),
+  );
+});
+
 test("a log may be as small as 4KB, and no smaller", () => {
   const bytesOf = (max_stdout_size: string) =>
     logLimitsOf(modulesOf(logger, { max_stdout_size }), logger).stdout.maxBytes;
@@ -55,11 +70,14 @@ test.each([
   expect(logLimitsOf(modulesOf(logger, { max_stderr_size }), logger).stderr.maxBytes).toBe(bytes);
 });
 
-test.each(["1.5MB", "10MBit", "10mb"])("%s is no size", (max_stdout_size) => {
-  expect(() => logLimitsOf(modulesOf(logger, { max_stdout_size }), logger)).toThrow(
-    expect.objectContaining({ fix: "write it like 10MB" }),
-  );
-});
+test.each(["1.5MB", "10MBit", "10mb", "1.50MB", "x10MB", "1234567890B"])(
+  "%s is no size",
+  (max_stdout_size) => {
+    expect(() => logLimitsOf(modulesOf(logger, { max_stdout_size }), logger)).toThrow(
+      expect.objectContaining({ fix: "write it like 10MB" }),
+    );
+  },
+);
 
 test.each([
   ["rotate  120", 120],
@@ -67,6 +85,7 @@ test.each([
   ["# rotate 7", 4],
   ["rotate 1234", 4],
   ["rotate7", 4],
+  ["rotate 7 \ncompress", 7],
 ])("%j keeps %d older files", (logrotate_stderr_options, count) => {
   expect(logLimitsOf(modulesOf(logger, { logrotate_stderr_options }), logger).stderr.olderFiles).toBe(count);
 });

@@ -297,6 +297,40 @@ describe("messages", () => {
   });
 });
 
+test("with certificates the hello and the messages go by TLS, and commands are read as UTF-8", async () => {
+  const [tls, onCommand] = [{ own: "certificate" }, vi.fn()];
+  await link.stop();
+  link = new MasterLink({
+    leaders: {
+      watch: (onLeader) => {
+        onLeader(info);
+        return async () => undefined;
+      },
+    },
+    tls: tls as never,
+    hello: () => ({}) as never,
+    onLinked: vi.fn(),
+    onUnlinked: vi.fn(),
+    onCommand,
+    log: vi.fn(),
+    firstBackoffMs: 1_000,
+  });
+  vi.mocked(requestJson)
+    .mockReset()
+    .mockResolvedValue({ status: 202 } as never);
+  link.start();
+  await pass(0);
+  say({ type: "SHUTDOWN", message: "größe" });
+  link.send("s2", { type: "PONG" });
+  await pass(0);
+  const url = "https://127.0.0.1:5050/api/v1/agent-link";
+  expect([vi.mocked(openRecordStream).mock.lastCall, vi.mocked(requestJson).mock.lastCall]).toMatchObject([
+    [{ url, tls }],
+    [{ url: `${url}/messages`, tls }],
+  ]);
+  expect(onCommand.mock.calls).toEqual([["s2", { type: "SHUTDOWN", message: "größe" }]]);
+});
+
 test("a hello is JSON that counts the attempts of one boot, and its stream has no limit of silence but the master's", () => {
   link.relink();
   const [first, second] = vi.mocked(openRecordStream).mock.calls.map(([options]) => options);

@@ -135,6 +135,30 @@ test("what a framework and its task say of themselves is shown, and what each ro
   });
 });
 
+test("a task's health, a command that is none, and launches that failed are shown", () => {
+  const desk = new Desk();
+  desk.link();
+  desk.launch("t", "");
+  desk.started("t");
+  desk.happen({ is: "health", ...desk.container("t"), healthy: false, killAsUnhealthy: false });
+  for (const name of ["a", "b"]) {
+    desk.launch(name);
+    desk.ended(name, { problem: "no", reason: "REASON_CONTAINER_LAUNCH_FAILED" });
+  }
+  const [daemon, resources] = [desk as unknown as AgentDaemon, parseResources("cpus:4;gpus:5;disk:6")];
+  const around = { hostname: "", pid: "", logDir: undefined, flags: {}, resources, attributes: [] };
+  const name = "Command Executor (Task: t) (Command: NO EXECUTABLE)";
+  expect(agentStateModel({ ...around, daemon })).toMatchObject({
+    frameworks: [{ executors: [{ name, tasks: [{ statuses: [{}, { healthy: false }] }] }, {}, {}] }],
+  });
+  expect(agentMetrics(daemon, resources)).toMatchObject({
+    "slave/container_launch_errors": 2,
+    "slave/valid_status_updates": 7,
+    "slave/gpus_total": 5,
+    "slave/disk_total": 6,
+  });
+});
+
 test("each metric counts its own", () => {
   const before = { ...chores };
   onTestFinished(() => void Object.assign(chores, before));

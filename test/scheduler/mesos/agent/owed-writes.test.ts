@@ -1,6 +1,18 @@
 import { expect, test } from "vitest";
 import { OwedWrites } from "../../../../src/scheduler/mesos/agent/owed-writes.ts";
 
+test("each name is owed by itself, for the reason that it last failed for", () => {
+  const owed = new OwedWrites(() => undefined);
+  let tries = 0;
+  const fail = (): never => {
+    throw new Error(`try ${++tries}`);
+  };
+  for (const name of ["a", "b", "c"]) owed.attempt(name, fail);
+  owed.attempt("b", () => undefined);
+  owed.retry();
+  expect(["a", "b", "c"].map((name) => owed.whyOwed(name))).toEqual(["try 4", undefined, "try 5"]);
+});
+
 test("a write that fails is told once, and the newest of its name is tried until it succeeds", () => {
   const [logged, written]: [string[], string[]] = [[], []];
   const owed = new OwedWrites((line) => void logged.push(line));

@@ -229,6 +229,15 @@ describe("a port that is wanted", () => {
     expect(await takeBack(taskWith(task))).toEqual(untouched);
   });
 
+  test("is named with the others that are taken, and its holder is known by any of its sockets", async () => {
+    host.run(20, { session: 10, sockets: [4, 6] });
+    host.sockets("/proc/net/tcp", [
+      [80, "0A", 5],
+      [81, "0A", 6],
+    ]);
+    expect((await takeBack()).told).toEqual(["c-1: it listened on port 80 or 81, which was not given to it"]);
+  });
+
   test("ends no task that is only connected by it, listens elsewhere, or cannot be looked into", async () => {
     host.run(20, { session: 10, sockets: [6, 7] });
     host.run(21, { session: 10 });
@@ -337,6 +346,11 @@ test("of the host's processes a task has a quarter, an app half, and all tasks t
   expect([mostProcesses(), mostProcesses(2), mostProcesses(10), mostProcessesOfAll()]).toEqual([
     250, 250, 50, 750,
   ]);
+});
+
+test("a host with fewer threads than numbers for them shares out its threads", () => {
+  host.files.set("/proc/sys/kernel/pid_max", "5000\n").set("/proc/sys/kernel/threads-max", "400\n");
+  expect([mostProcesses(), mostProcesses(3), mostProcessesOfAll()]).toEqual([100, 66, 300]);
 });
 
 test("an account that is added is known at once; a host without the file has numbers for names", () => {

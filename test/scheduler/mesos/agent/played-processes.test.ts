@@ -220,6 +220,15 @@ describe("what a task uses", () => {
     ]);
   });
 
+  test("is found where the kernel names the controller last, and not by one that ends like it", () => {
+    host.files = {
+      "/proc/7/cgroup": "12:name=nocpu:/no\n11:cpuacct,cpu:/c:1\n10:memory:/m\n",
+      "/h/memory/m/memory.stat": "rss 100\n",
+      "/h/cpu/c:1/cpuacct.stat": "user 300\n",
+    };
+    expect(usageOfProcess(7, "/h")).toMatchObject({ mem_rss_bytes: 100, cpus_user_time_secs: 3 });
+  });
+
   test("is read in the cgroups that its process is in", () => {
     host.files = {
       "/proc/7/cgroup": "5:cpuset:/no\n4:cpu,cpuacct:/docker/c\n3:memory:/docker/m\n0::/\n",
@@ -399,6 +408,16 @@ describe("a command task of the user www", () => {
       env: { A: "task", B: "check" },
     });
     expect(enter).toHaveBeenLastCalledWith("c", 9, { cpus: 2, memMb: 3, instances: 6 });
+  });
+
+  test("may name another home, and is told to run at its agent's address", async () => {
+    const own = taskWith({ info: { ...task.info, command: { environment: variables({ HOME: "/own" }) } } });
+    expect(ways.beside(own, framework, {}).env).toMatchObject({ HOME: "/own", USER: "www" });
+    expect(await commandWays({ ...around, ip: "10.0.0.2" }, undefined).awaitStart(task, signal)).toEqual({
+      container_id: { value: "c" },
+      network_infos: [{ ip_addresses: [{ protocol: "IPv4", ip_address: "10.0.0.2" }] }],
+      executor_pid: 7,
+    });
   });
 
   test("whose supervisor left nothing was killed", async () => {

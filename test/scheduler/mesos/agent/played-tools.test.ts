@@ -60,7 +60,9 @@ describe("unpacking", () => {
     ]),
     ["zip", "unzip -o -q ./a.zip -d ."],
     ["[x]*.zip", "unzip -o -q ./a.[[]x][*].zip -d ."],
+    ["?.zip", "unzip -o -q ./a.[?].zip -d ."],
     ["gz", "gzip -dkf ./a.gz"],
+    ["tar.zip", "unzip -o -q ./a.tar.zip -d ."],
     ["tar.txt", ""],
   ])("a .%s", async (end, command) => {
     const commands = answering({});
@@ -84,7 +86,10 @@ describe("unpacking", () => {
   test.each<[string, Partial<ToolResult>, string]>([
     ["a.zip", { exitCode: 1, stderr: "warning" }, "whole"],
     ["a.zip", { exitCode: 1, stdout: " skipping: x" }, "unzip could not"],
+    ["a.zip", { exitCode: 1, stderr: " skipping: x" }, "unzip could not"],
     ["a.zip", { exitCode: 2 }, "unzip could not"],
+    ["a.tgz", { exitCode: 2, stderr: `${trailing}tar: Error is not recoverable: exiting now\n` }, "whole"],
+    ["a.tgz", { exitCode: 2, stderr: trailing.replace("status 2", "status 25") }, "tar could not"],
     ["a.tgz", { exitCode: 2, stderr: trailing }, "whole"],
     ["a.tgz", { exitCode: 1, stderr: trailing }, "tar could not"],
     ["a.tgz", { exitCode: 2, stderr: `tar: no room\n${trailing}` }, "tar could not unpack it: tar: no room"],
@@ -135,6 +140,8 @@ describe("an image", () => {
       "new",
     ],
     [{ ".dockercfg": '{"h": "old"}' }, "old"],
+    [{ ".docker/config.json": "{}", ".dockercfg": '{"h": "größe"}' }, "größe"],
+    [{ ".dockercfg": "[]" }, "agent's"],
     [{}, "agent's"],
   ])("is pulled with the logins of %j and nothing else, which only the agent reads", async (files, h) => {
     answering({}, { exitCode: 1 });
@@ -144,6 +151,13 @@ describe("an image", () => {
       { auths: { h } },
       0o600,
     ]);
+  });
+
+  test("takes logins from a file of a megabyte, and of no more", async () => {
+    answering({}, { exitCode: 1 });
+    const ofSize = (bytes: number) => pulling({ image: "i" }, { ".dockercfg": "{}".padStart(bytes) });
+    await ofSize(1_048_576);
+    await expect(ofSize(1_048_577)).rejects.toThrow("no JSON");
   });
 
   test("that cannot be had is told with the reason", async () => {
@@ -186,7 +200,13 @@ test.each([
   ["7", "", ["7:7/tcp"]],
 ])("the host's ports %s go to what an image exposes, %s", async (value, stdout, wanted) => {
   answering({}, { stdout });
-  const labels = value === undefined ? [] : [{ key: "provision.exposed-ports", value }];
+  const labels =
+    value === undefined
+      ? []
+      : [
+          { key: "other", value: "1" },
+          { key: "provision.exposed-ports", value },
+        ];
   const ports = await exposedPorts({ labels: { labels } } as AgentTask["info"], { docker: "d", signal });
   expect(ports.map((port) => `${port.host_port}:${port.container_port}/${port.protocol}`)).toEqual(wanted);
 });

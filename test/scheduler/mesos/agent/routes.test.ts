@@ -1,10 +1,17 @@
 /** The agent's operator API, and which paths lead to files, on an agent that has a task of each kind. */
 import { expect, test, vi } from "vitest";
+import { consoleRoutes } from "../../../../src/console/console-routes.ts";
+import { mesosRoutes } from "../../../../src/console/mesos-routes.ts";
 import type { HttpRequest } from "../../../../src/scheduler/http/request.ts";
+import { agentPages } from "../../../../src/scheduler/mesos/agent/agent-page.ts";
 import { type AgentRoutes, agentRoutes } from "../../../../src/scheduler/mesos/agent/agent-routes.ts";
 import { filesRoutes } from "../../../../src/scheduler/mesos/daemon/files-api.ts";
+import { masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
 import { parseResources } from "../../../../src/scheduler/mesos/protocol/resources.ts";
 import { Desk } from "./desk.ts";
+
+vi.mock("../../../../src/console/mesos-routes.ts", { spy: true });
+vi.mock("../../../../src/console/console-routes.ts", { spy: true });
 
 vi.mock("../../../../src/scheduler/mesos/daemon/files-api.ts", () => ({ filesRoutes: vi.fn(() => []) }));
 
@@ -81,6 +88,75 @@ test.each<[string, object]>([
   });
 });
 
+test("the operator API tells all that an agent and its task have said of themselves", async () => {
+  const desk = new Desk();
+  desk.link();
+  const said = {
+    name: "n",
+    labels: { labels: [{ key: "k" }] },
+    discovery: { visibility: "CLUSTER" },
+    container: { type: "MESOS" },
+  } as const;
+  desk.launch("t", "x", { ...said, labels: { labels: [{ key: "k" }] } });
+  const containerStatus = { executor_pid: 8 };
+  desk.happen({ is: "started", ...desk.container("t"), containerStatus });
+  const attributes = [{ name: "rack" }];
+  const shown = { pid: "slave(1)@fd00::1:7", resources: parseResources("cpus:4"), attributes };
+  const [flags, cgroups] = [{ a: "b" }, { usage: () => ({ mem_rss_bytes: 5 }) }];
+  const tls = { hosts: "certificate" };
+  const around = { daemon: () => desk, shown: () => shown, flags, cgroups, tls, workDir: "/w" };
+  const own = agentRoutes(around as unknown as AgentRoutes);
+  const none = { executors: [], completed_executors: [] };
+  const container = {
+    executor_name: "Command Executor (Task: t) (Command: sh -c 'x')",
+    container_id: { value: desk.container("t").containerId },
+    container_status: containerStatus,
+    resource_statistics: { mem_rss_bytes: 5 },
+  };
+  for (const [name, wanted] of Object.entries({
+    get_agent: { agent_info: { port: 7, attributes } },
+    get_tasks: { pending_tasks: [], queued_tasks: [], launched_tasks: [said] },
+    get_containers: { containers: [container] },
+    get_executors: none,
+    get_flags: { flags: [{ name: "a", value: "b" }] },
+    get_metrics: { metrics: expect.arrayContaining([{ name: "slave/cpus_total", value: 4 }]) },
+  }))
+    expect((await asked(JSON.stringify({ type: name.toUpperCase() }), "/api/v1", own)).json).toMatchObject({
+      [name]: wanted,
+    });
+  const statistics = expect.objectContaining({ mem_rss_bytes: 5 });
+  const listed = {
+    executor_id: "t",
+    executor_name: container.executor_name,
+    framework_id: "F",
+    source: "t",
+    statistics,
+  };
+  expect((await asked("", "/monitor/statistics", own)).json).toEqual([listed]);
+  expect((await asked("", "/containers", own)).json).toEqual([
+    { ...listed, container_id: container.container_id.value, status: containerStatus },
+  ]);
+  expect(vi.mocked(mesosRoutes).mock.lastCall?.[0].tls).toBe(tls);
+});
+
+test("its console is an agent's, asks the leading master, and no agent but this one", () => {
+  const daemon = {
+    master: masterInfo({ id: "M", hostname: "m", ip: "10.0.0.1", port: 5 }),
+    state: { agentId: "A" },
+  };
+  const own = { host: "10.0.0.2", port: 6 };
+  agentPages(
+    () => daemon as never,
+    () => own,
+    undefined,
+  );
+  const around = vi.mocked(mesosRoutes).mock.lastCall?.[0];
+  expect([around?.self(), around?.master(), ...["self", "A", "A2"].map((id) => around?.agent?.(id))]).toEqual(
+    ["10.0.0.2:6", { host: "10.0.0.1", port: 5 }, own, own, undefined],
+  );
+  expect(consoleRoutes).toHaveBeenLastCalledWith("agent", "/");
+});
+
 test("a framework whose tasks are all over is completed; other calls are not answered", async () => {
   expect(
     (await asked('{"type": "GET_FRAMEWORKS"}', "/slave(1)/api/v1", agentWith(["over"]))).json,
@@ -102,6 +178,9 @@ test.each([
   [`/w${old}`, `/w${old}`],
   [`/elsewhere${old}`, undefined],
   ["/w/slaves/A", undefined],
+  [`/w${old.replace("slaves", "slaves2")}`, undefined],
+  ["/slave/log.1", undefined],
+  ["/w/slaves/A/frameworks/F/below/executors/t/runs/r", undefined],
 ])("the path %s leads to %s", (path, wanted) => expect(attached?.(path)).toBe(wanted));
 
 async function answerTo(path: string, request: object) {

@@ -9,6 +9,7 @@ import type { AgentOptions } from "../../../../src/scheduler/mesos/agent/agent-o
 import { Checkpoint } from "../../../../src/scheduler/mesos/agent/checkpoint.ts";
 import { openContainerizers } from "../../../../src/scheduler/mesos/agent/containerizers.ts";
 import { watchDisk } from "../../../../src/scheduler/mesos/agent/disk-watch.ts";
+import { Evictor } from "../../../../src/scheduler/mesos/agent/eviction.ts";
 import { collectGarbage } from "../../../../src/scheduler/mesos/agent/garbage.ts";
 import { runAgent } from "../../../../src/scheduler/mesos/agent/run-agent.ts";
 import { takeBackPorts } from "../../../../src/scheduler/mesos/agent/stolen-ports.ts";
@@ -18,6 +19,8 @@ import { parseResources } from "../../../../src/scheduler/mesos/protocol/resourc
 import { inNewFolders } from "../../../support/run-playbook.ts";
 import { freePorts } from "../../../support/zookeeper.ts";
 import { Desk } from "./desk.ts";
+
+vi.mock("../../../../src/scheduler/mesos/agent/eviction.ts");
 
 vi.mock("../../../../src/scheduler/mesos/agent/agent-daemon.ts");
 vi.mock("../../../../src/scheduler/mesos/agent/containerizers.ts");
@@ -63,6 +66,24 @@ test("only the sandbox and the logs of a task that has ended may go", async () =
   expect(releaseLogs).toHaveBeenCalledExactlyOnceWith(
     new Checkpoint(workDir).runFolder(desk.container("web.3").containerId),
   );
+});
+
+test("a task is measured by its sandbox and its logs, and evicted by its key and its container", async () => {
+  const { desk, task } = await start({ diskReserveBytes: 7 });
+  const given = vi.mocked(Evictor).mock.lastCall?.[0];
+  given?.evict({ task, why: "too large" });
+  expect([given?.reserveBytes, given?.workDir, given?.tasks().length, given?.foldersOf(task)]).toEqual([
+    7,
+    workDir,
+    4,
+    ["/sandbox/web.1", join(workDir, "meta/runs", task.containerId)],
+  ]);
+  expect(AgentDaemon.prototype.tell).toHaveBeenLastCalledWith({
+    is: "evict",
+    ...desk.container("web.1"),
+    why: "too large",
+  });
+  expect(vi.mocked(watchDisk).mock.lastCall).toMatchObject([{ workDir, reserveBytes: 7 }]);
 });
 
 test("only a container of no task is an orphan", async () => {

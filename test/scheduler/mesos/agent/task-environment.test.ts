@@ -64,6 +64,24 @@ test.each<[string, Case, object]>([
   expect(environment(task)).toMatchObject(seen);
 });
 
+test("an address of IPv6 loses only its port, any resource may name the role, and a variable needs no value", () => {
+  const resources = [{}, { allocation_info: {} }, { allocation_info: { role: "db" } }];
+  const command = { environment: { variables: [{ name: "EMPTY" }] } };
+  const task = { info: { task_id: id("t"), resources, command } } as AgentTask;
+  const agent = {
+    agentId: "A",
+    endpoint: "fd00:1::2:5051",
+    given: { EMPTY: "agent's", LIBPROCESS_IP: "given" },
+  };
+  expect(taskEnvironment(task, { user: "u", name: "f", checkpoint: false }, agent)).toMatchObject({
+    MESOS_CONTAINER_IP: "fd00:1::2",
+    LIBPROCESS_IP: "given",
+    MESOS_ALLOCATION_ROLE: "db",
+    MESOS_CHECKPOINT: "0",
+    EMPTY: "",
+  });
+});
+
 test("an image keeps its own PATH", () => {
   expect(environment({ kind: "docker", given: { A: "1" } })).not.toHaveProperty("PATH");
 });

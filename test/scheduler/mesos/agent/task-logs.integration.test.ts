@@ -169,6 +169,18 @@ test.skipIf(because(whyNotRoot))(
   },
 );
 
+test("the writer of the logs lives through the signals that end a service", async () => {
+  const unref = vi.spyOn(ChildProcess.prototype, "unref");
+  onTestFinished(() => unref.mockRestore());
+  const [stdout, stderr] = await openTaskLogs(place());
+  for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT"] as const)
+    (unref.mock.contexts[0] as ChildProcess).kill(signal);
+  await stderr.write("later");
+  await Promise.all([stdout.close(), stderr.close()]);
+  await expect.poll(() => readdirSync(runFolder()).sort(), { interval: 5 }).toEqual(["stderr", "stdout"]);
+  expect(read("stderr")).toBe("later");
+});
+
 test("the logs of an ended task are left to its sandbox, and its status stays", async () => {
   for (const name of ["stdout", "stdout.12", "stderr", "stderr.pipe", "status"])
     writeFileSync(join(runFolder(), name), "");

@@ -8,11 +8,11 @@ const root = mkdtempSync(join(tmpdir(), "provision-usage-"));
 afterAll(() => rmSync(root, { recursive: true }));
 /** As the kernel shows them. */
 const files = {
-  "v2/memory.stat": "anon 100\nfile 20\n",
+  "v2/memory.stat": "active_anon 1\nanon_thp 2\nanon 100\nactive_file 3\nfile 20\n",
   "v2/memory.current": "130\n",
   "v2/cpu.stat":
     "usage_usec 5000000\nuser_usec 3000000\nsystem_usec 2000000\nnr_periods 7\nnr_throttled 1\nthrottled_usec 500000\n",
-  "v1/memory/memory.stat": "cache 20\nrss 100\n",
+  "v1/memory/memory.stat": "total_cache 1\ncache 20\nrss_huge 2\ntotal_rss 3\nrss 100\n",
   "v1/memory/memory.usage_in_bytes": "130\n",
   "v1/cpu/cpuacct.stat": "user 300\nsystem 200\n",
   "v1/cpu/cpu.stat": "nr_periods 7\nnr_throttled 1\nthrottled_time 500000000\n",

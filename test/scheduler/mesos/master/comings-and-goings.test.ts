@@ -61,10 +61,16 @@ describe("an agent's hello", () => {
   test("is refused whole where one of its tasks holds what cannot be", () => {
     const task = report("t");
     task.info.resources = [{ name: "cpus", type: "SCALAR", scalar: { value: -1 } }];
-    expect(hello(new Stage(), { tasks: [task] })).toEqual({
+    expect(hello(new Stage(), { tasks: [report("fine"), task] })).toEqual({
       status: 400,
       message: "This agent is not let in: resource 'cpus' is negative",
     });
+  });
+
+  test("that is too long is told how long it is, and may be", () => {
+    expect(hello(new Stage(), {}, "v".repeat(300_000)).message).toMatch(
+      /in 3000\d\d characters, more than 262144$/,
+    );
   });
 
   test("is answered once, however often the network delivers it", () => {

@@ -280,7 +280,9 @@ test("timings tell the last one, and percentiles of the last thousand", () => {
     [`${run}/p50`]: 500,
     [`${run}/p90`]: 900,
     [`${run}/p95`]: 950,
+    [`${run}/p99`]: 990,
     [`${run}/p999`]: 999,
+    [`${run}/p9999`]: 1_000,
     "registrar/state_store_ms/max": 0,
   });
 });
@@ -310,7 +312,9 @@ test("others hear which options a container has, and neither their values nor th
 
 test.each([
   [0, []],
+  [1, [4]],
   [2, [3, 4]],
+  [3, [2, 3, 4]],
   [5, [1, 2, 3, 4]],
 ])("a history of %i keeps %j of four", (capacity, kept) => {
   const ring = new Ring<number>(capacity);
@@ -321,10 +325,65 @@ test.each([
 test("a percentile of few timings is one that has at least that part at or below it", () => {
   const timings = new Timings();
   for (const ms of [1, 2, 3]) timings.writes.note(ms);
+  timings.waitingWrites = 4;
   expect(timings.metrics()).toMatchObject({
     "registrar/state_store_ms/p50": 2,
     "registrar/state_store_ms/p90": 3,
+    "registrar/state_store_ms": 3,
+    "registrar/queued_operations": 4,
   });
+});
+
+test("what goes wrong is logged with its stack, and again when it goes wrong in another way", () => {
+  const { state } = new Stage().core;
+  const actions: unknown[] = [];
+  for (const message of ["one", "one", "other", "one"])
+    apart({ state, act: (action) => void actions.push(action) }, "work", () => {
+      throw new Error(message);
+    });
+  expect(actions).toEqual(
+    ["one", "other", "one"].map((message) => ({
+      do: "log",
+      text: expect.stringMatching(new RegExp(`^work went wrong: Error: ${message}\\n +at `)),
+    })),
+  );
+});
+
+test("of early questions those for 20,000 agents are remembered, and 10,000 for each", () => {
+  const { stage } = running();
+  const about = (task: number, agent: number) => ({
+    task_id: { value: `t${task}` },
+    agent_id: { value: `S${agent}` },
+  });
+  const tasks = [
+    ...Array.from({ length: 10_001 }, (_, at) => about(at, 0)),
+    ...Array.from({ length: 20_001 }, (_, at) => about(0, at)),
+  ];
+  stage.call("f1", { type: "RECONCILE", framework_id, reconcile: { tasks } });
+  const early = stage.core.state.frameworks.get("M-0000")?.askedEarly;
+  expect([early?.size, early?.get("S0")?.size]).toEqual([20_000, 10_000]);
+  stage.agent("late", { id: "S1" });
+  expect(early?.has("S1")).toBe(false);
+});
+
+test.each([
+  ["SHUTDOWN", [{ do: "log", text: "SHUTDOWN from M-0000 dropped: no custom executors run here" }]],
+  ["ACCEPT_INVERSE_OFFERS", []],
+  ["DECLINE_INVERSE_OFFERS", []],
+  ["ACKNOWLEDGE_OPERATION_STATUS", []],
+  ["RECONCILE_OPERATIONS", []],
+  ["REQUEST", []],
+])("the call %s is accepted, and brings about %j", (type, actions) => {
+  const stage = launched();
+  expect([stage.call("f1", { type, framework_id } as never), stage.tape]).toEqual([{ status: 202 }, actions]);
+});
+
+test("an order for an agent whose end is being written has to come again", () => {
+  const stage = Object.assign(launched(), { holdWrites: true });
+  const answers = (["mark-agent-gone", "deactivate-agent"] as const).map(
+    (want) => stage.happen({ is: "operator", request: { want, agentId: "M-S0" } }).status,
+  );
+  expect([answers, stage.tape.filter((action) => action.do === "persist").length]).toEqual([[200, 503], 1]);
 });
 
 test("of a thousand things that went wrong each is logged once; beyond that they are told anew", () => {

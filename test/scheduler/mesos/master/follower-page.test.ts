@@ -1,11 +1,19 @@
 import { afterEach, expect, test, vi } from "vitest";
+import { marathonRoute } from "../../../../src/console/marathon-routes.ts";
+import { mesosRoutes } from "../../../../src/console/mesos-routes.ts";
 import { openCall } from "../../../../src/scheduler/http/http-client.ts";
+import { createServer } from "../../../../src/scheduler/http/http-server.ts";
 import { requestJson } from "../../../../src/scheduler/http/request-json.ts";
 import { type Electorate, soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
+import { masterPages } from "../../../../src/scheduler/mesos/master/master-page.ts";
 import { type RunningMaster, runMaster } from "../../../../src/scheduler/mesos/master/run-master.ts";
 import { agentLinkPath, leaderNewsPath } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
 import { masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
 import { MemoryStore } from "../../../support/memory-store.ts";
+
+vi.mock("../../../../src/console/mesos-routes.ts", { spy: true });
+vi.mock("../../../../src/console/marathon-routes.ts", { spy: true });
+vi.mock("../../../../src/scheduler/http/http-server.ts", { spy: true });
 
 const masters: RunningMaster[] = [];
 afterEach(async () => {
@@ -142,6 +150,55 @@ test("a Marathon behind a proxy is reached where it listens, and the proxy's pas
   // The stand-in has no such path.
   expect((await fetch(`${master.url}/ui/marathon/v2/apps`)).status).toBe(404);
   await stream.body?.cancel();
+});
+
+test.each([
+  ["http://m/ui", false, { host: "m", port: 80 }],
+  ["https://m", true, { host: "m", port: 443 }],
+  ["https://m:8443", true, { host: "m", port: 8443 }],
+  ["http://m:8080", true, undefined],
+  ["no address", false, undefined],
+])("a Marathon at %s (with certificates: %s) is asked at %j", (value, hasTls, wanted) => {
+  const labels = {
+    labels: [
+      { key: "other", value: "http://other" },
+      { key: "own_url", value },
+    ],
+  };
+  const frameworks = new Map([
+    ["away", { info: { name: "marathon", webui_url: "http://away" } }],
+    ["there", { stream: "s", info: { name: "our-MARATHON-2", labels } }],
+  ]);
+  const daemon = { core: { state: { frameworks } }, own: { hostname: "m1" } };
+  const [own, tls] = [{ host: "127.0.0.1", port: 7 }, hasTls ? ({} as never) : undefined];
+  masterPages(daemon as never, () => own, tls);
+  const [toMarathon, toMesos] = [
+    vi.mocked(marathonRoute).mock.lastCall?.[0],
+    vi.mocked(mesosRoutes).mock.lastCall?.[0],
+  ];
+  expect([toMarathon?.marathon(), toMarathon?.self(), toMarathon?.tls]).toEqual([wanted, "m1:7", tls]);
+  expect([toMesos?.master(), toMesos?.self(), toMesos?.tls]).toEqual([own, "m1:7", tls]);
+});
+
+test("a master has room for a large cluster, listens on one address and is known by another", async () => {
+  const log = vi.fn();
+  const addresses = { bindIp: "127.0.0.1", ip: "10.0.0.1", port: 0, hostname: "m1" };
+  const master = await runMaster({ ...addresses, store: new MemoryStore(), electorate: soleMaster, log });
+  masters.push(master);
+  const given = vi.mocked(createServer).mock.lastCall?.[0];
+  given?.log?.("a request", new Error("broke"));
+  expect(log).toHaveBeenLastCalledWith("a request: Error: broke");
+  expect(given?.limits).toEqual({
+    maxConnections: 100_000,
+    maxBodyBytes: 64 * 2 ** 20,
+    maxPendingBytes: 128 * 2 ** 20,
+  });
+  expect(master.url).toBe(`http://10.0.0.1:${master.port}`);
+  expect((await requestJson({ url: `http://127.0.0.1:${master.port}/ui/mesos/masters` })).json).toMatchObject(
+    {
+      masters: [{ hostname: "m1", host: "10.0.0.1", port: master.port, version: "1.11.0" }],
+    },
+  );
 });
 
 test("of those that stand, the console marks the one that leads", async () => {

@@ -64,7 +64,7 @@ test.each([
   [
     "POST",
     "/master/machine/down",
-    [{ hostname: "s1" }],
+    [{ hostname: "s1" }, { hostname: "s2" }],
     400,
     `Machine '{"hostname":"s1"}' is not part of a maintenance schedule`,
   ],
@@ -248,6 +248,8 @@ test("a framework subscribes, sends a list of calls, and is torn down by an oper
 });
 
 test.each([
+  ["/teardown", "", `{"message":"Missing 'frameworkId' query parameter"}`],
+  ["/teardown", "a=b&frameworkId=c%2Fd", "No framework found with specified ID 'c/d'"],
   ["/machine/up", "[]", "Expecting a list of machines"],
   ["/maintenance/schedule", "{", "Expecting a maintenance schedule"],
   ["/api/v1", "{}", "Expecting 'Content-Type' to be present"],
@@ -290,6 +292,7 @@ test("an agent's messages are taken one by one or as a list, on the stream that 
   const link = await post("agent-link", { boot: "b", attempt: 1, info });
   expect(String(await once(link, "data"))).toContain('"REGISTERED"');
   const session = String(link.headers["mesos-stream-id"]);
+  expect([link.headers["provision-list"], link.headers["content-type"]]).toEqual(["500", "application/json"]);
   const pong = { type: "PONG" };
   const statuses = [];
   for (const [body, on] of [
@@ -340,6 +343,20 @@ test("of callers that use libmesos a hundred are remembered, so that each is log
     counts.push(lines.length);
   }
   expect(counts).toEqual([99, 100, 101]);
+});
+
+test("each message of libprocess is answered with why its own kind of sender is not taken", async () => {
+  const answers = libprocessRoutes(() => undefined).map(async ({ path, handle }) => {
+    const said = JSON.stringify(await handle({} as HttpRequest));
+    return `${path} ${/"(it uses libmesos|it is one of the original)/.exec(said)?.[1]}`;
+  });
+  expect(await Promise.all(answers)).toEqual([
+    "/master/mesos.scheduler.Call it uses libmesos",
+    "/master/mesos.internal.RegisterFrameworkMessage it uses libmesos",
+    "/master/mesos.internal.ReregisterFrameworkMessage it uses libmesos",
+    "/master/mesos.internal.RegisterSlaveMessage it is one of the original",
+    "/master/mesos.internal.ReregisterSlaveMessage it is one of the original",
+  ]);
 });
 
 test("a master that stands alone has no numbers of ZooKeeper", async () => {

@@ -4,7 +4,7 @@ import { HttpError } from "../../../../src/scheduler/http/http-error.ts";
 import { NotDelivered, proxyRequest } from "../../../../src/scheduler/http/proxy-request.ts";
 import type { HttpRequest } from "../../../../src/scheduler/http/request.ts";
 import type { ResponseSink } from "../../../../src/scheduler/http/response.ts";
-import { onLeader, onNextLeader } from "../../../../src/scheduler/mesos/master/leader-guard.ts";
+import { onLeader, onNextLeader, urlOfMaster } from "../../../../src/scheduler/mesos/master/leader-guard.ts";
 import { LeaderNews } from "../../../../src/scheduler/mesos/master/leader-news.ts";
 import type { MasterDaemon } from "../../../../src/scheduler/mesos/master/master-daemon.ts";
 import { type MasterInfo, masterInfo } from "../../../../src/scheduler/mesos/protocol/master-info.ts";
@@ -121,6 +121,13 @@ describe("through a tunnel", () => {
     });
   });
 
+  test("it is passed on under this master's certificate", async () => {
+    vi.mocked(proxyRequest).mockResolvedValue({ status: 200 });
+    const options = { clock: { monotonic: Date.now }, tls: "certificate" };
+    await asking({ leader: other, options }, tunnel).outcome();
+    expect(vi.mocked(proxyRequest).mock.lastCall?.[1].tls).toBe("certificate");
+  });
+
   test("the leader's answer keeps its headers, and ends the connection", async () => {
     vi.mocked(proxyRequest).mockResolvedValue({ status: 200, headers: { Own: "a" } });
     expect(await asking({ leader: other }, tunnel).answer).toEqual({
@@ -139,6 +146,13 @@ describe("through a tunnel", () => {
       true,
     ]);
   });
+});
+
+test("a leader is redirected to by its name, or without one by its address", () => {
+  expect([other, { ...other, hostname: undefined }].map(urlOfMaster)).toEqual([
+    "//m2:5050",
+    "//10.0.0.2:5050",
+  ]);
 });
 
 test("news of the leader go to those who still read, until the master is cut off and sends them away", () => {

@@ -89,7 +89,10 @@ test.each([
   ["?order=asc", "t1 t2 t3"],
   ["?order=asc&limit=1&offset=1", "t2"],
   ["?limit=-1&offset=2", "t1"],
+  ["?offset=-1&limit=1", "t3"],
+  ["?order=desc", "t3 t2 t1"],
   ["?task_id=t2", "t2"],
+  ["?task_id=t&framework_id=M-0000", ""],
   ["?framework_id=other", ""],
 ])("/tasks%s", (search, ids) => {
   const { tasks } = plain(tasksModel(cluster().core, asked(search))) as { tasks: { id: string }[] };
@@ -283,6 +286,78 @@ test.each([
     { name: "a", allocated: { cpus } },
     { name: "b", allocated: { cpus: 0 } },
   ]);
+});
+
+async function called({ core }: Stage, type: string): Promise<unknown> {
+  const daemon = {
+    options: { clock: systemClock },
+    core,
+    timings: new Timings(),
+    tookOver: async () => undefined,
+  };
+  const request = {
+    method: "POST",
+    header: () => "application/json",
+    text: async () => JSON.stringify({ type }),
+  };
+  const { body } = await operatorApiRoute(daemon as unknown as MasterDaemon, around).handle(
+    request as unknown as HttpRequest,
+  );
+  return body && "json" in body && JSON.parse([...jsonPieces(body.json)].join(""))[type.toLowerCase()];
+}
+
+test("lost agents and their tasks stand in every answer that has a place for them", async () => {
+  const stage = cluster({ capabilities: [{ type: "PARTITION_AWARE" }] });
+  for (let ping = 0; ping < 6; ping += 1) stage.tick(15_000);
+  const { core } = stage;
+  expect(plain(stateModel(core, around))).toMatchObject({
+    unreachable_slaves: 3,
+    lost_slaves: [{ id: "M-S2" }, { id: "M-S1" }, { id: "M-S0" }],
+    frameworks: [{ tasks: [], unreachable_tasks: [{ id: "t1" }, { id: "t3" }] }],
+  });
+  expect(plain(tasksModel(core, asked(""))).tasks).toHaveLength(3);
+  expect(summaryModel(core, "c").frameworks).toMatchObject([
+    { TASK_UNREACHABLE: 2, TASK_FINISHED: 1, slave_ids: [] },
+  ]);
+  expect(await called(stage, "GET_TASKS")).toMatchObject({
+    tasks: [],
+    unreachable_tasks: [{ name: "t1" }, { name: "t3" }],
+  });
+  expect(await called(stage, "GET_METRICS")).toMatchObject({
+    metrics: expect.arrayContaining([{ name: "master/slaves_unreachable", value: 3 }]),
+  });
+});
+
+test("weights, attributes, open offers, drained agents and absent frameworks are told", async () => {
+  const stage = new Stage({ settings: { roleWeights: { web: 3 } } });
+  const attributes = [{ name: "rack", type: "TEXT", text: { value: "r1" } }] as const;
+  stage.agent("a1", { frameworks: [{ id: id("old"), name: "old", user: "u", role: "web" }] });
+  stage.agent("a2");
+  agentOf(stage).attributes = attributes;
+  stage.happen({ is: "operator", request: { want: "deactivate-agent", agentId: "M-S1" } });
+  stage.framework("f1", { role: "web" });
+  stage.tick();
+  expect(offersIn(stage.tape, "f1")).toMatchObject([{ attributes }]);
+  for (const model of [rolesModel(stage.core), await called(stage, "GET_ROLES")])
+    expect(model).toMatchObject({ roles: [{ name: "web", weight: 3 }] });
+  expect(await called(stage, "GET_AGENTS")).toMatchObject({
+    agents: [
+      { agent_info: { attributes }, deactivated: false },
+      { active: true, deactivated: true },
+    ],
+  });
+  expect(plain(stateModel(stage.core, around))).toMatchObject({
+    slaves: [{}, { active: false, deactivated: true }],
+    frameworks: [{ recovered: true }, { active: true, connected: true, recovered: false }],
+  });
+  expect(await called(stage, "GET_METRICS")).toMatchObject({
+    metrics: expect.arrayContaining([{ name: "master/outstanding_offers", value: 1 }]),
+  });
+  stage.call("f1", { type: "TEARDOWN", framework_id: id("M-0000") });
+  expect(await called(stage, "GET_FRAMEWORKS")).toMatchObject({
+    frameworks: [{ framework_info: { name: "old" }, active: false, connected: false, recovered: true }],
+    completed_frameworks: [{ framework_info: { name: "f1" } }],
+  });
 });
 
 test("/tasks with a limit of 0 lists none", () => {

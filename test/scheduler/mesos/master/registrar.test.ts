@@ -30,6 +30,18 @@ test("the next master reads what was written last, oldest first, and nothing tha
   expect(log).toEqual([]);
 });
 
+test("the next master reads each standing, whether an agent is drained, and names of any letters", async () => {
+  const store = new MemoryStore();
+  const records = (["admitted", "unreachable", "gone"] as const).map((standing, at) => ({
+    ...record(`S${at}`, at),
+    hostname: "größe",
+    standing,
+    deactivated: at === 1,
+  }));
+  for (const each of records) await new Registrar(store).write(each);
+  expect(await new Registrar(store).load(expect.fail)).toEqual(records);
+});
+
 test("after a write that failed nothing is written any more", async () => {
   const store = new MemoryStore();
   const registrar = new Registrar(store);

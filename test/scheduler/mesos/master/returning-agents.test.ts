@@ -98,6 +98,18 @@ test.each([
   );
 });
 
+test("of the agents that have left an address only as many are given up as it takes, the oldest first", () => {
+  const stage = new Stage();
+  const names = ["a0", "a1", "a2"];
+  for (const name of names) stage.agent(name, { from: "host" });
+  for (const [at, name] of names.entries()) {
+    agentOf(stage, `M-S${at}`).infoChars = at === 0 ? 100_000 : 9_990_000;
+    stage.happen({ is: "agent-closed", session: name });
+  }
+  expect(stage.agent("new", { from: "host" }).status).toBe(202);
+  expect([...stage.core.state.unreachable.keys()]).toEqual(["M-S0"]);
+});
+
 describe("agents of one address", () => {
   const roomAmong = (agents: readonly object[], chars: number): boolean => {
     const all = agents.map((more) => ({

@@ -12,6 +12,19 @@ test("an hour of what all agents' tasks take is kept, and no more", () => {
   expect(points.at(-1)).toEqual({ at: 7_185_000, cpus: 3, mem: 128, tasks: 2 });
 });
 
+test("a point is the sum over agents that are not alike", () => {
+  const history = new UsageHistory();
+  const agent = (used: string, names: string) => ({
+    used: parseResources(used),
+    tasks: new Map([...names].map((name) => [name, {}])),
+  });
+  history.note([agent("cpus:1;mem:10", "abc"), agent("cpus:5;mem:20", "d"), agent("disk:9", "")], {
+    monotonic: 0,
+    date: 7,
+  });
+  expect([...history.points]).toEqual([{ at: 7, cpus: 6, mem: 30, tasks: 4 }]);
+});
+
 test("points are 15 s apart whatever the calendar says, and bear its date", () => {
   const history = new UsageHistory();
   for (const monotonic of [0, 14_999, 15_000]) history.note([], { monotonic, date: 1e9 - monotonic });
