@@ -1,7 +1,17 @@
 /** Each field of a definition: how it is read, where its bounds lie, and by which path a mistake in it is told. */
 import { describe, expect, test } from "vitest";
 import type { JsonObject, JsonValue } from "../../../src/base/json.ts";
-import { ApiError, invalidObject, unparsableJson } from "../../../src/scheduler/marathon/model/api-error.ts";
+import {
+  ApiError,
+  invalidObject,
+  NothingChanged,
+  storageTimeout,
+  tooManyDeployments,
+  unknownApp,
+  unknownGroup,
+  unknownTask,
+  unparsableJson,
+} from "../../../src/scheduler/marathon/model/api-error.ts";
 import { needsRestart, proxyLabelsOf, restartCauses } from "../../../src/scheduler/marathon/model/app.ts";
 import { appJson, specJson } from "../../../src/scheduler/marathon/model/app-json.ts";
 import { applyUpdate } from "../../../src/scheduler/marathon/model/app-update.ts";
@@ -329,6 +339,87 @@ describe("what is refused", () => {
     ],
   ])("%j", (json, told) => expect(wrongIn(json)).toEqual(told));
 
+  test.each<[string[], string?]>([
+    [["UNIQUE", "a"], "Value specified but not used"],
+    [["IS"], "A value must be provided"],
+    [["MAX_PER"], "Value was not specified or is not a number"],
+    [["GROUP_BY", "x"], "Value was specified but is not a number"],
+    [["UNLIKE", "("], "'(' is not a valid regular expression"],
+    [["GROUP_BY"]],
+    [["CLUSTER"]],
+  ])("a constraint %j: %s", (words, error) => {
+    expect(wrongIn({ constraints: [["rack", ...words]] })).toEqual(
+      error ? [`422 /constraints(0): ${error}`] : [],
+    );
+  });
+
+  const pathsIn = (json: JsonObject) => wrongIn(json).map((one) => one.slice(4, one.indexOf(":")));
+  const own = (...networkNames: string[]) => ({
+    ...docker({}, { portMappings: [{ networkNames }] }),
+    networks: [{ name: "a" }],
+  });
+  const mounted = (hostPath: string) => docker({}, { volumes: [{ hostPath, containerPath: "/a" }] });
+  test.each<[string, JsonObject, string[]]>([
+    [
+      "a tag that is missing before a digest",
+      docker({ image: "nginx:@sha256:ab" }),
+      ["/container/docker/image"],
+    ],
+    ["a digest that is missing", docker({ image: "nginx@" }), ["/container/docker/image"]],
+    ["a control character in an image", docker({ image: "ngi\u0007nx" }), ["/container/docker/image"]],
+    ["a volume that leads out further on", mounted("a/../../b"), ["/container/volumes(0)/hostPath"]],
+    ["not two dots in a name", { ...mounted("a..b"), fetch: [{ uri: "a", destPath: "a..b" }] }, []],
+    ["labels of the host's network", { networks: [{ mode: "host", labels: { a: "b" } }] }, ["/networks"]],
+    ["one unknown network of two", own("a", "b"), ["/container/portMappings(0)/networkNames"]],
+    ["a command that is too long in bytes", { cmd: "é".repeat(65_536) }, ["/cmd"]],
+    [
+      "a definition that is too heavy in bytes",
+      { cmd: "é".repeat(9_000), instances: 20_000 },
+      ["/instances"],
+    ],
+    [
+      "a timeout below zero",
+      { readinessChecks: [{ ...ready, timeoutSeconds: -1 }] },
+      ["/readinessChecks(0)/timeoutSeconds"],
+    ],
+    ["a scheme of two words", { uris: ["git+ssh://h/a"] }, ["/fetch(0)/uri"]],
+    [
+      "not several of an app that is not single",
+      { instances: 2, labels: { MARATHON_SINGLE_INSTANCE_APP: "false" } },
+      [],
+    ],
+    ["a port beside an address", { ipAddress: {}, ports: [1] }, ["/"]],
+    ["numbers without end or exactness", { cpus: "Infinity", instances: 2 ** 53 }, ["/instances", "/cpus"]],
+    ["what cannot be read, before what is not allowed", { tty: true, mem: [] }, ["/mem"]],
+  ])("%s", (_, json, paths) => expect(pathsIn(json)).toEqual(paths));
+
+  test("each character that no URI has", () => {
+    const odd = [...'\t\u0007"<>\\^`{|}', "%", "%2", "%zz"];
+    expect(odd.filter((text) => wrongIn({ uris: [`http://h/${text}`] }).length === 0)).toEqual([]);
+  });
+
+  test("what is wrong with a whole app is told at the app's place in the request", () => {
+    expect(refusals(() => validateApp(made({ mem: -1 }), "/apps(2)"))).toEqual([
+      "422 /apps(2)/mem: got -1, expected 0 or more",
+      expect.stringContaining("422 /apps(2): AppDefinition must either"),
+    ]);
+  });
+
+  test.each<[ApiError, number, string]>([
+    [unknownApp("/a"), 404, "App '/a' does not exist"],
+    [unknownGroup("/g"), 404, "Group '/g' does not exist"],
+    [unknownTask("a.1"), 404, "Task 'a.1' does not exist"],
+    [tooManyDeployments(7), 403, "Too many deployments are running: the limit is 7"],
+    [new NothingChanged(), 503, "No Marathon can store anything now, and nothing was changed: try again"],
+    [
+      storageTimeout(),
+      503,
+      "The store did not answer in time; nothing was changed or the outcome is unknown",
+    ],
+  ])("%s has the status %i", (error, status, message) => {
+    expect([error.status, error.body, error.message]).toEqual([status, { message }, message]);
+  });
+
   test("errors of one path are told together, each once", () => {
     const all = [
       { path: "/a", errors: ["x"] },
@@ -517,6 +608,76 @@ describe("what is read", () => {
     );
     expect(update).toStrictEqual({ env: {} });
     expect(warnings).toEqual(['/env/A has no value and is left out; an empty one is written ""']);
+  });
+
+  test.each<[JsonObject, object]>([
+    [{ user: "", acceptedResourceRoles: [] }, {}],
+    [
+      { id: "a", version: "2025-12-31T22:30:01.0-01:30" },
+      { id: "a", version: v(1) },
+    ],
+    [{ version: "2026-13-01T00:00" }, { version: "2026-13-01T00:00" }],
+    [
+      { upgradeStrategy: {}, unreachableStrategy: {} },
+      {
+        upgradeStrategy: { minimumHealthCapacity: 1, maximumOverCapacity: 1 },
+        unreachableStrategy: { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 },
+      },
+    ],
+    [
+      { constraints: ["a:UNIQUE", "b:LIKE:c:d"] },
+      {
+        constraints: [
+          { field: "a", operator: "UNIQUE" },
+          { field: "b", operator: "LIKE", value: "c:d" },
+        ],
+      },
+    ],
+    [
+      { healthChecks: [{ port: 0, path: "/a b/é?c=%20~" }] },
+      { healthChecks: [{ protocol: "HTTP", path: "/a%20b/%C3%A9?c=%20~", portIndex: 0, ...times }] },
+    ],
+    [{ portDefinitions: [{}] }, { portDefinitions: [{ port: 0, protocol: "tcp", labels: {} }] }],
+    [
+      { uris: ["a", "c"], fetch: [{ uri: "a" }, { uri: "b" }] },
+      { uris: [file("a", false), file("c", false)], fetch: [file("a", true), file("b", true)] },
+    ],
+  ])("%j means %j", (json, update) => expect(read(json)).toEqual(update));
+
+  test("a group has its version as a moment, and warns of what it does not know, also of a zero", () => {
+    const warnings: string[] = [];
+    expect(parseGroupUpdate({ version: "2026-01-01T00:00", zzzzzz: 0 }, warnings)).toEqual({ version: v(0) });
+    expect(warnings).toEqual(["/zzzzzz is not known and has no effect"]);
+    expect(
+      refusals(() => parseGroupUpdate({ groups: [{ id: "a" }, { id: "b", version: v(0) }] }, [])),
+    ).toEqual(["422 /groups(1)/version: not allowed in conjunction with other properties."]);
+  });
+
+  test("a port definition off the host's network is a mapping, which keeps its service port where 0 is said", () => {
+    const dns = { protocol: "udp", name: "dns", labels };
+    const base = made({ ...bridge, ...docker(), portDefinitions: [{ port: 7, ...dns }] });
+    const shown = specJson(applyUpdate("/web", base, { ports: [0] }));
+    expect([shown.ports, shown.portDefinitions, shown.container]).toEqual([
+      [7],
+      undefined,
+      {
+        type: "DOCKER",
+        docker: { image: "nginx", forcePullImage: false, privileged: false, parameters: [] },
+        volumes: [],
+        portMappings: [{ containerPort: 0, hostPort: 0, servicePort: 7, ...dns }],
+      },
+    ]);
+  });
+
+  test("an app that becomes single keeps the limits of its deployments", () => {
+    const single = read({ labels: { MARATHON_SINGLE_INSTANCE_APP: "true" } });
+    expect(
+      applyUpdate("/web", appOf({ upgradeStrategy: { maxFailures: 2 } }), single).upgradeStrategy,
+    ).toEqual({
+      minimumHealthCapacity: 0,
+      maximumOverCapacity: 0,
+      maxFailures: 2,
+    });
   });
 
   test("of cmd and args the one that is said replaces the other, and what is not said of a container stays", () => {

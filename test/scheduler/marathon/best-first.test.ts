@@ -2,6 +2,19 @@ import { expect, test } from "vitest";
 import { BestFirst, compareRanks, type Rank } from "../../../src/scheduler/marathon/core/best-first.ts";
 import fc from "../../support/property.ts";
 
+test("the first number of a rank that differs decides, and the lower wins", () => {
+  const others: Rank[] = [
+    [2, 0, 0],
+    [1, 2, 0],
+    [1, 1, 2],
+    [1, 1, 1],
+    [1, 1, 0],
+    [1, 0, 2],
+    [0, 2, 2],
+  ];
+  expect(others.map((other) => Math.sign(compareRanks([1, 1, 1], other)))).toEqual([-1, -1, -1, 0, 1, 1, 1]);
+});
+
 test("the best is what a look at all of them finds, whatever became worse meanwhile", () => {
   const rank = fc.tuple(fc.nat(3), fc.nat(3), fc.nat(3));
   const change = fc.tuple(fc.nat(), rank);

@@ -42,6 +42,21 @@ describe("constraints", () => {
     ["all others refuse an agent without the attribute", rack("MAX_PER", "3"), at("h"), [], false],
     ["MAX_PER takes up to its number", rack("MAX_PER", "2"), at("h", "r1"), on("r1"), true],
     ["MAX_PER refuses one more", rack("MAX_PER", "2"), at("h", "r1"), on("r1", "r1"), false],
+    [
+      "what every object has is no attribute",
+      { field: "constructor", operator: "UNIQUE" },
+      at("h"),
+      [],
+      false,
+    ],
+    [
+      "CLUSTER without one takes the place of the others",
+      rack("CLUSTER"),
+      at("h", "r1"),
+      on("r1", "r1"),
+      true,
+    ],
+    ["IS takes no beginning of the value", rack("IS", "r1"), at("h", "r10"), [], false],
     ["IS takes the value", rack("IS", "r1"), at("h", "r1"), [], true],
     ["IS takes a number however it is written", rack("IS", "2.0"), at("h", "2"), [], true],
     ["IS refuses another", rack("IS", "r1"), at("h", "r2"), [], false],
@@ -85,10 +100,19 @@ describe("constraints", () => {
       attributeTexts([
         { name: "rack", type: "TEXT", text: { value: "r1" } },
         { name: "size", type: "SCALAR", scalar: { value: 1.50004 } },
-        { name: "ports", type: "RANGES", ranges: { range: [{ begin: 1, end: 5 }] } },
+        {
+          name: "ports",
+          type: "RANGES",
+          ranges: {
+            range: [
+              { begin: 1, end: 5 },
+              { begin: 7, end: 8 },
+            ],
+          },
+        },
         { name: "disks", type: "SET", set: { item: ["a", "b"] } },
       ]),
-    ).toEqual({ rack: "r1", size: "1.5", ports: "[1-5]", disks: "{a,b}" });
+    ).toEqual({ rack: "r1", size: "1.5", ports: "[1-5,7-8]", disks: "{a,b}" });
   });
 
   test("GROUP_BY spreads, and steers what is ended", () => {
@@ -236,6 +260,7 @@ describe("the numbers of a rolling upgrade", () => {
     [2, 1, 0, 2, 0, 0, 0, 0, 2, 0],
     [2, 1, 1, 6, 6, 0, 0, 0, 4, 0],
     [2, 1, 1, 2, 2, 0, 0, 1, 0, 1],
+    [100, 0.07, 0.15, 100, 100, 0, 0, 0, 93, 15],
     [10, 0.1, 0.1, 10, 10, 0, 0, 0, 9, 1],
   ])(
     "%i wanted at %d/%d, %i old (%i healthy), %i new (%i ready), %i leaving: end %i, start %i",

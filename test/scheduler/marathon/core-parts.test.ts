@@ -8,6 +8,7 @@ import {
   putGroups,
 } from "../../../src/scheduler/marathon/core/change-groups.ts";
 import { Draft } from "../../../src/scheduler/marathon/core/draft.ts";
+import { forApp } from "../../../src/scheduler/marathon/core/for-app.ts";
 import { FreePorts } from "../../../src/scheduler/marathon/core/free-ports.ts";
 import { FreeResources } from "../../../src/scheduler/marathon/core/free-resources.ts";
 import { forgetRemovedApps, keepVersion } from "../../../src/scheduler/marathon/core/kept-versions.ts";
@@ -149,6 +150,48 @@ describe("what an agent has to give", () => {
   });
 });
 
+test("a Marathon that is told nothing has the usual times, limits and ports, and no deadline", () => {
+  expect(defaultSettings).toEqual({
+    declineMs: 120_000,
+    launchTimeoutMs: 300_000,
+    reconcileIntervalMs: 600_000,
+    drainMs: 2_000,
+    maxRunningDeployments: 1_000,
+    deadlineSeconds: 0,
+    maxFailures: 0,
+    maxVersions: 50,
+    servicePortMin: 10_000,
+    servicePortMax: 20_000,
+    role: "*",
+  });
+});
+
+test("a draft that takes over another has all that was done there, after its own", () => {
+  const [draft, other] = [draftOf(), draftOf()];
+  draft.call({ type: "SUPPRESS" });
+  other.call({ type: "REVIVE" });
+  other.dirty.add("/a");
+  draft.absorb(other);
+  expect([draft.calls, [...draft.dirty]]).toEqual([[{ type: "SUPPRESS" }, { type: "REVIVE" }], ["/a"]]);
+});
+
+test("a defect in one app is logged once with its stack, and again when it is another", () => {
+  const draft = draftOf();
+  const fail = (text: string) =>
+    forApp(draft, "/a", () => {
+      throw new Error(text);
+    });
+  expect([forApp(draft, "/a", () => 7), fail("x"), fail("x"), fail("y")]).toEqual([
+    7,
+    undefined,
+    undefined,
+    undefined,
+  ]);
+  expect(draft.faults).toEqual(
+    ["x", "y"].map((text) => expect.stringMatching(`^app /a: Error: ${text}\n +at `)),
+  );
+});
+
 describe("service ports", () => {
   const range = { servicePortMin: 100, servicePortMax: 102 };
   test.each<[string, number[], number[] | undefined, number[], number[]]>([
@@ -173,6 +216,12 @@ describe("service ports", () => {
     expect(ports.assign(withPorts([0, 0]), before).portDefinitions.map(({ port }) => port)).toEqual([
       101, 102,
     ]);
+  });
+
+  test("one that another app has is told once, when it is taken anew", () => {
+    const app = withPorts([0, 7, 7, 8, 9, 9, 10]);
+    const ports = new ServicePorts([app, withPorts([0, 7, 8])], range);
+    expect([ports.sharedAnew(app, undefined), ports.sharedAnew(app, withPorts([8]))]).toEqual([[7, 8], [7]]);
   });
 
   test("those of an app that is gone are the last to be given", () => {
@@ -215,6 +264,15 @@ describe("a task's environment", () => {
     expect(environmentOf({ ...plain, labels }, on([]))).toMatchObject({
       MARATHON_APP_LABELS: `A_B ${fits}`,
       MARATHON_APP_LABEL_A_B: labels["a-.b"],
+    });
+  });
+
+  test("makes a variable of a name with several odd signs, and leaves the user's PORT alone", () => {
+    const app = { ...withPorts([0]), labels: { "a.b-c_1": "x" }, env: { PORT: "80" } };
+    expect(environmentOf(app, on([5]))).toMatchObject({
+      MARATHON_APP_LABEL_A_B_C_1: "x",
+      PORT: "80",
+      PORT0: "5",
     });
   });
 
@@ -305,6 +363,24 @@ describe("kept definitions", () => {
     expect(state.forgotten.get("/a")).toBe(forgotten);
     expect(writes).toContainEqual({ kind: "version", id: "/a", version: forgotten, value: undefined });
     expect(writes).toContainEqual({ kind: "forgotten", id: "/a", version: forgotten });
+  });
+
+  test("stay beyond their number where a deployment names them", () => {
+    const change = { app: "/a", from: "v0", to: "v1", worked: "v2", runsAs: { version: "v3" } };
+    const deployment = { id: "d", version: "v1", changes: [change], steps: [], currentStep: 0, since: 0 };
+    const draft = draftOf({
+      ...kept([0, 0, 0, 0, 0], 9).state,
+      settings: { ...defaultSettings, maxVersions: 1 },
+    });
+    draft.putDeployment(deployment);
+    keepVersion(draft, "/a", { ...plain, version: "v5" });
+    expect(draft.state.versions.get("/a")?.map(({ version }) => version)).toEqual([
+      "v0",
+      "v1",
+      "v2",
+      "v3",
+      "v5",
+    ]);
   });
 
   test("an app is what it last was at a version, and nothing from its removal on", () => {

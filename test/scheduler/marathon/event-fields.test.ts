@@ -6,6 +6,7 @@ import { type CoreEvent, decide } from "../../../src/scheduler/marathon/core/dec
 import {
   deploymentJson,
   failedDeploymentJson,
+  readinessJson,
 } from "../../../src/scheduler/marathon/core/deployment-json.ts";
 import {
   advanceDeployment,
@@ -20,7 +21,7 @@ import {
   handleReadiness,
 } from "../../../src/scheduler/marathon/core/handle-checks.ts";
 import { handleStatus } from "../../../src/scheduler/marathon/core/handle-status.ts";
-import { killCall } from "../../../src/scheduler/marathon/core/kill.ts";
+import { keepInstance, killCall, replaceInstance } from "../../../src/scheduler/marathon/core/kill.ts";
 import { handleOffers } from "../../../src/scheduler/marathon/core/match-offers.ts";
 import type { MarathonState } from "../../../src/scheduler/marathon/core/state.ts";
 import { taskInfoOf } from "../../../src/scheduler/marathon/core/task-info.ts";
@@ -198,6 +199,13 @@ describe("checks", () => {
     expect(checksIn(draft)).toEqual({ health: [passed], complaint, readiness });
   });
 
+  test("the answer of readiness is shown as the original shows it, without our cause", () => {
+    const app = appOf({ readinessChecks: [{ name: "r" }] });
+    const shown = { ready: false, lastResponse: { status: 503, body: "b", contentType: "c" } };
+    const one = oneOf({ checks: { health: [], readiness: { ...shown, cause: "503" } } }, app);
+    expect(readinessJson(stateOf([app], [one]), "/web")).toEqual([{ name: "r", taskId: "web.0", ...shown }]);
+  });
+
   test("a new one is sent to the task's executor on its agent", () => {
     const draft = draftOf([web, inPlace(web, 3, { healthChecks: [{ command: "true" }] })], [oneOf()]);
     tellChangedChecks(draft, "/web");
@@ -347,6 +355,21 @@ test("a refused change is told to who waits for its group, and a defect as the a
   });
 });
 
+test("that an instance is to be replaced, or is no longer, is told once each", () => {
+  const draft = draftOf([web], [oneOf()]);
+  for (const mark of [keepInstance, replaceInstance, replaceInstance, keepInstance])
+    for (const one of instancesIn(draft)) mark(draft, one);
+  replaceInstance(draft, oneOf(is.ending));
+  const told = {
+    eventType: "instance_replacement",
+    instanceId: "web.0",
+    appId: "/web",
+    host: "h1",
+    timestamp,
+  };
+  expect(draft.events).toEqual([true, false].map((isToBeReplaced) => ({ ...told, isToBeReplaced })));
+});
+
 test("ids are UUIDs of version 4, and versions rise by a millisecond where the clock stands", () => {
   const [low, high] = [0, 0.999].map((value) => new Draft(stateOf([]), { ...moment, random: () => value }));
   expect([low?.uuid(), high?.uuid()]).toEqual([
@@ -425,6 +448,58 @@ describe("a launch", () => {
       });
     },
   );
+
+  test("has the times of its check, the names of its files, and each port for each protocol", () => {
+    const times = {
+      delaySeconds: 1,
+      intervalSeconds: 2,
+      timeoutSeconds: 3,
+      maxConsecutiveFailures: 4,
+      gracePeriodSeconds: 5,
+    };
+    const portMappings: JsonObject[] = [
+      { containerPort: 80 },
+      { containerPort: 53, protocol: "udp,tcp", labels: { a: "b" } },
+    ];
+    const app = appOf(
+      {
+        fetch: [{ uri: "a", destPath: "b", cache: true }],
+        healthChecks: [{}, { protocol: "MESOS_TCP", portIndex: 1, ...times }],
+        container: { docker: { image: "i", network: "BRIDGE", forcePullImage: true }, portMappings },
+      },
+      "/a/b/c",
+    );
+    const task = taskInfoOf(app, oneOf({ hostPorts: [7, 8] }, app), []);
+    expect(task).toMatchObject({
+      name: "c.b.a",
+      command: { uris: [{ value: "a", output_file: "b", cache: true }] },
+      health_check: {
+        delay_seconds: 1,
+        interval_seconds: 2,
+        timeout_seconds: 3,
+        consecutive_failures: 4,
+        grace_period_seconds: 5,
+        tcp: { port: 53 },
+      },
+      container: { type: "DOCKER", docker: { image: "i", privileged: false, force_pull_image: true } },
+    });
+    expect(task.container?.docker?.port_mappings).toEqual([
+      { host_port: 7, container_port: 80, protocol: "tcp" },
+      { host_port: 8, container_port: 53, protocol: "udp" },
+      { host_port: 8, container_port: 53, protocol: "tcp" },
+    ]);
+    expect(task.discovery?.ports?.ports?.[1]).toEqual({
+      number: 8,
+      protocol: "udp",
+      labels: {
+        labels: [
+          { key: "a", value: "b" },
+          { key: "network-scope", value: "host" },
+        ],
+      },
+    });
+    expect([task.labels, task.kill_policy, task.container?.mesos]).toEqual([undefined, undefined, undefined]);
+  });
 
   test("of the oldest form of a container keeps the app's labels", () => {
     const app = appOf({ labels: { a: "b" }, container: { image: "i" }, healthChecks: [{ command: "true" }] });

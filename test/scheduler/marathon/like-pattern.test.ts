@@ -25,6 +25,25 @@ test.each([
   expect(likePattern(source)).toEqual({ refused: [`'${source}' is not a valid regular expression`, ...why] });
 });
 
+test("what Java and JavaScript read alike is taken, and matches the whole value in its own case", () => {
+  const matches = (source: string, value: string) => {
+    const pattern = likePattern(source);
+    return "regexp" in pattern ? pattern.regexp.test(value) : pattern.refused;
+  };
+  expect([
+    matches(String.raw`\b\d\B\D\w\W\s\S\t\n\r\f\x41\u0042`, "1ab- c\t\n\r\fAB"),
+    matches(String.raw`(\(?i)`, "(i"),
+    matches("[a]&&b", "a&&b"),
+    matches("(?:a|b)c", "bc"),
+  ]).toEqual([true, true, true, true]);
+  expect(["ax", "xb", "A", "x\na"].map((value) => matches("a|b", value))).toEqual([
+    false,
+    false,
+    false,
+    false,
+  ]);
+});
+
 test("a pattern of megabytes is not read", () => {
   expect(likePattern("[".repeat(2_000_000))).toEqual({ refused: ["a pattern has at most 4096 characters"] });
 });

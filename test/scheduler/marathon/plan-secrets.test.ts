@@ -116,6 +116,32 @@ test("an argument is hidden by the flag before it in its own list", () => {
   ]);
 });
 
+test("a plan tells what ends, what stays, and how many restart for what", () => {
+  const from = appOf({ instances: 3 });
+  const next = released(from, 2, { instances: 2, mem: 1 });
+  const effectOf = (...pair: (typeof from)[]) =>
+    planApps(
+      pair[0] ? [{ id: "/web", from: pair[0], to: pair[1] }] : [],
+      ["/web"],
+      new Map([["/web", ["/a", "/b"]]]),
+    )[0]?.effect;
+  expect([
+    effectOf(),
+    effectOf(from),
+    effectOf(from, next),
+    effectOf(next, from),
+    effectOf(from, released(from, 2, { cmd: "x" })),
+  ]).toEqual(
+    [
+      "stays as it is",
+      "3 instances will end, as nothing names it any more",
+      "3 → 2 instances, 2 instances will restart because of mem and cmd",
+      "2 → 3 instances, instances that are so already stay, others will restart because of mem and cmd",
+      "3 instances will restart",
+    ].map((words) => `${words}; waits for /a, /b`),
+  );
+});
+
 test("a plan tells each app in words and in values", () => {
   const [web, db] = [appOf({ role: "r" }), appOf({}, "/db")];
   const { role: _role, ...rest } = inPlace(web, 2, { acceptedResourceRoles: ["a"] });

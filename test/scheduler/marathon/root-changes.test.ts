@@ -8,6 +8,7 @@ import type { Command } from "../../../src/scheduler/marathon/core/command.ts";
 import {
   awaitedBy,
   danglingIn,
+  dependenciesOf,
   hasCycle,
   levelsOf,
   refuseThicket,
@@ -360,6 +361,22 @@ describe("a change of an app", () => {
     });
   });
 
+  test("back to what instances still run keeps them, whatever has changed in place", () => {
+    const kept = (spec: AppDefinition, from: AppDefinition, more = {}) =>
+      keptConfig(stateOf([web, second]), { spec, ...more }, from, [
+        instanceOf(web, "0"),
+        instanceOf(second, "1"),
+      ]);
+    const labelled = { ...web, labels };
+    expect([
+      kept(labelled, second),
+      kept(labelled, web),
+      kept(labelled, second, { restart: "ifChanged" }),
+      kept(second, web, { configVersion: v(1), isDescribed: true }),
+      kept(labelled, web, { configVersion: v(0) }),
+    ]).toEqual([v(1), undefined, undefined, v(1), v(0)]);
+  });
+
   test("to an older version takes instances that are like it, where its own have gone", () => {
     const restarted = released(web, 2, { cmd: "x", labels });
     const third = released(restarted, 3);
@@ -405,6 +422,16 @@ describe("dependencies", () => {
       to: { ...web, id, dependencies: said.match(/\S+/g) ?? [] },
     }));
   const appsOf = (changes: readonly { to: AppDefinition }[]) => new Map(changes.map(({ to }) => [to.id, to]));
+
+  test("are an app's own and those of every group above it, less itself", () => {
+    const groups = groupsOf(
+      { id: "/g", dependencies: ["/a", "/g/h/x"] },
+      { id: "/g/h", dependencies: ["/b"] },
+    );
+    expect(dependenciesOf(appAt("/g/h/x", { dependencies: ["/c"] }), groups)).toEqual(["/c", "/a", "/b"]);
+    const changes = changesOf({ "/a": "/ /g /g/h /g/h/x", "/g/h/x": "" });
+    expect(danglingIn(changes, appsOf(changes))).toEqual([]);
+  });
 
   test("put apps in layers, each in the order of the request", () => {
     const changes = changesOf({

@@ -1,7 +1,7 @@
 /** What a request makes of apps and groups, case by case. */
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
-import type { Command } from "../../../src/scheduler/marathon/core/command.ts";
+import { type Command, groupOf } from "../../../src/scheduler/marathon/core/command.ts";
 import { decide } from "../../../src/scheduler/marathon/core/decide.ts";
 import { refuseThicket } from "../../../src/scheduler/marathon/core/dependencies.ts";
 import { deploymentJson } from "../../../src/scheduler/marathon/core/deployment-json.ts";
@@ -106,12 +106,35 @@ describe("a request is refused", () => {
     expect(events).toMatchObject(groups.map((groupId) => ({ eventType: "group_change_failed", groupId })));
   });
 
+  test.each<[Command, string]>([
+    [putGroup("/a/b", {}), "/a/b"],
+    [{ kind: "deleteGroup", id: "/a/b", force: false }, "/a/b"],
+    [{ kind: "createApp", update: { id: "a/b" }, force: false }, "/a"],
+    [{ kind: "deleteApp", id: "/a/b", force: false }, "/a"],
+    [{ kind: "restartApp", id: "/a/b", force: false }, "/a"],
+  ])("in the name of its group (%#)", (command, group) => expect(groupOf(command)).toBe(group));
+
   const site = (id: string, json: JsonObject = {}) =>
     appOf({ labels: { HAPROXY_0_VHOST: "a.test" }, healthChecks: [{}], ...json }, id);
   const handOver = { "/blue": { instances: 0, dependencies: ["/green"] } };
   test.each<[string, Record<string, JsonObject>, number, Looks[], boolean]>([
     ["if blue stops while nothing of green serves", handOver, 1, [is.ill, is.ending], true],
     ["or green goes to none with it", { ...handOver, "/green": { mem: 1 } }, 0, [], true],
+    ["not if green is deployed with it", { ...handOver, "/green": { mem: 1 } }, 1, [], false],
+    [
+      "nor if green has another path",
+      { ...handOver, "/green": { labels: { HAPROXY_0_VHOST: "a.test", HAPROXY_0_PATH: "/api" } } },
+      0,
+      [],
+      false,
+    ],
+    [
+      "but if blue needs the group of green",
+      { "/blue": { instances: 0, dependencies: ["/"] }, "/other": { instances: 0 } },
+      1,
+      [],
+      true,
+    ],
     ["not if green serves", handOver, 1, [is.serving], false],
     ["nor if blue stays", { "/blue": { dependencies: ["/green"] } }, 1, [], false],
   ])("%s", (_, apps, instances, looks, isRefused) => {
@@ -213,6 +236,25 @@ describe("a request", () => {
     expect(outcomeOf(put({ "/web": json }), [odd], [], scene).warnings).toEqual(
       words.map((one) => expect.stringContaining(one)),
     );
+  });
+
+  test("of a hundred warnings gets no more of labels", () => {
+    const apps = Object.fromEntries(
+      Array.from({ length: 101 }, (_, at) => [`/a${at}`, { cmd: "x", labels: odd.labels }]),
+    );
+    expect(outcomeOf(put(apps, { dryRun: true }), []).warnings).toHaveLength(100);
+  });
+
+  test("to wipe an instance kills it and forgets it at once", () => {
+    const left = [true, false].map(
+      (wipe) =>
+        outcomeOf(
+          { kind: "killTasks", ids: ["web.0"], scale: false, wipe, force: false },
+          [web],
+          instancesLike(web, {}),
+        ).state.instances.size,
+    );
+    expect(left).toEqual([0, 1]);
   });
 
   test("that is only tried changes nothing, and warns all the same", () => {

@@ -14,7 +14,7 @@ import {
 import { readinessJson } from "../../../src/scheduler/marathon/core/deployment-json.ts";
 import { replaceDoubted } from "../../../src/scheduler/marathon/core/doubted-instances.ts";
 import { handleHealth, handleReadiness } from "../../../src/scheduler/marathon/core/handle-checks.ts";
-import { healthOf, rulesFor } from "../../../src/scheduler/marathon/core/readiness.ts";
+import { healthOf, isReady, rulesFor } from "../../../src/scheduler/marathon/core/readiness.ts";
 import type { AppDefinition, HealthCheck } from "../../../src/scheduler/marathon/model/app.ts";
 import { decodeCheckChange } from "../../../src/scheduler/mesos/protocol/check-change.ts";
 import {
@@ -184,6 +184,17 @@ describe("a health check that came in place", () => {
     ]);
   });
 
+  test.each([
+    [[trusted, passed], true],
+    [[passed, trusted], false],
+  ])("judges a second check by its own times, and by who passes that one (%#)", (health, isReplaced) => {
+    const app = appOf({ healthChecks: [{}, { intervalSeconds: 20 }] });
+    const checks = { health: [passed, trusted], complaint: { ...complaint, check: 1 } };
+    const draft = draftOf([app], instancesLike(app, { checks }, { checks: { health } }));
+    replaceDoubted(draft, "/web");
+    expect(replacedIn(draft)).toEqual([isReplaced, false]);
+  });
+
   test("replaces none where failures never end one", () => {
     const lenient = appOf({ healthChecks: [{ maxConsecutiveFailures: 0 }] });
     const draft = draftOf([lenient], instancesLike(lenient, failing(60_000), is.serving));
@@ -262,6 +273,18 @@ describe("health", () => {
   ])("by two checks with %j is %s", (health, healthy) => {
     const one = instanceOf(two, "0", { checks: { health } });
     expect(healthOf(stateOf([two], [one]), one)).toBe(healthy);
+  });
+
+  test("without checks is proven after five seconds, where a deployment can fail", () => {
+    const state = stateOf([appOf()], [], { settings: { maxFailures: 1 } });
+    expect(
+      [4_999, 5_000].map((ms) => isReady(state, instanceOf(web, "0", { since: now - ms }), now)),
+    ).toEqual([false, true]);
+  });
+
+  test("by two checks makes ready only when both were passed", () => {
+    const one = instanceOf(two, "0", { checks: { health: [passed, trusted] } });
+    expect(isReady(stateOf([two], [one]), one, now)).toBe(false);
   });
 
   test("without checks is to run", () => {

@@ -8,8 +8,8 @@ import {
   neverWorked,
   noteIllness,
 } from "../../../src/scheduler/marathon/core/backoff.ts";
-import { isPastItsEnd } from "../../../src/scheduler/marathon/core/deaf-agents.ts";
-import type { Draft } from "../../../src/scheduler/marathon/core/draft.ts";
+import { deafAgents, isPastItsEnd } from "../../../src/scheduler/marathon/core/deaf-agents.ts";
+import { Draft } from "../../../src/scheduler/marathon/core/draft.ts";
 import { faultOf } from "../../../src/scheduler/marathon/core/for-app.ts";
 import { expungeIfDue, handleStatus } from "../../../src/scheduler/marathon/core/handle-status.ts";
 import {
@@ -40,6 +40,7 @@ import {
   instancesLike,
   is,
   type Looks,
+  moment,
   now,
   type Scene,
   stateOf,
@@ -211,6 +212,18 @@ describe("an app has never worked", () => {
     ["not for ends with status 0", release, [], undefined, false],
   ])("%s", (_, app, looks, last, never) => expect(judge(app, looks, last)).toBe(never));
 
+  test("one failure says nothing of a host, and later ones keep the time of the first", () => {
+    const draft = draftOf([web]);
+    increaseBackoff(draft, web, "a1");
+    const later = new Draft(draft.state, { monotonic: now + 1, date: moment.date + 1, random: () => 0 });
+    increaseBackoff(later, web, "a1");
+    expect([
+      failuresOn(draft, web, "a1"),
+      failuresOn(later, web, "a1"),
+      later.state.backoffs.get("/web")?.beganAt,
+    ]).toEqual([0, 2, moment.date]);
+  });
+
   test("an ill instance of before says nothing of the hosts", () => {
     const draft = draftOf([web, release]);
     noteIllness(draft, web, "a1");
@@ -292,6 +305,17 @@ describe("the end of an instance", () => {
     [is.ending, {}, false],
   ])("is overdue a minute after its grace period (%#)", (looks, scene, isOverdue) => {
     expect(isPastItsEnd(stateOf([web], [], scene), instanceOf(web, "0", looks), now)).toBe(isOverdue);
+  });
+
+  test("that is overdue makes its agent count as deaf, as does a launch that lies there for ten seconds", () => {
+    const all = instancesLike(
+      web,
+      { ...is.ending, agentId: "overdue" },
+      { condition: "staging", since: now - 10_000, agentId: "lying" },
+      { condition: "launching", since: now - 9_999 },
+      is.starting,
+    );
+    expect([...deafAgents(stateOf([web], all, { kills: killOf(0) }), now)]).toEqual(["overdue", "lying"]);
   });
 
   const patient = { inactiveAfterSeconds: 10, expungeAfterSeconds: 10 };

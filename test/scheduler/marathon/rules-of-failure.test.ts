@@ -60,6 +60,7 @@ describe("failures of instances", () => {
   test.each<[string, Deployment, number, AppDefinition, unknown[]]>([
     ["are counted", restart(), 2, web2, [1, false]],
     ["not where none is too many", restart(), 0, web2, [undefined, false]],
+    ["not before the app's turn", inTurn(web, web2), 1, web2, [undefined, false]],
     ["not those of before", restart(), 1, web, [undefined, false]],
     [
       "not of an app that goes",

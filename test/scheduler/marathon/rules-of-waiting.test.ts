@@ -13,7 +13,7 @@ import { faultOf } from "../../../src/scheduler/marathon/core/for-app.ts";
 import { handleTick } from "../../../src/scheduler/marathon/core/handle-tick.ts";
 import { killCall } from "../../../src/scheduler/marathon/core/kill.ts";
 import { rememberAgents } from "../../../src/scheduler/marathon/core/match-offers.ts";
-import { atMost, lasting } from "../../../src/scheduler/marathon/core/short-reasons.ts";
+import { atMost, lasting, summedUp } from "../../../src/scheduler/marathon/core/short-reasons.ts";
 import { emptyState, type MarathonState } from "../../../src/scheduler/marathon/core/state.ts";
 import { awaitServing } from "../../../src/scheduler/marathon/core/unserved.ts";
 import {
@@ -232,6 +232,10 @@ describe("an agent takes no instance", () => {
     expect(said(json, [a1], there, waitedMs)).toEqual([`a1: ${words}`]),
   );
 
+  test("where it has no disk and no GPU", () => {
+    expect(said({ disk: 5, gpus: 2 }, [a1])).toEqual(["a1: 5 MB of disk and 2 GPUs short"]);
+  });
+
   test("where its offer had no ports left", () => {
     expect(said({}, [{ ...a1, resources: a1.resources.slice(0, 2) }])).toEqual(["a1: the ports are taken"]);
   });
@@ -268,6 +272,14 @@ describe("an agent takes no instance", () => {
 test("lists are cut after three, and times are minutes from two on", () => {
   expect([atMost([..."abc"]), atMost([..."abcde"])]).toEqual([[..."abc"], [..."abc", "and 2 more"]]);
   expect([119_000, 120_000].map(lasting)).toEqual(["119 s", "2 min"]);
+});
+
+test("of more than three kinds of reasons the rest is counted by host, and no time is below zero", () => {
+  const all = [..."abacdd"].map((kind, at) => ({ host: `h${at}`, kind, words: () => `${kind}${at}` }));
+  expect([summedUp(all), lasting(-5_000)]).toEqual([
+    ["h0 and 1 more: a0", "h1: b1", "h3: c3", "and 2 more"],
+    "0 s",
+  ]);
 });
 
 describe("an app says", () => {
@@ -349,6 +361,36 @@ describe("an app says", () => {
     expect(isFailureTold(draft.state, "/web", { ...moment, monotonic: now + laterMs })).toBe(isTold);
   });
 
+  test.each<[string, JsonObject, Looks]>([
+    [
+      "not ready since 100 s, says /r: 503",
+      { readinessChecks: [{ path: "/r" }] },
+      { checks: { health: [], readiness: { ready: false, cause: "503" } } },
+    ],
+    [
+      "the check /b fails since 60 s",
+      { healthChecks: [{}, { protocol: "HTTPS", path: "/b" }] },
+      { checks: { health: [passed], complaint: { ...complaint, check: 1, cause: "" } } },
+    ],
+    ["the check TCP has not passed yet", { healthChecks: [{}, { protocol: "TCP" }] }, is.serving],
+    [
+      "an instance runs since 4 s, and counts when it has done so for a while",
+      { upgradeStrategy: { maxFailures: 1 } },
+      { since: now - 4_000 },
+    ],
+  ])("of one that runs: %s", (words, json, looks) => {
+    const app = appOf(json);
+    expect(waitsFor(stateOf([app], instancesLike(app, looks)), "/web", moment)).toEqual([`a1: ${words}`]);
+  });
+
+  test("the state of a failure that has neither host nor words", () => {
+    const draft = draftOf([web], [], { queue, failures: new Map([["/web", faultOf(web, "", 0)]]) });
+    increaseBackoff(draft, web, "a1");
+    expect(waitsFor(draft.state, "/web", moment)).toEqual([
+      "the next try is in 1 s, as an instance failed: TASK_ERROR",
+    ]);
+  });
+
   test("nothing when it is done, and of a deployment five are heard at most", () => {
     const apps = [..."abcdefg"].map((name, at) => ({ ...web, id: `/${name}`, instances: at }));
     const deployment = deploymentOf(
@@ -366,6 +408,23 @@ describe("an app says", () => {
 });
 
 describe("a last step waits for the proxies", () => {
+  test("for twenty seconds at most, until they have followed, and anew when an instance was down", () => {
+    const waits = (servedUntil: number, ms: number) =>
+      awaitServing(
+        draftOf([web], [], { servedUntil, unserved: new Map([["d", now - ms]]) }),
+        starting(),
+        () => true,
+      );
+    expect([waits(0, 19_999), waits(0, 20_000), waits(now - 2, 1), waits(now - 1, 1)]).toEqual([
+      true,
+      false,
+      true,
+      false,
+    ]);
+    const draft = draftOf([web], [], { servedUntil: 0, unserved: new Map([["d", 1]]) });
+    expect([awaitServing(draft, starting(), () => false), draft.state.unserved.size]).toEqual([true, 0]);
+  });
+
   const behind = { servedUntil: 0 };
   test.each<[string, Scene, Looks[], boolean]>([
     ["if they can reach one of its instances", behind, [{}, { hostPorts: [] }], true],
