@@ -196,6 +196,55 @@ describe.each(["plain", "terminal"] as const)("the reporter %s", (kind) => {
     expect(lines.some((line) => line.includes("network"))).toBe(profile);
   });
 
+  test("has no secret in the names of plays, roles, tasks and items, in steps, or in what is shown", async () => {
+    const events = [
+      { type: "play-start", play: "hush", hosts: ["a"] },
+      { type: "show", host: "a", text: "hush" },
+      { type: "barrier", task: "hush", place: "hush:1", reason: "hush" },
+      ...task(
+        ["a", "b"],
+        [
+          did("a", "hush", "hush"),
+          heard("b", "changed", { message: "hush", result: { a: "hush" } }),
+          heard("a", "failed", {
+            item: "i",
+            failure: { message: "hush", argv: ["hush"], fix: "hush", stdout: "hush" },
+          }),
+        ],
+        { task: "hush", role: "hush" },
+      ),
+      end({ stopped: "hush" }),
+    ];
+    for (const verbosity of [0, 2]) {
+      const text = (
+        await printed(events, { kind, verbosity, profile: true, mask: maskSecrets(["hush"]) })
+      ).join("\n");
+      expect(text).toContain("********");
+      expect(text).not.toContain("hush");
+    }
+  });
+
+  test("lists all steps of a host", async () => {
+    const lines = await printed(task(["a"], [heard("a", "changed", { steps: ["one", "two"] })]), { kind });
+    expect(lines.at(-1)).toMatch(/ one, two$/);
+  });
+
+  test("paints a warning yellow, a host that is not reached red, and the last word by how it ended", async () => {
+    const { yellow, red, green } = palette(true);
+    const events = [
+      { type: "warning", message: "m" },
+      { type: "connect", host: "a", state: "failed", message: "m" },
+      end(),
+      end({ exitCode: 130 }),
+    ];
+    const text = (await printed(events, { kind, colour: true })).join("\n");
+    const parts =
+      kind === "plain"
+        ? [yellow("warning"), red("unreachable")]
+        : [yellow("  warning: m"), red("  ✖ a cannot be reached")];
+    for (const part of [...parts, green("done"), red("interrupted")]) expect(text).toContain(part);
+  });
+
   test("shows in a plan what debug says, with its task", async () => {
     const plan = { type: "run-start", playbooks: [], hosts: [], check: true };
     const debug = task(["a"], [{ type: "show", host: "a", text: "hi" }, heard("a", "ok")], {
@@ -262,9 +311,40 @@ describe("the table of hosts", () => {
     expect(lines[2]).toContain(palette(true)[colour]("name"));
   });
 
+  test("gives way in a plan to a sentence, which is broken at the edge", async () => {
+    expect(await printed([{ type: "run-start", check: true }, end()], { columns: 16 })).toEqual([
+      "",
+      "nothing would",
+      "  change",
+      "done in 1 ms",
+    ]);
+  });
+
   test("cuts a name so that its row fits", async () => {
     expect((await printed([end({ recap: [{ host: x(100), ...counts }] })]))[2]).toHaveLength(80);
   });
+});
+
+test("outputs keep their indentation, below a line in the colour of how it ended", async () => {
+  const { yellow, red, green } = palette(true);
+  const events = [
+    heard("a", "ok", { result: { stdout: "  out\n\n" } }),
+    heard("b", "changed", { result: { key: "hush", no: false } }),
+    { type: "warning", message: "m" },
+    { type: "connect", host: "c", state: "failed", message: "m" },
+  ];
+  expect(await printed(events, { kind: "outputs", colour: true, mask: maskSecrets(["hush"]) })).toEqual([
+    green("a  ok"),
+    "  out",
+    yellow("b  changed"),
+    "{",
+    '  "key": "********",',
+    '  "no": false',
+    "}",
+    yellow("warning: m"),
+    red("c  cannot be reached"),
+    "m",
+  ]);
 });
 
 test("the outputs of a command that failed are printed as they are", async () => {
@@ -322,6 +402,27 @@ describe("an error", () => {
     [`a${x(200)}`, {}, [`  1 | a${x(159)}`, "    | ^"]],
   ])("quotes a line as far as there is one: %#", (line, more, lines) => {
     expect(excerpt(at(line, more))).toEqual(lines);
+  });
+
+  test("reads its own line from the file, in UTF-8", () => {
+    const file = join(folder, "site.yml");
+    writeFileSync(file, "one\ngrün\nthree\n");
+    expect(excerpt(at("", { file, line: 2, sourceLine: undefined }))[0]).toBe("  2 | grün");
+  });
+
+  test("stands in JSON with its place, why and fix, and with those found with it", async () => {
+    const span = { file: "f", line: 1, column: 2 };
+    const error = new ProvisionError(
+      { code: "bad-task", action: "go", state: "no", span, why: "w", fix: "f" },
+      [at("line")],
+    );
+    const [line = ""] = await printed([{ type: "connect", error }], { kind: "json" });
+    expect(JSON.parse(line).error).toMatchObject({
+      span,
+      why: "w",
+      fix: "f",
+      also: [{ span: { sourceLine: "line" } }],
+    });
   });
 
   test("quotes the head of a vault, and never what was in it", async () => {
@@ -462,6 +563,17 @@ describe("a line of a log", () => {
       `03:04:05 play         P (batch 1/2): ${x(40)}`,
       `03:04:05 …            ${"a".padEnd(32)}  half`,
       "03:04:05 warning      p:1: m",
+    ]);
+  });
+
+  test("names all playbooks of a check, and has one for each line that is shown", async () => {
+    const events = [
+      { type: "run-start", playbooks: ["a.yml", "b.yml"], hosts: ["a"], check: true },
+      { type: "show", host: "a", text: "1\n\n2" },
+    ];
+    expect(await logged(events)).toEqual([
+      "03:04:05 run          a.yml, b.yml on 1 host (check: nothing is changed)",
+      ...["a: 1", "a:", "a: 2"].map((line) => " ".repeat(22) + line),
     ]);
   });
 

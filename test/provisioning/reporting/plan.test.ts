@@ -98,6 +98,13 @@ describe.each(["plain", "terminal"] as const)("%s", (kind) => {
     );
   });
 
+  test("counts each host that would change once", async () => {
+    const both = { a: "would-change", b: "would-change" } as const;
+    expect(await told({ one: both, two: both, three: both }, { kind })).toContain(
+      "\n3 tasks would change 2 hosts\n",
+    );
+  });
+
   test("says that nothing would change", async () => {
     expect(await told({ right: tasks.right }, { kind })).toContain("\nnothing would change\ndone");
   });

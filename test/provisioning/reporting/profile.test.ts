@@ -38,6 +38,10 @@ test("the slowest tasks come first, with their slowest host and sums over hosts"
   expect(rest).toEqual([expect.stringMatching(/^network: estimated/)]);
 });
 
+test("a task that ends more than once has all of its time", () => {
+  expect(linesOf([...task(2, 30), { type: "task-end", id: 2, elapsedMs: 12 }])[1]).toMatch(/^ +42 ms /);
+});
+
 test("ten tasks are shown", () => {
   const lines = linesOf(Array.from({ length: 12 }, (_, index) => task(index + 1, index + 1)).flat());
   expect(lines.filter((line) => /t\d+$/.test(line)).map((line) => line.split(" ").at(-1))).toEqual([

@@ -120,6 +120,21 @@ test("long output is cut to its end, a long message to its beginning", () => {
   expect(taskHostDetails(event({ message: lines }), style)).toEqual([]);
 });
 
+test("-vvv tells where the time went", () => {
+  const timing = { networkMs: 1, hostMs: 2, controllerMs: 3 };
+  expect(taskHostDetails(event({ timing }), { ...style, verbosity: 3 }).at(-1)).toBe(
+    "time: network 1 ms, host 2 ms, controller 3 ms",
+  );
+});
+
+test("a failure's own fix counts before a guess, and output keeps its indentation", () => {
+  expect(failed({ stderr: " permission denied", fix: "own" }).slice(2)).toEqual([
+    "stderr:",
+    "   permission denied",
+    "fix: own",
+  ]);
+});
+
 test("a diff has its colours", () => {
   const lines = diffLines({ path: "/f", before: "a\nb\n", after: "a\nc\n" }, { ...style, colours: named });
   expect(lines.map((line) => line.split(" ")[0])).toEqual(["bold", "bold", "cyan", "", "red", "green"]);

@@ -243,6 +243,12 @@ describe("a terminal", () => {
     expect(lines(80, [start(1, ["a"], "pause"), show("a")])).toEqual(["      a: hello"]);
   });
 
+  test("Hangul, kana and full-width forms count twice, joiners not at all, and half-width forms once", () => {
+    expect([..."\u1100한あ\uf900\ufe30Ａ￥\u200dｱé"].map(visibleWidth)).toEqual([
+      2, 2, 2, 2, 2, 2, 2, 0, 1, 1,
+    ]);
+  });
+
   test("wide characters count twice, colours and marks not at all", () => {
     expect(visibleWidth("a\u001b[31m漢字\u001b[39me\u0301")).toBe(6);
     expect(fitted("漢字漢字", 5)).toBe("漢字…");
@@ -315,6 +321,39 @@ describe("errors", () => {
     expect(formatError(new ProvisionError({ ...fields, cause: new Error("no") }))).not.toContain("cause");
   });
 
+  test("what the system refuses is no defect, and a throw that is no error is quoted", () => {
+    const full = Object.assign(new Error("ENOSPC: no space left on device, write"), {
+      code: "ENOSPC",
+      errno: -28,
+      syscall: "write",
+    });
+    expect(formatAnyError(full)).toMatch(/^error\[(?!defect)/);
+    expect(formatAnyError("odd")).toMatch(/^error\[defect\]\n.*\n\nodd$/);
+  });
+
+  test("no part of it has a secret or a control character, nor have those found with it", () => {
+    const said = "hush\u0007";
+    const fields = {
+      code: "bad-task",
+      action: "go",
+      state: said,
+      why: said,
+      fix: said,
+      cause: new Error(`deep ${said}`),
+      span: { file: said, line: 1, column: 1, sourceLine: said },
+    } as const;
+    const text = formatAnyError(new ProvisionError(fields, [new ProvisionError(fields)]), {
+      mask: maskSecrets(["hush"]),
+    });
+    expect([text.match(/\*{8}/g)?.length, text.includes("\u0007")]).toEqual([12, false]);
+  });
+
+  test("line number, caret and labels have their colours", () => {
+    const { grey, red, cyan } = palette(true);
+    for (const part of [`${grey("4")} |`, red("^^^^"), cyan("why:")])
+      expect(formatError(error, { colour: true })).toContain(part);
+  });
+
   test("a defect asks to be reported", () => {
     expect(formatAnyError(new TypeError("x is undefined"))).toContain("defect of provision");
   });
@@ -323,6 +362,12 @@ describe("errors", () => {
 describe("texts", () => {
   test("control characters go, lines stay", () => {
     expect(stripControls("a\u001b[2Jb\r\nc\u0007\td\u202ee\u001b]0;title\u0007f")).toBe("ab\nc\tdef");
+  });
+
+  test("so do private sequences, and controls at both ends of each range", () => {
+    expect(
+      stripControls("a\u001b[?25l\u001b[1;31m\u001b[2 q\u001b[3~\0\b\v\u001f\u007f\u009f\u202a\u2069b\u00a0"),
+    ).toBe("ab\u00a0");
   });
 
   test("the longest secret is masked first, also as JSON", () => {
@@ -335,6 +380,8 @@ describe("texts", () => {
     ["a\nb\nc\n", "a\nx\nc\n", ["--- f", "+++ f", "@@ -1,3 +1,3 @@", " a", "-b", "+x", " c"]],
     ["", "a\n", ["--- (absent or empty)", "+++ f", "@@ -0,0 +1,1 @@", "+a"]],
     ["a\n", "a", ["--- f", "+++ f", "@@ -1,1 +1,1 @@", " a", "\\ No newline at the end"]],
+    ["a\n", "", ["--- f", "+++ (absent or empty)", "@@ -1,1 +0,0 @@", "-a"]],
+    ["a\0", "b", ["--- f", "+++ f", "  (binary)"]],
     ["same\n", "same\n", []],
   ])("diff of %j and %j", (before, after, lines) => {
     expect(unifiedDiff("f", before, after)).toEqual(lines);

@@ -1,4 +1,5 @@
 import { chmodSync, chownSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { userInfo } from "node:os";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -114,6 +115,12 @@ test("each message, program, request and port that is tried counts as a round tr
   expect([session.key, session.roundTrips]).toEqual(["a", 4]);
 });
 
+test("a request reaches the network with the task's environment", async () => {
+  const http = vi.fn(async () => ({}) as HttpAnswer);
+  await played("ann", { http }).session.http({ url: "u" } as HttpRequest, { http_proxy: "p" });
+  expect(http.mock.calls).toEqual([[{ url: "u" }, { http_proxy: "p" }]]);
+});
+
 test("a long body is kept until a script has taken it or the session ends, and the user's own files stay", async () => {
   const folder = folderWith({});
   for (const name of ["taken", "left", "own"]) writeFileSync(join(folder, name), "");
@@ -220,6 +227,23 @@ describe("a file that is fetched", () => {
     expect(statSync(join(folder, "key")).mode).toBe(statSync(join(folder, "other")).mode);
   });
 
+  test("is read as the user that is asked for, into a folder that is made for it", async () => {
+    const [{ session, launches, hostAt }, key] = [played(), join(folderWith({}), "a/b/key")];
+    const done = session.download("/etc/key", key, { maxBytes: 6, become: sudo("www") });
+    const host = await hostAt(0);
+    host.goes("new");
+    host.ends(0);
+    await done;
+    expect([launches, readFileSync(key, "utf8")]).toEqual([[launchOf(sudo("www"))], "new"]);
+  });
+
+  test("stays executable where the old one was, but never takes its set-user-id bit", async () => {
+    const folder = folderWith({ key: "old" });
+    chmodSync(join(folder, "key"), 0o4751);
+    await fetched(folder, ["new"], 0);
+    expect(statSync(join(folder, "key")).mode & 0o7777).toBe(0o751);
+  });
+
   test("keeps owner and mode of the one that it replaces", async () => {
     const folder = folderWith({});
     const key = join(folder, "key");
@@ -257,6 +281,13 @@ test.each([
     failure: "docker exec does not lead to the socket /s",
     failedBy: "connection",
   });
+});
+
+test("all names of this machine are one session, of the user who runs it", async () => {
+  vi.mocked(spawnChannel).mockResolvedValue(new ScriptedHost());
+  const session = await openSession({ ...localPlan, user: "somebody-else" });
+  onTestFinished(() => session.close());
+  expect([session.key, (await session.shell(null)).user]).toEqual(["local", userInfo().username]);
 });
 
 test("a local shell begins in the plan's folder", async () => {

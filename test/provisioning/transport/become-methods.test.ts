@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { splitWords } from "../../../src/provisioning/python/split-words.ts";
 import {
   becomeFailed,
+  becomeMethodNamed,
   becomeWords,
   isAsked,
   launchOf,
@@ -17,6 +18,17 @@ describe("becoming another user", () => {
       command: "exec sudo -H -n -u root -- /bin/sh -s provision",
       word: "provision",
     });
+  });
+
+  test("a method is known by its short name and its full one", () => {
+    const names = ["su", "ansible.builtin.sudo", "sudosh", "doas"];
+    expect(names.map(becomeMethodNamed)).toEqual(["su", "sudo", undefined, undefined]);
+  });
+
+  test("flags take the place of -H, also where there are none", () => {
+    expect(
+      [[], ["-E", "-i"]].map((flags) => launchOf({ ...become, flags }).command.split(" -n ")[0]),
+    ).toEqual(["exec sudo", "exec sudo -E -i"]);
   });
 
   test("sudo may stand anywhere", () => {

@@ -1,6 +1,18 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { paced } from "../../../src/provisioning/transport/connect-gate.ts";
 import { DroppedError } from "../../../src/provisioning/transport/ssh-problems.ts";
+
+test("each address has eight turns of its own, and a refusal takes none away", async () => {
+  const slow = Promise.withResolvers<void>();
+  const work = vi.fn(() => slow.promise);
+  const first = paced("one", work);
+  await paced("one", () => Promise.reject(new Error("refused"))).catch(String);
+  const others = Array.from({ length: 20 }, (_, at) => paced(at < 10 ? "one" : "two", work));
+  await new Promise(setImmediate);
+  expect(work).toHaveBeenCalledTimes(16);
+  slow.resolve();
+  await Promise.all([first, ...others]);
+});
 
 test("a server that drops connects is asked by as many at once as it takes", async () => {
   const most = 3;

@@ -78,6 +78,16 @@ describe("a key that is not known", () => {
     });
   });
 
+  test("is asked about by its type, the name that it is listed by, and its fingerprint", async () => {
+    const confirmHostKey = vi.fn(async () => true);
+    const { settings, written } = knowing("", { confirmHostKey, port: 2 });
+    await acceptHostKey(settings, key);
+    expect(confirmHostKey).toHaveBeenCalledWith(
+      expect.stringContaining(`ssh-ed25519 key of "[web1]:2" is ${fingerprint(key)}.`),
+    );
+    expect(written()).toBe(line("[web1]:2"));
+  });
+
   test("is not remembered where the user says no", async () => {
     const { settings, file } = knowing(undefined, { confirmHostKey: async () => false });
     await expect(acceptHostKey(settings, key)).rejects.toMatchObject({ code: "host-key-unknown" });

@@ -14,6 +14,8 @@ test.each<[string, Record<string, string>, string | undefined]>([
   ["https://a/", { http_proxy: "p:1", ALL_PROXY: "r:3" }, "r 3"],
   ["http://a/", { http_proxy: "", HTTP_PROXY: "p:1" }, undefined],
   ["http://a/", { http_proxy: "http://[::1]" }, "::1 8080"],
+  ["http://a/", { HTTP_PROXY: "p:1", NO_PROXY: "b,a" }, undefined],
+  ["http://a/", { https_proxy: "q:2" }, undefined],
   ["http://a/", {}, undefined],
 ])("%s with %j goes by %s", (url, env, proxy) => expect(takenFor(url, env)).toBe(proxy));
 
@@ -35,11 +37,17 @@ test("a proxy hears a password only where there is one, and has to speak HTTP", 
   const of = (proxy: string) => proxyFor(new URL("http://a/"), { http_proxy: proxy })?.headers;
   expect(of("p")).toEqual({});
   expect(of("me:a%40b@p")).toEqual({ "Proxy-Authorization": `Basic ${btoa("me:a@b")}` });
+  expect(of("lan%5Cme@p")).toEqual({ "Proxy-Authorization": `Basic ${btoa("lan\\me:")}` });
+  expect(() => of("https://p")).toThrow("not http://HOST:PORT");
   expect(() => of("socks5://p")).toThrow("not http://HOST:PORT");
 });
 
 /** `null` hangs up. */
-function throughProxy(answers: readonly (string | null)[], signal = new AbortController().signal) {
+function throughProxy(
+  answers: readonly (string | null)[],
+  signal = new AbortController().signal,
+  name = "::1",
+) {
   const heard: string[] = [];
   const socket = new Duplex({
     read() {},
@@ -50,7 +58,7 @@ function throughProxy(answers: readonly (string | null)[], signal = new AbortCon
     },
   });
   const proxy = { host: "p", port: 1, headers: { "Proxy-Authorization": "Basic x" } };
-  return { socket, heard, opened: tunnel({ socket, proxy, name: "::1", port: 443, signal }) };
+  return { socket, heard, opened: tunnel({ socket, proxy, name, port: 443, signal }) };
 }
 
 test("what follows the proxy's answer belongs to the tunnel", async () => {
@@ -64,11 +72,18 @@ test("what follows the proxy's answer belongs to the tunnel", async () => {
 
 test.each([
   ["with HTTP/1.1 407 Who", ["HTTP/1.1 407 Who\r\nA: b\r\n\r\n"]],
+  ["with HTTP/1.1 302 Log in", ["HTTP/1.1 302 Log in\r\n\r\n"]],
   ["has no end", ["x".repeat(17_000)]],
   ["hung up", ["x".repeat(16 * 1024), null]],
   ["hung up", ["HTTP/1.1 200 OK\r\n", null]],
 ])("there is no tunnel: %s", async (words, answers) => {
   await expect(throughProxy(answers).opened).rejects.toThrow(words);
+});
+
+test("a whole IPv6 address stands in brackets too, and any success of HTTP/1.0 opens the tunnel", async () => {
+  const { heard, opened } = throughProxy(["HTTP/1.0 204 Fine\r\n\r\n"], undefined, "1:2:3:4:5:6:7:8");
+  await opened;
+  expect(heard[0]).toMatch(/^CONNECT \[1:2:3:4:5:6:7:8\]:443 /);
 });
 
 test("a connection to the proxy that breaks is told", async () => {

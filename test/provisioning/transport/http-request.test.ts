@@ -14,7 +14,7 @@ import { dropSpooled, readBody } from "../../../src/provisioning/transport/spool
 vi.mock("node:tls", async (real) => ({ ...(await real<object>()), connect: vi.fn() }));
 
 const ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi";
-const env = { http_proxy: "me:pw@proxy:3128", https_proxy: "proxy:3129" };
+const env = { http_proxy: "me:pw@proxy:3128", https_proxy: "me:pw@proxy:3129" };
 
 /** Each request's head gets the next of `answers`; `null` hangs up. TLS leaves the socket as it is. */
 function asked(
@@ -116,6 +116,29 @@ test.each([
   ],
 ])("there is no answer: %s", async (words, url, said) => {
   await expect(asked(url, {}, [said]).answer).rejects.toThrow(words);
+});
+
+test("a tunnel leads to the address's own port, and the server behind it never hears the proxy's password", async () => {
+  const { answer, heard } = asked("https://a:8443/b#c", { useProxy: true }, ["HTTP/1.1 200 OK\r\n\r\n", ok]);
+  await answer;
+  expect(heard).toEqual([
+    "CONNECT a:8443 HTTP/1.1",
+    "Host: a:8443",
+    `Proxy-Authorization: Basic ${btoa("me:pw")}`,
+    "GET /b HTTP/1.1",
+    "host: a:8443",
+    "connection: close",
+  ]);
+});
+
+test("the task's own headers count before ours, and a user needs no password", async () => {
+  const { answer, heard } = asked("http://token@a/", { headers: { host: "b", connection: "keep-alive" } });
+  await answer;
+  expect(heard.slice(1)).toEqual([
+    "host: b",
+    "connection: keep-alive",
+    `Authorization: Basic ${btoa("token:")}`,
+  ]);
 });
 
 test("a request that is given up ends with the reason for that", async () => {

@@ -69,6 +69,7 @@ describe("known_hosts", () => {
   });
 
   test("the fingerprint is ssh-keygen's", () => {
+    expect(fingerprint(Buffer.from("abc"))).toBe("SHA256:ungWv48Bz+pBQUDeXa4iI7ADYaOWF3qctBD/YfIAFa0");
     expect(fingerprint(key)).toMatch(/^SHA256:[A-Za-z0-9+/]{43}$/);
   });
 
@@ -85,6 +86,8 @@ describe("known_hosts", () => {
 
 test.each([
   ["known", line("WEB1", key).replaceAll(" ", " \t")],
+  ["unknown", line("web,web10,eb1", key)],
+  ["known", line("*1,db", key)],
   ["unknown", line("!web1,web*", key)],
   ["unknown", line("web1", other, "@revoked ")],
   ["known", `${line("web1", other, "@revoked ")}\n${line("web2", key, "@revoked ")}\n${line("web1", key)}`],

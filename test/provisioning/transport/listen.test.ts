@@ -19,6 +19,14 @@ describe("listening to what a peer says by itself", () => {
     expect(said).toBe("starting\nready 7");
   });
 
+  test("reads UTF-8, also where a letter is cut in two, and minds the case", async () => {
+    const bytes = Buffer.from("LÄUFT läuft");
+    const said = await hear("läuft", longMs, (peer) => {
+      for (const piece of [bytes.subarray(0, 9), bytes.subarray(9)]) peer.write(piece);
+    });
+    expect(said).toBe("LÄUFT läuft");
+  });
+
   test("ends when the peer has ended", async () => {
     expect(await hear("ready", longMs, (peer) => peer.end("bye"))).toBe("bye");
   });

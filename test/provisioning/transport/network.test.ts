@@ -89,6 +89,23 @@ describe("a redirect", () => {
     expect(Object.keys(next?.headers ?? {})).toEqual(names);
   });
 
+  test.each(["http://a/", "https://a:8443/"])(
+    "to %s, of the same name, takes no credentials along",
+    async (location) => {
+      const tls = { cert: Buffer.from("mine") };
+      const { next } = await followed(302, { headers: { Cookie: "c" }, tls }, location);
+      expect([next?.headers, next?.tls]).toEqual([{}, undefined]);
+    },
+  );
+
+  test("that drops the body keeps a header that only has content- within its name", async () => {
+    const { next } = await followed(303, {
+      method: "PUT",
+      headers: { "Content-MD5": "a", "X-Content-Id": "b" },
+    });
+    expect(next?.headers).toEqual({ "X-Content-Id": "b" });
+  });
+
   test("without end is given up", async () => {
     const { last, count } = await followed(302, {}, "/", true);
     expect(last).toMatchObject({ status: -1, failure: "more than 10 redirects" });

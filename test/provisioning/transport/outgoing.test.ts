@@ -121,6 +121,19 @@ describe("what leaves for a shell", () => {
     expect([written.map(String), told.unreadable.mock.calls]).toEqual([["n 0\n"], []]);
   });
 
+  test("of bytes at hand is each of them once", async () => {
+    const { channel, written, take } = slowChannel();
+    const out = new Outgoing(channel, "n", events());
+    out.allow("all");
+    out.allow("text");
+    out.push([{ id: 1, stream: { from: text(`${"x".repeat(size)}end`), sizeBytes: size + 3 } }]);
+    for (let i = 0; i < 3; i++) await take();
+    expect([written[0]?.length, written.slice(1).map(String)]).toEqual([
+      "n 1048576\n".length + size,
+      ["n 3\nend", "n 0\n"],
+    ]);
+  });
+
   test("is nothing once it is closed", async () => {
     const { channel, written, take } = slowChannel();
     const out = new Outgoing(channel, "n", events());

@@ -142,6 +142,17 @@ describe("a program of another user", () => {
     expect(host.written).toBe(written);
   });
 
+  test("gets password and script in UTF-8, and is heard so", async () => {
+    const { host, launch, program, prompt } = start({ ...asking, password: "sé€" }, { script: "cat ü" });
+    host.err(prompt);
+    host.out(`${launch.ready}\n`);
+    expect(Buffer.from(host.written, "latin1").toString()).toMatch(/^sé€\n.*; cat ü; /);
+    host.goes();
+    host.err("kein ü");
+    host.ends(1);
+    await expect(program.finished("read")).rejects.toThrow("Cannot read: kein ü");
+  });
+
   test("never gets the password a second time", async () => {
     const { host, program, prompt } = start(asking);
     host.err(prompt);

@@ -53,6 +53,12 @@ describe("what is written", () => {
   test.each<[string, Frame, string]>([
     ["a question", ask("a"), "{ _a 7 a '0'\n}\n"],
     ["a step with an empty input", step("a", { stdin: Buffer.of(), okCodes: [0, 2] }), "{ _s 7 a '0 2'\n}\n"],
+    ["a script in UTF-8", ask("é €"), "{ _a 7 'é €' '0'\n}\n"],
+    [
+      "one that may be skipped, with an input",
+      ask("é €", { stdin, onlyAfterSuccess: true }),
+      "if [ $_ok = 1 ]; then\n_i='in'\n_A 7 'é €' '0'\nelse _k 7; fi\n",
+    ],
     ["a question with an input", ask("a", { stdin }), "_i='in'\n{ _A 7 a '0'\n}\n"],
     ["a step with a stream", step("a", streaming(stdin)), "_z=7\n{ _S 7 a '0'\n}\n<7>"],
     [
@@ -73,6 +79,10 @@ describe("what is written", () => {
 
   test.each([
     [[], []],
+    [
+      ["42", "43"],
+      ["-KILL 42", "-KILL 43"],
+    ],
     [["42"], ["-KILL 42"]],
     [["-40 42"], ["-TERM -40 42", "-KILL -40 42"]],
   ])("first of all kills %j by %j: a group may clear up", (kill, signals) => {
@@ -344,6 +354,12 @@ describe("the password of become", () => {
       fix: expect.stringContaining("-K"),
     });
     expect(host.written).toBe("secret\n");
+  });
+
+  test("goes in UTF-8, to a prompt in any language", () => {
+    const { host } = connect({ ...su, password: "sé€" });
+    host.err("密码：");
+    expect(Buffer.from(host.written, "latin1").toString()).toBe("sé€\n");
   });
 
   test("never goes to what asks once the shell is there", () => {

@@ -80,6 +80,13 @@ describe("a program's first input", () => {
     expect(channel.outgoing.window).toBe(0);
   });
 
+  test("is one packet at most", () => {
+    const fake = new FakeClient();
+    new EarlyInput(clientOf(fake)).during(inputOf(5_000), () => fake.reserve(0));
+    fake.confirm(0, 7, 4_000, 1_024);
+    expect(fake.left).toEqual(["exec 7 sh", "data 7 1024"]);
+  });
+
   test("goes to its own channel, in whatever order they open", () => {
     const fake = new FakeClient();
     const early = new EarlyInput(clientOf(fake));
@@ -132,6 +139,20 @@ describe("a key", () => {
     signAtOnce(clientOf(fake));
     fake._protocol.authPK("me", key, algorithm);
     expect(fake.left).toEqual([left]);
+  });
+
+  test.each([
+    ["rsa-sha2-256", "sha256"],
+    ["rsa-sha2-512", "sha512"],
+    [undefined, undefined],
+  ])("signs for %s by %s", (algorithm, hash) => {
+    const sign = vi.fn(() => Buffer.of());
+    const protocol = {
+      authPK: (...words: unknown[]) => (words[3] as (...all: unknown[]) => void)("bytes", () => undefined),
+    };
+    signAtOnce(clientOf({ _protocol: protocol }));
+    protocol.authPK("me", { ...privateKey, sign }, algorithm);
+    expect(sign.mock.calls).toEqual([["bytes", hash]]);
   });
 
   test("that cannot sign says why, and gives nothing in a signature's place", () => {

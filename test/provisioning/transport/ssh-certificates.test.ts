@@ -89,6 +89,7 @@ describe("an agent", () => {
       const { socket, heard } = playAgent([answer.subarray(0, cut), answer.subarray(cut)]);
       const keys = await certificatesOfAgent(ssh2, "/agent");
       expect(keys.map((key) => key.getPublicSSH())).toEqual([rsa.certificate, ecdsa.certificate]);
+      expect(connect).toHaveBeenLastCalledWith("/agent");
       expect([heard, socket.destroyed]).toEqual([[strings(Buffer.of(11))], true]);
     },
   );

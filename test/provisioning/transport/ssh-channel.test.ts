@@ -56,6 +56,15 @@ test.each([
   expect(course).toEqual(["out a", "err b", "freed", told]);
 });
 
+test("what is written before the start keeps its order", async () => {
+  const { course, channel, start } = played();
+  for (const piece of ["a", "bc"]) await channel.write(Buffer.from(piece));
+  expect(channel.take(2)).toEqual(Buffer.from("ab"));
+  await channel.write(Buffer.from("d"));
+  start();
+  expect(course).toEqual(["write cd"]);
+});
+
 test("who comes after the end hears of it, and a stream that comes then is closed", async () => {
   const { course, channel, listen, start } = played();
   channel.lost("refused");

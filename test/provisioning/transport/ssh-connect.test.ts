@@ -146,6 +146,18 @@ test.each([
   expect(vi.mocked(sleep).mock.calls.map(([ms]) => ms)).toEqual(pauses);
 });
 
+test("the types of keys that a host is known by decide what is offered", async () => {
+  vi.mocked(knownKeyTypes).mockResolvedValue(["ssh-rsa"]);
+  await connected(ready);
+  expect(vi.mocked(algorithmsOf).mock.lastCall?.[1]).toEqual(["ssh-rsa"]);
+});
+
+test("a silent host is tried as often as is asked for", async () => {
+  const { end, dial } = connecting(silent, { connectAttempts: 2 });
+  await vi.advanceTimersByTimeAsync(120_000);
+  expect([await end, dial.mock.calls.length]).toEqual([expect.stringContaining("no answer within 60 s"), 2]);
+});
+
 test("a host that hangs up at a login is quoted, with the last that was tried", async () => {
   const server: Server = (client, { authHandler }) => {
     for (const _try of [1, 2]) (authHandler as (...words: unknown[]) => void)(null, false, () => undefined);
@@ -328,6 +340,14 @@ describe("forwarding", () => {
     await forward(answering(undefined, late).client, there, AbortSignal.abort()).catch(String);
     await forwardSocket(answering(undefined, early).client, "/s", signal);
     expect([late.destroyed, early.destroyed]).toEqual([true, false]);
+  });
+
+  test("back to an IPv6 address dials it without its brackets", async () => {
+    const client = Object.assign(new EventEmitter(), { forwardIn: answering().open });
+    await forwardBack(client as unknown as Client, "8080 [fd00::1]:81", { name: "web" });
+    vi.mocked(connect).mockReturnValue(new PassThrough() as never);
+    client.emit("tcp connection", { destPort: 8080 }, () => new PassThrough());
+    expect(vi.mocked(connect).mock.calls).toEqual([[81, "fd00::1"]]);
   });
 
   test("back leads the host's connections to that port here, and either end's failure ends both", async () => {

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import ssh2Module from "ssh2";
-import { afterAll, describe, expect, test, vi } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { loadSsh2 } from "../../../src/provisioning/transport/load-ssh2.ts";
 import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
 import { planLogin, withoutPassword } from "../../../src/provisioning/transport/ssh-auth.ts";
@@ -84,6 +84,28 @@ describe("a login", () => {
     expect(withoutPassword(await planLogin(loadSsh2(), await settingsOf({ identityFiles }))).leftOut).toEqual(
       [],
     );
+  });
+
+  test("names a key from the home folder, and says that its passphrase is wrong", async () => {
+    vi.stubEnv("HOME", folder);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const askSecret = vi.fn(async () => "wrong");
+    const identityFiles = [write("mistyped", readFileSync(locked, "utf8"))];
+    expect(await labels({ identityFiles, askSecret })).toEqual({
+      tried: [],
+      leftOut: ['the passphrase for key "~/mistyped" is wrong'],
+    });
+    expect(askSecret).toHaveBeenCalledWith('Passphrase for "~/mistyped"');
+  });
+
+  test("by password sends that", async () => {
+    const { attempts } = await planLogin(
+      loadSsh2(),
+      await settingsOf({ password: "secret", logins: ["password"] }),
+    );
+    expect(attempts.map(({ method }) => method)).toEqual([
+      { type: "password", username: "ann", password: "secret" },
+    ]);
   });
 
   test("answers every question with the password, and never a host whose key is not the known one", async () => {
@@ -177,6 +199,25 @@ describe("a jump host", () => {
     const way = (length: number) => `ProxyJump ${Array.from({ length }, (_, at) => `hop${at}`)}`;
     (await hold(way(8))).release();
     await expect(hold(way(9))).rejects.toThrow("more than 8 jump hosts");
+  });
+
+  test("may be a URL whose user has an @, and keeps options whose names only begin like the host's own", async () => {
+    const { made, hold } = jumping();
+    (await hold("ProxyJump ssh://bob@lan@gate:23/\nProxyCommand nc\nUserKnownHostsFile /k")).release();
+    const { user, host, port, proxyCommand, knownHostsFiles = [] } = made[0]?.settings ?? {};
+    expect([user, host, port, proxyCommand, knownHostsFiles[0]]).toEqual([
+      "bob@lan",
+      "gate",
+      23,
+      undefined,
+      "/k",
+    ]);
+  });
+
+  test("is not shared with those who log in to it as another user", async () => {
+    const { made, hold } = jumping();
+    for (const held of [await hold("ProxyJump a@gate"), await hold("ProxyJump b@gate")]) held.release();
+    expect(made.map(({ settings }) => settings.user)).toEqual(["a", "b"]);
   });
 
   test("is the last of several, with the others on the way to it", async () => {

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { EventEmitter } from "node:events";
-import { networkInterfaces } from "node:os";
+import { networkInterfaces, userInfo } from "node:os";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { parseConfigLines } from "../../../src/provisioning/transport/ssh-config-lines.ts";
 import { isForHost, isMatched } from "../../../src/provisioning/transport/ssh-match.ts";
@@ -43,11 +43,24 @@ test.each([
   ["sessiontype exec", true],
   ["localnetwork 127.0.0.0/8", true],
   ["localnetwork 203.0.113.0/24,2001:db8::/32", false],
+  ["localnetwork nonsense,203.0.113.0/24,127.9.0.0/8", true],
   ["localnetwork 127.0.0.1", true],
   ["canonical", false],
 ])("Match %s: %s", async (criteria, wanted) => {
   const request = { names, tag: "home", isFinal: false, wantFinal: () => undefined };
   expect(await isMatched(lineOf(`Match ${criteria}`), request)).toBe(wanted);
+});
+
+test("Match localuser is about who runs us, not who logs in", async () => {
+  const request = {
+    names: { ...names, user: "far-away" },
+    tag: undefined,
+    isFinal: false,
+    wantFinal: () => undefined,
+  };
+  expect(await isMatched(lineOf(`Match localuser ${userInfo().username} !localuser far-away`), request)).toBe(
+    true,
+  );
 });
 
 test("Match final asks for a second reading, and holds in it", async () => {

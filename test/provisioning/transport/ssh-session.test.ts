@@ -5,6 +5,7 @@ import { PassThrough } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
 import type { Client } from "ssh2";
 import { describe, expect, test, vi } from "vitest";
+import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
 import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
 import { openSshSession } from "../../../src/provisioning/transport/ssh.ts";
@@ -152,6 +153,12 @@ describe("a channel for which sshd has no room", () => {
     expect([await program.code(), own.end.mock.calls.length]).toEqual([0, 1]);
   });
 
+  test("has the same environment there", async () => {
+    const own = new PlayedClient();
+    await (await opened([new PlayedClient({ refusal: refusal(2) }), own], "SetEnv A=b")).run();
+    expect(own.ran).toMatchObject([{ command: "exec /bin/sh", env: { A: "b" } }]);
+  });
+
   test("loses that connection with the session", async () => {
     const own = new PlayedClient();
     await (await refused(own)).session.close();
@@ -187,6 +194,18 @@ test("a channel that fails otherwise is never opened again: its input may have l
     new PlayedClient(),
   ]);
   await expect((await run()).ready).rejects.toMatchObject(lostFor("Unable to exec"));
+});
+
+test("a socket of the host is reached by sshd", async () => {
+  const openssh_forwardOutStreamLocal = (path: string, done: (error: Error) => void) =>
+    done(new Error(`no ${path}`));
+  const { session } = await opened([Object.assign(new PlayedClient(), { openssh_forwardOutStreamLocal })]);
+  const { failure } = await session.http({
+    url: "http://a/",
+    unixSocket: "/s",
+    timeoutMs: 60_000,
+  } as HttpRequest);
+  expect(failure).toBe("the host's sshd does not lead to the socket /s: no /s");
 });
 
 test("a port is reached by sshd, and by the host's bash only where sshd forwards nothing", async () => {

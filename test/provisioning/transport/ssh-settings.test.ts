@@ -186,6 +186,12 @@ test.each<[string, Partial<SshSettings>]>([
   ["BindInterface lo", { localAddress: "127.0.0.1" }],
   ["RemoteForward 80 a:81\nRemoteForward 82 b:83\nPort 1", { remoteForwards: ["80 a:81", "82 b:83"] }],
   ["IdentityFile /a\nIdentityFile /b\nIdentityFile /a", { identityFiles: ["/a", "/b"] }],
+  ["User\tjörg\t# tabs\nIdentityFile /a\t/b", { user: "jörg", identityFiles: ["/a", "/b"] }],
+  [String.raw`User "it's"\'`, { user: "it's'" }],
+  [
+    "Port 1\nUser u\nHostName h\nProxyCommand nc 'a  b' %n %r@%h:%p",
+    { proxyCommand: "nc 'a  b' web1 u@h:1" },
+  ],
   ["# Ann's Port 1\nPort 2 # or 3", { port: 2 }],
   ["Host db\n Port 1\nHost web1\n Port 2", { port: 2 }],
   ["Match user nobody\n Port 1\nMatch all\n Port 2", { port: 2 }],
@@ -377,6 +383,31 @@ test("included files are read in the order of their names, and one that is missi
 
 test.each<[string, string[]]>([
   ["Tunnel No\nLocalCommand NONE\nRequiredRSASize 0\nIgnoreUnknown Mine\nMine 1", []],
+  [
+    "PubkeyAcceptedKeyTypes +ssh-rsa\nHostbasedKeyTypes a\nControlPath /c\nControlPersist 60\nLogLevel ERROR",
+    [],
+  ],
+  [
+    "AddKeysToAgent yes\nUseKeychain yes\nForwardX11 yes\nTCPKeepAlive yes\nRequestTTY no\nCheckHostIP no",
+    [],
+  ],
+  [
+    "BatchMode yes\nHashKnownHosts yes\nSendEnv A\nForwardAgent yes\nIdentitiesOnly yes\nServerAliveInterval 5",
+    [],
+  ],
+  [
+    "SmartcardDevice /p",
+    ["ssh's option pkcs11provider has no effect here: put the key into the agent: ssh-add -s"],
+  ],
+  [
+    "LocalForward 1 a:2",
+    ["ssh's option localforward has no effect here: keep a connection of your own: ssh -L"],
+  ],
+  [
+    "DynamicForward 1",
+    ["ssh's option dynamicforward has no effect here: keep a connection of your own: ssh -D"],
+  ],
+  ["IgnoreUnknown zq\nZqqq 1", ['"zqqq" is no option of ssh']],
   ["RequiredRSASize 2040", ["ssh's option requiredrsasize has no effect here: short keys are not refused"]],
   ["LocalCommand notify", ["ssh's option localcommand has no effect here: run it before"]],
   ["Compresion yes", ['"compresion" is no option of ssh: is compression meant?']],

@@ -1,4 +1,5 @@
-import { homedir, hostname } from "node:os";
+import { hash } from "node:crypto";
+import { homedir, hostname, userInfo } from "node:os";
 import { expect, test, vi } from "vitest";
 import { expandPath } from "../../../src/provisioning/transport/ssh-tokens.ts";
 import { wildcard } from "../../../src/provisioning/transport/ssh-wildcard.ts";
@@ -12,6 +13,8 @@ test.each([
   ["%k<%j>", {}, "10.0.0.1<>"],
   ["%k<%j>", { alias: "key", jump: "gate" }, "key<gate>"],
   ["%L of %l", {}, "desk of desk.example.com"],
+  ["%u", { user: "far-away" }, userInfo().username],
+  ["%C", { jump: "gate" }, hash("sha1", "desk.example.com10.0.0.12222anngate")],
   ["%%h %z", {}, "%h %z"],
   ["~/a/~ %d", {}, `${homedir()}/a/~ ${homedir()}`],
   ["~ann/%l/%i", {}, `~ann/${hostname()}/${process.getuid?.()}`],
@@ -24,6 +27,14 @@ test.each([
 test("%C tells apart connections that differ in host, port, user or jump", () => {
   const others = [{}, { host: "h" }, { port: 1 }, { user: "u" }, { jump: "j" }];
   expect(new Set(others.map((other) => expandPath("%C", { ...values, ...other }))).size).toBe(others.length);
+});
+
+test.each(["a+b", "a^b", "a$b", "a{2}", "(a)", "a\\b"])("the pattern %s stands for itself", (pattern) => {
+  expect(wildcard(pattern).test(pattern)).toBe(true);
+});
+
+test("a star may stand for nothing, and a bar is no choice", () => {
+  expect([wildcard("web*").test("web"), wildcard("a|b").test("a")]).toEqual([true, false]);
 });
 
 test("in a pattern every star and question mark is wild, and nothing else", () => {
