@@ -121,19 +121,29 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
     await run([], {
       folder: dir,
       files: {
-        "first.ini": "[old]\nweb1 colour=red\n",
+        "first.ini": "[old]\nweb1 colour=red size=1\n",
+        "last.ini": "[late:children]\nwebs\n",
         "more.toml": "[new.hosts]\nweb4 = {}\n",
         "then.yml":
-          "plugin: constructed\ngroups: {webs: \"'web' in inventory_hostname\"}\nkeyed_groups: [{key: colour, prefix: c}]\n",
-        "made.yml": "plugin: generator\nhosts: {name: '{{ a }}-{{ b }}'}\nlayers: {a: [x, y], b: [z]}\n",
+          "plugin: constructed\ngroups: {webs: \"'web' in inventory_hostname\"}\nkeyed_groups: [{key: colour, prefix: c}]\ncompose: {size: colour}\n",
+        "made.yml":
+          "plugin: generator\nhosts: {name: '{{ a }}-{{ b }}', parents: [{name: made, parents: [{name: top}], vars: {ansible_group_priority: '7', v: w}}]}\nlayers: {a: [x, y], b: [z]}\n",
       },
     });
-    const found = await loadInventory(["first.ini", "web[2:3],", "more.toml", "then.yml", "made.yml"], {
-      cwd: dir,
-    });
+    const found = await loadInventory(
+      ["first.ini", "web[2:3],", "more.toml", "then.yml", "made.yml", "last.ini"],
+      {
+        cwd: dir,
+      },
+    );
     expect([...found.hosts.keys()].sort()).toEqual(["web1", "web2", "web3", "web4", "x-z", "y-z"]);
     expect(found.groups.get("webs")?.hosts).toEqual(["web1", "web2", "web3", "web4"]);
     expect([...found.groups.keys()]).toEqual(expect.arrayContaining(["webs", "c_red"]));
+    expect(found.hosts.get("web1")?.vars.get("size")).toMatchObject({ node: { value: "red" } });
+    expect(found.hosts.get("x-z")?.vars.size).toBe(0);
+    expect(found.groups.get("made")).toMatchObject({ priority: 7, depth: 2 });
+    expect(found.groups.get("made")?.vars.get("v")).toMatchObject({ node: { value: "w" } });
+    expect(found.groups.get("all")?.children).not.toContain("webs");
     expect(found.hosts.get("web1")?.vars.get("colour")?.origin.span?.file).toBe(`${dir}/first.ini`);
   });
 

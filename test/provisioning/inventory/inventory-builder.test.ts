@@ -71,6 +71,19 @@ describe("groups", () => {
     ]);
   });
 
+  test("with valid names are found by the written ones, and keep letters of any language", () => {
+    const inventory = ini("[é-1]\nh\n[é-1:vars]\na=1\n[p.q:children]\né-1", [], new InventoryBuilder(true));
+    expect([hostOf(inventory, "h").groups, inventory.groups.get("p_q")?.children]).toEqual([
+      ["é_1"],
+      ["é_1"],
+    ]);
+  });
+
+  test("have their hosts level by level", () => {
+    const inventory = ini("[top]\nt\n[top:children]\na\nb\n[a:children]\ndeep\n[deep]\nd\n[a]\na1\n[b]\nb1");
+    expect(hostsByGroup(inventory)["top"]).toEqual(["t", "a1", "b1", "d"]);
+  });
+
   test("keep their names, unless valid ones are asked for", () => {
     const names = (builder: InventoryBuilder) => [...ini("[1web-a]\nh", [], builder).groups.keys()].at(-1);
     expect([names(new InventoryBuilder()), names(new InventoryBuilder(true))]).toEqual(["1web-a", "_web_a"]);
@@ -83,6 +96,8 @@ test.each([
     "a:22\na:23",
     'port 23 does not count: host "a" was named with port 22 in hosts:1 (write ansible_port=23)',
   ],
+  ["a\na:23", 'port 23 does not count: host "a" was named without one in hosts:1 (write ansible_port=23)'],
+  ["a\nb[1:0]", "this range ends before it begins, and names no host"],
   ["ab x=1#2", 'the line ends at this "#": put the word in quotes, or a blank before a comment'],
 ])("%j is read with a warning", (text, warning) => {
   const warnings: string[] = [];
@@ -108,6 +123,7 @@ test.each<[string, object]>([
     { state: "ansible_group_priority is no whole number", at: "3:27" },
   ],
   ["[a:children]\nb", { state: '[a:children] names group "b", which is declared nowhere' }],
+  ["[a]\n[a:vars]\nansible_group_priority=1.5", { fix: "write a number such as 10" }],
   ["ungrouped", { state: '"ungrouped" is a host and a group' }],
   ["all", { state: '"all" is a host and a group' }],
   ["[web children]", { fix: "write [web:children]" }],
@@ -267,10 +283,11 @@ describe("patterns", () => {
 describe("files of variables", () => {
   const files = {
     "inventory/hosts": "[web]\nh",
-    "inventory/group_vars/web.yml": "{near: web, map: {a: 1}}",
+    "inventory/group_vars/web.yml": "{near: web, map: {a: 1, b: 1}}",
     "inventory/group_vars/all.yml": "{near: all, far: all}",
     "inventory/host_vars/h.yml": "map: {b: 2}",
     "play/group_vars/all.yml": "{near: play, far: play}",
+    "other/host_vars/h.yml": "mine: 1",
     "play/group_vars/web.yml": "own: play",
   };
   async function layersOf(playbooks: string, plugins?: Plugins) {
@@ -294,6 +311,22 @@ describe("files of variables", () => {
       ["near", "map"],
       ["near", "map", "own"],
     ]);
+  });
+
+  test("a host alone has the playbook's only if they are asked for", async () => {
+    const { layers, host } = await layersOf("other");
+    expect([false, true].map((asked) => layers.ofHostAlone(host, asked).map(valuesOf))).toEqual([
+      [{}, { map: { b: 2 } }],
+      [{}, { map: { b: 2 } }, { mine: 1 }],
+    ]);
+  });
+
+  test("plugins are looked for beside the playbook, and may ask for the inventory", async () => {
+    const asked: unknown[] = [];
+    const variables: Plugins["variables"] = ({ near, inventory }) => void asked.push([near, inventory()]);
+    const { layers, host } = await layersOf("play", { variables } as Plugins);
+    layers.ofHostAlone(host, false);
+    expect(asked).toMatchObject([[[expect.stringMatching(/\/play$/)], { hosts: [{ name: "h" }] }]]);
   });
 
   test("each is read once, also where the playbook lies beside the inventory", async () => {

@@ -76,6 +76,23 @@ describe("an inventory", () => {
     });
   });
 
+  test("may be a folder without hosts, for its variables or beside another source", async () => {
+    const cwd = folderWith({ "empty/.keep": "", "vars/host_vars/a": "", "full/sub/.keep": "" });
+    await expect(loadInventory(["empty"], { cwd })).rejects.toMatchObject({
+      code: "bad-inventory",
+      fix: `put one at ${cwd}/empty/hosts`,
+    });
+    const said: string[] = [];
+    for (const sources of [["vars"], ["empty", "a,"], ["full"]])
+      await loadInventory(sources, { cwd, warn: (message) => said.push(message) });
+    expect(said).toEqual(
+      ["vars", "empty"].map((name) => `"${cwd}/${name}" holds no inventory: it names no host`),
+    );
+    await expect(loadInventory(["somehost"], { cwd })).rejects.toMatchObject({
+      fix: 'to mean a host of that name, write "somehost,"',
+    });
+  });
+
   test("knows where each host was named first, with variables or without", async () => {
     const folder = filesIn({ "a.ini": "[g]\nx\n[h]\nx k=1\n", "b.yml": "all:\n  hosts:\n    x:\n    y:" });
     const { hosts } = await loadInventory(["a.ini", "b.yml", "z,"], { cwd: folder });
@@ -432,6 +449,11 @@ describe("what is read", () => {
     ["h", "a:22 x={} # c\nb", ["a", "b"]],
     ["h.yml", "a\n[web]\nb", ["a", "b"]],
     ["h.yml", "all:\n  hosts: a\n  vars:\n    x: [web]", ["a"]],
+    ["h", "---\nall: {hosts: a}", ["a"]],
+    ["h", "; a:\nb", ["b"]],
+    ["h.yaml", "all: {hosts: a}", ["a"]],
+    ["h.json", '"all": {"hosts": "a"}', ["a"]],
+    ["h.yml", "[a.b-c:children]\nall-d\n[all-d:hosts]\ne", ["e"]],
     ["a,b", "c", ["c"]],
   ])("of the file %s with %j is %j", async (name, text, hosts) =>
     expect(await hostsOf({ [name]: text }, name)).toEqual(hosts),

@@ -4,7 +4,11 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { InventoryBuilder } from "../../../src/provisioning/inventory/inventory-builder.ts";
-import { isImplicitLocalhost, matchPattern } from "../../../src/provisioning/inventory/match-pattern.ts";
+import {
+  implicitLocalhost,
+  isImplicitLocalhost,
+  matchPattern,
+} from "../../../src/provisioning/inventory/match-pattern.ts";
 import { parseIni } from "../../../src/provisioning/inventory/parse-ini.ts";
 import fc from "../../support/property.ts";
 import { folderWith, refusalOf } from "../written-files.ts";
@@ -41,6 +45,10 @@ const chosen: readonly (readonly [string, string])[] = [
   ["empty[0]", ""],
   ["w?", "w1 w2 w3"],
   ["*.example.com", "w.example.com"],
+  ["~d1|w2|1", "w2 d1"],
+  ["web:&db:&all", "w1"],
+  ["web:!db:!staging", "w2"],
+  ["web[0:10]", "w1 w2 w3"],
   ["~w[12]$", "w1 w2"],
   ["fe80::1", "fe80::1"],
   ["localhost", "localhost"],
@@ -174,6 +182,22 @@ test.each<[string, object]>([
   ["web[a:]", { why: expect.stringContaining("ranges like") }],
 ])("%j is refused with its reason", (pattern, said) => {
   expect(refusalOf(() => matchPattern(pattern, inventory, { span }))).toMatchObject(said);
+});
+
+test.each([
+  ["@nowhere", "limit"],
+  ["nobody", 'limit by "nobody"'],
+])("who asks for %s says what could not be done", (pattern, action) => {
+  expect(refusalOf(() => matchPattern(pattern, inventory, { action: "limit" })).action).toBe(action);
+});
+
+test("the controller is in no group, and is reached locally", () => {
+  const { name, groups, vars } = implicitLocalhost("::1");
+  expect([name, groups, [...vars]]).toMatchObject([
+    "::1",
+    [],
+    [["ansible_connection", { node: { value: "local" }, origin: { layer: "implicit localhost" } }]],
+  ]);
 });
 
 test("who lets a subscript of no group pass is told the group that is near", () => {

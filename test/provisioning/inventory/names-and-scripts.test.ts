@@ -57,6 +57,23 @@ test("an address of IPv6 has eight groups, or a gap and at most seven", () => {
   expect(parseHostAddress("[::1]:22")).toEqual({ host: "::1", port: 22 });
 });
 
+test.each([
+  ["_a_b.1-c:22", "_a_b.1-c"],
+  ["web[A:C]:22", "web[A:C]"],
+  ["[::250.200.099.0]:22", "::250.200.099.0"],
+  ["[FE80::AbCd]:22", "FE80::AbCd"],
+  ["[web]:22", "web"],
+])("%s is the host %s with its port", (text, host) =>
+  expect(parseHostAddress(text)).toEqual({ host, port: 22 }),
+);
+
+test("all letters stand in ranges, in their order", () => {
+  const letters = [97, 65].flatMap((first) =>
+    Array.from({ length: 26 }, (_, at) => String.fromCharCode(first + at)),
+  );
+  expect(expandRange("[a:Z]")).toEqual({ names: letters });
+});
+
 test("a port is 1 to 65535, behind a range too", () => {
   expect(["h:1", "h[1:2]:65535"].map((text) => hostNames(text, span).port)).toEqual([1, 65_535]);
   for (const text of ["h:0", "h[1:2]:65536"]) expect(() => hostNames(text, span)).toThrow("there is no port");
@@ -66,6 +83,7 @@ test("what was meant is offered", () => {
   expect(
     ["[a child]", "[a var", "[a: host]", "[a", "[a b c]"].map(sectionFix).join(" ").replaceAll("write ", ""),
   ).toBe("[a:children] [a:vars] [a:hosts] [a] [name]");
+  expect(sectionFix("[ a.b-c children ]")).toBe("write [a.b-c:children]");
   expect(["a : b c", "a"].map(pairFix)).toEqual(["write a=b c", undefined]);
 });
 
@@ -175,6 +193,8 @@ test("an address may hold several ranges, each with a step, and a port is all di
 test.each<[string, object]>([
   ["web[01-10]", { why: expect.stringContaining("both ends included"), fix: 'write "web[01:10]"' }],
   ["web[1..3].x", { fix: 'write "web[1:3].x"' }],
+  ["web[1,3]", { fix: 'write "web[1:3]"' }],
+  ["web:a:b", { fix: 'write "web", or a number behind the colon' }],
   ["web[12]", { fix: undefined }],
   ["h:0", { why: "ports are 1 to 65535", fix: "22 is the usual one" }],
 ])("the host %s is refused with advice", (text, said) =>

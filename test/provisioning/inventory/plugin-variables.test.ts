@@ -8,6 +8,7 @@ import {
 } from "../../../src/provisioning/inventory/plugin-variables.ts";
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
+import { dataVariable } from "../../../src/provisioning/vars/variable.ts";
 import { refusalOf } from "../written-files.ts";
 
 test("a plugin that fails, or finds something else than variables, is told with its folder", () => {
@@ -45,6 +46,26 @@ test("a plugin is told where a host stands, and which of its variables are close
   expect(inventoryForPlugins(builder.build([]))).toHaveProperty("hosts", [
     { name: "h", vars: { inventory_file: "/i/h.yml", inventory_dir: "/i", ...vars } },
   ]);
+});
+
+test("a host that a task has added stands in no file, and its variables are no templates", () => {
+  const hosts = new Map([
+    ["h", { name: "h", groups: [], vars: new Map([["a", dataVariable("{{ x }}", "add_host")]]) }],
+  ]);
+  expect(inventoryForPlugins({ hosts, groups: new Map(), sources: [] })).toEqual({
+    hosts: [
+      { name: "h", vars: { inventory_file: null, inventory_dir: null, a: { __ansible_unsafe: "{{ x }}" } } },
+    ],
+    groups: [],
+  });
+});
+
+test("a time is one within mappings of any kind, also where a plugin has found it", () => {
+  const time = { __provision_kind: "time", of: "2026-01-02" };
+  const json = JSON.stringify({ a: { __provision_kind: "pairs", of: [[1, time]] } });
+  expect(pluginVariables({ json }, "", "/p").get("a")).toMatchObject({
+    node: { entries: [{ key: { value: 1 }, value: { value: "2026-01-02", time: true } }] },
+  });
 });
 
 test("a plugin is told the groups with their members and variables", () => {

@@ -1,6 +1,10 @@
+import { execFile } from "node:child_process";
 import { afterEach, expect, test, vi } from "vitest";
 import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
+import { because, whyNoAnsible } from "../../support/because.ts";
 import { folderWith, refusalAwaited } from "../written-files.ts";
+
+vi.mock(import("node:child_process"), { spy: true });
 
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -33,6 +37,46 @@ test("a time that a plugin finds stays one", async () => {
   );
   expect(groups.get("g")?.vars.get("t")).toMatchObject({ node: { value: "2026-01-02", time: true } });
 });
+
+test("a program has our environment, and prints UTF-8", async () => {
+  vi.stubEnv("OWN_GROUP", "é");
+  const cwd = folderWith({ i: `#!/bin/sh\necho '{"'$OWN_GROUP'": ["a"], "_meta": {"hostvars": {}}}'` });
+  const { hosts } = await loadInventory(["i"], { cwd });
+  expect(hosts.get("a")).toMatchObject({ groups: ["é"], file: `${cwd}/i` });
+});
+
+test.each([
+  ["i", "#!/bin/sh", "it did not run: no end after 900 s"],
+  ["h.toml", "", "no end after 900 s"],
+])("what reads %s has a quarter of an hour and 64 MB", async (name, text, state) => {
+  const killed = (...given: unknown[]) =>
+    (given[3] as (...ended: unknown[]) => void)({ killed: true }, "", "");
+  vi.mocked(execFile).mockImplementationOnce(killed as never);
+  expect(await refusalAwaited(loadInventory([name], { cwd: folderWith({ [name]: text }) }))).toMatchObject({
+    state,
+  });
+  expect(vi.mocked(execFile).mock.lastCall?.[2]).toMatchObject({ timeout: 900_000, maxBuffer: 64_000_000 });
+});
+
+test.skipIf(because(whyNoAnsible))(
+  "TOML lists children, is UTF-8, has dates, and its times of day are text",
+  async () => {
+    vi.stubEnv("PATH", "/usr/bin");
+    const cwd = folderWith({
+      "h.toml": 'version = 1\n[top]\nchildren = ["web"]\n[web.hosts.a]\nv = ["é", 2026-01-02, 03:04:05]',
+      "nan.toml": "[g.vars]\nx = nan",
+    });
+    const { groups, hosts } = await loadInventory(["h.toml"], { cwd });
+    expect(groups.get("top")?.children).toEqual(["web"]);
+    const span = { file: `${cwd}/h.toml`, line: 1, column: 1 };
+    expect(hosts.get("a")?.vars.get("v")).toHaveProperty("node.items", [
+      { kind: "scalar", value: "é", span },
+      { kind: "scalar", value: "2026-01-02", time: true, span },
+      { kind: "scalar", value: "03:04:05", span },
+    ]);
+    await expect(loadInventory(["nan.toml"], { cwd })).rejects.toMatchObject({ code: "bad-inventory" });
+  },
+);
 
 test("of TOML that Python cannot read, its last line is told", async () => {
   const cwd = folderWith({

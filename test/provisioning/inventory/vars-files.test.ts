@@ -27,6 +27,14 @@ test("an editor's backups and names from the root are no files of variables", ()
   expect(findVarsFiles(folder, "group_vars", "/web")).toEqual([]);
 });
 
+test("a folder with an ending is passed over, .yaml counts before .json, and capitals come first", () => {
+  const names = ["web/B.yaml", "web/a", "db.yaml", "db.json", "web/old.d/c"];
+  const folder = folderWith(Object.fromEntries(names.map((name) => [`group_vars/${name}`, ""])));
+  expect(["web", "db"].flatMap((name) => findVarsFiles(folder, "group_vars", name))).toEqual(
+    names.slice(0, 3).map((name) => join(folder, "group_vars", name)),
+  );
+});
+
 test("folders of variables are nested sixteen deep at most", () => {
   const found = (depth: number) =>
     findVarsFiles(folderWith({ [`group_vars/web/${"d/".repeat(depth)}a`]: "" }), "group_vars", "web");

@@ -198,6 +198,9 @@ describe("a role", () => {
     ["n.c.sub.r", [`${far}/sub/r`], "n.c.sub.r"],
     [`${far}/r`, [`${far}/r`], "n.c.r"],
     ['{src: "git+https://h/a/web.git,v1"}', ["roles/web"], "web"],
+    ['{src: "git@h:a/web.git"}', ["roles/web"], "web"],
+    ['{src: "https://h/web.tar.gz"}', ["roles/web"], "web"],
+    ["{src: some.body}", ["roles/some.body"], "some.body"],
     ['{src: "https://h/a.tar.gz,v1, own"}', ["roles/own"], "own"],
   ])("%s is the first of %j", (entry, dirs, name) => {
     const role = roleOf(entry, at(...dirs));
@@ -324,6 +327,7 @@ describe("beside an installed Ansible", () => {
     ["stat: {path: /a, newer: 1}", "their stat"],
     ["stat: {path: /a, newest: 1}, ignore_errors: true", "stat"],
     ["fetch: {src: a, dest: b, newer: 1}", "fetch"],
+    ["ansible.legacy.mine: ", "library mine"],
     ["qqqqqq: any text", "missing qqqqqq"],
     ["action: qqqqqq", "missing qqqqqq"],
     ["some.body.whn: ", "missing some.body.whn"],

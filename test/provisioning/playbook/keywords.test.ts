@@ -110,6 +110,51 @@ test.each([
   "tasks: [include_tasks: {file: a, _raw_params: a}]",
 ])("a play may say %s", (keywords) => expect(load(site(keywords)).warnings).toEqual([]));
 
+test("one prompt needs no list, and stands at its place", () => {
+  expect(
+    playOf("vars_prompt: {name: a, prompt: p, private: 'FALSE', confirm: 'True'}").varsPrompt,
+  ).toMatchObject([{ name: "a", private: false, confirm: true, span: { column: 29 } }]);
+});
+
+test("conditions, defaults of modules and environments are kept apart, each in its order", () => {
+  const task = first(
+    "ping: , changed_when: c, failed_when: f, until: u, environment: [a, b], module_defaults: [ping: {data: 1}, debug: {}]",
+  );
+  expect(task).toMatchObject({
+    changedWhen: [{ expression: "c" }],
+    failedWhen: [{ expression: "f" }],
+    until: [{ expression: "u" }],
+    environment: [{ value: "a" }, { value: "b" }],
+  });
+  expect(plain(task.moduleDefaults)).toEqual({ ping: { data: 1 }, debug: {} });
+});
+
+test("a module that a template names is chosen by its name and tags, and leaves its conditions to the task", () => {
+  const include = first<IncludeTasks>("action: '{{ items }}', name: n, tags: t, when: w, loop: [1]");
+  expect(include).toMatchObject({ name: { value: "n" }, tags: ["t"], when: [], loop: undefined });
+  expect(include.load("ping")).toMatchObject([{ when: [{ expression: "w" }] }]);
+});
+
+test("the file of specifications counts before meta/main.yml, by the last name of the tasks, and all its entries are checked", () => {
+  const files = {
+    ...specs("t: {short_description: file}"),
+    "roles/r/meta/main.yml": "argument_specs: {t: {short_description: meta}}",
+    "roles/r/tasks/sub/t.yaml": "",
+  };
+  const { tasks, baseDir } = playOf(
+    "tasks: [import_role: {name: r, tasks_from: sub/t.yaml}, import_role: {name: r, tasks_from: sub/t.yaml, rolespec_validate: false}]",
+    files,
+  );
+  const check = {
+    name: { value: "Validating arguments against arg spec 't' - file" },
+    module: "validate_argument_spec",
+    role: { name: "r" },
+    baseDir: join(baseDir, "roles/r"),
+  };
+  expect(tasks).toMatchObject([{ block: [check] }, { block: [] }]);
+  expect(() => playOf("roles: [r]", specs("other: {options: {a: {type: zzzzzz}}}"))).toThrow("zzzzzz");
+});
+
 test("a prompt's switches may be words, in any case", () => {
   expect(playOf("vars_prompt: [{name: a, private: 'No', confirm: 'Yes'}]").varsPrompt).toMatchObject([
     { private: false, confirm: true },
@@ -529,6 +574,40 @@ describe("a role", () => {
     const once = blocks.map((each) => each.invocation?.once);
     expect(once.map((each) => once.indexOf(each))).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 0]);
     expect(new Set(blocks.map((each) => each.use)).size).toBe(9);
+  });
+
+  test("is another use for other parameters, and another role is another", () => {
+    const once = playOf("roles: [{role: r, a: 1}, {role: r, a: 2}, {role: s, a: 1}, {role: r, a: 1}]", {
+      ...role,
+      "roles/s/x": "",
+    }).roles.map((each) => each.once);
+    expect(once.map((each) => once.indexOf(each))).toEqual([0, 1, 2, 0]);
+  });
+
+  test("is looked for in the nearest collection first, and on the roles path before its neighbours", () => {
+    const of = (name: string) => `collections/ansible_collections/n/${name}`;
+    const files = {
+      [`${of("a")}/roles/web/x`]: "",
+      [`${of("b")}/roles/web/x`]: "",
+      [`${of("a")}/roles/top/meta/main.yml`]: "{collections: n.b, dependencies: [web]}",
+      [`${of("a")}/roles/top/tasks/main.yml`]: "[import_tasks: '{{ role_name }}.yml']",
+      [`${of("a")}/roles/top/tasks/top.yml`]: "",
+      "x/r/meta/main.yml": "dependencies: [d]",
+      "x/d/x": "",
+      "path/d/x": "",
+    };
+    const { roles, tasks, baseDir } = load(
+      site(
+        "collections: n.a, roles: [top, x/r], tasks: [{import_role: {name: web}, collections: n.b}]",
+        files,
+      ),
+      (dir) => ({ rolesPath: [join(dir, "path")] }),
+    ).play;
+    expect([roles[0]?.role.name, tasks[0]?.role?.name, roles[2]?.role.dir]).toEqual([
+      "n.a.web",
+      "n.b.web",
+      join(baseDir, "path/d"),
+    ]);
   });
 
   test("that is depended on knows the roles around it, its parameters and its variables", () => {

@@ -27,7 +27,11 @@ test.each<[string | undefined, Files, object]>([
     { "b.yml": "[hosts: all]" },
     { fix: 'write "tags" instead of "tag"' },
   ],
-  ["$ANSIBLE_VAULT;1.1;AES256\n00", {}, { state: "it is encrypted" }],
+  [
+    "$ANSIBLE_VAULT;1.1;AES256\n00",
+    {},
+    { state: "it is encrypted", at: "1:1", fix: "--vault-password-file FILE" },
+  ],
 ])("the playbook %j beside %j is refused", (text, files, said) => {
   expect(refusalFrom(() => load(text === undefined ? files : { ...files, "site.yml": text }))).toMatchObject(
     said,
@@ -44,6 +48,22 @@ test.each<[string, object]>([
   ["name: [a]", { why: '"name" takes a text' }],
   ["rescue: []", { state: 'there is no keyword "rescue"', why: undefined }],
   ["vars_prompt: [{name: a, promt: b}]", { fix: 'write "prompt" instead of "promt"' }],
+  [
+    "vars_prompt: [{name: a, encrypt: sha512_cript}]",
+    { fix: 'write "sha512_crypt" instead of "sha512_cript"' },
+  ],
+  [
+    "handlers: [ping: , include_role: {name: r}, include_role: {name: r}]",
+    { also: ["it stands among handlers"] },
+  ],
+  ["module_defaults: {pingg: {}}", { at: "1:34", fix: 'write "ping" instead of "pingg"' }],
+  ["module_defaults: {my_group/aws: {}}", { state: 'there is no module "my_group/aws"' }],
+  [
+    "tasks: [{ping: , loop: [], with_items: []}]",
+    { state: 'it loops twice, by "loop" and by "with_items"', at: "1:43" },
+  ],
+  ["tasks: [{ping: , not_with_items: []}]", { state: 'there is no keyword "not_with_items"' }],
+  ["tasks: [{ping: , loop: [], loop_control: {lable: a}}]", { fix: 'write "label" instead of "lable"' }],
   ["handlers: [include_role: {name: r}]", { state: "it stands among handlers" }],
   ["tasks: [{action: [ping]}]", { why: '"action" takes a text' }],
   ["tasks: [{ping: , when: x, args: 1}]", { why: '"args" takes a mapping' }],
@@ -176,6 +196,7 @@ test("a play keeps its order and its environment, a loop the short name of its l
 });
 
 test("only a task of meta has an action of meta", () => {
+  expect(metaOf(first('meta: "noop\\n"'))).toBe("noop");
   expect([metaOf(first("meta: noop")), metaOf(first("shell: noop"))]).toEqual(["noop", undefined]);
 });
 
@@ -186,6 +207,9 @@ test("a task in a block that forgives may fail", () => {
 test("modules of facts besides setup become tasks, and one that is unknown is refused", () => {
   const { factTasks } = playOf("name: x");
   expect(actionsOf(factTasks?.(["smart", "ansible.legacy.setup", "ping"]) ?? [])).toEqual(["ping"]);
+  expect(factTasks?.(["ansible.builtin.setup", "ansible.legacy.ping"])).toMatchObject([
+    { name: { value: "Gathering facts: ping" }, action: "ping", tags: ["always"], span: { column: 3 } },
+  ]);
   expect(() => factTasks?.(["pingg"])).toThrow('there is no module "pingg"');
 });
 

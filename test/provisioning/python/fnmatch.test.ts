@@ -13,6 +13,8 @@ test.each([
   ["[^a]", "^ a", "b"],
   ["[a", "[a", "a"],
   ["a.b|c+(d)", "a.b|c+(d)", "axb|c+(d) a.b"],
+  ["^a$\\d{2}]", "^a$\\d{2}]", "a ^a$11]"],
+  ["a*[bc][de]", "abd axce", "ab xabd"],
   ["[z-a]", "", "z a -"],
 ])("%s takes %j, and not %j", (pattern, taken, left) => {
   const made = fnmatch(pattern);

@@ -60,6 +60,18 @@ test("pipx: a link leads to an environment, whose programs may begin with sh", (
   expect(installedAnsible({ PATH: `${dir}/bin` })).toEqual({ ansible, python: `${dir}/venv/bin/python3` });
 });
 
+test("the first folder of the PATH that has it counts, with its newest Python and Debian's name for packages", () => {
+  for (const root of ["one", "two"]) {
+    install(root);
+    write(`${root}/bin/ansible-playbook`);
+  }
+  write("one/lib/python3.14/site-packages/ansible/other.py");
+  write("one/lib/python3.13/dist-packages/ansible/module_utils/basic.py");
+  expect(installedAnsible({ PATH: `${dir}/none:${dir}/one/bin:${dir}/two/bin` }).ansible).toBe(
+    `${dir}/one/lib/python3.13/dist-packages/ansible`,
+  );
+});
+
 test("pyenv: the newest version that has it", () => {
   install("versions/3.9.1");
   const ansible = install("versions/3.12.0");

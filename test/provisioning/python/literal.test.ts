@@ -78,6 +78,8 @@ test.each([
 
 test("str() leaves text alone, and plain data has a repr() too", () => {
   expect(["'a'", "1.0", "None"].map((text) => pythonStr(nodeOf(text)))).toEqual(["a", "1.0", "None"]);
+  expect(reprData({ "it's": 1.5, b: {} })).toBe(`{"it's": 1.5, 'b': {}}`);
+  expect(pythonJson({ kind: "scalar", value: Number.NaN, span: nodeOf("").span })).toBe("NaN");
   expect(reprData({ a: [null, true, false, 1, "b"] })).toBe("{'a': [None, True, False, 1, 'b']}");
   expect([Number.NaN, 1 / 0, -1 / 0].map(reprFloat)).toEqual(["nan", "inf", "-inf"]);
 });
@@ -89,6 +91,7 @@ test.each([
     '{\n    "1": [\n        0.5,\n        null\n    ],\n    "10": 1.0,\n    "9": 1\n}',
   ],
   [String.raw`{'\U00010000': 1, '\uffff': 2}`, '{\n    "\uffff": 2,\n    "\u{10000}": 1\n}'],
+  ["{10: 1, 9: 2, 'a\"': 3}", '{\n    "10": 1,\n    "9": 2,\n    "a\\"": 3\n}'],
   ["[1e999, -1e999]", "[\n    Infinity,\n    -Infinity\n]"],
 ])("json.dumps() sorts and indents %s", (text, json) => expect(pythonJson(nodeOf(text))).toBe(json));
 
@@ -140,6 +143,14 @@ test("a time is written as the clock of this place shows it", () => {
 });
 
 test.each([
+  [String.raw`"a\"b"`, `'a"b'`],
+  [String.raw`R'\n' U'a'`, String.raw`'\\na'`],
+  ['"""a"b"""', `'a"b'`],
+  [String.raw`'\7\1011\xa0\u2029'`, String.raw`'\x07A1\xa0\u2029'`],
+  [String.raw`'\N{DASH}'`, String.raw`"'\\N{DASH}'"`],
+  ["[0X1f, 0O17, 0B11, 1_0_0, -0, 1E2]", "[31, 15, 3, 100, 0, 100.0]"],
+  ["{1: 1, '1': 2, 1: 3}", "{1: 3, '1': 2}"],
+  ["1, 'a'", "(1, 'a')"],
   ["00.5", "0.5"],
   ["01e1", "10.0"],
   ["-010", "'-010'"],

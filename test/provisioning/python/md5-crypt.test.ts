@@ -1,13 +1,42 @@
 /** The hashes are those of `openssl passwd -1`. */
 
-import { expect, test } from "vitest";
+import { hashSync } from "bcryptjs";
+import { expect, test, vi } from "vitest";
 import { md5Crypt } from "../../../src/provisioning/python/md5-crypt.ts";
-import { schemeOf } from "../../../src/provisioning/python/password-schemes.ts";
+import { schemeNames, schemeOf } from "../../../src/provisioning/python/password-schemes.ts";
+import { shaCrypt } from "../../../src/provisioning/python/sha-crypt.ts";
+
+vi.mock(import("../../../src/provisioning/python/sha-crypt.ts"), { spy: true });
+vi.mock(import("bcryptjs"), { spy: true });
 
 test.each([
+  ["pässword", "ab", "$1$ab$zSxXTAOa3MsUL6fbBrrN71"],
   ["secret", "saltsalt", "$1$saltsalt$9xy1btjgzLYfb7hivXtC//"],
   ["aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", "a./", "$1$a./$.VVTrmb4mAC1zYpCW6iSf/"],
 ])("%j with the salt %j", (password, salt, hash) => expect(md5Crypt(password, salt)).toBe(hash));
+
+test("there are four schemes, whose usual salts are their longest", () => {
+  expect(schemeNames).toEqual(["sha512_crypt", "sha256_crypt", "md5_crypt", "bcrypt"]);
+  expect([...schemeNames, "sha1"].map((name) => schemeOf(name)?.saltLength)).toEqual([
+    16,
+    16,
+    8,
+    22,
+    undefined,
+  ]);
+  const salts = ["aZ09./aa", "aZ09./aaa", "a$", "$a", "a_"];
+  expect(salts.filter((salt) => schemeOf("md5")?.salt.test(salt))).toEqual(["aZ09./aa"]);
+});
+
+test("the usual numbers of rounds are passlib's", () => {
+  // To work them out takes seconds.
+  const told = ({ algorithm, rounds }: Parameters<typeof shaCrypt>[0]) => `${algorithm} ${rounds}`;
+  vi.mocked(shaCrypt).mockImplementationOnce(told).mockImplementationOnce(told);
+  vi.mocked(hashSync).mockImplementationOnce((_password, setting) => String(setting));
+  expect(
+    ["sha512", "sha256", "bcrypt"].map((name) => schemeOf(name)?.hash({ password: "p", salt: "s" })),
+  ).toEqual(["sha512 656000", "sha256 535000", "$2b$12$s"]);
+});
 
 test.each([
   ["md5", "1 to 8", 1],

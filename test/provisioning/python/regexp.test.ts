@@ -12,6 +12,18 @@ const substitutions: readonly (readonly [string, string, string, string, string]
   ["(ab)*+ab", "", "x", "abab", "abab"],
   ["(<)?a(?(1)>|;)", "", "x", "<a> a; a> <a;", "x x a> <x"],
   ["(?P<q>')?a(?(q)')", "", "x", "'a' a", "x x"],
+  ["a.b", "is", "x", "A\nB", "x"],
+  ["a+?", "", "x", "aa", "xx"],
+  ["a{1,2}", "", "x", "aaa", "xx"],
+  ["(?<=a)b|(?<!a)c|d(?=e)|f(?!e)", "", "x", "ab b ac c de d fe f", "ax b ac x xe d fe x"],
+  ["\\Ba\\B", "", "x", "a bab ab", "a bxb ab"],
+  ["\\D\\S", "", "x", "1a ab", "1axb"],
+  ["(?a)\\d|\\s", "", "x", "٣9\u00a0\r", "٣x\u00a0x"],
+  ["(?a:\\ba)", "", "x", "éa _a", "éx _a"],
+  ["(?x:a b) c", "", "x", "ab c", "x"],
+  ["(?m)^a$", "", "x", "b\na\nb", "b\nx\nb"],
+  ["(?i)(?s)a.", "", "x", "A\n", "x"],
+  ["\\0\\n\\xE9", "", "\\0\\a\\b\\f\\n\\r\\v", "\0\né", "\0\x07\b\f\n\r\v"],
   ["o$", "", "0", "two\n", "tw0\n"],
   [".+", "", "x", "a\rb\u2028c\nd", "x\nx"],
   ["(?s)a.b", "", "x", "a\nb", "x"],
@@ -97,6 +109,10 @@ describe("as Python's re", () => {
     ["[\\.]", "\b.", "."],
   ])("%s finds in %j %j", (pattern, text, found) => expect(matchOf(pattern, text)?.[0]).toBe(found));
 
+  test("atomic groups have no numbers, however many there are", () => {
+    expect([...(matchOf("(?>x)(a)(?>y)(b)z++", "xaybz") ?? [])]).toEqual(["xaybz", "a", "b"]);
+  });
+
   test("an atomic group has no name among the groups", () => {
     expect({ ...matchOf("(?>a)(?P<b>b)", "ab")?.groups }).toEqual({ b: "b" });
     expect(matchOf("(?>a)", "a")?.groups).toBeUndefined();
@@ -128,6 +144,9 @@ test.each([
   ["xa*+b", "xaab", "xaab"],
   ["(?P<one>a)(?P=one)", "aa", "aa"],
   ["(?P<g1>a)?(?(g1)b|c)", "ab", "ab"],
+  ["(?<=y)(?<!z)(?:w)(?>x)(a)\\1", "ywxaa", "wxaa"],
+  ["(?P<n>a)(?>x)(b)(?>y)(c)\\3\\2\\1", "axbyccba", "axbyccba"],
+  ["(a)\\1\\x30", "aa0", "aa0"],
   ["(?>x)(a)(b)\\1\\2", "xabab", "xabab"],
   [`(?>x)${"(a)".repeat(9)}(b)\\10`, "xaaaaaaaaabb", "xaaaaaaaaabb"],
   ["\\U0001F600\\a\\f\\r\\t\\v", "😀\x07\f\r\t\v", "😀\x07\f\r\t\v"],

@@ -37,6 +37,14 @@ test.each([
   expect(shaCrypt({ algorithm, password, salt, rounds })).toBe(hash);
 });
 
+test("a hash that is kept is given for the same password, salt and rounds only", () => {
+  const hashes = [{}, { password: "q" }, { salt: "t" }, { rounds: 1001 }, {}].map((other) =>
+    shaCrypt({ algorithm: "sha256", password: "p", salt: "s", rounds: 1000, ...other }),
+  );
+  expect(hashes.map((each) => hashes.indexOf(each))).toEqual([0, 1, 2, 3, 0]);
+});
+
 test("a salt is of the letters that crypt takes", () => {
+  expect(new Set(randomSalt(4000)).size).toBe(64);
   expect(randomSalt(16)).toMatch(/^[./0-9A-Za-z]{16}$/);
 });

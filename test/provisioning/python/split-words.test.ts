@@ -7,6 +7,18 @@ test.each([
   ["a\tb\rc\nd  e\\", ["a", "b", "c", "d", "e\\"]],
 ])("the words of %j are %j", (text, words) => expect(splitWords(text)).toEqual({ words }));
 
+test("a quote that stays open is named, and the other one stands for itself within it", () => {
+  expect([`a "b'`, `'b"`].map(splitWords)).toMatchObject([
+    { refused: 'a " is never closed', fix: expect.any(String) },
+    { refused: "a ' is never closed" },
+  ]);
+  expect(splitWords(`a"b 'c"d`)).toEqual({ words: ["ab 'cd"] });
+});
+
+test("empty lines are lines, and no text has none", () => {
+  expect(["\n\na\n", ""].map((text) => splitLines(text))).toEqual([["", "", "a"], []]);
+});
+
 test("a line ends at all that Python takes for an end", () => {
   const lines = ["\r\n", ..."\r\n\v\f\x1c\x1d\x1e\x85\u2028\u2029", ""].map((end) => `a\x1f${end}`);
   expect(splitLines(lines.join(""), true)).toEqual(lines);

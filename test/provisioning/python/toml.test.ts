@@ -29,6 +29,10 @@ test("each kind of value is written as TOML has it", () => {
   expect(pythonToml(new Map([["a", ["x", 1]]]))).toBe('a = [ "x", 1,]\n');
 });
 
+test("an empty table has its header, one of tables alone has none, and only odd keys are quoted", () => {
+  expect(tomlOf("{'a.b': {'c': {'A-z_9': 1e16}}, 'd': {}}")).toBe('[d]\n\n["a.b".c]\nA-z_9 = 1e+16\n');
+});
+
 test("one empty line stands between tables", () => {
   expect(tomlOf("{'a': [{'x': 1}], 'b': {'y': 2}}")).toBe("[[a]]\nx = 1\n\n[b]\ny = 2\n");
 });

@@ -17,6 +17,32 @@ test.each<[string, PrintValue, string]>([
     new Map([["k", [shared, shared]]]),
     "k:\n- &id001\n  - a\n  - b\n- *id001\n",
   ],
+  [
+    "anchors are numbered by sorted keys, and keep their numbers",
+    new Map<string, PrintValue>([
+      ["b", [vault, vault]],
+      ["a", [shared, shared, shared]],
+    ]),
+    "a:\n- &id001\n  - a\n  - b\n- *id001\n- *id001\nb:\n- &id002 !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3132\n- *id002\n",
+  ],
+  [
+    "floats are YAML's",
+    [1e-7, 1.5e-7, 1 / 0, -1 / 0, Number.NaN],
+    "- 1.0e-07\n- 1.5e-07\n- .inf\n- -.inf\n- .nan\n",
+  ],
+  [
+    "a line is eighty columns wide",
+    [`${"x".repeat(78)} a`, `${"x".repeat(79)} a`],
+    `- ${"x".repeat(78)} a\n- ${"x".repeat(79)}\n  a\n`,
+  ],
+  [
+    "a key of more than 128 characters stands behind a question mark",
+    new Map([
+      ["x".repeat(128), 1],
+      ["y".repeat(129), 2],
+    ]),
+    `${"x".repeat(128)}: 1\n? ${"y".repeat(129)}\n: 2\n`,
+  ],
   ["a vault keeps its lines", [vault], "- !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3132\n"],
   ["a line ends at a blank", [`${long} ${long} ${long}`], `- ${long} ${long}\n  ${long}\n`],
   ["but not at the last one", [`${long} ${long} `], `- '${long} ${long} '\n`],
@@ -37,6 +63,8 @@ test.each<[string, string, string, readonly string[]]>([
     ["", "~", "yes", "017", "1:30", ".5", ".inf", "2020-01-01", "="],
   ],
   ["has marks of YAML", "single", "single", ["a:", "a: b", "a #b", "- a", "-", "? a", "---a", "...", "@a"]],
+  ["begins with a mark", "single", "single", [..."#,[]{}&*!|>'\"%`"].map((mark) => `${mark}a`)],
+  ["has an opening bracket", "plain", "single", ["a[", "a{"]],
   ["has blanks or breaks", "single", "single", [" a", "a ", "a\n", "a b\nc"]],
   [
     "needs escapes",
@@ -55,6 +83,7 @@ test.each([
   ['a "\\\n\t', 'a \\"\\\\\\n\\t', 'a \\"\\\\\\n\\t'],
   ["\x7f\x85\xa0\xe9", "\\x7F\\N\xa0\xe9", "\\x7F\\N\\_\\xE9"],
   ["\u0100\u2028\ufeff\ufffd\uffff", "\u0100\\L\\uFEFF\ufffd\\uFFFF", "\\u0100\\L\\uFEFF\\uFFFD\\uFFFF"],
+  ["\0\x01\x07\b\v\f\r\x1b\u2029", "\\0\\x01\\a\\b\\v\\f\\r\\e\\P", "\\0\\x01\\a\\b\\v\\f\\r\\e\\P"],
   ["\u{10000}", "\\U00010000", "\\U00010000"],
 ])("%j between double quotes, with Unicode and without", (text, unicode, ascii) => {
   const write = (allowed: boolean): string =>
@@ -141,6 +170,13 @@ describe("twelve columns wide, as libyaml writes it", () => {
       "- - - a\n  - b\n- c:\n  - d:\n    - e\n",
     ],
     ["a last blank in double quotes is no break", ["\tmmmmmmmmmmmmmm "], "block", '- "\\tmmmmmmmmmmmmmm "\n'],
+    [
+      "a quoted key is not folded",
+      { "\tone two three four": 1, "@one two three four": 2 },
+      "block",
+      `"\\tone two three four": 1\n'@one two three four': 2\n`,
+    ],
+    ["only leaves stand on one line", { a: [1], b: [{ c: 2 }] }, "leaves", "a: [1]\nb:\n- {c: 2}\n"],
     ["an empty text is two quotes", { "": "" }, "block", "'': ''\n"],
   ])("%s", (_what, value, style, written) => {
     expect(writeYaml(value, { nodeOf }, optionsOf(style))).toBe(written);

@@ -4,9 +4,9 @@ import { asFloat, parseData } from "../../../src/base/json.ts";
 import { InventoryBuilder } from "../../../src/provisioning/inventory/inventory-builder.ts";
 import { parseYamlInventory } from "../../../src/provisioning/inventory/parse-yaml-inventory.ts";
 import { fromJson } from "../../../src/provisioning/source/from-json.ts";
-import { withoutBuiltin } from "../../../src/provisioning/source/full-names.ts";
+import { lastName, withoutBuiltin } from "../../../src/provisioning/source/full-names.ts";
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
-import { readableText } from "../../../src/provisioning/source/readable-text.ts";
+import { isVaultText, readableText } from "../../../src/provisioning/source/readable-text.ts";
 import { refuseHugeText, SourceText } from "../../../src/provisioning/source/source-text.ts";
 import { entryOf, keyOf, toPlain } from "../../../src/provisioning/source/to-plain.ts";
 import { mutatedYaml } from "../../support/mutated-yaml.ts";
@@ -138,6 +138,7 @@ describe("YAML", () => {
   });
 
   test("never multiplies aliases without end", () => {
+    expect(refusal(bomb).why).toContain("at most 2000000 values");
     expect(refusal(bomb).message).toContain("its aliases multiply");
     const merges = Array.from(
       { length: 40 },
@@ -258,6 +259,37 @@ test("JSON keeps its floats, and text that Ansible has tagged", () => {
   expect(toPlain(fromJson(maps, span))).toEqual(maps);
 });
 
+test("a vault begins with its whole mark", () => {
+  expect(
+    ["$ANSIBLE_VAULT;1.1", "a: $ANSIBLE_VAULT;1.1", "$ANSIBLE_VAULT_X", " $ANSIBLE_VAULT;"].map(isVaultText),
+  ).toEqual([true, false, false, false]);
+});
+
+test("text is UTF-8 without its mark of byte order, and of several bad bytes the first is told", () => {
+  expect(readableText(Buffer.from("\ufeffé\ufffd"), "f")).toBe("é\ufffd");
+  const bytes = Buffer.concat([Buffer.from("a\né"), Buffer.from([255, 97, 255, 10, 255])]);
+  expect(refusalOf(() => readableText(bytes, "f")).span).toEqual({ file: "f", line: 2, column: 2 });
+});
+
+test("a module's last name follows its last point", () => {
+  expect(["community.general.ufw", "ufw"].map(lastName)).toEqual(["ufw", "ufw"]);
+});
+
+test("a place is one character long, unless it is longer", () => {
+  const source = new SourceText("\nabc", "f");
+  expect(
+    [source.span(1), source.span(1, 0), source.span(1, 9), source.span(0, 9)].map(({ line, length }) => [
+      line,
+      length,
+    ]),
+  ).toEqual([
+    [2, 1],
+    [2, 1],
+    [2, 3],
+    [1, 1],
+  ]);
+});
+
 test("a NUL byte is no text, also as the first", () => {
   expect(() => readableText(Uint8Array.of(0, 65), "x")).toThrow("a NUL byte");
 });
@@ -274,6 +306,15 @@ test("maps that are merged count for what a file may hold", () => {
 
 test.each<[string, unknown]>([
   ["!!python/unicode 1", "1"],
+  ["!!binary w6k=", "é"],
+  ["!!set {a}", { a: null }],
+  ["!!python/dict {a: 1}", { a: 1 }],
+  ["!!omap [a: 1]", [["a", 1]]],
+  [' \n{"a": -1.5E3 }', { a: -1500 }],
+  ["[0, 1e-05]", [0, 0.00001]],
+  ["[&a 1, &a 2, *a]", [1, 2, 2]],
+  ["{a: 3, <<: {a: 1}}", { a: 3 }],
+
   ["!!int 1.9", 1],
   ["! a", "a"],
   ["!!pairs [a: 1]", [["a", 1]]],

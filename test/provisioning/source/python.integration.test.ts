@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { kindsProgram } from "../../../src/provisioning/python/kinds-program.ts";
 import { pythonValue } from "../../../src/provisioning/python/literal.ts";
 import { pythonRepr } from "../../../src/provisioning/python/print.ts";
 import type { SourceNode } from "../../../src/provisioning/source/node.ts";
@@ -44,6 +45,56 @@ describe.skipIf(because(whyNoAnsible))("Python's own reading", () => {
       return mine === wanted || /other|big/.test(wanted) ? [] : [{ text, mine, wanted }];
     });
     expect(different).toEqual([]);
+  });
+
+  test("of values that JSON cannot tell apart keeps their kinds, both ways", () => {
+    const program = `
+from types import SimpleNamespace as Stub
+import collections
+stub = Stub(loader=None, template=None, vault=None, DataLoader=lambda: Stub(load=lambda text: text))
+for name in ("", ".plugins", ".parsing", ".parsing.dataloader"): sys.modules["ansible" + name] = stub
+${kindsProgram}
+os.dup2(answers, 1)
+class Unsafe(str): __UNSAFE__ = True
+class AnsibleVaultEncryptedUnicode:
+    _ciphertext = b"closed"
+    def __str__(self): return "open"
+values = [AnsibleVaultEncryptedUnicode(), {"k": [Unsafe("{a}"), Unsafe("b"), "{c}"]}, datetime.timedelta(days=1, seconds=0.5),
+    (1,), collections.namedtuple("Pair", "x")(2), b"\\xc3\\xa9\\xff", datetime.date(2026, 1, 2), {"1": None}, 1j]
+result = [[sent(v) for v in values], [sent(v, True) for v in values[:4]], [repr(received(v)) for v in data], "" in sys.path]`;
+    const kind = (name: string, of: unknown) => ({ __provision_kind: name, of });
+    const given = [
+      kind("span", 90),
+      kind("vault", "a\nb"),
+      kind("time", "2026-01-02"),
+      { k: [kind("pairs", [[1, kind("tuple", [2])]])] },
+    ];
+    expect(askPython(program, given)).toEqual([
+      [
+        "open",
+        { k: ["{a}", "b", "{c}"] },
+        kind("span", 86_400.5),
+        { ...kind("tuple", [1]), named: {} },
+        { ...kind("tuple", [2]), named: { x: 2 } },
+        "é\ufffd",
+        kind("time", "2026-01-02"),
+        kind("pairs", [["1", null]]),
+        "1j",
+      ],
+      [
+        { __ansible_vault: "closed" },
+        { k: [{ __ansible_unsafe: "{a}" }, "b", "{c}"] },
+        "1 day, 0:00:00.500000",
+        [1],
+      ],
+      [
+        "datetime.timedelta(seconds=90)",
+        String.raw`'!vault "a\\nb"'`,
+        "datetime.date(2026, 1, 2)",
+        "{'k': [{1: (2,)}]}",
+      ],
+      false,
+    ]);
   });
 
   test("of shell words is ours, where no # stands inside a word", () => {

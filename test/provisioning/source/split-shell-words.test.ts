@@ -1,6 +1,17 @@
 import { expect, test } from "vitest";
 import { splitShellWords } from "../../../src/provisioning/source/split-shell-words.ts";
 
+test("words and problems know their places", () => {
+  expect(splitShellWords(" a\t'b c'\td")).toEqual({
+    words: [
+      { text: "a", start: 1, end: 2 },
+      { text: "b c", start: 3, end: 8 },
+      { text: "d", start: 9, end: 10 },
+    ],
+  });
+  expect(["a bc#", "a bc'", "a bc\\"].map(splitShellWords)).toMatchObject([{ at: 4 }, { at: 4 }, { at: 4 }]);
+});
+
 /** As shlex.split has them. */
 test.each<[string, string[] | string]>([
   ["a=1  b # c", ["a=1", "b"]],
