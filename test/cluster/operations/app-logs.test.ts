@@ -309,6 +309,11 @@ test("each app keeps its own last ended instances, of any framework, and a group
   ]);
 });
 
+test("a sandbox is read whatever signs its path has", async () => {
+  state = { frameworks: [{ executors: [instance("shop_www.a+b&c#d", "x\n")] }] };
+  expect(await textsOf({})).toEqual(["x"]);
+});
+
 test("a file that comes later is read from its first byte", async () => {
   const files = new Map([["/other", { offset: 9, rest: "" }]]);
   expect(await textsOf({ files, ask: agentWith(Buffer.from("ab\n")).ask })).toEqual(["ab"]);

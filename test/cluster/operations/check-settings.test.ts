@@ -316,6 +316,35 @@ test.each<[string, JsonValue[], (string | undefined)[]]>([
   expect(errorsOf(name, ...values)).toEqual([["bad-setting", ...error]]);
 });
 
+test.each<[JsonValue, string]>([
+  [null, "without a value"],
+  [{}, "a mapping of nothing"],
+  [{ a: "pw", b: 1 }, "a mapping of a, b"],
+  [0, "0"],
+  [["a"], '["a"]'],
+  ["a=pw", "a text of another form"],
+  ["pw@a", "a text of another form"],
+])("a port of %j is told as %s", (value, words) => {
+  expect(refusals({}, { mesos_slave_port: value })).toEqual([
+    `Cannot use mesos_slave_port for "s1": it is ${words}`,
+  ]);
+});
+
+test("a slave must know Marathon's port, and need not know that of ZooKeeper's peers", () => {
+  expect(refusals({ marathon_http_port: 81 }, {})).toEqual([
+    'Cannot use marathon_http_port for "m1": "s1" is not told of it',
+  ]);
+  const variable = (host: string) => (host === "m1" ? { value: 2889 } : undefined);
+  expect(
+    checkSettings({
+      masters: ["m1"],
+      slaves: ["s1"],
+      defaults: new Map([["zookeeper_peer_port", 2888]]),
+      variable: (host, name) => (name === "zookeeper_peer_port" ? variable(host) : undefined),
+    }),
+  ).toEqual([]);
+});
+
 test.each<[string, JsonValue[], number]>([
   ["cluster_tls", [true, "YES", 1], 0],
   ["cluster_tls", ["on", "True", "{{ tls }}"], 0],

@@ -100,6 +100,24 @@ test("a master gives its lock up after 40 s without a word from us", async () =>
   expect(scripts[0]).toContain("timeout 40 head -c 1)");
 });
 
+test("the lock is taken as root, and says who has it in one line each", async () => {
+  const root = { user: "root", method: "sudo" } as const;
+  const program = vi.fn(async () => ({ output: () => [Buffer.from("who jürgen\n")], code: async () => 3 }));
+  const connect = async () => ({ program }) as unknown as Session;
+  const { signal } = new AbortController();
+  const { taken } = lockCluster({
+    masters: [{ name: "m1", become: () => root, connect }],
+    who: "a\nb\nc",
+    what: "d",
+    steals: false,
+    signal,
+  });
+  await expect(taken).rejects.toMatchObject({ state: "jürgen is at work on it" });
+  expect(program.mock.calls).toMatchObject([
+    [{ script: expect.stringContaining("'who a b c' 'what d'") }, root],
+  ]);
+});
+
 test.each(["the user", "its release"])("the wait for a master is ended by %s", (by) => {
   const user = new AbortController();
   const connect = vi.fn((_: AbortSignal) => new Promise<Session>(() => undefined));

@@ -62,6 +62,19 @@ test("a relative dependency is read as Marathon reads it, alone and in a group",
   ]);
 });
 
+test("a group takes along what lies in it at any depth, and nothing whose name begins alike", () => {
+  const now = schemas.apps.parse({
+    apps: ["/shop/a/b", "/shopping/a", "/a/shop/b"].map((id, n) => shown(id, 10_000 + n)),
+  }).apps;
+  expect(compareHere([], now, "/shop").map(({ app }) => app)).toEqual(["/shop/a/b"]);
+});
+
+test("an app that is only scaled restarts nothing", () => {
+  expect(compareHere([said("/other", { instances: 3 })], apps)).toEqual([
+    { app: "/other", effect: "2 → 3 instances", values: [{ field: "instances", before: 2, after: 3 }] },
+  ]);
+});
+
 test("only instances that are there before and after are said to restart", () => {
   const effect = (before: number, instances: number) =>
     compareHere(

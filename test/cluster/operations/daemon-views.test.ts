@@ -1,7 +1,10 @@
 /** What masters and Marathons answer → who leads, and what the leader knows. */
+
 import { describe, expect, test } from "vitest";
+import { z } from "zod";
 import { askMarathon } from "../../../src/cluster/operations/look/marathon-view.ts";
 import { askMesos } from "../../../src/cluster/operations/look/mesos-view.ts";
+import { readJsonAnswer } from "../../../src/cluster/operations/look/read-json-answer.ts";
 import type { HttpAnswer } from "../../../src/provisioning/host/question.ts";
 
 const none: HttpAnswer = { status: -1, headers: {}, body: new Uint8Array(), url: "", elapsedMs: 1 };
@@ -319,6 +322,35 @@ test("a master is asked in the words of its interface, and an odd id of a framew
   ]);
   answers["/master/tasks?limit=20000"] = { tasks: Array(20_000).fill(task) };
   expect((await askMesos(ask, toHere, { withAllTasks: true }))?.led?.tasksLivedUntil).toBeUndefined();
+});
+
+test.each([
+  [200, '"größe"', "größe"],
+  [200, "1", undefined],
+  [200, "<html>", undefined],
+  [202, '"a"', undefined],
+  [307, '"a"', undefined],
+  [503, '"a"', undefined],
+])("who asks for a text, and gets %i with %s, knows %j", (status, text, known) => {
+  expect(readJsonAnswer(z.string(), { ...none, status, body: Buffer.from(text) })).toBe(known);
+});
+
+test("a leader is named by a whole address too, and tells of a drained agent at an address of IPv6", async () => {
+  const ask = (answer: HttpAnswer) => askMesos(answering({ "/master/slaves": answer }), toHere);
+  expect(await ask({ ...none, status: 307, headers: { location: "https://m2:5050/a" } })).toEqual({
+    leader: "m2:5050",
+  });
+  const slave = {
+    hostname: "s1",
+    pid: "slave(1)@[fd00::7]:5051",
+    deactivated: true,
+    registered_time: 1,
+    resources: {},
+    used_resources: {},
+  };
+  expect((await ask(said({ slaves: [slave] })))?.led?.agents).toMatchObject([
+    { ip: "[fd00::7]", isActive: true, isDeactivated: true },
+  ]);
 });
 
 test("a Marathon tells what it cannot read, and is asked for the versions of twenty apps that have failed", async () => {

@@ -39,6 +39,14 @@ test("a head is waited for up to 64 KB, and no further", async () => {
   await expect(through(head, "x", "\r\n\r\n")).rejects.toThrow("too long");
 });
 
+test.each([
+  "GET / HTTP/1.1\nHost: evil.example\n\n",
+  "GET / HTTP/1.1\r\nX-Forwarded-Host: localhost\r\nHost: evil.example\r\n\r\n",
+  "GET /host:localhost HTTP/1.1\r\nHost:  \t evil.example\r\n\r\n",
+])("the name of %j is that of its Host", async (head) => {
+  await expect(through(head)).rejects.toThrow('"evil.example" is no known name');
+});
+
 test("a name is found with no blank before it, and a greeting of TLS with letters in it is not waited on", async () => {
   await expect(through("GET / HTTP/1.1\r\nHost:evil.example\r\n\r\n")).rejects.toThrow("no known name");
   expect(await through("\x16\x03\x01 h2")).toBe("\x16\x03\x01 h2");

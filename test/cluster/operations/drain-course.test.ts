@@ -283,6 +283,17 @@ test("tasks of other slaves neither renew the patience nor are waited for", asyn
   expect(course.at(-1)).toBe("10 done");
 });
 
+test("every slave that is named is drained, and offered again", async () => {
+  const both = async (drain: Drain) => (await drainAgents({ ...drain, hosts: ["s1", "s2"] })).offerAgain();
+  expect((await played(both, { slaves: [slave("s1"), slave("s10"), slave("s2")] })).course).toEqual([
+    "0 DEACTIVATE_AGENT",
+    "0 DEACTIVATE_AGENT",
+    "0 REACTIVATE_AGENT",
+    "0 REACTIVATE_AGENT",
+    "0 done",
+  ]);
+});
+
 test("Ctrl-C between two looks is not kept waiting", async () => {
   const world = { tasks: () => [task("a")], interruptedAt: 0.25 };
   expect((await played(drainAgents, world)).course.at(-1)).toBe("0.25 failed");

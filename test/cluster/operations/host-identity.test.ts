@@ -1,8 +1,24 @@
 /** Who is asked for the files of a host: anybody may tell whether it speaks TLS, and only root reads its key. */
+
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { duplexPair } from "node:stream";
+import { type PeerCertificate, rootCertificates } from "node:tls";
 import { expect, test } from "vitest";
-import { credentialsOf, identityOf, speaksTls } from "../../../src/cluster/operations/host-identity.ts";
+import {
+  credentialsOf,
+  credentialsScript,
+  identityOf,
+  identityScript,
+  isSignedBy,
+  mustBeMaster,
+  secured,
+  speaksTls,
+} from "../../../src/cluster/operations/host-identity.ts";
 import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
 import type { Frame, Session } from "../../../src/provisioning/transport/session.ts";
+import { testFolder } from "../../scheduler/disk-watch.ts";
 
 const root: Become = { user: "root", method: "sudo" };
 const end = "-----END CERTIFICATE-----\n";
@@ -29,6 +45,71 @@ test("the key is read as root", async () => {
 test("nobody needs to be root where the links are plain text", async () => {
   const { session, asked } = host(false, "");
   expect([await identityOf(session, root), asked]).toEqual([undefined, [null]]);
+});
+
+test.each([
+  ["", undefined],
+  [" \n", undefined],
+  ["änn:a b\n", "änn:a b"],
+])("a password file with %j holds %j", async (text, credentials) => {
+  expect(await credentialsOf(host(false, text).session, root, "/file")).toBe(credentials);
+});
+
+test("while the authority is renewed a host trusts both", async () => {
+  const [own, both] = [`-----END PRIVATE KEY-----\n${end}`, `old\n${end}new\n${end}`];
+  const identity = await identityOf(host(true, own + both).session, root);
+  expect([identity?.key, identity?.cert, identity?.ca].map(String)).toEqual([own, own, both]);
+});
+
+test("a certificate is signed where one of the authorities has signed it, and what is damaged signs nothing", () => {
+  const [one = "", other = ""] = rootCertificates.map((pem) => `${pem}\n`);
+  const damaged = `-----BEGIN CERTIFICATE-----\nAAAA\n${end}`;
+  expect(
+    [one, other + one, one + other, damaged + one, other, damaged].map((all) =>
+      isSignedBy(Buffer.from(one), Buffer.from(all)),
+    ),
+  ).toEqual([true, true, true, true, false, false]);
+});
+
+test("a master is known by its whole name", () => {
+  expect(
+    ["master", "masters", "slave"].map((CN) => mustBeMaster({ subject: { CN } } as PeerCertificate)?.message),
+  ).toEqual([undefined, "a masters answers there, and no master", "a slave answers there, and no master"]);
+});
+
+test.each(["before", "during"])(
+  "a connection whose time ends %s the greeting of TLS is left",
+  async (when) => {
+    const [near] = duplexPair();
+    const time = new AbortController();
+    if (when === "before") time.abort();
+    const securing = secured(near, {}, undefined, time.signal);
+    time.abort();
+    await expect(securing).rejects.toThrow("it takes the connection, and does not answer");
+    expect(near.destroyed).toBe(true);
+  },
+);
+
+test.each<[string, Record<string, string>, string]>([
+  ["its key and whom it trusts", {}, "END CERT\nca\n"],
+  ["that its certificate is cut short", { "host.pem": "BEGIN CERT\n" }, "missing\n"],
+  ["its password while links are still plain", { "plain-text-spoken": "" }, "ann:pw\n"],
+  ["its password where TLS is only a comment", { mesos: "#MESOS_TLS_DIR=a\n" }, "ann:pw\n"],
+])("a host tells %s", (_, more, printed) => {
+  const cwd = testFolder();
+  const files = {
+    mesos: "A=1\nMESOS_TLS_DIR=a\n",
+    "host.pem": "END CERT\n",
+    "ca.pem": "ca\n",
+    pw: "ann:pw\n",
+    ...more,
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+  const script = `${identityScript}\n${credentialsScript("pw")}`.replaceAll(
+    /\/etc\/(?:default|provision\/tls)/g,
+    ".",
+  );
+  expect(execFileSync("sh", ["-c", script], { cwd, encoding: "utf8" })).toBe(printed);
 });
 
 test("Marathon's password is read as root", async () => {

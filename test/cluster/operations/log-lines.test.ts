@@ -43,6 +43,40 @@ test.each([
   });
 });
 
+test.each([
+  ["a\n", "m1 x | a\n"],
+  ["a\n\nb\n\n", "m1 x | a\nm1 x | \nm1 x | b\nm1 x | \n"],
+  ["  at a ", "m1 x |   at a \n"],
+  ["", "m1 x | \n"],
+])("each line of %j says whose it is, and only its last line end is left out", (text, shown) => {
+  expect(lineText(line("m1", undefined, text), palette(false))).toBe(shown);
+});
+
+test("a line's time is grey, its host cyan and its source blue", () => {
+  const { grey, cyan, blue } = palette(true);
+  expect(lineText(line("m1", new Date(2026, 11, 24, 23, 59, 58, 70).getTime(), "a"), palette(true))).toBe(
+    `${grey("12-24 23:59:58.070 ")}${cyan("m1")} ${blue("x")} | a\n`,
+  );
+});
+
+test("a log that begins without a time comes first, whatever the log before it ended with", () => {
+  expect(
+    inTime([[line("a", 1), line("b", 10), line("c", 9)], [line("d", undefined)]]).map(({ host }) => host),
+  ).toEqual(["d", "a", "c", "b"]);
+});
+
+test.each<[object, string, string]>([
+  [{ MESSAGE: [195, 164, 10] }, "", "ä\n"],
+  [{ UNIT: "a.services.service" }, "a.services", ""],
+  [{ UNIT: "docker.socket" }, "docker.socket", ""],
+])("an entry with %j is of %j, and says %j", (more, source, text) => {
+  expect(readEntry(JSON.stringify({ __REALTIME_TIMESTAMP: "2000", ...more }))).toEqual({
+    at: 2,
+    source,
+    text,
+  });
+});
+
 test("a line without a time comes no earlier than the one before it", () => {
   expect(inTime([[line("a", 3), line("b", undefined)], [line("c", 2)]]).map(({ host }) => host)).toEqual([
     "c",

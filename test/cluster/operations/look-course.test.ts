@@ -427,6 +427,40 @@ test("a bridge that follows no Marathon is told also where only services are loo
   expect(report?.followsNothing).toEqual(problems[1]);
 });
 
+test("a host is looked at as root, over a connection that the user can end", async () => {
+  const root = { user: "root", method: "sudo" } as const;
+  const { signal } = new AbortController();
+  const host = hostOf("s1");
+  const session = await host.connect();
+  const shell = vi.spyOn(session, "shell");
+  const connect = vi.fn(async (_: AbortSignal) => session);
+  await looked([], { hosts: [{ ...host, connect, become: () => root }], signal });
+  expect(shell.mock.calls).toEqual([[root]]);
+  expect(connect.mock.calls[0]?.[0]).toBe(signal);
+});
+
+test("a Marathon that leads is known by the name that its host gives it, and by that of a master that lets nobody in", async () => {
+  const answers = { "/v2/info": { elected: true, leader: "m1:8080" }, "/v2/apps": { apps: [] } };
+  const own = hostOf("m2", {
+    answers,
+    prints: [{ units: unit("marathon"), address: "marathon-hostname=m1" }],
+  });
+  const reports = await looked([hostOf("m1", { connect: failing("auth-failed") }), own], { depth: "status" });
+  expect(reports.map(({ marathon }) => marathon?.led)).toEqual([{ apps: [] }, { apps: [] }]);
+});
+
+test.each([
+  ["-A INPUT -p tcp --dport 2888 -j REJECT", 1],
+  ["-A INPUT -p tcp --dport 2888 -j DROP", 0],
+  ["-A INPUT -p tcp --dport 3888 -j REJECT", 0],
+  ["-A INPUT -p tcp --dport 2888 -j REJECT\n-A INPUT -p tcp --dport 3888 -j REJECT", 0],
+])("of the rules %j only one that trying does not show counts as a shut port", async (rules, count) => {
+  const [, other] = await looked([hostOf("m1", { prints: [{ rules }] }), hostOf("m2")], {
+    depth: "election",
+  });
+  expect(other?.details?.shutPorts).toHaveLength(count);
+});
+
 test("a doctor asks through another master too, for a second even where the look's time is over", async () => {
   const heardAfter = async (connectMs: number, tcpMs: number) => {
     const tcp = ({ timeoutMs, port }: Tried) =>

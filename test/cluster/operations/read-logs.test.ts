@@ -263,6 +263,34 @@ test("daemons are asked where their host says that they listen, Marathon with it
   ]);
 });
 
+test("journals and keys are read as root, and daemons with TLS are asked with the host's key, on slaves alone", async () => {
+  const root = { user: "root", method: "sudo" } as const;
+  const end = "-----END CERTIFICATE-----\n";
+  const pem = `-----END PRIVATE KEY-----\n${end}ca\n${end}`;
+  const { session } = new ScriptedSession(() => ({}));
+  const program = vi.spyOn(session, "program");
+  const shell = async (who: unknown) => ({
+    exchange: async () => [{ code: 0, stdout: Buffer.from(who === root ? `ip=10.0.0.7\n${pem}` : "") }],
+  });
+  const http = vi.fn(async (_: object) => ({
+    status: 200,
+    headers: {},
+    body: Buffer.from('{"frameworkId": ""}'),
+  }));
+  const connect = async () => ({ ...session, shell, http }) as unknown as Session;
+  const hosts = ["m1", "s1"].map((name) => ({ ...silent, name, connect, become: () => root }));
+  expect(await marathonFramework(hosts.slice(0, 1), request.signal)).toBeNull();
+  expect(
+    await readLogs(hosts, { ...request, apps: ["/web"], slaves: ["s1"], silentMs: 30_000 }).done,
+  ).toEqual([]);
+  expect(program.mock.calls.map(([, who]) => who)).toEqual([root, root]);
+  const tls = { ca: Buffer.from(`ca\n${end}`) };
+  expect(http.mock.calls.flat()).toMatchObject([
+    { url: "https://10.0.0.7:8080/v2/info", tls },
+    { url: "https://10.0.0.7:5051/state", tls },
+  ]);
+});
+
 test("a silent host is given up after the time that it says, and a silent Marathon after 5 s", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());

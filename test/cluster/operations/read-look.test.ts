@@ -886,6 +886,61 @@ test.each(["It Failed to start the web", "said SLF4J: no", "not Caused by: me"])
   },
 );
 
+test.each<[keyof HostLook["details"], Record<string, string>, unknown, unknown]>([
+  ["isFirewallEdited", { "firewall-edited": "differs" }, true, undefined],
+  ["admitsAll", { "admits-all": "0.0.0.0/0" }, true, undefined],
+  ["goneWorkDir", { "work-dir-gone": "/srv/größe" }, "/srv/größe", undefined],
+  ["goneRuntime", { "runtime-gone": "/opt/a" }, "/opt/a", undefined],
+  ["isJournaldFrozen", { "journald-frozen": "" }, true, false],
+  ["hasNoJournald", { journald: "0" }, true, false],
+  ["canSign", { authority: "there" }, true, undefined],
+  ["canSign", { authority: "lost" }, false, undefined],
+  ["renewal", { renewal: "halfway" }, "halfway", undefined],
+  ["renewal", { renewal: "unread" }, "unread", undefined],
+  ["distrustsMasters", { "distrusts-masters": "" }, true, false],
+  ["isIdentityShut", { "identity-shut": "" }, true, false],
+])("%s of a host that prints %j is %j, and else %j", (key, sections, value, otherwise) => {
+  expect([look(sections).details[key], look({}).details[key]]).toEqual([value, otherwise]);
+});
+
+test.each<[Record<string, string>, object]>([
+  [{ "haproxy-options": "1" }, { refusesOptions: true }],
+  [{ "haproxy-options": "124" }, { refusesOptions: false }],
+  [{ "haproxy-options": "1", "haproxy-check": "code=1" }, { refusesOptions: false }],
+  [{ "haproxy-folder": "gone" }, { lacksSocketFolder: true }],
+  [{ "haproxy-backends": "stats,FRONTEND,STOP,,\nin,FRONTEND,STOP,," }, { closedFrontends: [] }],
+  [
+    { "haproxy-backends": "a,a.1:80,DOWN,9,* L4TOUT\na,a.2:81,DOWN,9,L4CON" },
+    { unreachedServers: [{ isSilent: true }, { isSilent: false }] },
+  ],
+])("an HAProxy of which %j is printed has %j", (sections, haproxy) => {
+  expect(look({ "haproxy-check": "code=0", ...sections }).details.haproxy).toMatchObject(haproxy);
+});
+
+test("a disk is read-only by the option ro alone, and a setting's value may hold an =", () => {
+  const mounts = "/dev/a / ext4 rw,errors=remount-ro 0 0\n/dev/b /b ext4 ro,relatime 0 0";
+  expect(
+    look({ mounts, disks: "1% 1% 1 /\n1% 1% 1 /b" }).details.fileSystems.map(({ isReadOnly }) => isReadOnly),
+  ).toEqual([false, true]);
+  expect([...settingsIn("no setting\na=b=c\nd=")]).toEqual([
+    ["a", "b=c"],
+    ["d", ""],
+  ]);
+});
+
+test.each([
+  "Error",
+  "it FAILED",
+  "an Exception",
+  "refused",
+  "denied",
+  "Invalid",
+  "No such file",
+  "Unable to",
+])("%j counts for more than what a service says after it", (words) => {
+  expect(lastWords(`${words}\nbye`)).toBe(words);
+});
+
 test.each([
   [30, false],
   [31, true],

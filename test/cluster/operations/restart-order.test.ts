@@ -286,6 +286,27 @@ test("each refusal says why, and what to type", () => {
   });
 });
 
+test("all bridges that do not work are restarted by one command, which another service's failure is no part of", () => {
+  const stuck = { services: { "haproxy-bridge": { state: "failed" } } };
+  const report = clusterOf({
+    hosts: { m1: stuck, m2: { services: { firewall: { state: "failed" } } }, s2: stuck },
+  });
+  expect(() => refuseIfUnrouted(["s1"], report, type)).toThrow(
+    expect.objectContaining({
+      state: "haproxy-bridge does not work on m1, s2",
+      fix: expect.stringMatching(/^provision restart haproxy-bridge -l m1,s2 -i hosts {2}#/),
+    }),
+  );
+});
+
+test("a file that would be refused stands only in the way of its own service, while that runs", () => {
+  const refusal = { said: "bad flag", badFile: undefined };
+  const report = clusterOf({
+    hosts: { m1: { services: { marathon: { refusal, state: "failed" }, "mesos-master": { refusal } } } },
+  });
+  expect(() => refuseIfItStaysDown(serviceOf("marathon"), report, type)).not.toThrow();
+});
+
 test("a host that is off and not meant is not tried", () => {
   expect(plan("restart", "marathon", ["serves", "serves", "off"], "m1")).toBe("| m1 |");
 });

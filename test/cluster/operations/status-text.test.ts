@@ -177,6 +177,31 @@ test("every line break of a cell and every gap of a wide row is closed", () => {
   expect([aligned([["a\nb\nc"]]), fittedTable("a    b    c", 7)]).toEqual([["a b c"], "a  b  c"]);
 });
 
+test.each([
+  ["observer", "follows"],
+  ["standalone", "ok"],
+  ["follower", "follows"],
+  [undefined, "apart"],
+] as const)("a ZooKeeper that runs as %s is shown as %s", (zooKeeper, word) => {
+  expect(statusText(reportOf({ hosts: { m2: { zooKeeper } } }), view)).toMatch(
+    new RegExp(`^m2 +${word} `, "m"),
+  );
+});
+
+test("each version of a package is named once", () => {
+  const having = (haproxy: string) => ({ details: { packages: { haproxy } } });
+  expect(
+    statusText(reportOf({ hosts: { m1: having("2.6"), m2: having("2.8"), m3: having("2.6") } }), view),
+  ).toMatch(/\nhaproxy 2\.6, 2\.8\n$/);
+});
+
+test("wide rows of apps are broken for a terminal, and not for a pipe", () => {
+  const row = "/shop/www  1 of 2     1 unhealthy, waits for 5 min";
+  expect(
+    [true, false].map((isTTY) => statusText(ill, { ...view, columns: 40, isTTY }).includes(row)),
+  ).toEqual([false, true]);
+});
+
 test("a silent host, a bare one, drained and lost agents, parts of CPUs and the daemons' version are told", () => {
   const program = "/opt/provision/0123456789abcdef/bin/node";
   const report = reportOf({

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { changeUsers, newestUsers } from "../../../src/cluster/operations/user-file.ts";
 import type { UserFile } from "../../../src/scheduler/http/users.ts";
@@ -21,6 +21,21 @@ test("a line that somebody wrote into the users' file is named, and is no defect
   const read = (): unknown => newestUsers([{ master: "m1", said: `1\n${ann}bob admin\n` }]);
   expect(read).toThrow(ProvisionError);
   expect(read).toThrow("m1: /etc/provision/tls/users: line 2 names no user");
+});
+
+test("the users' file is read and written as root, over a connection that the user can end", async () => {
+  const root = { user: "root", method: "sudo" } as const;
+  const { signal } = new AbortController();
+  const { session } = new ScriptedSession((_, stdin) =>
+    stdin === "" ? { stdout: `1\n${ann}` } : { code: 1, stderr: "Gerät voll" },
+  );
+  const shell = vi.spyOn(session, "shell");
+  const connect = vi.fn(async (_: AbortSignal) => session);
+  await expect(
+    changeUsers([{ ...hostWith("m1", connect), become: () => root }], signal, (users) => users),
+  ).rejects.toMatchObject({ state: "m1: Gerät voll" });
+  expect(shell.mock.calls).toEqual([[root], [root]]);
+  expect(connect.mock.calls[0]?.[0]).toBe(signal);
 });
 
 describe("who comes by password", () => {

@@ -6,6 +6,7 @@ import {
   type Fault,
   readFault,
   refuseFault,
+  smallDisks,
   withSmallDisks,
 } from "../../../src/cluster/rehearsal/fault.ts";
 import { StepLog } from "../../../src/cluster/rehearsal/step-log.ts";
@@ -124,6 +125,44 @@ test("a fault that is refused says what there is, and what would do", () => {
   expect(() => refuseFault(readFault("disk-full:m1", known), [])).toThrow(
     expect.objectContaining({ why: expect.stringContaining("only a small disk"), fix: 'smallDisks: ["m1"]' }),
   );
+});
+
+test("a cut is mended by taking its routes away, and small disks have their sizes", () => {
+  const { mend } = dockerCommands(readFault("cut:m1,s1", known), (name) => ({
+    container: name,
+    address: name,
+  }));
+  expect(mend.map((argv) => argv[4])).toEqual(["del", "del"]);
+  expect(Object.values(smallDisks)).toEqual([128, 64, 16, 16].map((mb) => `rw,size=${mb}m,mode=0755`));
+});
+
+test("who names a stranger hears each host once, and one host is not two", () => {
+  expect(() => readFault("cut:m1,x", [...known, "m1"])).toThrow(
+    expect.objectContaining({ state: 'there is no host "x"', why: "the hosts are m1, s1" }),
+  );
+  expect(() => readFault("kill:m1,s1", known)).toThrow("kill takes one host");
+  expect(() => refuseFault(readFault("pause:m1", known), ["m1"])).not.toThrow();
+});
+
+test("a report is XML whatever is said, and counts a step that was skipped as no failure", async () => {
+  const steps = new StepLog();
+  steps.skip("a", "b & c");
+  await steps.run("d", async () => {
+    for (const line of ["<ä>", "😀\ud800\uffff"]) steps.note(line);
+  });
+  expect(steps.skipped).toEqual(["a"]);
+  expect(
+    steps
+      .junit("r&")
+      .replaceAll(/ time="[\d.]+"/g, "")
+      .split("\n")
+      .slice(0, 4),
+  ).toEqual([
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    '<testsuite name="r&amp;" tests="2" failures="0" skipped="1">',
+    '  <testcase classname="r&amp;" name="a"><skipped message="b &amp; c"/></testcase>',
+    '  <testcase classname="r&amp;" name="d"><system-out>&lt;ä&gt;&#10;😀</system-out></testcase>',
+  ]);
 });
 
 test("a host's own containers are paused with it, its four small disks are filled, and its sshd is waited for", () => {

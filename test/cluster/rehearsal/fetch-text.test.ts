@@ -35,6 +35,19 @@ test("a character that comes in two pieces stays whole, and an answer that break
   await expect(fetchText({ url })).rejects.toThrow("aborted");
 });
 
+test("JSON is sent with its type and its length in bytes, on a connection of its own", async () => {
+  answering([201, "a", "b"]);
+  expect(await fetchText({ url, json: "é" })).toEqual({ status: 201, body: "ab" });
+  expect(request.mock.calls).toMatchObject([
+    [url, { agent: false, headers: { "Content-Type": "application/json", "Content-Length": 4 } }],
+  ]);
+});
+
+test("of an endless answer the first four megabytes are kept", async () => {
+  answering([200, "a".repeat(4 * 1024 * 1024 - 1), "bc"]);
+  expect((await fetchText({ url })).body.slice(-2)).toBe("ab");
+});
+
 test.each<[Answer[], string, number]>([
   [[new Error("refused"), [503], [200, "yes"]], "yes", 3],
   [[[503, `a${"b".repeat(300)}`]], `not within 2 s; the last answer was HTTP 503: a${"b".repeat(199)}`, 20],

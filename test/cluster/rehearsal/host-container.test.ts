@@ -1,6 +1,21 @@
-import { GenericContainer } from "testcontainers";
+import { GenericContainer, Wait } from "testcontainers";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { HostContainer } from "../../../src/cluster/rehearsal/host-container.ts";
+
+test("a host starts from its image, and has 90 s until its sshd runs or its socket listens", () => {
+  const [waits, patience] = [
+    vi.spyOn(Wait, "forSuccessfulCommand"),
+    vi.spyOn(GenericContainer.prototype, "withStartupTimeout"),
+  ];
+  onTestFinished(() => void vi.restoreAllMocks());
+  const names = { image: "i:1", name: "m1", network: "n", containerName: "c" };
+  const host = new HostContainer({ ...names, address: "10.0.0.1", labels: {}, disks: {}, authorizedKey: "" });
+  expect(host).toMatchObject({ createOpts: { Image: "i:1" } });
+  expect([waits.mock.calls, patience.mock.calls]).toEqual([
+    [["systemctl is-active --quiet ssh.service || systemctl is-active --quiet ssh.socket"]],
+    [[90_000]],
+  ]);
+});
 
 test("a host that does not boot fails the rehearsal, and is no defect of ours", async () => {
   const cause = new Error("not in time");

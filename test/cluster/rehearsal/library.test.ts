@@ -99,6 +99,26 @@ test.each(["a b", "-a", "a".repeat(32)])("%j is no name", async (name) => {
   await expect(rehearse({ ...wanted, name })).rejects.toThrow("a name is made of");
 });
 
+test("hosts get their small disks, tell their addresses, are asked with an app's port, and go when they are disposed of", async () => {
+  const name = "0-".padEnd(31, "a");
+  const hosts = await rehearse({ ...wanted, name, playbooks: [], smallDisks: ["slave1"] });
+  expect(hosts.addresses).toMatchObject({ master1: "master1.ip", slave1: "slave1.ip" });
+  expect(await hosts.get("http://www:81/")).toMatchObject({ host: "www:81" });
+  await hosts[Symbol.asyncDispose]();
+  expect(world.course).toEqual([
+    `start {"id":"${name}","image":"image","small":["slave1"],"keep":false}`,
+    "remove",
+  ]);
+});
+
+test("apps are asked for through the first master, wherever it stands in the inventory", async () => {
+  const inventory = join(testFolder(), "hosts.ini");
+  writeFileSync(inventory, "[mesos_slaves]\ns1\n[mesos_masters]\nm1\nm2\n");
+  expect(await (await rehearse({ ...wanted, inventory })).get("http://www/")).toMatchObject({
+    url: "http://m1.ip/",
+  });
+});
+
 test("host_vars beside a playbook that lead to a real host start nothing", async () => {
   const folder = testFolder();
   mkdirSync(join(folder, "host_vars"));

@@ -45,6 +45,18 @@ test("so is one beside a playbook, far from the inventory", async () => {
   );
 });
 
+test("a host that is reached by ssh is a container, and an address of its group is no obstacle", async () => {
+  mkdirSync(join(folder, "group_vars"));
+  writeFileSync(join(folder, "group_vars/all.yml"), "ansible_host: 203.0.113.7\n");
+  writeFileSync(
+    join(folder, "hosts.ini"),
+    "db1 ansible_connection=ssh\n[own]\nm1 ansible_connection=local\n[mesos_masters:children]\nown\n",
+  );
+  expect(rehearsedHosts(await loadInventory([join(folder, "hosts.ini")], { cwd: folder }), [folder])).toEqual(
+    ["db1", "m1"],
+  );
+});
+
 test("a host of the cluster is a container also where it is this machine", async () => {
   const text = "[mesos_masters]\nm1 ansible_connection=local\n[mesos_slaves]\ns1 ansible_connection=local\n";
   writeFileSync(join(folder, "hosts.ini"), text);

@@ -1,7 +1,17 @@
 /** Whose the hosts of a rehearsal are, by the labels of their network: only those that were left may be removed unasked. */
+import { createHash } from "node:crypto";
 import { expect, test, vi } from "vitest";
-import { runProgram } from "../../../src/base/run-program.ts";
-import { findRehearsals, label, labelsOf, whoseIs } from "../../../src/cluster/rehearsal/taken-names.ts";
+import { packageRoot } from "../../../src/base/package-root.ts";
+import { ProgramFailed, runProgram } from "../../../src/base/run-program.ts";
+import { createNetwork } from "../../../src/cluster/rehearsal/rehearsal-network.ts";
+import {
+  findRehearsals,
+  label,
+  labelsOf,
+  takenName,
+  usualName,
+  whoseIs,
+} from "../../../src/cluster/rehearsal/taken-names.ts";
 
 vi.mock("../../../src/base/run-program.ts");
 
@@ -25,6 +35,23 @@ test.each([
 test("without networks nothing is inspected", async () => {
   const run = vi.mocked(runProgram).mockReset().mockResolvedValue("");
   expect([await findRehearsals(), run.mock.calls.length]).toEqual([[], 1]);
+});
+
+test("each clone has a name of its own for its hosts, and a refusal says what was tried with which", () => {
+  expect(usualName()).toBe(`rehearsal-${createHash("sha256").update(packageRoot).digest("hex").slice(0, 6)}`);
+  expect(takenName("remove", { id: "ci", clone: packageRoot, state: "running", pid: "7" })).toMatchObject({
+    action: 'remove the hosts of the rehearsal "ci"',
+    state: "a rehearsal of that name is running (process 7, of this clone)",
+    fix: "wait for its end, or end it",
+  });
+});
+
+test("a network gets every label, and where all ranges are in use that is said", async () => {
+  const run = vi.mocked(runProgram).mockReset().mockResolvedValue("");
+  await createNetwork("n", { a: "1", b: "2" });
+  expect(run.mock.calls[0]?.[1].slice(4)).toEqual(["--label", "a=1", "--label", "b=2", "n"]);
+  run.mockRejectedValue(Object.assign(new ProgramFailed([], "", ""), { output: "Overlaps" }));
+  await expect(createNetwork("n", {})).rejects.toThrow("every private range that we know of is in use here");
 });
 
 test("all networks with the label are inspected at once, also those that do not name their clone", async () => {

@@ -27,6 +27,26 @@ test("during a fault apps are asked for five times a second, failures are counte
   expect([200, 503].map((status) => isRight({ status }))).toEqual([true, false]);
 });
 
+test("each address is asked by its name and port through the proxy, and only 200 is an answer", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  fetchUntil.mockClear();
+  fetchText.mockImplementation(async ({ url, host }) => ({
+    status: `${url} ${host}` === "http://p/a www:81" ? 200 : 302,
+  }));
+  const say = vi.fn();
+  await watchApps("cut", {
+    proxy: "p",
+    urls: ["http://www:81/a", "http://b/", "http://c/"].map((url) => new URL(url)),
+    say,
+  });
+  expect(say.mock.calls).toEqual([["cut: 300 of 450 requests failed, and all apps answer"]]);
+  expect(fetchUntil.mock.calls.map(([{ host }, isRight]) => [host, isRight({ status: 302 })])).toEqual([
+    ["www:81", false],
+    ["b", false],
+    ["c", false],
+  ]);
+});
+
 test("more failed requests than are allowed fail the fault", async () => {
   vi.useFakeTimers({ toFake: ["performance"] });
   const watch = (mostFailed: number) => {

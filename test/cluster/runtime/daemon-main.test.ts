@@ -3,17 +3,24 @@ import { afterEach, expect, test, vi } from "vitest";
 
 const course: string[] = [];
 const note = async (what: string): Promise<void> => void course.push(what);
-const daemon = (name: string) => (argv: readonly string[]) => note(`run ${name} ${argv}`).then(() => 7);
+const daemon = (name: string) => (argv: readonly string[], env: unknown) =>
+  note(`run ${name} ${argv}`).then(() => (env === process.env ? 7 : 1));
 
 vi.mock("node:fs/promises", () => ({ writeFile: (path: string, text: string) => note(`${path}: ${text}`) }));
 vi.mock("../../../src/base/exit.ts", () => ({ exit: (code: number) => note(`exit ${code}`) }));
 vi.mock("../../../src/scheduler/watchdog.ts", () => ({ endIfHung: (name: string) => note(`watch ${name}`) }));
+vi.mock("../../../src/scheduler/mesos/master/main.ts", () => ({ masterMain: daemon("master") }));
+vi.mock("../../../src/scheduler/mesos/agent/main.ts", () => ({ agentMain: daemon("agent") }));
+vi.mock("../../../src/scheduler/discovery/main.ts", () => ({ bridgeMain: daemon("bridge") }));
 vi.mock("../../../src/scheduler/marathon/main.ts", () => ({ marathonMain: daemon("marathon") }));
 vi.mock("../../../src/scheduler/marathon/backup/main.ts", () => ({ backupMain: daemon("backup") }));
 afterEach(() => vi.restoreAllMocks());
 
 test.each([
   ["marathon", ["watch marathon", "run marathon --a,b"]],
+  ["mesos-master", ["watch mesos-master", "run master --a,b"]],
+  ["mesos-slave", ["watch mesos-slave", "run agent --a,b"]],
+  ["haproxy-bridge", ["watch haproxy-bridge", "run bridge --a,b"]],
   ["cluster-backup", ["run backup --a,b"]],
 ])(
   "%s shows by its name, gets the other words, and gives the exit code; a backup may take long",

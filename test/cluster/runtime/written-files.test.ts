@@ -8,6 +8,7 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -194,6 +195,38 @@ test.each([
   symlinkSync("../dist/provision", at("bin/provision"));
   expect(printedBy("bin/provision", { PATH: `${at("bin")}:${process.env["PATH"]}` })).toBe(
     `${node}|dist/main.mjs|a b|`,
+  );
+});
+
+test("a runtime has another version for another CPU and for other daemons, and a clone goes by its lock file", async () => {
+  for (const cpu of ["x64", "arm64"]) put(`node_modules/node-linux-${cpu}/bin/node`, "a program");
+  put(
+    "package-lock.json",
+    JSON.stringify({ packages: { ...pinning("x64", "sha512-a"), ...pinning("arm64", "sha512-a") } }),
+  );
+  put("dist/node-runtimes.json", "{}");
+  const versionOf = async (cpu: Cpu) =>
+    (await prepareRuntime({ cpu, packageRoot, cacheDir: at("cache") })).version;
+  const versions = [await versionOf("x64"), await versionOf("arm64")];
+  vi.mocked(build).mockResolvedValueOnce({
+    outputFiles: [{ contents: Buffer.from("old daemons") }],
+  } as never);
+  expect(new Set([...versions, await versionOf("x64")]).size).toBe(3);
+});
+
+test("the package's launcher finds a Node that npm put beside the package", async () => {
+  put("package-lock.json", '{"packages": {}}');
+  vi.spyOn(process.stdout, "write").mockReturnValue(true);
+  vi.resetModules();
+  await import("../../../src/cluster/runtime/build-package.ts");
+  mkdirSync(at("own"));
+  renameSync(at("dist"), at("own/dist"));
+  for (const cpu of ["x64", "arm64"]) {
+    put(`node-linux-${cpu}/bin/node`, echo);
+    chmodSync(at(`node-linux-${cpu}/bin/node`), 0o755);
+  }
+  expect(printedBy("own/dist/provision")).toMatch(
+    /^own\/dist\/\.\.\/\.\.\/node-linux-\w+\/bin\/node\|own\/dist\/main\.mjs\|a b\|$/,
   );
 });
 

@@ -378,6 +378,15 @@ test("apps of a group get their numbers by their whole ids, and what is no map i
   ]);
 });
 
+test("each thing that is wrong with one field is told, however deep in lists it lies", () => {
+  const violations = [{ path: "/constraints(1)(1)", errors: ["is odd", "is long"] }];
+  const [app] = read("id: a\nconstraints:\n- [a]\n- - b\n  - c\n");
+  expect(errorsOf(() => app && throwViolations(violations, app.node))).toEqual([
+    "5:5 constraints(1)(1): is odd",
+    "5:5 constraints(1)(1): is long",
+  ]);
+});
+
 test("what Marathon says of the eleventh app of a list stands at its line, without its number", () => {
   const items = read(`${"- id: a\n".repeat(10)}- id: b\n  ports:\n  - 1\n  - x\n`).map(({ node }) => node);
   const list = { kind: "list", items, span: items[0]?.span } as Parameters<typeof warningAt>[0];

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { listText, showText } from "../../../../src/cluster/operations/apps/app-text.ts";
 import type { App } from "../../../../src/cluster/operations/apps/marathon.ts";
+import { palette } from "../../../../src/provisioning/reporting/colour.ts";
 import { appOf, versions } from "./app-fixture.ts";
 
 test("what an app says when it fails looks like no other app's row", () => {
@@ -100,6 +101,52 @@ test("without apps the list says how to make one, and an app is shown with its o
     waitsFor: [`room for ${id}`],
   }));
   expect(showText(appOf({}), { ...view, queue })).toContain("\nwaits: room for /www\n");
+});
+
+test("a row tells its own app's wait, and nothing that steers a terminal", () => {
+  const queue = ["/db", "/www"].map((id) => ({
+    app: { id },
+    count: 1,
+    since: versions.now,
+    delay: { timeLeftSeconds: 0, overdue: true },
+    processedOffersSummary: { rejectSummaryLastOffers: [] },
+    waitsFor: [`room for \u001b[2J${id}`],
+  }));
+  expect(cellsOf(listText([appOf({ tasksRunning: 1 })], { ...view, queue }))).toEqual([
+    ["app", "state", "running", "CPUs", "memory", "why"],
+    ["/www", expect.any(String), "1/2", "0.2", "64 MB", expect.stringContaining("room for /www")],
+  ]);
+});
+
+test("an app is shown with how many run, all that it waits for, and every port of an instance", () => {
+  const task = {
+    id: "i",
+    appId: "/www",
+    slaveId: "s",
+    version: "",
+    host: "s1",
+    state: "TASK_RUNNING",
+    stagedAt: versions.now,
+  };
+  const app = appOf({
+    tasksRunning: 1,
+    waitsFor: ["a", "\u001b[2Jb"],
+    tasks: [{ ...task, ports: [80, 81] }],
+  });
+  expect(showText(app, view)).toMatch(/: 1 of 2 instances, .*\nwaits: a; b\n.* s1:80:81 /s);
+});
+
+test("in colour titles and ids are bold, an app that runs is green and one that rests grey", () => {
+  const { bold, green, grey } = palette(true);
+  const coloured = { ...view, colour: true };
+  const resting = appOf({ id: "/b", instances: 0, tasksRunning: 0 });
+  const [title, first, second] = listText([appOf({ id: "/a" }), resting], coloured).split("\n");
+  expect(title).toBe(bold(listText([appOf({ id: "/a" }), resting], view).split("\n")[0] ?? ""));
+  expect([first, second]).toEqual([
+    expect.stringContaining(green("running")),
+    expect.stringContaining(grey("suspended")),
+  ]);
+  expect(showText(appOf({}), coloured)).toContain(`${bold("/www")} ${green("running")}: `);
 });
 
 test("an app is shown with its size, its last lines set in, and for how long an instance has run", () => {

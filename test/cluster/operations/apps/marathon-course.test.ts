@@ -349,6 +349,11 @@ test("a question that is put anew is taken back from the leader that was silent"
   expect(await ended(ask())).toEqual([true]);
 });
 
+test("answers and refusals are read as UTF-8", async () => {
+  expect(await behind(() => answer(200, "größe")).ask()).toBe("größe");
+  expect(await behind(() => answer(400, { message: "größe" })).ask()).toMatchObject({ state: "größe" });
+});
+
 test("who ends the wait for a leader waits no longer", async () => {
   const { ask, user, course } = behind((_path, _ms, { signal }) =>
     signal?.aborted ? broken(false) : answer(503),

@@ -92,6 +92,11 @@ test("an answer is taken if it has the shape that was asked for", async () => {
     });
 });
 
+test("every reason of a field is told", () => {
+  const details = [{ path: "/cpus", errors: ["too few", "odd"] }];
+  expect(refused(422, { message: "no", details }).state).toBe("no: /cpus too few, odd");
+});
+
 test.each([
   ["GET", "m2", "m2"],
   ["GET", "m1", "m1, late"],

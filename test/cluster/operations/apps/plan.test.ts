@@ -63,6 +63,26 @@ test("an argument is hidden for the flag before it, and a hidden variable's valu
   ]);
 });
 
+test.each([
+  ["", '""'],
+  [" a", '" a"'],
+  ["a ", '"a "'],
+  ["a", "a"],
+  [null, "null"],
+  [false, "false"],
+  [0, "0"],
+  [["a", 1], '["a",1]'],
+])("the value %j is written %s, on either side", (value, text) => {
+  const values = [
+    { field: "user", before: value, after: "b" },
+    { field: "user", before: "b", after: value },
+  ];
+  expect(planLines([{ app: "/a", effect: "renew, 1", values }]).slice(1)).toEqual([
+    `  user: ${text} → b`,
+    `  user: b → ${text}`,
+  ]);
+});
+
 test("a value is cut behind 120 characters", () => {
   const cmd = `run ${"a ".repeat(57)}ok`;
   const values = [cmd, `${cmd}!`].map((after) => ({ field: "cmd", after }));

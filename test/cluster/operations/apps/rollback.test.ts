@@ -105,6 +105,12 @@ test.each([
   );
 });
 
+test("a settled app is no way back for itself by another number of instances, and fewer are kept as more are", () => {
+  const now = appOf({ instances: 1, cmd: "serve" });
+  expect([isWayBack(then, now), changedLines(now, then)]).toEqual([false, []]);
+  expect(rollbackBody(now, then)).toMatchObject({ instances: 1, cmd: "serve" });
+});
+
 test.each([
   ["TASK_RUNNING", true, true],
   ["TASK_STAGING", true, false],

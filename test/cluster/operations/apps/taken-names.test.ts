@@ -80,6 +80,12 @@ test.each([
   },
 );
 
+test("an app with two names is told of the one that is taken, and a group whose id begins alike frees none", () => {
+  const both = named(green.id, "free.example.com,shop.example.com");
+  expect(takenNames(fileOf(both, { id: "/sit", apps: [] }), [blue])).toEqual([kept]);
+  expect(asksForNames(fileOf({ id: "/site", apps: [green] }))).toBe(true);
+});
+
 test("the app that keeps a name is told by its whole id, also where its group's file has a short one", () => {
   expect(takenNames(fileOf({ id: "/site", apps: [named("blue"), named("green")] }), [blue])).toEqual([kept]);
 });
