@@ -4,6 +4,8 @@ import { checkTemplateFile } from "../../../src/provisioning/vars/check-template
 describe("a .hbs template is checked without variables", () => {
   test.each([
     ["{{name}} {{#each list}}{{this}}{{/each}} {{default a 'x'}} {{json (lookup a 0)}}", []],
+    ["{{! a note }}{{!-- another --}}", []],
+    ["{{toString a}}", ['there is no helper "toString"']],
     ["{{uper name}}", ['there is no helper "uper"']],
     ["{{#evry list}}x{{/evry}}", ['there is no helper "evry"']],
     ["{{default (nope a) 'x'}}", ['there is no helper "nope"']],

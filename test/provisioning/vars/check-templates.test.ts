@@ -60,11 +60,29 @@ test.each([
 
 test.each([
   "{{ lookup('file', a) }}",
+  "{{ lookup('ansible.builtin.file', a) }} {{ q('community.general.filetree', a) }}",
   "{{ other('fiel') }}",
   "{{ lookup(name) }}",
   "{{ lookup(1) }}",
   "{{ lookup() }}",
 ])("%s names no lookup that is unknown", (text) => expect(checkNode(nodeOf([text, 1, null]))).toEqual([]));
+
+test("a plugin is asked for by its kind", () => {
+  const mayHave = (kind: string, name: string) => kind === name;
+  const errors = checkNode(
+    nodeOf("{{ [a is test, a is lookup, q('lookup'), q('test'), a | filter] }}"),
+    mayHave,
+  );
+  expect(errors.map(({ state }) => state)).toEqual([
+    'there is no test "lookup"',
+    'there is no lookup "test"',
+  ]);
+});
+
+test("a slip in a condition is told at its word", () => {
+  const [error] = checkCondition("a | uper", { ...span, column: 7, sourceLine: "when: a | uper" });
+  expect([error?.action, error?.span?.column]).toEqual(['read "a | uper"', 11]);
+});
 
 test("unsafe text is no template", () => {
   expect(checkNode({ kind: "scalar", value: "{{.Id", tag: "!unsafe", span })).toEqual([]);

@@ -5,7 +5,11 @@ import { asFloat, type JsonValue } from "../../../src/base/json.ts";
 import type { MapNode } from "../../../src/provisioning/source/node.ts";
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
 import { withInnerBraces } from "../../../src/provisioning/vars/inner-braces.ts";
-import { itemWithTimes, keepingTimes } from "../../../src/provisioning/vars/keeping-times.ts";
+import {
+  itemWithTimes,
+  keepingTimes,
+  resultWithTimes,
+} from "../../../src/provisioning/vars/keeping-times.ts";
 import { expandLoop } from "../../../src/provisioning/vars/loops.ts";
 import {
   dropOmitted,
@@ -151,6 +155,8 @@ describe("a loop", () => {
     ["items", "1", [1]],
     ["items", "{a: 1}", ["a"]],
     ["items", "[[a, b], c]", ["a", "b", "c"]],
+    ["nested", "{a: 1, b: 2}", [["a", "b"]]],
+    ["cartesian", "{a: 1, b: 2}", [["a", "b"]]],
     ["list", "[[a], b]", [["a"], "b"]],
     ["list", "word", ["word"]],
     ["dict", "map", [{ key: "k", value: 1 }]],
@@ -179,6 +185,22 @@ describe("a loop", () => {
       expect(itemsOf("first_found", over)).toEqual([file]);
     expect(itemsOf("ansible.builtin.first_found", `['{{ nope }}.yml', ${file}]`)).toEqual([file]);
     expect(() => itemsOf("first_found", `['{{ 1 / 0 }}', ${file}]`)).toThrow("zero");
+  });
+
+  test("for the first file looks in the folder of its task's module", () => {
+    const root = folderWith({ "files/a": "", "vars/a": "" });
+    const loop = { form: "first_found", over: yaml("[a]"), folder: "vars" } as const;
+    expect(expandLoop(loop, { ...context, searchPath: [root] })).toEqual([join(root, "vars/a")]);
+  });
+
+  test("registers each date under the name of its variable, beside what else the item gave", () => {
+    const items = itemsOf("loop", "[2026-01-02, 2027-03-04]");
+    const results = items.map((day, rc) => ({ ansible_loop_var: "day", day, rc }));
+    const out = resultWithTimes({ changed: true, results }, [undefined, itemWithTimes(items, 1)]);
+    const text =
+      "{{ out.changed }} {{ out.results[0].day is string }} {{ out.results[1].day.year }} {{ out.results[1].rc }}";
+    expect(renderText(text, span, contextWith({ out }))).toBe("True True 2027 1");
+    expect(out).toMatchObject({ kind: "data", value: { results } });
   });
 
   test("keeps dates for templates, at any depth", () => {
@@ -371,6 +393,15 @@ test("with_together goes through the keys of a mapping, and a loop that is no li
   expect(refusalFrom(() => expandLoop({ form: "loop", over: yaml("\n 3") }, context))).toMatchObject({
     state: "a list is wanted, and an int was given",
     at: "2:2",
+  });
+});
+
+test("inner braces are rendered at any depth, and stay where they are no template", () => {
+  const written = yaml(`a: {b: ["{{ x | d('{{ n }} {{.Id}} {{ empty }}') }}"]}`);
+  const made: Record<string, string> = { "{{ n }}": "2", "{{ empty }}": "" };
+  const facts = { a: { b: ["{{ n }} {{.Id}} {{ empty }}."] } };
+  expect(withInnerBraces(facts, written, ({ value }) => made[String(value)])).toEqual({
+    a: { b: ["2 {{.Id}} ."] },
   });
 });
 

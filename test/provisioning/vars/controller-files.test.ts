@@ -133,6 +133,20 @@ describe("tests of files", () => {
     expect(tests.filter((one) => at(`(d ~ '/${name}') is ${one}`) === "True")).toEqual(holding);
   });
 
+  test.each([
+    ["other", "[True, False, False]"],
+    ["files", "[False, True, False]"],
+    ["dangling", "[False, False, True]"],
+  ])("by their older names, %s is a file, a folder, a link: %s", (name, prints) => {
+    expect(at(`[${["is_file", "is_dir", "is_link"].map((one) => `(d ~ '/${name}') is ${one}`)}]`)).toBe(
+      prints,
+    );
+  });
+
+  test("the real path of a link is that of its file", () => {
+    expect(at("(d ~ '/link') | realpath | basename ~ '/no/such/../file' | realpath")).toBe("other/no/file");
+  });
+
   test("a mount is another device than what is above it, or the root", () => {
     expect(at("'/' is mount ~ '/proc' is mount")).toBe("TrueTrue");
   });

@@ -29,6 +29,7 @@ test.each([
   const options = optionsOf(`'url', 'https://127.0.0.1:1/'${option}`);
   expect(options).toMatchObject({
     timeout: timeoutMs + 5000,
+    encoding: "utf8",
     maxBuffer: 2 ** 26,
     stdio: ["pipe", "pipe", "pipe"],
   });

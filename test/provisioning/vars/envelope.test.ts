@@ -35,6 +35,17 @@ test.each([
   expect(refusalFrom(() => parseEnvelope(text)).state).toBe(state);
 });
 
+test("hexadecimal digits may be capitals, and an id may have dashes and points", () => {
+  expect(parseEnvelope(textOf("AA\nBB\nCC").replace(header, "$$ANSIBLE_VAULT;1.2;AES256;eu-1.prod"))).toEqual(
+    {
+      id: "eu-1.prod",
+      salt: Buffer.of(0xaa),
+      hmac: Buffer.of(0xbb),
+      ciphertext: Buffer.of(0xcc),
+    },
+  );
+});
+
 test("an envelope may be indented, and have Windows' line ends", () => {
   const envelope = {
     id: "prod",

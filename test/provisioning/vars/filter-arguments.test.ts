@@ -104,6 +104,10 @@ test.each([
   ["('a: 1' ~ nl ~ 'b: c: d') | from_yaml", "in its line 2"],
   ["'ANg=' | b64decode('utf-16-le')", "the text is no base64"],
   ["gone | from_yaml_all", '"gone" is undefined'],
+  ["'a' | password_hash('sha512', rounds=5000001)", "at most 5000000 rounds"],
+  ["('a' * 4097) | password_hash('md5')", "at most 4096 characters"],
+  ["('a' ~ nl ~ '\"b\"c') | from_csv(strict=true)", "must follow a closing quote, in row 2"],
+  ["lookup('inventory_hostnames', 'all')", "there is no inventory here"],
   ["'a' | password_hash('bcrypt', rounds=15)", "at most 14 rounds"],
   ["'a' | password_hash('bcrypt', rounds=3)", "at least 4 rounds"],
   ["'a' | password_hash('bcrypt', rounds=4, ident='2bb')", 'and not "2bb"'],
@@ -170,6 +174,116 @@ test.each([
   ["query('flattened', [[1], {'a': 2} | dictsort])", "[1, ('a', 2)]"],
   ["1 | json_query('(' * 99 ~ '@' ~ ')' * 99)", "1"],
 ])("%s is %s", (expression, prints) => expect(printed(expression)).toBe(prints));
+
+test.each([
+  [
+    "['é' | hash('sha3_224'), 'é' | hash('sha3_256'), 'é' | hash('sha3_384'), 'é' | hash('sha3_512'), 'é' | hash('blake2b'), 'é' | hash('blake2s'), 'é' | hash, 'é' | md5] | map('truncate', 6, true, '', 0)",
+    "['6bf95f', '9e9bf6', '91f77c', '240f19', 'ac36d2', 'decfc4', 'bf15be', '66ddcd']",
+  ],
+  ["'é' | to_uuid('6ba7b810-9dad-11d1-80b4-00c04fd430c8')", "ebfe0af8-3997-5ade-b634-ba92cf69f557"],
+  ["' é€ ' | vault('pä€') | unvault('pä€')", " é€ "],
+  ["('a' | vault('pw', vaultid='old')).splitlines()[0]", "$ANSIBLE_VAULT;1.2;AES256;old"],
+  ["('a' | vault('pw', vault_id='new', vaultid='old')).splitlines()[0]", "$ANSIBLE_VAULT;1.2;AES256;new"],
+  ["'a' | comment('erlang') ~ 'b' | comment(style='xml')", "%\n% a\n%<!--\n -\n - b\n -\n-->"],
+  [
+    "'a' | comment(decoration='; ', prefix='<', postfix='>', prefix_count=2, postfix_count=3)",
+    "<\n<\n; a\n>\n>\n>",
+  ],
+  ["'a' | comment('cblock', beginning='(', end=')', prefix='')", "(\n * a\n *\n)"],
+  ["' a ' | comment(prefix=nl, postfix_count=0)", "\n#  a "],
+  ["[{'a1': {'1a': range(12) | list}}] | map(attribute='a1.1a.11')", "[11]"],
+  [
+    "[['a', 'B'] | map('int', default=7), ['a', 'B'] | select('match', 'b', ignorecase=true)]",
+    "[[7, 7], ['B']]",
+  ],
+  ["[{'a': none}, {}] | map(attribute='a', default=1)", "[None, 1]"],
+  ["'%S.%f' | strftime(1.5, true)", "01.500000"],
+  ["'%.0f %.0f %.0f %.0f %.0f' % (4.5, 5.5, 6.5, 8.5, 10.5)", "4 6 6 8 10"],
+  ["('a,b%c%c\"c%cd\",   e' % (13, 10, 10)) | from_csv(skipinitialspace=true)", "[{'a': 'c\\nd', 'b': 'e'}]"],
+  ["('a%cb|1%c2' % (9, 9)) | replace('|', nl) | from_csv(dialect='excel-tab')", "[{'a': '1', 'b': '2'}]"],
+  ["'a😀b'.translate(''.maketrans('😀a', 'x😁', 'b')) ~ 'a'.translate(''.maketrans('a', 'b', 'a'))", "😁x"],
+  ["['éCOLE über a1b'.title(), ('a%cb%c c' % (9, 10)).split()]", "['École Über A1B', ['a', 'b', 'c']]"],
+  ["'a-b (c [d <e {f gH' | title ~ ' ' ~ 'über a_b 12' | wordcount", "A-B (C [D <E {F Gh 3"],
+  ["('<<>>&&%c%c' % (34, 39)) | escape", "&lt;&lt;&gt;&gt;&amp;&amp;&#34;&#39;"],
+  ["'&amp;&gt;&gt;  a  b&nbsp;' | striptags | replace('%c' % 160, '_')", "&>> a b_"],
+  ["{'a': '<<', 'b': 0} | xmlattr", ' a="&lt;&lt;" b="0"'],
+  ["\"a'b'c\" | quote", "'a'\"'\"'b'\"'\"'c'"],
+  [
+    "[{'a': 'b c d~'} | urlencode, ('~.-_😀' ~ nl) | urlencode, 'a+b+%2b%2Fc%20' | urldecode]",
+    "['a=b+c+d~', '~.-_%F0%9F%98%80%0A', 'a b +/c ']",
+  ],
+  ["[1e9, 1e12, 1e15, 1e18, 1e21] | map('filesizeformat') | join(' ')", "1.0 GB 1.0 TB 1.0 PB 1.0 EB 1.0 ZB"],
+  [
+    "[2 ** 30, 2 ** 40, 2 ** 50, 2 ** 60] | map('filesizeformat', true) | join(' ')",
+    "1.0 GiB 1.0 TiB 1.0 PiB 1.0 EiB",
+  ],
+  [
+    "[2 ** 40, 2 ** 50, 2 ** 60, 2 ** 70] | map('human_readable') | join(' ')",
+    "1.00 TB 1.00 PB 1.00 EB 1.00 ZB",
+  ],
+  ["['0.7K', '.1K', ' 1T '] | map('human_to_bytes')", "[717, 102, 1099511627776]"],
+  ["\"''\" | tojson", '"\\u0027\\u0027"'],
+  ["{443: 2 ** 70, 80: 'é'} | to_yaml(allow_unicode=false)", '{80: "\\xE9", 443: 1180591620717411303424}\n'],
+  ["['a --- b', '---', '---c'] | join(nl) | from_yaml_all", "['a --- b', '---c']"],
+  ["['é' | b64encode, 'é' | b64encode('ISO-8859-1'), '6Q==' | b64decode('latin1')]", "['w6k=', '6Q==', 'é']"],
+  ["'^$.|?*+()[]{}&~#' | regex_escape", "\\^\\$\\.\\|\\?\\*\\+\\(\\)\\[\\]\\{\\}\\&\\~\\#"],
+  [
+    "['ab' | regex_search('(?P<x>a)(c)?', '\\g<x>', '\\2'), 'aaa' | regex_replace('a', 'b', count=2)]",
+    "[['a', None], 'bba']",
+  ],
+  [
+    "['svn+ssh://h/a?b?c#d#e' | urlsplit('scheme'), '/a?b?c#d#e' | urlsplit('fragment')]",
+    "['svn+ssh', 'd#e']",
+  ],
+  [
+    "[dict({'a': 1}, a=2), namespace({'a': 1}, a=2).a, {'a': 1} | combine(none, {'a': 2}, {'a': 3})]",
+    "[{'a': 2}, 2, {'a': 3}]",
+  ],
+  ["[{'n': 2, 'v': 1}] | lists_mergeby([{'n': 2, 'v': 2}, {'n': 1}], 'n')", "[{'n': 1}, {'n': 2, 'v': 2}]"],
+  [
+    "[('%ce' % 64257 ~ '%c' % 769) | unicode_normalize | length, ('%c' % 64257) | unicode_normalize('NFKC')]",
+    "[2, 'fi']",
+  ],
+  [
+    "[lookup('file', 'gone', errors='warn'), lookup('vars', 'gone', default=none), query('varnames', 'l$', '^n')]",
+    "[None, None, ['nl', 'nl']]",
+  ],
+  [
+    "['192.0.0.255', '192.0.1.0', '198.19.255.1', '198.20.0.0', '239.255.0.1', 'feff::1', '100.127.0.1', '100.128.0.1', '10.255.0.1', '192.169.0.1'] | ipaddr('private')",
+    "['192.0.0.255', '198.19.255.1', '239.255.0.1', 'feff::1', '100.127.0.1', '10.255.0.1']",
+  ],
+  [
+    "[['127.255.0.1', '::2'] | ipaddr('lo'), ['239.0.0.1', '240.0.0.1'] | ipaddr('multicast'), 'FE80::A' | ipaddr]",
+    "[['127.255.0.1'], ['239.0.0.1'], 'fe80::a']",
+  ],
+  [
+    "['0a-2b-3c-00-5e-6f' | hwaddr('win'), '0a2b.3c00.5e6f' | hwaddr('psql'), '0a2b3c:005e6f' | hwaddr('postgresql')]",
+    "['0A-2B-3C-00-5E-6F', '0a2b3c:005e6f', '0a2b3c:005e6f']",
+  ],
+  ["'03/04/26  5 UTC' | to_datetime('%D%e %Z') | string | truncate(7, true, '', 0)", "2026-03"],
+  ["('%n%t' | strftime(0)) == '%c%c' % (10, 9)", "True"],
+])("%s prints %j", (expression, prints) => expect(printed(expression)).toBe(prints));
+
+test.each([
+  ["ip", "10.1.2.3"],
+  ["host/prefix hostnet gateway gw router", "10.1.2.3/16"],
+  ["wildcard", "0.0.255.255"],
+  ["network_id", "10.1.0.0"],
+  ["bool", "True"],
+])("of 10.1.2.3/16 the %s is %s", (queries, prints) => {
+  for (const query of queries.split(" ")) expect(printed(`'10.1.2.3/16' | ipaddr('${query}')`)).toBe(prints);
+});
+
+test("months and days have their English names", () => {
+  const names = (form: string, count: number, days: number) =>
+    Array.from({ length: count }, (_, at) =>
+      printed(`'${form}' | strftime(${at * days * 86_400}, true)`),
+    ).join(" ");
+  expect([names("%B", 12, 31), names("%A", 7, 1)]).toEqual([
+    "January February March April May June July August September October November December",
+    "Thursday Friday Saturday Sunday Monday Tuesday Wednesday",
+  ]);
+});
 
 test("chance and the environment are those of the run", () => {
   const more = { random: () => 0.51, env: { AB: "1", CD: "2" } };

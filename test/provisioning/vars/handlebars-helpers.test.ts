@@ -24,9 +24,20 @@ test.each([
   ["{{add 7 2 1}} {{subtract 7 2 1}} {{multiply 7 2 3}}", "10 4 42"],
   ['{{length map}} {{length list}} {{lower "aB"}} {{upper "aB"}}', "1 2 ab AB"],
   ['{{replace "a-b-c" "-" "$&"}} {{concat "a" 1 true}} {{join list "+"}}', "a$&b$&c a1true a+b"],
+  ["{{list}} {{concat list none false}}", "a,b a,bfalse"],
+  ['<{{default "" 1}}> {{default false 1}} {{or 0 "a" "b"}} {{and 1 1 0}}', "<> false a false"],
+  ['{{upper true}} {{replace true "t" false}} {{eq 1 "1"}} {{ne list list}}', "TRUE falserue false false"],
   ["<{{indent lines 2}}>", "<a\n\n  b\n>"],
   ["{{json map}} {{json map indent=1}}", '{"k": 1} {\n "k": 1\n}'],
 ])("%s gives %j", (text, want) => expect(run(text)).toBe(want));
+
+test("items are printed as values alone are, keys keep their order, and an empty mapping is true", () => {
+  const data = { mixed: [true, null, [1, false]], empty: {}, map: { b: 1, a: 2 } };
+  const text = '{{mixed}} {{join mixed ";"}} {{json map}} {{#if empty}}yes{{/if}}';
+  expect(renderTemplateFile({ text, file: "t.hbs", language: "hbs" }, contextOf({ data }))).toBe(
+    'true,,1,false true;;1,false {"b": 1, "a": 2} yes',
+  );
+});
 
 test.each([
   ["{{eq 1}}", "wants 2 values, and 1 were given"],

@@ -18,6 +18,7 @@ for (const [path, text] of Object.entries({
   "play/templates/c": "play",
   "play/d": "play",
   "beside/d/folder": "",
+  "beside/lines": "é€\n\n",
   "beside/signs": "<< 1 >>{{ 2 }}",
   "beside/sees": "{{ v | default('-') }}{{ l | default('-') }}",
   "beside/macros": "{% set _own, a_b = 1, 2 %}{% macro m() %}{{ v | default('-') }}{% endmacro %}",
@@ -41,6 +42,7 @@ test.each([
   ["{% include '/b' %} {% include ['gone', 'a/b', 'c', 'a'] %}", "templates role"],
   ["#jinja2: variable_start_string: '<<', variable_end_string: '>>'\n{% include 'signs' %}", "1{{ 2 }}"],
   ["{% set l = 'L' %}{% include 'sees' %} {% include 'sees' without context %}", "VL --"],
+  ["<{% include 'lines' %}>", "<é€\n>"],
   ["a{% include 'gone' ignore missing without context %}b", "ab"],
   ["{% import 'macros' as a %}{% import 'macros' as b with context %}{{ a.m() }}{{ b.m() }}", "-V"],
   [

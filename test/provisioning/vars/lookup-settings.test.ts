@@ -1,5 +1,5 @@
 /** Where lookups find their files, and how they read the settings that stand in their text. */
-import { readFileSync } from "node:fs";
+import { chmodSync, readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { RenderContext } from "../../../src/provisioning/vars/render-context.ts";
 import { folderWith, refusalOf } from "../written-files.ts";
@@ -12,6 +12,10 @@ const files = {
   "files/ansible.csv": "a\t1\t2\nmy file=b\t3\n",
   "files/ansible.ini": "[global]\na = x[1]\nbare\nempty =\nb = %(gone)s\n[other]\n[global]\nc = 1=2\n",
   "files/plain": "text\n",
+  "files/accents": "é€",
+  "files/sealed": "$ANSIBLE_VAULT;1.1;AES256\n00\n",
+  "files/crlf.ini": "[global]\r\nurl: a=b\r\n",
+  "templates/plain.j2": "[1]",
   "files/tree/near": "",
   "tree/far": "",
   "twice.ini": "[global]\na = 1\na = 2\n",
@@ -27,6 +31,14 @@ test.each([
   ["lookup('template', 'marks.j2', comment_start_string='<#', comment_end_string='#>')", "<< 1 >>2"],
   ["lookup('template', 'blocks.j2') ~ lookup('template', 'blocks.j2', trim_blocks=false)", "a\na"],
   ["lookup('unvault', 'plain') ~ lookup('env', ' A ')", "text\n1"],
+  [
+    "lookup('file', 'accents') ~ lookup('password', 'files/accents') ~ lookup('pipe', 'cat files/accents')",
+    "é€é€é€",
+  ],
+  ["lookup('ini', 'url', file='crlf.ini')", "a=b"],
+  ["lookup('template', 'plain.j2') is string", "True"],
+  ["lookup('first_found', 'sealed') is vaulted_file", "True"],
+  ["lookup('csvfile', 'a', col=-1)", "2"],
   ["query('filetree', 'tree//') | map(attribute='path')", "['near']"],
   [
     "query('ini', ' a ', 'bare', 'empty', 'b', 'c', 'gone default=x=y')",
@@ -59,6 +71,18 @@ test("a tree may be named from the home folder, and is gone through by name", ()
   vi.stubEnv("HOME", folderWith({ "tree/b": "", "tree/c": "", "tree/a": "" }));
   onTestFinished(() => void vi.unstubAllEnvs());
   expect(printed("query('filetree', '~/tree') | map(attribute='path')")).toBe("['a', 'b', 'c']");
+});
+
+test("of one path in two trees the first counts, with its sticky bit, and folders come before files", () => {
+  const root = folderWith({ "one/z/a": "", "one/b": "", "two/b": "", "two/c": "" });
+  chmodSync(`${root}/one/z`, 0o1755);
+  const of = (name: string) =>
+    printed(`query('filetree', 'one', 'two') | map(attribute='${name}') | join(' ')`, { searchPath: [root] });
+  expect([of("path"), of("root").replaceAll(`${root}/`, ""), of("mode").split(" ")[0]]).toEqual([
+    "z b z/a c",
+    "one one one two",
+    "01755",
+  ]);
 });
 
 test("a salt has letters and digits alone", () => {

@@ -9,8 +9,10 @@ import {
   dropOmitted,
   evaluateCondition,
   evaluateExpression,
+  omitPlaceholder,
   render,
   renderTemplateFile,
+  renderToString,
 } from "../../../src/provisioning/vars/render.ts";
 import { contextOf, nodeOf, renderText, span } from "./contexts.ts";
 
@@ -287,6 +289,15 @@ test("now() is the time on the controller's clock, with utc=true everybody's", (
 test("a date that no calendar has is text", () => {
   for (const text of ["0000-00-00", "2026-02-30", "2026-01-15 25:00:00"])
     expect(renderText(`{{ ('a: ${text}' | from_yaml).a }}`, span, context)).toBe(text);
+});
+
+test("omit looks as roles know it, and no host can guess it", () => {
+  expect(omitPlaceholder).toMatch(/^__omit_place_holder__[\da-f]{40}$/);
+});
+
+test("a name or a path is text as Python writes it, and null is nothing", () => {
+  const texts = [null, true, ["{{ word }}"]].map((value) => renderToString(nodeOf(value), context));
+  expect(texts).toEqual(["", "True", "['hello']"]);
 });
 
 test("omit leaves out what it is given to", () => {

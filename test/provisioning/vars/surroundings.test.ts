@@ -48,6 +48,18 @@ other: "{{ one }}"
   test.each([
     ["{{ list[0] }}{{ list[-1] }}", "13"],
     ["{% set list = ['own'] %}{{ list[0] }}", "own"],
+    [
+      "{% set a = 1 %}{% for a in [none] %}{{ a is none }}{% endfor %}{% set list = none %}{{ list is none }}",
+      "TrueTrue",
+    ],
+    ["{% macro m(a=1) %}{{ a is none }}{% endmacro %}{{ m(none) }}{{ m(a=none) }}", "TrueTrue"],
+    ["{% for a in [1, 1, 2, 1] %}{{ loop.changed(a) }} {% endfor %}", "True False True True "],
+    ["{% for a in [0, none, 1] %}{{ loop.previtem is defined }} {% endfor %}", "False True True "],
+    ["{{ lookup('vars', 'list', default='none') }} {{ days[0].year }} {{ floats[0] }}", "none 2026 2.0"],
+    [
+      "{% for a in [[1]] %}{% set whole = {'list': a + a} %}{{ whole.list }}{% endfor %}{{ whole.list }}",
+      "[1, 1][1]",
+    ],
     ["{{ floats['0'] | default('none') }}", "none"],
     ["{{ floats }} {{ days | map(attribute='year') | list }}", "[2.0, 2] [2026]"],
     ["{{ list[1] | default('none') }} {{ list[1] | default('again') }}", "none again"],
@@ -139,6 +151,8 @@ describe("a rendered string", () => {
     ["{{ '' }}{{ none }}{{ [(1, 2)] }}", [[1, 2]]],
     ["{% if 0 %}{% endif %}", ""],
     ["[{{ 1 }}, 'true', true, null,]", [1, "true", true, null]],
+    ["a{# b #}c", "ac"],
+    ["{{ 'a' }}\r\n", "a\n"],
     ["{a}", "{a}"],
     [
       `[{{ 1 }}, "null", "", 'a\\'true', "b\\"true", false, false,] `,
@@ -228,6 +242,13 @@ describe("other hosts", () => {
     ["['a' in hostvars, 'b' in hostvars, hostvars is iterable, now is iterable]", [true, false, true, false]],
     ["[vars.hostvars.a.port, hostvars.a.hostvars is defined]", ["80", false]],
   ])("%s is %j", (expression, value) => expect(at(expression, context)).toEqual(value));
+
+  test("are found by all the patterns together", () => {
+    const hosts = { names: () => [], context: () => undefined, matching: (pattern: string) => [pattern] };
+    expect(at("query('inventory_hostnames', 'a', ['!b', '&c'])", contextOf({}, { hosts }))).toEqual([
+      "a,!b,&c",
+    ]);
+  });
 
   function beside(yaml: string, more: Partial<RenderContext>): RenderContext {
     const host = written(yaml, { now: () => 0 });
@@ -341,6 +362,8 @@ describe("a plugin", () => {
         ["80", 2],
       ]),
     ],
+    ["{(1,): (2,)}", marked("pairs", [[marked("tuple", [1]), marked("tuple", [2])]])],
+    ["((1,),)", marked("tuple", [marked("tuple", [1])])],
     ["{none: 1}", marked("pairs", [[null, 1]])],
     ["'2026-01-02 03:04:05' | to_datetime", marked("time", "2026-01-02 03:04:05")],
     ["('30' | to_datetime('%S')) - ('00' | to_datetime('%S'))", marked("span", 30)],

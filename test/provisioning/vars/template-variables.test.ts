@@ -13,6 +13,13 @@ test("a percent sign in a template's name is no part of a date in ansible_manage
   expect(ansible_managed).toMatch(/^50%d\.j2 of \d{4}$/);
 });
 
+test("without a setting a file is Ansible managed, and without a task it goes nowhere", () => {
+  expect(templateVariables({ given: "t", path: import.meta.filename }, undefined)).toMatchObject({
+    ansible_managed: "Ansible managed",
+    template_destpath: null,
+  });
+});
+
 test("the times of a template are those of this place", () => {
   vi.stubEnv("TZ", "Asia/Tokyo");
   vi.useFakeTimers({ now: 0, toFake: ["Date"] });

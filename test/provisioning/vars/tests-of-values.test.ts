@@ -6,6 +6,24 @@ const at = (expression: string): unknown => renderText(`{{ ${expression} }}`, sp
 
 test.each<[test: string, holds: readonly string[], fails: readonly string[]]>([
   ["succeeded", ["{}", "{'failed': false}"], ["{'failed': true}", "{'unreachable': true}"]],
+  ["failure", ["{'failed': 1}"], ["{}", "{'unreachable': true}"]],
+  ["successful", ["{}"], ["{'failed': true}"]],
+  ["change", ["{'changed': true}", "{'results': [{}, {'changed': true}]}"], ["{'failed': true}"]],
+  ["skip", ["{'skipped': true}"], ["{}", "{'skipped': false}"]],
+  ["timedout", ["{'timedout': {'period': 1}}"], ["{'failed': true}"]],
+  ["unreachable", ["{'unreachable': true}"], ["{'failed': true}"]],
+  ["abs", ["'/a'"], ["'a/b'"]],
+  ["lessthan(2)", ["1"], ["2"]],
+  ["greaterthan(2)", ["3"], ["2"]],
+  ["equalto(2)", ["2"], ["3"]],
+  ["issubset([1, 2])", ["[1]"], ["[1, 2, 3]"]],
+  ["issuperset([1, 2])", ["[1, 2, 3]"], ["[1]"]],
+  ["isnan", ["('nan' | float)"], ["('inf' | float)"]],
+  ["fullmatch('a|ab')", ["'a'", "'ab'"], ["'abc'", "'cab'", "('a%c' % 10)"]],
+  ["falsy(convert_bool=true)", ["'N'", "'False'"], ["'none'"]],
+  ["filter", ["'upper'", "'join'"], ["'odd'"]],
+  ["test", ["'odd'"], ["'join'"]],
+  ["urn", ["'URN:a:b'"], ["'burn:a:b'"]],
   ["reachable", ["{}"], ["{'unreachable': true}"]],
   [
     "changed",
@@ -48,6 +66,15 @@ test.each<[test: string, holds: readonly string[], fails: readonly string[]]>([
 ])("is %s", (name, holds, fails) => {
   expect(holds.filter((value) => at(`${value} is ${name}`) !== true)).toEqual([]);
   expect(fails.filter((value) => at(`${value} is ${name}`) !== false)).toEqual([]);
+});
+
+test.each<[string, number[]]>([
+  ["!=", [1, 3]],
+  ["<", [1]],
+  ["<=", [1, 2]],
+  [">=", [2, 3]],
+])("of 1, 2 and 3, those that are %s 2 are %j", (sign, chosen) => {
+  expect(at(`[1, 2, 3] | select('${sign}', 2)`)).toEqual(chosen);
 });
 
 test.each([

@@ -16,6 +16,7 @@ const sealed = (text: string): string => encryptVault(Buffer.from(text), prod);
 
 test.each([
   ["hunter22", ["hunter22"]],
+  ["pässwörd€", ["pässwörd€"]],
   ["password: hunter22  \ntoken: 't0ken' \n", ["hunter22", "t0ken"]],
   ["password: hunter22\r\ntoken: 't0ken'\r\n", ["hunter22", "t0ken"]],
   ["db: {password: hunter22}\nusers: [{name: a, pin: 123456}]", ["hunter22", "123456"]],
@@ -33,6 +34,7 @@ test.each([
 
 test.each([
   ["a key of some lines", "-----BEGIN KEY-----\nabc\n", ["-----BEGIN KEY-----\nabc"]],
+  ["a text beyond ASCII", "schlüssel€\n", ["schlüssel€"]],
   ["a program", "\0ELF", []],
   ["a file of megabytes", "x".repeat(65_537), []],
 ])("%s is sent as it is, and hidden where that can be", (_what, text, hidden) => {
@@ -102,6 +104,28 @@ describe("a password", () => {
     ["@prompts/pw", "default", "of the file"],
   ])("of %s has the id %s and is %j", async (option, id, password) => {
     expect(await passwordOf(option)).toEqual([id, password]);
+  });
+
+  test("is the same UTF-8 from a file and from the terminal, where blanks count", async () => {
+    const options = { cwd: folderWith({ pw: " ä €\r\n" }), home: undefined, ask: async () => " ä €" };
+    const read = async (source: string) =>
+      Buffer.from((await readSecret(parseVaultId(source), options)).password());
+    expect([await read("pw"), await read("prompt")]).toEqual([Buffer.from("ä €"), Buffer.from(" ä €")]);
+  });
+
+  test.each([
+    [[""], "the password is empty"],
+    [["a", "b"], "the two passwords differ"],
+  ])("typed as %j is refused: %s", async (typed, state) => {
+    const options = { cwd: "/", home: undefined, ask: async () => typed.shift() ?? "", confirm: true };
+    await expect(readSecret(parseVaultId("prompt"), options)).rejects.toMatchObject({
+      code: "vault-locked",
+      state,
+    });
+  });
+
+  test("is not read from a folder", () => {
+    expect(refusalFrom(() => readPasswordFile("/", "it")).state).toBe('"/" is no file');
   });
 
   test("whose file is missing is refused before it is needed", async () => {
