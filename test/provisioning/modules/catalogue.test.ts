@@ -40,6 +40,24 @@ test("every module calls itself by its name in the catalogue", async () => {
   expect(modules.map(({ name }) => name)).toEqual(moduleNames);
 });
 
+test("modules say whether they look beyond their host, only look, or act each time", async () => {
+  const modules = (await Promise.all(moduleNames.map(loadModule))).filter((each) => each.kind === "host");
+  const namesOf = (is: (module: (typeof modules)[number]) => boolean | undefined) =>
+    modules
+      .filter(is)
+      .map(({ name }) => name)
+      .join(" ");
+  expect(namesOf(({ reads }) => reads === "world")).toBe(
+    "apt_key async_status deb822_repository get_url git ping synchronize uri wait_for wait_for_connection",
+  );
+  expect(namesOf(({ readOnly }) => readOnly)).toBe(
+    "find getent package_facts ping service_facts slurp stat wait_for wait_for_connection",
+  );
+  expect(namesOf(({ alwaysActs }) => alwaysActs)).toBe("command raw reboot script shell shutdown tempfile");
+  expect(namesOf(({ leftOut }) => leftOut !== undefined)).toBe("command fetch raw script shell tempfile");
+  expect(namesOf(({ whenRefused }) => whenRefused !== undefined)).toBe("command shell wait_for");
+});
+
 test("modules are found by all their spellings, and by no other", () => {
   const spellings = ["copy", "ansible.builtin.copy", "ansible.legacy.copy", "community.general.copy", "copi"];
   expect(spellings.map(catalogue.resolve)).toEqual(["copy", "copy", "copy", undefined, undefined]);

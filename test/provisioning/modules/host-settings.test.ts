@@ -55,6 +55,21 @@ test.each<[string, JsonObject, boolean]>([
   ["apt_key", { data: "a", file: "/k" }, false],
   ["apt_key", { url: "https://h/k", keyserver: "k", id: "ABCDEF01" }, false],
   ["include_vars", { file: "a", dir: "b" }, false],
+  ["add_host", { name: 5 }, false],
+  ["add_host", { name: "a", groups: { g: 1 } }, false],
+  ["command", { cmd: "a", argv: [] }, true],
+  ["command", { cmd: "", argv: ["a"] }, true],
+  ["debug", { msg: null, var: "a" }, false],
+  ["cron", { name: "n", job: "j", special_time: "daily", minute: "1" }, false],
+  ["cron", { name: "n", job: "j", special_time: "daily", day: "1" }, false],
+  ["cron", { name: "n", job: "j", special_time: "daily", month: "1" }, false],
+  ["cron", { name: "n", job: "j", special_time: "daily", weekday: "1" }, false],
+  ["mysql_db", { name: ["a", "all"] }, false],
+  ["mysql_db", { name: ["a", "b"], state: "import", target: "/f" }, false],
+  ["postgresql_user", { name: "PUBLIC", password: "p" }, false],
+  ["postgresql_user", { name: "PUBLIC", role_attr_flags: "LOGIN" }, false],
+  ["wait_for", { delay: -1 }, false],
+  ["wait_for", { state: "drained" }, false],
 ])("%s takes %j: %s", async (name, args, takes) => {
   expect(await isTaken(name, args)).toBe(takes);
 });
@@ -128,10 +143,100 @@ test.each<[string, JsonObject, object]>([
     { file: "f.yml\n" },
     { effects: [{ effect: "load-vars", from: { file: "f.yml" }, merge: false }] },
   ],
+  [
+    "add_host",
+    { name: "a:22", ansible_port: 23, groups: [" g", 1], group: "h" },
+    added("a", ["g", "1"], { ansible_port: 23, ansible_ssh_port: 22, group: "h" }),
+  ],
+  ["add_host", { hostname: "a", host: "b", groupname: "g", groups: "h" }, added("a", ["g"], { host: "b" })],
+  ["add_host", { name: "a", group: "g" }, added("a", ["g"], { group: "g" })],
+  [
+    "assert",
+    { that: [[0], { a: 0 }, asFloat(1), -1] },
+    { result: { msg: "All assertions passed" }, failed: undefined },
+  ],
+  [
+    "assert",
+    { that: [true, [], false] },
+    { result: { assertion: [], evaluated_to: false, msg: "Assertion failed" } },
+  ],
+  ["assert", { that: [{}] }, { failed: true }],
+  ["assert", { that: [asFloat(0)] }, { failed: true }],
+  [
+    "debug",
+    { var: [1], verbosity: 3 },
+    { result: { "[1]": [1] }, effects: [{ effect: "show", text: "[1]: [\n  1\n]", verbosity: 3 }] },
+  ],
+  ["fail", { msg: ["a", { b: 1 }] }, { result: { msg: ["a", { b: 1 }] } }],
+  [
+    "group_by",
+    { key: "A\t_b", parents: ["z y x", "a"] },
+    { effects: [{ effect: "group-by", key: "A\t_b", parents: ["z-y-x", "a"] }] },
+  ],
+  [
+    "include_vars",
+    { dir: "d", depth: 2, files_matching: "m", ignore_files: " a b,c, ", ignore_unknown_extensions: true },
+    {
+      effects: [
+        {
+          effect: "load-vars",
+          merge: false,
+          from: {
+            dir: "d",
+            depth: 2,
+            filesMatching: "m",
+            ignoreFiles: ["a", "b", "c"],
+            extensions: ["json", "yaml", "yml"],
+            ignoreUnknownExtensions: true,
+          },
+        },
+      ],
+    },
+  ],
+  [
+    "meta",
+    { action: "end_host" },
+    { result: { msg: "end_host" }, effects: [{ effect: "meta", action: "end_host" }] },
+  ],
+  [
+    "pause",
+    { minutes: 0.125, prompt: "p" },
+    { effects: [{ effect: "pause", seconds: 7.5, unit: "minutes", prompt: "p", echo: true }] },
+  ],
+  [
+    "pause",
+    { minutes: 0 },
+    { effects: [{ effect: "pause", seconds: 0, unit: "minutes", prompt: "", echo: true }] },
+  ],
+  [
+    "set_fact",
+    { a: "NO", b: "on", c: "1", cacheable: "no" },
+    { effects: [{ effect: "set-facts", facts: { a: false, b: "on", c: "1" }, cacheable: false }] },
+  ],
+  [
+    "set_stats",
+    { data: { a: 1 }, per_host: true, aggregate: false },
+    { result: { ansible_stats: { data: { a: 1 }, per_host: true, aggregate: false } } },
+  ],
+  [
+    "setup",
+    { fact_path: "/f" },
+    { effects: [{ effect: "gather-facts", subset: ["all"], filter: [], factPath: "/f" }] },
+  ],
 ])("%s with %j", async (name, args, wanted) => {
   const module = await loadModule(name);
   const outcome = module.kind === "host" ? undefined : module.run(module.args.parse(args), {} as never);
   expect(outcome).toEqual({ ...outcome, ...wanted });
+});
+
+test("debug does not call a variable undefined whose expression is broken", async () => {
+  const module = await loadModule("debug");
+  const evaluateArgument = () => {
+    throw new Error("broken");
+  };
+  const run = () =>
+    module.kind === "host" || module.run(module.args.parse({ var: "a" }), { evaluateArgument } as never);
+  expect(run).toThrow("broken");
 });
 
 describe("iptables", () => {

@@ -632,6 +632,13 @@ test.each<[JsonObject, RegExp, string]>([
   expect(made).toMatchObject({ path: expect.stringMatching(name), mode, uid, gid, size });
 });
 
+test("tempfile goes by TMPDIR, also where that has a newline in its name", async () => {
+  const host = machine({ "/srv/a\nb/": "" });
+  const { runs, result } = await planned("tempfile", {});
+  const { stdout } = host.run(["sh", "-c", 'TMPDIR=$0 exec "$@"', "/srv/a\nb", ...(runs[0]?.argv ?? [])]);
+  expect(result({ printed: stdout })?.["path"]).toMatch(/^\/srv\/a\nb\/ansible\.\w{8}$/);
+});
+
 test("tempfile makes nothing where its folder is missing", async () => {
   const { runs } = await planned("tempfile", { path: "/srv/none" });
   expect(machine().act(runs[0])).toMatchObject({ code: 1, stdout: "" });

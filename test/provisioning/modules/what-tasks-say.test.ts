@@ -457,6 +457,20 @@ test.each<[string, JsonObject, string, string | undefined]>([
     "",
     "a=0\n",
   ]),
+  [
+    "blockinfile",
+    { block: "x", marker: "{mark}", insertafter: "(?im)^A\\nB" },
+    "a\nb\nc\n",
+    "a\nb\nBEGIN\nx\nEND\nc\n",
+  ],
+  ["blockinfile", { block: "x", marker: "{mark}" }, "BEGIN 2\n END\n", "BEGIN 2\n END\nBEGIN\nx\nEND\n"],
+  ["ini_file", { option: "k", value: "2", exclusive: false }, "k = 1\n", "k = 1\nk = 2\n"],
+  ["ini_file", { option: "k", value: "2", exclusive: false, state: "absent" }, "k = 1\nk = 2\n", "k = 1\n"],
+  ["known_hosts", { name: "h", state: "absent" }, "hh rsa A\nah rsa A\na,h rsa A\n", "hh rsa A\nah rsa A\n"],
+  ["lineinfile", { search_string: "b.", line: "x" }, "ab.c\nabc\n", "x\nabc\n"],
+  ["lineinfile", { line: "a", state: "absent" }, "a\r\n a\nab\na", " a\nab\n"],
+  ["replace", { regexp: "^a.$", replace: "X" }, "ab\na\n\nac\n", "X\na\n\nX\n"],
+  ["sysctl", { name: "a", value: "1" }, "k = v = w\nab=2\n", "k=v = w\nab=2\na=1\n"],
 ])("%s with %j makes of %j: %j", async (name, args, before, after) => {
   const given = { ...args, [name === "sysctl" ? "sysctl_file" : "path"]: "/f" };
   expect((await tried(name, given, file(before))).diffs?.[0]?.after).toBe(after);
@@ -533,6 +547,101 @@ test.each<[string, JsonObject, Answers, string[], More?]>([
     { "path /root": folder },
     ["useradd -G a,b -d /root/h -m -k /root/s u", expect.any(String)],
   ],
+  [
+    "alternatives",
+    { name: "n", path: "/p", link: "/l", state: "present" },
+    { "path /p": {} },
+    ["update-alternatives --install /l n /p 50"],
+  ],
+  [
+    "alternatives",
+    { name: "n", path: "/p q", priority: -10 },
+    says("n - status is manual.", " link currently points to /p q", "/p q - family f priority -10"),
+    [],
+  ],
+  [
+    "alternatives",
+    { name: "n", path: "/p", link: "/new", priority: 2 },
+    { ...says("Link: /old", "Value: /p"), "path /p": {} },
+    ["update-alternatives --install /new n /p 2"],
+  ],
+  ["command", { cmd: "a b", argv: [] }, {}, ["a b"]],
+  ["dnf", { name: ["a", "b"], state: "removed" }, says("no", "yes"), ["dnf -y -q remove b"]],
+  ["dnf", { name: "a", validate_certs: false }, says("no"), ["dnf -y -q --setopt=sslverify=0 install a"]],
+  ["docker_network", { name: "ab", state: "absent" }, says('[{"Id": "abc", "Name": "abx"}]'), []],
+  [
+    "docker_network",
+    { name: "n", connected: ["b"], appends: true, enable_ipv4: true },
+    says('[{"Name": "n", "Driver": "bridge", "Containers": {"1": {"Name": "a"}}}]'),
+    ["docker network connect n b"],
+  ],
+  [
+    "docker_volume",
+    { name: "v", labels: { a: "1", b: "2" }, recreate: "options-changed" },
+    says('[{"Driver": "local", "Labels": {"a": "1", "b": "3"}}]'),
+    ["docker volume rm -- v", expect.any(String)],
+  ],
+  [
+    "docker_volume",
+    { name: "v", labels: { a: "1" }, recreate: "options-changed" },
+    says('[{"Driver": "local", "Labels": {"a": "1", "b": "3"}}]'),
+    [],
+  ],
+  ["group", { name: "g", state: "absent" }, { "group g": {} }, ["groupdel g"]],
+  ["group", { name: "g", gid_min: 0, non_unique: true }, {}, ["groupadd -K GID_MIN=0 g", "getent group g"]],
+  [
+    "iptables",
+    { chain: "C", jump: "J", wait: "9", action: "insert", rule_num: "2", ip_version: "ipv6" },
+    {},
+    ["ip6tables -w 9 -t filter -I C 2 -j J"],
+  ],
+  [
+    "mount",
+    { path: "/m", src: "s", fstype: "t", opts: "noauto_da_alloc", boot: false, state: "ephemeral" },
+    { "path /m": folder },
+    ["mount -t t -o noauto_da_alloc,noauto s /m"],
+  ],
+  [
+    "package",
+    { name: ["b", "a"], use: "apt", state: "absent" },
+    { ...says("lists 1"), "package a": {} },
+    [expect.stringMatching(/^apt-get .* a\b/)],
+    { facts: { packageManager: "dnf" } },
+  ],
+  ["raw", { cmd: " a\n" }, {}, ["/bin/sh -c  a\n"]],
+  [
+    "service",
+    { name: "a", state: "started", pattern: "p" },
+    { "unit a": { manager: "sysvinit", active: "active" } },
+    ["service a start"],
+  ],
+  [
+    "shell",
+    { cmd: " a\n", executable: "/own" },
+    {},
+    ["/own -c  a\n"],
+    { values: { ansible_shell_executable: "/z" } },
+  ],
+  ["systemd", { name: "a", enabled: true, force: true }, { "unit a": {} }, ["systemctl --force enable a"]],
+  ["systemd", { name: "a", enabled: true, force: false }, { "unit a": {} }, ["systemctl enable a"]],
+  ["systemd", { name: "a", enabled: true, scope: "global" }, says("is-enabled generated"), []],
+  ["sysvinit", { name: "a", state: "stopped", pattern: "p" }, says("running"), ["service a stop"]],
+  ["sysvinit", { name: "a", state: "started" }, says("enabled"), ["service a start"]],
+  ["ufw", { default: "reject", direction: "outgoing" }, says('DEFAULT_OUTPUT_POLICY="REJECT"'), []],
+  [
+    "ufw",
+    {
+      rule: "deny",
+      delete: true,
+      insert: 1,
+      comment: "c",
+      direction: "outgoing",
+      from_port: "1",
+      to_port: "2",
+    },
+    {},
+    ["ufw delete deny out from any port 1 to any port 2"],
+  ],
 ])("%s with %j runs what is needed", async (name, args, answers, commands, more = {}) => {
   expect((await planned(name, args, answers, more)).commands).toEqual(commands);
 });
@@ -588,9 +697,313 @@ test.each<[string, JsonObject, Answers, JsonObject, More?]>([
       },
     },
   ],
+  [
+    "async_status",
+    { jid: "1.2" },
+    says("folder /j", "code 0", "stdout-bytes 6", "", "é\n\nb", "ü"),
+    { stdout: "é\n\nb", stderr: "ü" },
+  ],
+  [
+    "authorized_key",
+    { user: "u", key: "ssh-rsa A", key_options: "o", comment: "c", exclusive: true, manage_dir: false },
+    { "user u": { home: "/h" }, ...says("path /k") },
+    {
+      keyfile: "/k",
+      path: null,
+      key_options: "o",
+      comment: "c",
+      exclusive: true,
+      manage_dir: false,
+      follow: false,
+    },
+  ],
+  ["debconf", { name: "p", question: "q", vtype: "boolean", value: "True" }, {}, { current: { q: "true" } }],
+  [
+    "debconf",
+    { name: "p", question: "q", vtype: "multiselect", value: ["B", "a"] },
+    {},
+    { current: { q: "B, a" } },
+  ],
+  [
+    "dpkg_selections",
+    { name: "p", selection: "purge" },
+    says("p:amd64\thold", "p:i386\thold"),
+    { before: "hold", after: "purge" },
+  ],
+  [
+    "getent",
+    { database: "passwd", split: "," },
+    says(" a:b,c "),
+    { ansible_facts: { getent_passwd: { " a:b": ["c "] } } },
+  ],
+  [
+    "known_hosts",
+    { name: "h", key: "h rsa A" },
+    {},
+    {
+      path: "~/.ssh/known_hosts",
+      diff: {
+        before_header: "/dev/null",
+        after_header: "/root/.ssh/known_hosts",
+        before: "",
+        after: "h rsa A\n",
+      },
+    },
+  ],
+  [
+    "lineinfile",
+    { path: "/f", regexp: "a", state: "absent" },
+    file("a\nb\nba\n"),
+    { found: 2, msg: "2 line(s) removed" },
+  ],
+  [
+    "package_facts",
+    {},
+    says("manager rpm", "package name=a\trelease=1\tepoch=0"),
+    { ansible_facts: { packages: { a: [{ epoch: 0 }] } } },
+  ],
+  ["raw", { cmd: "a" }, {}, { rc: 0, stdout: "out\n", stdout_lines: ["out"], stderr: "err" }],
+  ["shell", { cmd: "a", strip_empty_ends: false }, {}, { stdout: "out\n" }],
+  [
+    "slurp",
+    { src: "~/f" },
+    { "path /root/f": { content: "??>???é" } },
+    { content: "Pz8+Pz8/w6k=", source: "/root/f" },
+  ],
+  ["sysctl", { name: "a", value: "yes" }, {}, { name: "a", value: "yes" }],
+  [
+    "user",
+    { name: "u", append: true, groups: ["a", "b"], password: "*" },
+    { "user u": { uid: 5, gid: 6, gecos: "G", home: "/h", shell: "/s" } },
+    {
+      append: true,
+      move_home: false,
+      uid: 5,
+      group: 6,
+      comment: "G",
+      home: "/h",
+      shell: "/s",
+      groups: "a,b",
+      password: "NOT_LOGGING_PASSWORD",
+    },
+  ],
+  [
+    "wait_for",
+    { path: "/f", search_regex: "^(?P<n>é)(x)?$" },
+    file("a\né\nb"),
+    { match_groups: ["é", null], match_groupdict: { n: "é" } },
+  ],
 ])("%s with %j registers what came of it", async (name, args, answers, registered, more = {}) => {
   const ending = { printed: "out\n", ends: { stderr: Buffer.from("err"), elapsedMs: 1600 } };
   expect((await planned(name, args, answers, more)).result(ending)).toMatchObject(registered);
+});
+
+test.each<[string, JsonObject, Answers, string]>([
+  ["async_status", { jid: "1.2" }, { "script 0": { code: 7 } }, "could not find job"],
+  ["assemble", { src: "/s", dest: "/d" }, { "script 0": { code: 7 } }, "Source (/s) does not exist"],
+  ["blockinfile", { path: "/f", block: "a" }, {}, "Path /f does not exist !"],
+  [
+    "cron",
+    { name: "n", job: "j", cron_file: "/etc/crontab" },
+    {},
+    "Will not manage /etc/crontab via cron_file, see documentation.",
+  ],
+  ["fetch", { src: "/f", dest: "d" }, {}, "the remote file does not exist, not transferring, ignored"],
+  [
+    "fetch",
+    { src: "/f", dest: "d" },
+    { "path /f": folder },
+    "remote file is a directory, fetch cannot work on directories",
+  ],
+  ["fetch", { src: "/f", dest: "d" }, { "path /f": { denied: true } }, "file is not readable: /f"],
+  [
+    "getent",
+    { database: "d", key: "k" },
+    { "script 0": { code: 2 } },
+    "One or more supplied key could not be found in the database.",
+  ],
+  ["replace", { path: "/f", regexp: "a" }, {}, "Path /f does not exist !"],
+  ["stat", { path: "/f" }, { "path /f": { denied: true } }, "Permission denied"],
+])("%s with %j and %j fails in the words that conditions look for", async (name, args, answers, msg) => {
+  expect((await planned(name, args, answers)).plan.registers?.["msg"]).toBe(msg);
+});
+
+test.each<[string, JsonObject, Answers?, More?]>([
+  ["apt_key", { file: "~/f" }],
+  ["assemble", { src: "~/f", dest: "~/d", attributes: "+i" }],
+  ["authorized_key", { user: "u", key: "ssh-rsa A", path: "~/f" }],
+  ["docker_container", { name: "c", image: "i", env_file: "~/f" }],
+  ["docker_image", { name: "i", source: "load", load_path: "~/f", archive_path: "~/a" }],
+  ["docker_image", { name: "i", source: "local", archive_path: "~/f" }, says('[{"Id": "i"}]')],
+  ["fetch", { src: "~/f", dest: "d" }, { "path /root/f": { content: "a" } }],
+  ["get_url", { url: "http://h/a", dest: "~/f" }],
+  [
+    "git",
+    { repo: "r", dest: "~/f", key_file: "~/k", reference: "~/r" },
+    says("refs", `${"a".repeat(40)}\tHEAD`),
+  ],
+  [
+    "mysql_db",
+    { name: "d", state: "import", target: "~/f", chdir: "~/c" },
+    { ...says("login 0"), "path /root/f": {} },
+  ],
+  ["npm", { path: "~/f" }, { "script 0": { code: 6 } }],
+  ["pip", { requirements: "~/f", executable: "~/p" }, says("word pip")],
+  ["postgresql_db", { db: "d", state: "restore", target: "~/f" }, { "path /root/f": {} }],
+  ["script", { cmd: "s", chdir: "~/f" }, {}, { sources: { src: "" }, values: { ansible_remote_tmp: "~/t" } }],
+  ["slurp", { src: "~/f" }, { "path /root/f": { contentTooLarge: true } }, { earlier: {} }],
+  ["stat", { path: "~/f" }],
+  [
+    "unarchive",
+    { src: "~/f", dest: "~/d", creates: "~/c", remote_src: true },
+    { "path /root/d": folder, ...says("verdict differs") },
+  ],
+  ["uri", { url: "http://h/", src: "~/f", dest: "~/d", remote_src: true }],
+  ["uri", { url: "http://h/", dest: "~/f", force: true }],
+  ["user", { name: "u", shell: "~/f", generate_ssh_key: true, ssh_key_file: "~/k" }],
+  [
+    "wait_for",
+    { path: "~/f", search_regex: "a" },
+    {},
+    { earlier: { "path /root/f": { contentTooLarge: true } } },
+  ],
+])("%s with %j hands the host its home, never a ~", async (name, args, answers = {}, more = {}) => {
+  const { questions, plan, askedAfter } = await planned(name, args, answers, more);
+  const sent = JSON.stringify([questions, plan.steps.map((step) => ({ ...step, why: "" })), askedAfter()]);
+  expect([sent.includes("/root/f"), sent.match(/~\/[a-z]\b/g)]).toEqual([true, null]);
+});
+
+test.each<[string, JsonObject, Answers, object, More?]>([
+  [
+    "assemble",
+    { src: "s", dest: "/f", remote_src: false },
+    {},
+    { diffs: [{ after: "1\n2\n3\n4" }] },
+    { sources: { src: { a: "4", B: "3", "9": "2", "10": "1" } } },
+  ],
+  [
+    "assemble",
+    { src: "/s", dest: "/f" },
+    { "script 0": { code: 1, stderr: "a link\n" } },
+    { fail: "a link" },
+  ],
+  [
+    "async_status",
+    { jid: "1.2", mode: "cleanup" },
+    { "script 0": { code: 7 } },
+    { steps: [], fail: undefined },
+  ],
+  [
+    "async_status",
+    { jid: "1.2", mode: "cleanup" },
+    says("runs", ""),
+    { steps: [{ argv: expect.arrayContaining(["/jobs"]) }] },
+    { values: { ansible_async_dir: "/jobs" } },
+  ],
+  [
+    "authorized_key",
+    { user: "u", key: "ssh-rsa A", follow: true, manage_dir: false },
+    {
+      "user u": { home: "/h", primaryGroup: "g", gid: 7 },
+      ...says("path /k", "folder mode=755\towner=o\tgroup=o"),
+    },
+    { steps: [{ follow: true, owner: "u", group: "g" }] },
+  ],
+  [
+    "deb822_repository",
+    { name: "n", uris: "u", suites: "s", mode: "0600" },
+    {},
+    { steps: [{ mode: "0600" }] },
+  ],
+  [
+    "deb822_repository",
+    { name: "n", uris: "u", suites: "s", signed_by: "http://k" },
+    { "http http://k": { status: 204 } },
+    { fail: "no key from http://k: it answered 204" },
+  ],
+  [
+    "hostname",
+    { name: "a" },
+    { ...says("now a", "saved b"), "path /etc/hostname followed": { inode: 7 } },
+    { steps: [{ replaces: { inode: 7 } }] },
+  ],
+  [
+    "systemd",
+    { name: "a", scope: "user", state: "started", daemon_reload: true },
+    says("property LoadState=loaded"),
+    { steps: Array(2).fill({ env: { XDG_RUNTIME_DIR: "/run/user/7" } }) },
+    { facts: { uid: 7 } },
+  ],
+  [
+    "synchronize",
+    { src: "/s", dest: "~" },
+    {},
+    { steps: [{ argv: expect.arrayContaining(["u@[1:2:3:4:5:6:7:8]:/home/me"]) }] },
+    { values: { ansible_host: "1:2:3:4:5:6:7:8", ansible_user: "u" } },
+  ],
+  [
+    "template",
+    { src: "s", dest: "/f", output_encoding: "UTF8", validate: "v %s", owner: "o" },
+    {},
+    { steps: [{ from: { bytes: bytes("€") }, validate: "v %s", owner: "o" }] },
+    { sources: { src: "€" } },
+  ],
+  ["wait_for", { port: 1, sleep: 3, delay: 2 }, {}, { waitMs: 2000 }],
+  ["wait_for", { port: 1, sleep: 3, delay: 2 }, {}, { waitMs: 3000 }, { round: 1 }],
+  [
+    "wait_for",
+    { port: 80, state: "drained", host: "0.0.0.0" },
+    says("0: 0100000A:0050 0200000A:C350 01"),
+    { again: true },
+  ],
+  [
+    "wait_for",
+    { port: 80, state: "drained", host: "10.0.0.2" },
+    says("0: 0100000A:0050 0200000A:0050 01"),
+    { again: undefined },
+  ],
+  ["wait_for_connection", {}, {}, { steps: [{ delayMs: 0, timeoutMs: 600_000 }] }],
+])("%s with %j and %j plans %j", async (name, args, answers, wanted, more = {}) => {
+  const { plan } = await planned(name, args, answers, more);
+  expect({ fail: undefined, again: undefined, ...plan }).toMatchObject(wanted);
+});
+
+test.each<[string, JsonObject, string[][], More?]>([
+  ["async_status", { jid: "1.2" }, [["/jobs", "1.2"]], { values: { ansible_async_dir: "/jobs" } }],
+  [
+    "docker_container",
+    { name: "c", image: "i", ipc_mode: "container:o", network_mode: "my-container:n" },
+    [
+      ["docker", "container", "inspect", "--", "c"],
+      ["docker", "container", "inspect", "--", "o"],
+      ["docker", "image", "inspect", "--", "i"],
+    ],
+  ],
+  ["docker_volume", { name: "v" }, [["docker", "volume", "inspect", "--", "v"]]],
+  ["ping", {}, [[]]],
+  ["sysvinit", { name: "a", state: "started", pattern: "p" }, [["a"], ["p"]]],
+])("%s with %j asks the host about %j", async (name, args, words, more = {}) => {
+  expect((await planned(name, args, {}, more)).scripts.map(({ args }) => args)).toEqual(words);
+});
+
+test("fetch puts a relative dest beside the playbook", async () => {
+  const context = { beside: (path: string) => `/book/${path}` };
+  const { plan } = await planned("fetch", { src: "/f", dest: "d" }, file("a"), { context });
+  expect(plan.steps).toMatchObject([{ to: "/book/d/web1/f" }]);
+});
+
+test("group is not misled by one whose name begins as its own", async () => {
+  expect((await planned("group", { name: "g" })).result({ printed: "gg:x:6:\ng:x:7:\n" })?.["gid"]).toBe(7);
+});
+
+test("docker_network keeps the families of addresses apart, and hands on labels", async () => {
+  const { runs } = await planned(
+    "docker_network",
+    { name: "n", enable_ipv4: false, enable_ipv6: true, labels: { a: "é" } },
+    says("[]"),
+  );
+  const [, body = ""] = new TextDecoder().decode(runs[0]?.stdin).split("\r\n\r\n");
+  expect(JSON.parse(body)).toMatchObject({ EnableIPv4: false, EnableIPv6: true, Labels: { a: "é" } });
 });
 
 test("reboot has not rebooted in check mode, nor when the host stays away", async () => {
