@@ -34,7 +34,7 @@ describe("bridge.json", () => {
     };
     const path = await write({
       ...least,
-      template: await file("haproxy.cfg.hbs", "{{connectTimeoutMs}}"),
+      template: await file("haproxy.cfg.hbs", "# größe {{connectTimeoutMs}}\n"),
       frontPort: null,
       statsPort: 9090,
       statsPasswordFile: await file("stats-password", "secret\n"),
@@ -42,7 +42,7 @@ describe("bridge.json", () => {
     });
     expect(readBridgeConfig(path)).toMatchObject({
       ...least,
-      template: "{{connectTimeoutMs}}",
+      template: "# größe {{connectTimeoutMs}}\n",
       pollIntervalMs: 30_000,
       haproxy: { frontPort: undefined, statsPort: 9090, statsPassword: "secret" },
     });

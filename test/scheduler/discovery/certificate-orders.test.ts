@@ -126,6 +126,16 @@ test("a certificate that is held is renewed past the week's limit, and stays mea
   });
 });
 
+test("an app's turn is counted from its latest try, in whatever order they are noted", () => {
+  const attempts = [refused(host("x"), 3), refused(host("y"), 1), refused(host("z", "/b"), 2)];
+  expect(plan({ wanted: [host("a"), host("b", "/b")], attempts }).next).toEqual(host("b", "/b"));
+});
+
+test("an order that was cut off counts as asked for, and waits a day at most", () => {
+  const cutOff = (before?: Attempt) => failed(host("a"), { before, failure: "cut-off", why: "", nowMs: 5 });
+  expect([cutOff().askedAtMs, cutOff({ ...cutOff(), failures: 30 }).retryAtMs]).toEqual([5, 5 + day]);
+});
+
 test("a host that is wanted is remembered however long ago it was asked for", () => {
   const attempts = [refused(host("a"), day), refused(host("b"), day)];
   expect(memorable(attempts, [host("b")], nowMs)).toEqual([attempts[1]]);

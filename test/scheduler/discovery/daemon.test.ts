@@ -3,15 +3,18 @@ import { dirname } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { Bridge, type SyncOutcome } from "../../../src/scheduler/discovery/bridge.ts";
 import { readBridgeConfig } from "../../../src/scheduler/discovery/bridge-config.ts";
-import { nextRoundMs, restMs } from "../../../src/scheduler/discovery/daemon.ts";
+import { nextRoundMs, restMs, runBridge } from "../../../src/scheduler/discovery/daemon.ts";
 import { bridgeMain } from "../../../src/scheduler/discovery/main.ts";
 import { NoMarathon } from "../../../src/scheduler/discovery/marathon-source.ts";
 import { requireMeans } from "../../../src/scheduler/discovery/require-means.ts";
+import { untilEnded } from "../../../src/scheduler/run-daemon.ts";
 import { because } from "../../support/because.ts";
 import { testFolder } from "../disk-watch.ts";
 
 vi.mock("../../../src/scheduler/discovery/bridge.ts");
 vi.mock("../../../src/scheduler/discovery/bridge-config.ts");
+vi.mock("../../../src/scheduler/discovery/daemon.ts", { spy: true });
+vi.mock("../../../src/scheduler/run-daemon.ts");
 
 test.each([
   ["replaced", 300, 1_000],
@@ -62,6 +65,27 @@ describe("haproxy-bridge", () => {
       .mockReturnValue({ marathons: [], config: "", reload: [], haproxy: {}, ...options });
     onTestFinished(() => void read.mockReset());
   }
+
+  test("with its configuration alone it runs until it is ended, and its log takes no orders for a terminal", async () => {
+    configured({ config: "/cfg" });
+    const [stop, onEnd] = [vi.fn(), vi.fn()];
+    vi.mocked(runBridge).mockImplementationOnce(({ log, config }) => {
+      log(`${config}\u001b[2J`);
+      return { stop, rounds: () => 0 };
+    });
+    vi.mocked(untilEnded).mockImplementationOnce(async (_name, start) => {
+      await start({ onEnd, end: vi.fn() });
+      return 7;
+    });
+    const [code, , logged] = await run("--config=/a=b.json");
+    expect([code, onEnd.mock.calls, vi.mocked(readBridgeConfig).mock.lastCall]).toEqual([
+      7,
+      [[stop]],
+      ["/a=b.json"],
+    ]);
+    expect(logged).toContain("/cfg");
+    expect(logged).not.toContain("\u001b");
+  });
 
   test("--help needs no configuration", async () => {
     expect(await run("--help")).toEqual([0, expect.stringMatching(/^Usage: haproxy-bridge/), ""]);

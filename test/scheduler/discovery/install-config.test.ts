@@ -19,6 +19,7 @@ import {
   type InstallOptions,
   installConfig,
   installServers,
+  readText,
   settleConfig,
 } from "../../../src/scheduler/discovery/install-config.ts";
 import { withTables } from "../../../src/scheduler/discovery/route-tables.ts";
@@ -163,6 +164,13 @@ test.each<[Played, string]>([
     { reloads: 1, text: fresh, files: ["cfg"] },
     0o100600,
   ]);
+});
+
+test("a file is read in any letters, and only one that is missing counts as none", async () => {
+  const { config } = played({}).options;
+  writeFileSync(config, "# größe");
+  expect([await readText(config), await readText(`${config}.none`)]).toEqual(["# größe", undefined]);
+  await expect(readText(root)).rejects.toMatchObject({ code: "EISDIR" });
 });
 
 test("a former file that was left behind is not what comes back", async () => {

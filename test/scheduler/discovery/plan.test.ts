@@ -3,7 +3,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { filesOf, withCertificateState } from "../../../src/scheduler/discovery/certificate-files.ts";
+import {
+  filesOf,
+  isBeside,
+  withCertificateState,
+} from "../../../src/scheduler/discovery/certificate-files.ts";
 import { NumbersFile } from "../../../src/scheduler/discovery/numbers-file.ts";
 import { planHaproxy } from "../../../src/scheduler/discovery/plan-haproxy.ts";
 import type { ServedApp } from "../../../src/scheduler/discovery/served-app.ts";
@@ -36,6 +40,8 @@ describe("a service port", () => {
     ["10.0.0.1", "10.0.0.2", ["/a 10.0.0.1:7", "/b 10.0.0.2:7"]],
     ["10.0.0.1", "10.0.0.1", ["/a 10.0.0.1:7"]],
     ["10.0.0.1", "*", ["/a 10.0.0.1:7"]],
+    ["fd00:0:0:0:0:0:0:1", "fd00::2", ["/a [fd00:0:0:0:0:0:0:1]:7", "/b [fd00::2]:7"]],
+    ["10.0.0.1", "::", ["/a 10.0.0.1:7"]],
     ["::", "10.0.0.1", ["/a [::]:7"]],
   ])("is shared between %s and %s only where they do not overlap", (a, b, wanted) => {
     expect(binds([app("/b", { PORT: "7", BIND_ADDR: b }), app("/a", { PORT: "7", BIND_ADDR: a })])).toEqual(
@@ -92,6 +98,9 @@ describe("a host that two apps ask for", () => {
     [{ BACKEND_WEIGHT: "2" }, { PATH: "/x" }, ["/a"]],
     [{ PATH: "/x" }, { PATH: "/x/y" }, ["/b", "/a"]],
     [{ PATH: "/x", BACKEND_WEIGHT: "2" }, { PATH: "/x/y /z" }, ["/a", "/b"]],
+    [{ PATH: "/abc" }, { PATH: "/x /longer" }, ["/b", "/a"]],
+    [{ PATH: "/x /y", BACKEND_WEIGHT: "2" }, { PATH: "/y" }, ["/a"]],
+    [{ VHOST: "h.org,h.org" }, { PATH: "/x" }, ["/b", "/a"]],
     [{ PATH: "-i /x" }, { PATH: "/X" }, ["/a"]],
     [{ PATH: "/x" }, { PATH: "-i /x" }, ["/a", "/b"]],
     [{ PATH: "/x" }, { PATH: "/X" }, ["/a", "/b"]],
@@ -189,6 +198,11 @@ describe("files", () => {
     expect(configs.map((config) => configs.indexOf(config))).toEqual([0, 0, 2, 3]);
     expect(await filesOf(certificates)).toEqual([join(certificates, "a"), join(certificates, "b")]);
     expect(await withCertificateState("bind :80")).toBe("bind :80");
+  });
+
+  test("what HAProxy looks for beside a certificate is known by its ending", () => {
+    const names = ["a.key", "a.ocsp", "a.issuer", "a.sctl", "a.pem", "monkey", "a.key.pem"];
+    expect(names.filter(isBeside)).toEqual(names.slice(0, 4));
   });
 
   test("a certificate has changed where its time has, or its size", async () => {
@@ -334,9 +348,12 @@ test("a newcomer that is heavier does not take whole what another app has", () =
   ]);
 });
 
-test.each(["a b", 'a"b', "a:b", "a$b"])("the password %j makes no statistics page", (statsPassword) => {
-  expect(plan([], { statsPassword })).toMatchObject({ view: { stats: null }, problems: [{}] });
-});
+test.each(["a b", 'a"b', "a:b", "a$b", "a'b", "a#b", "a\\b", "ä", "x".repeat(129)])(
+  "the password %j makes no statistics page",
+  (statsPassword) => {
+    expect(plan([], { statsPassword })).toMatchObject({ view: { stats: null }, problems: [{}] });
+  },
+);
 
 test("the narrower of two wildcards comes first, whatever the other one weighs", () => {
   const wide = app("/a", { VHOST: "*.example.com", PATH: "/api", BACKEND_WEIGHT: "9" });
@@ -410,6 +427,19 @@ describe("a route that would lead nowhere", () => {
   });
 });
 
+test("a deep id makes names without slashes, and a port for both protocols is served at the app's own address", () => {
+  const apps = [app("/a/b/c", { PORT: "7", BIND_ADDR: "10.0.0.2" }, {}, { protocol: "udp,tcp" })];
+  expect(plan(apps, { serviceAddress: "10.0.0.1" }).view).toMatchObject({
+    backends: [{ name: "app:a_b_c" }],
+    services: [{ name: "a_b_c-7", bind: "10.0.0.2:7" }],
+  });
+});
+
+test("a host that apps share by paths is certified once, for the first of them", () => {
+  const apps = [app("/a", { VHOST: "h.org" }), app("/b", { VHOST: "h.org", PATH: "/x" })];
+  expect(plan(apps).hosts).toEqual([{ host: "h.org", app: "/b" }]);
+});
+
 test("an id is valid only as a whole", () => {
   const ids = ["/a/b.c-1", "", "a/b", "/a b", "/a-", "/A", "/a/"];
   expect(plan(ids.map((id) => app(id))).view.backends.map((each) => each.app)).toEqual(["/a/b.c-1"]);
@@ -417,6 +447,9 @@ test("an id is valid only as a whole", () => {
 
 test.each([
   ["::1", "[::1]:7"],
+  ["fd00:0:0:0:0:0:0:1", "[fd00:0:0:0:0:0:0:1]:7"],
+  ["::ffff:10.0.0.1", "[::ffff:10.0.0.1]:7"],
+  ["my_host-1.org", "my_host-1.org:7"],
   ["FD00::A", "[FD00::A]:7"],
   ["x ::1", undefined],
   ["::1 x", undefined],
@@ -577,6 +610,7 @@ describe("routes", () => {
       ["/a"],
     ],
     ["to an app's own name need no instance", [at("/h")], [app("/h")], ["/h"]],
+    ["to a part of another app's name need no instance", [app("/h"), at("/b", x)], [app("/h")], ["/b"]],
     ["to another app's name stay without an instance", [app("/h"), at("/b")], [app("/h"), at("/b")], ["/b"]],
     [
       "are not handed to an app whose id only ends as the heir's",

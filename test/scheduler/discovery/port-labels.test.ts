@@ -54,6 +54,9 @@ test.each<[Record<string, string>, string[]]>([
   [{ HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "h.org" }, []],
   [{ HAPROXY_0_SSL_CERT: "only hosts know" }, []],
   [{ HAPROXY_1_MODE: "udp" }, ['label HAPROXY_1_MODE is not valid: "udp"']],
+  [{ HAPROXY_1_MODE: "udp", HAPROXY_1_STICKY: "true" }, ['label HAPROXY_1_MODE is not valid: "udp"']],
+  [{ HAPROXY_0_VHOST: `,${"h.org, ".repeat(200)}`, HAPROXY_0_PATH: "/a" }, []],
+  [{ "haproxy_some thing else": "x" }, ['label "haproxy_some thing else" has no effect: it is not known']],
   [{ HAPROXY_2_MODE: "udp" }, ["label HAPROXY_2_MODE has no effect: the app has 2 ports"]],
   [
     { HAPROXY_0_MODE: "tcp", HAPROXY_1_AUTH: "x" },

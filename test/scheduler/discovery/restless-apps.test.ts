@@ -78,6 +78,11 @@ describe("apps whose instances fall", () => {
     expect(look(fallen(both), 21_000, app("/a", both))).toEqual(["a1 true", "a2 true"]);
   });
 
+  test("keep an instance whose port another has on another host", () => {
+    const other = { ...a1, id: "b1", host: "far" };
+    expect(look(fallen([a1]), 21_000, app("/a", []), app("/b", [other]))).toEqual(["a1 true", "b1 true"]);
+  });
+
   test("give up at once the address that another instance has now", () => {
     const restless = fallen([a1, a2]);
     const heir = { ...a1, id: "b1" };

@@ -49,6 +49,7 @@ vi.mock("../../../src/scheduler/discovery/bridge.ts", () => ({
         return { done: promise };
       },
     };
+    problems = 3;
     requireMeans = () => {
       if (world.lack !== undefined) throw world.lack;
     };
@@ -259,6 +260,7 @@ describe("a bridge that starts", () => {
     const numbers = join(testFolder(), "bridge.prom");
     await start({}, { numbers }).stop();
     expect(readFileSync(numbers, "utf8")).toContain("\nhaproxy_bridge_in_step_timestamp_seconds 7\n");
+    expect(readFileSync(numbers, "utf8")).toContain("\nhaproxy_bridge_problems 3\n");
   });
 });
 
@@ -274,6 +276,13 @@ test("numbers that cannot be written are told of again once they could be", asyn
     counts.push(log.mock.calls.length);
   }
   expect(counts).toEqual([1, 1, 1, 2]);
+});
+
+test("a HAProxy that was told of its servers without a reload is in step", async () => {
+  vi.setSystemTime(9_000);
+  const file = join(testFolder(), "bridge.prom");
+  await new NumbersFile(file, vi.fn()).note({ outcome: "adjusted" }, 0);
+  expect(readFileSync(file, "utf8")).toContain("_timestamp_seconds 9\n");
 });
 
 test("Prometheus is told what each number is, in a file that all may read", async () => {

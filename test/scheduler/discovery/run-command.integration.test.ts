@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { failureText, runCommand } from "../../../src/scheduler/discovery/run-command.ts";
 
 const enoughMs = 50_000;
@@ -14,6 +14,12 @@ test.each([
 ])("%j within %d ms has failed: %j", async (argv, timeoutMs, text) => {
   const ended = await runCommand(argv, timeoutMs);
   expect([ended.isSuccess, failureText(ended)]).toEqual([false, text]);
+});
+
+test("a command has our variables and nothing to read, and may print any letter", async () => {
+  vi.stubEnv("BRIDGE_WORD", "größe");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect((await runCommand(["sh", "-c", 'cat; echo " $BRIDGE_WORD"'], enoughMs)).output).toBe("größe");
 });
 
 test("the last 8000 characters of what a command prints are kept", async () => {

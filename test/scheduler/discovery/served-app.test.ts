@@ -94,6 +94,30 @@ test.each<[JsonObject, object]>([
     },
     { ports: [{ healthPath: "/a", healthTimeoutS: 7 }] },
   ],
+  [
+    { tasks: [{ id: "a" }, { id: "b" }], unreadyTasks: ["b"] },
+    { instances: [{ isUnready: false }, { isUnready: true }] },
+  ],
+  [
+    {
+      container: {
+        portMappings: [{ servicePort: 1, port: 9, protocol: "udp" }],
+        docker: { portMappings: [{ servicePort: 2 }] },
+      },
+    },
+    { ports: [{ servicePort: 1, protocol: "udp" }] },
+  ],
+  [
+    { container: { docker: { portMappings: [{ servicePort: 2 }] } }, portDefinitions: [{ port: 3 }] },
+    { ports: [{ servicePort: 2, protocol: "tcp" }] },
+  ],
+  [
+    {
+      networks: [{ mode: "host" }, { mode: "container" }],
+      tasks: [{ ipAddresses: [{ ipAddress: "10.1.0.7" }, { ipAddress: "10.2.0.7" }] }],
+    },
+    { instances: [{ host: "10.1.0.7" }] },
+  ],
   [{ container: { portMappings: [] }, ports: [7, 1.5] }, { ports: [{ servicePort: 7 }, { servicePort: 0 }] }],
   [
     { healthChecks: [{ protocol: "HTTP", isUnproven: true }] },

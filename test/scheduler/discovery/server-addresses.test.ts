@@ -19,6 +19,15 @@ test("a host that cannot be found any more keeps the address of the current conf
   });
 });
 
+test("an instance is known again by any of its ports, and each host is looked up once", async () => {
+  const tasks = ["a.1", "a.2"].map((id) => ({ id, host: "h", ports: [1, 2] }));
+  const apps = readServedApps({ apps: [{ id: "/a", tasks }] }) ?? [];
+  const asked: string[] = [];
+  const find = async (host: string) => void asked.push(host);
+  const found = await findServerAddresses(apps, { find }, "    server a.1:2 10.0.0.2:31000\n");
+  expect([[...found], asked]).toEqual([[["h", "10.0.0.2"]], ["h"]]);
+});
+
 test("an address that is found counts before the configuration's, and no name is made up", async () => {
   const tasks = ["moved", "noted", ""].map((host) => ({ id: `a.${host}`, host, ports: [1] }));
   const apps = readServedApps({ apps: [{ id: "/a", tasks }] }) ?? [];

@@ -2,6 +2,7 @@
 
 import { describe, expect, test, vi } from "vitest";
 import { warningHeaders } from "../../../src/scheduler/marathon/api/api-context.ts";
+import { embedsOf } from "../../../src/scheduler/marathon/api/app-info.ts";
 import { Proxies } from "../../../src/scheduler/marathon/api/proxies.ts";
 import { taskText } from "../../../src/scheduler/marathon/api/task-json.ts";
 import { maxAppsAtOnce } from "../../../src/scheduler/marathon/model/bounds.ts";
@@ -41,6 +42,13 @@ describe("a request becomes a command", () => {
     ["PUT /v2/apps/db?partialUpdate=false", mem, { ...usual, partial: false }],
     ["PATCH /v2/apps/db?partialUpdate=false", mem, { ...usual, create: false }],
     ["PUT /v2/apps/s/*", mem, { ...usual, create: false, updates: [{ id: "/s/www", update: mem }] }],
+    ["PUT /v2/apps/db?force=true", mem, { force: true, restart: false }],
+    ["PUT /v2/apps/s/*?force=true", mem, { force: true, restart: false }],
+    ["PUT /v2/apps/s/*?restart=true", mem, { force: false, restart: true }],
+    ["PUT /v2/apps?force=true", list, { force: true, restart: false }],
+    ["PUT /v2/apps?restart=true", list, { force: false, restart: true }],
+    ["POST /v2/apps/db/restart?force=true", undefined, { force: true }],
+    ["DELETE /v2/apps/db/tasks?scale=true&force=true", undefined, { force: true, replace: false }],
     ["PUT /v2/apps/*", mem, { updates: [{ id: "/s/www" }, { id: "/db" }] }],
     ["PUT /v2/apps", list, { ...usual, dryRun: false, updates: [{ id: "/db", update: mem, path: "(0)" }] }],
     ["PUT /v2/apps?partialUpdate=false", list, { ...usual, partial: false }],
@@ -85,6 +93,12 @@ describe("a request becomes a command", () => {
     expect(run.mock.calls).toMatchObject([[{ kind: "killTasks", ids, ...how }]]);
   });
 
+  test.each([false, true])("a new app is forced only on demand: %s", async (force) => {
+    const { ask, run } = listening();
+    await ask(`POST /v2/apps${force ? "?force=true" : ""}`, { id: "db", cmd: "x" });
+    expect(run.mock.calls).toMatchObject([[{ kind: "createApp", force }]]);
+  });
+
   test("one task that is ended is shown alone", async () => {
     const { ask, run } = listening();
     expect((await ask(`DELETE /v2/apps/s/www/tasks/${two}`)).body).toMatchObject({ task: { id: two } });
@@ -114,6 +128,11 @@ test.each<[string, unknown, number, string]>([
   ["GET /v1/endpoints/none", undefined, 404, "App '/none' does not exist"],
   ["PUT /v2/apps/db?dryRun=true", {}, 400, "dryRun makes no dry run"],
   ["DELETE /v2/groups/s?dryRun=true", undefined, 400, "dryRun makes no dry run"],
+  ["PUT /v2/groups/s?dry-run=true", {}, 400, "dry-run makes no dry run"],
+  ["PUT /v2/plan?dryRun=true&dryrun=true", [], 400, "dryrun makes no dry run"],
+  ["PATCH /v2/groups/s?dryRun=true", { enforceRole: true }, 400, "dryRun makes no dry run"],
+  ["POST /v2/apps?dryRun=true", { id: "a", cmd: "x" }, 400, "For a plan, PUT /v2/plan"],
+  ["POST /v2/apps", { cmd: "x" }, 400, '"/id"'],
   ["PUT /v2/groups/s?dry_run=true", {}, 400, "dry_run makes no dry run"],
 ])("%s is refused, and nothing is done (%#)", async (line, body, status, words) => {
   const { ask, run } = listening();
@@ -209,11 +228,31 @@ describe("apps are shown", () => {
     ["/v2/apps?id=DB", ["/db"]],
     ["/v2/apps?id=db&cmd=serve", []],
     ["/v2/apps?id=db&label=tier", []],
+    ["/v2/apps?cmd=tor", ["/db"]],
+    ["/v1/apps/search?cmd=tor", ["/db"]],
+    ["/v1/apps/search?id=ww", ["/s/www"]],
     ["/v1/apps/search?cmd=store", ["/db"]],
     ["/v1/apps/search?id=db&cmd=Serve", []],
   ])("%s: %j", async (path, ids) => {
     const { body } = await listening().ask<Listed | { apps: Listed }>(`GET ${path}`);
     expect(idsOf("apps" in body ? body.apps : body)).toEqual(ids);
+  });
+
+  test("with what the last word of each embed names, however deep it is", () => {
+    expect(
+      [...embedsOf(["group.groups.apps.tasks", "group.apps.taskStats", "readiness", "apps.odd"])].sort(),
+    ).toEqual(["counts", "deployments", "readiness", "taskStats", "tasks"]);
+  });
+
+  test("with all tasks that do not run yet as staged, and one that is to end as being killed", async () => {
+    const world = new World();
+    world.create({ id: "a", cmd: "x", instances: 0 });
+    place(world, "/a", "0", { goal: "stopped" });
+    for (const condition of ["launching", "staging", "starting", "unreachable"] as const)
+      place(world, "/a", condition, { condition });
+    const { body } = await interfaceOf(world).ask("GET /v2/apps/a");
+    expect(body).toMatchObject({ app: { tasksStaged: 3, tasksRunning: 1 } });
+    expect(body).toHaveProperty("app.tasks.0.state", "TASK_KILLING");
   });
 
   test("all of a group by a star", async () => {
@@ -300,6 +339,16 @@ describe("tasks are listed", () => {
     expect((await interfaceOf(world).ask("GET /v2/tasks", undefined, "text/plain")).body).toBe(
       "db\t \th0\th1\t\ns_www\t10001\th1:31000\th1:31002\th1:31009\th2:31004\t\ns_www\t10002\th1:31001\th1:31008\t\n",
     );
+  });
+
+  test.each([
+    ["/v2/tasks", "text/html, text/plain;q=0.5", "string"],
+    ["/v2/tasks", "text/plain, application/json", "object"],
+    ["/v2/tasks", "*/*", "object"],
+    ["/v1/endpoints", "text/plain, application/json;q=0.5", "object"],
+    ["/v1/endpoints", "*/*", "string"],
+  ])("%s for %s as a %s", async (path, accept, kind) => {
+    expect(typeof (await listening().ask(`GET ${path}`, undefined, accept)).body).toBe(kind);
   });
 
   test("as endpoints by host and then by id", async () => {

@@ -13,7 +13,7 @@ const tree = (nodes: Readonly<Record<string, string>>) =>
   new Map(Object.entries(nodes).map(([path, text]) => [path, Buffer.from(text)]));
 const backup = {
   at: new Date("2026-01-02T03:04:05Z"),
-  mesos: tree({ "/": "" }),
+  mesos: tree({ "/": "", "/größe": "" }),
   marathon: tree({ "/": "", "/state": "", "/state/apps": "", "/state/apps/www": "\0\u00ff" }),
 };
 
@@ -41,6 +41,12 @@ describe("what would be brought back in part is refused", () => {
       "a node stands below none",
     ],
     ["a path that climbs", json([["/a//b", ""]]), "no backup of a cluster (marathon.0.0"],
+    ["a path without its root", json([["a", ""]]), "no backup of a cluster (marathon.0.0"],
+    [
+      "another format",
+      gzipSync('{"format":"provision backup 2"}'),
+      'read "monday": it is no backup of a cluster (format',
+    ],
     ["no base64", json([["/", "?"]]), "no backup of a cluster (marathon.0.1"],
   ])("%s", (_, bytes, said) => expect(() => decodeBackup(bytes, "monday")).toThrow(said));
 });

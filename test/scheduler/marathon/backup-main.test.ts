@@ -23,6 +23,21 @@ test.each([[["--restore="]], [["x--restore=f"]], [["--restore=f", "more"]], [["f
   },
 );
 
+test("a master that is named by its address has no tree, and what was heard of ZooKeeper is told where the work fails", async () => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const connect = vi.spyOn(ZooKeeperClient, "connect").mockImplementation(async ({ log }) => {
+    log?.("z:1 is silent");
+    return { close: vi.fn() } as unknown as ZooKeeperClient;
+  });
+  vi.mocked(readTree).mockRejectedValueOnce(new Error("odd"));
+  const env = { PROVISION_ETC: testFolder(), MARATHON_MASTER: "m:5050" };
+  await expect(backupMain([], env)).rejects.toThrow("odd");
+  expect([connect.mock.calls.length, write.mock.calls]).toEqual([
+    1,
+    [[expect.stringContaining("z:1 is silent")]],
+  ]);
+});
+
 test("an address without a path is refused: all of ZooKeeper would count as the cluster's", async () => {
   await expect(
     backupMain([], { PROVISION_ETC: testFolder(), MARATHON_ZK: "zk://z:1/" }),

@@ -6,13 +6,15 @@ import type { ZooKeeperAddress } from "../../../src/scheduler/zookeeper/connect-
 type OnChange = (leader: { content: Uint8Array } | undefined) => void;
 const done: string[] = [];
 let elect: OnChange;
+let waitsWith: string;
 
 vi.mock("../../../src/scheduler/zookeeper/zookeeper-client.ts", () => ({
   ZooKeeperClient: { open: () => ({ close: async () => done.push("close") }) },
 }));
 vi.mock("../../../src/scheduler/zookeeper/leader-detector.ts", () => ({
   LeaderDetector: class {
-    constructor({ onChange }: { onChange: OnChange }) {
+    constructor({ onChange, ifNobody }: { onChange: OnChange; ifNobody: string }) {
+      waitsWith = ifNobody;
       elect = onChange;
     }
     start = () => done.push("start");
@@ -23,7 +25,9 @@ vi.mock("../../../src/scheduler/zookeeper/leader-detector.ts", () => ({
 test("Marathon follows the leading master, and knows of none while none leads or its node cannot be read", () => {
   const logged: string[] = [];
   done.length = 0;
-  const detector = masterInZooKeeper({} as ZooKeeperAddress, undefined, (line) => logged.push(line));
+  const detector = masterInZooKeeper({ path: "/mesos" } as ZooKeeperAddress, undefined, (line) =>
+    logged.push(line),
+  );
   const seen: unknown[] = [];
   const unlisten = detector.onChange(() => seen.push(detector.current?.port));
   const at = (port: number) => ({
@@ -33,6 +37,7 @@ test("Marathon follows the leading master, and knows of none while none leads or
   unlisten();
   elect(at(3));
   detector.close();
+  expect(waitsWith).toContain("no Mesos master leads at /mesos ");
   expect(seen).toEqual([1, undefined, 2, undefined]);
   expect([logged, done]).toEqual([[expect.stringContaining("cannot be read")], ["start", "stop", "close"]]);
 });

@@ -158,11 +158,18 @@ describe("subscribing", () => {
 
   test.each([
     [refusal(400, {}, otherPrincipal), 1],
+    [refusal(400, {}, `Refused: ${otherPrincipal}.`), 1],
     [refusal(400, {}, "other words"), 0],
     [new Error(otherPrincipal), 0],
   ])("only a master that refuses the principal ends Marathon (%#)", async (error, times) => {
     await (await started()).dial().refuse(error);
     expect(giveUp).toHaveBeenCalledTimes(times);
+  });
+
+  test("a master at another port of the same host is another one", async () => {
+    const { logged, elect } = await subscribed();
+    await elect({ host: "m", port: 2 });
+    expect(logged[0]).toBe("leaving the master: another master leads");
   });
 
   test("nobody is dialled while nobody leads, and the first leader at once", async () => {
@@ -246,11 +253,11 @@ describe("events", () => {
 
   test("an error is told, and ends the subscription", async () => {
     const { dial, heard, logged } = await subscribed();
-    dial().say({ type: "ERROR", error: { message: "go away" } });
+    dial().say({ type: "ERROR", error: { message: "gö away" } });
     await settle();
     expect([heard, logged[0]]).toEqual([
-      [{ error: "go away" }, "disconnected"],
-      "leaving the master: the master says: go away",
+      [{ error: "gö away" }, "disconnected"],
+      "leaving the master: the master says: gö away",
     ]);
   });
 });

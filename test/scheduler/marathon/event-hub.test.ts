@@ -36,6 +36,16 @@ test("a crowd that comes and goes does not keep Marathon busy with telling every
   expect(new Set(frames).size).toBe(2 * 10);
 });
 
+test("arrivals are counted by the whole second, and one who has stopped listening hears of none", () => {
+  const hub = new EventHub({ callbackUrls: () => [], log: expect.fail });
+  const [stays, leaves] = [vi.fn(), vi.fn()];
+  hub.listen(stays);
+  hub.listen(leaves)();
+  for (let ms = 0; ms < 1_000; ms += 50)
+    hub.publishArrival({ eventType: "e", timestamp: new Date(ms).toISOString() });
+  expect([stays.mock.calls.length, leaves.mock.calls.length]).toEqual([10, 0]);
+});
+
 test("a callback that never answers holds no more than some megabytes of what it misses", async () => {
   let calls = 0;
   const server = createServer(() => {
@@ -100,7 +110,8 @@ describe("a callback", () => {
     const post = {
       method: "POST",
       body: JSON.stringify(event),
-      headers: { "X-Marathon-Event": "1" },
+      url: "http://ann:pw@ui/hook?token=t",
+      headers: { "X-Marathon-Event": "1", "Content-Type": "application/json" },
       maxBodyBytes: 65_536,
       timeoutMs: 10_000,
     };

@@ -167,6 +167,37 @@ describe("a Marathon", () => {
     expect((await ask("GET /v2/apps")).status).toBe(503);
   });
 
+  test("tells how a deployment of its term has ended, and which proxies lack it", async () => {
+    const { elect, ask } = await standing();
+    await elect();
+    for (const more of ["", "&served=true&refused=true"])
+      await ask(`GET /v2/apps?view=routing&proxy=p${more}`);
+    const { deployments } = (await ask("POST /v2/apps", app)).body as { deployments: { id: string }[] };
+    for (const more of ["", "&served=true&refused=true"])
+      await ask(`GET /v2/apps?view=routing&proxy=p${more}`);
+    await pass(2_000);
+    expect((await ask(`GET /v2/deployments/${deployments[0]?.id}/end`)).body).toEqual({
+      hasSucceeded: true,
+      proxiesBehind: ["p"],
+    });
+  });
+
+  test("names all who stand, and its pages as they are served, and refuses a dry run that is none", async () => {
+    const { server, leadership, elect, ask } = await standing({ tls: { masters: {} } as HostTls });
+    Object.assign(leadership, { contenders: async () => ["me:1", "other:2"] });
+    await elect();
+    expect((await ask("GET /v2/leader?embed=contenders")).body).toHaveProperty("contenders", [
+      "me:1",
+      "other:2",
+    ]);
+    expect((await ask("GET /v2/info")).body).toHaveProperty(
+      "marathon_config.mesos_leader_ui_url",
+      "https://m:5050/",
+    );
+    expect(server.headers?.(requestOf("GET /"))["X-Marathon-Leader"]).toBe("https://me:1");
+    expect((await ask("POST /v2/apps?dryRun=true", app)).status).toBe(400);
+  });
+
   test("steps down when its store fails", async () => {
     const { marathon, store, leadership, elect, ask, driver } = await standing();
     await elect();

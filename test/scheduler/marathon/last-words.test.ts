@@ -1,11 +1,12 @@
 import { expect, test, vi } from "vitest";
+import { addressOfAgent } from "../../../src/console/mesos-routes.ts";
 import type { HostTls } from "../../../src/scheduler/host-tls.ts";
 import { requestJson } from "../../../src/scheduler/http/request-json.ts";
 import { lastWordsOf } from "../../../src/scheduler/marathon/driver/last-words.ts";
 
 vi.mock("../../../src/scheduler/http/request-json.ts");
 vi.mock("../../../src/console/mesos-routes.ts", () => ({
-  addressOfAgent: async () => ({ host: "a", port: 5051 }),
+  addressOfAgent: vi.fn(async () => ({ host: "a", port: 5051 })),
 }));
 
 const lines = (from: number, to: number): string =>
@@ -13,6 +14,7 @@ const lines = (from: number, to: number): string =>
 
 test.each([
   ["all of a short file", "oops\n", "oops"],
+  ["indented as they were", "  at one\n\n  at two\n\n", "  at one\n\n  at two"],
   ["twenty lines at most", `${lines(0, 30)}\n`, lines(10, 30)],
   ["4 KB at most", `${"a".repeat(1_000)}${"b".repeat(4_096)}`, "b".repeat(4_096)],
 ])("the last words of a task are %s", async (_, file, words) => {
@@ -42,6 +44,7 @@ test("the agent is asked as a host of the cluster, and for three seconds", async
   asked.mockResolvedValue({ json: { offset: 0, data: "" } } as never);
   const tls = { masters: "masters", hosts: "hosts" } as unknown as HostTls;
   await lastWordsOf({ taskId: "t", agentId: "a", frameworkId: "f", master: { host: "m", port: 1 }, tls });
+  expect(addressOfAgent).toHaveBeenLastCalledWith({ host: "m", port: 1 }, "a", "masters");
   expect(asked).toHaveBeenCalledWith({
     url: expect.stringMatching(/^https:/),
     tls: "hosts",

@@ -147,7 +147,8 @@ describe("a term, with an engine that takes notes", () => {
   });
 
   test("tells of a failed deployment with its instance's last words, and without where there are none", async () => {
-    const { posted, published, tell } = await begun();
+    const tls = { masters: "masters" } as unknown as HostTls;
+    const { posted, published, tell } = await begun({ tls });
     const failed = { eventType: "deployment_failed", id: "d", taskId: "t", slaveId: "a" };
     vi.mocked(lastWordsOf).mockResolvedValueOnce("oops").mockRejectedValueOnce(new Error("gone"));
     const others = [
@@ -160,7 +161,7 @@ describe("a term, with an engine that takes notes", () => {
     expect(published).toEqual([{ ...failed, stderr: "oops" }, ...others]);
     expect(posted).toEqual([{ type: "lastWords", deploymentId: "d", stderr: "oops" }]);
     expect(vi.mocked(lastWordsOf).mock.calls).toMatchObject(
-      Array(2).fill([{ taskId: "t", agentId: "a", frameworkId: "f" }]),
+      Array(2).fill([{ taskId: "t", agentId: "a", frameworkId: "f", master: { port: 1 }, tls }]),
     );
   });
 

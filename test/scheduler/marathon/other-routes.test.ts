@@ -24,6 +24,9 @@ describe("groups", () => {
     ["POST /v2/groups/n", {}, { id: "/n", create: true }, 201],
     ["POST /v2/groups/g", { id: "n" }, { id: "/g/n" }, 201],
     ["PUT /v2/groups/g/h", { id: "h" }, { ...usual, id: "/g/h" }, 200],
+    ["PUT /v2/groups/g?restart=true", {}, { ...usual, restart: true }, 200],
+    ["DELETE /v2/groups/g?force=true", undefined, { kind: "deleteGroup", force: true }, 200],
+    ["PATCH /v2/groups/g", { enforceRole: true }, { enforceRole: true }, 200],
     ["PUT /v2/groups?force=true", {}, { ...usual, id: "/", force: true }, 200],
     [`PUT /v2/groups/g/versions/${version}`, undefined, { ...usual, id: "/g", update: { version } }, 200],
     [`PUT /v2/groups/g/version/${version}`, undefined, { ...usual, id: "/g", update: { version } }, 200],
@@ -72,6 +75,26 @@ describe("groups", () => {
       version: removal,
       groups: [{ id: "/g", version: "1970-01-01T00:00:00.000Z", groups: [{ id: "/g/h" }] }, { id: "/z" }],
     });
+  });
+
+  test("one shows its dependencies and its role, and lists the apps at any depth with what is to be embedded", async () => {
+    const world = nested();
+    const record = {
+      id: "/g",
+      dependencies: ["/other"],
+      enforceRole: true,
+      version: "2027-01-01T00:00:00.000Z",
+    };
+    world.state = { ...world.state, groups: new Map([["/g", record]]) };
+    const { ask } = interfaceOf(world);
+    expect((await ask("GET /v2/groups/g?embed=group.apps.tasks")).body).toMatchObject({
+      ...record,
+      apps: [{ tasks: [] }],
+    });
+    expect((await ask("GET /v2/groups/g/apps?embed=apps.tasks")).body).toMatchObject([
+      { id: "/g/a", tasks: [] },
+      { id: "/g/h/b" },
+    ]);
   });
 
   test("a group as it was knows nothing of later removals", async () => {
@@ -162,7 +185,10 @@ describe("deployments", () => {
     [false, ["h1"], { hasSucceeded: false }],
     [undefined, ["h1"], {}],
   ])("the end of one that succeeded (%s) while %j are behind is told as %j", async (end, behind, told) => {
-    const { ask } = interfaceOf(new World(), { hasSucceeded: () => end, proxiesBehind: () => behind });
+    const { ask } = interfaceOf(new World(), {
+      hasSucceeded: (id) => (id === "d" ? end : undefined),
+      proxiesBehind: () => behind,
+    });
     expect((await ask("GET /v2/deployments/d/end")).body).toEqual(told);
   });
 });
@@ -203,6 +229,46 @@ describe("the queue", () => {
     };
     const { body } = await interfaceOf(world).ask("GET /v2/queue?embed=lastUnusedOffers");
     expect(body).toMatchObject({ queue: [{ lastUnusedOffers: [{ offer }] }] });
+  });
+
+  test("a delay is told in seconds that have begun, and is overdue at its end", async () => {
+    const world = new World();
+    world.create({ id: "www", cmd: "x", backoffSeconds: 10, backoffFactor: 1 });
+    world.offer({ a1: {} });
+    for (const one of world.instances("/www")) world.status(one, "TASK_FAILED");
+    const delayAfter = async (ms: number) => {
+      world.monotonic += ms;
+      return (await interfaceOf(world).ask<{ queue: Fields }>("GET /v2/queue")).body.queue[0]?.["delay"];
+    };
+    expect([await delayAfter(9_900), await delayAfter(200)]).toEqual([
+      { timeLeftSeconds: 1, overdue: false },
+      { timeLeftSeconds: 0, overdue: true },
+    ]);
+  });
+
+  test("the metrics have the original's frame, count deployments, and tell of this process and a master that is lost", async () => {
+    const spies = [
+      vi.spyOn(process, "uptime").mockReturnValue(6.6),
+      vi.spyOn(process.memoryUsage, "rss").mockReturnValue(123),
+    ];
+    for (const spy of spies) onTestFinished(() => spy.mockRestore());
+    const world = new World();
+    world.create({ id: "www", cmd: "x" });
+    world.send({ type: "disconnected" });
+    const gauges = expect.objectContaining({
+      "marathon.deployments.active.gauge": { value: 1 },
+      "marathon.mesos.connected.gauge": { value: 0 },
+      "marathon.uptime.gauge.seconds": { value: 7 },
+      "marathon.memory.rss.gauge.bytes": { value: 123 },
+    });
+    expect((await interfaceOf(world).ask("GET /metrics")).body).toEqual({
+      version: "4.0.0",
+      gauges,
+      counters: {},
+      histograms: {},
+      meters: {},
+      timers: {},
+    });
   });
 
   test("the delay is reset of an app that waits, and of no other", async () => {
@@ -269,7 +335,11 @@ describe("Marathon itself", () => {
 
 describe("events", () => {
   async function read({ ask }: ReturnType<typeof interfaceOf>, search = "") {
-    const { response } = await ask(`GET /v2/events?${search}`, undefined, "text/event-stream");
+    const { response } = await ask(
+      `GET /v2/events?${search}`,
+      undefined,
+      "text/html, text/event-stream;q=0.9",
+    );
     const closing = new AbortController();
     const reader = { heard: [] as string[], isSlow: false, headers: response.headers, closing };
     onTestFinished(() => closing.abort());
@@ -297,7 +367,11 @@ describe("events", () => {
     expect(heard).toEqual(Array(2).fill('event: a\r\ndata: {"eventType":"a","timestamp":"t"}\r\n\r\n'));
     expect(headers).not.toHaveProperty("x-heartbeat-ms");
     expect(marathon.events.filter((one) => "remoteAddress" in one)).toMatchObject([
-      { eventType: "event_stream_attached", remoteAddress: "10.0.0.9" },
+      {
+        eventType: "event_stream_attached",
+        remoteAddress: "10.0.0.9",
+        timestamp: "2026-01-01T00:00:00.000Z",
+      },
       { eventType: "event_stream_detached", remoteAddress: "10.0.0.9" },
     ]);
   });
@@ -340,7 +414,12 @@ describe("events", () => {
     const { ask, events } = interfaceOf(new World());
     const callbackUrl = "https://ann:pw@ui/hook?token=t";
     const path = `/v2/eventSubscriptions?${new URLSearchParams({ callbackUrl })}`;
-    expect((await ask(`POST ${path}`)).body).toMatchObject({ eventType: "subscribe_event", callbackUrl });
+    expect((await ask(`POST ${path}`)).body).toEqual({
+      eventType: "subscribe_event",
+      callbackUrl,
+      clientIp: "10.0.0.9",
+      timestamp: "2026-01-01T00:00:00.000Z",
+    });
     expect((await ask("GET /v2/eventSubscriptions")).body).toEqual({ callbackUrls: [callbackUrl] });
     await ask(`DELETE ${path}`);
     expect((await ask("GET /v2/eventSubscriptions")).body).toEqual({ callbackUrls: [] });

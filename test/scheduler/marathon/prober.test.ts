@@ -360,6 +360,14 @@ describe("a look", () => {
     expect(seen.results).toMatchObject(results);
   });
 
+  test("for readiness speaks the protocol of its check", async () => {
+    const { seen, turnAt } = watching(
+      of(appOf({ readinessChecks: [{ portName: "default", protocol: "HTTPS" }] }), {}),
+    );
+    await turnAt(0);
+    expect(seen.targets).toMatchObject([{ protocol: "HTTPS" }]);
+  });
+
   test("in a bridge goes to the host's port, or to the container for a port that is named", async () => {
     const container = { docker: { image: "a", network: "BRIDGE" } };
     const { seen, turnAt } = watching(

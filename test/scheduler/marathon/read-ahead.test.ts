@@ -41,6 +41,12 @@ test("what was read is handed over once, and after the stop nothing is read", as
   expect([await ahead.take(), ahead.take(), vi.getTimerCount()]).toEqual([loaded, undefined, 0]);
 });
 
+test("nothing is read for a silent leader that another has followed meanwhile", async () => {
+  const { load } = standingBy(async () => false, vi.fn(() => "m2:8080").mockReturnValueOnce("m1:8080"));
+  await pass(1_000);
+  expect(load).not.toHaveBeenCalled();
+});
+
 test("what was read is dropped when the leader answers again", async () => {
   const { ahead } = standingBy(vi.fn(async () => true).mockResolvedValueOnce(false));
   await pass(2_000);

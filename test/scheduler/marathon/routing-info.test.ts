@@ -197,6 +197,22 @@ test.each([
   expect(routed(world).healthChecks.map((one) => one.isUnproven)).toEqual([isUnproven]);
 });
 
+test("proxies are told an app's id, mappings, heirs and deployment, and no label that is not for them", () => {
+  const world = new World();
+  const container = {
+    docker: { image: "i", network: "BRIDGE", portMappings: [{ containerPort: 80, servicePort: 10_007 }] },
+  };
+  world.create({ id: "db", cmd: "x", instances: 0 });
+  world.create({ id: "www", container, dependencies: ["/db"], labels: { HAPROXY_GROUP: "a", note: "mine" } });
+  expect(routed(world)).toMatchObject({
+    id: "/www",
+    container: { portMappings: [{ containerPort: 80, servicePort: 10_007 }] },
+    dependencies: ["/db"],
+    deployments: [{ id: world.state.deploying.get("/www") }],
+  });
+  expect(routed(world).labels).toEqual({ HAPROXY_GROUP: "a" });
+});
+
 test("an app that is to have no instances keeps its host name until its turn comes", () => {
   const world = new World();
   const labels = { HAPROXY_0_VHOST: "a" };
@@ -250,6 +266,16 @@ describe("proxies", () => {
       proxies.asks(name, 2);
     }
     expect([proxies.servedUntil(2), proxies.behind()]).toEqual([1, ["p", "q"]]);
+  });
+
+  test("the slowest counts for all, and of several deployments the latest that is overdue", () => {
+    const proxies = new Proxies();
+    for (const [name, at] of Object.entries({ a: 5, b: 4, c: 6 })) {
+      proxies.asks(name, at);
+      proxies.serves(name);
+    }
+    proxies.awaitedBy([5, 1, 19_000], 20_000);
+    expect([proxies.servedUntil(20_000), proxies.behind()]).toEqual([4, ["b"]]);
   });
 
   test("beyond 20,000 no more are noted, and those that are known still are", () => {

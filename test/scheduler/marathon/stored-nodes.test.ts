@@ -126,6 +126,18 @@ test.each(numbers)(
   },
 );
 
+test("an instance comes back in any letters, and not where it says that it is of another app", async () => {
+  const nodes = {
+    "/instances/a/1": { ...instance, host: "größe" },
+    "/instances/a/2": { ...instance, id: "a.2", appId: "/b" },
+  };
+  const { log, state } = await load(storeOf(nodes));
+  expect([[...(state.instances.get("/a")?.values() ?? [])], log]).toMatchObject([
+    [{ host: "größe" }],
+    ["passed over: /instances/a/2 in the store cannot be understood: appId: it is of another app"],
+  ]);
+});
+
 test("a node that stands in the place of another is passed over", async () => {
   const { log, state } = await load(storeOf({ "/instances/a/2": instance }));
   expect([log, state.instances.size]).toEqual([
