@@ -22,7 +22,7 @@ import { isImageId, withTag } from "../../../../src/provisioning/modules/parts/d
 import { exposedPorts, publishedPorts } from "../../../../src/provisioning/modules/parts/docker-ports.ts";
 import { volumesOf } from "../../../../src/provisioning/modules/parts/docker-volumes.ts";
 import { vettedIn } from "../tried.ts";
-import { answered, bodyIn, commandsOf, context } from "./given.ts";
+import { answered, bodyIn, commandsOf, context, stdinOf } from "./given.ts";
 
 const web = (more: JsonObject = {}) => containerArgs.parse({ name: "web", ...more });
 const around = {
@@ -99,6 +99,11 @@ describe("arguments", () => {
     { device_read_bps: [{ rate: 1 }] },
     { device_read_iops: [{ path: "/a" }] },
     { device_read_iops: [{ rate: 1 }] },
+    { memory: "9p" },
+    { state: "present" },
+    { log_options: { a: "b" } },
+    { command: { a: "b" } },
+    { command: "'a" },
     { memory: "x1m" },
     { memory: "1mx" },
     { pids_limit: 1.5 },
@@ -112,6 +117,10 @@ describe("arguments", () => {
 
   test.each([
     ["-1", -1],
+    ["unlimited", -1],
+    ["0.1k", 102],
+    [" 3 mb ", 3 * 2 ** 20],
+    ["1.25g", 1.25 * 2 ** 30],
     ["0.7k", 717],
     ["2 TiB", 2 ** 41],
     ["1P", 2 ** 50],
@@ -188,6 +197,73 @@ describe("arguments", () => {
           User: "d",
           WorkingDir: "/e",
           MacAddress: "0a:0b:0c",
+        },
+      },
+    ],
+    [{ command: ["a b", 1], entrypoint: [] }, { Config: { Cmd: ["a b", "1"], Entrypoint: [] } }],
+    [{ command: [], command_handling: "compatibility" }, {}],
+    [
+      { healthcheck: { test: "t", timeout: "0s", retries: 0 } },
+      { Config: { Healthcheck: { Test: ["CMD-SHELL", "t"] } } },
+    ],
+    [
+      { devices: ["/a", "/b:/c", "/d:/e:r"], ulimits: ["a:1", "b:2:3"] },
+      {
+        HostConfig: {
+          Devices: [
+            { PathOnHost: "/a", PathInContainer: "/a", CgroupPermissions: "rwm" },
+            { PathOnHost: "/b", PathInContainer: "/c", CgroupPermissions: "rwm" },
+            { PathOnHost: "/d", PathInContainer: "/e", CgroupPermissions: "r" },
+          ],
+          Ulimits: [
+            { Name: "a", Soft: 1, Hard: 1 },
+            { Name: "b", Soft: 2, Hard: 3 },
+          ],
+        },
+      },
+    ],
+    [
+      { tmpfs: ["/a", "/b:mpol=bind:0"], links: ["c", "d:e"], etc_hosts: { f: "::1" } },
+      {
+        HostConfig: {
+          Tmpfs: { "/a": "", "/b": "mpol=bind:0" },
+          Links: ["/c:/web/c", "/d:/web/e"],
+          ExtraHosts: ["f:::1"],
+        },
+      },
+    ],
+    [
+      {
+        mounts: [
+          {
+            type: "bind",
+            source: "/a",
+            target: "/b",
+            read_only: true,
+            propagation: "slave",
+            create_mountpoint: false,
+          },
+          { target: "/c", no_copy: true, subpath: "d", labels: { e: "f" } },
+          { type: "tmpfs", target: "/g", tmpfs_size: "1k", tmpfs_mode: "1777" },
+        ],
+      },
+      {
+        HostConfig: {
+          Mounts: [
+            {
+              Type: "bind",
+              Source: "/a",
+              Target: "/b",
+              ReadOnly: true,
+              BindOptions: { Propagation: "slave", CreateMountpoint: false },
+            },
+            {
+              Type: "volume",
+              Target: "/c",
+              VolumeOptions: { NoCopy: true, Subpath: "d", Labels: { e: "f" } },
+            },
+            { Type: "tmpfs", Target: "/g", TmpfsOptions: { SizeBytes: 1024, Mode: 0o1777 } },
+          ],
         },
       },
     ],
@@ -286,6 +362,11 @@ describe("arguments", () => {
 
   test.each<[JsonObject, string]>([
     [{ mounts: [{ target: "/a" }], volumes: ["/a:ro"] }, '"/a" is mounted twice'],
+    [{ mounts: [{ target: "/a" }], volumes: ["/b:/a"] }, '"/a" is mounted twice'],
+    [{ mounts: [{ target: "/a", type: "bind" }] }, "of type bind needs a source"],
+    [{ volumes: [":/a"] }, "is no volume"],
+    [{ volumes: ["a:/b:ro:z"] }, "is no volume"],
+    [{ ports: ["1:2-3"] }, "has 1 ports of the host for 2"],
     [{ volumes: ["a:b/c"] }, "is no volume"],
     ...["8777", "7778"].map((tmpfs_mode): [JsonObject, string] => [
       { mounts: [{ target: "/a", type: "tmpfs", tmpfs_mode }] },
@@ -317,6 +398,23 @@ describe("arguments", () => {
     });
   });
 
+  test("a port may be of SCTP, of an address with a zone, or a range that the Engine places", () => {
+    expect(publishedPorts(["[fe80::1%eth0]:1:2/sctp", "3-4"], "ip")).toEqual({
+      "2/sctp": [{ HostIp: "fe80::1%eth0", HostPort: "1" }],
+      "3/tcp": [{ HostIp: "ip", HostPort: "" }],
+      "4/tcp": [{ HostIp: "ip", HostPort: "" }],
+    });
+  });
+
+  test.each([
+    ["host:5000/a", "t", "host:5000/a:t"],
+    ["host:5000/a:own", "t", "host:5000/a:own"],
+    ["a@sha256:0", "t", "a@sha256:0"],
+    ["a:1@sha256:0", "t", "a:1@sha256:0"],
+    ["a", "sha256:0", "a@sha256:0"],
+    [`sha256:${"0".repeat(64)}`, "t", `sha256:${"0".repeat(64)}`],
+  ])("the image %s beside the tag %s is %s", (name, tag, whole) => expect(withTag(name, tag)).toBe(whole));
+
   test("an image's id is the whole name, and an empty tag is none", () => {
     const id = `sha256:${"A".repeat(64)}`;
     expect([isImageId(id), isImageId(`a@${id}`), isImageId(`${id}0`), withTag("a", "")]).toEqual([
@@ -343,6 +441,24 @@ describe("the Engine", () => {
   ])("is reached with %j", (more, command) => {
     expect(dockerWords(web(more)).join(" ")).toBe(command);
     expect(vettedIn(askDocker(web(more)).sh)).toEqual(["file /ca", "file /cert", "file /key"]);
+  });
+
+  test.each([
+    ["unix://run/s", "unix:///run/s"],
+    ["unix:///run/s", "unix:///run/s"],
+    ["http://e", "tcp://e"],
+    ["https://e", "tcp://e --tlsverify"],
+  ])("at %s is docker --host %s", (docker_host, words) =>
+    expect(dockerWords(web({ docker_host })).slice(2).join(" ")).toBe(words),
+  );
+
+  test("what is missing is no problem, but an Engine that cannot be reached is", () => {
+    const said = (stderr: string) => readInspected(answered("", 1, stderr)).problem;
+    const missing = ["container", "image", "network", "volume", "object"].map((kind) => `No such ${kind}: a`);
+    expect(said([...missing, "network a not found"].join("\n"))).toBeUndefined();
+    expect(said("no such host")).toEqual({ refused: "no such host" });
+    for (const stderr of ["Cannot connect", "Is the docker daemon running?"])
+      expect(said(stderr)?.fix).toContain("start it first");
   });
 
   test("an empty line is no object, and a closed socket says what to do", () => {
@@ -502,6 +618,38 @@ describe("a container", () => {
       whys,
       after,
     ]);
+  });
+
+  test.each<[JsonObject, string]>([
+    [{ state: "stopped", stop_timeout: 3, kill_signal: "HUP" }, "docker stop -t 3 -- web"],
+    [{ state: "stopped", forcekill: true, kill_signal: "HUP" }, "docker kill --signal HUP -- web"],
+    [{ restart: true, stop_timeout: 0 }, "docker restart -t 0 -- web"],
+    [{ image: "i", pull: "yes", platform: "arm64" }, "docker pull --quiet --platform arm64 -- i"],
+  ])("with %j takes %s", (more, command) => expect(commandsOf(plan(more).steps)).toEqual([command]));
+
+  test("is made for its platform, in its first network, on the address that the task names", () => {
+    const more = {
+      image: "i",
+      platform: "linux/arm64",
+      api_version: "1.41",
+      detach: false,
+      interactive: true,
+      ports: ["2"],
+      default_host_ip: "own",
+      networks: [{ name: "lan", aliases: ["a"] }],
+    };
+    const networks = [{ Name: "lan", Options: { "com.docker.network.bridge.host_binding_ipv4": "other" } }];
+    const [step] = plan(more, { container: undefined, networks }).steps;
+    expect(stdinOf(step).split(" ")[1]).toBe("/v1.41/containers/create?name=web&platform=linux%2Farm64");
+    expect(bodyIn(step)).toMatchObject({
+      Image: "i",
+      AttachStdin: true,
+      AttachStdout: true,
+      AttachStderr: true,
+      StdinOnce: true,
+      HostConfig: { PortBindings: { "2/tcp": [{ HostIp: "own" }] } },
+      NetworkingConfig: { EndpointsConfig: { lan: { Aliases: ["a"] } } },
+    });
   });
 
   test("check mode tells of a pull of what is missing, or where the task asks for that", () => {

@@ -1,13 +1,19 @@
 /** Plans for files, links, trees and archives, and the tables and bodies that modules write. */
 import { describe, expect, test } from "vitest";
 import type { JsonValue } from "../../../../src/base/json.ts";
+import { statOf } from "../../../../src/provisioning/module-kit/attributes.ts";
 import { listArchive } from "../../../../src/provisioning/modules/parts/archive-listing.ts";
 import { argumentErrors } from "../../../../src/provisioning/modules/parts/argument-spec.ts";
 import { askTree, planTree, type TreeGoal } from "../../../../src/provisioning/modules/parts/copy-tree.ts";
-import { cronNames, editCron } from "../../../../src/provisioning/modules/parts/cron-table.ts";
-import { textAnswer } from "../../../../src/provisioning/modules/parts/file-address.ts";
+import { cronNames, editCron, hasVariable } from "../../../../src/provisioning/modules/parts/cron-table.ts";
+import { pathInAddress, textAnswer } from "../../../../src/provisioning/modules/parts/file-address.ts";
 import { contentOf, stateDiff } from "../../../../src/provisioning/modules/parts/file-diff.ts";
-import { planLink, sourcePath, trimmed } from "../../../../src/provisioning/modules/parts/file-links.ts";
+import {
+  planHard,
+  planLink,
+  sourcePath,
+  trimmed,
+} from "../../../../src/provisioning/modules/parts/file-links.ts";
 import {
   type Current,
   existingAttributes,
@@ -82,6 +88,63 @@ describe("file", () => {
       trimmed("/"),
       sourcePath({ ...args, src: "a/b" }, context),
     ]).toEqual(["a", "a", "/", "/d/a/b"]);
+  });
+
+  test("a hard link is the same file only on the same device", () => {
+    const hard = { ...args, src: "/s", force: true };
+    const steps = (own: ReturnType<typeof there>) =>
+      commandsOf(planHard(hard, "/f", { ...current(own), src: there() }, "/s").steps);
+    expect([there(), there({ device: 9 }), there({ inode: 9 })].map(steps)).toEqual([
+      [],
+      ["ln -f -- /s /f"],
+      ["ln -f -- /s /f"],
+    ]);
+  });
+
+  test.each<[string, Current, ReturnType<typeof there> | undefined, object, object]>([
+    [
+      "directory",
+      current(),
+      undefined,
+      { state: "absent", mode: "0755" },
+      { state: "directory", mode: "0700" },
+    ],
+    ["touch", current(), undefined, { state: "absent", mode: "0644" }, { state: "touch", mode: "0700" }],
+    ["absent", current(there()), undefined, { state: "file" }, { state: "absent" }],
+    [
+      "file",
+      current(there({ mode: 0o700, uid: 1, gid: 2 })),
+      there({ uid: 3, gid: 2 }),
+      { owner: 1 },
+      { owner: 3 },
+    ],
+    [
+      "file",
+      current(there({ mode: 0o700, uid: 1, gid: 2 })),
+      there({ uid: 1, gid: 4 }),
+      { group: 2 },
+      { group: 4 },
+    ],
+    ["file", current(there({ mode: 0o700 })), there({ uid: 3, inode: 9 }), {}, {}],
+    [
+      "link",
+      current(there({ type: "link", mode: 0o700 }, { linkTarget: "old" })),
+      undefined,
+      { src: "old" },
+      { src: "new" },
+    ],
+  ])("a diff for the state %s names what differs: %#", (state, found, now, before, after) => {
+    expect(
+      stateDiff("/f", { mode: octal(0o700), src: "new" }, found, { state, now: now && statOf(now) }),
+    ).toEqual({ before: { path: "/f", ...before }, after: { path: "/f", ...after } });
+  });
+
+  test("only an address of this machine's files has a path", () => {
+    const others = ["file://other/a", "file:///a%2Fb", "http:///a", "/a"];
+    expect(["file://localhost/%C3%A4", ...others].map(pathInAddress)).toEqual([
+      "/ä",
+      ...others.map(() => undefined),
+    ]);
   });
 
   test("a diff knows that X is for folders, and tells folders from files by their mark", () => {
@@ -221,6 +284,10 @@ describe("archives", () => {
       [member("", "L", "long"), member("", "K", "far"), member("", "x", "6 a=b\n"), member("a", "2")],
       [{ path: "long", target: "far" }],
     ],
+    [
+      [member("ä", "5"), member("", "x", "11 path=ö\n\0"), member("a", "")],
+      [{ path: "ä" }, { path: "ö", type: "file" }],
+    ],
     [[member("", "K", "far"), member("", "L", "long"), member("a", "2")], [{ path: "long", target: "far" }]],
     [
       [member("", "x", "6 a=b\n12 path=p=q\n9 size=3\n"), member("a", "0", "abc", 0)],
@@ -255,6 +322,18 @@ describe("fstab", () => {
     ]).toEqual([isOther ? `${line}\n` : table, isOtherSource, false]);
   });
 
+  test("comments are no entries, every entry of a path is set, and a path is mounted only as a whole", () => {
+    expect(setEntry(" #a /m t o\nb /m t o\nc /mm t o\nd /m t o\n", { path: "/m" }, "e /m t o")).toBe(
+      " #a /m t o\ne /m t o\nc /mm t o\ne /m t o\n",
+    );
+    for (const line of ["a / t o 1 0", "a / t o 0 1"])
+      expect(setEntry("a / t o\n", { path: "/" }, line)).toBe(`${line}\n`);
+    expect(["/a", "/m", "/m/n", "/m/n/o"].filter((path) => isMountedAt("/a /m/n t o\n", path))).toEqual([
+      "/m/n",
+    ]);
+    expect(removeEntry("a none swap\nb none swap\n", { path: "none" })).toBe("");
+  });
+
   test("swap is told by its source", () => {
     expect(removeEntry("a none swap\nb none swap\n", { path: "none", src: "b" })).toBe("a none swap\n");
   });
@@ -280,6 +359,11 @@ test("in a cron table only the start of a line names it, and only a pair of quot
   expect(editCron("#Ansible: A\nold #Ansible: B\n", { ...entry, env: false, job: "new" })).toBe(
     "#Ansible: A\n1 2 3 4 5 new\n",
   );
+  expect(editCron("A=1\nB=2\nA=3\n", { ...entry, job: "4" })).toBe('A="4"\nB=2\nA="4"\n');
+  expect(
+    editCron("", { ...entry, env: false, job: "j", special_time: "daily", cron_file: "f", user: "ann" }),
+  ).toBe("#Ansible: A\n@daily ann j\n");
+  expect(["A", "B", "AB"].map((name) => hasVariable("#B=1\nAB=2\n", name))).toEqual([false, false, true]);
   expect(cronNames(["#Ansible: A", "x #Ansible: B"])).toEqual(["A"]);
 });
 
@@ -309,6 +393,12 @@ test("a form's parts stand between the boundary that its type names", () => {
     `${boundary}--`,
     "",
   ]);
+});
+
+test("a form is UTF-8, and its boundary follows from its contents", () => {
+  const [one, same, other] = ["ä", "ä", "ö"].map((a) => multipart({ a }));
+  expect([one?.type === same?.type, one?.type === other?.type]).toEqual([true, false]);
+  expect(new TextDecoder().decode(one?.bytes)).toContain("\r\n\r\nä\r\n");
 });
 
 describe("a role's arguments", () => {

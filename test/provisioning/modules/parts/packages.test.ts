@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { defineArgs, text } from "../../../../src/provisioning/module-kit/arguments.ts";
-import type { AnyModule } from "../../../../src/provisioning/module-kit/module.ts";
+import type { AnyModule, Module } from "../../../../src/provisioning/module-kit/module.ts";
 import { aptGet, simulated } from "../../../../src/provisioning/modules/parts/apt-command.ts";
 import { askDeb, planDeb, readDeb } from "../../../../src/provisioning/modules/parts/apt-deb.ts";
 import { askPpa, planPpaKey, samePpa } from "../../../../src/provisioning/modules/parts/apt-ppa.ts";
@@ -16,14 +16,19 @@ import {
 import {
   isSource,
   normalSource,
+  readSources,
   suggestedName,
 } from "../../../../src/provisioning/modules/parts/apt-sources.ts";
 import { askApt, readApt } from "../../../../src/provisioning/modules/parts/apt-state.ts";
 import { noAnswer, readGit } from "../../../../src/provisioning/modules/parts/git-state.ts";
 import { targetOf, wrongVersion } from "../../../../src/provisioning/modules/parts/git-version.ts";
-import { argumentsBehind } from "../../../../src/provisioning/modules/parts/hand-on.ts";
-import { holdsKey, keyFingerprint } from "../../../../src/provisioning/modules/parts/openpgp-key.ts";
-import { requirementsIn } from "../../../../src/provisioning/modules/parts/pip-requirements.ts";
+import { argumentsBehind, handOn } from "../../../../src/provisioning/modules/parts/hand-on.ts";
+import {
+  holdsKey,
+  isInArmour,
+  keyFingerprint,
+} from "../../../../src/provisioning/modules/parts/openpgp-key.ts";
+import { isSettled, requirementsIn } from "../../../../src/provisioning/modules/parts/pip-requirements.ts";
 import {
   besideFolder,
   makeEnvironment,
@@ -36,6 +41,18 @@ describe("apt", () => {
       { name: [" a ", ""], allow_unauthenticated: true, autoremove: true },
       "--allow-unauthenticated --auto-remove install a",
     ],
+    [
+      { name: ["a"], force: true },
+      "--allow-unauthenticated --allow-downgrades --allow-change-held-packages --allow-remove-essential install a",
+    ],
+    [
+      { name: ["a"], only_upgrade: true, fail_on_autoremove: true, state: "latest" },
+      "--only-upgrade --no-remove install a",
+    ],
+    [{ name: ["a>=1"], state: "removed", purge: true }, "--purge remove a"],
+    [{ name: ["a>=1"], state: "installed" }, "satisfy a (>= 1)"],
+    [{ upgrade: "safe" }, "upgrade --with-new-pkgs"],
+    [{ upgrade: "full" }, "dist-upgrade"],
     [{ name: ["a"], upgrade: "dist" }, "install a"],
     [{ name: ["a >= 1", "b=2"] }, "satisfy a (>= 1) b (= 2)"],
     [{ name: ["?a", "b?[!c][!d]?=1", "e=1?"], state: "latest" }, "install ^.a$ ^b.[^c][^d].$=1 e=1?"],
@@ -115,6 +132,9 @@ describe("apt", () => {
   test("a source is the same whatever its blanks, and names its file", () => {
     expect(normalSource(" deb [ a=b ]  http://x y # c\n")).toBe("deb [a=b] http://x y");
     expect(["deb-src a b", "xdeb a b", "deba b", "deb a"].map(isSource)).toEqual([true, false, false, false]);
+    expect(suggestedName("deb [arch=a signed-by=/k] https://b-c.d/e f")).toBe("b_c_d_e");
+    expect(normalSource("deb\t[a=b]\thttp://x#y\tz\t#c #d")).toBe("deb [a=b] http://x#y z");
+    expect(readSources(Buffer.from("/a\u00002\nä"))).toEqual([{ path: "/a", text: "ä" }]);
     expect(suggestedName(" deb-src  http://u:p@a.b/~c/ d")).toBe("a_b_c");
     expect(["https://ppa.launchpad.net/", "http://ppa.launchpadcontent.net/"].map(samePpa)).toEqual([
       "http://ppa.launchpad.net/",
@@ -151,6 +171,10 @@ describe("apt", () => {
     expect(
       [fingerprint.slice(-8), fingerprint.slice(0, 8)].map((id) => holdsKey(packet(0x99, 2, 88), id)),
     ).toEqual([true, false]);
+    expect([Buffer.from("a note\n-----BEGIN PGP PUBLIC KEY BLOCK-----"), body].map(isInArmour)).toEqual([
+      true,
+      false,
+    ]);
     expect(keyFingerprint(Buffer.from([0xc6, 255, 0, 0, 0]))).toBeUndefined();
   });
 
@@ -195,10 +219,34 @@ test("a module that hands on takes its receivers' arguments, each name once", ()
   expect(() => defineArgs(behind).parse({ name: 1 })).toThrow();
 });
 
+test("a module that hands on says which value its receiver refuses, and asks nothing then", () => {
+  const module = { name: "m", args: defineArgs({ a: text("", { required: true }) }) } as AnyModule;
+  const receiverOf = () => ({ module, args: { b: undefined } });
+  const handing = handOn({
+    name: "h",
+    summary: "",
+    example: "",
+    args: defineArgs({}),
+    receiverOf,
+  }) as Module<unknown>;
+  expect(handing.ask({}, context)).toEqual([]);
+  expect(handing.plan({}, undefined, context)).toMatchObject({
+    fail: expect.stringMatching(/^this host's m refuses it: a \S/),
+    fix: expect.stringContaining("leave out a,"),
+  });
+});
+
 describe("pip", () => {
   test.each([
     [" A__b.c ", "a-b-c", true],
     ["a.zipper", "a-zipper", true],
+    ...["whl", "zip", "tgz", "tar.gz", "tar.bz2", "tar.xz"].map((end): [string, undefined, boolean] => [
+      `a.${end}`,
+      undefined,
+      false,
+    ]),
+    ["a == 1!2+b-c", "a", true],
+    ["a>1, !=2,~=3", "a", false],
     ["a.TAR", undefined, false],
     ["./a", undefined, false],
     ["a/b", undefined, false],
@@ -209,6 +257,15 @@ describe("pip", () => {
   ])("%j is the package %s; plain: %s", (text, name, isPlain) =>
     expect(requirementsIn([text], undefined)).toEqual([{ words: text.trim(), name, isPlain }]),
   );
+
+  test("a version is exact unless it begins with a sign, and only the very one is installed", () => {
+    const wanted = [" 1 ", ">=1", "1.0"].flatMap((version) => requirementsIn(["a.b"], version));
+    expect(wanted.map((each) => [each.words, isSettled(each, ["A_B==1.0", "a-bc==1"])])).toEqual([
+      ["a.b==1", false],
+      ["a.b>=1", false],
+      ["a.b==1.0", true],
+    ]);
+  });
 
   const wanted = {
     path: "/e",
@@ -292,6 +349,7 @@ describe("git", () => {
     ["up/pr/7/x", pull, "+refs/pull/*/head:refs/remotes/up/pr/*/x"],
     ["mine", pull, "refs/pull/7/head:refs/heads/mine"],
     ["abcdef0", { commit: "abcdef0" }],
+    ["a".repeat(40), { commit: "a".repeat(40) }],
     ["abcdef", undefined],
     ["xabcdef0", undefined],
     ["abcdef0x", undefined],
@@ -300,6 +358,19 @@ describe("git", () => {
     expect(targetOf({ version, remote: "up", refspec }, new Map(Object.entries(refs)), state)).toEqual(
       target,
     );
+  });
+
+  test("HEAD stays on a branch that the repository has dropped, but not on one of the checkout's own", () => {
+    const target = (own: string) =>
+      targetOf(
+        { version: "HEAD", remote: "up" },
+        new Map(Object.entries(refs)),
+        readGit(answered(`head x\nbranch gone\n${own}refs\nref: refs/heads/main\tHEAD\n${offered}`)),
+      );
+    expect(["", "own-branch\n"].map(target)).toEqual([
+      { commit: "x", branch: "gone" },
+      { commit: "h", branch: "main" },
+    ]);
   });
 
   test("only what a checkout alone can tell is no version", () => {

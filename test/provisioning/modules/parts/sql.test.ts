@@ -1,7 +1,9 @@
 /** Logins, accounts, roles and databases: the SQL for them, and what is read in the servers' answers. */
+import { createHash, createHmac, pbkdf2Sync } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../../src/base/json.ts";
 import { defineArgs } from "../../../../src/provisioning/module-kit/arguments.ts";
+import { packerOf } from "../../../../src/provisioning/modules/parts/dump-file.ts";
 import {
   accountQuestions,
   identification,
@@ -33,6 +35,7 @@ import {
   unchangeable,
 } from "../../../../src/provisioning/modules/parts/postgresql-database.ts";
 import {
+  askPostgresql,
   loginProblem,
   postgresqlLoginArgs,
   readPostgresql,
@@ -45,8 +48,19 @@ import {
   roleStatements,
   type WantedRole,
 } from "../../../../src/provisioning/modules/parts/postgresql-role.ts";
-import { withoutGuard } from "../../../../src/provisioning/modules/parts/sql-text.ts";
+import { mysqlText, withoutGuard } from "../../../../src/provisioning/modules/parts/sql-text.ts";
+import { shaCrypt } from "../../../../src/provisioning/python/sha-crypt.ts";
 import { answered, context } from "./given.ts";
+
+test("a dump is packed as the last ending of its name says", () => {
+  expect(["a.sql.gz", "/b.c/a.bz2", "a.xz", "a.gz.sql", "a.tgz"].map(packerOf)).toEqual([
+    "gzip",
+    "bzip2",
+    "xz",
+    "cat",
+    "cat",
+  ]);
+});
 
 describe("a login to MySQL", () => {
   const login = (more: JsonObject = {}) => defineArgs(mysqlLoginArgs).parse(more);
@@ -157,6 +171,22 @@ describe("an account of MySQL", () => {
     ],
   ])("logs in by %j, and has %j", (wanted, columns, sql, isSo) => {
     expect(identification({ encrypted: false, ...wanted }, account(columns), true)).toEqual({ sql, isSo });
+  });
+
+  test("a new hash is of the kind that the server takes, and a salt may hold any character", () => {
+    const sql = identification({ encrypted: false, password: "a" }, undefined, false)?.sql;
+    expect(sql).toMatch(/^IDENTIFIED WITH 'caching_sha2_password' AS '\$A\$005\$.{63}'$/);
+    const salt = "a\n".repeat(10);
+    const sum = shaCrypt({ algorithm: "sha256", password: "a", salt, rounds: 5000 }).slice(-43);
+    expect(matches("a", `$A$005$${salt}${sum}`)).toBe(true);
+    expect(mysqlText("a\r\n")).toBe(String.raw`'a\r\n'`);
+  });
+
+  test("a password counts as UTF-8", () => {
+    const sha1 = (bytes: Buffer) => createHash("sha1").update(bytes).digest();
+    const bytes = Buffer.from([0xc3, 0xa4]);
+    expect(hashFor("mysql_native_password", "ä")).toBe(`*${sha1(sha1(bytes)).toString("hex").toUpperCase()}`);
+    expect(hashOf("ä", "", "md5")).toBe(`md5${createHash("md5").update(bytes).digest("hex")}`);
   });
 
   test("a hash is the whole text, and is handed on to a new host of the name", () => {
@@ -286,6 +316,33 @@ describe("PostgreSQL", () => {
     expect(readPostgresql(answered("odd\n", code, "no\n"))).toEqual(refusal),
   );
 
+  test.each<[JsonObject, string, true | undefined]>([
+    [{ login_host: "localhost", login_unix_socket: "/s" }, "/s", undefined],
+    [{ login_host: "db", login_unix_socket: "/s" }, "db", true],
+    [{ login_host: "db", connect_params: { host: "@s" } }, "@s", undefined],
+    [{ login_host: "::1" }, "::1", undefined],
+    [{ login_host: "127.0.0.2" }, "127.0.0.2", undefined],
+    [{ login_host: "localhost.example.com" }, "localhost.example.com", true],
+  ])("with %j the server is at %s", (more, host, isShared) => {
+    const login = defineArgs(postgresqlLoginArgs).parse({ ssl_cert: "/c", ssl_key: "/k", ...more });
+    const { args, atItsTurn } = askPostgresql("", login, undefined);
+    expect([args.slice(2), atItsTurn]).toEqual([
+      [host, "", "", "sslmode='prefer' sslcert='/c' sslkey='/k'"],
+      isShared,
+    ]);
+  });
+
+  test("a hash is checked with its own number of rounds", () => {
+    const hash = hashOf("a", "u", "scram-sha-256");
+    expect(matchesHash("a", "u", hash.replace("4096", "1"))).toBe(false);
+    const salted = pbkdf2Sync("a", "salt", 2, 32, "sha256");
+    const key = (name: string) => createHmac("sha256", salted).update(`${name} Key`).digest();
+    const stored = createHash("sha256").update(key("Client")).digest("base64");
+    expect(
+      matchesHash("a", "u", `SCRAM-SHA-256$2:c2FsdA==$${stored}:${key("Server").toString("base64")}`),
+    ).toBe(true);
+  });
+
   test("a password is prepared as SASL says, and only a whole hash is taken for one", () => {
     const hash = hashOf("a\u1680\u1680\u00ad\u00ad\u2168", "u", "scram-sha-256");
     expect(hash).toMatch(/^SCRAM-SHA-256\$4096:[\w+/]{22}==\$/);
@@ -402,6 +459,8 @@ describe("PostgreSQL", () => {
         `COMMENT ON ROLE "ann" IS 'ours'`,
       ],
     ],
+    [{ password: "" }, {}, ['ALTER USER "ann" PASSWORD NULL']],
+    [{ password: "new", no_password_changes: true, comment: "" }, { about: { groups: ["a", "b"] } }, []],
     [{ conn_limit: 4 }, { hash: undefined }, [`ALTER USER "ann" PASSWORD '${md5}' CONNECTION LIMIT 4`]],
     [
       {
