@@ -317,7 +317,7 @@ function roleDependencies(role: string, reader: RequirementsReader): Requirement
   const meta = readYaml(join(role, "meta/main.yml")) ?? readYaml(join(role, "meta/main.yaml"));
   const list = meta?.kind === "map" ? entryOf(meta, "dependencies") : undefined;
   const roles = list?.kind === "list" ? list.items.map((item) => roleOf(item, locator(reader, role))) : [];
-  const isElsewhere = ({ kind, name, origin }: Requirement): boolean =>
-    kind === "collection" || origin.from !== "server" || /^[^.]+\.[^.]+$/.test(name);
+  const isElsewhere = ({ kind, origin }: Requirement): boolean =>
+    kind === "collection" || origin.from !== "server" || /^[^.]+\.[^.]+$/.test(origin.name);
   return [...named, ...roles].filter(isElsewhere);
 }
