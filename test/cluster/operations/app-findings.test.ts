@@ -305,6 +305,24 @@ describe("an instance of which Mesos has no task", () => {
     expect(found("instances-gone", { ...www({ instances: [on("s1", 99)] }), mesos })).toHaveLength(times);
   });
 
+  test.each<[string, Case["mesos"], number]>([
+    ["its task lived 29 s ago", { tasksLivedUntil: new Map([["www.s1", ago(29)]]) }, 0],
+    ["its task lived 30 s ago", { tasksLivedUntil: new Map([["www.s1", ago(30)]]) }, 1],
+    ["the leader is new", { electedAt: ago(29) }, 0],
+    ["its agent has just come back", { agents: [agent("s1", { registeredAt: ago(29) })] }, 0],
+    ["its agent is awaited", { awaited: ["s1"] }, 0],
+  ])("is missed or not, where %s", (_, more, times) => {
+    const mesos = { tasksLivedUntil: new Map(), ...more };
+    expect(found("instances-gone", { ...www({ instances: [on("s1", 99)] }), mesos })).toHaveLength(times);
+  });
+
+  test("is counted if it has run for a while, and its app is named once", () => {
+    const instances = [on("s1", 30), on("s2", 99), on("s1", 29), on("s2", 99, "TASK_STAGING")];
+    expect(
+      found("instances-gone", { ...www({ instances }), mesos: { tasksLivedUntil: new Map() } }),
+    ).toMatchObject([{ what: "Marathon counts 2 instances of /www as running that Mesos does not have" }]);
+  });
+
   test("explains that it is deaf, and not that its app is deployed for long", () => {
     const unreachedServers = [{ instance: "www.s1", port: 31_000, isSilent: false, since: ago(99) }];
     const hosts = { m1: proxy({ backends: [backend(true, 99)], unreachedServers }) };

@@ -309,6 +309,313 @@ test.each<[string, Case, object]>([
   expect(found(kind, one)).toMatchObject([words]);
 });
 
+const onMasters = (changes: Changes): Case => ({ hosts: { m1: changes, m2: changes, m3: changes } });
+const containers = (more: Partial<NonNullable<HostDetails["containers"]>>) => ({
+  containers: { lacks: [], paused: [], ...more },
+});
+const twice = <T>(make: (n: number) => T): T[] => [1, 2].map(make);
+
+test.each<[string, string, Case, object[]]>([
+  [
+    "backup-failed",
+    "no reason is known",
+    on("m2", { failedBackup: { at: ago(9), said: undefined } }),
+    [{ what: "the last backup on m2 failed", since: ago(9) }],
+  ],
+  [
+    "logs-lost",
+    "journald is frozen",
+    on("s1", { isJournaldFrozen: true }),
+    [
+      {
+        weight: "risk",
+        hosts: ["s1"],
+        what: "journald on s1 is frozen (SIGSTOP)",
+        fix: like("^sleep 200 && provision doctor  #"),
+      },
+    ],
+  ],
+  [
+    "logs-lost",
+    "it is stopped",
+    on("s1", { hasNoJournald: true }),
+    [
+      {
+        weight: "risk",
+        what: "journald on s1 is stopped",
+        fix: like(
+          "^provision exec s1 -b -- sh -c 'systemctl unmask systemd-journald systemd-journald.socket systemd-journald-dev-log.socket; systemctl restart systemd-journald'  #",
+        ),
+        after: expect.arrayContaining([{ kind: "disk-full", host: "s1" }]),
+      },
+    ],
+  ],
+  ...["SyntaxError: x", "cannot execute"].map((words): [string, string, Case, object[]] => [
+    "program-deleted",
+    `it says ${words}`,
+    service("m2", "marathon", { state: "failed", said: `/opt/provision/a: ${words}` }),
+    [
+      {
+        weight: "failure",
+        fix: like(
+          "restart mesos-master -l m2 && .*restart marathon -l m2 && .*restart haproxy-bridge -l m2$",
+        ),
+      },
+    ],
+  ]),
+  [
+    "agent-twice",
+    "its own has a port that was set",
+    {
+      ...on("s1", { agentPort: "5052" }),
+      mesos: { agents: [agent("s1"), agent("s1", { port: 5052 }), agent("s2")] },
+    },
+    [{ what: "a second agent runs on s1, on port 5051" }],
+  ],
+  [
+    "agent-drained",
+    "Mesos knows it by its address",
+    {
+      ...on("s1", { address: "10.0.1.1" }),
+      mesos: { agents: [agent("other", { ip: "10.0.1.1", isDeactivated: true }), agent("s2")] },
+    },
+    [{ hosts: ["s1"] }],
+  ],
+  [
+    "service-missing",
+    "the firewall is missing too",
+    { hosts: { s1: {} }, ensemble: ["m1", "m2", "m3", "s1"], lacks: "s1 firewall" },
+    [{ what: "zookeeper, mesos-master, marathon are not installed on s1", fix: "provision run" }],
+  ],
+  ["logs-lost", "it is well", on("s1", { hasNoJournald: false, isJournaldFrozen: false }), []],
+  [
+    "handlers-owed",
+    "they are of other playbooks too",
+    { ...on("s1", { owedSince: ago(900), owedTo: ["a.yml", "site.yml", "a.yml"] }), playbook: "site.yml" },
+    [
+      {
+        what: "a run of a.yml ended on s1 before its handlers had run",
+        fix: like("^provision run -l s1 && provision forget -l s1  #"),
+      },
+    ],
+  ],
+  [
+    "host-left",
+    "it was a master",
+    { hosts: { m3: leaves } },
+    [
+      {
+        weight: "failure",
+        why: like("^ZooKeeper's quorum"),
+        fix: like("^put another host in the place of m3 in the inventory, then provision run  #"),
+      },
+    ],
+  ],
+  [
+    "host-left",
+    "it was a slave",
+    { hosts: { s1: leaves } },
+    [{ weight: "drift", fix: like("^take s1 out of the inventory, then provision run  #") }],
+  ],
+  [
+    "service-down",
+    "all masters have failed",
+    onMasters({ services: { "mesos-master": { state: "failed" } } }),
+    [{ why: like("^no master is left") }],
+  ],
+  [
+    "service-down",
+    "all ZooKeepers are masked",
+    onMasters({ services: { zookeeper: { state: "masked" } } }),
+    [{ why: like("^no server is left") }],
+  ],
+  [
+    "service-down",
+    "the firewall is masked",
+    service("s1", "firewall", { state: "masked" }),
+    [{ why: like("as root$"), fix: like("unmask provision-firewall && ") }],
+  ],
+  [
+    "service-disabled",
+    "it is the firewall",
+    service("s1", "firewall", { enabled: false }),
+    [{ fix: like("enable provision-firewall$") }],
+  ],
+  [
+    "version-apart",
+    "the processors differ",
+    { hosts: { s1: version("a"), s2: { ...version("b"), details: { machine: "aarch64" } } } },
+    [],
+  ],
+  [
+    "version-apart",
+    "a run is at work",
+    { hosts: { m2: { details: { isLocked: true } }, s1: version("a"), s2: version("b") } },
+    [],
+  ],
+  [
+    "not-looked-at",
+    "the comparison failed",
+    { gap: { failure: "no" } },
+    [{ weight: "unknown", fix: like("^provision plan  #") }],
+  ],
+  [
+    "not-looked-at",
+    "a host and the comparison were slow",
+    { gap: "slow", ...on("s1", { isWhole: false }) },
+    [{ what: like("on s1: it took too long; files were"), fix: like("^provision doctor -T 60  #") }],
+  ],
+  [
+    "containers-cut",
+    "nothing is forwarded, and Docker hangs",
+    on("s1", containers({ lacks: ["forwarding"] }), { docker: hangs }),
+    [
+      {
+        weight: "failure",
+        subject: "docker",
+        fix: like("^provision exec s1 -b -- sysctl -w net.ipv4.ip_forward=1  #"),
+      },
+    ],
+  ],
+  [
+    "containers-cut",
+    "the bridge is down",
+    on("s1", containers({ lacks: ["bridge"] })),
+    [{ what: like("docker0 is down$"), fix: "provision exec s1 -b -- ip link set docker0 up" }],
+  ],
+  [
+    "containers-cut",
+    "it is gone, with the rules",
+    on("s1", containers({ lacks: ["device", "rules"] })),
+    ["docker0 is gone$", "from iptables$"].map((how) => ({
+      what: like(how),
+      fix: like("^provision restart docker -l s1  #"),
+    })),
+  ],
+  [
+    "containers-cut",
+    "Docker has just begun",
+    on("s1", containers({ lacks: ["rules"] }), { docker: young }),
+    [],
+  ],
+  [
+    "task-paused",
+    "two are paused",
+    on("s1", containers({ paused: twice((n) => ({ container: `c${n}`, task: `t${n}` })) })),
+    [{ what: "t1, t2 on s1 are paused (docker pause)", fix: like("docker unpause c1 c2$") }],
+  ],
+  [
+    "task-paused",
+    "two processes of one are stopped",
+    on("s1", containers({ halted: twice((pid) => ({ pid, task: "t" })) })),
+    [
+      {
+        weight: "failure",
+        what: "a process of t on s1 was stopped (SIGSTOP)",
+        fix: "provision exec s1 -b -- kill -CONT 1 2",
+      },
+    ],
+  ],
+  [
+    "configuration-refused",
+    "the file is a log",
+    refusing("/var/log/a-b.log"),
+    [{ fix: like("cp -b /var/log/a-b.log /root/ && rm ") }],
+  ],
+  ...["/etc/a;b", "/srv/etc/a", hostCertificate].map((file): [string, string, Case, object[]] => [
+    "configuration-refused",
+    `${file} must stay`,
+    refusing(file),
+    [{ fix: expect.not.stringContaining("cp -b") }],
+  ]),
+  [
+    "data-removed",
+    "myid went too",
+    on("m2", ensemble("2", { isDataGone: true, myId: undefined })),
+    [{ fix: like("^provision backup && provision run -l m2 && provision restart zookeeper -l m2  #") }],
+  ],
+  [
+    "data-foreign",
+    "a mode shuts it out",
+    on("m2", ensemble("2", { shutFile: "/zk/version-2/log.1" })),
+    [{ what: like("has a mode that shuts out"), fix: like("chmod -R u[+]rwX /zk && ") }],
+  ],
+  [
+    "package-damaged",
+    "its service is down",
+    on("s1", gone("haproxy", "user", "haproxy"), { haproxy: { state: "failed" } }),
+    [
+      {
+        what: "the user haproxy is gone from s1",
+        fix: like("confold haproxy && provision start haproxy -l s1$"),
+      },
+    ],
+  ],
+  [
+    "cluster-open",
+    "a master and a slave speak plain text",
+    { unlocked: ["m2", "s1"] },
+    [{ weight: "risk", hosts: ["m2"], fix: like("^provision run  #") }],
+  ],
+  ["cluster-open", "a run is at work on that", { unlocked: ["m2"], ...on("m1", { isLocked: true }) }, []],
+  [
+    "firewall-edited",
+    "it is stopped",
+    on("s1", { isFirewallEdited: true }, { firewall: { state: "inactive" } }),
+    [],
+  ],
+  [
+    "service-hung",
+    "it waits for another unit",
+    service("s1", "docker", { ...hangs, waitsFor: "containerd" }),
+    [{ fix: "provision exec s1 -b -- systemctl restart containerd" }],
+  ],
+  [
+    "service-hung",
+    "it has lost its socket",
+    service("s1", "docker", { ...hangs, waitsFor: "docker.socket" }),
+    [{ fix: like("^provision restart docker -l s1  #") }],
+  ],
+  [
+    "program-deleted",
+    "its disk is noexec",
+    on("s1", { noexecMount: "/opt" }),
+    [{ weight: "risk", fix: "provision exec s1 -b -- mount -o remount,exec /opt" }],
+  ],
+  [
+    "inodes-full",
+    "the most files are not the largest",
+    on("s1", {
+      fileSystems: [
+        {
+          mount: "/",
+          usedPercent: 1,
+          freeKb: 1,
+          usedInodesPercent: 99,
+          isReadOnly: false,
+          fullFolders: [
+            { path: "/large", kb: 9000, files: 1 },
+            { path: "/ma ny", kb: 1024, files: 9 },
+          ],
+        },
+      ],
+    }),
+    [{ fix: like("find '/ma ny' -maxdepth 1 -type f ! -name '[*].backup' -delete  # its 9 files") }],
+  ],
+])("%s is told so, where %s", (kind, _, one, told) => {
+  expect(found(kind, one)).toMatchObject(told);
+});
+
+test.each(["/var/lib/docker/containers/a", `/srv/containers/${"a".repeat(64)}`])(
+  "in %s only logs are removed",
+  (path) => {
+    const fullFolders = [{ path, kb: 2000, files: 1 }];
+    expect(
+      makeRoom({ mount: "/", usedPercent: 99, freeKb: 1, isReadOnly: false, fullFolders }, true),
+    ).toContain("-type f -name '*.log*' -delete");
+  },
+);
+
 const leaderless = (name: string): Case => ({
   hosts: {
     m1: { mesos: { leader: undefined } },
@@ -374,6 +681,23 @@ test.each<[string, number, Case, string[]]>([
     m3: { ...idle, details: ensemble("3", { epoch: 5 }) },
   };
   expect(found("data-stranded", { hosts, ...more }).map(({ weight }) => weight)).toEqual(weights);
+});
+
+test("the data of before is brought back by a quorum that its keeper is part of, or given up for new apps", () => {
+  const hosts = {
+    m1: { details: ensemble("1", { epoch: 1 }) },
+    m2: { details: ensemble("2", { epoch: 1 }) },
+    m3: { ...idle, details: ensemble("3", { epoch: 5, dataFolder: "/zk" }) },
+  };
+  const aside = (those: string) =>
+    `provision exec ${those} -b -- sh -c 'systemctl stop zookeeper && cd /zk && mv version-2 aside-$(date +%s)'`;
+  const toOld = `${aside("m1,m2")} && provision start zookeeper -l m3,m1 && provision start zookeeper`;
+  expect(found("data-stranded", { hosts })).toMatchObject([
+    { hosts: ["m3"], what: like("^ZooKeeper on m1, m2 has begun anew, and m3 alone"), fix: toOld },
+  ]);
+  expect(found("data-stranded", { hosts, apps: [app("/www")] })[0]?.fix).toBe(
+    `${aside("m3")} && provision start zookeeper  # keeps the apps of now; for those of before instead: ${toOld}`,
+  );
 });
 
 const sandbox = "/var/lib/mesos/slaves/s/frameworks/f/executors/e/runs/r";
@@ -613,6 +937,15 @@ test.each<[string, Changes["services"], string]>([
 ])("without a quorum, where the only server that was asked of two %s", (_, services, fix) => {
   const hosts = { m1: { zooKeeper: "none", services } } as const;
   expect(found("no-quorum", { hosts, ensemble: ["m1", "m2"], only: ["m1"] })).toMatchObject([{ fix }]);
+});
+
+test("a host without any service is told as that, once all of it was looked at", () => {
+  const told = (isWhole: boolean) => {
+    const report = seenOf({ only: ["s1"], ...on("s1", { isWhole }) });
+    const hosts = report.hosts.map((host) => ({ ...host, services: [] }));
+    return diagnose({ ...report, hosts }, type).filter(({ kind }) => kind !== "not-looked-at");
+  };
+  expect([told(true), told(false)]).toMatchObject([[{ what: "no service of the cluster is on s1" }], []]);
 });
 
 test("the mask of a unit that has another name than its service is no edited file", () => {

@@ -210,6 +210,62 @@ test("packets get lost between the host that all such ways have in common, and t
   ).toEqual(["many packets get lost between m2 and s1, s2", "many packets get lost between s1 and m2"]);
 });
 
+test.each([
+  ["large", "-A INPUT -m length --length 1400:9000 -j DROP"],
+  ["some", "-A INPUT -m statistic --mode random -j DROP"],
+  ["some", "nft delete rule inet a b handle 1 # numgen random mod 2 0 drop"],
+] as const)("where %s packets get lost, %s is taken out", (loses, rule) => {
+  const shutPorts = shutTo("m2", 5050).map((way) => ({ ...way, loses }));
+  expect(found("packets-lost", saying({ s1: { shutPorts }, m2: { refusingRules: [rule] } }))[0]?.fix).toMatch(
+    /^provision exec m2 -b -- (iptables -D INPUT -m|nft delete rule inet a b handle 1$)/,
+  );
+});
+
+test.each([
+  [[], "iptables -I INPUT -s 10.0.1.1,10.0.1.2,s3 -j ACCEPT"],
+  [
+    ["-A ufw-input -p tcp --dport 25 -j DROP"],
+    "sh -c 'for each in 10.0.1.1 10.0.1.2 s3; do ufw allow from $each; done'",
+  ],
+])("against a policy, beside %j, hosts are let in by %s", (rules, command) => {
+  const report = seenOf(
+    saying({
+      m1: { refusingRules: [":INPUT DROP [0:0]", ...rules], ...sees("s1 10.9.9.9", "s2 10.0.1.2 10.9.9.9") },
+      s1: { address: "10.0.1.1" },
+    }),
+  );
+  const between = { host: "m1", from: ["s1", "s2", "s3"], ports: [5050] };
+  expect(ruleBetween(between, { report, quorum: quorumOf(report), type: String })?.command).toBe(command);
+});
+
+test.each<[string, boolean, string[]?]>([
+  ["tcp dport { 22, 70-80 } drop", true],
+  ["--dports 22,80:90 -j DROP", true],
+  ["! -i lo --dport 80 -j DROP", true],
+  ["--dport 80 -j DROP", true, ["--dport 22 -j ACCEPT"]],
+  ["--dport 80 -j DROP", false, ["-s 10.0.0.1 -j ACCEPT"]],
+  ['iifname "wg0" tcp dport 80 drop', false],
+  ...[
+    "-s x",
+    "-d x",
+    "saddr",
+    "daddr",
+    "--src-range",
+    "--match-set",
+    "limit",
+    "recent",
+    "ct count",
+    "udp",
+    "ip6",
+    "OUTPUT",
+    "FORWARD",
+    "DOCKER",
+  ].map((word): [string, boolean] => [`${word} --dport 80 -j DROP`, false]),
+])("%s shuts port 80 to all: %s", (rule, isSo, admittingRules = []) => {
+  const [m1] = seenOf(saying({ m1: { refusingRules: [`-A a ${rule}`], admittingRules } })).hosts;
+  expect(m1?.details && ruleAgainstAll({ host: "m1", details: m1.details }, 80) !== undefined).toBe(isSo);
+});
+
 const stranger = { address: "10.0.0.9" };
 const wall = { details: { members: ["10.0.0.1"] } };
 

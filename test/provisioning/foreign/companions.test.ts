@@ -19,6 +19,11 @@ test.each([
   [patch, { src: "a" }, { from: "file", path: "a", in: "files" }],
   [patch, { src: "a", remote_src: "yes" }, undefined],
   [patch, { src: "a", copy: "no" }, undefined],
+  [
+    named("ansible.modules.unarchive"),
+    { src: "a", remote_src: "no" },
+    { from: "file", path: "a", in: "files" },
+  ],
   [patch, {}, undefined],
   [rules, { src: "a" }, undefined],
 ])("%j with %j wants %j of the controller", (module, args, wanted) => {

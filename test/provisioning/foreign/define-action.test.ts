@@ -31,6 +31,26 @@ test("its result is believed, less what is Ansible's own, and its facts become t
   expect(outcomeOf(says({ failed: true }))).toMatchObject({ changed: false, failed: true, effects: [] });
 });
 
+test("it may hide its own result", () => {
+  expect(outcomeOf(says({ _ansible_no_log: true }))).toEqual({
+    result: {},
+    changed: false,
+    failed: false,
+    effects: [],
+    noLog: true,
+  });
+});
+
+test("it hears the code and both outputs of its command", () => {
+  const module = outcomeOf({ onHost: { sh: "id", stdin: new Uint8Array() }, goOn: says }).onHost?.module;
+  const result = { code: 3, stdout: Buffer.from("out"), stderr: Buffer.from("err") };
+  const outcome = { steps: [{ step: { do: "run", why: "", argv: [] }, result }] };
+  expect(
+    module?.kind === "host" &&
+      module.result?.(undefined as never, outcome as never, {} as never, {} as never),
+  ).toEqual({ rc: 3, stdout: "out", stderr: "err" });
+});
+
 test("it fails where it raises an error, gives no mapping, or has no Ansible to run in", () => {
   expect(outcomeOf({ problem: "KeyError: x" })).toEqual({ failed: true, result: { msg: "KeyError: x" } });
   expect(outcomeOf(says([]))).toMatchObject({

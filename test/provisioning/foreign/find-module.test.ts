@@ -309,6 +309,8 @@ test.each<[string, object]>([
     'modules:\n    a.b.c: {tombstone: {warning_text: "One\\n\\ntwo\\nthree"}}',
     { tombstone: "One two three" },
   ],
+  ["modules:\n    'a.b.c':\n# why\n      redirect: \"n.c.x\"", { redirect: "n.c.x" }],
+  ["modules:\n    a.b.c:\n      x: y\n    next:\n      redirect: n.c.x", {}],
   ["filter:\n    a.b.c:\n      redirect: n.c.x", {}],
 ])("the routes %j say %j", (text, route) => {
   expect(routeIn(join(folderWith({ r: `plugin_routing:\n  ${text}\n` }), "r"), "modules", "a.b.c")).toEqual(

@@ -44,6 +44,20 @@ test.each<[string, string[], (string | undefined)[]]>([
   ["m", ["play/library/m.py", "play/roles/web/library/m.py"], ["play/library/m.py", undefined]],
   ["m", ["play/library/m.py", "play/action_plugins/m.py"], ["play/library/m.py", "play/action_plugins/m.py"]],
   ["m", ["play/action_plugins/m.py"], ["play/action_plugins/m.py", "play/action_plugins/m.py"]],
+  ["ansible.legacy.m", ["ansible/modules/m.py"], ["ansible/modules/m.py", undefined]],
+  ["m", ["library/m.py", "ansible/modules/m.py"], ["library/m.py", undefined]],
+  [
+    "m",
+    ["pyc", "pyo", "md", "txt", "yaml", "rst", "ini", "json", "orig", "bak", "swp"].map(
+      (end) => `play/library/m.${end}`,
+    ),
+    [],
+  ],
+  [
+    "a.b.m",
+    ["shared/a/b/plugins/modules/m.py", "play/collections/ansible_collections/a/b/plugins/modules/m.py"],
+    ["play/collections/ansible_collections/a/b/plugins/modules/m.py", undefined],
+  ],
   ["../m", ["play/m.py"], []],
   ["deep/m", ["play/library/deep/m.py"], []],
   ["a.b", ["shared/a/b/plugins/action/.py"], []],
@@ -76,6 +90,44 @@ test("five redirects are followed, and no more", () => {
     { found: { name: "a.b.m6" } },
     undefined,
   ]);
+});
+
+test("Ansible's own names lead on, and Python knows a module by its folders", () => {
+  const { places, search } = project({
+    "ansible/config/ansible_builtin_runtime.yml": routes("modules", { old: "new", moved: "a.b.cloud.vm" }),
+    ...empty(
+      "ansible/modules/new.py",
+      "shared/a/b/plugins/modules/cloud/vm.py",
+      "library/set.py",
+      "play/library/own.py",
+    ),
+  });
+  expect(["old", "moved", "set", "own"].map((name) => findModule(name, search, places))).toMatchObject(
+    [
+      "ansible.modules.new",
+      "ansible_collections.a.b.plugins.modules.cloud.vm",
+      "ansible.modules.set",
+      "ansible.modules.own",
+    ].map((pythonName) => ({ found: { pythonName } })),
+  );
+});
+
+test("of two roles the module of the one that was used first counts", () => {
+  const { dir, places, search } = project(empty("first/library/m.py", "play/roles/web/library/m.py"));
+  expect(findModule("m", { ...search, used: [`${dir}/first`] }, places)).toMatchObject({
+    found: { file: `${dir}/first/library/m.py` },
+  });
+});
+
+test("each playbook has its own groups, which may take in those of other collections", () => {
+  const { dir, places } = project({
+    "one/collections/ansible_collections/a/b/meta/runtime.yml":
+      "action_groups:\n# ours\n  g: [{metadata: {extend_group: [c.d.h]}}]\n",
+    "shared/c/d/meta/runtime.yml": "action_groups:\n  h: [m]\n  i: [n]\n",
+  });
+  const modules = new ForeignModules(places);
+  const has = (group: string, play: string) => modules.isInGroup("m", group, join(dir, play));
+  expect([has("a.b.g", "one"), has("a.b.g", "two"), has("c.d.i", "one")]).toEqual([true, false, false]);
 });
 
 test("a module of the playbook or of ansible.cfg replaces one that is built in; one of a role that is not in use does not", () => {
@@ -286,6 +338,8 @@ describe("plugins", () => {
   };
   test.each([
     ["filter", "urlize", true],
+    ["filter", "ansible.builtin.password_hash", true],
+    ["filter", "ansible.builtin.to_nice_yaml", true],
     ["filter", "a.b.f", true],
     ["filter", "ipaddr", true],
     ["filter", "other", false],

@@ -1,6 +1,6 @@
 import { homedir } from "node:os";
 import { expect, test } from "vitest";
-import { foreignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { foreignPlaces, withFolders } from "../../../src/provisioning/foreign/places.ts";
 import { folderWith } from "../written-files.ts";
 
 function placesOf(folders: (name: string) => string[], enabledVarsPlugins: string[]) {
@@ -50,6 +50,41 @@ test.each([
       filter: under("plugins/filter"),
       test: under("plugins/test"),
       lookup: under("plugins/lookup"),
+    },
+  });
+});
+
+test("what lies beside playbooks counts first, in their order, where it is there", () => {
+  const inner = [
+    "collections/ansible_collections",
+    "library",
+    "module_utils",
+    "action_plugins",
+    "filter_plugins",
+    "test_plugins",
+    "lookup_plugins",
+  ];
+  const dir = folderWith(
+    Object.fromEntries(inner.flatMap((name) => ["b", "a"].map((top) => [`${top}/${name}/x`, ""]))),
+  );
+  const { places } = placesOf((name) => [`/set/${name}`], []);
+  const playbookDirs = ["b", "none", "a"].map((top) => `${dir}/${top}`);
+  const first = (name: string, set: string) => [
+    `${dir}/b/${name}`,
+    `${dir}/a/${name}`,
+    `/set/plugins/${set}`,
+  ];
+  expect(withFolders(places, playbookDirs)).toEqual({
+    ...places,
+    playbookDirs,
+    collections: [`${dir}/b/${inner[0]}`, `${dir}/a/${inner[0]}`, ...places.collections],
+    library: first("library", "modules"),
+    moduleUtils: first("module_utils", "module_utils"),
+    actionPlugins: first("action_plugins", "action"),
+    plugins: {
+      filter: first("filter_plugins", "filter"),
+      test: first("test_plugins", "test"),
+      lookup: first("lookup_plugins", "lookup"),
     },
   });
 });

@@ -30,6 +30,13 @@ except ImportError:
   ]);
 });
 
+test("imports may be indented by tabs, and end at a semicolon", () => {
+  expect(importsOf("\tfrom ... a import b;\n\timport c.d;")).toEqual([
+    { level: 3, from: ["a"], names: ["b"] },
+    { level: 0, from: ["c", "d"], names: [] },
+  ]);
+});
+
 test("comments, stars and the middle of a line name nothing, and any number of lines may be continued", () => {
   const source =
     "from a import (b, # c, d\n e, # f, g\n h)\nfrom i \\\n import j, \\\r\n k\nx = 1 # import l\nfrom m import *, n-o";

@@ -12,6 +12,7 @@ read -r ids
 while read -r line; do
   case $line in
     *'"name": "hostvars"'*) echo '{"number": 1, "asks": "hostvars", "path": ["h"]}';;
+    *'"name": "raw"'*) echo '{"number": 5, "asks": "hostvars", "path": ["ü"], "isRaw": true}';;
     *'"name": "password"'*) echo '{"number": 2, "asks": "password", "at": 0}';;
     *'"name": "command"'*) echo '{"number": 3, "runs": "id", "stdin": "aGk="}';;
     *'"name": "group"'*) echo '{"number": 4, "asks": "inventory"}';;
@@ -44,6 +45,9 @@ test("one process answers all calls, and is given what it asks for", () => {
   expect(call("plain")).toMatchObject({ heard: { name: "plain", near: near.toReversed() } });
   expect(call("hostvars", (path) => [...path])).toEqual({ heard: { number: 1, reply: { value: ["h"] } } });
   expect(call("hostvars")).toEqual({ heard: { number: 1, reply: {} } });
+  expect(call("raw", (path, isRaw) => `${path} ${isRaw}`)).toEqual({
+    heard: { number: 5, reply: { value: "ü true" } },
+  });
   expect(call("password")).toEqual({ heard: { number: 2, reply: { value: "YWJj" } } });
 
   const command = call("command");

@@ -75,6 +75,13 @@ test.each<[string, object]>([
   ['{"stderr": "a\\nb", "my_ansible_x": 1}', { stderr: "a\nb", stderr_lines: ["a", "b"], my_ansible_x: 1 }],
   ['{"changed": "True", "failed": "empty"}', { changed: true }],
   ['{"changed": "truly"}', {}],
+  ...["on", "1", "y", "T"].map((word): [string, object] => [`{"changed": "${word}"}`, { changed: true }]),
+  ['{"rc": "0"}', { rc: "0" }],
+  ['{"rc": -9}', { rc: -9, failed: true }],
+  [
+    '{"ansible_facts": {"discovered_interpreter_python": "x", "ansible_discovered_interpreter_ruby": "x", "my_discovered_interpreter_x": 1}}',
+    { ansible_facts: { my_discovered_interpreter_x: 1 } },
+  ],
   ['{"failed": false, "rc": 2}', { rc: 2 }],
 ])("%j is the result %j", (stdout, result) => {
   expect(read(stdout)).toEqual({ changed: false, failed: false, ...result });

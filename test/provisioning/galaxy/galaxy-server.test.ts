@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { fits, GalaxyServer } from "../../../src/provisioning/galaxy/galaxy-server.ts";
+import { fits, GalaxyServer, unknownAt } from "../../../src/provisioning/galaxy/galaxy-server.ts";
 
 describe("which versions fit", () => {
   test.each([
@@ -88,6 +88,24 @@ test.each([
   [">1.9.0, <=2.0.0-rc1", ["1.10.0", "2.0.0-rc1"]],
 ])("the range %j has %j", (range, versions) => {
   expect(["1.9.0", "1.10.0", "2.0.0-rc1", "2.0.0"].filter((each) => fits(each, range))).toEqual(versions);
+});
+
+test.each([
+  ["https://hub//", "https://hub/api/"],
+  ["https://hub/api", "https://hub/api/"],
+  ["https://hub/api/galaxy/content/published", "https://hub/api/galaxy/content/published/"],
+  ["https://api", "https://api/api/"],
+])("the API of %s begins at %s", (url, api) => {
+  expect(new GalaxyServer({ url }, { env: {}, signal: new AbortController().signal }).url).toBe(api);
+});
+
+test("servers that lack a name are named without their passwords", () => {
+  const servers = ["https://ann:xyzzy@one", "https://two"].map(
+    (url) => new GalaxyServer({ url }, { env: {}, signal: new AbortController().signal }),
+  );
+  expect(unknownAt(servers, "a.b").state).toMatch(
+    /^it is not known at https:(?!.*xyzzy).*one\/api\/, https:\/\/two\/api\/$/,
+  );
 });
 
 test("== is that version alone", () => {

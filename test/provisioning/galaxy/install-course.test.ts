@@ -36,6 +36,7 @@ const trees: Readonly<Record<string, Record<string, string>>> = {
   },
   "acme.base 1": { "tasks/main.yml": "" },
   "http://x/db.tgz": { "tasks/main.yml": "" },
+  "a.renaming 1": { "meta/main.yml": "dependencies: [{src: acme.base, name: base}]" },
   "a.empty 1": { README: "" },
   "a.tools 1.0.0": { "MANIFEST.json": `{collection_info: ${collection("tools", "1.0.0", "{a.lib: '*'}")}}` },
   "a.tools 2.0.0": { "galaxy.yml": collection("tools", "2.0.0") },
@@ -156,6 +157,63 @@ test("what cannot be had ends it, unless the rest is wanted all the same", async
     "error: what came has neither meta/main.yml nor tasks/main.yml",
     "bring a.web 1",
     "a.web 1 is installed: roles/a.web",
+  ]);
+});
+
+test("a role with a name of its own is asked for by its source, also where another depends on it", async () => {
+  const role = { ...want("role", "a.renaming"), name: "mine" };
+  expect(await courseOf([role])).toEqual([
+    "bring a.renaming 1",
+    "mine 1 is installed: roles/mine",
+    "bring acme.base 1",
+    "base 1 is installed: roles/base",
+  ]);
+  await expect(courseOf([{ ...role, name: "other" }], { servers: () => [] })).rejects.toMatchObject({
+    action: "find a.renaming",
+  });
+});
+
+test("what is installed is looked for in all folders, and what is new goes into the first", async () => {
+  const wanted = [want("role", "a.web", "2"), want("collection", "a.lib")];
+  await courseOf(wanted);
+  const paths = {
+    rolesPath: [join(folder, "new"), join(folder, "roles")],
+    collectionsPath: [join(folder, "new"), folder],
+  };
+  expect(await courseOf(wanted, paths)).toEqual([
+    "a.web 2 is there already: roles/a.web",
+    "a.lib 1.0.0 is there already: a/lib",
+  ]);
+  expect(await courseOf(wanted, { ...paths, force: true })).toEqual([
+    "bring a.web 2",
+    "a.web 2 is installed: new/a.web",
+    "bring a.lib 1.0.0",
+    "a.lib 1.0.0 is installed: new/a/lib",
+  ]);
+});
+
+test.each(["tasks", "meta", "defaults"])("no role goes anywhere below a folder that has %s", async (part) => {
+  mkdirSync(join(folder, "roles/web", part), { recursive: true });
+  await expect(courseOf([{ ...want("role", "a.web", "2"), name: "web/deep/er" }])).rejects.toMatchObject({
+    action: "install web/deep/er",
+    state: `${folder}/roles/web is another role`,
+  });
+});
+
+test("a collection is looked for at the servers of its source, in turn, and may come without what it needs", async () => {
+  const at = (...known: string[]) =>
+    ({
+      versions: async (): Promise<readonly string[]> => known,
+      collection: async (name: string, version: string) => ({ version, address: `${name} ${version}` }),
+    }) as unknown as GalaxyServer;
+  const servers = (source?: string) => (source === "hub" ? [at(), at("1.0.0"), at("2.0.0")] : []);
+  const tools: Requirement = {
+    ...want("collection", "a.tools"),
+    origin: { from: "server", name: "a.tools", server: "hub" },
+  };
+  expect(await courseOf([tools], { servers, withDependencies: false })).toEqual([
+    "bring a.tools 1.0.0",
+    "a.tools 1.0.0 is installed: a/tools",
   ]);
 });
 

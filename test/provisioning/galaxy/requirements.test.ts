@@ -119,6 +119,12 @@ test.each<[string, object]>([
     "- {src: 'git+https://x.org/a,v2', scm: git, version: , name: [b]}",
     { name: "a", origin: { url: "https://x.org/a" }, version: "v2" },
   ],
+  [
+    "- {src: 'a.b,1,c', version: 2, name: sub/d+e}",
+    { name: "sub/d+e", version: "2", origin: { name: "a.b" } },
+  ],
+  ["- {role: a.b, name: c}", { name: "c", origin: { from: "server", name: "a.b" } }],
+  ["collections: [{name: 'a.b:1', version: 2}]", { version: "2" }],
   ["- a.b,,c", { name: "c", version: undefined }],
   ["collections: ['a.b:1.0.0']", { name: "a.b", version: "1.0.0" }],
 ])("%s is read with its version", (text, wanted) => expect(read(text)).toMatchObject([wanted]));
@@ -136,6 +142,26 @@ test.each([
   ["{namespace: .., name: b}", '"...b" is no name of a collection'],
 ])("a collection that says %s of itself is refused", (text, state) => {
   expect(refusalFrom(() => readCollection(folderWith({ "galaxy.yml": text }))).state).toBe(state);
+});
+
+test("a built collection is what its manifest says, and a repository may hold several", async () => {
+  const tree = folderWith({
+    "one/MANIFEST.json":
+      '{"collection_info": {"namespace": "a", "name": "b", "version": "2.0.0", "dependencies": {"a.c": ">=1"}}}',
+    "one/galaxy.yml": "{namespace: old, name: old}",
+    "two/galaxy.yml": "",
+  });
+  expect(await collectionRoots(tree, "x")).toEqual([`${tree}/one`, `${tree}/two`]);
+  expect(readCollection(`${tree}/one`)).toMatchObject({
+    namespace: "a",
+    name: "b",
+    version: "2.0.0",
+    dependencies: { "a.c": ">=1" },
+  });
+  await expect(collectionRoots(`${tree}/none`, "x")).rejects.toMatchObject({
+    code: "bad-role",
+    action: "install x",
+  });
 });
 
 test("a folder without a manifest holds no collection", async () => {
