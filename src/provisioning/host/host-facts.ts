@@ -1,9 +1,6 @@
-/** What was learnt of a host at the start: Ansible's names, from a POSIX sh. Filled in by host/facts-script.ts. */
-import type { JsonObject } from "../../base/json.ts";
+/** What modules know of a host. Filled in by host/facts-script.ts. */
 
 export interface HostFacts {
-  /** `ansible_facts` without the prefix: distribution, os_family, default_ipv4, … Empty when not gathered. */
-  readonly ansible: JsonObject;
   /** Always known after connecting, gathered or not: the few things modules decide by. */
   readonly base: {
     readonly serviceManager: "systemd" | "sysvinit" | "upstart" | "none";

@@ -184,20 +184,13 @@ describe("a module is told where and how it runs", () => {
     });
   });
 
-  test("with the facts of its delegate, the name of its own host, and the user around an omitted one", async () => {
+  test("with a delegate: the name of its own host, and the user around an omitted one", async () => {
     const result = vi.fn<NonNullable<Module["result"]>>(() => ({}));
-    const tasks = [
-      "set_fact: {of: b, cacheable: true}, delegate_to: b, delegate_facts: true",
-      'here: , delegate_to: b, become_user: "{{ omit }}"',
-    ];
+    const tasks = ['here: , delegate_to: b, become_user: "{{ omit }}"'];
     const world = { modules: { here: madeUp({ result } as object) }, inventory, request: { limit: ["a"] } };
     const { messages } = await runTasks(tasks, world, "become: true, become_user: ann");
     const context = result.mock.lastCall?.[3];
-    expect([context?.host, context?.facts.ansible, messages[0]?.actingUser.become?.user]).toEqual([
-      "a",
-      { of: "b" },
-      "ann",
-    ]);
+    expect([context?.host, messages[0]?.actingUser.become?.user]).toEqual(["a", "ann"]);
   });
 
   test("a delegate's own variables say whom a task becomes there", async () => {
@@ -254,6 +247,10 @@ describe("an action plugin", () => {
     ["no_log: true", { check: false, diff: false, noLog: true }],
     ["diff: true", { check: false, diff: true, noLog: false }],
     ["check_mode: true", { check: true, diff: false, noLog: false }],
+    [
+      "become: true, become_user: bob, vars: {ansible_user: ann}",
+      { check: false, diff: false, noLog: false, becomeUser: "bob", remoteUser: "ann" },
+    ],
   ])("with %s is called with %j", async (keywords, options) => {
     const called = vi.spyOn(TaskVariables.prototype, "callAction").mockReturnValue(undefined);
     onTestFinished(() => called.mockRestore());
@@ -262,7 +259,9 @@ describe("an action plugin", () => {
       return { result: {} };
     };
     await runTasks([`plugin: {a: 1}, ${keywords}`], { modules: { plugin: { ...plugin, run } } });
-    expect(called.mock.calls).toEqual([["name", { a: 1, check: options.check }, options]]);
+    expect(called.mock.calls).toEqual([
+      ["name", { a: 1, check: options.check }, { becomeUser: null, remoteUser: null, ...options }],
+    ]);
   });
 
   test("that fails without a word is named, with its hint", async () => {

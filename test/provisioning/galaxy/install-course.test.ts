@@ -215,6 +215,10 @@ test("a collection is looked for at the servers of its source, in turn, and may 
     "bring a.tools 1.0.0",
     "a.tools 1.0.0 is installed: a/tools",
   ]);
+  // One server knows it, so it is the version that is missing.
+  await expect(
+    courseOf([{ ...tools, version: "9.0.0" }], { force: true, servers: () => [at("1.0.0"), at()] }),
+  ).rejects.toThrow(/9\.0\.0/);
 });
 
 test("a role without a version is told by its name alone", async () => {

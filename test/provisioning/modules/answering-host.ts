@@ -64,7 +64,7 @@ export function contextOf(one: Case): ModuleContext {
   } as const;
   return {
     host: "web1",
-    facts: { ansible: {}, base: { ...base, ...one.facts } },
+    facts: { base: { ...base, ...one.facts } },
     check: one.check ?? false,
     diff: true,
     sources: { src: sourceAt("src", one), dest: sourceAt("dest", one) },

@@ -69,7 +69,7 @@ async function run(
       elapsedMs: 0,
       known,
     };
-    const full = { ...context, facts: { ansible: {}, base: {} as never } } as ModuleContext;
+    const full = { ...context, facts: { base: {} as never } } as ModuleContext;
     const questions: readonly Question[] = module.ask(given, full);
     for (const question of questions) if (question.of === "http") fetched.push(question.request.url);
     const answers = questions.map((question) => answerOf(question, world));

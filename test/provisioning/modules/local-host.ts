@@ -130,7 +130,6 @@ export const fileSource = (bytes: Uint8Array, mode = 0o644): SourceAnswer => ({
 });
 
 export const localFacts = (home: string): HostFacts => ({
-  ansible: {},
   base: {
     serviceManager: "none",
     packageManager: "apt",

@@ -284,7 +284,6 @@ export function moduleContext(
   return {
     ...ground,
     facts: {
-      ansible: prepared.target.facts ?? {},
       // A getter, as questions for the start of a play are worked out before anything is known of the host.
       get base() {
         return machine.baseOf(actingUserOfTask(prepared));
