@@ -435,7 +435,7 @@ describe("how tasks follow each other", () => {
       [
         "set_fact: {x: 1, cacheable: true}",
         "put: {result: {ansible_facts: {x: 2}}}",
-        "assert: {that: [ansible_facts.x == 2, ansible_x == 2]}",
+        "assert: {that: [ansible_facts.x == 2, ansible_x is undefined]}",
       ],
       "ok changed ok",
     ],
