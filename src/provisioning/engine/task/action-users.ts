@@ -15,7 +15,7 @@ export function usersOf(
   try {
     return { becomeUser, remoteUser: variablesOfTarget(work, variables, target).get("ansible_user") ?? null };
   } catch (error) {
-    // Many actions never reach the host. One that does is told then.
+    // Many actions never reach the host. One that does fails of the undefined user when it connects.
     if (isErrorOf(error, "undefined-variable")) return { becomeUser };
     throw error;
   }

@@ -131,7 +131,6 @@ function targetsOf(work: HostTask, { delegatedTo }: TaskOutcome): readonly HostS
   return [delegatedTo === undefined ? host : play.run.hostNamed(listedName(delegatedTo, play.run.inventory))];
 }
 
-/** As `ansible_facts` names them. */
 function setFacts(
   host: HostState,
   { facts, cacheable }: Extract<Effect, { effect: "set-facts" }>,

@@ -22,7 +22,7 @@ export function hasNoLog(point: HostPoint, item: JsonObject = {}): boolean {
   }
 }
 
-/** For those who cannot wait until facts are gathered. */
+/** Does not throw MissingFacts: a no_log that needs facts which are not gathered yet counts as true. */
 export function mayHaveNoLog(point: HostPoint, item: JsonObject = {}): boolean {
   try {
     return hasNoLog(point, item);

@@ -11,7 +11,7 @@ export interface TaskOutcome {
   readonly unreachable: boolean;
   /** Check mode ended before steps that a real run would take. */
   readonly wouldAct: boolean;
-  /** The result is whole even so. */
+  /** The module knows its whole result in check mode, without taking those steps. */
   readonly isForetold?: boolean;
   /** The task has a check mode of its own: what it calls a change was not made. */
   readonly isProbe?: boolean;
