@@ -1,5 +1,6 @@
 /** Files that were removed under a daemon. It has all in memory and serves, until its next start. */
 
+import { shellQuote } from "../../../base/shell-quote.ts";
 import { type Finding, there } from "../finding.ts";
 import { dockerFolder } from "../look/containers.ts";
 import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
@@ -29,7 +30,7 @@ function ofZooKeeper(
   const { dataFolder } = details.ensemble;
   const aside = type(
     `exec ${there}`,
-    `-b -- sh -c 'test ! -e ${dataFolder}/version-2 || (${layDataAside(dataFolder, "damaged")})'`,
+    `-b -- sh -c ${shellQuote(`test ! -e ${shellQuote(`${dataFolder}/version-2`)} || (${layDataAside(dataFolder, "damaged")})`)}`,
   );
   return [
     {

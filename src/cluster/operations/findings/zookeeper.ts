@@ -1,5 +1,6 @@
 /** ZooKeeper's quorum, and what keeps a server from it. */
 
+import { shellQuote } from "../../../base/shell-quote.ts";
 import { type Cause, type Finding, there } from "../finding.ts";
 import { type Around, ailmentsOf, type DetailedHost, detailed, isYoung } from "./around.ts";
 import { layDataAside } from "./lay-data-aside.ts";
@@ -181,7 +182,7 @@ function damagedData(
 ): readonly Finding[] {
   const { damage, dataFolder } = details.ensemble ?? {};
   if (damage === undefined || serves(zooKeeper)) return [];
-  const aside = type(`exec ${there}`, `-b -- sh -c '${layDataAside(dataFolder, "damaged")}'`);
+  const aside = type(`exec ${there}`, `-b -- sh -c ${shellQuote(layDataAside(dataFolder, "damaged"))}`);
   const restart = type(`restart zookeeper -l ${there}`);
   return [
     {
@@ -230,7 +231,7 @@ function growingData({ host, details }: DetailedHost, { type }: Around): readonl
       subject: "zookeeper",
       what: `ZooKeeper's data on ${there} takes ${Math.round(kb / 1024)} MB`,
       why: "it is all kept in memory; a server that starts reads it first, and may take too long to follow",
-      fix: `${type(`exec ${there}`, `-b -- ls -l ${dataFolder}/version-2`)}  # many files were not purged (zookeeper_snapshots_kept), large ones hold large nodes`,
+      fix: `${type(`exec ${there}`, `-b -- ls -l ${shellQuote(`${dataFolder}/version-2`)}`)}  # many files were not purged (zookeeper_snapshots_kept), large ones hold large nodes`,
     },
   ];
 }
