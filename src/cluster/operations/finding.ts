@@ -141,8 +141,8 @@ export function diagnosisText(
     ...prose(what),
     ...(since === undefined ? [] : prose(`  since: ${timeText(since, now)}`)),
     ...prose(`  why: ${why}`),
-    // It is pasted: a break would make two commands of it.
-    plain(`  fix: ${fix}`),
+    // It is pasted: a break would make two commands of it, and with a whole escape sequence a closing quote might go.
+    plain(`  fix: ${fix.replaceAll("\x1b", "?")}`),
     ...shorten(follows).flatMap((text) => prose(`  so: ${text}`)),
   ];
   return `${lines.join("\n")}\n`;

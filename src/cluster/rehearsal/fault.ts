@@ -1,5 +1,7 @@
 /** What `rehearse --fault` does to hosts, and how it is taken back. Pure. */
+
 import { ProvisionError } from "../../base/errors.ts";
+import { zooKeeperFolder } from "../services/services.ts";
 
 const kinds = {
   kill: { hosts: 1, meaning: "off at once, and on again" },
@@ -54,7 +56,7 @@ const exampleOf = (kind: string, [first = "master1", second = "slave1"]: readonl
  * free.
  */
 export const smallDisks: Readonly<Record<string, string>> = {
-  "/var/lib/zookeeper": "rw,size=128m,mode=0755",
+  [zooKeeperFolder]: "rw,size=128m,mode=0755",
   "/var/lib/mesos": "rw,size=64m,mode=0755",
   "/var/log/mesos": "rw,size=16m,mode=0755",
   "/var/log/zookeeper": "rw,size=16m,mode=0755",

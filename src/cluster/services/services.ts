@@ -140,3 +140,6 @@ export const services: readonly Service[] = [
     configuration: [],
   },
 ];
+
+/** Unless `dataDir` of zoo.cfg names another. */
+export const zooKeeperFolder = "/var/lib/zookeeper";

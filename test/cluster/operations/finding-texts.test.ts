@@ -1,8 +1,10 @@
 /** Each finding as programs and people read it, and on which side of its limit it begins: golden/findings.txt. */
+
 import { expect, test } from "vitest";
 import type { HaproxyDetails, HostDetails } from "../../../src/cluster/operations/cluster-report.ts";
 import { diagnose } from "../../../src/cluster/operations/diagnose.ts";
-import { type Cause, diagnosisJson } from "../../../src/cluster/operations/finding.ts";
+import { type Cause, diagnosisJson, diagnosisText } from "../../../src/cluster/operations/finding.ts";
+import { splitWords } from "../../../src/provisioning/python/split-words.ts";
 import type { Problem } from "../../../src/scheduler/discovery/problem.ts";
 import { agent, ago, app, type Changes, type Cluster, now, type } from "./support/cluster.ts";
 import { type Case, seenOf } from "./support/judged.ts";
@@ -573,4 +575,52 @@ test("what a finding is told under, where both are there: the likeliest first", 
         : `${named({ kind, host: hosts.join(), subject })}\n  ${[...new Set(after.map(named))].join(", ")}\n`,
     );
   await expect([...new Set(texts)].sort().join("")).toMatchFileSnapshot("../../golden/finding-causes.txt");
+});
+
+/** All texts below that key hold what a shell would run. */
+function poisoned(value: unknown, key: string, isBelow = false): unknown {
+  if (typeof value === "string")
+    return isBelow ? value.replace(/(?=\/version-2)|$/, () => "$(evil)'$(evil)") : value;
+  if (Array.isArray(value)) return value.map((each) => poisoned(each, key, isBelow));
+  if (typeof value !== "object" || value === null || value instanceof Map) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, each]) => [name, poisoned(each, key, name === key)]),
+  );
+}
+
+/** By the controller's shell, or by one that it starts on a host. */
+function runsEvil(line: string): boolean {
+  const command = /^(?:'[^']*'|\\.|[^#])*/.exec(line)?.[0] ?? "";
+  const split = splitWords(command);
+  if ("refused" in split || command.replace(/'[^']*'|\\./g, "").includes("evil")) return true;
+  return split.words.some(
+    (word, at) => split.words[at - 1] === "-c" && word.includes("evil") && runsEvil(word),
+  );
+}
+
+test.each([
+  ..."dataFolder foreignFile mount path immutable name address addresses refusingRules".split(" "),
+  ..."id unit dropIns container notExecutable noexecSandboxes".split(" "),
+])("no shell runs what a host or an app has told as %s", (key) => {
+  const fixes = Object.values(clusters)
+    .flatMap((cluster) => diagnosed(poisoned(cluster, key) as Case))
+    .flatMap((cause) => [cause, ...cause.follows])
+    .map(({ fix }) => fix)
+    // The name of a time zone is checked where it is read.
+    .filter((fix) => fix.startsWith("provision ") && fix.includes("evil") && !fix.includes("set-timezone"));
+  // No command is advised that writes odd addresses to /etc/hosts.
+  expect(fixes.length > 0).toBe(key !== "addresses");
+  expect(fixes.filter(runsEvil)).toEqual([]);
+});
+
+test("nor does it become an option or a template of ours, or lose its closing quote on the screen", () => {
+  const fixOf = (cluster: Case): string =>
+    diagnosed(cluster)
+      .map((each) => /fix: (.*)/.exec(diagnosisText(each, now))?.[1])
+      .join();
+  const ill = (id: string): string => fixOf({ apps: [app(id, { unhealthy: 1 })] });
+  expect(ill("-ex=1")).toMatch(/^provision app restart ex=1 /);
+  expect(ill("/a;\x1b[")).toMatch(/^provision app restart '\/a;\?\[' /);
+  const frameworks = [marathon, { ...marathon, id: "{{lookup('pipe','evil')}}", isConnected: false }];
+  expect(fixOf({ ...www({}), mesos: { frameworks } })).toContain("frameworkId=ID ");
 });

@@ -1,4 +1,6 @@
 /** Apps that do not get what they ask for, and why. */
+
+import { shellQuote } from "../../../base/shell-quote.ts";
 import { exitCodeIn } from "../../../scheduler/mesos/protocol/exit-words.ts";
 import type { Finding } from "../finding.ts";
 import { lengthText, listed, there } from "../finding.ts";
@@ -6,6 +8,7 @@ import type { AppView } from "../look/marathon-view.ts";
 import type { LedMesos } from "../look/mesos-view.ts";
 import { type Around, cutOff, detailed, lostSlaves } from "./around.ts";
 import { turnMsOf } from "./crash-loop.ts";
+import { toldName } from "./told-words.ts";
 
 /** An app is given so long to start before it counts as waiting. */
 const startMs = 30_000;
@@ -99,7 +102,7 @@ const noexecFindings = (ofApps: readonly Finding[], around: Around): readonly Fi
       host,
       what: `programs in the sandboxes of ${there} may not be executed: ${mount} is mounted noexec (see /etc/fstab)`,
       why: "an app that fetches its program cannot start there",
-      fix: around.type(`exec ${there}`, `-b -- mount -o remount,exec ${mount}`),
+      fix: around.type(`exec ${there}`, `-b -- mount -o remount,exec ${shellQuote(mount)}`),
     };
   });
 
@@ -151,7 +154,7 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
     age(lastFailure.at) < recentMs &&
     running < wanted &&
     !isWithDocker(lastFailure, around);
-  const logs = type(`logs ${id}`);
+  const logs = type(`logs ${toldName(id)}`);
   const said = lastFailure === undefined ? "" : `: ${lastFailure.message || lastFailure.state}`;
   const isFlapping = occasionsOf(ends) >= flapping && !hasRecovered(app, ends, report.at);
   if (isFlapping || (isFailing && (waiting?.delayedMs ?? 0) > 0))
@@ -188,7 +191,11 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
       kind: "app-unhealthy",
       weight: "failure",
       what: `app ${id} fails its health check${complaint === undefined ? "" : `: ${complaint}`}`,
-      fix: mend(app, around, `${type(`app restart ${id}${forced(app)}`)}  # ${logs} says how it fares`),
+      fix: mend(
+        app,
+        around,
+        `${type(`app restart ${toldName(id)}${forced(app)}`)}  # ${logs} says how it fares`,
+      ),
     };
   if (waiting !== undefined && age(waiting.since) > startMs && running < wanted)
     return {
@@ -198,7 +205,7 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
       weight: "failure",
       since: waiting.since,
       what: `app ${id} waits for a slave: ${whyNoOffer(waiting)}`,
-      fix: `${type(`app scale ${id} ${running}${forced(app)}`)}  # ${otherWays(waiting)}`,
+      fix: `${type(`app scale ${toldName(id)} ${running}${forced(app)}`)}  # ${otherWays(waiting)}`,
     };
   const stuck = app.instances.filter(
     ({ state, stagedAt }) => /STAGING|STARTING/.test(state) && age(stagedAt) > longStartMs,
@@ -211,7 +218,11 @@ function findingOf(app: AppView, ends: readonly number[], around: Around): Findi
       weight: running < wanted ? "failure" : "risk",
       since: Math.min(...stuck.map(({ stagedAt = report.at }) => stagedAt)),
       what: `app ${id} does not get to run on ${listed([...new Set(stuck.map(({ host }) => host))])}: what it needs is still fetched`,
-      fix: mend(app, around, `${type(`app restart ${id}${forced(app)}`)}  # ${logs} says how it fares`),
+      fix: mend(
+        app,
+        around,
+        `${type(`app restart ${toldName(id)}${forced(app)}`)}  # ${logs} says how it fares`,
+      ),
     };
   if (deployingSince !== undefined && age(deployingSince) > longDeploymentMs)
     return {
@@ -235,10 +246,10 @@ function mend(app: AppView, { report, type }: Around, otherwise: string): string
   const { id, running, unhealthy, changedAt = 0, hasEarlier } = app;
   if (hasEarlier === undefined || report.at - changedAt > dayMs) return otherwise;
   if (!hasEarlier && running > unhealthy) return otherwise;
-  const logs = `${type(`logs ${id}`)} says how it fares`;
+  const logs = `${type(`logs ${toldName(id)}`)} says how it fares`;
   return hasEarlier
-    ? `${type(`app rollback ${id}${forced(app)}`)}  # to its configuration before; ${logs}`
-    : `${type(`app scale ${id} 0${forced(app)}`)}  # until it is mended; ${logs}`;
+    ? `${type(`app rollback ${toldName(id)}${forced(app)}`)}  # to its configuration before; ${logs}`
+    : `${type(`app scale ${toldName(id)} 0${forced(app)}`)}  # until it is mended; ${logs}`;
 }
 
 /** Marathon's words for what an offer lacked. */

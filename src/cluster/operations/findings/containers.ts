@@ -1,4 +1,5 @@
 /** Tasks that run, as all daemons say, and that nobody gets an answer from. Their app may hide it: others serve. */
+import { shellWords } from "../../../base/shell-quote.ts";
 import type { ContainerDetails } from "../cluster-report.ts";
 import { type Finding, type HowToType, listed, there } from "../finding.ts";
 import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
@@ -65,7 +66,7 @@ function pausedOn({ host, details }: DetailedHost, { type }: Around): readonly F
       why: "what is paused counts as running and does nothing: requests that it is sent wait in vain",
       fix: type(
         `exec ${there}`,
-        `-b -- docker unpause ${paused.map(({ container }) => container).join(" ")}`,
+        `-b -- docker unpause ${shellWords(paused.map(({ container }) => container))}`,
       ),
     },
   ];

@@ -10,6 +10,7 @@ import {
   isYoung,
   lostSlaves,
 } from "./around.ts";
+import { toldName } from "./told-words.ts";
 
 export const haproxyFindings = (around: Around): readonly Finding[] => [
   ...detailed(around).flatMap((host) => [
@@ -210,7 +211,7 @@ function unservedApps(around: Around): readonly Finding[] {
         what: `no HAProxy reaches app ${app.id}, which runs ${app.running === 1 ? "once" : `${app.running} times`}`,
         since,
         why: "whoever asks for it gets 503",
-        fix: `${type(`logs ${app.id}`)}  # says whether it listens on the port that it was given ($PORT0); an app that serves nothing says portDefinitions: []`,
+        fix: `${type(`logs ${toldName(app.id)}`)}  # says whether it listens on the port that it was given ($PORT0); an app that serves nothing says portDefinitions: []`,
         after: [
           ...app.instances.flatMap(({ host }) => cutOff(host)),
           ...["app-failing", "app-unhealthy"].map((kind) => ({ kind, subject: app.id })),

@@ -1,4 +1,5 @@
 /** Hosts that are gone, do not answer, or run out of something. */
+import { shellQuote, shellWords } from "../../../base/shell-quote.ts";
 import type { FileSystem, Trouble } from "../cluster-report.ts";
 import { type Finding, listed, there } from "../finding.ts";
 import type { Quorum } from "../quorum.ts";
@@ -143,7 +144,7 @@ function diskFindings(
       weight: "failure",
       why,
       what: `${mount} of ${there} can only be read`,
-      fix: type(`exec ${there}`, `-b -- mount -o remount,rw ${mount}`),
+      fix: type(`exec ${there}`, `-b -- mount -o remount,rw ${shellQuote(mount)}`),
     });
   else if (usedPercent >= fullPercent && freeKb < muchFreeKb)
     findings.push({
@@ -184,7 +185,7 @@ function immutableFindings({ host, details }: DetailedHost, { type }: Around): r
       subject: topmost[0],
       what: `${listed(topmost)} on ${there} cannot be written: somebody set chattr +i`,
       why: "the daemon that writes there fails at it, and no run can mend that",
-      fix: type(`exec ${there}`, `-b -- chattr -i ${immutable.join(" ")}`),
+      fix: type(`exec ${there}`, `-b -- chattr -i ${shellWords(immutable)}`),
     },
   ];
 }

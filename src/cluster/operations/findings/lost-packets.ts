@@ -1,8 +1,11 @@
 /** Hosts that connect to each other, and lose packets between them. */
+
+import { shellQuote } from "../../../base/shell-quote.ts";
 import type { ShutPort } from "../cluster-report.ts";
 import { type Finding, listed } from "../finding.ts";
 import { type Around, detailed } from "./around.ts";
 import { mendRule, ruleOf } from "./rules.ts";
+import { inSh } from "./told-words.ts";
 
 interface Way extends ShutPort {
   readonly from: string;
@@ -24,7 +27,7 @@ const kinds = {
     why: "requests take seconds, instances fall out of HAProxy and come back, and daemons lose each other",
     rule: / (?:numgen|statistic) /,
     mend: (card: string) =>
-      `-b -- sh -c 'ip -s link show ${card}; tc qdisc show dev ${card}'  # shows its card's errors; else it is a cable, a switch or the provider`,
+      `-b -- ${inSh(`ip -s link show ${card}; tc qdisc show dev ${card}`)}  # shows its card's errors; else it is a cable, a switch or the provider`,
   },
 } as const;
 
@@ -64,7 +67,7 @@ function findingOf(
       why: kind.why,
       fix:
         rule === undefined
-          ? around.type(`exec ${common.host}`, kind.mend(common.details.card?.name ?? "eth0"))
+          ? around.type(`exec ${common.host}`, kind.mend(shellQuote(common.details.card?.name ?? "eth0")))
           : mendRule(rule, around),
       after: hosts.map(({ host }) => ({ kind: "mtu-apart", host })),
     },

@@ -14,13 +14,13 @@ export function makeRoom(fileSystem: FileSystem, hasDocker: boolean): string {
   if (hog !== undefined && hog.kb >= leastHogKb) return emptied(hog);
   return hasDocker && "/var/lib/docker/".startsWith(mount.replace(/\/?$/, "/"))
     ? "docker image prune --all --force  # images that no container uses just now: only if they can be pulled again"
-    : `du -xh --max-depth=3 --threshold=10M ${mount}`;
+    : `du -xh --max-depth=3 --threshold=10M ${shellQuote(mount)}`;
 }
 
 export function removeFiles(fileSystem: FileSystem): string {
   const hog = hogOf(fileSystem, "files");
   return hog === undefined
-    ? `du --inodes -x --max-depth=3 --threshold=1000 ${fileSystem.mount}`
+    ? `du --inodes -x --max-depth=3 --threshold=1000 ${shellQuote(fileSystem.mount)}`
     : emptied(hog);
 }
 

@@ -1,4 +1,5 @@
 /** Leaders, agents and frameworks, as the masters see them themselves. */
+
 import { shellQuote } from "../../../base/shell-quote.ts";
 import { usualPorts } from "../../../scheduler/usual-ports.ts";
 import type { HostReport } from "../cluster-report.ts";
@@ -6,6 +7,7 @@ import { type Cause, type Finding, there } from "../finding.ts";
 import { authorityCertificate, hostCertificate } from "../host-identity.ts";
 import { type AgentView, type LedMesos, unnamedLeader } from "../look/mesos-view.ts";
 import { type Around, ailmentsOf, detailed, isRunAtWork, isYoung } from "./around.ts";
+import { isPlain } from "./told-words.ts";
 
 export const mesosFindings = (around: Around): readonly Finding[] => [
   ...leaderFindings("mesos-master", around),
@@ -250,9 +252,10 @@ function formerMarathon(id: string | undefined, { report, type }: Around): Findi
   const { host = "", details, mesos } = report.hosts.find((each) => each.mesos?.led !== undefined) ?? {};
   const port = /:(\d+)$/.exec(mesos?.leader ?? "")?.[1] ?? usualPorts.master;
   const isLocked = details?.canSign !== undefined;
+  const address = details?.masterAddress ?? details?.address ?? host;
   const request = [
-    `url=${isLocked ? "https" : "http"}://${details?.masterAddress ?? details?.address ?? host}:${port}/master/teardown`,
-    `method=POST body=frameworkId=${id ?? "ID"} use_proxy=false`,
+    `url=${isLocked ? "https" : "http"}://${isPlain(address) ? address : host}:${port}/master/teardown`,
+    `method=POST body=frameworkId=${id !== undefined && isPlain(id) ? id : "ID"} use_proxy=false`,
     ...(isLocked ? [`client_cert=${hostCertificate} ca_path=${authorityCertificate}`] : []),
   ];
   return {

@@ -1,7 +1,10 @@
 /** What stands between hosts that are well: clocks and names. Their ports: ports.ts. */
+
+import { shellQuote } from "../../../base/shell-quote.ts";
 import type { HostDetails } from "../cluster-report.ts";
 import { type Finding, there } from "../finding.ts";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
+import { isPlain } from "./told-words.ts";
 
 export const networkFindings = (around: Around): readonly Finding[] => [
   ...clocksApart(around),
@@ -76,7 +79,10 @@ function packetsApart(around: Around): readonly Finding[] {
       host: odd.host.host,
       what: `${there} sends packets of ${odd.own} bytes at most, and the others of ${odd.usual}`,
       why: "large ones may get lost on the way: short questions are answered, and long answers never come",
-      fix: around.type(`exec ${there}`, `-b -- ip link set ${odd.host.details.card?.name} mtu ${odd.usual}`),
+      fix: around.type(
+        `exec ${there}`,
+        `-b -- ip link set ${shellQuote(odd.host.details.card?.name ?? "")} mtu ${odd.usual}`,
+      ),
     },
   ];
 }
@@ -234,14 +240,14 @@ function addressOf(name: string, around: Around): string | undefined {
 function mendNames(around: Around): string | undefined {
   const lines = around.report.ensemble.flatMap((name) => {
     const address = addressOf(name, around);
-    return address === undefined ? [] : [`"${address} ${name}"`];
+    return address === undefined || !isPlain(address + name) ? [] : [`"${address} ${name}"`];
   });
   if (lines.length === 0) return undefined;
   // The slaves, too: else each of them is the next finding.
   const slaves = detailed(around).flatMap(({ details }) => details.slaveNames ?? []);
   for (const [name, lookups] of Map.groupBy(slaves, (each) => each.name)) {
     const [address] = usualAddresses(lookups);
-    if (address !== undefined && address !== name && !isLoopback(address) && /^[\w.-]+$/.test(name))
+    if (address !== undefined && address !== name && !isLoopback(address) && isPlain(address + name))
       lines.push(`"${address} ${name}"`);
   }
   return around.type(
@@ -298,7 +304,7 @@ function usualAddresses(lookups: readonly Pick<Lookup, "addresses">[], own = "")
 }
 
 function mendName(name: string, address: string | undefined, { type }: Around): string {
-  if (address === undefined) return tellNames(`${name} is`);
+  if (address === undefined || !isPlain(address + name)) return tellNames(`${name} is`);
   const pattern = name.replaceAll(".", "\\.");
   const script = `sed "/[[:space:]]${pattern}\\([[:space:]]\\|\\$\\)/d" /etc/hosts >/run/hosts && echo "${address} ${name}" >>/run/hosts && cat /run/hosts >/etc/hosts`;
   return type(`exec ${there}`, `-b -- sh -c '${script}'`);

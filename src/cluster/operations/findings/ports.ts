@@ -1,4 +1,5 @@
 /** Daemons that run, and that other hosts cannot connect to. */
+import { shellQuote } from "../../../base/shell-quote.ts";
 import type { ShutPort } from "../cluster-report.ts";
 import { type Cause, type Finding, listed } from "../finding.ts";
 import { hostCertificate } from "../host-identity.ts";
@@ -211,7 +212,7 @@ function cutOff(same: readonly Shut[], around: Around): readonly Barred[] {
     why: "they do without this master, and with the next one that goes they do nothing",
     fix:
       (rule && mendRule(rule, around)) ??
-      `${around.type(`exec ${from.join(",")}`, `-- ip route get ${address}`)}  # shows the way; a firewall may stand in it`,
+      `${around.type(`exec ${from.join(",")}`, `-- ip route get ${shellQuote(address)}`)}  # shows the way; a firewall may stand in it`,
     after: causesOf(host, from),
   };
   return [{ finding, from, rule }];

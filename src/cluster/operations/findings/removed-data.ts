@@ -6,6 +6,7 @@ import { dockerFolder } from "../look/containers.ts";
 import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
 import { layDataAside } from "./lay-data-aside.ts";
 import { isAgentOf } from "./mesos.ts";
+import { inSh } from "./told-words.ts";
 
 export const removedDataFindings = (around: Around): readonly Finding[] =>
   detailed(around).flatMap((host) => [
@@ -30,7 +31,7 @@ function ofZooKeeper(
   const { dataFolder } = details.ensemble;
   const aside = type(
     `exec ${there}`,
-    `-b -- sh -c ${shellQuote(`test ! -e ${shellQuote(`${dataFolder}/version-2`)} || (${layDataAside(dataFolder, "damaged")})`)}`,
+    `-b -- ${inSh(`test ! -e ${shellQuote(`${dataFolder}/version-2`)} || (${layDataAside(dataFolder, "damaged")})`)}`,
   );
   return [
     {

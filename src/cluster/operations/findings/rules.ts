@@ -1,6 +1,9 @@
 /** Which rule of a firewall, or which route, stands between hosts, and what takes it out. */
+
 import { isIPv4 } from "node:net";
+import { shellQuote, shellWords } from "../../../base/shell-quote.ts";
 import { type Around, type DetailedHost, detailed } from "./around.ts";
+import { inSh } from "./told-words.ts";
 
 export interface Rule {
   /** The host that has it. */
@@ -125,12 +128,18 @@ export const mendRule = ({ end, command }: Rule, { type }: Around): string =>
 /** These hosts alone: the policy may keep others out of much that is not the cluster's. */
 const letIn = (addresses: readonly string[], hasUfw: boolean): string =>
   hasUfw
-    ? `sh -c 'for each in ${addresses.join(" ")}; do ufw allow from $each; done'`
-    : `iptables -I INPUT -s ${addresses.join(",")} -j ACCEPT`;
+    ? inSh(`for each in ${shellWords(addresses)}; do ufw allow from $each; done`)
+    : `iptables -I INPUT -s ${shellQuote(addresses.join(","))} -j ACCEPT`;
 
 function takeOut(rule: string): string {
-  if (rule.startsWith("nft ")) return rule.replace(/ # .*/s, "");
-  return (
-    rule.startsWith("-") ? `iptables ${rule.replace("-A ", "-D ")}` : `ip route del ${rule.trim()}`
-  ).replaceAll('"', "");
+  if (rule.startsWith("nft ")) return requoted(rule.replace(/ # .*/s, ""));
+  return requoted(rule.startsWith("-") ? `iptables ${rule.replace("-A ", "-D ")}` : `ip route del ${rule}`);
 }
+
+/** iptables-save puts a comment into double quotes, where a shell would still run what it holds. */
+const requoted = (line: string): string =>
+  shellWords(
+    [...line.matchAll(/"((?:[^"\\]|\\.)*)"|\S+/g)].map(
+      ([word, inner]) => inner?.replace(/\\(.)/g, "$1") ?? word,
+    ),
+  );

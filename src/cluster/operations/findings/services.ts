@@ -1,4 +1,6 @@
 /** Services that do not run, do not answer, or run with something else than what is on their host's disk. */
+
+import { shellQuote, shellWords } from "../../../base/shell-quote.ts";
 import { services } from "../../services/services.ts";
 import type { ClusterReport, Rival, ServiceReport } from "../cluster-report.ts";
 import { type Cause, type Finding, listed, there } from "../finding.ts";
@@ -14,6 +16,7 @@ import {
 import { isInLoop, loopBegan } from "./crash-loop.ts";
 import { losses, lossOf } from "./losses.ts";
 import { aside, culpritOf } from "./refusals.ts";
+import { inSh } from "./told-words.ts";
 
 const walledIn: ReadonlySet<string> = new Set(["zookeeper", "mesos-master", "marathon", "mesos-slave"]);
 
@@ -169,7 +172,7 @@ export function rivalFindings(
   const { port, pid, program, unit } = rival;
   const end = type(
     `exec ${there}`,
-    unit === undefined ? `-b -- kill ${pid}` : `-b -- systemctl disable --now ${unit}`,
+    unit === undefined ? `-b -- kill ${pid}` : `-b -- systemctl disable --now ${shellQuote(unit)}`,
   );
   return [
     {
@@ -179,7 +182,7 @@ export function rivalFindings(
       subject: name,
       what: `${name} cannot listen on port ${port} of ${there}: ${unit ?? program} (process ${pid}) does`,
       why: lossOf(name, report),
-      fix: `${end} && ${type(`restart ${name} -l ${there}`)}  # only if nobody needs ${unit ?? program}`,
+      fix: `${end} && ${type(`restart ${name} -l ${there}`)}  # only if nobody needs ${shellQuote(unit ?? program)}`,
     },
   ];
 }
@@ -193,7 +196,7 @@ function overridden(host: string, service: ServiceReport, around: Around): reado
   const isBlamed = !packaged.has(name) || notServing(host, service, around).length > 0;
   if (dropIns.length === 0 || !isBlamed) return [];
   const { type } = around;
-  const remove = `-b -- sh -c 'rm ${dropIns.join(" ")} && systemctl daemon-reload'`;
+  const remove = `-b -- ${inSh(`rm ${shellWords(dropIns)} && systemctl daemon-reload`)}`;
   return [
     {
       kind: "unit-overridden",
@@ -337,12 +340,12 @@ function lostPrograms(
   const why = "who runs goes on until the next start, and then cannot start";
   if (noexecMount !== undefined) {
     const what = `the daemons' programs on ${there} may not be executed: ${noexecMount} is mounted noexec (see /etc/fstab)`;
-    const fix = type(`exec ${there}`, `-b -- mount -o remount,exec ${noexecMount}`);
+    const fix = type(`exec ${there}`, `-b -- mount -o remount,exec ${shellQuote(noexecMount)}`);
     return [{ kind: "program-deleted", weight: "risk", host, what, why, fix }];
   }
   if (notExecutable.length > 0) {
     const what = `${listed(notExecutable)} on ${there} may not be executed`;
-    const fix = type(`exec ${there}`, `-b -- chmod a+x ${notExecutable.join(" ")}`);
+    const fix = type(`exec ${there}`, `-b -- chmod a+x ${shellWords(notExecutable)}`);
     return [{ kind: "program-deleted", weight: "risk", host, what, why, fix }];
   }
   const broken = services.find(

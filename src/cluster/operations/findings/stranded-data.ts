@@ -3,10 +3,10 @@
  * to follow them, until they have had as many elections as it has seen: then it gives its data up for theirs.
  */
 
-import { shellQuote } from "../../../base/shell-quote.ts";
 import { type Finding, listed } from "../finding.ts";
 import { type Around, type DetailedHost, detailed, isYoung } from "./around.ts";
 import { layDataAside } from "./lay-data-aside.ts";
+import { inSh } from "./told-words.ts";
 
 const epochOf = ({ details }: DetailedHost): number => details.ensemble?.epoch ?? Number.NaN;
 const names = (hosts: readonly DetailedHost[]): readonly string[] => hosts.map(({ host }) => host);
@@ -37,7 +37,7 @@ export function strandedDataFindings(around: Around): readonly Finding[] {
   const layAside = (those: readonly DetailedHost[]): string =>
     type(
       `exec ${names(those).join(",")}`,
-      `-b -- sh -c ${shellQuote(`systemctl stop zookeeper && ${layDataAside(keeper.details.ensemble?.dataFolder, "aside")}`)}`,
+      `-b -- ${inSh(`systemctl stop zookeeper && ${layDataAside(keeper.details.ensemble?.dataFolder, "aside")}`)}`,
     );
   // No quorum without one that has the data: so that one leads.
   const first = [...keepers, ...empty.slice(0, quorum.needed - keepers.length)];

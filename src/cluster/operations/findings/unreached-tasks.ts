@@ -1,10 +1,11 @@
 /** What stands between the hosts' HAProxies and tasks, by the checks that each proxy makes of each instance. */
-import { shellWords } from "../../../base/shell-quote.ts";
+
 import type { UnreachedServer } from "../cluster-report.ts";
 import { type Cause, type Finding, listed, there } from "../finding.ts";
 import { type Around, detailed, lostSlaves } from "./around.ts";
 import { downMs } from "./haproxy.ts";
 import { mendRule, type Rule, ruleBetween } from "./rules.ts";
+import { toldName } from "./told-words.ts";
 
 interface Instance {
   readonly app: string;
@@ -86,7 +87,7 @@ function deafInstance({ app, id, host, port, since }: Miss, around: Around): Fin
     why: "it counts as running, and serves nobody",
     fix: isBarred
       ? mendRule(rule, around)
-      : `${around.type(`app kill ${shellWords([app, id])}`)}  # another takes its place`,
+      : `${around.type(`app kill ${toldName(app)} ${toldName(id)}`)}  # another takes its place`,
     after: [
       ...causesOf([host], rule, around),
       ...["app-unhealthy", "app-failing", "app-unserved"].map((kind) => ({ kind, subject: app })),

@@ -1,9 +1,11 @@
 /** ZooKeeper's quorum, and what keeps a server from it. */
 
 import { shellQuote } from "../../../base/shell-quote.ts";
+import { zooKeeperFolder } from "../../services/services.ts";
 import { type Cause, type Finding, there } from "../finding.ts";
 import { type Around, ailmentsOf, type DetailedHost, detailed, isYoung } from "./around.ts";
 import { layDataAside } from "./lay-data-aside.ts";
+import { inSh } from "./told-words.ts";
 
 export const zooKeeperFindings = (around: Around): readonly Finding[] => [
   ...wrongIds(around),
@@ -167,7 +169,7 @@ function foreignData({ host, details }: DetailedHost, { type }: Around): readonl
       subject: "zookeeper",
       what: `data of ZooKeeper on ${there} ${state} the user zookeeper: ${file}`,
       why: "the server cannot write it, and ends at its next start at the latest",
-      fix: `${type(`exec ${there}`, `-b -- ${mend} ${folder}`)} && ${type(`restart zookeeper -l ${there}`)}`,
+      fix: `${type(`exec ${there}`, `-b -- ${mend} ${shellQuote(folder)}`)} && ${type(`restart zookeeper -l ${there}`)}`,
     },
   ];
 }
@@ -182,7 +184,7 @@ function damagedData(
 ): readonly Finding[] {
   const { damage, dataFolder } = details.ensemble ?? {};
   if (damage === undefined || serves(zooKeeper)) return [];
-  const aside = type(`exec ${there}`, `-b -- sh -c ${shellQuote(layDataAside(dataFolder, "damaged"))}`);
+  const aside = type(`exec ${there}`, `-b -- ${inSh(layDataAside(dataFolder, "damaged"))}`);
   const restart = type(`restart zookeeper -l ${there}`);
   return [
     {
@@ -221,7 +223,7 @@ const muchDataKb = 2 * 1024 * 1024;
 
 /** Snapshots of all that it knows, and the log since: some MB each, and old ones are purged. */
 function growingData({ host, details }: DetailedHost, { type }: Around): readonly Finding[] {
-  const { dataKb: kb = 0, dataFolder = "/var/lib/zookeeper" } = details.ensemble ?? {};
+  const { dataKb: kb = 0, dataFolder = zooKeeperFolder } = details.ensemble ?? {};
   if (kb < muchDataKb) return [];
   return [
     {

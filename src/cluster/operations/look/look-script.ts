@@ -11,7 +11,7 @@ import { shellWords } from "../../../base/shell-quote.ts";
 import { owedFolder } from "../../../provisioning/engine/api/owed-notes-folder.ts";
 import { newNonce } from "../../../provisioning/host/compile-questions.ts";
 import { sectionPrologue } from "../../../provisioning/host/sections.ts";
-import type { Service } from "../../services/services.ts";
+import { type Service, zooKeeperFolder } from "../../services/services.ts";
 import { isLockedSh } from "../cluster-lock.ts";
 import {
   credentialsScript,
@@ -189,7 +189,7 @@ m packages; dpkg-query -W -f '\${Package} \${Version}\\n' zookeeper haproxy dock
 
 /** `z` is its data folder, for what follows. */
 const zooKeeperScript = `
-z=/var/lib/zookeeper
+z=${zooKeeperFolder}
 if [ -r /etc/zookeeper/conf/zoo.cfg ]; then
   m zoo.cfg
   while IFS== read -r key value; do
@@ -239,8 +239,7 @@ m owed; for each in ${owedFolder}/*; do read -r line 2>/dev/null <"$each" && pri
 m files; stat -L -c '%Y %F %n' /etc/haproxy/haproxy.cfg ${owedFolder}/* ${[...new Set(services.flatMap(({ configuration }) => configuration))].join(" ")} 2>/dev/null`;
 
 /** Every place that a daemon of the cluster writes to. */
-const writtenPlaces =
-  "/ /etc /tmp /run /opt /var/lib /var/log /var/lib/zookeeper /var/log/zookeeper /var/lib/mesos /var/log/mesos /var/lib/docker";
+const writtenPlaces = `/ /etc /tmp /run /opt /var/lib /var/log ${zooKeeperFolder} /var/log/zookeeper /var/lib/mesos /var/log/mesos /var/lib/docker`;
 
 /** Beside ZooKeeper's data: what daemons write only now and then, and so miss only when it matters. */
 const daemonsPlaces =

@@ -6,6 +6,7 @@ import { namedFields } from "../../../base/named-fields.ts";
 import { owedFolder, parseNote } from "../../../provisioning/engine/api/owed-notes-folder.ts";
 import { nonceOf, splitSections } from "../../../provisioning/host/sections.ts";
 import type { Service } from "../../services/services.ts";
+import { zooKeeperFolder } from "../../services/services.ts";
 import type { HostDetails, ServiceReport } from "../cluster-report.ts";
 import {
   authorityCertificate,
@@ -207,7 +208,7 @@ function ensembleIn(
     servers: new Map(servers),
     // Of half a kilobyte: its logs are longer than what is in them.
     dataKb: Math.round(blocks / 2),
-    dataFolder: zooCfg.get("dataDir") ?? "/var/lib/zookeeper",
+    dataFolder: zooCfg.get("dataDir") ?? zooKeeperFolder,
     badJava: badJavaIn(text("java"), text("words zookeeper.service")),
     damage: damageIn(text("words zookeeper.service")),
     epoch: /^\d{1,10}$/.test(text("zookeeper-epoch")) ? Number(text("zookeeper-epoch")) : undefined,
