@@ -1,6 +1,3 @@
-import { once } from "node:events";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { HttpCallError, requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { EventHub } from "../../../src/scheduler/marathon/api/event-hub.ts";
@@ -21,7 +18,6 @@ test("a listener that fails costs the others nothing, and hears nothing more", (
   for (const eventType of ["one", "two"]) hub.publish({ eventType, timestamp: "" });
   expect(heard).toEqual(["one", "two"]);
   expect(log).toHaveLength(1);
-  expect(hub.listenerCount).toBe(1);
 });
 
 test("a crowd that comes and goes does not keep Marathon busy with telling everyone of everyone", () => {
@@ -46,23 +42,6 @@ test("arrivals are counted by the whole second, and one who has stopped listenin
   expect([stays.mock.calls.length, leaves.mock.calls.length]).toEqual([10, 0]);
 });
 
-test("a callback that never answers holds no more than some megabytes of what it misses", async () => {
-  let calls = 0;
-  const server = createServer(() => {
-    calls += 1;
-  }).listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-  const hub = new EventHub({ callbackUrls: () => [url], log: () => undefined });
-  for (let event = 0; event < 100; event += 1)
-    hub.publish({ eventType: "api_post_event", timestamp: "", definition: "x".repeat(1_000_000) });
-  expect(hub.pendingChars).toBeLessThan(17_000_000);
-  expect(hub.pendingChars).toBeGreaterThan(15_000_000);
-  await expect.poll(() => calls).toBe(1);
-  server.closeAllConnections();
-  server.close();
-});
-
 test("a callback where nobody is any more is dialled once a second, not for each event", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const log: string[] = [];
@@ -71,11 +50,11 @@ test("a callback where nobody is any more is dialled once a second, not for each
   const publish = (): void => hub.publish({ eventType: "api_post_event", timestamp: "" });
   // As many as one decision brings about: all are under way before the first has failed.
   for (let count = 0; count < 100; count += 1) publish();
-  await expect.poll(() => hub.pendingChars).toBe(0);
-  expect(log).toHaveLength(1);
+  await expect.poll(() => log.length).toBe(1);
   vi.advanceTimersByTime(1_000);
   publish();
   await expect.poll(() => log.length).toBe(2);
+  expect(requestBytes).toHaveBeenCalledTimes(2);
 });
 
 describe("a callback", () => {
@@ -96,7 +75,6 @@ describe("a callback", () => {
     });
     return { hub, posts, log };
   }
-  const never = () => new Promise(() => undefined);
 
   test("gets each event after the one before, marked as an event", async () => {
     const answers: (() => void)[] = [];
@@ -115,31 +93,28 @@ describe("a callback", () => {
       maxBodyBytes: 65_536,
       timeoutMs: 10_000,
     };
-    expect([posts.mock.calls, hub.pendingChars]).toMatchObject([[[post], [post]], 2 * chars]);
+    expect(posts.mock.calls).toMatchObject([[post], [post]]);
   });
 
   test("misses what comes while 1,000 events wait for it, and no more once it has caught up", async () => {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const { hub } = calling(() => promise);
+    const { hub, posts } = calling(async () => undefined);
     for (let count = 0; count < 1_001; count += 1) hub.publish(event);
-    expect(hub.pendingChars).toBe(1_000 * chars);
-    resolve();
     await settle();
+    expect(posts).toHaveBeenCalledTimes(1_000);
     hub.publish(event);
-    expect(hub.pendingChars).toBe(chars);
+    await settle();
+    expect(posts).toHaveBeenCalledTimes(1_001);
   });
 
-  test("misses an event that is larger than 16 MB by itself", () => {
-    const { hub } = calling(never);
-    hub.publish({ ...event, timestamp: "x".repeat(16 * 1024 * 1024) });
-    expect(hub.pendingChars).toBe(0);
-  });
-
-  test("misses what comes while 16 MB wait for it", () => {
-    const { hub } = calling(never);
-    const most = 16 * 1024 * 1024;
-    for (const one of [{ ...event, timestamp: "x".repeat(most - 2 * chars) }, event, event]) hub.publish(one);
-    expect(hub.pendingChars).toBe(most);
+  const most = 16 * 1024 * 1024;
+  test.each([
+    ["an event that is larger than 16 MB by itself", most, [chars, chars]],
+    ["what comes while 16 MB wait for it", most - 2 * chars, [most - chars, chars]],
+  ])("misses %s", async (_, more, posted) => {
+    const { hub, posts } = calling(async () => undefined);
+    for (const one of [{ ...event, timestamp: "x".repeat(more) }, event, event]) hub.publish(one);
+    await settle();
+    expect(posts.mock.calls.map(([{ body }]) => String(body).length)).toEqual(posted);
   });
 
   test.each([

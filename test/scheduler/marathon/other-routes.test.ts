@@ -397,9 +397,10 @@ describe("events", () => {
 
   test("all streams end when another Marathon leads", async () => {
     const marathon = interfaceOf(new World());
-    const { closing } = await read(marathon);
+    const { closing, heard } = await read(marathon, "event_type=a");
     marathon.hub.dismissAll();
-    expect([closing.signal.aborted, marathon.hub.listenerCount]).toEqual([true, 0]);
+    marathon.hub.publish(event("a"));
+    expect([closing.signal.aborted, heard]).toEqual([true, []]);
   });
 
   test("an address has 500 streams at most", async () => {

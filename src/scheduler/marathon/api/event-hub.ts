@@ -97,15 +97,6 @@ export class EventHub {
     }
   }
 
-  get listenerCount(): number {
-    return this.#listeners.size;
-  }
-
-  /** Of what waits to be posted. */
-  get pendingChars(): number {
-    return [...this.#queues.values()].reduce((sum, { chars }) => sum + chars, 0);
-  }
-
   #callBack(url: string, body: string): void {
     const queue = this.#queues.get(url) ?? { pending: 0, chars: 0, chain: Promise.resolve() };
     if (queue.pending >= maxPendingCallbacks || queue.chars + body.length > maxPendingChars) return;
