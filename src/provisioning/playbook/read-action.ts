@@ -315,7 +315,7 @@ function moduleError(name: string, node: SourceNode, context: LoadContext): Prov
     span: node.span,
     why:
       elsewhere[short]?.why ??
-      "modules are built in: provision docs lists them, and command runs anything else",
+      "it is not built in (provision docs lists those), nor found in library/ or a collection",
     fix:
       elsewhere[short]?.fix ??
       (near === undefined ? "provision docs" : `write "${near}" instead of "${name}"`),
