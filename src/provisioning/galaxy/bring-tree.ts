@@ -126,7 +126,7 @@ async function refuseStrange(tree: string): Promise<void> {
       const target = await readlink(path);
       // Behind a name, ".." may be the parent of what another link leads to.
       const isUnsure = goesUp(target.replace(/^(?:\.{1,2}\/+)*(?:\.{1,2}$)?/, ""));
-      if (isUnsure || relative(tree, resolve(dirname(path), target)).startsWith(".."))
+      if (isUnsure || goesUp(relative(tree, resolve(dirname(path), target))))
         throw strange(name, "a link that leads out of it");
     } else if (!entry.isFile() && !entry.isDirectory()) throw strange(name, "neither file nor folder");
     else if (((await lstat(path)).mode & 0o6000) !== 0) throw strange(name, "a program with others' rights");

@@ -186,6 +186,7 @@ test.each([
   ["../tool", true],
   [".//../files/a..b", true],
   ["..", true],
+  ["../..data", true],
   ["../..", false],
   ["../../tool", false],
   ["../files/..", false],
