@@ -35,8 +35,8 @@ exec 3<&0
   # A group of its own, so that its time limit ends all that it has started.
   alone=; command -v setsid >/dev/null && alone=setsid
   (cd -- "$from" 2>/dev/null || cd /; exec $alone sh -c "umask $mask; $4") <&3 3<&- & p=$!; exec 3<&-
-  # Who ends its time limit ends the sleep, too.
-  ( trap 'kill "$s"; exit' TERM; sleep "$3" & s=$!; wait "$s"; { kill -- "-$p" || kill "$p"; } && echo "ended after $3 s, which is its time limit" >&2 ) 2>/dev/null & w=$!
+  # Who ends its time limit ends the sleep, too. The line comes first: the job's end ends who writes it.
+  ( trap 'kill "$s"; exit' TERM; sleep "$3" & s=$!; wait "$s"; echo "ended after $3 s, which is its time limit" >&4; kill -- "-$p" || kill "$p" ) 4>&2 2>/dev/null & w=$!
   wait "$p"; c=$?; now end; kill "$w" 2>/dev/null; echo "$c" >rc.new && mv -f -- rc.new rc
 ) >/dev/null 2>&1 </dev/null &
 # Who waits for the job is there from now on until its exit code is.

@@ -126,3 +126,12 @@ test("a job that says nothing of poll is waited for", async () => {
 `);
   expect(shown(ran)).toEqual(["a: done"]);
 });
+
+test("a job that its time limit has ended says so, behind what it said itself", async () => {
+  const ran =
+    await run(`    - {shell: "echo own >&2; sleep 60", async: 1, poll: 0, register: job, vars: &in {ansible_async_dir: "{{ d }}"}}
+    - {async_status: {jid: "{{ job.ansible_job_id }}"}, register: r, until: r.finished, retries: 30, delay: 1, failed_when: false, vars: *in}
+    - debug: {msg: "{{ r.stderr_lines[:2] | join(', ') }}"}
+`);
+  expect(shown(ran)[0]).toMatch(/: own, ended after 1 s, which is its time limit$/);
+});
