@@ -39,7 +39,7 @@ export interface AnsibleConfig {
   readonly taskTimeoutSeconds?: number;
   readonly inventoryOptions: Pick<
     LoadInventoryOptions,
-    "validGroupNames" | "ignoredEndings" | "ignoredPatterns"
+    "validGroupNames" | "ignoredEndings" | "ignoredPatterns" | "enabledPlugins"
   >;
   readonly sshArguments: NonNullable<ConnectionDefaults["sshArguments"]>;
   readonly askPass: boolean;
@@ -114,6 +114,7 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.force_valid_group_names": "ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS",
   "defaults.inventory_ignore_extensions": "",
   "defaults.inventory_ignore_patterns": "",
+  "inventory.enable_plugins": "ANSIBLE_INVENTORY_ENABLED",
   "inventory.ignore_extensions": "ANSIBLE_INVENTORY_IGNORE",
   "inventory.ignore_patterns": "ANSIBLE_INVENTORY_IGNORE_REGEX",
   "defaults.strategy": "ANSIBLE_STRATEGY",
@@ -203,6 +204,7 @@ function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
   return {
     validGroupNames: /^(?:always|silently)$/.test(read.text("defaults.force_valid_group_names") ?? ""),
     ignoredEndings: read.has(endings) ? read.items(endings) : undefined,
+    enabledPlugins: read.items("inventory.enable_plugins"),
     ignoredPatterns: read.patterns(patterns),
   };
 }

@@ -7,6 +7,8 @@ import type { ModuleSearch } from "../provisioning/foreign/find-module.ts";
 import type { ForeignModules } from "../provisioning/foreign/foreign-modules.ts";
 import type { ModuleCatalogue } from "../provisioning/playbook/model.ts";
 import type { Plugins } from "../provisioning/vars/plugins.ts";
+import { type AnsibleConfig, readAnsibleConfig } from "./ansible-config.ts";
+import type { CliIo } from "./io.ts";
 
 /** Ansible takes no code from a folder that nobody has named. We do, where nobody else can have left it. */
 export function isOwnFolder(folder: string): boolean {
@@ -45,3 +47,11 @@ export function modulesWhere(modules: ForeignModules, counts: Counts): ModuleCat
     beside: (name, search) => modules.beside(name, within(search)),
   };
 }
+
+/** For commands without a playbook. */
+export const configuredFolders = ({ playbookDir }: AnsibleConfig): readonly string[] =>
+  playbookDir === undefined ? [] : [playbookDir];
+
+/** Beside a run, which itself names the settings that are not used. */
+export const quietConfig = (io: CliIo): AnsibleConfig =>
+  readAnsibleConfig({ ...io, stderr: () => undefined });

@@ -1,4 +1,5 @@
 /** Asks the hosts of a cluster once how they and their services fare: what status, doctor and restarts look at. */
+
 import { join } from "node:path";
 import { isErrorOf, ProvisionError } from "../base/errors.ts";
 import type { JsonValue } from "../base/json.ts";
@@ -12,6 +13,7 @@ import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { dataVariable } from "../provisioning/vars/variable.ts";
 import { adHocPlaybook, mapOf, scalar } from "./ad-hoc.ts";
+import { quietConfig } from "./code-folders.ts";
 import { connectingQuickly } from "./connecting-quickly.ts";
 import type { CliIo } from "./io.ts";
 import type { Patience } from "./patience.ts";
@@ -102,7 +104,7 @@ export function asRoot(pattern: string, io: CliIo) {
   const playbook = adHocPlaybook({
     pattern,
     task: { meta: scalar("noop"), vars: mapOf({}) },
-    cwd: io.cwd,
+    cwd: quietConfig(io).playbookDir ?? io.cwd,
   });
   return { ...playbook, plays: playbook.plays.map((play) => ({ ...play, become: scalar("true") })) };
 }

@@ -19,7 +19,13 @@ import { type LoadOptions, loadPlaybook } from "../provisioning/playbook/load-pl
 import type { Playbook } from "../provisioning/playbook/model.ts";
 import { openSession } from "../provisioning/transport/open-session.ts";
 import { type AnsibleConfig, readAnsibleConfig } from "./ansible-config.ts";
-import { inventoryPluginFolders, isOwnFolder, modulesWhere, pluginsWhere } from "./code-folders.ts";
+import {
+  configuredFolders,
+  inventoryPluginFolders,
+  isOwnFolder,
+  modulesWhere,
+  pluginsWhere,
+} from "./code-folders.ts";
 import { connectionOf } from "./connection-defaults.ts";
 import { readExtraVars } from "./extra-vars.ts";
 import { factCache } from "./fact-cache.ts";
@@ -71,7 +77,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   refusePlanted(io.cwd, sources);
   const vaults = await openVaults(options, io, config);
   const warn = warnOn(io);
-  const folders = fields.folders?.(sources, config) ?? [];
+  const folders = fields.folders?.(sources, config) ?? configuredFolders(config);
   const reload = (): Promise<Inventory> =>
     loadInventory(sources, {
       cwd: io.cwd,

@@ -11,6 +11,7 @@ import { StepLog } from "../cluster/rehearsal/step-log.ts";
 import { loadInventory } from "../provisioning/inventory/load-inventory.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { clusterCommand } from "./cluster.ts";
+import { configuredFolders, inventoryPluginFolders, quietConfig } from "./code-folders.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
@@ -110,7 +111,10 @@ async function requestOf(
     throw badUsage(`"${more[0]}" stands after the inventory`, "a rehearsal takes one inventory");
   const inventory = resolve(io.cwd, given ?? `${io.packageRoot}/inventory/rehearsal.ini`);
   refusePlanted(io.cwd, [inventory]);
-  const loaded = await loadInventory([inventory], { cwd: io.cwd });
+  // As its runs will read it.
+  const config = quietConfig(io);
+  const pluginFolders = inventoryPluginFolders(configuredFolders(config), [inventory], io.cwd);
+  const loaded = await loadInventory([inventory], { cwd: io.cwd, ...config.inventoryOptions, pluginFolders });
   const membersOf = (group: string): readonly string[] =>
     loaded.groups.has(group) ? matchPattern(group, loaded) : [];
   const usual = given === undefined ? `${io.packageRoot}/site.yml` : defaultPlaybook(io, loaded);

@@ -18,7 +18,7 @@ import { limits } from "./limits.ts";
 import { parseIni } from "./parse-ini.ts";
 import { parseYamlInventory } from "./parse-yaml-inventory.ts";
 import { readToml } from "./read-toml.ts";
-import { runInventoryPlugin, runInventoryScript } from "./run-script.ts";
+import { offerToPlugins, runInventoryPlugin, runInventoryScript } from "./run-script.ts";
 
 export interface LoadInventoryOptions {
   /** Relative sources start here. Default: the process' folder. */
@@ -28,6 +28,8 @@ export interface LoadInventoryOptions {
   readonly vaultSecrets?: readonly VaultSecret[];
   /** Inventory plugins may lie in `inventory_plugins/` and `collections/` of these. */
   readonly pluginFolders?: readonly string[];
+  /** `enable_plugins`: one of them may take a file that does not name it. */
+  readonly enabledPlugins?: readonly string[];
   readonly warn?: Warn | undefined;
   /** What is no letter, digit or _ in the name of a group becomes _. */
   readonly validGroupNames?: boolean;
@@ -175,16 +177,16 @@ async function readSource(
     builder.sources.push(file);
     return runInventoryScript(file, builder);
   }
-  const text = clearText(readableText(bytes, file), file, options.decrypt);
   const before = [...builder.sources];
   builder.sources.push(file);
+  if (options.filesOnly !== true && (await offerToPlugins(file, before, builder, options))) return;
+  const text = clearText(readableText(bytes, file), file, options.decrypt);
   if (extname(file) === ".toml")
     return options.filesOnly === true ? undefined : parseYamlInventory(await readToml(file), file, builder);
   if (!isYaml(text, file)) return parseIni(text, file, builder);
   const node = parseYaml(text, file, options.warn);
-  if (isPluginSetup(node))
-    return options.filesOnly === true ? undefined : runInventoryPlugin(file, before, builder, options);
-  parseYamlInventory(node, file, builder, options.warn);
+  if (!isPluginSetup(node)) parseYamlInventory(node, file, builder, options.warn);
+  else if (options.filesOnly !== true) await runInventoryPlugin(file, before, builder, options);
 }
 
 function clearText(text: string, file: string, decrypt: DecryptText | undefined): string {

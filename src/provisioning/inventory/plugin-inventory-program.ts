@@ -2,17 +2,20 @@ import { kindsProgram } from "../python/kinds-program.ts";
 
 /**
  * Has the installed Ansible read the sources that it is given, and prints what an inventory script would. The vault's ids
- * and passwords come on stdin, and the folders of the playbooks.
+ * and passwords come on stdin, the folders of the playbooks, and the plugins of which one must want the last source, if any.
  * Of variables it tells only those that the last source has set: the others we have read ourselves, with their places.
  */
 export const pluginInventoryProgram = `
 ${kindsProgram}
 from ansible.inventory.manager import InventoryManager
 from ansible.utils.collection_loader import AnsibleCollectionConfig
-sources, (secrets, folders), before = sys.argv[1:-1], json.load(sys.stdin), {}
+sources, (secrets, folders, only_for), before = sys.argv[1:-1], json.load(sys.stdin), {}
 for folder in folders: loader.add_all_plugin_dirs(folder)
 if folders: AnsibleCollectionConfig.playbook_paths = folders
 use_vault([name for name, _ in secrets], lambda at: secrets[at][1])
+if only_for and not any(plugin and plugin.verify_file(sources[-1]) for plugin in map(loader.inventory_loader.get, only_for)):
+    say({})
+    sys.exit()
 
 def variables(entity):
     own = {k: v for k, v in entity.vars.items() if k not in ('inventory_file', 'inventory_dir')}

@@ -21,25 +21,46 @@ export async function runInventoryScript(file: string, builder: InventoryBuilder
 interface PluginSettings {
   readonly vaultSecrets?: readonly VaultSecret[];
   readonly pluginFolders?: readonly string[];
+  readonly enabledPlugins?: readonly string[];
+}
+
+/** We read what these read, or they want a `plugin:` key. */
+const usualPlugin =
+  /^(?:ansible\.builtin\.)?(?:auto|(?:advanced_)?host_list|script|ini|yaml|toml|constructed|generator)$/;
+
+/** False: no other plugin of `enable_plugins` wants the file. */
+export async function offerToPlugins(
+  file: string,
+  before: readonly string[],
+  builder: InventoryBuilder,
+  settings: PluginSettings,
+): Promise<boolean> {
+  const others = settings.enabledPlugins?.filter((name) => !usualPlugin.test(name)) ?? [];
+  if (others.length === 0 || installedAnsible(process.env).ansible === undefined) return false;
+  return await runInventoryPlugin(file, before, builder, settings, others);
 }
 
 /**
  * A file that sets up one of Ansible's inventory plugins. They are Ansible's own, so it is asked for what they find. Some
- * work on what was read before. Files of variables are read by us.
+ * work on what was read before. Files of variables are read by us. With `onlyFor`, nothing is read unless one of those
+ * plugins wants the file.
  */
 export async function runInventoryPlugin(
   file: string,
   before: readonly string[],
   builder: InventoryBuilder,
-  { vaultSecrets: secrets = [], pluginFolders = [] }: PluginSettings,
-): Promise<void> {
+  { vaultSecrets: secrets = [], pluginFolders = [], enabledPlugins = [] }: PluginSettings,
+  onlyFor: readonly string[] = [],
+): Promise<boolean> {
   const sources = [...before, file];
   const passwords = secrets.map((secret) => [secret.id, Buffer.from(secret.password()).toString("base64")]);
-  await new ScriptInventory(file, builder, {
+  const enabled =
+    enabledPlugins.length === 0 ? undefined : { ANSIBLE_INVENTORY_ENABLED: enabledPlugins.join() };
+  return await new ScriptInventory(file, builder, {
     program: installedAnsible(process.env).python,
     args: ["-c", pluginInventoryProgram, ...sources],
-    env: { ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: "1" },
-    stdin: JSON.stringify([passwords, pluginFolders]),
+    env: { ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: "1", ...enabled },
+    stdin: JSON.stringify([passwords, pluginFolders, onlyFor]),
     nodeOf: nodeFromPython,
     byHand: [
       "ansible-inventory",
@@ -76,7 +97,8 @@ class ScriptInventory {
     this.#span = { file, line: 1, column: 1 };
   }
 
-  async read(): Promise<void> {
+  /** False: it printed nothing at all. */
+  async read(): Promise<boolean> {
     const listed = await this.#run(["--list"]);
     for (const [name, group] of pairsIn(listed)) if (name !== "_meta") this.#group(String(name), group);
     const meta = listed["_meta"];
@@ -87,6 +109,7 @@ class ScriptInventory {
       for (const [name, value] of Object.entries(vars))
         this.#builder.setHostVar(host, name, this.#node(value));
     }
+    return Object.keys(listed).length > 0;
   }
 
   #group(name: string, given: unknown): void {

@@ -196,6 +196,17 @@ class VarsModule(BaseVarsPlugin):
       expect(said).not.toContain("range");
     });
 
+    test("lies in playbook_dir for status, as does what says how hosts are reached", async () => {
+      const files = {
+        ...project,
+        "ansible.cfg": "[defaults]\nplaybook_dir = p",
+        "groups.ini": "[mesos_masters]\nby_own ansible_host=127.0.0.1 ansible_port=1",
+        "p/group_vars/all.yml": "ansible_connection: telepathy",
+      };
+      await run([], { folder: dir, files });
+      expect(await typed("", "status -i p/1.yml -i groups.ini --json")).toContain("telepathy");
+    });
+
     test("serves commands without a playbook; in a folder that is open to all, only if that is named", async () => {
       await run([], { folder: dir, files: project });
       const lines = [
