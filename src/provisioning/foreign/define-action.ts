@@ -43,7 +43,8 @@ function outcomeOf(name: string, answer: PluginAnswer): ControllerOutcome {
   const { changed, failed: hasFailed, ansible_facts: facts } = result;
   const effects = isJsonObject(facts) ? [{ effect: "add-facts", facts } as const] : [];
   const hidden = said["_ansible_no_log"] === true ? { noLog: true } : {};
-  return { result, changed: changed === true, failed: hasFailed === true, effects, ...hidden };
+  const python = ("python" in answer && answer.python) || undefined;
+  return { result, changed: changed === true, failed: hasFailed === true, effects, python, ...hidden };
 }
 
 const isInternal = (key: string): boolean => key === "invocation" || key.startsWith("_ansible_");

@@ -79,11 +79,14 @@ class VariablesOfHost(Asked):
 class HostVars(Asked):
     # What a template makes of it is data.
     __UNSAFE__ = True
-    def raw_get(self, name): return variables_of(**self.member(name, isRaw=True))
+    # To ask for all its names would have its facts gathered.
+    def __contains__(self, name): return 'value' in ask(asks='hostvars', path=(str(name), 'inventory_hostname'))
+    def raw_get(self, name): return variables_of(**self.member(name, isRaw=True)) if name in self else self[name]
     def __getitem__(self, name):
-        # To ask for all its names would have its facts gathered.
-        if 'value' not in ask(asks='hostvars', path=(str(name), 'inventory_hostname')): raise KeyError(name)
-        return VariablesOfHost(str(name))
+        if name in self: return VariablesOfHost(str(name))
+        # Since 2.19 an undefined can be made only while a template is rendered.
+        try: return environment.undefined(name="hostvars['%s']" % name)
+        except Exception: raise KeyError(name)
 
 if not is_new:
     from ansible.module_utils.common.json import AnsibleJSONEncoder
@@ -140,6 +143,7 @@ def act(name, given, options, variables):
     if 'delegate' in options:
         task.delegate_to, there = options['delegate'], dict(as_data(options['settings']), ansible_facts={})
         variables['ansible_delegated_vars'] = {task.delegate_to: there}
+    if options.get('python'): there['ansible_facts']['discovered_interpreter_python'] = as_data(options['python'])
     action = loader.action_loader.get(name, task=task, connection=connection(context, there), play_context=context, loader=files,
         templar=Templar(loader=files, variables=variables), shared_loader_obj=loader)
     if action is None: return {'unknown': True}
@@ -150,7 +154,8 @@ def act(name, given, options, variables):
         if not result: raise
         result = dict({'msg': str(error)}, **result)
     action.cleanup()
-    return {'json': json.dumps(plain(result))}
+    # No module's answer reaches this attribute.
+    return {'json': json.dumps(plain(result)), 'python': getattr(action, '_discovered_interpreter', None) or None}
 
 @functools.lru_cache(maxsize=4)
 def inventory(_number):

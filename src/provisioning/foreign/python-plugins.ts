@@ -218,8 +218,9 @@ export class PythonPlugins implements Plugins {
   }
 }
 
-function converse(process: Process, first: JsonObject, grant: Grant): PluginAnswer {
-  let said = exchange(process, first);
+/** `kept`: of an action that has run commands. It must not begin anew, so a wish that cannot be granted yet waits there. */
+function converse(process: Process, first: JsonObject, grant: Grant, kept?: { wish?: Said }): PluginAnswer {
+  let said = kept?.wish ?? exchange(process, first);
   while ("asks" in said) {
     const { number } = said;
     let reply: JsonObject;
@@ -227,16 +228,18 @@ function converse(process: Process, first: JsonObject, grant: Grant): PluginAnsw
       const value = grant(said);
       reply = value === undefined ? {} : { value };
     } catch (error) {
-      exchange(process, { number, reply: null });
+      if (kept === undefined) exchange(process, { number, reply: null });
+      else kept.wish = said;
       throw error;
     }
     said = exchange(process, { number, reply });
   }
   if (!("runs" in said)) return said;
   const { number, runs, stdin } = said;
+  const next = {};
   return {
     onHost: { sh: runs, stdin: Buffer.from(stdin, "base64") },
-    goOn: (output) => converse(process, { number, reply: output }, grant),
+    goOn: (output) => converse(process, { number, reply: output }, grant, next),
   };
 }
 

@@ -206,6 +206,8 @@ export interface TaskCall {
   /** Of the user who runs us. */
   controllerHome(): string;
   variable(name: string): JsonValue | undefined;
+  /** The task's arguments over the `module_defaults` of the module that it is handed on to. Undefined: that has none. */
+  overDefaultsOf?(module: string): JsonObject | undefined;
 }
 
 export interface Plan {
@@ -286,6 +288,8 @@ export interface ControllerOutcome {
   readonly effects?: readonly Effect[];
   /** An action plugin hides its own result. */
   readonly noLog?: boolean;
+  /** What an action plugin has found when it looked for Python on the host. */
+  readonly python?: string | undefined;
   /** An action plugin is not done yet: it goes on with the result of this module, which takes no arguments. */
   readonly onHost?: { readonly module: AnyModule; goOn(result: JsonObject): ControllerOutcome };
 }

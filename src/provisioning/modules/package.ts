@@ -1,4 +1,5 @@
 import { choice, defineArgs, flag, list, text } from "../module-kit/arguments.ts";
+import type { ModuleContext } from "../module-kit/module.ts";
 import apt from "./apt.ts";
 import dnf from "./dnf.ts";
 import { argumentsBehind, handOn } from "./parts/hand-on.ts";
@@ -15,13 +16,17 @@ const own = {
   use: text("Of Ansible: auto, apt or dnf.", { default: "auto" }),
 };
 
+const managerOf = (use: string, { facts }: ModuleContext): string =>
+  use === "auto" ? facts.base.packageManager : use;
+
 export default handOn({
   name: "package",
   summary: "Installs and removes packages by the host's own package manager.",
   args: defineArgs({ ...own, ...argumentsBehind([apt, dnf], own) }),
   example: "- name: what we need everywhere\n  package: {name: [curl, rsync], state: present}\n",
+  heirOf: ({ use }, context) => managerOf(use, context),
   receiverOf({ use, name, ...rest }, context) {
-    const manager = use === "auto" ? context.facts.base.packageManager : use;
+    const manager = managerOf(use, context);
     const module = manager === "apt" ? apt : /^(dnf|yum)\d?$/.test(manager) ? dnf : undefined;
     if (module === undefined)
       return { refused: `this host's package manager (${manager}) is not apt or dnf` };

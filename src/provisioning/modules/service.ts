@@ -78,6 +78,7 @@ export default handOn({
   ),
   example:
     "- name: HAProxy runs, now and after a reboot\n  service: {name: haproxy, state: started, enabled: true}\n",
+  heirOf: ({ use }, { facts }) => (use === "auto" ? facts.base.serviceManager : use),
   receiverOf(args, context) {
     const given = Object.entries(args).filter(([, value]) => value !== undefined);
     const isOwn = given.every(([name]) => Object.hasOwn(own, name));

@@ -121,7 +121,7 @@ function commonOf(map: MapNode, args: MapNode, context: LoadContext) {
   return {
     ...inherited,
     ...(context.mayFail || inherited.ignoreErrors !== undefined ? { mayFail: true as const } : {}),
-    varsAreParams: true as const,
+    includeParams: inherited.vars,
     name: nameAt(map),
     span: map.span,
     apply: apply === undefined ? undefined : readMap("apply", apply),
@@ -233,7 +233,7 @@ function importTasks(request: IncludeRequest): Block {
     kind: "block",
     ...inherited,
     vars: own,
-    ...(withoutBuiltin(keyOf(entry)) === "include" ? { varsAreParams: true } : {}),
+    ...(withoutBuiltin(keyOf(entry)) === "include" ? { includeParams: inherited.vars } : {}),
     name: "",
     span: map.span,
     block: readTaskFile({ path, entry, context: knowing(context, { taskVars: own }) }),

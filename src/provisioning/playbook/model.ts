@@ -16,8 +16,8 @@ export interface Playbook {
 /** Keywords that plays, roles, blocks and tasks share; the inner one wins. Absent means inherited. */
 export interface Inherited {
   readonly vars?: MapNode;
-  /** Of an include: its `vars` win over set_fact and register, as role params do. Those of an import do not. */
-  readonly varsAreParams?: true;
+  /** Of an include: those of its `vars` that win over set_fact and register, as role params do. `x=1` behind the file does not. */
+  readonly includeParams?: MapNode | undefined;
   readonly environment?: readonly SourceNode[];
   readonly become?: SourceNode;
   readonly becomeUser?: SourceNode;

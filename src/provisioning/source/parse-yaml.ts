@@ -76,10 +76,10 @@ function composeOne(source: SourceText, lexer: Lexer): Document.Parsed | undefin
       "a file holds one document",
     );
   }
-  // PyYAML wants no blank between a closing quote and a comment.
+  // PyYAML wants no blank between a closing quote and a comment. The library misses that the value in `!!set {a: }` is null.
   if (document !== undefined)
     document.errors = document.errors.filter(
-      ({ message }) => !message.startsWith("Comments must be separated"),
+      ({ message }) => !/^(?:Comments must be separated|Set items must all have null)/.test(message),
     );
   return document as Document.Parsed | undefined;
 }

@@ -29,11 +29,13 @@ export interface PluginCall {
 }
 
 export type PluginAnswer =
-  | { readonly json: string }
+  /** `python`: what an action has found when it looked for that on the host. */
+  | { readonly json: string; readonly python?: string | null }
   | { readonly wants: "variables" }
   /** An action waits for `rc`, `stdout` and `stderr` of a command. */
   | {
       readonly onHost: { readonly sh: string; readonly stdin: Uint8Array };
+      /** If it throws as a variable is not there yet, the action waits, and it may be called again. */
       goOn(output: JsonObject): PluginAnswer;
     }
   /** `raised`: the class of Python's exception. */

@@ -18,6 +18,9 @@ class ActionModule(ActionBase):
 `;
 const files = {
   "action_plugins/wrap.py": action("return self._execute_module('ping', {}, task_vars=task_vars)"),
+  "action_plugins/looks.py": action(
+    "self._execute_module('ping', {}, task_vars=task_vars); return {'looked': bool(self._discovered_interpreter)}",
+  ),
   "action_plugins/says.py": action("return dict(self._task.args)"),
   "action_plugins/whose.py": action("return {'to': self._task.delegate_to}"),
   "action_plugins/loud.py": action("print(self._task.args['s'], file=sys.stderr, flush=True); return {}"),
@@ -52,6 +55,19 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
     const ran = await run(first, `wrap: , register: r, ${where}`, 'debug: {msg: "{{ r.ping }}"}');
     expect(shown(ran)).toEqual(["a: pong"]);
     expect(existsSync(join(dir, "ran"))).toBe(false);
+  });
+
+  test("the Python that an action has found serves the next one, by the same connection alone", async () => {
+    const looks = (name: string, more = "") => `looks: , register: ${name}${more}`;
+    const ran = await run(
+      looks("one"),
+      looks("two"),
+      looks("other", ", environment: {PATH: '/bin:/usr/bin'}"),
+      "meta: reset_connection",
+      looks("anew"),
+      "debug: {msg: \"{{ [one, two, other, anew] | map(attribute='looked') | join(' ') }}\"}",
+    );
+    expect(shown(ran)).toEqual(["a: True False True True"]);
   });
 
   test("an action knows its delegate, and uses the Python that is set for the task", async () => {

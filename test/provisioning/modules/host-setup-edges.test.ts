@@ -1,6 +1,8 @@
 /** What the modules for packages, services and users ask a host, and what they make of unusual answers. */
+
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { contextOf } from "./answering-host.ts";
 import { type Answers, distrusted, isTaken, planned, says, tried, vettedIn } from "./tried.ts";
 
 const json = (value: JsonObject) => ({ stdout: JSON.stringify(value) });
@@ -388,4 +390,17 @@ test.each<[JsonObject, boolean, boolean]>([
 
 test("a shutdown that failed says so", async () => {
   expect((await planned("shutdown", {})).result({ failed: true })).toEqual({ shutdown: false });
+});
+
+test.each([
+  ["systemd", true],
+  ["sysvinit", false],
+] as const)("service under %s takes the module_defaults of systemd: %s", async (serviceManager, isTaken) => {
+  const [args, facts] = [{ name: "a", state: "started" }, { serviceManager }];
+  const { call } = contextOf({ claim: "", args });
+  const overDefaultsOf = (name: string) =>
+    name === "systemd" ? { daemon_reload: true, ...args } : undefined;
+  const context = { call: call && { ...call, overDefaultsOf } };
+  const { plan } = await planned("service", args, { "unit a": {} }, { facts, context });
+  expect(JSON.stringify(plan.steps).includes("daemon-reload")).toBe(isTaken);
 });

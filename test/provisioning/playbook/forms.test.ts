@@ -110,10 +110,10 @@ describe("a task", () => {
     ["action: include_tasks a.yml", { kind: "include-tasks", file: "a.yml" }],
     ["include_tasks: , args: {file: a.yml, apply: {tags: t}}", { file: "a.yml", apply: { tags: "t" } }],
     ["include_tasks: a.yml x=1, vars: {x: 0, y: 0}, register: r", { vars: { x: "1", y: 0 }, register: "r" }],
-    ["include_tasks: a.yml, ignore_errors: true", { mayFail: true, varsAreParams: true }],
+    ["include_tasks: a.yml, ignore_errors: true", { mayFail: true }],
     ['include: "{{ f }}.yml"', { kind: "include-tasks" }],
     ["include: a.yml, loop: [1]", { kind: "include-tasks" }],
-    ['include: "a.yml x={{ y }}"', { kind: "block", vars: { x: "{{ y }}" }, varsAreParams: true }],
+    ['include: "a.yml x={{ y }}"', { kind: "block", vars: { x: "{{ y }}" } }],
     ["import_tasks: a.yml, notify: h", { kind: "block", block: [{ name: "a" }], notify: ["h"] }],
     [
       "include_role: {role: r, tasks_from: t, vars_from: v, defaults_from: d, handlers_from: h, public: true, allow_duplicates: false}",

@@ -74,6 +74,8 @@ export class Machine {
     volatileMs: limits.volatileAnswerAgeMs,
     steadyMs: limits.steadyAnswerAgeMs,
   });
+  /** By acting user: see task/action-python.ts. */
+  readonly pythons = new Map<string, string>();
   readonly #options: MachineOptions;
   #contact: Contacted | undefined;
   readonly #connection: ReconnectingSession;
@@ -147,6 +149,7 @@ export class Machine {
   async dropSession(): Promise<void> {
     this.answers.bump(this.#options.now());
     this.#requests.shellsEnd();
+    this.pythons.clear();
     // The connection is gone or unwanted: an error at its end no longer matters.
     await this.close().catch(() => undefined);
   }

@@ -78,6 +78,11 @@ export class Machines {
     return entry.machine;
   }
 
+  /** Connects to nothing. */
+  ifEntered(plan: ConnectionPlan): Machine | undefined {
+    return this.#entries.get(keyOf(plan))?.machine;
+  }
+
   #enter(key: string, host: string, plan: ConnectionPlan): Entry {
     const machine = new Machine({
       open: () => this.#open(plan),

@@ -178,7 +178,7 @@ function innerContext(
     vars: include.vars === undefined ? applied.vars : mergedVars(include.vars, applied.vars),
   };
   const ofRole = include.kind === "include-role" ? around.roles.at(-1)?.params : undefined;
-  const params = [layerOf(include.vars, "include params"), vars, layerOf(ofRole, "role params")];
+  const params = [layerOf(include.includeParams, "include params"), vars, layerOf(ofRole, "role params")];
   const notify = include.apply && nodeAt(include.apply, "notify");
   return {
     ...enter(around, own),

@@ -95,7 +95,8 @@ export class TaskVariables {
       near,
       args: [toPython(args)],
       options,
-      ...variablesFor(new Renderer(this.context)),
+      // Facts may be gathered while it waits, and a renderer keeps other hosts as it first saw them.
+      ...variablesFor(new Renderer(this.context), () => new Renderer(this.context)),
     });
   }
 

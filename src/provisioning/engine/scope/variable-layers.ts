@@ -121,7 +121,7 @@ const noVariables: LoopVariables = new Map();
 
 /** An include sees its own `vars`: the name of its file may use them. */
 const ownParams = (statement: Inherited | undefined): readonly Layer[] =>
-  statement?.varsAreParams === true ? [layerOf(statement.vars, "include params")] : [];
+  statement?.includeParams === undefined ? [] : [layerOf(statement.includeParams, "include params")];
 
 const varsOfRole = ({ role, vars }: RoleInUse): readonly Layer[] => [
   layerOf(role.vars, `vars of role ${role.name}`),

@@ -46,9 +46,9 @@ export const enterBlock = (around: StatementContext, block: Block): StatementCon
       ? around.roles
       : [...around.roles, { role: block.role, params: undefined, ...block.invocation, use: block.use }],
   includeParams:
-    block.varsAreParams === true
-      ? [...around.includeParams, layerOf(block.vars, "include params")]
-      : around.includeParams,
+    block.includeParams === undefined
+      ? around.includeParams
+      : [...around.includeParams, layerOf(block.includeParams, "include params")],
   notify: block.notify.length > 0 ? block.notify : around.notify,
   rescuable: around.rescuable || block.rescue.length > 0,
 });

@@ -1,4 +1,5 @@
 /** One attempt at a task (or at one item of its loop) on one host. */
+
 import { ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import { doubtsOf } from "../../module-kit/argument-doubts.ts";
@@ -7,6 +8,7 @@ import type { ControllerModule, Module } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import type { Session } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
+import { withFacts } from "../facts/retry-with-facts.ts";
 import { showOwed } from "../handlers/owed-handlers.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -16,6 +18,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import type { Handler } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
+import { pythonOf } from "./action-python.ts";
 import { usersOf } from "./action-users.ts";
 import {
   asJob,
@@ -91,6 +94,7 @@ async function runOnController(
   const there = (): JsonObject =>
     delegate === undefined ? {} : { delegate, settings: delegateSettings(work, variables, target) };
   const written = writtenArguments(module, work);
+  const python = module.judgesItself === true ? pythonOf(work, prepared, variables) : undefined;
   let ended = module.run(args, {
     host: host.name,
     check,
@@ -104,14 +108,17 @@ async function runOnController(
         noLog,
         ...usersOf(work, prepared, variables),
         ...there(),
+        python: python?.known ?? null,
       }),
   });
   while (ended.onHost !== undefined) {
     const part = { ...prepared, module: ended.onHost.module, args: {} };
     const ran = await runOnMachine(work, part, { ...attempt, job: undefined });
     if (ran.failed) return ran;
-    ended = ended.onHost.goOn(ran.result);
+    const { goOn } = ended.onHost;
+    ended = await withFacts(work.play, async () => goOn(ran.result));
   }
+  python?.ended(ended);
   const { timeoutMs = Number.POSITIVE_INFINITY } = prepared;
   if (ended.effects?.some((each) => each.effect === "pause" && (each.seconds ?? 0) * 1000 > timeoutMs)) {
     await work.play.run.pause(timeoutMs);

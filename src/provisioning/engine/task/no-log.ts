@@ -1,21 +1,23 @@
 /** no_log: whether it holds, and what is left to tell of a task then. */
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
-import { omitPlaceholder } from "../../vars/render.ts";
+import { isTrue } from "../../vars/is-true.ts";
+import { keywordValue } from "../scope/keyword-values.ts";
 import { MissingFacts } from "../scope/missing-facts.ts";
+import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
-import { settingsOf } from "../state/statement-context.ts";
+import { keyword } from "../state/statement-context.ts";
 import type { TaskOutcome } from "./task-outcome.ts";
+
+export const noLogWith = (point: HostPoint, variables: TaskVariables): boolean =>
+  isTrue(keywordValue(point, "noLog", variables));
 
 /** If no_log itself cannot be evaluated, it holds. Throws MissingFacts. */
 export function hasNoLog(point: HostPoint, item: JsonObject = {}): boolean {
   try {
-    for (const node of settingsOf(point.around, point.task, "noLog")) {
-      const variables = variablesOf(point).withData(item);
-      if (variables.value(node) !== omitPlaceholder) return variables.flag(node);
-    }
-    return false;
+    const isSet = keyword(point.around, point.task, "noLog") !== undefined;
+    return isSet && noLogWith(point, variablesOf(point).withData(item));
   } catch (error) {
     if (error instanceof ProvisionError) return true;
     throw error;

@@ -2,6 +2,7 @@
  * What a task comes to on one host: its module, checked arguments, user and files. It is worked out anew at every use
  * (rule: same question), also for asking ahead, so nothing here touches a host.
  */
+
 import { homedir } from "node:os";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
@@ -31,6 +32,7 @@ import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import { keyword } from "../state/statement-context.ts";
 import { besidePlaybook, fileSearchOf, readSources } from "./controller-files.ts";
+import { noLogWith } from "./no-log.ts";
 import { ToldError } from "./registered-msg.ts";
 
 export interface PreparedTask {
@@ -68,7 +70,7 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
   const delegate = delegatedTo === undefined ? undefined : play.run.hostNamed(delegatedTo);
   const onlyStarts = module.kind === "host" && module.startsOnDelegate === true;
   const target = onlyStarts ? host : (delegate ?? host);
-  const flag = (name: "checkMode" | "diff" | "noLog", otherwise: boolean): boolean => {
+  const flag = (name: "checkMode" | "diff", otherwise: boolean): boolean => {
     const value = keywordValue(point, name, variables);
     return value === undefined ? otherwise : isTrue(value);
   };
@@ -88,7 +90,7 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
     check,
     isProbe: isDryRun ? isAlways : check,
     diff: flag("diff", play.run.request.diff),
-    noLog: flag("noLog", false),
+    noLog: noLogWith(point, variables),
     environment: environmentOf(point, variables),
     become: becomeOf(point, variables, target),
     timeoutMs: seconds > 0 ? seconds * 1000 : undefined,
@@ -180,8 +182,9 @@ function withRenderedNames(task: Task, args: JsonObject, variables: TaskVariable
 const isTemplate = (name: unknown): boolean => String(name).includes("{{");
 
 /** Of one module, and of one group, the innermost defaults count, all of them and no others. Its own win over a group's. */
-function moduleDefaults(module: AnyModule, { play, task, around }: TaskPoint): readonly SourceNode[] {
-  const entries = [...around.chain, task].flatMap(({ moduleDefaults: node }) => node?.entries ?? []);
+function moduleDefaults(module: AnyModule, point: TaskPoint): readonly SourceNode[] {
+  const { play, task } = point;
+  const entries = defaultsAround(point);
   const innermost = new Map(entries.map(({ key, value }) => [String(key.value), value]));
   const { isInGroup } = play.run.request.environment;
   const ofGroups = [...innermost]
@@ -194,6 +197,16 @@ function moduleDefaults(module: AnyModule, { play, task, around }: TaskPoint): r
   const names = isTwin ? [task.action] : [task.module, task.action];
   const own = entries.findLast(({ key }) => namesModule(String(key.value), names));
   return own === undefined ? ofGroups : [...ofGroups, own.value];
+}
+
+const defaultsAround = ({ around, task }: TaskPoint) =>
+  [...around.chain, task].flatMap(({ moduleDefaults: node }) => node?.entries ?? []);
+
+function defaultsOf(name: string, point: TaskPoint, variables: TaskVariables): JsonObject | undefined {
+  const own = defaultsAround(point).findLast(({ key }) => namesModule(String(key.value), [name]));
+  if (own === undefined) return undefined;
+  const entries = Object.entries(objectOf(variables.value(own.value), point.task));
+  return Object.fromEntries(entries.filter(([, value]) => value !== omitPlaceholder));
 }
 
 /** A module may be named in full here and by its last name there. */
@@ -304,6 +317,10 @@ export function moduleContext(
       isLocal: () => connectionOf(point, variables, prepared.target).connection === "local",
       loginHome: () => machine.base.home,
       controllerHome: () => homedir(),
+      overDefaultsOf: (name) => {
+        const defaults = defaultsOf(name, point, variables);
+        return defaults && { ...defaults, ...prepared.given };
+      },
       variable: (name) => {
         const ofTarget = variablesOfTarget(point, variables, prepared.target);
         return ofTarget.context.scope.lookup(name) === usualPython ? undefined : ofTarget.get(name);

@@ -17,6 +17,8 @@ interface HandingOn<Args> {
   readonly summary: string;
   readonly example: string;
   readonly args: z.ZodType<Args>;
+  /** The module that Ansible would hand it on to: its `module_defaults` count too. */
+  readonly heirOf: (args: Args, context: ModuleContext) => string;
   /** Or why there is none. */
   readonly receiverOf: (args: Args, context: ModuleContext) => Receiver | Refusal;
 }
@@ -44,9 +46,18 @@ export function argumentsBehind(
   return fields;
 }
 
-export function handOn<Args>({ receiverOf, ...module }: HandingOn<Args>): AnyModule {
+export function handOn<Args>({ heirOf, receiverOf, ...module }: HandingOn<Args>): AnyModule {
   const found = (args: Args, context: ModuleContext) => {
-    const receiver = receiverOf(args, context);
+    const heir = heirOf(args, context);
+    const given = context.call?.overDefaultsOf?.(heir);
+    const whole = given && module.args.safeParse(given);
+    if (whole?.success === false) {
+      const [issue] = whole.error.issues;
+      return {
+        refused: `the module_defaults of ${heir} do not fit: ${[...(issue?.path ?? []), issue?.message].join(" ")}`,
+      };
+    }
+    const receiver = receiverOf(whole?.data ?? args, context);
     if ("refused" in receiver) return receiver;
     const parsed = receiver.module.args.safeParse(compact(receiver.args));
     if (parsed.success) return { module: receiver.module as Module<unknown, unknown>, args: parsed.data };

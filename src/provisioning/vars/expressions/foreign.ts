@@ -58,7 +58,10 @@ export function callForeign(
 const unlisted: readonly string[] = ["ansible_facts", "environment", "ansible_timeout"];
 
 /** Variables as they are written: a plugin renders those that it looks at. */
-export function variablesFor(runtime: Runtime): Pick<PluginCall, "variables" | "templates" | "hostvars"> {
+export function variablesFor(
+  runtime: Runtime,
+  later = (): Runtime => runtime,
+): Pick<PluginCall, "variables" | "templates" | "hostvars"> {
   const { scope, searchPath } = runtime.context;
   // Nobody knows which facts a plugin looks at: this has them gathered, if the play gathers.
   scope.lookup("ansible_facts");
@@ -75,7 +78,7 @@ export function variablesFor(runtime: Runtime): Pick<PluginCall, "variables" | "
     }
   }
   const variables = { ...known, ansible_search_path: searchPath };
-  return { variables, templates, hostvars: (path, isRaw = false) => ofHosts(path, isRaw, runtime) };
+  return { variables, templates, hostvars: (path, isRaw = false) => ofHosts(path, isRaw, later()) };
 }
 
 function ofHosts([host, name]: readonly string[], isRaw: boolean, runtime: Runtime): JsonValue | undefined {

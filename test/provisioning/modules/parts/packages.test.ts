@@ -227,6 +227,7 @@ test("a module that hands on says which value its receiver refuses, and asks not
     summary: "",
     example: "",
     args: defineArgs({}),
+    heirOf: () => "m",
     receiverOf,
   }) as Module<unknown>;
   expect(handing.ask({}, context)).toEqual([]);
