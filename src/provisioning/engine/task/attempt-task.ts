@@ -108,7 +108,7 @@ async function runOnController(
         noLog,
         ...usersOf(work, prepared, variables),
         ...there(),
-        python: python?.known ?? null,
+        ...(python?.known === undefined ? {} : { python: python.known }),
       }),
   });
   while (ended.onHost !== undefined) {
