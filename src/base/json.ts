@@ -1,3 +1,5 @@
+import { TooMuchJson, tooMuchIn } from "./json-limits.ts";
+
 /** Plain data: what YAML, JSON, facts and results hold. */
 export type JsonValue = string | number | boolean | null | readonly JsonValue[] | JsonObject;
 export interface JsonObject {
@@ -69,8 +71,13 @@ const keyOfDigits = /([{,]\s*")(\d+"\s*:)/g;
 const mark = "\ufdd0";
 const isMarked = (key: string): boolean => key.startsWith(mark) && isDigits(key.slice(1));
 
+/** Much goes through data by recursion, and none of it may come to the end of the stack by what one host says. */
+const dataLimits = { maxDepth: 200, maxContainers: 2_000_000, maxFields: 1_000_000 };
+
 /** JSON that others wrote: whole floats stay floats, long whole numbers whole, keys in their order. Throws SyntaxError. */
 export function parseData(text: string): JsonValue {
+  const problem = tooMuchIn(text, dataLimits);
+  if (problem !== undefined) throw new TooMuchJson(problem);
   const marked = text.replace(keyOfDigits, `$1${mark}$2`);
   const hasMarks = marked.length > text.length;
   // An error must speak of the text as it was given.

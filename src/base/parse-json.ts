@@ -1,52 +1,19 @@
 /** JSON from elsewhere. What is nested too deeply, or is nothing but brackets, would hold the process up for seconds. */
 import type { JsonValue } from "./json.ts";
+import { tooMuchIn } from "./json-limits.ts";
 
-/** As protobuf has it. */
-const maxDepth = 100;
-/** Arrays and objects in all: some 100,000 tasks, or a second of work. */
-const maxContainers = 1_000_000;
-/** Fields of one object. A million take seconds to parse, and again whenever somebody goes through them. */
-const maxFields = 100_000;
+const limits = {
+  /** As protobuf has it. */
+  maxDepth: 100,
+  /** Arrays and objects in all: some 100,000 tasks, or a second of work. */
+  maxContainers: 1_000_000,
+  /** Fields of one object. A million take seconds to parse, and again whenever somebody goes through them. */
+  maxFields: 100_000,
+};
 
 /** Throws SyntaxError. */
 export function parseJson(text: string): JsonValue {
-  const problem = tooMuchIn(text);
+  const problem = tooMuchIn(text, limits);
   if (problem !== undefined) throw new SyntaxError(problem);
   return JSON.parse(text) as JsonValue;
-}
-
-function tooMuchIn(text: string): string | undefined {
-  let depth = 0;
-  let containers = 0;
-  /** Of the object that is open at each depth. */
-  const fields: number[] = [];
-  for (let at = 0; at < text.length; at++) {
-    const char = text.charCodeAt(at);
-    if (char === quote) at = endOfString(text, at);
-    else if (char === closingBracket || char === closingBrace) depth--;
-    else if (char === openingBracket || char === openingBrace) {
-      if (++depth > maxDepth) return `more than ${maxDepth} arrays and objects inside each other`;
-      if (++containers > maxContainers) return `more than ${maxContainers} arrays and objects`;
-      fields[depth] = 0;
-    } else if (char === colon) {
-      const count = (fields[depth] ?? 0) + 1;
-      if (count > maxFields) return `more than ${maxFields} fields in one object`;
-      fields[depth] = count;
-    }
-  }
-  return undefined;
-}
-
-const [quote, backslash, colon] = [0x22, 0x5c, 0x3a];
-const [openingBracket, closingBracket, openingBrace, closingBrace] = [0x5b, 0x5d, 0x7b, 0x7d];
-
-/** Where the closing quote is; the text's end if there is none. */
-function endOfString(text: string, start: number): number {
-  for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
-    let before = end - 1;
-    while (text.charCodeAt(before) === backslash) before--;
-    const isEscaped = (end - before) % 2 === 0;
-    if (!isEscaped) return end;
-  }
-  return text.length;
 }

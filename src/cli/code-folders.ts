@@ -30,6 +30,7 @@ export function inventoryPluginFolders(
 type Counts = (folder: string) => boolean;
 
 export const pluginsWhere = (plugins: Plugins, counts: Counts): Plugins => ({
+  lacksAnsible: plugins.lacksAnsible,
   mayHave: (kind, name, near) => plugins.mayHave(kind, name, near.filter(counts)),
   hasOwn: (kind, name, near) => plugins.hasOwn(kind, name, near.filter(counts)),
   call: (call) => plugins.call({ ...call, near: call.near.filter(counts) }),

@@ -44,9 +44,10 @@ import { badArguments } from "./task/prepare-task.ts";
 export async function checkPlaybooks(request: RunRequest): Promise<readonly ProvisionError[]> {
   const near = request.playbooks.flatMap(({ plays }) => plays.map(({ baseDir }) => baseDir));
   const { plugins } = request.environment;
-  const checker: Checker = new Checker(
-    near,
-    (kind, name) => plugins?.mayHave(kind, name, [...checker.roleDirs, ...near]) === true,
+  const checker: Checker = new Checker(near, (kind, name) =>
+    plugins?.lacksAnsible === true
+      ? "no Ansible"
+      : plugins?.mayHave(kind, name, [...checker.roleDirs, ...near]) === true,
   );
   for (const { plays } of request.playbooks) {
     for (const play of plays) {

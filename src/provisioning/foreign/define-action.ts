@@ -9,9 +9,12 @@ import { defineControllerModule, defineModule } from "../module-kit/define-modul
 import type { AnyModule, ControllerOutcome } from "../module-kit/module.ts";
 import type { PluginAnswer } from "../vars/plugins.ts";
 import type { FoundModule } from "./find-module.ts";
+import { lacksAnsible, refusingModule } from "./missing-module.ts";
 import { everyCode } from "./read-answer.ts";
 
 export function defineAction({ name, companion, places }: FoundModule): AnyModule {
+  const lack = lacksAnsible(`"${name}" runs inside Ansible (${companion})`);
+  if (places.ansible === undefined) return refusingModule(name, lack);
   return defineControllerModule({
     kind: "controller",
     name,
@@ -21,12 +24,8 @@ export function defineAction({ name, companion, places }: FoundModule): AnyModul
     example: "",
     judgesItself: true,
     run(args, { callAction }) {
-      const answer = places.ansible === undefined ? undefined : callAction?.(name, args);
-      if (answer !== undefined) return outcomeOf(name, answer);
-      return failed(
-        `"${name}" runs inside Ansible (${companion}), which is not installed`,
-        "apt-get install ansible",
-      );
+      const answer = callAction?.(name, args);
+      return answer === undefined ? failed(lack.refused, lack.fix) : outcomeOf(name, answer);
     },
   });
 }

@@ -2,7 +2,8 @@
  * A module that others wrote, as the engine calls its own: it asks where Python is and whether the archive is there, and
  * plans one step that runs it. What the module finds and does is not known before: it acts at its turn, each time.
  */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { z } from "zod";
 import { type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
@@ -19,6 +20,7 @@ import { broughtSource, doesWithout, sourceOf } from "./companions.ts";
 import { ansibleVersion, type FoundModule } from "./find-module.ts";
 import { askPlaces, bringArchive, type HostPlaces, readPlaces } from "./host-places.ts";
 import { livePythonArgv, programArgv, pythonArgv } from "./host-program.ts";
+import { lacksAnsible, refusingModule } from "./missing-module.ts";
 import { moduleFiles } from "./module-files.ts";
 import { argumentsMark, type ModuleStyle, styleOf } from "./module-style.ts";
 import { everyCode, readAnswer } from "./read-answer.ts";
@@ -28,6 +30,8 @@ type Args = Readonly<Record<string, JsonValue>>;
 export function defineForeignModule(found: FoundModule): AnyModule {
   const bytes = readFileSync(found.file);
   const style = styleOf(bytes);
+  if (style.kind === "python" && !hasUtils(found))
+    return refusingModule(found.name, lacksAnsible(`"${found.name}" imports module_utils of Ansible`));
   const archive = archiveOf(found, style, bytes);
   const version = ansibleVersion(found.places);
   return defineModule({
@@ -65,15 +69,17 @@ export function defineForeignModule(found: FoundModule): AnyModule {
       const steps = [...bring, ...(src?.before ?? []), step, ...(src?.after ?? [])];
       return { steps, diffs: [], unchanged: style.kind === "python" };
     },
-    result: (_host, outcome) =>
-      readAnswer(
-        outcomeOutput({
-          ...outcome,
-          steps: outcome.steps.filter(({ step }) => step.do === "run" && step.isTold),
-        }),
-      ),
+    result(_host, outcome) {
+      const steps = outcome.steps.filter(({ step }) => step.do === "run" && step.isTold);
+      // A module that was never started has no exit code.
+      return steps.length === 0 ? {} : readAnswer(outcomeOutput({ ...outcome, steps }));
+    },
   });
 }
+
+const hasUtils = ({ places, moduleUtils }: FoundModule): boolean =>
+  places.ansible !== undefined ||
+  [...moduleUtils, ...places.moduleUtils].some((folder) => existsSync(join(folder, "basic.py")));
 
 /** An environment may hold secrets, and its hash stands in an argv. */
 const salt = newNonce();
@@ -148,7 +154,7 @@ function internals(
   { folder }: HostPlaces,
   context: ModuleContext,
 ): JsonObject {
-  const { noLog, verbosity, variable } = callOf(context);
+  const { noLog, verbosity, variable, writtenAs = name } = callOf(context);
   return {
     _ansible_check_mode: context.check,
     _ansible_diff: context.diff,
@@ -156,7 +162,7 @@ function internals(
     _ansible_debug: false,
     _ansible_verbosity: verbosity,
     _ansible_version: version,
-    _ansible_module_name: name,
+    _ansible_module_name: writtenAs,
     _ansible_syslog_facility: variable("ansible_syslog_facility") ?? "LOG_USER",
     _ansible_selinux_special_fs: ["fuse", "nfs", "vboxsf", "ramfs", "9p", "vfat"],
     _ansible_socket: null,

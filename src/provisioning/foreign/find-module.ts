@@ -41,7 +41,7 @@ export function findModule(
 ): Search {
   const { near, used = [], collections } = search;
   const places = withNear(usual, near);
-  if (!/^\w+(\.\w+)*$/.test(name)) return undefined;
+  if (!/^[\w-]+(\.[\w-]+)*$/.test(name)) return undefined;
   if (name.includes(".")) return findByFullName(name, places);
   const action = [
     ...[...near, ...used, ...rolesBeside(near, seen)].map((each) => join(each, "action_plugins")),
@@ -57,10 +57,18 @@ export function findModule(
     const found = findByFullName(`${collection}.${name}`, places);
     if (found !== undefined) return found;
   }
+  const found = findInLibrary(name, places);
+  const usualOne = found === undefined ? findByFullName(`ansible.builtin.${name}`, places) : { found };
+  if (usualOne !== undefined) return usualOne;
+  // A file with _ before its name is a module that its author has deprecated.
+  const old = findBeside(`_${name}`, search, usual, seen) ?? findInLibrary(`_${name}`, places);
+  return old && { found: { ...old, name } };
+}
+
+function findInLibrary(name: string, places: ForeignPlaces): FoundModule | undefined {
   const file = places.library.map((folder) => fileIn(folder, name)).find((each) => each !== undefined);
-  if (file !== undefined)
-    return { found: { name, file, pythonName: `ansible.modules.${name}`, moduleUtils: [], places } };
-  return findByFullName(`ansible.builtin.${name}`, places);
+  if (file === undefined) return undefined;
+  return { name, file, pythonName: `ansible.modules.${name}`, moduleUtils: [], places };
 }
 
 /** Collections may lie beside the playbook. */
@@ -78,7 +86,7 @@ export const isOwnModule = (
   { near, used = [] }: ModuleSearch,
   { library }: ForeignPlaces,
 ): boolean =>
-  /^\w+$/.test(name) &&
+  /^[\w-]+$/.test(name) &&
   ([...near, ...used].some((folder) => fileIn(join(folder, "library"), name) !== undefined) ||
     library.some((folder) => [`${name}.py`, name].some((file) => statPath(join(folder, file))?.isFile())));
 

@@ -18,20 +18,29 @@ const pythons = [
   "/usr/libexec/platform-python",
 ];
 
+/** For an archive, what Python makes of it, and the files of a module. */
+const roomKilobytes = 8192;
+
 /** A folder of this user, and no link. By one look: between two, another user could put something else at that name. */
 const ownSh = `u=$(id -u); own() { case $(stat -c %u:%A -- "$1" 2>/dev/null) in "$u":d$2*) ;; *) false;; esac; }`;
 
 /**
  * sudo may leave root with the home of somebody else, and a task may name one where all can write (HOME: /tmp). Who has no
- * home of his own gets a folder beside those of others.
+ * home of his own, or no room there, gets a folder beside those of others; if one of them has taken its name, one with a
+ * name that nobody can guess. An archive counts while it has the checksum that it had when it came.
  */
 const sh = `${ownSh}
 home() { [ -n "$h" ] && own "$h/." '???????-'; }
 h=$HOME; home || { h=$(getent passwd "$u" | cut -d: -f6); home; } || h=
-if [ -w "$h" ]; then d=$h/.provision/modules; else d=/tmp/.provision-$u; fi
-a=$1 p=; if [ -n "$2" ]; then set -- "$2"; else set -- ${pythons.join(" ")}; fi
+a=$1 d=$h/.provision/modules has=
+look() { own "$d" && [ -f "$d/$a" ] && [ -s "$d/$a" ] && [ -f "$d/$a.sum" ] || return; read -r s <"$d/$a.sum"; [ "$s" = "$(cksum <"$d/$a" 2>/dev/null)" ] && has=1; }
+room() { df -Pk -- "$1" 2>/dev/null | { read -r _; read -r _ _ _ k _; echo "\${k:-0}"; }; }
+shared() { for d in /tmp/.provision-$u /tmp/.provision-$u-*; do [ -O "$d" ] && own "$d" rwx------ && return; done
+d=/tmp/.provision-$u; if [ -e "$d" ] || [ -L "$d" ]; then d=$(mktemp -u "$d-XXXXXXXXXX"); fi; }
+[ -w "$h" ] && { look || { k=$(room "$h"); [ "$k" -ge ${roomKilobytes} ] || [ "$k" -ge "$(room /tmp)" ]; }; } || { shared; look; }
+p=; if [ -n "$2" ]; then set -- "$2"; else set -- ${pythons.join(" ")}; fi
 for w do if command -v "\${w%% *}" >/dev/null 2>&1; then p=$w; break; fi; done
-printf 'folder %s\\npython %s\\n' "$d" "$p"; if own "$d" && [ -f "$d/$a" ]; then echo archive; fi`;
+printf 'folder %s\\npython %s\\n' "$d" "$p"; if [ -n "$has" ]; then echo archive; fi`;
 
 /** `python`: undefined where the host's own is looked for. */
 export const askPlaces = (archive: string, python: string | undefined): ScriptQuestion => ({
@@ -53,8 +62,12 @@ const makeFolderSh = `${ownSh}
 [ -O "$1" ] || { umask 077; mkdir -p -- "$1"; } || exit
 if own "$1"; then chmod 700 -- "$1"; else printf '%s belongs to somebody else\\n' "$1" >&2; exit 1; fi`;
 
-/** An archive has its content's hash for a name: one that is there is the right one. */
+/** Without cksum on the host, only an empty archive is found out. */
+const noteSumSh = 'cksum <"$1" 2>/dev/null >"$1.sum" || :';
+
+/** An archive has its content's hash for a name: one that is there, and whole, is the right one. */
 export const bringArchive = (folder: string, archive: string, bytes: Uint8Array): readonly Step[] => [
   { do: "run", why: "make the folder of modules", argv: ["sh", "-c", makeFolderSh, "sh", folder] },
   { do: "write", why: "bring the module", path: `${folder}/${archive}`, from: { bytes }, mode: "0700" },
+  { do: "run", why: "note its checksum", argv: ["sh", "-c", noteSumSh, "sh", `${folder}/${archive}`] },
 ];

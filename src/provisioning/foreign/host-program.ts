@@ -14,31 +14,41 @@ import { cleanUpSh } from "../module-kit/clean-up.ts";
 /**
  * Arguments: the folder of archives, an archive's hash, the module's name in Python, the file that says who stays and the
  * shell's process (empty: nobody stays, and the module runs here, with its arguments on stdin). An archive is compiled
- * once for each version of Python; those that nobody has used for a month are removed. A child that clears up what it
+ * once for each version of Python, and again if that no longer has the checksum which stands before it; those that nobody has used for a month are removed. A child that clears up what it
  * shares with its parent would copy all of it first, so it ends without.
  */
 export const pythonProgram = String.raw`
-import os, pkgutil, select, sys
+import os, pkgutil, select, sys, zlib
 folder, digest, name, live, shell = sys.argv[1:6]
 sys.argv[1:] = []
 
 def archive(digest):
     own = '%s/%s-%s.zip' % (folder, digest, sys.implementation.cache_tag)
-    if not os.path.exists(own): build(folder + '/' + digest, own)
-    for used in own, folder + '/' + digest: os.utime(used)
+    source = folder + '/' + digest
+    held = read(own) if os.path.exists(own) else b''
+    if held[:8] != checksum(held[8:]): build(source, own)
+    for used in own, source, source + '.sum':
+        if os.path.exists(used): os.utime(used)
     return own
 
+def checksum(data): return ('%08x' % zlib.crc32(data)).encode()
+
 def build(source, own):
-    import importlib.util, json, marshal, struct, time, zipfile, zlib
+    import importlib.util, io, json, marshal, struct, time, zipfile
     with open(source, 'rb') as f: files = json.loads(zlib.decompress(f.read()).decode('utf-8'))['files']
-    part = '%s.%d' % (own, os.getpid())
-    with zipfile.ZipFile(part, 'w') as z:
+    part, made = '%s.%d' % (own, os.getpid()), io.BytesIO()
+    with zipfile.ZipFile(made, 'w') as z:
         for path, text in sorted(files.items()):
             z.writestr(path, text.encode('utf-8'))
             if sys.version_info < (3, 7): continue
             try: code = compile(text, own + '/' + path, 'exec', dont_inherit=True)
             except (SyntaxError, ValueError): continue
             z.writestr(path + 'c', importlib.util.MAGIC_NUMBER + struct.pack('<I', 1) + bytes(8) + marshal.dumps(code))
+    try:
+        with open(part, 'wb') as f: f.write(checksum(made.getvalue()) + made.getvalue())
+    except OSError as e:
+        if os.path.exists(part): os.unlink(part)
+        sys.exit('cannot write in %s: %s' % (folder, e.strerror))
     os.rename(part, own)
     for old in os.listdir(folder):
         path = folder + '/' + old
@@ -51,6 +61,16 @@ def read(path):
 
 def status(pid): return read('/proc/%s/stat' % pid).rsplit(b') ', 1)[1].decode().split()
 
+# A module hides its no_log arguments in its answer, but not in what it raises.
+def tell(text, basic):
+    import gc
+    kind = getattr(basic, 'AnsibleModule', ())
+    modules = [each for each in gc.get_objects() if issubclass(type(each), kind)]
+    secrets = [str(value) for each in modules for value in getattr(each, 'no_log_values', ())]
+    forms = secrets + [shown(s)[1:-1] for s in secrets for shown in (repr, lambda s: repr(s.encode('utf-8', 'replace'))[1:])]
+    for form in sorted(filter(None, forms), key=len, reverse=True): text = text.replace(form, '********')
+    print(text.rstrip(), file=sys.stderr)
+
 def run(own, name, given):
     from ansible.module_utils import basic
     import runpy
@@ -62,10 +82,10 @@ def run(own, name, given):
         print('{"failed": true, "msg": "the module ended without an answer"}')
     except SystemExit as e:
         code = e.code if isinstance(e.code, int) else int(e.code is not None)
-        if isinstance(e.code, str): print(e.code, file=sys.stderr)
+        if isinstance(e.code, str): tell(e.code, basic)
     except BaseException:
         import traceback
-        traceback.print_exc()
+        tell(traceback.format_exc(), basic)
     import atexit, gc, io, threading
     if threading.active_count() > 1: sys.exit(code)
     atexit._run_exitfuncs()
@@ -196,8 +216,12 @@ def start(own):
         except OSError: pass
         os._exit(0)
     part = '%s/part-%d' % (folder, pid) # others clear up what is called live-
-    with open(part, 'w') as f: f.write('%d %s %d %d\n' % (pid, status(pid)[19], stays.asked[0], stays.answers[0]))
-    os.rename(part, live)
+    try:
+        with open(part, 'w') as f: f.write('%d %s %d %d\n' % (pid, status(pid)[19], stays.asked[0], stays.answers[0]))
+        os.rename(part, live)
+    except OSError: # On a full disk nobody stays.
+        os.kill(pid, 9)
+        if os.path.exists(part): os.unlink(part)
     os._exit(0)
 
 own = archive(digest)

@@ -7,8 +7,15 @@ import { defineControllerModule } from "../module-kit/define-module.ts";
 import type { AnyModule } from "../module-kit/module.ts";
 import type { ForeignPlaces } from "./places.ts";
 
-export function missingModule(name: string, gone: string | undefined, places: ForeignPlaces): AnyModule {
-  const missing = whyMissing(name, gone, places);
+export const missingModule = (name: string, gone: string | undefined, places: ForeignPlaces): AnyModule =>
+  refusingModule(name, whyMissing(name, gone, places));
+
+export const lacksAnsible = (need: string): Refusal => ({
+  refused: `${need}, which is not installed`,
+  fix: "apt-get install ansible",
+});
+
+export function refusingModule(name: string, missing: Refusal): AnyModule {
   return defineControllerModule({
     kind: "controller",
     name,
@@ -39,8 +46,9 @@ function whyMissing(name: string, gone: string | undefined, places: ForeignPlace
     .map((each) => join(each, namespace, collection ?? ""))
     .find((each) => existsSync(each));
   if (folder !== undefined) return { refused: `collection "${full}" in ${folder} has no module "${name}"` };
+  const besides = places.ansible === undefined ? "; its modules need Ansible: apt-get install ansible" : "";
   return {
     refused: `module "${name}" is not installed`,
-    fix: `provision galaxy collection install ${full}`,
+    fix: `provision galaxy collection install ${full}${besides}`,
   };
 }

@@ -1,6 +1,7 @@
 /** A Python module with all that it imports of `module_utils`: the files of one archive, by their paths in it. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { pythonSource } from "../python/python-source.ts";
 import type { ForeignPlaces } from "./places.ts";
 import { importsOf } from "./python-imports.ts";
 import { routeIn } from "./routing.ts";
@@ -90,9 +91,9 @@ class Search {
   #find(name: readonly string[]): Found | undefined {
     for (const folder of this.#folders(name)) {
       const package_ = join(folder, "__init__.py");
-      if (existsSync(package_)) return { name, isPackage: true, source: readFileSync(package_, "utf8") };
+      if (existsSync(package_)) return { name, isPackage: true, source: sourceIn(package_) };
       const file = `${folder}.py`;
-      if (existsSync(file)) return { name, isPackage: false, source: readFileSync(file, "utf8") };
+      if (existsSync(file)) return { name, isPackage: false, source: sourceIn(file) };
     }
     return undefined;
   }
@@ -129,6 +130,8 @@ class Search {
     return { name, isPackage: false, source };
   }
 }
+
+const sourceIn = (file: string): string => pythonSource(readFileSync(file));
 
 /** Other parts of the packages may be installed on the host. */
 const emptyPackage = (name: readonly string[]): string =>

@@ -1,4 +1,6 @@
 /** How a module of others wants to be run, by what stands in its file. */
+import { decodeHostText } from "../../base/host-text.ts";
+import { pythonSource } from "../python/python-source.ts";
 
 export type ModuleStyle =
   /** Python that imports module_utils: it hears its arguments from there. */
@@ -17,7 +19,7 @@ const importsUtils =
 
 export function styleOf(bytes: Uint8Array): ModuleStyle {
   if (isBinary(bytes)) return { kind: "program", interpreter: undefined, takes: "json" };
-  const source = new TextDecoder().decode(bytes);
+  const source = pythonSource(bytes);
   if (source.includes(oldImport))
     return {
       kind: "python",
@@ -28,7 +30,7 @@ export function styleOf(bytes: Uint8Array): ModuleStyle {
     return { kind: "powershell" };
   const interpreter = /^#!\s*(\S.*?)\s*(?:\n|$)/.exec(source)?.[1];
   if (source.includes(argumentsMark) && interpreter !== undefined)
-    return { kind: "marked", interpreter, source };
+    return { kind: "marked", interpreter, source: decodeHostText(bytes) };
   return { kind: "program", interpreter, takes: source.includes("WANT_JSON") ? "json" : "pairs" };
 }
 

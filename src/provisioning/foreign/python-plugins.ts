@@ -99,6 +99,10 @@ export class PythonPlugins implements Plugins {
     this.#places = places;
   }
 
+  get lacksAnsible(): boolean {
+    return this.#places.ansible === undefined;
+  }
+
   mayHave(kind: PluginKind, name: string, near: readonly string[]): boolean {
     const { ansible } = this.#places;
     if (ansible === undefined || !/^\w+(?:\.\w+)*$/.test(name)) return false;

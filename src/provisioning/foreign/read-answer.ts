@@ -7,6 +7,7 @@ import {
   pairsIn,
   parseData,
 } from "../../base/json.ts";
+import { TooMuchJson } from "../../base/json-limits.ts";
 import type { Output } from "../module-kit/answers.ts";
 import { splitLines } from "../python/split-lines.ts";
 
@@ -14,8 +15,13 @@ import { splitLines } from "../python/split-lines.ts";
 export const everyCode = Array.from({ length: 256 }, (_, code) => code);
 
 export function readAnswer(output: Output): JsonObject {
-  const answer = jsonIn(output.stdout);
-  return answer === undefined ? withoutAnswer(output) : completed(answer, output.code);
+  try {
+    const answer = jsonIn(output.stdout);
+    return answer === undefined ? withoutAnswer(output) : completed(answer, output.code);
+  } catch (error) {
+    if (!(error instanceof TooMuchJson)) throw error;
+    return { changed: false, failed: true, msg: `MODULE FAILURE: its answer has ${error.message}` };
+  }
 }
 
 const mostEnds = 50;
@@ -41,7 +47,7 @@ function parsed(text: string): JsonObject | undefined {
     const value = parseData(text);
     return isJsonObject(value) ? value : undefined;
   } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
+    if (error instanceof SyntaxError && !(error instanceof TooMuchJson)) return undefined;
     throw error;
   }
 }
@@ -51,7 +57,7 @@ function completed({ invocation: _invocation, ...answer }: JsonObject, code: num
   const { rc, stdout, stderr } = answer;
   const failed =
     answer["failed"] ??
-    (rc === undefined || rc === null ? code !== 0 && answer["msg"] !== undefined : Number(rc) !== 0);
+    (rc === undefined || rc === null ? code !== 0 && answer["msg"] !== undefined : !isZero(rc));
   return {
     ...withLines("stdout", stdout),
     ...withLines("stderr", stderr),
@@ -63,6 +69,9 @@ function completed({ invocation: _invocation, ...answer }: JsonObject, code: num
     failed: isYes(failed),
   };
 }
+
+/** A mapping with a key `toString` would make `Number` throw, also within a list. */
+const isZero = (rc: JsonValue): boolean => !isJsonObject(rc) && !Array.isArray(rc) && Number(rc) === 0;
 
 /** Which Python was found is not for a module to say: playbooks and Ansible run it. */
 function ownFacts(facts: JsonValue | undefined): JsonObject {
@@ -86,9 +95,12 @@ const withLines = (name: string, text: JsonValue | undefined): JsonObject =>
 const isYes = (value: JsonValue | undefined): boolean =>
   typeof value === "string" ? /^(?:true|yes|on|1|y|t)$/i.test(value) : Boolean(value);
 
+const longestQuote = 2000;
+
 function withoutAnswer({ code, stdout, stderr }: Output): JsonObject {
   const said = stderr.trim() === "" ? stdout : stderr;
-  const last = said.trimEnd().split("\n").at(-1) ?? "";
+  const text = said.trimEnd();
+  const last = text.slice(text.lastIndexOf("\n") + 1).slice(0, longestQuote);
   return {
     changed: false,
     failed: true,

@@ -28,7 +28,9 @@ export interface InstallOptions {
   /** The first is where new ones go; in all of them what is installed is looked for. */
   readonly rolesPath: readonly string[];
   readonly collectionsPath: readonly string[];
+  /** Replaces what the user names. What that depends on is named by a stranger. */
   readonly force: boolean;
+  readonly forceWithDependencies?: boolean;
   /** A collection that is there gives way to a newer one. */
   readonly upgrade: boolean;
   readonly withDependencies: boolean;
@@ -45,6 +47,10 @@ export interface InstallOptions {
   readonly tellError: (error: ProvisionError) => void;
 }
 
+interface Course extends InstallOptions {
+  replaces(kind: Requirement["kind"], name: string): boolean;
+}
+
 /** Bounds what a circle of versions could make of it. */
 const mostRequirements = 1000;
 
@@ -58,7 +64,13 @@ interface Choice extends Candidate {
 }
 
 /** Collections of a server come last, and together: what else is wanted has a say in their versions. */
-export async function install(wanted: readonly Requirement[], options: InstallOptions): Promise<void> {
+export async function install(wanted: readonly Requirement[], given: InstallOptions): Promise<void> {
+  const options: Course = {
+    ...given,
+    replaces: (kind, name) =>
+      given.forceWithDependencies === true ||
+      (given.force && wanted.some((each) => each.kind === kind && each.name === name)),
+  };
   const queue: Wish[] = [...wanted];
   const done = new Set<string>();
   const settled: Settled = new Map();
@@ -71,7 +83,7 @@ export async function install(wanted: readonly Requirement[], options: InstallOp
     await attempt(options, async () => {
       const further =
         kind === "role"
-          ? await installRole(requirement, options)
+          ? await installRole(requirement, wanted.includes(requirement), options)
           : await installCollections(name, await located(requirement, options), settled, options);
       if (options.withDependencies) queue.push(...further);
     });
@@ -92,11 +104,7 @@ async function attempt(options: InstallOptions, work: () => Promise<unknown>): P
   }
 }
 
-async function installChosen(
-  wishes: readonly Wish[],
-  settled: Settled,
-  options: InstallOptions,
-): Promise<void> {
+async function installChosen(wishes: readonly Wish[], settled: Settled, options: Course): Promise<void> {
   const choose = (some: readonly Wish[]) =>
     chooseVersions(some, (wish, range) => choices(wish, range, settled, options));
   const possible: Wish[] = [];
@@ -126,7 +134,7 @@ async function* choices(
   { name, origin }: Wish,
   range: string,
   settled: Settled,
-  options: InstallOptions,
+  options: Course,
 ): AsyncGenerator<Choice> {
   const fixed = settled.get(name);
   if (fixed !== undefined) {
@@ -136,7 +144,7 @@ async function* choices(
   const needs = ({ dependencies }: Pick<Artifact, "dependencies">) =>
     needsOf(name, dependencies, options).filter(isOfServer);
   const [namespace = "", own = ""] = name.split(".");
-  const present = options.force
+  const present = options.replaces("collection", name)
     ? undefined
     : presentCollection({ namespace, name: own }, options.collectionsPath);
   const kept = present && suits(present.version, range) ? [{ ...present, needs: needs(present) }] : [];
@@ -172,13 +180,14 @@ function needsOf(
   }));
 }
 
-async function installRole(role: Requirement, options: InstallOptions): Promise<Requirement[]> {
+async function installRole(role: Requirement, isNamed: boolean, options: Course): Promise<Requirement[]> {
   const { name } = role;
   const present = options.rolesPath.map((folder) => join(folder, name)).find(existsSync);
-  if (present !== undefined && !options.force) {
+  if (present !== undefined && !options.replaces("role", name)) {
     const version = installedVersion(present);
     const isOther = role.version !== undefined && version !== undefined && version !== role.version;
-    const hint = isOther ? `; ${role.version} is wanted: --force replaces it` : "";
+    const option = isNamed ? "--force" : "--force-with-deps";
+    const hint = isOther ? `; ${role.version} is wanted: ${option} replaces it` : "";
     options.tell(`${name}${shown(version)} is there already: ${present}${hint}`);
     return [];
   }
@@ -214,7 +223,7 @@ async function installCollections(
   name: string,
   found: Located,
   settled: Settled,
-  options: InstallOptions,
+  options: Course,
 ): Promise<readonly Wish[]> {
   const [folder = "collections"] = options.collectionsPath;
   return inWorkFolder(folder, async (workFolder) => {
@@ -227,7 +236,7 @@ async function installCollections(
       settled.set(full, { version: collection.version, needs: needs.filter(isOfServer) });
       further.push(...needs);
       const present = presentCollection(collection, options.collectionsPath);
-      if (present?.version === collection.version && !options.force) {
+      if (present?.version === collection.version && !options.replaces("collection", name)) {
         options.tell(`${full} ${collection.version} is there already: ${present.folder}`);
         continue;
       }

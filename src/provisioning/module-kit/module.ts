@@ -192,6 +192,8 @@ export interface ModuleContext extends SourceContext {
 export interface TaskCall {
   /** The host that is acted on. */
   readonly target: string;
+  /** The name that the task calls a module of others by. One file may serve several, and ask which is meant. */
+  readonly writtenAs?: string | undefined;
   readonly noLog: boolean;
   readonly verbosity: number;
   readonly environment: Env;

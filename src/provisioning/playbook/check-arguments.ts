@@ -4,6 +4,7 @@ import { nearest } from "../../base/nearest.ts";
 import type { MapNode } from "../source/node.ts";
 import { type LoadContext, warnOf } from "./load-context.ts";
 import type { TaskArgs } from "./model.ts";
+import { isNearOurs } from "./near-names.ts";
 import { moduleNamed } from "./read-action.ts";
 import { keyOf } from "./read-values.ts";
 import { everyTaskKeyword } from "./task-keywords.ts";
@@ -24,17 +25,18 @@ export function checkModuleDefaults(defaults: MapNode | undefined, context: Load
     }
     // Groups and modules of collections may not be installed, which is no mistake.
     if (module !== undefined || name.startsWith("group/") || name.includes(".")) continue;
-    const near = nearest(name, catalogue.names);
-    context.errors.add(
-      new ProvisionError({
-        code: "unknown-module",
-        action: 'read "module_defaults"',
-        state: `there is no module "${name}"`,
-        span: key.span,
-        why: "provision docs lists the modules",
-        fix: near === undefined ? undefined : `write "${near}" instead of "${name}"`,
-      }),
-    );
+    const near = isNearOurs(name, catalogue.names) ? nearest(name, catalogue.names) : undefined;
+    const error = new ProvisionError({
+      code: "unknown-module",
+      action: 'read "module_defaults"',
+      state: `there is no module "${name}"`,
+      span: key.span,
+      why: "provision docs lists the modules",
+      fix: near === undefined ? undefined : `write "${near}" instead of "${name}"`,
+    });
+    // Only the task that reaches a module which is not installed fails.
+    if (catalogue.foreign === undefined || near !== undefined) context.errors.add(error);
+    else warnOf(error, context);
   }
 }
 

@@ -6,6 +6,7 @@ import type { MapEntry, MapNode, ScalarNode, SourceNode } from "../source/node.t
 import { splitKeyValues, withoutContinuations } from "../source/split-key-values.ts";
 import { type LoadContext, warnOf } from "./load-context.ts";
 import type { ModuleSearch, TaskArgs } from "./model.ts";
+import { isNearOurs, isOfOthers } from "./near-names.ts";
 import {
   entryOf,
   keyOf,
@@ -45,7 +46,7 @@ export function readAction(map: MapNode, candidates: readonly MapEntry[], contex
   const written = keyOf(entry);
   const module = moduleNamed(written, context) ?? unknownModule(written, entry.key, context);
   const slip =
-    modules.length === 0 && isNearOurs(written, context)
+    modules.length === 0 && isNearOurs(written, context.options.catalogue.names)
       ? moduleError(written, entry.key, context)
       : undefined;
   // Nobody knows what arguments it takes.
@@ -290,14 +291,8 @@ function missingModule(candidates: readonly MapEntry[], context: LoadContext): M
 function mayBeMissing(name: string, context: LoadContext): boolean {
   const short = lastName(name);
   if (context.options.catalogue.foreign === undefined || Object.hasOwn(elsewhere, short)) return false;
-  return isOfOthers(name) || (/^\w+$/.test(short) && !isMisspeltKeyword(short, context));
+  return isOfOthers(name) || (/^\w[\w-]*$/.test(short) && !isMisspeltKeyword(short, context));
 }
-
-const isOfOthers = (name: string): boolean =>
-  /^(?!ansible\.|community\.general\.)\w+\.\w+(\.\w+)+$/.test(name);
-
-const isNearOurs = (name: string, context: LoadContext): boolean =>
-  !isOfOthers(name) && nearest(lastName(name), context.options.catalogue.names) !== undefined;
 
 function unknownModule(name: string, node: SourceNode, context: LoadContext): string {
   const { foreign } = context.options.catalogue;

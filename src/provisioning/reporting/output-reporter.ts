@@ -32,8 +32,9 @@ function linesOf(event: EngineEvent, style: TextStyle): readonly string[] {
   if (event.type === "warning") return [colours.yellow(`warning: ${cleanText(style, event.message)}`)];
   if (event.type !== "task-host" || event.item !== undefined) return [];
   const { rc } = event.result;
-  const how =
-    typeof rc === "number" && rc >= 0 && event.status !== "skipped" ? `exit code ${rc}` : event.status;
+  // A module may fail and have 0 for its code.
+  const isTelling = typeof rc === "number" && (rc > 0 || (rc === 0 && event.failure === undefined));
+  const how = isTelling && event.status !== "skipped" ? `exit code ${rc}` : event.status;
   const head = paintStatus(event.status, colours, `${event.host}  ${how}`);
   return [head, ...bodyOf(event, style), ...event.diffs.flatMap((diff) => diffLines(diff, style))];
 }

@@ -20,7 +20,7 @@ const hints: readonly Hint[] = [
   // Of modules in Python: ours bring their own fix.
   { when: /missing required arguments?: (.+)/, fix: (names) => `give the module its ${names}` },
   {
-    when: /Failed to import the required Python library/,
+    when: /Failed to import the required Python library|ModuleNotFoundError: No module named '(?!ansible)/,
     fix: () => "a task before it installs the library on the host: apt (python3-…), or pip",
   },
   { when: /invalid user: .([\w.-]+)/, fix: (name) => `a task before it: user: {name: ${name}}` },
@@ -50,7 +50,7 @@ const hints: readonly Hint[] = [
     fix: (name) => `apt: {name: ${name}, update_cache: true}; or mend the name`,
   },
   {
-    when: /Temporary failure (?:in name resolution|resolving)|Could not resolve|ENOTFOUND|EAI_AGAIN/i,
+    when: /Temporary failure (?:in name resolution|resolving)|Could not resolve|\bENOTFOUND|EAI_AGAIN/i,
     fix: () => "getent hosts NAME, on the host, shows whether it resolves names",
   },
   {

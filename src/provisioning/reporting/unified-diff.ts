@@ -114,7 +114,7 @@ function hunksOf(edits: readonly Edit[]): string[] {
     const oldCount = counted.filter(({ kind }) => kind !== "+").length;
     const newCount = counted.filter(({ kind }) => kind !== "-").length;
     lines.push(`@@ -${start(oldLine, oldCount)} +${start(newLine, newCount)} @@`);
-    lines.push(...hunk.map(({ kind, line }) => (line === noNewline ? line : `${kind}${line}`)));
+    for (const { kind, line } of hunk) lines.push(line === noNewline ? line : `${kind}${line}`);
     oldLine += oldCount;
     newLine += newCount;
     at = to;

@@ -84,15 +84,19 @@ function composeOne(source: SourceText, lexer: Lexer): Document.Parsed | undefin
   return document as Document.Parsed | undefined;
 }
 
+const tooDeep = (span: Span) =>
+  yamlError(
+    span,
+    "it is nested too deeply",
+    `lists and maps stand in each other at most ${limits.nestingDepth} deep`,
+  );
+
 /** Before anything recursive sees the tokens. */
 function refuseDeepNesting(tokens: readonly CST.Token[], source: SourceText): void {
   const stack = tokens.map((token) => ({ token, depth: 0 }));
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     const { token, depth } = next;
-    if (depth > limits.nestingDepth) {
-      const why = `lists and maps stand in each other at most ${limits.nestingDepth} deep`;
-      throw yamlError(source.span(token.offset), "it is nested too deeply", why);
-    }
+    if (depth > limits.nestingDepth) throw tooDeep(source.span(token.offset));
     if (token.type === "document" && token.value !== undefined) stack.push({ token: token.value, depth });
     if (!("items" in token)) continue;
     for (const { key, value } of token.items as readonly CST.CollectionItem[]) {
@@ -112,6 +116,8 @@ type KeptTag = "!vault" | "!unsafe";
 interface Anchored {
   readonly node: SourceNode;
   readonly size: number;
+  /** How deep it is nested within itself. */
+  readonly height: number;
 }
 /** Of keys that people write twice for a reason. */
 const mendTwice: Readonly<Record<string, string>> = {
@@ -127,6 +133,9 @@ class Conversion {
   readonly #warn: Warn;
   readonly #keysAreText: boolean;
   #expandedNodes = 0;
+  #depth = 0;
+  /** Within the node that is being converted, with what its aliases stand for. */
+  #deepest = 0;
 
   constructor(source: SourceText, warn: Warn, keysAreText: boolean) {
     this.#keysAreText = keysAreText;
@@ -139,9 +148,13 @@ class Conversion {
     const before = this.#expandedNodes++;
     const anchor = "anchor" in node ? node.anchor : undefined;
     if (anchor !== undefined) this.#anchors.set(anchor, "open");
+    const deepestBefore = this.#deepest;
+    this.#deepest = this.#depth++;
     const converted = this.#convertHere(node, this.#keptTag(node) ?? outerTag);
+    const height = this.#deepest - --this.#depth;
+    this.#deepest = Math.max(this.#deepest, deepestBefore);
     if (anchor !== undefined) {
-      this.#anchors.set(anchor, { node: converted, size: this.#expandedNodes - before });
+      this.#anchors.set(anchor, { node: converted, size: this.#expandedNodes - before, height });
     }
     return converted;
   }
@@ -276,6 +289,8 @@ class Conversion {
       throw yamlError(span, `the alias "*${name}" stands inside its own anchor`, undefined);
     this.#expandedNodes += target.size;
     this.#refuseExplosion(span);
+    this.#deepest = Math.max(this.#deepest, this.#depth + target.height);
+    if (this.#deepest > limits.nestingDepth) throw tooDeep(span);
     return target.node;
   }
 

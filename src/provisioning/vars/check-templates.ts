@@ -6,7 +6,7 @@ import { withoutBraces } from "./conditions.ts";
 import type { Expression, Statement } from "./expressions/ast.ts";
 import { filters, hasFilter, hasTest, tests } from "./expressions/builtins.ts";
 import { compileExpression, compileFile, compileString, isTemplate } from "./expressions/compile.ts";
-import { unknownName } from "./expressions/fault.ts";
+import { unknownPlugin } from "./expressions/fault.ts";
 import { locate, locateInFile } from "./expressions/locate.ts";
 import { lookups, shortLookup } from "./expressions/run-lookup.ts";
 import { fileSyntax } from "./expressions/template-syntax.ts";
@@ -17,14 +17,15 @@ import type { PluginKind } from "./plugins.ts";
 import { errorOf } from "./render.ts";
 
 /** Whether others have a plugin of that name. */
-export type MayHave = (kind: PluginKind, name: string) => boolean;
+export type MayHave = (kind: PluginKind, name: string) => boolean | "no Ansible";
 const nobodyHas: MayHave = () => false;
 
 /** What is wrong without values: filters, tests and lookups that do not exist. */
 function unknownIn(body: readonly Statement[], mayHave: MayHave): Fault[] {
   const faults: Fault[] = [];
   const note = (what: PluginKind, name: string, names: readonly string[], at: number): void => {
-    if (!mayHave(what, name)) faults.push(unknownName(what, name, names, at));
+    const may = mayHave(what, name);
+    if (may !== true) faults.push(unknownPlugin(what, name, names, may === "no Ansible", at));
   };
   for (const node of expressionsIn(body)) {
     if (node.type === "filter" && !hasFilter(node.name))

@@ -54,6 +54,8 @@ export interface VariablesWanted {
 }
 
 export interface Plugins {
+  /** Nobody is there to call them. */
+  readonly lacksAnsible?: boolean | undefined;
   /** Whether there may be such a plugin. Nothing is started to find out. */
   mayHave(kind: PluginKind, name: string, near: readonly string[]): boolean;
   /** Whether a project has a plugin of its own with this name: it counts before what is built in. */

@@ -13,7 +13,7 @@ import { says } from "../modules/tried.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "provision-foreign-"));
 afterAll(() => rmSync(dir, { recursive: true }));
-const places = { collections: [dir], ansible: undefined, moduleUtils: [] } as unknown as ForeignPlaces;
+const places = { collections: [dir], ansible: dir, moduleUtils: [] } as unknown as ForeignPlaces;
 
 function planned(source: string, host: readonly string[], values: JsonObject = {}, more: object = {}) {
   const file = join(dir, "m");
@@ -156,6 +156,7 @@ test("it is run from where it was brought, which only its user can read", () => 
   expect(plan.steps).toMatchObject([
     { argv: ["sh", "-c", expect.any(String), "sh", "/f"] },
     { path, mode: "0700" },
+    { argv: ["sh", "-c", expect.stringContaining("cksum"), "sh", path] },
     {},
   ]);
   expect(argv.slice(3)).toEqual(["sh", "/bin/sh", path]);

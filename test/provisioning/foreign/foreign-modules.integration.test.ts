@@ -252,3 +252,55 @@ test("a fact that would steer the connection is warned of", async () => {
     { message: "the fact ansible_host does not become a variable: no host may set it" },
   ]);
 });
+
+describe.skipIf(because(whyNoAnsible))("odd modules and hosts", () => {
+  const module = (body: string) =>
+    `from ansible.module_utils.basic import AnsibleModule\nm = AnsibleModule(dict(pw=dict(no_log=True)))\n${body}\n`;
+  const named = module("m.exit_json(name=m._name)");
+
+  test("a name may have a dash, a file an _ before it, and a module hears what it was called", async () => {
+    const calls = ["my-mod", "old", "ansible.legacy.my-mod"].map(
+      (name) => `    - {${name}: , register: r}\n    - debug: {msg: "{{ r.name }}"}\n`,
+    );
+    const ran = await run(calls.join(""), {
+      files: { "library/my-mod.py": named, "library/_old.py": named },
+    });
+    expect(shown(ran)).toEqual(["a: my-mod", "a: old", "a: ansible.legacy.my-mod"]);
+  });
+
+  test("what a module raises does not show its no_log arguments", async () => {
+    const ran = await run('    - m: {pw: "Xyz\\\\zy"}\n', {
+      files: { "library/m.py": module("raise Exception(m.params['pw'], 'so')") },
+    });
+    expect(failures(ran).join()).toContain("('********', 'so')");
+    expect(JSON.stringify(ran.events)).not.toContain("Xyz");
+  });
+
+  test("archives that are damaged heal", async () => {
+    const damages = [
+      'for f in *; do : >"$f"; done',
+      "for f in *.zip $(basename *.sum .sum); do dd if=/dev/zero of=$f bs=1k seek=9 count=40 conv=notrunc; done",
+    ];
+    const task = '    - {m: , environment: {HOME: "{{ d }}"}}\n';
+    const damage = (sh: string) =>
+      `    - shell: {cmd: '${sh}', chdir: "{{ d }}/.provision/modules"}\n    - meta: reset_connection\n${task}`;
+    const ran = await run(task + damages.map(damage).join(""), { files: { "library/m.py": named } });
+    expect([failures(ran), ran.summary.exitCode]).toEqual([[], 0]);
+  });
+
+  test("a job that was waited for names its file in full", async () => {
+    const ran = await run(
+      '    - {command: "true", async: 9, register: r, environment: {HOME: "{{ d }}"}}\n    - debug: {msg: "{{ r.results_file[0] }}"}\n',
+    );
+    expect(shown(ran)).toEqual(["a: /"]);
+  });
+
+  test("a module that was never started has no exit code", async () => {
+    const ran = await run(
+      `    - {m: , vars: {ansible_python_interpreter: /no}, register: r, ignore_errors: true}
+    - debug: {msg: "{{ r.rc is defined }} {{ r.msg }}"}\n`,
+      { files: { "library/m.py": named } },
+    );
+    expect(shown(ran)).toEqual(['a: False there is no "/no" on the host']);
+  });
+});

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -21,7 +21,11 @@ test.each([
 });
 
 test("the Python that is named counts with its words, if it is there; a folder is no archive", () => {
-  const own = folderWith({ ".provision/modules/file": "", ".provision/modules/folder/x": "" });
+  const own = folderWith({
+    ".provision/modules/file": "x",
+    ".provision/modules/file.sum": "12738659 1\n",
+    ".provision/modules/folder/x": "",
+  });
   const said = (archive: string, python: string) => {
     const { sh, args } = askPlaces(archive, python);
     return execFileSync("sh", ["-c", sh, "sh", ...args], {
@@ -33,4 +37,32 @@ test("the Python that is named counts with its words, if it is there; a folder i
     `folder ${own}/.provision/modules\npython false python3 -E\narchive\n`,
     `folder ${own}/.provision/modules\npython \n`,
   ]);
+});
+
+/** `made`: functions of sh that stand for programs. */
+function folderOf(own: string, made: string): string {
+  const { sh, args } = askPlaces("a", undefined);
+  const script = `${made}\n${sh.replaceAll("/tmp", "$HOME/tmp")}`;
+  const said = execFileSync("sh", ["-c", script, "sh", ...args], { env: { ...process.env, HOME: own } });
+  return /^folder (.*)/.exec(String(said))?.[1]?.slice(own.length) ?? "";
+}
+const room = (inHome: number, inTmp: number) =>
+  `df() { echo head; case $3 in */tmp) echo x 1 1 ${inTmp} 1% /;; *) echo x 1 1 ${inHome} 1% /;; esac; }`;
+const usual = `/tmp/.provision-${process.getuid?.()}`;
+
+test("a home without room is left alone, if there is more elsewhere", () => {
+  const own = folderWith({ "tmp/x": "" });
+  expect([room(500, 90_000), room(500, 500), room(50_000, 90_000)].map((df) => folderOf(own, df))).toEqual([
+    usual,
+    "/.provision/modules",
+    "/.provision/modules",
+  ]);
+});
+
+test("where the name in /tmp is taken, another is made up, and found again", () => {
+  const own = folderWith({ [usual.slice(1)]: "", [`${usual.slice(1)}-open/x`]: "" });
+  const other = folderOf(own, room(0, 90_000));
+  expect(other).toMatch(new RegExp(`^${usual}-\\w{10}$`));
+  mkdirSync(own + other, { mode: 0o700 });
+  expect(folderOf(own, room(0, 90_000))).toBe(other);
 });

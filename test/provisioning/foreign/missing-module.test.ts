@@ -51,7 +51,7 @@ test.each([
   [
     "acme.tools.x",
     'module "acme.tools.x" is not installed',
-    "provision galaxy collection install acme.tools",
+    "provision galaxy collection install acme.tools; its modules need Ansible: apt-get install ansible",
   ],
   [
     "acme.x",

@@ -329,3 +329,13 @@ test("a collection that is there gives way to one that fits, and of two that exc
     "a.tools 2.0.0 is installed: a/tools",
   ]);
 });
+
+test("force replaces what is named, and what that depends on only if that is asked for", async () => {
+  const wanted = [want("role", "a.web", "1"), want("collection", "a.tools", "1.0.0")];
+  const brought = async (more: Partial<InstallOptions>) =>
+    (await courseOf(wanted, more)).filter((line) => line.startsWith("bring"));
+  const all = await brought({});
+  expect(all).toHaveLength(4);
+  expect(await brought({ force: true })).toEqual(["bring a.web 1", "bring a.tools 1.0.0"]);
+  expect(await brought({ forceWithDependencies: true })).toEqual(all);
+});

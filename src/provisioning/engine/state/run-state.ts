@@ -84,7 +84,14 @@ export class RunState {
   }
 
   emit(event: Unstamped<EngineEvent>): void {
-    this.#emit({ atMs: this.clock.now(), ...event } as EngineEvent);
+    const stamped = { atMs: this.clock.now(), ...event } as EngineEvent;
+    try {
+      this.#emit(stamped);
+    } catch (error) {
+      // What one host has said may be more than a text can hold once it is laid out.
+      if (!(error instanceof RangeError) || stamped.type !== "task-host") throw error;
+      this.#emit({ ...stamped, result: { censored: "too large to be shown" }, diffs: [] });
+    }
   }
 
   readonly tell: Warn = (message, span) => {

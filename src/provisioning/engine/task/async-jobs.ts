@@ -120,13 +120,17 @@ export const asJob = (module: Module<unknown, unknown>): Module<unknown, unknown
 });
 
 /** The result that Ansible registers for a job that was waited for. */
-export function withJob(outcome: ModuleOutcome, { jobId, folder, isForgotten }: TaskJob): ModuleOutcome {
+export function withJob(
+  outcome: ModuleOutcome,
+  { jobId, folder, isForgotten }: TaskJob,
+  home: string,
+): ModuleOutcome {
   if (isForgotten || !outcome.acted) return outcome;
   const job = {
     ansible_job_id: jobId,
     started: 1,
     finished: outcome.timedOut ? 0 : 1,
-    results_file: `${folder}/${jobId}`,
+    results_file: `${folder.replace(/^~(?=\/|$)/, () => home)}/${jobId}`,
   };
   return { ...outcome, result: { ...outcome.result, ...job } };
 }

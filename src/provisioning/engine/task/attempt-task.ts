@@ -31,7 +31,7 @@ import {
   withAnswer,
   withJob,
 } from "./async-jobs.ts";
-import { asActionSays, asItSays } from "./foreign-result.ts";
+import { asActionSays, asItSays, saidText } from "./foreign-result.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import {
   actingUserOfTask,
@@ -190,6 +190,11 @@ async function runOnMachine(
     done: job === undefined ? loop?.done.get(loop.index) : undefined,
     mayBeDone: job === undefined ? loop?.mayBeDone.get(loop.index) : undefined,
   };
+  // Of some users it takes a message to find out.
+  const home =
+    job === undefined || job.isForgotten || work.task.register === undefined
+      ? "~"
+      : await machine.paths.expanding(actingUserOfTask(prepared), async () => context.facts.base.home);
   const run = () => machine.paths.expanding(actingUserOfTask(prepared), () => runModule(request, messages));
   const changed = changedThing(module, prepared.args);
   const ran = await (changed === undefined ? run() : machine.answers.machine.fileMutex.run(changed, run));
@@ -206,7 +211,7 @@ async function runOnMachine(
   if (isDetached && !ended.acted) machine.jobEnds();
   if (module.name === "async_status" && ended.result["finished"] === 1) machine.jobEnds();
   const { networkMs, hostMs } = messages;
-  const whole = outcomeOf(work, prepared, machine, job === undefined ? ended : withJob(ended, job));
+  const whole = outcomeOf(work, prepared, machine, job === undefined ? ended : withJob(ended, job, home));
   const isForgotten = job?.isForgotten === true && !prepared.check;
   const outcome = isForgotten ? forgotten(work.play, whole, job, isDetached && ended.acted) : whole;
   const tellsHow = loop !== undefined && work.task.register !== undefined && !outcome.skipped;
@@ -345,7 +350,7 @@ const placeOf = ({ span }: Task): string => `${span.file}:${span.line}`;
 const warningsIn = ({ warnings, deprecations }: JsonObject): string[] =>
   [warnings, deprecations]
     .flatMap((each) => (Array.isArray(each) ? (each as readonly JsonValue[]) : []))
-    .map((each) => (isJsonObject(each) ? `deprecated: ${String(each["msg"])}` : String(each)));
+    .map((each) => (isJsonObject(each) ? `deprecated: ${saidText(each["msg"])}` : saidText(each)));
 
 const learntFacts = ({ ansible_facts: facts }: JsonObject): TaskOutcome["effects"] =>
   isJsonObject(facts) ? [{ effect: "add-facts", facts }] : [];

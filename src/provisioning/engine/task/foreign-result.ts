@@ -19,7 +19,7 @@ export function asItSays(outcome: ModuleOutcome, check: boolean): ModuleOutcome 
     ...told,
     changed,
     failed,
-    skipped: isLeftOut ? textOf(result["msg"]) : undefined,
+    skipped: isLeftOut ? saidText(result["msg"]) : undefined,
     wouldAct: check && changed && !failed,
     diffs: diffsIn(result["diff"]),
     failure: failed ? failureIn(result) : undefined,
@@ -36,15 +36,15 @@ export const asActionSays = (
   diffs: task.diff ? diffsIn(result["diff"]) : [],
 });
 
-const textOf = (value: JsonValue | undefined): string =>
+export const saidText = (value: JsonValue | undefined): string =>
   value === undefined || value === null ? "" : typeof value === "string" ? value : JSON.stringify(value);
 
 function failureIn(result: JsonObject): ShownFailure {
   const { msg, rc, stderr, module_stderr: said } = result;
   return {
-    message: textOf(msg).trim() || "the module failed and does not say why",
-    ...(typeof rc === "number" ? { code: rc } : {}),
-    ...(typeof (stderr ?? said) === "string" ? { stderr: textOf(stderr ?? said) } : {}),
+    message: saidText(msg).trim() || "the module failed and does not say why",
+    ...(typeof rc === "number" && rc !== 0 ? { code: rc } : {}),
+    ...(typeof (stderr ?? said) === "string" ? { stderr: saidText(stderr ?? said) } : {}),
   };
 }
 
@@ -53,8 +53,8 @@ function diffsIn(diff: JsonValue | undefined): ShownDiff[] {
   if (Array.isArray(diff)) return diff.flatMap((each: JsonValue) => diffsIn(each));
   if (!isJsonObject(diff)) return [];
   const { before, after, before_header: was, after_header: is, prepared } = diff;
-  const path = textOf(is ?? was);
-  if (prepared !== undefined) return [{ path, before: "", after: textOf(prepared) }];
+  const path = saidText(is ?? was);
+  if (prepared !== undefined) return [{ path, before: "", after: saidText(prepared) }];
   const [old, new_] = [before, after].map(shownText);
   return old === new_ ? [] : [{ path, before: old ?? "", after: new_ ?? "" }];
 }

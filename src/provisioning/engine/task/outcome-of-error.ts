@@ -4,6 +4,7 @@ import type { ErrorCode } from "../../../base/error-codes.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { systemProblem } from "../../../base/system-error.ts";
+import { faultOf } from "../../vars/expressions/locate-faults.ts";
 import type { HostTask } from "./host-task-types.ts";
 import { WrongArguments } from "./prepare-task.ts";
 import { BadSource, ToldError, wordsOf } from "./registered-msg.ts";
@@ -50,13 +51,27 @@ export function unsureOutcome(names: ReadonlySet<string>): TaskOutcome {
 
 /** A user's mistake and a lost host are failures of the task. Anything else is a defect, and is thrown on. */
 export function outcomeOfError(thrown: unknown): TaskOutcome {
-  const error = thrown instanceof ProvisionError ? thrown : systemProblem(thrown);
+  const error = thrown instanceof ProvisionError ? thrown : (systemProblem(thrown) ?? tooMuch(thrown));
   if (error === undefined) throw thrown;
   const failure = { message: error.message, error };
   const outcome = failedOutcome(failure, toldBy(error));
   return ofLostHosts.has(error.code)
     ? { ...outcome, failed: false, unreachable: true, result: unreachableResult(outcome.result) }
     : outcome;
+}
+
+/** Whatever the task did with it: a value that is too deep or too large comes of one host, and the others go on. */
+function tooMuch(thrown: unknown): ProvisionError | undefined {
+  const fault = thrown instanceof RangeError || thrown instanceof SyntaxError ? faultOf(thrown) : undefined;
+  return (
+    fault &&
+    new ProvisionError({
+      code: "bad-expression",
+      action: "run the task",
+      state: fault.message,
+      cause: thrown,
+    })
+  );
 }
 
 const unreachableResult = ({ failed: _failed, ...result }: JsonObject): JsonObject => ({

@@ -309,6 +309,7 @@ export function moduleContext(
     now: point.play.run.startedAtMs,
     call: {
       target: prepared.target.name,
+      writtenAs: module.judgesItself === true ? point.task.action : undefined,
       noLog: prepared.noLog,
       verbosity: point.play.run.request.verbosity,
       environment: prepared.environment,

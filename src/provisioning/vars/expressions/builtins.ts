@@ -1,7 +1,7 @@
 /** The tables of filters and tests, and how one is called. Names may carry `ansible.builtin.` in front. */
 
 import { ownEntry } from "../../../base/own-entry.ts";
-import { unknownName } from "./fault.ts";
+import { unknownPlugin } from "./fault.ts";
 import { collectionFilters } from "./filters/collections.ts";
 import { communityFilters } from "./filters/community.ts";
 import { dataFilters } from "./filters/data.ts";
@@ -16,7 +16,7 @@ import { setFilters } from "./filters/sets.ts";
 import { textFilters } from "./filters/text.ts";
 import { timeFilters } from "./filters/time.ts";
 import { valueFilters } from "./filters/values.ts";
-import { callForeign, isProjectsOwn } from "./foreign.ts";
+import { callForeign, isProjectsOwn, lacksAnsible } from "./foreign.ts";
 import { limitText } from "./limit-size.ts";
 import type { Filter, Invocation, Test } from "./runtime.ts";
 import { hostTests } from "./tests/results.ts";
@@ -77,7 +77,8 @@ export function callFilter(input: Value, call: Invocation): Value {
   if (filter === undefined && isOldTest(name)) return callTest(input, call);
   if (filter === undefined) {
     const made = callForeign("filter", call.name, withInput(input, call), call.runtime);
-    if (made === undefined) throw unknownName("filter", name, Object.keys(filters));
+    if (made === undefined)
+      throw unknownPlugin("filter", name, Object.keys(filters), lacksAnsible(call.runtime));
     return made;
   }
   const given = input instanceof Undefined && !takesUndefined.has(name) ? blankText(input) : input;
@@ -91,7 +92,7 @@ export function callTest(input: Value, call: Invocation): boolean {
   const test = isProjectsOwn("test", call.name, call.runtime) ? undefined : ownEntry(tests, name);
   if (test === undefined) {
     const said = callForeign("test", call.name, withInput(input, call), call.runtime);
-    if (said === undefined) throw unknownName("test", name, Object.keys(tests));
+    if (said === undefined) throw unknownPlugin("test", name, Object.keys(tests), lacksAnsible(call.runtime));
     return said === true;
   }
   const given = input instanceof Undefined && !testsUndefined.has(name) ? blankText(input) : input;

@@ -64,3 +64,18 @@ export function nameFix(name: string, names: Iterable<string>): string | undefin
 
 export const unknownName = (what: string, name: string, names: readonly string[], at?: number): Fault =>
   new Fault(`there is no ${what} "${name}"`, at, { fix: nameFix(name, names) });
+
+/** Without Ansible nobody can tell whether others have one of that name. */
+export function unknownPlugin(
+  what: string,
+  name: string,
+  names: readonly string[],
+  lacksAnsible = false,
+  at?: number,
+): Fault {
+  if (!lacksAnsible) return unknownName(what, name, names, at);
+  const install = `${what}s of collections and of ${what}_plugins/ need Ansible: apt-get install ansible`;
+  const near = nameFix(name, names);
+  const fix = near === undefined ? install : `${near}; ${install}`;
+  return new Fault(`there is no ${what} "${name}"`, at, { fix });
+}

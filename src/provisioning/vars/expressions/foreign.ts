@@ -12,6 +12,8 @@ import { type CallArgs, Fault, Undefined, type Value } from "./value.ts";
 export const isProjectsOwn = (kind: PluginKind, name: string, { context }: Runtime): boolean =>
   context.plugins?.hasOwn(kind, name, context.searchPath) === true;
 
+export const lacksAnsible = ({ context }: Runtime): boolean => context.plugins?.lacksAnsible === true;
+
 /** A task on a host has a scope of its own. */
 const tasks = new WeakMap<object, number>();
 let taskCount = 0;

@@ -1,4 +1,5 @@
 /** Faults are told with the place in a file at which they happened: whoever runs a text knows where it stands. */
+import { TooMuchJson } from "../../../base/json-limits.ts";
 import { Fault, type FaultLocation } from "./fault.ts";
 import type { TemplateFile, TextPosition } from "./locals.ts";
 import { locate, locateInFile } from "./locate.ts";
@@ -47,6 +48,7 @@ function located<T>(work: () => T, locationOf: (fault: Fault) => FaultLocation):
 /** Faults, and what a runaway nesting throws. */
 export function faultOf(error: unknown): Fault | undefined {
   if (error instanceof Fault) return error;
+  if (error instanceof TooMuchJson) return new Fault(`the value has ${error.message}`);
   if (error instanceof RangeError && /call stack/.test(error.message))
     return new Fault("the value is nested too deeply");
   if (error instanceof RangeError && /^Invalid (?:string|array) length|toString/.test(error.message))

@@ -1,8 +1,8 @@
 /** `lookup(…)` and `query(…)`: values from the controller, each time anew. What they give is data. */
 
 import { ownEntry } from "../../../base/own-entry.ts";
-import { unknownName } from "./fault.ts";
-import { callForeign, isProjectsOwn } from "./foreign.ts";
+import { unknownPlugin } from "./fault.ts";
+import { callForeign, isProjectsOwn, lacksAnsible } from "./foreign.ts";
 import type { Lookup, LookupCall } from "./lookup-types.ts";
 import { controllerLookups } from "./lookups/controller.ts";
 import { filetree } from "./lookups/filetree.ts";
@@ -39,7 +39,8 @@ function foreignLookup(
 ): readonly Value[] {
   renderer.markImpure(`lookup("${name}")`);
   const found = callForeign("lookup", name, { args: terms, kwargs: options, isBareMapping }, renderer);
-  if (found === undefined) throw unknownName("lookup", shortLookup(name), Object.keys(lookups));
+  if (found === undefined)
+    throw unknownPlugin("lookup", shortLookup(name), Object.keys(lookups), lacksAnsible(renderer));
   return Array.isArray(found) ? found : [found];
 }
 

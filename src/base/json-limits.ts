@@ -1,0 +1,51 @@
+/** What JSON from elsewhere would cost, found out before it is parsed. */
+
+export interface JsonLimits {
+  readonly maxDepth: number;
+  /** Arrays and objects in all. */
+  readonly maxContainers: number;
+  /** Of one object. */
+  readonly maxFields: number;
+}
+
+/** To those who need not tell it apart, it is text that is no JSON. */
+export class TooMuchJson extends SyntaxError {}
+
+export function tooMuchIn(
+  text: string,
+  { maxDepth, maxContainers, maxFields }: JsonLimits,
+): string | undefined {
+  let depth = 0;
+  let containers = 0;
+  /** Of the object that is open at each depth. */
+  const fields: number[] = [];
+  for (let at = 0; at < text.length; at++) {
+    const char = text.charCodeAt(at);
+    if (char === quote) at = endOfString(text, at);
+    else if (char === closingBracket || char === closingBrace) depth--;
+    else if (char === openingBracket || char === openingBrace) {
+      if (++depth > maxDepth) return `more than ${maxDepth} arrays and objects inside each other`;
+      if (++containers > maxContainers) return `more than ${maxContainers} arrays and objects`;
+      fields[depth] = 0;
+    } else if (char === colon) {
+      const count = (fields[depth] ?? 0) + 1;
+      if (count > maxFields) return `more than ${maxFields} fields in one object`;
+      fields[depth] = count;
+    }
+  }
+  return undefined;
+}
+
+const [quote, backslash, colon] = [0x22, 0x5c, 0x3a];
+const [openingBracket, closingBracket, openingBrace, closingBrace] = [0x5b, 0x5d, 0x7b, 0x7d];
+
+/** Where the closing quote is; the text's end if there is none. */
+function endOfString(text: string, start: number): number {
+  for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
+    let before = end - 1;
+    while (text.charCodeAt(before) === backslash) before--;
+    const isEscaped = (end - before) % 2 === 0;
+    if (!isEscaped) return end;
+  }
+  return text.length;
+}

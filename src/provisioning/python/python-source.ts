@@ -1,0 +1,22 @@
+/** The text of a file in Python, which may name its encoding in one of its first two lines. */
+
+const declared = /^((?:[ \t]*(?:#.*)?\r?\n)??[ \t]*#.*?coding[:=][ \t]*)([\w.-]+)/;
+
+/** It says UTF-8 afterwards, as which it travels. */
+export function pythonSource(bytes: Uint8Array): string {
+  const usual = new TextDecoder().decode(bytes);
+  const name = declared.exec(usual)?.[2]?.toLowerCase().replaceAll("_", "-") ?? "utf-8";
+  const text = name.startsWith("utf") ? undefined : decoded(bytes, name);
+  return text?.replace(declared, "$1utf-8") ?? usual;
+}
+
+function decoded(bytes: Uint8Array, name: string): string | undefined {
+  // To TextDecoder these names mean Windows' variant.
+  if (/^(?:latin-?1|iso-?8859-1)$/.test(name)) return Buffer.from(bytes).toString("latin1");
+  try {
+    return new TextDecoder(name.replace(/^latin-?9$/, "l9").replace(/^latin-/, "latin")).decode(bytes);
+  } catch (error) {
+    if (error instanceof RangeError) return undefined;
+    throw error;
+  }
+}

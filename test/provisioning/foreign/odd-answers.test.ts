@@ -1,0 +1,56 @@
+/** What a host says may be of any depth, size and shape: at worst its own task fails. */
+import { expect, test } from "vitest";
+import { parseData } from "../../../src/base/json.ts";
+import { outcomeOfError } from "../../../src/provisioning/engine/task/outcome-of-error.ts";
+import { styleOf } from "../../../src/provisioning/foreign/module-style.ts";
+import { readAnswer } from "../../../src/provisioning/foreign/read-answer.ts";
+import { unifiedDiff } from "../../../src/provisioning/reporting/unified-diff.ts";
+import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
+import { runWithoutHosts, shown } from "../../support/run-playbook.ts";
+
+const nested = (depth: number, inner = ""): string => "[".repeat(depth) + inner + "]".repeat(depth);
+const answer = (stdout: string) => readAnswer({ code: 0, stdout, stderr: "" });
+
+test("JSON has a greatest depth, which brackets in texts do not count for", () => {
+  expect(() => parseData(nested(200, `"${nested(300)}"`))).not.toThrow();
+  expect(() => parseData(nested(201))).toThrow(SyntaxError);
+  expect(answer(`{"a": ${nested(20_000)}}`)).toEqual({
+    changed: false,
+    failed: true,
+    msg: "MODULE FAILURE: its answer has more than 200 arrays and objects inside each other",
+  });
+});
+
+test("aliases do not make YAML deeper than it may be", () => {
+  const text = (depth: number) => `- &a ${nested(40)}\n- &b ${nested(40, "*a")}\n- ${nested(depth, "*b")}`;
+  expect(() => parseYaml(text(10), "f")).not.toThrow();
+  expect(() => parseYaml(text(30), "f")).toThrow("nested too deeply");
+});
+
+test.each(['{"toString": 1}', '[{"toString": 1}]'])("an rc of %s is a failure", (rc) => {
+  expect(answer(`{"rc": ${rc}}`)["failed"]).toBe(true);
+});
+
+test("a diff may have any number of lines", () => {
+  expect(unifiedDiff("f", "", "a\n".repeat(200_000)).length).toBeGreaterThan(200_000);
+});
+
+test("the end of the stack fails the task that came to it", () => {
+  expect(outcomeOfError(new RangeError("Maximum call stack size exceeded")).failed).toBe(true);
+});
+
+test("a result that no text can hold is left out, and the run goes on", async () => {
+  const ran = await runWithoutHosts({
+    playbook: "- hosts: a\n  gather_facts: false\n  tasks: [{debug: {msg: big}}, {debug: {msg: next}}]",
+    onEvent(event) {
+      if (event.type === "task-host" && event.result["msg"] === "big") "x".repeat(2 ** 30);
+    },
+  });
+  expect(shown(ran)).toEqual(["a: big", "a: next"]);
+});
+
+test("a module is read in the encoding that it names", () => {
+  const text = (name: string) =>
+    `#!/usr/bin/python\n# coding: ${name}\nimport ansible.module_utils.basic\n'é'`;
+  expect(styleOf(Buffer.from(text("latin-1"), "latin1"))).toEqual({ kind: "python", source: text("utf-8") });
+});

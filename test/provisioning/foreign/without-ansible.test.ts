@@ -1,0 +1,66 @@
+/** A controller without Ansible says what to install, and takes no module of Ansible for a slip of the hand. */
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { ForeignModules } from "../../../src/provisioning/foreign/foreign-modules.ts";
+import { foreignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { PythonPlugins } from "../../../src/provisioning/foreign/python-plugins.ts";
+import { catalogue } from "../../../src/provisioning/modules/index.ts";
+import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
+import { hintOf } from "../../../src/provisioning/reporting/program-hints.ts";
+import { checkCondition } from "../../../src/provisioning/vars/check-templates.ts";
+import { noConfig } from "../../support/run-playbook.ts";
+import { folderWith } from "../written-files.ts";
+
+const places = { ...foreignPlaces(noConfig, {}), ansible: undefined, collections: [] };
+
+/** Those that refuse a run which surely comes to the task. */
+function slipsIn(task: string): readonly string[] {
+  const dir = folderWith({ "site.yml": `- hosts: a\n  tasks:\n    - {${task}}\n` });
+  const foreign = new ForeignModules(places);
+  const { plays } = loadPlaybook(join(dir, "site.yml"), { catalogue: { ...catalogue, foreign }, rolesPath: [] });
+  const [first] = plays[0]?.tasks ?? [];
+  if (first?.kind !== "task") throw new Error("no task was read");
+  return first.unknownArguments.map(({ state }) => state);
+}
+
+test.each([
+  "archive",
+  "community.general.mail",
+  "ansible.posix.at",
+  "ansible.windows.win_file",
+  "yum_repository",
+  "postgresql_owner",
+  "seport",
+  "my-mod",
+])("%s may be a module, in a task and in module_defaults", (name) => {
+  expect(slipsIn(`${name}: {}, module_defaults: {${name}: {a: 1}}`)).toEqual([]);
+});
+
+test.each(["pnig", "ansible.posix.sysclt", "lineinfiel"])("%s is a slip", (name) => {
+  expect(slipsIn(`${name}: {}`)).toEqual([`there is no module "${name}"`]);
+});
+
+test.each([
+  ["library/m.py", "from ansible.module_utils.basic import AnsibleModule\n", "apt-get install ansible"],
+  ["action_plugins/m.py", "", "apt-get install ansible"],
+  ["library/m.py", "#!/usr/bin/python3\n# WANT_JSON\n", undefined],
+])("%s with %j is known beforehand to need: %s", async (file, text, fix) => {
+  const foreign = new ForeignModules(places);
+  const name = foreign.find("m", { near: [folderWith({ [file]: text })], collections: [] });
+  const module = await foreign.load(name ?? "");
+  expect(module?.name).toBe("m");
+  expect(module?.kind === "controller" ? module.missing?.fix : undefined).toBe(fix);
+});
+
+test("a filter, a test and a lookup that are not built in may be Ansible's to call", () => {
+  const span = { file: "f", line: 1, column: 1 };
+  const errors = checkCondition("lookup('a.b.c') | own_one is own_two", span, () => "no Ansible");
+  expect(errors.map(({ fix }) => fix?.endsWith("apt-get install ansible"))).toEqual([true, true, true]);
+  expect(new PythonPlugins(places).lacksAnsible).toBe(true);
+});
+
+test("a library that Python lacks is no matter of names in the network", () => {
+  expect(hintOf({ message: "ModuleNotFoundError: No module named 'lxml'" })).toContain(
+    "installs the library",
+  );
+});
