@@ -76,7 +76,7 @@ test("is told its arguments as it takes them, with what Ansible tells every modu
 
 test("is brought only where it is missing, and needs Python only where it is written in it", () => {
   const steps = (host: string[]) => planned("#!/bin/sh\n", host).plan.steps.map((step) => step.do);
-  expect([steps([]), steps(["archive"])]).toEqual([["run", "write", "run"], ["run"]]);
+  expect([steps([]), steps(["archive"])]).toEqual([["run", "write", "run", "run"], ["run"]]);
   expect(planned(python, []).plan.fail).toContain("no Python 3");
   expect(planned(python, [], { ansible_python_interpreter: "/own" })).toMatchObject({
     questions: [{ args: [expect.any(String), "/own"] }],

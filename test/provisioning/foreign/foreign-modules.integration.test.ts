@@ -276,6 +276,11 @@ describe.skipIf(because(whyNoAnsible))("odd modules and hosts", () => {
     expect(JSON.stringify(ran.events)).not.toContain("Xyz");
   });
 
+  test("warnings may have any shape", async () => {
+    const says = `#!/bin/sh\necho '{"warnings": [[{"toString": 1}], {"msg": {"toString": 1}}]}'\n`;
+    expect((await run("    - m:\n", { files: { "library/m": says } })).summary.exitCode).toBe(0);
+  });
+
   test("archives that are damaged heal", async () => {
     const damages = [
       'for f in *; do : >"$f"; done',

@@ -349,7 +349,7 @@ test("outputs keep their indentation, below a line in the colour of how it ended
 
 test("the outputs of a command that failed are printed as they are", async () => {
   const failed = heard("a", "failed", { failure: { message: "m" }, result: { rc: 0, stdout: "out" } });
-  expect(await printed([failed], { kind: "outputs" })).toEqual(["a  exit code 0", "out"]);
+  expect(await printed([failed], { kind: "outputs" })).toEqual(["a  failed", "out"]);
 });
 
 describe("a failure", () => {

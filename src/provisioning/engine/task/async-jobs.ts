@@ -123,7 +123,7 @@ export const asJob = (module: Module<unknown, unknown>): Module<unknown, unknown
 export function withJob(
   outcome: ModuleOutcome,
   { jobId, folder, isForgotten }: TaskJob,
-  home: string,
+  home = "~",
 ): ModuleOutcome {
   if (isForgotten || !outcome.acted) return outcome;
   const job = {
