@@ -3,10 +3,10 @@
  * commands, which travel over the connection of the run, as the user of the task.
  */
 import { z } from "zod";
-import { isJsonObject, type JsonObject, parseData } from "../../base/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, parseData } from "../../base/json.ts";
 import { outcomeOutput } from "../module-kit/answers.ts";
 import { defineControllerModule, defineModule } from "../module-kit/define-module.ts";
-import type { AnyModule, ControllerOutcome } from "../module-kit/module.ts";
+import type { AnyModule, ControllerOutcome, Effect } from "../module-kit/module.ts";
 import type { PluginAnswer } from "../vars/plugins.ts";
 import type { FoundModule } from "./find-module.ts";
 import { everyCode } from "./read-answer.ts";
@@ -35,17 +35,32 @@ function outcomeOf(name: string, answer: PluginAnswer): ControllerOutcome {
   if ("problem" in answer) return failed(answer.problem);
   if ("onHost" in answer) {
     const goOn = (output: JsonObject) => outcomeOf(name, answer.goOn(output));
-    return { result: {}, onHost: { module: commandOf(name, answer.onHost), goOn } };
+    return {
+      result: {},
+      onHost: { module: commandOf(name, answer.onHost), isJob: answer.onHost.isJob, goOn },
+    };
   }
   const said = "json" in answer ? parseData(answer.json) : undefined;
   if (!isJsonObject(said)) return failed(`the installed Ansible got no result of the action "${name}"`);
   const result = Object.fromEntries(Object.entries(said).filter(([key]) => !isInternal(key)));
   const { changed, failed: hasFailed, ansible_facts: facts } = result;
-  const effects = isJsonObject(facts) ? [{ effect: "add-facts", facts } as const] : [];
+  const learnt = isJsonObject(facts) ? [{ effect: "add-facts", facts } as const] : [];
+  const effects = [...learnt, ...(hasFailed === true || result["skipped"] === true ? [] : growthIn(result))];
   const hidden = said["_ansible_no_log"] === true ? { noLog: true } : {};
   const python = ("python" in answer && answer.python) || undefined;
   return { result, changed: changed === true, failed: hasFailed === true, effects, python, ...hidden };
 }
+
+/** Only the plugin can have said so: Ansible takes these keys out of what a module on the host answers. */
+function growthIn({ add_host: host, add_group: key, parent_groups: parents }: JsonObject): readonly Effect[] {
+  if (isJsonObject(host) && typeof host["host_name"] === "string") {
+    const { host_name: name, groups, host_vars: vars } = host;
+    return [{ effect: "add-host", name, groups: namesIn(groups), vars: isJsonObject(vars) ? vars : {} }];
+  }
+  return typeof key === "string" ? [{ effect: "group-by", key, parents: namesIn(parents) }] : [];
+}
+
+const namesIn = (value: JsonValue | undefined): string[] => (Array.isArray(value) ? value.map(String) : []);
 
 const isInternal = (key: string): boolean => key === "invocation" || key.startsWith("_ansible_");
 

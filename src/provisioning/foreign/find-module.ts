@@ -189,9 +189,11 @@ function findByFullName(name: string, places: ForeignPlaces, redirects = 0): Sea
       rest.at(-1) ?? "",
     );
     const action = join(folder, "plugins/action", `${rest.join("/")}.py`);
-    const either = file ?? (!isCore && existsSync(action) ? action : undefined);
-    if (either !== undefined)
-      return { found: inPackage({ name, file: either, folder, rest, isCore, places }) };
+    const routed = isCore ? undefined : (route.action ?? routeIn(runtime, "action", rest.join(".")).redirect);
+    const either = file ?? (!isCore && existsSync(action) ? action : routed && runtime);
+    if (either === undefined) continue;
+    const found = inPackage({ name, file: either, folder, rest, isCore, places });
+    return { found: routed === undefined ? found : { companion: routed, ...found } };
   }
   return undefined;
 }

@@ -1,4 +1,5 @@
 import { kindsProgram } from "../python/kinds-program.ts";
+import { actionProgram } from "./action-program.ts";
 
 /**
  * What calls plugins on the controller, in the Python of the installed Ansible. Each line that it hears is answered by
@@ -12,10 +13,11 @@ import { kindsProgram } from "../python/kinds-program.ts";
  */
 export const pluginProgram = `
 ${kindsProgram}
-import functools, itertools, queue, threading
+import functools, getpass, itertools, operator, queue, threading
 from ansible.inventory.group import Group
 from ansible.inventory.host import Host
 from ansible.template import Templar
+from jinja2 import Undefined
 if is_new:
     as_template, as_data = template.trust_as_template, lambda value: value
     environment = Templar(loader=files)._engine.environment
@@ -96,66 +98,7 @@ if not is_new:
     usual_json = AnsibleJSONEncoder.default
     AnsibleJSONEncoder.default = lambda self, value: dict(value) if isinstance(value, Asked) else usual_json(self, value)
 
-def connection(context, variables):
-    from ansible.plugins.connection import ConnectionBase
-    from shlex import quote
-    class Relayed(ConnectionBase):
-        transport = _load_name = 'provision'
-        has_pipelining = always_pipeline_modules = True
-        def _connect(self): return self
-        def close(self): pass
-        def get_option(self, name, hostvars=None): raise KeyError(name)
-        def exec_command(self, cmd, in_data=None, sudoable=True):
-            given = in_data.encode() if isinstance(in_data, str) else in_data or b''
-            ran = ask(runs=cmd.decode() if isinstance(cmd, bytes) else cmd, stdin=base64.b64encode(given).decode())
-            return ran['rc'], ran['stdout'].encode(), ran['stderr'].encode()
-        def must(self, cmd, given=None):
-            code, out, err = self.exec_command(cmd, given)
-            if code != 0: raise OSError(err.decode().strip())
-            return out
-        def put_file(self, source, to):
-            with open(source, 'rb') as f: self.must('cat >' + quote(to), f.read())
-        def fetch_file(self, source, to):
-            content = base64.b64decode(self.must('base64 <' + quote(source)))
-            with open(to, 'wb') as f: f.write(content)
-    made = Relayed(context, None)
-    # Whose home "~" is.
-    made.default_user = context.become_user if context.become else None
-    # The user of the task may have no home.
-    made._shell.set_options(direct={'remote_tmp': str(variables.get('ansible_remote_tmp', '/tmp'))})
-    return made
-
-def act(name, given, options, variables):
-    from ansible.playbook.play_context import PlayContext
-    from ansible.playbook.task import Task
-    class OwnTask(Task):
-        def get_search_path(self): return list(variables['ansible_search_path'])
-    task, context = OwnTask(), PlayContext()
-    task.action, task.args, task.diff, task.environment = name, as_data(given), options['diff'], []
-    task.check_mode = context.check_mode = options['check']
-    task.no_log, context.diff = options['noLog'], options['diff']
-    context.remote_user, context.become_user = as_data(options.get('remoteUser')), as_data(options.get('becomeUser') or 'root')
-    context.become = bool(options.get('becomeUser'))
-    task.set_loader(files)
-    # Ansible would run this fact as a command, and a host has said it: perhaps another one than is acted on.
-    variables['ansible_facts'] = {k: v for k, v in variables.get('ansible_facts', {}).items() if not str(k).startswith('discovered_interpreter_')}
-    there = variables
-    if 'delegate' in options:
-        task.delegate_to, there = options['delegate'], dict(as_data(options['settings']), ansible_facts={})
-        variables['ansible_delegated_vars'] = {task.delegate_to: there}
-    if options.get('python'): there['ansible_facts']['discovered_interpreter_python'] = as_data(options['python'])
-    action = loader.action_loader.get(name, task=task, connection=connection(context, there), play_context=context, loader=files,
-        templar=Templar(loader=files, variables=variables), shared_loader_obj=loader)
-    if action is None: return {'unknown': True}
-    try: result = action.run(task_vars=variables)
-    except Exception as error:
-        # Ansible's own ways to fail or to skip a task.
-        result = getattr(error, 'result_contribution', None) or getattr(error, 'result', None)
-        if not result: raise
-        result = dict({'msg': str(error)}, **result)
-    action.cleanup()
-    # No module's answer reaches this attribute.
-    return {'json': json.dumps(plain(result)), 'python': getattr(action, '_discovered_interpreter', None) or None}
+${actionProgram}
 
 @functools.lru_cache(maxsize=4)
 def inventory(_number):
@@ -188,6 +131,24 @@ def context_with(variables):
     templar.cur_context = empty.new_context(AnsibleJ2Vars(templar, empty.globals), shared=True)
     return templar.cur_context
 
+operations = {
+    'attribute': lambda of, name: {}[name] if name.startswith('_') else getattr(of, name),
+    'item': lambda of, key: of[key] if hasattr(of, '__getitem__') else operations['attribute'](of, key),
+    'iterate': list, 'truth': bool, 'int': int, 'float': float, 'len': len, 'in': lambda of, item: item in of, '==': operator.eq,
+    'order': lambda of, other: -1 if of < other else 1 if of > other else 0 if of == other else None,
+    '+': operator.add, '-': operator.sub, '*': operator.mul, '/': operator.truediv, '//': operator.floordiv, '%': operator.mod, '**': operator.pow,
+}
+
+# On an object that a filter has returned. "r" before an operator: the object stands on its right.
+def operate(name, args, options):
+    if name == 'call': return {'json': json.dumps(sent(args[0](*args[1:], **options), keeps=True))}
+    if name not in operations: name, args = name[1:], args[::-1]
+    try: made = operations[name](*args)
+    except (AttributeError, LookupError, TypeError, ValueError):
+        if name in ('in', '==', 'truth'): raise
+        return {'unknown': True}
+    return {'json': json.dumps(sent(made, keeps=True))}
+
 def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping=False, templates=(), task=None):
     args, options = received(args), {k: received(v) for k, v in options.items()}
     if variables:
@@ -196,6 +157,7 @@ def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping
         variables['vars'] = dict(variables)
         files.set_basedir(str(variables.get('playbook_dir', '.')))
     if kind == 'action': return act(name, args[0], options, variables)
+    if kind == 'object': return operate(name, inert(args), inert(options))
     if kind == 'lookup':
         lookup = loader.lookup_loader.get(name, loader=files, templar=Templar(loader=files, variables=variables))
         if lookup is None: return {'unknown': True}
@@ -218,7 +180,8 @@ def answer(kind, name, args, options, variables, lacksInput=False, isBareMapping
     call = environment.call_filter if kind == 'filter' else environment.call_test
     context = context_with(variables) if variables else environment.from_string('').new_context()
     made = call(name, args[0], args[1:], options, context=context)
-    return {'json': json.dumps(sent(made) if kind == 'filter' else bool(made))}
+    if kind == 'filter' and isinstance(made, Undefined): return {'problem': made._undefined_message, 'raised': 'Undefined'}
+    return {'json': json.dumps(sent(made, keeps=True) if kind == 'filter' else bool(made))}
 
 def serve(call):
     try: say(answer(**call))

@@ -64,7 +64,7 @@ type Grant = (wish: Wish) => JsonValue | undefined;
 type Said =
   | PluginAnswer
   | ({ readonly number: number } & Wish)
-  | { readonly number: number; readonly runs: string; readonly stdin: string };
+  | { readonly number: number; readonly runs: string; readonly stdin: string; readonly isJob: boolean };
 
 interface Process {
   readonly port: MessagePort;
@@ -235,10 +235,10 @@ function converse(process: Process, first: JsonObject, grant: Grant, kept?: { wi
     said = exchange(process, { number, reply });
   }
   if (!("runs" in said)) return said;
-  const { number, runs, stdin } = said;
+  const { number, runs, stdin, isJob } = said;
   const next = {};
   return {
-    onHost: { sh: runs, stdin: Buffer.from(stdin, "base64") },
+    onHost: { sh: runs, stdin: Buffer.from(stdin, "base64"), isJob },
     goOn: (output) => converse(process, { number, reply: output }, grant, next),
   };
 }

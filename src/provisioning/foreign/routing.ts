@@ -12,17 +12,24 @@ const sections = new Map<string, string>();
 
 export interface Route {
   readonly redirect?: string;
+  /** Of a module: the action that is called for it. */
+  readonly action?: string;
   /** It is gone: why, and what to use. */
   readonly tombstone?: string;
 }
 
-export function routeIn(file: string, kind: "modules" | "module_utils" | PluginKind, name: string): Route {
+export function routeIn(
+  file: string,
+  kind: "modules" | "module_utils" | "action" | PluginKind,
+  name: string,
+): Route {
   const section = sectionOf(file, kind);
   const entry = section.includes(name) ? below(section, name) : undefined;
   if (entry === undefined) return {};
   const redirect = /(?:^|[{,])\s*redirect:\s*["']?([\w.]+)/m.exec(entry)?.[1];
   const grave = below(entry, "tombstone");
-  return { redirect, tombstone: grave === undefined ? undefined : warningIn(grave) };
+  const action = /(?:^|[{,])\s*action_plugin:\s*["']?([\w.]+)/m.exec(entry)?.[1];
+  return { redirect, action, tombstone: grave === undefined ? undefined : warningIn(grave) };
 }
 
 /** The modules of a group of `module_defaults`, and the groups that it takes in. Undefined: the file has no such group. */
@@ -55,7 +62,7 @@ function sectionOf(file: string, kind: string): string {
 }
 
 const inBraces =
-  /\b(?:plugin_routing|modules|module_utils|filter|test|lookup)["']?:\s*\{\s*[^\s}]|[{,]\s*tombstone:/;
+  /\b(?:plugin_routing|modules|module_utils|action|filter|test|lookup)["']?:\s*\{\s*[^\s}]|[{,]\s*tombstone:/;
 
 /** Files with tables in braces are written by hand, and short: they are read whole, and laid out as the others are. */
 function asLines(text: string, file: string, kind: string): string {

@@ -291,7 +291,11 @@ export interface ControllerOutcome {
   /** What an action plugin has found when it looked for Python on the host. */
   readonly python?: string | undefined;
   /** An action plugin is not done yet: it goes on with the result of this module, which takes no arguments. */
-  readonly onHost?: { readonly module: AnyModule; goOn(result: JsonObject): ControllerOutcome };
+  readonly onHost?: {
+    readonly module: AnyModule;
+    readonly isJob?: boolean | undefined;
+    goOn(result: JsonObject): ControllerOutcome;
+  };
 }
 export type VarsFiles =
   | { readonly file: string }

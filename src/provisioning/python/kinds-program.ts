@@ -1,6 +1,6 @@
 /**
  * Python's side of values that JSON cannot tell apart: `{"__provision_kind": KIND, "of": …}` is a mapping as its pairs, a
- * tuple, a time, a span of time, or a vault text. Data that has this key travels as pairs, so nobody can forge a kind.
+ * tuple, a time, a span, a vault text, or an object. Data that has this key travels as pairs, so nobody can forge a kind.
  * Our side is in inventory/node-from-python.ts and vars/expressions/python-kinds.ts.
  */
 export const kindMark = "__provision_kind";
@@ -13,7 +13,7 @@ export const kindsProgram = String.raw`
 import sys
 sys.path[:] = [p for p in sys.path if p not in ('', '.')]
 import base64, contextlib, datetime, json, os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, MappingView, Sequence, Set
 answers = os.dup(1)
 os.dup2(2, 1)
 from ansible.plugins import loader
@@ -51,8 +51,11 @@ def members(named):
         with contextlib.suppress(Exception): member = name.startswith('_') or [getattr(named, name)]
         if isinstance(member, list) and not callable(member[0]) and not isinstance(member[0], type(named)): yield name, member[0]
 
+kept = {}
+
+# keeps: an object that is no data stays here, and is named by a handle.
 # as_source: it becomes a variable, whose text is rendered unless it is marked, and whose secrets are opened when used.
-def sent(value, as_source=False):
+def sent(value, as_source=False, keeps=False):
     if ciphertext(value): return {'__ansible_vault': ciphertext(value)} if as_source else str(value)
     if isinstance(value, str):
         is_data = as_source and (not template.is_trusted_as_template(value) if is_new else hasattr(value, '__UNSAFE__'))
@@ -62,11 +65,15 @@ def sent(value, as_source=False):
     if isinstance(value, datetime.date): return {MARK: 'time', 'of': str(value)}
     if isinstance(value, datetime.timedelta) and not as_source: return {MARK: 'span', 'of': value.total_seconds()}
     if isinstance(value, Mapping):
-        pairs = [(sent(k), sent(v, as_source)) for k, v in value.items()]
+        pairs = [(sent(k), sent(v, as_source, keeps)) for k, v in value.items()]
         is_plain = all(isinstance(k, str) and not k.isdigit() and k != MARK for k, _ in pairs)
         return dict(pairs) if is_plain else {MARK: 'pairs', 'of': pairs}
+    if keeps and not isinstance(value, (Iterator, MappingView, Sequence, Set)) and not hasattr(type(value), '_undefined_message'):
+        handle = os.urandom(8).hex()
+        kept[handle] = value
+        return {MARK: 'object', 'of': [handle, type(value).__name__, str(value)]}
     if not hasattr(value, '__iter__'): return str(value)
-    items = [sent(v, as_source) for v in value]
+    items = [sent(v, as_source, keeps) for v in value]
     if as_source or not isinstance(value, tuple): return items
     return {MARK: 'tuple', 'of': items, 'named': {k: sent(v) for k, v in members(value)} if hasattr(value, '_fields') else {}}
 
@@ -76,6 +83,8 @@ def received(value):
     if MARK not in value: return {k: received(v) for k, v in value.items()}
     kind, of = value[MARK], received(value['of'])
     if kind == 'pairs': return dict(of)
+    if kind == 'object' and of not in kept: raise LookupError('it is gone, as a plugin was called for another host in between')
+    if kind == 'object': return kept[of]
     if kind == 'tuple': return tuple(of)
     if kind == 'span': return datetime.timedelta(seconds=of)
     if kind == 'vault': return files.load('!vault ' + json.dumps(of))

@@ -4,7 +4,8 @@ import type { JsonObject, JsonValue } from "../../base/json.ts";
 export type PluginKind = "filter" | "test" | "lookup";
 
 export interface PluginCall {
-  readonly kind: PluginKind | "action";
+  /** "object": `name` is an operation on what a filter has returned, the first argument. */
+  readonly kind: PluginKind | "action" | "object";
   readonly name: string;
   /** Plugins are looked for in folders beside these. */
   readonly near: readonly string[];
@@ -32,9 +33,9 @@ export type PluginAnswer =
   /** `python`: what an action has found when it looked for that on the host. */
   | { readonly json: string; readonly python?: string | null }
   | { readonly wants: "variables" }
-  /** An action waits for `rc`, `stdout` and `stderr` of a command. */
+  /** An action waits for `rc`, `stdout` and `stderr` of a command. `isJob`: the `async` of the task is meant for it. */
   | {
-      readonly onHost: { readonly sh: string; readonly stdin: Uint8Array };
+      readonly onHost: { readonly sh: string; readonly stdin: Uint8Array; readonly isJob?: boolean };
       /** If it throws as a variable is not there yet, the action waits, and it may be called again. */
       goOn(output: JsonObject): PluginAnswer;
     }

@@ -27,6 +27,12 @@ const files = {
   "action_plugins/dies.py": action(
     "print(self._task.args.get('s', ''), file=sys.stderr, flush=True); os._exit(1)",
   ),
+  "action_plugins/prefix.py": `from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        self._task.environment.append({'OWN': 1})
+        return {'prefix': self._compute_environment_string()}
+`,
   "filter_plugins/again.py": `from ansible.template import Templar
 class FilterModule:
     def filters(self): return {'again': lambda value, more: Templar(loader=None).template([value, more])}
@@ -86,6 +92,14 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
       "debug: {msg: \"x{{ r.stdout | again(more={'k': r.stdout}) | to_json }}\"}",
     );
     expect(shown(ran)).toEqual(['a: x["{{ 6 * 7 }}", {"k": "{{ 6 * 7 }}"}]']);
+  });
+
+  test("the environment of a task is in no command of its action", async () => {
+    const ran = await run(
+      'prefix: , environment: {S: "{{ s }}"}, register: r',
+      'debug: {msg: "{{ r.prefix }}"}',
+    );
+    expect(shown(ran)).toEqual(["a: OWN=1"]);
   });
 
   test("an action may hide its own result", async () => {

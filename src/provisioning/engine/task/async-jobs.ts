@@ -36,10 +36,11 @@ export function jobOf({ task, play }: TaskPoint, variables: TaskVariables): Task
   const seconds = task.async === undefined ? 0 : Number(variables.value(task.async));
   if (!(seconds > 0)) return undefined;
   const module = play.run.module(task.module);
-  if (module.kind === "controller" || withoutJobs.has(module.name)) throw noJob(task);
+  const isForeign = module.judgesItself === true;
+  // An action plugin says itself whether it can, and which of its modules is the job.
+  if ((module.kind === "controller" && !isForeign) || withoutJobs.has(module.name)) throw noJob(task);
   const poll = task.poll === undefined ? 1 : Number(variables.value(task.poll));
   const { random } = play.run.request.environment;
-  const isForeign = module.judgesItself === true;
   const jobId = `j${play.run.clock.now()}.${Math.floor(random() * 1e9)}${isForeign ? ofOthers : ""}`;
   const folder = jobsFolder((name) => variables.get(name));
   const isForgotten = poll === 0;

@@ -13,13 +13,12 @@ import { showOwed } from "../handlers/owed-handlers.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
 import type { Machine } from "../machine/machine.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
-import { delegateSettings } from "../scope/delegate-settings.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { Handler } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import { pythonOf } from "./action-python.ts";
-import { usersOf } from "./action-users.ts";
+import { settingOf } from "./action-setting.ts";
 import {
   asJob,
   endedJobOf,
@@ -89,10 +88,8 @@ async function runOnController(
   attempt: Attempt,
 ): Promise<TaskOutcome> {
   const { task, host } = work;
-  const { args, check, diff, noLog, delegatedTo: delegate, target } = prepared;
-  const { variables } = attempt;
-  const there = (): JsonObject =>
-    delegate === undefined ? {} : { delegate, settings: delegateSettings(work, variables, target) };
+  const { args, check } = prepared;
+  const { variables, job } = attempt;
   const written = writtenArguments(module, work);
   const python = module.judgesItself === true ? pythonOf(work, prepared, variables) : undefined;
   let ended = module.run(args, {
@@ -103,17 +100,13 @@ async function runOnController(
     holds: (text) => variables.argumentHolds(text, written),
     callAction: (name, given) =>
       variables.callAction(name, given, {
-        check,
-        diff,
-        noLog,
-        ...usersOf(work, prepared, variables),
-        ...there(),
+        ...settingOf(work, prepared, variables, job),
         ...(python?.known === undefined ? {} : { python: python.known }),
       }),
   });
   while (ended.onHost !== undefined) {
     const part = { ...prepared, module: ended.onHost.module, args: {} };
-    const ran = await runOnMachine(work, part, { ...attempt, job: undefined });
+    const ran = await runOnMachine(work, part, { ...attempt, job: ended.onHost.isJob ? job : undefined });
     if (ran.failed) return ran;
     const { goOn } = ended.onHost;
     ended = await withFacts(work.play, async () => goOn(ran.result));
@@ -124,6 +117,8 @@ async function runOnController(
     await work.play.run.pause(timeoutMs);
     ended = { failed: true, result: timeoutResult(task.action, timeoutMs / 1000) };
   }
+  if (module.judgesItself === true && !prepared.noLog && ended.noLog !== true)
+    for (const warning of warningsIn(ended.result)) work.play.run.warn(warning, placeOf(task));
   const changed = ended.changed ?? false;
   const failed = ended.failed ?? false;
   const message = messageOf(ended.result);

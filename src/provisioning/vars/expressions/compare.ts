@@ -84,10 +84,10 @@ export function compare(a: Value, b: Value, operator: string): number {
   if (typeof a === "string" && typeof b === "string") return compareText(a, b);
   if (isList(a) && isList(b) && a instanceof Tuple === b instanceof Tuple)
     return compareLists(a, b, operator);
-  if (a instanceof PyObject && b instanceof PyObject) {
-    const order = a.compareTo(b);
-    if (order !== undefined) return order;
-  }
+  const order = a instanceof PyObject ? a.compareTo(b) : undefined;
+  if (order !== undefined) return order;
+  const reversed = b instanceof PyObject ? b.compareTo(a) : undefined;
+  if (reversed !== undefined) return -reversed;
   throw new Fault(`"${operator}" cannot order ${aTypeName(a)} and ${aTypeName(b)}`, undefined, {
     fix: "convert one with | int or | string",
   });
@@ -141,6 +141,8 @@ export function contains(container: Value, item: Value): boolean {
   if (container instanceof Dict) return container.has(item);
   if (isMapping(container)) return mappingGet(container, item) !== undefined;
   if (container instanceof PyObject) {
+    const isIn = container.has(item);
+    if (isIn !== undefined) return isIn;
     const members = container.iterate();
     if (members !== undefined) return [...members].some((member) => equals(member, item));
   }

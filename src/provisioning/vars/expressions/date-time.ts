@@ -134,7 +134,7 @@ export class DateTime extends PyObject {
   protected at(wallMs: number): DateTime {
     return new DateTime(wallMs, this.offset);
   }
-  override compareTo(other: PyObject): number | undefined {
+  override compareTo(other: Value): number | undefined {
     return other instanceof DateTime ? this.lineMs - other.lineMs : undefined;
   }
   override equals(other: Value): boolean {
@@ -302,7 +302,7 @@ export class TimeDelta extends PyObject {
     if (other === 0 && operator === "r-") return new TimeDelta(-this.ms);
     return isNumeric(other) && /^r?\*$/.test(operator) ? new TimeDelta(this.ms * toNumber(other)) : undefined;
   }
-  override compareTo(other: PyObject): number | undefined {
+  override compareTo(other: Value): number | undefined {
     return other instanceof TimeDelta ? this.ms - other.ms : undefined;
   }
   override truth(): boolean {

@@ -4,6 +4,7 @@ import { type JsonValue, parseData } from "../../../base/json.ts";
 import type { SourceNode } from "../../source/node.ts";
 import type { PluginCall, PluginKind } from "../plugins.ts";
 import { AllVariables } from "./all-variables.ts";
+import type { Operate } from "./kept-object.ts";
 import { omitPlaceholder } from "./omit-placeholder.ts";
 import { fromPython, nodeToPython, toPython } from "./python-kinds.ts";
 import type { Runtime } from "./runtime.ts";
@@ -29,7 +30,7 @@ export function callForeign(
 ): Value | undefined {
   const { plugins, searchPath: near } = runtime.context;
   if (plugins?.mayHave(kind, name, near) !== true) return undefined;
-  const options = Object.fromEntries([...kwargs].map(([option, value]) => [option, toPython(value)]));
+  const options = optionsOf(kwargs);
   // Whoever wrote a filter or a test decides what an undefined value comes to.
   const [input] = args;
   const missing = kind !== "lookup" && input instanceof Undefined ? input : undefined;
@@ -42,8 +43,12 @@ export function callForeign(
   });
   const answer = "wants" in first ? plugins.call({ ...call, ...variablesFor(runtime) }) : first;
   if ("unknown" in answer) return undefined;
-  if ("problem" in answer && missing !== undefined && answer.raised?.includes("Undefined"))
+  if ("problem" in answer && missing !== undefined && answer.raised?.includes("Undefined")) {
+    if (kind === "filter") return missing;
     throw missing.fault();
+  }
+  if ("problem" in answer && answer.raised === "Undefined")
+    return new Undefined({ of: "member", name, message: answer.problem });
   if ("problem" in answer) {
     const { problem, raised = "" } = answer;
     // What a plugin raises on purpose is registered in its own words.
@@ -51,8 +56,17 @@ export function callForeign(
     throw new Fault(`the ${kind} "${name}" failed: ${problem}`, undefined, { says });
   }
   if (!("json" in answer)) throw new Error("a plugin wants what it was given");
-  return fromPython(parseData(answer.json));
+  const operate: Operate = (operation, on) => {
+    const asked = { name: operation, args: on.args.map(toPython), options: optionsOf(on.kwargs) };
+    const said = plugins.call({ ...asked, kind: "object", near, task: call.task, variables: null });
+    if ("problem" in said) throw new Fault(`what the filter "${name}" returned failed: ${said.problem}`);
+    return "json" in said ? fromPython(parseData(said.json), operate) : undefined;
+  };
+  return fromPython(parseData(answer.json), operate);
 }
+
+const optionsOf = (kwargs: CallArgs["kwargs"]): PluginCall["options"] =>
+  Object.fromEntries([...kwargs].map(([option, value]) => [option, toPython(value)]));
 
 /** Ansible always has them among its variables. Here they are known by name, and not listed. */
 const unlisted: readonly string[] = ["ansible_facts", "environment", "ansible_timeout"];

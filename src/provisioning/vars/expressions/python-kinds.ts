@@ -4,6 +4,7 @@ import { kindMark } from "../../python/kinds-program.ts";
 import type { ScalarNode, SourceNode } from "../../source/node.ts";
 import { keyOf } from "../../source/to-plain.ts";
 import { DateTime, TimeDelta, writtenTime } from "./date-time.ts";
+import { KeptObject, type Operate } from "./kept-object.ts";
 import { spendOn } from "./render-budget.ts";
 import {
   Dict,
@@ -22,6 +23,7 @@ import {
 export const marked = (kind: string, of: JsonValue): JsonValue => ({ [kindMark]: kind, of });
 
 export function toPython(value: Value): JsonValue {
+  if (value instanceof KeptObject) return marked("object", value.handle);
   if (value instanceof DateTime) return marked("time", value.text());
   if (value instanceof TimeDelta) return marked("span", value.ms / 1000);
   if (isList(value)) {
@@ -53,17 +55,20 @@ function mappingOf(pairs: readonly (readonly [JsonValue, JsonValue])[]): JsonVal
 }
 
 /** `value` is as `parseData` gives it. */
-export function fromPython(value: Value): Value {
-  if (isList(value)) return value.map(fromPython);
+export function fromPython(value: Value, operate: Operate): Value {
+  if (isList(value)) return value.map((each) => fromPython(each, operate));
   if (!isMapping(value)) return value;
   const kind = mappingGet(value, kindMark);
   if (kind === undefined)
-    return Object.fromEntries(mappingEntries(value).map(([key, member]) => [key, fromPython(member)]));
-  const of = fromPython(mappingGet(value, "of") ?? null);
+    return Object.fromEntries(
+      mappingEntries(value).map(([key, member]) => [key, fromPython(member, operate)]),
+    );
+  const of = fromPython(mappingGet(value, "of") ?? null, operate);
   if (isNumeric(of)) return new TimeDelta(toNumber(of) * 1000);
   if (!isList(of)) return writtenTime(String(of));
+  if (kind === "object") return new KeptObject(of, operate);
   if (kind === "pairs") return Dict.of(of.filter(isList).map(([key = null, member = null]) => [key, member]));
-  return NamedTuple.with(of, fromPython(mappingGet(value, "named") ?? null));
+  return NamedTuple.with(of, fromPython(mappingGet(value, "named") ?? null, operate));
 }
 
 class NamedTuple extends Tuple {

@@ -216,7 +216,8 @@ export class Renderer implements Runtime {
       const isData =
         typeof value === "object" &&
         value !== null &&
-        !(value instanceof Float || value instanceof Tuple || value instanceof WrittenTime);
+        !(value instanceof Float || value instanceof Tuple || value instanceof WrittenTime) &&
+        !(value instanceof KeptObject);
       if (isData || (!(value instanceof WrittenTime) && this.#isPlainVariable(template))) return value;
       const written = withLastNewlines(value === null ? "" : str(value), text);
       // One newline behind it is Jinja's to drop: long conditions are written as `name: >`.

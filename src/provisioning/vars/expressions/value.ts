@@ -112,8 +112,12 @@ export abstract class PyObject {
   lacks(_key: string): Pick<Undefined, "of" | "message"> | undefined {
     return undefined;
   }
-  /** Order among its own kind; undefined: there is none. */
-  compareTo(_other: PyObject): number | undefined {
+  /** Undefined: there is no order between the two. */
+  compareTo(_other: Value): number | undefined {
+    return undefined;
+  }
+  /** `item in object`; undefined: its items tell. */
+  has(_item: Value): boolean | undefined {
     return undefined;
   }
   /** `this OPERATOR other`, or with "r" before it `other OPERATOR this`; undefined: no meaning. */

@@ -3,6 +3,7 @@
 import { PythonRandom } from "../../../python/random.ts";
 import { binary } from "../arithmetic.ts";
 import { compare, equals, truth } from "../compare.ts";
+import { KeptObject } from "../kept-object.ts";
 import { limitItems, limitText } from "../limit-size.ts";
 import { iterate, refuseWrittenList } from "../members.ts";
 import { spend, spendOn } from "../render-budget.ts";
@@ -161,6 +162,8 @@ function length(input: Value): Value {
   }
   if (isList(input)) return input.length;
   if (isMapping(input)) return input instanceof Dict ? input.size : mappingKeys(input).length;
+  const own = input instanceof KeptObject ? input.number("len") : undefined;
+  if (typeof own === "number") return own;
   throw new Fault(`${aTypeName(input)} has no length`);
 }
 

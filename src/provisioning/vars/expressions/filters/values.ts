@@ -1,6 +1,8 @@
 /** Filters about a value as such: default, types, conversion. */
+
 import { fromBigInt, negate } from "../arithmetic.ts";
 import { equals, truth } from "../compare.ts";
+import { KeptObject } from "../kept-object.ts";
 import { numberValue } from "../lexer.ts";
 import { expressionLimits } from "../limits.ts";
 import { iterate } from "../members.ts";
@@ -49,6 +51,7 @@ const intFilter: Filter = (input, call) => {
   const [usual, base] = parameters(call, ["default", "base"]);
   const fallback = usual === undefined ? 0 : usual;
   if (isInt(input)) return input;
+  if (input instanceof KeptObject) return input.number("int") ?? fallback;
   if (isNumeric(input)) {
     const whole = Math.trunc(toNumber(input));
     return Number.isFinite(whole) ? whole + 0 : fallback;
@@ -87,6 +90,7 @@ function parseFloatText(input: string): number | undefined {
 const floatFilter: Filter = (input, call) => {
   const [usual] = parameters(call, ["default"]);
   if (isNumeric(input)) return float(toNumber(input));
+  if (input instanceof KeptObject) return input.number("float") ?? usual ?? float(0);
   const parsed = typeof input === "string" ? parseFloatText(input) : undefined;
   return parsed === undefined ? (usual === undefined ? float(0) : usual) : float(parsed);
 };
@@ -132,7 +136,8 @@ export const valueFilters: Readonly<Record<string, Filter>> = {
   attr: (input, call) => {
     const [name] = parameters(call, ["name"], 1);
     const key = textOf(name, "");
-    const found = isMapping(input) ? mappingGet(input, key) : undefined;
+    const own = input instanceof KeptObject ? input.attribute(key) : undefined;
+    const found = isMapping(input) ? mappingGet(input, key) : own;
     return found ?? new Undefined({ of: "member", name: key, message: `there is no attribute "${key}"` });
   },
   ternary,

@@ -1,0 +1,95 @@
+/** What an action plugin is told of its task and its connection, by Ansible's names: see foreign/action-program.ts. */
+import { compact } from "../../../base/compact.ts";
+import { ProvisionError } from "../../../base/errors.ts";
+import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import type { Task } from "../../playbook/model.ts";
+import type { SourceNode } from "../../source/node.ts";
+import { nodeToPython } from "../../vars/expressions/python-kinds.ts";
+import { isTrue } from "../../vars/is-true.ts";
+import { connectionOf } from "../scope/connection-plan.ts";
+import { delegateSettings } from "../scope/delegate-settings.ts";
+import { keywordValue } from "../scope/keyword-values.ts";
+import type { TaskVariables } from "../scope/task-variables.ts";
+import { type Keyword, tagsOf } from "../state/statement-context.ts";
+import type { TaskJob } from "./async-jobs.ts";
+import type { HostTask } from "./host-task-types.ts";
+import type { PreparedTask } from "./prepare-task.ts";
+
+export function settingOf(
+  work: HostTask,
+  prepared: PreparedTask,
+  variables: TaskVariables,
+  job: TaskJob | undefined,
+): JsonObject {
+  const { task, around, play } = work;
+  const { delegatedTo: delegate, target, environment } = prepared;
+  const value = (node: SourceNode | undefined) => node && ifKnown(() => variables.value(node));
+  const flag = (name: Keyword) => isTrue(ifKnown(() => keywordValue(work, name, variables)) ?? false);
+  const notify = task.notify.length > 0 ? task.notify : around.notify;
+  const keywords = compact<JsonObject>({
+    name: String(value(task.name) ?? ""),
+    register: task.register,
+    notify: notify.length > 0 ? notify.flatMap((each) => value(each) ?? []) : undefined,
+    tags: tagsOf(around, task).flatMap((tag) => (typeof tag === "string" ? tag : (value(tag) ?? []))),
+    ignore_errors: flag("ignoreErrors"),
+    ignore_unreachable: flag("ignoreUnreachable"),
+    run_once: flag("runOnce"),
+    delegate_facts: flag("delegateFacts"),
+    async_val: job?.seconds,
+    poll: job && Number(value(task.poll) ?? usualPollSeconds),
+  });
+  const roles = around.roles.map(({ role: { name, dir } }) => ({ name, dir }));
+  const { file, line } = task.span;
+  return {
+    task: { action: task.action, file, line, play: play.play.name, roles, keywords, environment },
+    source: sourceOf(task),
+    context: contextOf(work, prepared, variables),
+    ...(delegate === undefined ? {} : { delegate, settings: delegateSettings(work, variables, target) }),
+  };
+}
+
+const usualPollSeconds = 15;
+
+function contextOf(work: HostTask, prepared: PreparedTask, variables: TaskVariables): JsonObject {
+  const { check, diff, noLog, become, target } = prepared;
+  const plan = ifKnown(() => connectionOf(work, variables, target));
+  return compact<JsonObject>({
+    check_mode: check,
+    diff,
+    no_log: noLog,
+    become: become !== null,
+    become_user: become?.user ?? "root",
+    become_method: become?.method ?? "sudo",
+    become_pass: become?.password,
+    connection: plan?.connection === "docker" ? "community.docker.docker" : (plan?.connection ?? "ssh"),
+    remote_addr: plan?.host ?? target.name,
+    remote_user: plan?.user,
+    port: plan?.port,
+    password: plan?.password,
+    private_key_file: plan?.privateKeyFile,
+    timeout: plan?.isTimeoutGiven === true ? plan.connectTimeoutMs / 1000 : undefined,
+  });
+}
+
+/** Not rendered. */
+function sourceOf({ action, name, args, vars, loop, register }: Task): JsonObject {
+  const written = (node: SourceNode | undefined): JsonValue | undefined =>
+    node && nodeToPython(node, ({ value }) => ({ __ansible_unsafe: String(value) }));
+  return compact<JsonObject>({
+    name: written(name),
+    [action]: written(args.map),
+    vars: written(vars),
+    loop: written(loop?.over),
+    register,
+  });
+}
+
+/** Most plugins never look, and many never reach the host. What is wrong is told where the engine needs the value. */
+function ifKnown<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof ProvisionError) return undefined;
+    throw error;
+  }
+}

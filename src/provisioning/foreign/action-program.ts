@@ -1,0 +1,155 @@
+/**
+ * The part of plugin-program.ts that calls an action. It builds the connection, play context and task that plugins look at,
+ * of what engine/task/action-setting.ts tells. Whatever runs on the host is ours, and has its user and environment already.
+ */
+export const actionProgram = `
+JOB = ': provision-job; '
+
+@functools.cache
+def adapt_actions():
+    from ansible.plugins.action import ActionBase
+    from shlex import quote
+    usual_environment, usual_module = ActionBase._compute_environment_string, ActionBase._execute_module
+    # The task's environment may hold secrets: only what the plugin has added stands in the command.
+    def environment_string(self, raw_environment_out=None):
+        whole = raw_environment_out if isinstance(raw_environment_out, dict) else {}
+        usual_environment(self, whole)
+        there = getattr(self._connection, 'environment', {})
+        return self._connection._shell.env_prefix(**{k: v for k, v in whole.items() if there.get(k) != v})
+    def execute_module(self, *args, wrap_async=False, **named):
+        if not wrap_async: return usual_module(self, *args, **named)
+        shell = self._connection._shell
+        def as_job(*args, **named):
+            folder, shell.tmpdir = shell.tmpdir, None
+            ending = 'trap %s EXIT; ' % quote('rm -rf ' + quote(folder)) if folder else ''
+            return JOB + ending + type(shell).build_module_command(shell, *args, **named)
+        shell.build_module_command = as_job
+        try: return dict(usual_module(self, *args, **named), **self._connection.job)
+        finally: del shell.build_module_command
+    ActionBase._compute_environment_string, ActionBase._execute_module = environment_string, execute_module
+    # Files are brought by the user who reads them.
+    ActionBase._is_become_unprivileged = lambda self: False
+
+def connection(context, told, variables, templar):
+    from ansible import constants
+    from ansible.plugins.connection import ConnectionBase
+    from shlex import quote
+    kind, given = context.connection, {'pipelining': True}
+    if kind != 'local':
+        given.update(host=context.remote_addr, remote_addr=context.remote_addr, remote_user=context.remote_user, port=context.port,
+            password=context.password, private_key_file=context.private_key_file, timeout=context.timeout)
+    class Relayed(ConnectionBase):
+        transport = _load_name = kind
+        ansible_name = kind if '.' in kind else 'ansible.builtin.' + kind
+        has_pipelining = always_pipeline_modules = True
+        environment, job = told['environment'], {}
+        def _connect(self): return self
+        def close(self): pass
+        def reset(self): pass
+        def set_option(self, name, value): given[name] = value
+        def get_option(self, name, hostvars=None):
+            if name in given: return given[name]
+            try:
+                # To load it makes its options known.
+                real = loader.connection_loader.get(kind, class_only=True)
+                value = constants.config.get_config_value(name, plugin_type='connection', plugin_name=real._load_name, variables=variables)
+            except Exception: raise KeyError(name)
+            return templar.template(value)
+        def exec_command(self, cmd, in_data=None, sudoable=True):
+            cmd = cmd.decode() if isinstance(cmd, bytes) else cmd
+            stdin = in_data.encode() if isinstance(in_data, str) else in_data or b''
+            ran = ask(runs=cmd, stdin=base64.b64encode(stdin).decode(), isJob=JOB in cmd)
+            self.job = as_data({k: ran[k] for k in ('ansible_job_id', 'started', 'finished', 'results_file') if k in ran})
+            # A job that nobody waits for.
+            if 'rc' not in ran: return 0, b'{"changed": true}', b''
+            return ran['rc'], ran['stdout'].encode(), ran['stderr'].encode()
+        def must(self, cmd, stdin=None):
+            code, out, err = self.exec_command(cmd, stdin)
+            if code != 0: raise OSError(err.decode().strip())
+            return out
+        def put_file(self, source, to):
+            with open(source, 'rb') as f: self.must('cat >' + quote(to), f.read())
+        def fetch_file(self, source, to):
+            content = base64.b64decode(self.must('base64 <' + quote(source)))
+            with open(to, 'wb') as f: f.write(content)
+    made = Relayed(context, None)
+    # Whose home "~" is.
+    if kind == 'local': made.default_user = getpass.getuser()
+    # The user of the task may have no home.
+    folder = str(templar.template(variables.get('ansible_remote_tmp', '/tmp')))
+    if context.become:
+        made.become = loader.become_loader.get(context.become_method)
+        made.become.set_options(direct={'become_user': context.become_user, 'become_pass': context.become_pass})
+        made.become.build_become_command = lambda cmd, shell: cmd
+        if folder.split('/')[0] == '~': folder = '~' + context.become_user + folder[1:]
+    made._shell.set_options(direct={'remote_tmp': folder})
+    return made
+
+def task_of(told, source, variables):
+    from ansible.playbook.block import Block
+    from ansible.playbook.play import Play
+    from ansible.playbook.role import Role
+    from ansible.playbook.task import Task
+    file, line = told['file'], told['line']
+    class Source(dict): _data_source, _line_number, ansible_pos = file, line, (file, line, 1)
+    class OwnTask(Task):
+        def get_search_path(self): return list(variables['ansible_search_path'])
+        def get_path(self): return '%s:%s' % (file, line)
+    class Variables:
+        def get_vars(self, play=None, host=None, task=None, **_):
+            is_own = host is None or str(host) == variables['inventory_hostname']
+            return dict(variables) if is_own else variables['hostvars'].raw_get(str(host))
+    play, roles = Play(), []
+    play.name = told['play']
+    for each in told['roles']:
+        roles.append(Role(play=play))
+        collection, _, name = each['name'].rpartition('.') if each['name'].count('.') == 2 else ('', '', each['name'])
+        roles[-1]._role_name, roles[-1]._role_collection, roles[-1]._role_path = name, collection or None, each['dir']
+    role = roles[-1] if roles else None
+    block = Block(play=play, role=role)
+    block._dep_chain = roles or None
+    task = OwnTask(block=block, role=role)
+    for each in play, block, task, *roles: each._loader, each._variable_manager = files, Variables()
+    for name, value in told['keywords'].items(): setattr(task, name, value)
+    task._ds, task.untemplated_args = Source(source), source[told['action']]
+    task.vars, task.loop, task.environment = source.get('vars', {}), source.get('loop'), [dict(told['environment'])]
+    # Else each look at a list makes a new one, of the task's and its parents'.
+    task._squashed = task._finalized = True
+    return task
+
+# A collection may name the action of a module.
+def handler_of(name):
+    found = loader.module_loader.find_plugin_with_context(name) if '.' in name else None
+    return getattr(found, 'action_plugin', None) or name
+
+def act(name, given, options, variables):
+    from ansible.playbook.play_context import PlayContext
+    adapt_actions()
+    told = inert(options['task'])
+    task, context = task_of(told, written(options['source']), variables), PlayContext()
+    task.action, task.resolved_action, task.args = name, name, as_data(given)
+    for key, value in inert(options['context']).items(): setattr(context, key, value)
+    for key in 'check_mode', 'diff', 'no_log', 'become', 'become_user', 'become_method', 'connection':
+        setattr(task, key, getattr(context, key))
+    # Ansible would run this fact as a command, and a host has said it: perhaps another one than is acted on.
+    variables['ansible_facts'] = {k: v for k, v in variables.get('ansible_facts', {}).items() if not str(k).startswith('discovered_interpreter_')}
+    there = variables
+    if 'delegate' in options:
+        task.delegate_to, there = options['delegate'], dict(as_data(options['settings']), ansible_facts={})
+        variables['ansible_delegated_vars'] = {task.delegate_to: there}
+    if options.get('python'): there['ansible_facts']['discovered_interpreter_python'] = as_data(options['python'])
+    templar = Templar(loader=files, variables=variables)
+    action = loader.action_loader.get(handler_of(name), task=task, connection=connection(context, told, there, templar),
+        play_context=context, loader=files, templar=templar, shared_loader_obj=loader)
+    if action is None: return {'unknown': True}
+    try: result = action.run(task_vars=variables)
+    except Exception as error:
+        # Ansible's own ways to fail or to skip a task.
+        result = getattr(error, 'result_contribution', None) or getattr(error, 'result', None)
+        if not result: raise
+        result = dict({'msg': str(error)}, **result)
+    # A job removes its own folder.
+    action.cleanup(force=True)
+    # No module's answer reaches this attribute.
+    return {'json': json.dumps(plain(result)), 'python': getattr(action, '_discovered_interpreter', None) or None}
+`.trim();
