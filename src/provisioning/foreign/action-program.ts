@@ -29,6 +29,8 @@ def adapt_actions():
     ActionBase._compute_environment_string, ActionBase._execute_module = environment_string, execute_module
     # Files are brought by the user who reads them.
     ActionBase._is_become_unprivileged = lambda self: False
+    # Under su Ansible would put a module, with its arguments, into a file.
+    ActionBase._is_pipelining_enabled = lambda self, module_style, wrap_async=False: module_style == 'new'
 
 def connection(context, told, variables, templar):
     from ansible import constants

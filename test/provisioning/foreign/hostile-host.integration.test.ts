@@ -31,7 +31,7 @@ const files = {
 class ActionModule(ActionBase):
     def run(self, tmp=None, task_vars=None):
         self._task.environment.append({'OWN': 1})
-        return {'prefix': self._compute_environment_string()}
+        return {'prefix': self._compute_environment_string(), 'piped': self._is_pipelining_enabled('new')}
 `,
   "filter_plugins/again.py": `from ansible.template import Templar
 class FilterModule:
@@ -94,12 +94,18 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
     expect(shown(ran)).toEqual(['a: x["{{ 6 * 7 }}", {"k": "{{ 6 * 7 }}"}]']);
   });
 
-  test("the environment of a task is in no command of its action", async () => {
+  test("the environment of a task is in no command of its action, and under su no module is in a file", async () => {
     const ran = await run(
-      'prefix: , environment: {S: "{{ s }}"}, register: r',
-      'debug: {msg: "{{ r.prefix }}"}',
+      'prefix: , become: true, become_method: su, environment: {S: "{{ s }}"}, register: r',
+      'debug: {msg: "{{ r.prefix }} {{ r.piped }}"}',
     );
-    expect(shown(ran)).toEqual(["a: OWN=1"]);
+    expect(shown(ran)).toEqual(["a: OWN=1 True"]);
+  });
+
+  test("the warnings of an action are told, unless it has no_log", async () => {
+    const ran = await run("says: {warnings: [odd]}", 'says: {warnings: ["{{ s }}"]}, no_log: true');
+    expect(JSON.stringify(ran.events.filter(({ type }) => type === "warning"))).toContain("odd");
+    expect(JSON.stringify(ran.events)).not.toContain("XYZZY");
   });
 
   test("an action may hide its own result", async () => {

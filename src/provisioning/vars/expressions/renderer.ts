@@ -17,6 +17,7 @@ import { WrittenTime, writtenTime } from "./date-time.ts";
 import { type Evaluation, evaluate, onCopies } from "./evaluate.ts";
 import { nameFix } from "./fault.ts";
 import { globalNames, globalValue } from "./globals.ts";
+import { KeptObject } from "./kept-object.ts";
 import { keyValue } from "./key-value.ts";
 import { expressionLimits } from "./limits.ts";
 import { loadTemplate } from "./load-template.ts";
