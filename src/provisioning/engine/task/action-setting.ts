@@ -40,12 +40,13 @@ export function settingOf(
   });
   const roles = around.roles.map(({ role: { name, dir } }) => ({ name, dir }));
   const { file, line } = task.span;
-  return {
+  return compact<JsonObject>({
     task: { action: task.action, file, line, play: play.play.name, roles, keywords, environment },
     source: sourceOf(task),
     context: contextOf(work, prepared, variables),
-    ...(delegate === undefined ? {} : { delegate, settings: delegateSettings(work, variables, target) }),
-  };
+    delegate,
+    settings: delegate === undefined ? undefined : delegateSettings(work, variables, target),
+  });
 }
 
 const usualPollSeconds = 15;
