@@ -27,6 +27,12 @@ const files = {
   "action_plugins/dies.py": action(
     "print(self._task.args.get('s', ''), file=sys.stderr, flush=True); os._exit(1)",
   ),
+  "action_plugins/prefix.py": `from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        self._task.environment.append({'OWN': 1})
+        return {'prefix': self._compute_environment_string(), 'piped': self._is_pipelining_enabled('new')}
+`,
   "filter_plugins/again.py": `from ansible.template import Templar
 class FilterModule:
     def filters(self): return {'again': lambda value, more: Templar(loader=None).template([value, more])}
@@ -86,6 +92,20 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
       "debug: {msg: \"x{{ r.stdout | again(more={'k': r.stdout}) | to_json }}\"}",
     );
     expect(shown(ran)).toEqual(['a: x["{{ 6 * 7 }}", {"k": "{{ 6 * 7 }}"}]']);
+  });
+
+  test("the environment of a task is in no command of its action, and under su no module is in a file", async () => {
+    const ran = await run(
+      'prefix: , become: true, become_method: su, environment: {S: "{{ s }}"}, register: r',
+      'debug: {msg: "{{ r.prefix }} {{ r.piped }}"}',
+    );
+    expect(shown(ran)).toEqual(["a: OWN=1 True"]);
+  });
+
+  test("the warnings of an action are told, unless it has no_log", async () => {
+    const ran = await run("says: {warnings: [odd]}", 'says: {warnings: ["{{ s }}"]}, no_log: true');
+    expect(JSON.stringify(ran.events.filter(({ type }) => type === "warning"))).toContain("odd");
+    expect(JSON.stringify(ran.events)).not.toContain("XYZZY");
   });
 
   test("an action may hide its own result", async () => {

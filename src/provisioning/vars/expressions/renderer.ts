@@ -17,6 +17,7 @@ import { WrittenTime, writtenTime } from "./date-time.ts";
 import { type Evaluation, evaluate, onCopies } from "./evaluate.ts";
 import { nameFix } from "./fault.ts";
 import { globalNames, globalValue } from "./globals.ts";
+import { KeptObject } from "./kept-object.ts";
 import { keyValue } from "./key-value.ts";
 import { expressionLimits } from "./limits.ts";
 import { loadTemplate } from "./load-template.ts";
@@ -216,7 +217,8 @@ export class Renderer implements Runtime {
       const isData =
         typeof value === "object" &&
         value !== null &&
-        !(value instanceof Float || value instanceof Tuple || value instanceof WrittenTime);
+        !(value instanceof Float || value instanceof Tuple || value instanceof WrittenTime) &&
+        !(value instanceof KeptObject);
       if (isData || (!(value instanceof WrittenTime) && this.#isPlainVariable(template))) return value;
       const written = withLastNewlines(value === null ? "" : str(value), text);
       // One newline behind it is Jinja's to drop: long conditions are written as `name: >`.
