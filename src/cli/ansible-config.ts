@@ -39,7 +39,7 @@ export interface AnsibleConfig {
   readonly taskTimeoutSeconds?: number;
   readonly inventoryOptions: Pick<
     LoadInventoryOptions,
-    "validGroupNames" | "ignoredEndings" | "ignoredPatterns"
+    "validGroupNames" | "mergesMaps" | "ignoredEndings" | "ignoredPatterns"
   >;
   readonly sshArguments: NonNullable<ConnectionDefaults["sshArguments"]>;
   readonly askPass: boolean;
@@ -58,6 +58,7 @@ export interface AnsibleConfig {
   readonly skipTags: readonly string[];
   readonly forceHandlers: boolean;
   readonly anyErrorsFatal: boolean;
+  readonly noLog: boolean;
   /** hash_behaviour = merge. */
   readonly mergesMaps: boolean;
   readonly hidesRoleVars: boolean;
@@ -66,6 +67,7 @@ export interface AnsibleConfig {
   readonly allowsMissingHandlers: boolean;
   /** gathering = explicit: only plays that say gather_facts have facts. */
   readonly gathersExplicitly: boolean;
+  readonly gathersOnce: boolean;
   readonly factsModules: readonly string[];
   /** What `shell` runs its text in. */
   readonly shellExecutable?: string;
@@ -104,6 +106,7 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.error_on_undefined_vars": "ANSIBLE_ERROR_ON_UNDEFINED_VARS",
   "defaults.jinja2_native": "ANSIBLE_JINJA2_NATIVE",
   "defaults.any_errors_fatal": "ANSIBLE_ANY_ERRORS_FATAL",
+  "defaults.no_log": "ANSIBLE_NO_LOG",
   "defaults.facts_modules": "ANSIBLE_FACTS_MODULES",
   "defaults.gathering": "ANSIBLE_GATHERING",
   "defaults.fact_caching": "ANSIBLE_CACHE_PLUGIN",
@@ -202,6 +205,7 @@ function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
   );
   return {
     validGroupNames: /^(?:always|silently)$/.test(read.text("defaults.force_valid_group_names") ?? ""),
+    mergesMaps: read.text("defaults.hash_behaviour") === "merge",
     ignoredEndings: read.has(endings) ? read.items(endings) : undefined,
     ignoredPatterns: read.patterns(patterns),
   };
@@ -231,12 +235,14 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     allowsUndefined: !read.flag("defaults.error_on_undefined_vars", true),
     jinja2Native: read.flag("defaults.jinja2_native", false),
     anyErrorsFatal: read.flag("defaults.any_errors_fatal", false),
+    noLog: read.flag("defaults.no_log", false),
     strategy: read.text("defaults.strategy"),
     allowsMissingHandlers: !read.flag("defaults.error_on_missing_handler", true),
     mergesMaps: read.text("defaults.hash_behaviour") === "merge",
     hidesRoleVars: read.flag("defaults.private_role_vars", false),
     factsModules: read.words("defaults.facts_modules"),
     gathersExplicitly: read.text("defaults.gathering") === "explicit",
+    gathersOnce: read.text("defaults.gathering") === "smart",
     remoteUser: read.text("defaults.remote_user"),
     privateKeyFile: read.path("defaults.private_key_file"),
     vaultPasswordFile: read.path("defaults.vault_password_file"),

@@ -177,7 +177,11 @@ async function dispatch(argv: readonly string[], io: CliIo): Promise<number> {
     io.stdout(overview(io.columns));
     return exitCodes.fine;
   }
-  if (first === "--version") {
+  // Behind a command too, as scripts ask `ansible-playbook --version`.
+  if (
+    first === "--version" ||
+    (Object.hasOwn(verbs, first) && rest.length === 1 && rest[0] === "--version")
+  ) {
     io.stdout(`provision ${await version(io)}\n`);
     return exitCodes.fine;
   }

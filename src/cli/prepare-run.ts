@@ -125,9 +125,11 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     forks: options.number("forks", 1) ?? config.forks ?? limits.forks,
     forceHandlers: options.has("force-handlers") || config.forceHandlers,
     anyErrorsFatal: config.anyErrorsFatal,
+    noLog: config.noLog,
     taskTimeoutSeconds: config.taskTimeoutSeconds,
     factsModules: config.factsModules,
     gathersExplicitly: config.gathersExplicitly,
+    gathersOnce: config.gathersOnce,
     mergesMaps: config.mergesMaps,
     hidesRoleVars: config.hidesRoleVars,
     strategy: config.strategy,
@@ -195,7 +197,10 @@ function withoutHosts(
   lack: ProvisionError,
   warn: Warn,
 ): readonly Playbook[] {
-  const playbooks = new ErrorCollector().attempt(load);
+  const errors = new ErrorCollector();
+  const playbooks = errors.attempt(load);
+  // A playbook that cannot be read may be one that needs no inventory.
+  if (lack.code === "bad-usage" && errors.errors.some(({ span }) => span !== undefined)) errors.throwIfAny();
   if (playbooks === undefined || !beginsOnController(playbooks)) throw lack;
   if (lack.code === "missing-file") warn(`${lack.message}: localhost is the only host`, undefined);
   return playbooks;

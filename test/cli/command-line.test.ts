@@ -336,6 +336,10 @@ describe("help", () => {
     expect(await provision()).toEqual({ code: 1, out: "", err: (await provision("--help")).out });
   });
 
+  test("--version is answered behind a command too", async () => {
+    expect(await provision("vault", "--version")).toEqual(await provision("--version"));
+  });
+
   test("--version is the package's", async () => {
     expect(await provision("--version")).toEqual({
       code: 0,

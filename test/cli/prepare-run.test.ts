@@ -219,6 +219,7 @@ test("what ansible.cfg says of a run gets there", async () => {
 
 test.each([
   ["ANSIBLE_ANY_ERRORS_FATAL", "yes", "anyErrorsFatal"],
+  ["ANSIBLE_NO_LOG", "yes", "noLog"],
   ["ANSIBLE_GATHERING", "explicit", "gathersExplicitly"],
   ["ANSIBLE_HASH_BEHAVIOUR", "merge", "mergesMaps"],
   ["ANSIBLE_PRIVATE_ROLE_VARS", "yes", "hidesRoleVars"],

@@ -1,6 +1,7 @@
 import type { Span } from "../../base/errors.ts";
 import type { Warn } from "../../base/warn.ts";
 import type { SourceNode } from "../source/node.ts";
+import { mergedVariable } from "../vars/merge-maps.ts";
 import type { Variable } from "../vars/variable.ts";
 import type { Inventory, InventoryGroup, InventoryHost } from "./inventory.ts";
 import { inventoryError } from "./inventory-errors.ts";
@@ -39,10 +40,12 @@ export class InventoryBuilder {
   readonly #groups = new Map<string, GroupDraft>();
   readonly #hosts = new Map<string, HostDraft>();
   readonly #validNames: boolean;
+  readonly #mergesMaps: boolean;
   readonly #doubts: Parameters<Warn>[] = [];
 
-  constructor(validNames = false) {
+  constructor(validNames = false, mergesMaps = false) {
     this.#validNames = validNames;
+    this.#mergesMaps = mergesMaps;
     this.addGroup("all");
     this.addGroup("ungrouped");
     this.addChild("all", "ungrouped", undefined);
@@ -104,11 +107,17 @@ export class InventoryBuilder {
   setGroupVar(group: string, name: string, node: SourceNode): void {
     const draft = this.#group(group);
     if (name === "ansible_group_priority") draft.priority = priorityOf(node);
-    else draft.vars.set(name, variable(node, `inventory vars of group ${group}`));
+    else this.#set(draft.vars, name, variable(node, `inventory vars of group ${group}`));
   }
 
   setHostVar(host: string, name: string, node: SourceNode): void {
-    this.#hosts.get(host)?.vars.set(name, variable(node, `inventory line of host ${host}`));
+    const draft = this.#hosts.get(host);
+    if (draft !== undefined) this.#set(draft.vars, name, variable(node, `inventory line of host ${host}`));
+  }
+
+  #set(vars: Map<string, Variable>, name: string, later: Variable): void {
+    const earlier = this.#mergesMaps ? vars.get(name) : undefined;
+    vars.set(name, (earlier && mergedVariable([later, earlier])) ?? later);
   }
 
   /** Of what is read as Ansible reads it, and is probably meant otherwise. */

@@ -31,6 +31,8 @@ export interface LoadInventoryOptions {
   readonly warn?: Warn | undefined;
   /** What is no letter, digit or _ in the name of a group becomes _. */
   readonly validGroupNames?: boolean;
+  /** Of a variable that a host or group is given twice: see vars/merge-maps.ts. */
+  readonly mergesMaps?: boolean;
   /** Of the files in a folder that are passed over, instead of the usual ones. */
   readonly ignoredEndings?: readonly string[] | undefined;
   readonly ignoredPatterns?: readonly RegExp[];
@@ -46,7 +48,7 @@ export async function loadInventory(
   sources: readonly string[],
   options: LoadInventoryOptions = {},
 ): Promise<Inventory> {
-  const builder = new InventoryBuilder(options.validGroupNames);
+  const builder = new InventoryBuilder(options.validGroupNames, options.mergesMaps);
   const resolved: string[] = [];
   for (const source of sources) {
     const path = resolve(options.cwd ?? process.cwd(), source);

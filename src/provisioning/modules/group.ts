@@ -1,4 +1,5 @@
 import { linesOf, outcomeOutput } from "../module-kit/answers.ts";
+import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
@@ -14,19 +15,25 @@ export default defineModule({
   kind: "host",
   name: "group",
   summary: "Sees to it that a group is there, or not.",
-  args: defineArgs({
-    name: text("The group.", { required: true }),
-    state: choice(["present", "absent"])("Shall it be there?", { default: "present" }),
-    gid: whole("Its number."),
-    gid_min: whole("The lowest number that a new group may get."),
-    gid_max: whole("The highest."),
-    system: flag("Take a number of those for the system.", { default: false }),
-    local: flag("Of hosts with central users: change the local files. That is always so here.", {
-      default: false,
-    }),
-    non_unique: flag("Allow a number that another group has.", { default: false }),
-    force: flag("Remove it although it is somebody's own group.", { default: false }),
-  }),
+  args: defineArgs(
+    {
+      name: text("The group.", { required: true }),
+      state: choice(["present", "absent"])("Shall it be there?", { default: "present" }),
+      gid: whole("Its number."),
+      gid_min: whole("The lowest number that a new group may get."),
+      gid_max: whole("The highest."),
+      system: flag("Take a number of those for the system.", { default: false }),
+      local: flag("Of hosts with central users: change the local files. That is always so here.", {
+        default: false,
+      }),
+      non_unique: flag("Allow a number that another group has.", { default: false }),
+      force: flag("Remove it although it is somebody's own group.", { default: false }),
+    },
+    {
+      check: ({ non_unique, gid }) =>
+        non_unique && gid === undefined ? requires("gid", "with non_unique") : undefined,
+    },
+  ),
   example: "- name: those who may deploy\n  group: {name: deploy, state: present}\n",
   reads: "host",
   ask: (args) => ({ of: "group", name: args.name }),

@@ -90,7 +90,9 @@ const args = defineArgs({
 
 /** crypt's forms, and the marks for "no password can be right". */
 const isHash = (password: string): boolean =>
-  /^!{0,2}\$[^$]+\$.+/.test(password) || /^[*!x]*$/.test(password) || /^[./0-9A-Za-z]{13}$/.test(password);
+  /^!{0,2}\$(?![156]\$.*[^\w$./=][^$]*$)[^$]+\$.+/.test(password) ||
+  /^[*!x]*$/.test(password) ||
+  /^[./0-9A-Za-z]{13}$/.test(password);
 
 /** $1 the user, $2 the group asked for, $3 the home, $4 the key's file; then the other groups. A home need be no folder: /dev/null. */
 const moreSh = `printf 'shadow %s\\n' "$(getent shadow "$1" 2>/dev/null)"

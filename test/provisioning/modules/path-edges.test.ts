@@ -49,7 +49,7 @@ describe("file", () => {
       { path: "/x/", state: "directory", follow: false },
       linkToFolder,
     ],
-    ["a hard link without src is what is there", { path: "/x", state: "hard" }, { "path /x": folder }],
+    ["a hard link without src is what is there", { path: "/x", state: "hard" }, { "path /x": { nlink: 2 } }],
   ])("nothing is to do where %s", async (_claim, args, answers) => {
     expect((await file(args, answers)).plan).toEqual({ steps: [], diffs: [] });
   });

@@ -163,7 +163,17 @@ describe("arguments", () => {
   test("a user's password is doubted unless it is a hash of crypt, or a mark for none", async () => {
     const { args } = await loadModule("user");
     const hashes = ["$2b$a", "!$6$a", "!!$y$a", "", "*", "!!", "x", "ab./456789XYZ"];
-    const others = ["!!!$6$a", "a$6$a", "$6$", "$$a", "xy", "yx", "a".repeat(12), "a".repeat(14)];
+    const others = [
+      "$6$salt$a+b",
+      "!!!$6$a",
+      "a$6$a",
+      "$6$",
+      "$$a",
+      "xy",
+      "yx",
+      "a".repeat(12),
+      "a".repeat(14),
+    ];
     expect(
       [...hashes, ...others].filter((password) => doubtsOf(args, { name: "u", password }).length > 0),
     ).toEqual(others);
@@ -588,7 +598,7 @@ test.each<[string, JsonObject, Answers, string[], More?]>([
     [],
   ],
   ["group", { name: "g", state: "absent" }, { "group g": {} }, ["groupdel g"]],
-  ["group", { name: "g", gid_min: 0, non_unique: true }, {}, ["groupadd -K GID_MIN=0 g", "getent group g"]],
+  ["group", { name: "g", gid_min: 0 }, {}, ["groupadd -K GID_MIN=0 g", "getent group g"]],
   [
     "iptables",
     { chain: "C", jump: "J", wait: "9", action: "insert", rule_num: "2", ip_version: "ipv6" },

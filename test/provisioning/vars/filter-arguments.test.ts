@@ -97,6 +97,7 @@ test.each([
   ["'a' | regex_search('(a)', '\\1x')", "Unknown argument"],
   ["'a' | regex_search('(a)', '\\\\1')", "named with one backslash"],
   ["'aab' | regex_replace('a', 'b', mandatory_count=3)", "replaced 2 times, and 3 are wanted"],
+  ["'aab' | regex_replace('a', 'b', mandatory_count=1)", "replaced 2 times, and 1 are wanted"],
   ["('a' * 9) | regex_replace('a', 'b' * 1000000) | length", "8388608"],
   ["(nl * 9) | indent('b' * 1000000) | length", "8388608"],
   ["range(9) | join('b' * 1000000) | length", "8388608"],

@@ -35,6 +35,8 @@ export interface RunRequest {
   readonly taskTimeoutSeconds?: number | undefined;
   /** What `any_errors_fatal` is where no play, block or task says it. Default false. */
   readonly anyErrorsFatal?: boolean;
+  /** Of tasks that do not say. */
+  readonly noLog?: boolean;
   /** The strategy of plays that name none. Default linear. */
   readonly strategy?: string | undefined;
   /** error_on_missing_handler = False: a task may notify a handler that does not exist. Default false. */
@@ -45,6 +47,8 @@ export interface RunRequest {
   readonly hidesRoleVars?: boolean;
   /** Plays that do not say `gather_facts` have no facts. Default false. */
   readonly gathersExplicitly?: boolean;
+  /** `gathering = smart`: what an earlier play has gathered stays, whoever would gather now. */
+  readonly gathersOnce?: boolean;
   readonly templates?: TemplateSettings;
   /** The ansible.cfg that was read. */
   readonly configFile?: string | undefined;

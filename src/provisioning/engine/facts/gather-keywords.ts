@@ -27,6 +27,8 @@ export function readGatherKeywords(state: PlayState): void {
     const variables = hostVariables(state, host);
     const subset = gatherSubset === undefined ? [] : namesIn(variables.value(gatherSubset));
     refuseUnknown(subset, gatherSubset?.span);
+    const hasGathered = host.playFacts !== undefined && covers(host.factKinds, subset);
+    if (run.request.gathersOnce === true && hasGathered) continue;
     const seconds = gatherTimeout === undefined ? undefined : Number(variables.value(gatherTimeout));
     const request: PlayFacts = {
       subset,

@@ -270,9 +270,11 @@ function outcomeOf(
   // async_status tells what its job has changed.
   const changed = ended.changed || result["changed"] === true;
   const { host } = point;
+  const { module } = prepared;
+  // Only commands look before they are left out, for `creates` and `removes`.
   const leftOut =
-    ended.wouldAct && prepared.isProbe && prepared.module.kind === "host"
-      ? prepared.module.leftOut?.(prepared.args)
+    prepared.isProbe && module.kind === "host" && (ended.wouldAct || module.alwaysActs !== true)
+      ? module.leftOut?.(prepared.args)
       : undefined;
   if (leftOut !== undefined) {
     const isLeftOut = leftOut["skipped"] === true;

@@ -16,7 +16,6 @@ import {
   type Stats,
   statSync,
 } from "node:fs";
-import { homedir } from "node:os";
 import { extname, isAbsolute, join } from "node:path";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { fileFix } from "../../../base/file-fix.ts";
@@ -24,6 +23,7 @@ import { decodeHostText, encodeHostText } from "../../../base/host-text.ts";
 import { statPath } from "../../../base/stat-path.ts";
 import type { SourceAnswer, SourceRequest, Sources, TreeEntry } from "../../module-kit/module.ts";
 import { isVaultText, vaultMark } from "../../source/readable-text.ts";
+import { expandUser } from "../../vars/expressions/filters/paths.ts";
 import { renderTemplateFile } from "../../vars/render.ts";
 import { templateVariables } from "../../vars/template-variables.ts";
 import { limits } from "../api/run-limits.ts";
@@ -92,11 +92,9 @@ function readLocal(path: string, search: FileSearch): SourceAnswer {
   return stat?.isFile() === true ? readFile(path, search) : { kind: "missing" };
 }
 
-const withHome = (path: string): string => (path.startsWith("~/") ? join(homedir(), path.slice(2)) : path);
-
 /** Resolves a path that need not exist yet against the playbook's folder. A slash at the end stays. */
 export function besidePlaybook(path: string, { folders }: FileSearch): string {
-  const given = withHome(path);
+  const given = expandUser(path);
   return isAbsolute(given) ? given : join(folders.at(-1) ?? ".", given);
 }
 
@@ -150,7 +148,7 @@ const noFile = (path: string, { span }: FileSearch): ProvisionError =>
 type Folder = "files" | "templates" | "tasks";
 
 function placesOf(path: string, folder: Folder, folders: readonly string[]): readonly string[] {
-  const given = withHome(path);
+  const given = expandUser(path);
   return isAbsolute(given)
     ? [given]
     : folders.flatMap((base) => [join(base, folder, given), join(base, given)]);

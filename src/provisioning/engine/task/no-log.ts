@@ -15,7 +15,7 @@ export function hasNoLog(point: HostPoint, item: JsonObject = {}): boolean {
       const variables = variablesOf(point).withData(item);
       if (variables.value(node) !== omitPlaceholder) return variables.flag(node);
     }
-    return false;
+    return point.play.run.request.noLog === true;
   } catch (error) {
     if (error instanceof ProvisionError) return true;
     throw error;

@@ -88,7 +88,7 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
     check,
     isProbe: isDryRun ? isAlways : check,
     diff: flag("diff", play.run.request.diff),
-    noLog: flag("noLog", false),
+    noLog: flag("noLog", play.run.request.noLog === true),
     environment: environmentOf(point, variables),
     become: becomeOf(point, variables, target),
     timeoutMs: seconds > 0 ? seconds * 1000 : undefined,

@@ -207,7 +207,7 @@ class TaskRun {
     const { around } = this.#point;
     const status = this.#statusOf(outcome, isIgnored);
     if (!this.#isQuiet || outcome.failed) host.count(status, outcome.changed);
-    if (status !== "skipped") noteRole(this.#play, around, host);
+    if (status !== "skipped" && !outcome.unreachable) noteRole(this.#play, around, host);
     if (status === "unreachable") {
       host.stop = { why: "unreachable" };
       this.#play.run.noteFailed(host, "unreachable");

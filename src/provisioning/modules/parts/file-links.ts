@@ -94,7 +94,9 @@ const withoutSource = (kind: string): Plan =>
 export function planHard(args: LinkArgs, path: string, current: Current, source: string): Plan {
   const own = statOf(current.own);
   if (args.src === undefined)
-    return own === undefined ? withoutSource("hardlinks") : existingAttributes(args, path, current);
+    return own?.type === "file" && own.nlink > 1
+      ? existingAttributes(args, path, current)
+      : withoutSource("hardlinks");
   const src = current.src === undefined ? undefined : statOf(current.src);
   if (src === undefined) return refuse(told(`"${source}" does not exist`, "src does not exist"));
   if (own?.inode === src.inode && own.device === src.device) return existingAttributes(args, path, current);

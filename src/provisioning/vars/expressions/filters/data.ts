@@ -52,7 +52,7 @@ function json(
 function yaml(input: Value, call: Invocation, usual: { indent: number; style: "block" | "leaves" }): string {
   const given = Object.fromEntries(call.kwargs);
   const flow = given.default_flow_style;
-  if (typeof given.default_style === "string" && given.default_style !== "") {
+  if ((typeof given.default_style === "string" && given.default_style !== "") || given.canonical === true) {
     const all = { args: [input, ...call.args], kwargs: call.kwargs };
     const made = callForeign("filter", `ansible.builtin.${call.name}`, all, call.runtime);
     if (typeof made === "string") return made;

@@ -54,8 +54,9 @@ const regexReplace: Filter = (input, call) => {
       return fresh;
     });
   });
-  if (done < wholeOf(mandatory, 0))
-    throw new Fault(`regex_replace replaced ${done} times, and ${wholeOf(mandatory, 0)} are wanted`);
+  const wanted = wholeOf(mandatory, 0);
+  if (wanted > 0 && done !== wanted)
+    throw new Fault(`regex_replace replaced ${done} times, and ${wanted} are wanted`);
   return text;
 };
 /** What String.replace hands over, as a match. */

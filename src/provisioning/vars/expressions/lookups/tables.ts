@@ -1,5 +1,6 @@
 /** The lookups ini and csvfile. */
 
+import { encodeHostText } from "../../../../base/host-text.ts";
 import { decodeEscapes, unquote } from "../../../source/split-key-values.ts";
 import { parseCsv } from "../csv.ts";
 import { nameFix } from "../fault.ts";
@@ -10,6 +11,23 @@ import { str } from "../text.ts";
 import { Fault, type Value } from "../value.ts";
 
 type ReadFile = (name: string) => string;
+
+/** A file is read as UTF-8 without a loss of bytes, so it can be read once more as what it is. */
+function recoded(text: string, given: Value | undefined): string {
+  const name = textOf(given, "utf-8").toLowerCase().replaceAll("_", "-");
+  if (/^utf-?8$/.test(name)) return text;
+  const bytes = encodeHostText(text);
+  // To the Encoding Standard, Latin-1 is Windows' code page.
+  if (/^(?:latin-?1|iso-?8859-1)$/.test(name)) return bytes.toString("latin1");
+  const isBigEndian = name === "utf-16" && bytes[0] === 0xfe;
+  const label = name.replace(/-sig$/, "").replace(/^(latin|utf-16)-/, "$1");
+  try {
+    return new TextDecoder(isBigEndian ? "utf-16be" : label).decode(bytes);
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    throw new Fault(`the encoding "${name}" is not known`, undefined, { fix: "save the file as UTF-8" });
+  }
+}
 
 /** `key section=s file=f.ini default=x`, or the same as arguments. */
 function settingsOf(
@@ -59,7 +77,7 @@ export function readIni(term: Value, call: LookupCall, read: ReadFile): readonly
     return exec(pattern, name) !== null;
   };
   const file = textOf(settings.get("file"), "ansible.ini");
-  const sections = sectionsOf(file, read(file), fold);
+  const sections = sectionsOf(file, recoded(read(file), settings.get("encoding")), fold);
   const own = sections.get(section);
   if (own === undefined)
     throw new Fault(`"${file}" has no section [${section}]`, undefined, {
@@ -126,7 +144,8 @@ export function readCsv(term: Value, call: LookupCall, read: ReadFile): Value {
   const given = textOf(settings.get("delimiter"), "TAB");
   const delimiter = given === "TAB" || given === "\\t" || given === "t" ? "\t" : given;
   if (delimiter.length !== 1) throw new Fault("csvfile wants one character as its delimiter");
-  for (const row of parseCsv(read(textOf(settings.get("file"), "ansible.csv")), delimiter))
+  const table = recoded(read(textOf(settings.get("file"), "ansible.csv")), settings.get("encoding"));
+  for (const row of parseCsv(table, delimiter))
     if (row[wholeOf(settings.get("keycol"), 0)] === key) {
       const column = wholeOf(settings.get("col"), 1);
       const value = row.at(column);
