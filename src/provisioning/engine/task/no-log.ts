@@ -11,13 +11,14 @@ import { keyword } from "../state/statement-context.ts";
 import type { TaskOutcome } from "./task-outcome.ts";
 
 export const noLogWith = (point: HostPoint, variables: TaskVariables): boolean =>
-  isTrue(keywordValue(point, "noLog", variables));
+  isTrue(keywordValue(point, "noLog", variables) ?? point.play.run.request.noLog ?? false);
 
 /** If no_log itself cannot be evaluated, it holds. Throws MissingFacts. */
 export function hasNoLog(point: HostPoint, item: JsonObject = {}): boolean {
   try {
-    const isSet = keyword(point.around, point.task, "noLog") !== undefined;
-    return isSet && noLogWith(point, variablesOf(point).withData(item));
+    if (keyword(point.around, point.task, "noLog") === undefined)
+      return point.play.run.request.noLog === true;
+    return noLogWith(point, variablesOf(point).withData(item));
   } catch (error) {
     if (error instanceof ProvisionError) return true;
     throw error;
