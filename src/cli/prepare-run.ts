@@ -129,6 +129,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     startAtTask: options.value("start-at-task"),
     confirmTask: options.has("step") ? confirmTask(io) : undefined,
     forks: options.number("forks", 1) ?? config.forks ?? limits.forks,
+    areForksUnsaid: !options.has("forks") && config.forks === undefined,
     forceHandlers: options.has("force-handlers") || config.forceHandlers,
     anyErrorsFatal: config.anyErrorsFatal,
     taskTimeoutSeconds: config.taskTimeoutSeconds,

@@ -75,11 +75,14 @@ certificates_behind: >-
   {%- endfor -%}
   {{ behind.list }}
 
+# Not ansible_host itself: in a task that is delegated to the signer, that may be the signer's.
+certificates_reached_at: >-
+  {{ hostvars[inventory_hostname].ansible_host | default(hostvars[inventory_hostname].ansible_ssh_host) | default(inventory_hostname) }}
 # DNS:slave1,IP:10.0.0.5
 certificates_own_names: >-
   {{ ([
     inventory_hostname,
-    ansible_host | default(inventory_hostname),
+    certificates_reached_at,
     mesos_hostname | default(inventory_hostname),
     mesos_ip | default(ansible_default_ipv4.address | default("127.0.0.1")),
   ] + certificates_names) | unique
@@ -102,7 +105,7 @@ certificates_names_of_all: >-
 # something else: lists, wildcards, a dot at the end, numbers with zeros before them.
 certificates_false_names: >-
   {%- set found = namespace(list=[]) -%}
-  {%- set given = [inventory_hostname, ansible_host | default(inventory_hostname), "127.0.0.1"] + certificates_names -%}
+  {%- set given = [inventory_hostname, certificates_reached_at, "127.0.0.1"] + certificates_names -%}
   {%- set address = mesos_ip | default(ansible_default_ipv4.address | default("127.0.0.1")) -%}
   {%- for name in [mesos_hostname | default(inventory_hostname), address] | map("string") | unique if name not in given -%}
   {%- set is_address = name is match("(0|[1-9][0-9]{0,2})([.](0|[1-9][0-9]{0,2})){3}$|[0-9a-f]*:[0-9a-f:]+$") -%}

@@ -44,7 +44,7 @@ export function loadRole(request: RoleRequest, outer: LoadContext): Role {
   outer.options.catalogue.foreign?.useRole(dir);
   // Ansible takes a role that is named by its whole path for one of the collections that the play names.
   const collections = isAbsolute(request.name) ? outer.collections : [];
-  const key = JSON.stringify([dir, request.from, request.validates, collections]);
+  const key = JSON.stringify([dir, name, request.from, request.validates, collections]);
   const known = outer.roles.get(key);
   const use = { happened: false };
   const names = { ...outer.names, use };

@@ -17,18 +17,18 @@ export const signatureOf = ({ role, params, vars, when, tags }: Signed, named: s
     (key, value) => (key === "span" ? undefined : value),
   );
 
-/** The same for import_role and include_role, which count each other's uses, and not those under `roles:`. */
+/** The same for import_role and include_role, which count each other's uses, and not those under `roles:`. Their conditions and tags make no other use. */
 export const signatureAmongTasks = (
   role: Role,
   { tasksFrom, varsFrom, defaultsFrom, handlersFrom }: Omit<Parameters<IncludeRole["load"]>[0], "role">,
-  { vars, when, tags }: Inherited,
+  { vars }: Inherited,
 ): string =>
   JSON.stringify([
     tasksFrom,
     varsFrom,
     defaultsFrom,
     handlersFrom,
-    signatureOf({ role, params: undefined, vars, when, tags }, ""),
+    signatureOf({ role, params: undefined, vars, when: [], tags: [] }, ""),
   ]);
 
 /** What a role depends on, in its place: its tags and conditions are theirs, all else they have by `within`. */

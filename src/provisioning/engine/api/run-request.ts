@@ -30,6 +30,8 @@ export interface RunRequest {
   /** --step: asked before each task. */
   readonly confirmTask?: (task: string) => Promise<"yes" | "no" | "continue">;
   readonly forks: number;
+  /** Neither an option nor a setting names them: they are what the controller can carry. */
+  readonly areForksUnsaid?: boolean;
   readonly forceHandlers: boolean;
   /** Of tasks without a `timeout` of their own. Default: as long as any step may take. */
   readonly taskTimeoutSeconds?: number | undefined;

@@ -2,6 +2,7 @@
  * Variables that say how a host is reached (ansible_user, ansible_host), implied by keywords and options where nobody
  * sets them. As in Ansible, only a task on the host sees them, and `hostvars` does not.
  */
+import type { JsonValue } from "../../../base/json.ts";
 import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
 import type { Layer } from "../../vars/precedence.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
@@ -10,6 +11,7 @@ import { environmentsOf, keyword } from "../state/statement-context.ts";
 
 const origin = { layer: "how the host is reached" };
 export const isImplied = (variable: Variable): boolean => variable.origin.layer === origin.layer;
+export const impliedVariable = (value: JsonValue): Variable => dataVariable(value, origin.layer);
 
 /** Commands on the controller name it. It does not choose the Python of modules: that one is looked for. */
 export const usualPython: Variable = dataVariable("/usr/bin/python3", origin.layer);

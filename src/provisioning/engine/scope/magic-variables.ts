@@ -60,7 +60,8 @@ const ofPlay: Readonly<Record<string, Make<PlayRequest>>> = {
   ansible_check_mode: ({ run }) => run.request.check,
   ansible_diff_mode: ({ run }) => run.request.diff,
   ansible_config_file: ({ run }) => run.request.configFile ?? null,
-  ansible_forks: ({ run }) => run.request.forks,
+  /** Ansible's default, not ours: `serial: "{{ ansible_forks }}"` must not take hundreds of hosts down at once. */
+  ansible_forks: ({ run }) => (run.request.areForksUnsaid === true ? 5 : run.request.forks),
   ansible_verbosity: ({ run }) => run.request.verbosity,
   ansible_run_tags: ({ run }) => (run.request.tags.only.length === 0 ? ["all"] : run.request.tags.only),
   ansible_skip_tags: ({ run }) => run.request.tags.skip,

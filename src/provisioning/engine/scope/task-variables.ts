@@ -28,11 +28,20 @@ import { dataVariable, inFrontOf, type Variable } from "../../vars/variable.ts";
 
 import { isImplied } from "./default-connection-variables.ts";
 
+/** Of variables that show how a delegate is reached. */
+interface Delegation {
+  /** The same without that. */
+  readonly ofHost: TaskVariables;
+  delegate(): string | undefined;
+}
+
 export class TaskVariables {
   readonly context: RenderContext;
+  readonly delegation: Delegation | undefined;
 
-  constructor(context: RenderContext) {
+  constructor(context: RenderContext, delegation?: Delegation) {
     this.context = context;
+    this.delegation = delegation;
   }
 
   get(name: string): JsonValue | undefined {

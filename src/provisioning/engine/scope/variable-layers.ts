@@ -35,11 +35,8 @@ export const hostVariables = (play: PlayState, host: HostState): TaskVariables =
  * task, its blocks and its roles: `vars: {ansible_become: false}` counts wherever the task acts. Such a variable may
  * name what only the task's own host has, and its `inventory_hostname` is that host's.
  */
-export function variablesOfTarget(
-  point: HostPoint,
-  variables: TaskVariables,
-  target: HostState,
-): TaskVariables {
+export function variablesOfTarget(point: HostPoint, seen: TaskVariables, target: HostState): TaskVariables {
+  const variables = seen.delegation?.ofHost ?? seen;
   if (target === point.host) return variables;
   const ofHost = variables.context.scope;
   const own = contextOf({ ...point, host: target }, undefined, point.host).scope;

@@ -10,6 +10,7 @@ import type { Condition, Task } from "../../playbook/model.ts";
 import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { isNeverChanged } from "../handlers/resolve-notify.ts";
+import { seeingDelegate } from "../scope/delegated-variables.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { conditionsOf } from "../state/statement-context.ts";
 import { applyEffects } from "./apply-effects.ts";
@@ -29,7 +30,12 @@ export async function runItem(
   const { task, around, play, host } = work;
   const seen = new Set<string>();
   const makeNoting: CurrentVariables = () =>
-    host.unmadeResults.size === 0 ? currentVariables() : currentVariables().noting(host.unmadeResults, seen);
+    seeingDelegate(
+      work,
+      host.unmadeResults.size === 0
+        ? currentVariables()
+        : currentVariables().noting(host.unmadeResults, seen),
+    );
   const conditions = conditionsOf(around, task);
   try {
     const unmet = await withFacts(play, async () => makeNoting().firstUnmet(conditions));

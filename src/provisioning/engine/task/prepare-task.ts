@@ -23,6 +23,7 @@ import type { Machine } from "../machine/machine.ts";
 import { becomeOf } from "../scope/become.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
 import { usualPython } from "../scope/default-connection-variables.ts";
+import { delegateOf } from "../scope/delegated-variables.ts";
 import { environmentOf } from "../scope/environment.ts";
 import { keywordValue } from "../scope/keyword-values.ts";
 import { taskTitle } from "../scope/task-titles.ts";
@@ -95,11 +96,6 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
     become: becomeOf(point, variables, target),
     timeoutMs: seconds > 0 ? seconds * 1000 : undefined,
   };
-}
-
-function delegateOf(point: TaskPoint, variables: TaskVariables): string | undefined {
-  const name = String(keywordValue(point, "delegateTo", variables) ?? "");
-  return name === "" ? undefined : name;
 }
 
 /** All that `argsOf` renders. Were one left out, what a host said in it would pass for an expression of the project. */

@@ -4,6 +4,7 @@ import type { SourceNode } from "../../source/node.ts";
 import { binary, negate, plus } from "./arithmetic.ts";
 import type { Arguments, CompareOperator, Expression } from "./ast.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
+import type { Frame } from "./frame.ts";
 import { askedForClassName, isTypeName, tellingMethods, withOneNameOfText } from "./kind-questions.ts";
 import { limitText } from "./limit-size.ts";
 import { changesValues, type Locals, own, ownCopy, type TextPosition } from "./locals.ts";
@@ -29,9 +30,10 @@ import {
 export interface Evaluation {
   readonly runtime: Runtime;
   readonly locals: Locals;
+  readonly frame: Frame;
   readonly position: TextPosition;
   /** Looks up a name that the template did not set: a variable, a global function, or else Undefined. */
-  name(name: string, at: number): Value;
+  name(name: string, at: number, frame: Frame): Value;
   /** `a.b[c]` of a variable that is still a template: rendered alone, without its siblings. */
   member(node: Expression, evaluation: Evaluation): Value | undefined;
   /** The same as it is written. */
@@ -40,22 +42,24 @@ export interface Evaluation {
 
 /** Each variable is copied when it is first named. One that is whole only in parts is still read part by part. */
 export function onCopies(evaluation: Evaluation): Evaluation {
-  const copies = new Map<string, Value>();
-  const name = (name: string, at: number): Value => {
-    const value = copies.get(name) ?? ownCopy(evaluation.name(name, at));
-    if (!(value instanceof Undefined)) copies.set(name, value);
+  const copies = new Map<string, { readonly value: Value; readonly holder: Frame | undefined }>();
+  const name = (name: string, at: number, frame: Frame): Value => {
+    const copy = copies.get(name);
+    if (copy !== undefined && copy.holder === frame.holderOf(name)) return copy.value;
+    const value = ownCopy(evaluation.name(name, at, frame));
+    if (!(value instanceof Undefined)) copies.set(name, { value, holder: frame.holderOf(name) });
     return value;
   };
-  const isWhole = (node: Expression): boolean =>
+  const isWhole = (node: Expression, frame: Frame): boolean =>
     node.type === "attribute" || node.type === "item"
-      ? isWhole(node.object)
+      ? isWhole(node.object, frame)
       : node.type !== "name" ||
         evaluation.locals.get(node.name) !== undefined ||
-        !(name(node.name, node.at) instanceof Undefined);
+        !(name(node.name, node.at, frame) instanceof Undefined);
   return {
     ...evaluation,
     name,
-    member: (node, inner) => (isWhole(node) ? undefined : evaluation.member(node, inner)),
+    member: (node, inner) => (isWhole(node, inner.frame) ? undefined : evaluation.member(node, inner)),
   };
 }
 
@@ -65,7 +69,7 @@ export function evaluate(node: Expression, evaluation: Evaluation): Value {
       return node.value;
     case "name": {
       const local = evaluation.locals.get(node.name);
-      return local === undefined ? evaluation.name(node.name, node.at) : local;
+      return local === undefined ? evaluation.name(node.name, node.at, evaluation.frame) : local;
     }
     case "list":
       return own(node.items.map((item) => evaluate(item, evaluation)));

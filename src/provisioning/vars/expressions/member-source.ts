@@ -5,11 +5,13 @@ import type { Expression } from "./ast.ts";
 import { equals } from "./compare.ts";
 import { isTemplate } from "./compile.ts";
 import { type Evaluation, evaluate } from "./evaluate.ts";
+import { type Part, partAt } from "./frame.ts";
 import { Undefined, type Value } from "./value.ts";
 
 interface MemberSource {
   readonly node: SourceNode;
   readonly name: string;
+  readonly part: Part;
 }
 
 /** Undefined if it is no member of a variable of the scope, or only rendering tells. */
@@ -21,14 +23,22 @@ export function memberSource(
   if (node.type === "name") {
     if (evaluation.locals.get(node.name) !== undefined) return undefined;
     const variable = scope.lookup(node.name);
-    return variable?.kind === "template" ? { node: variable.node, name: node.name } : undefined;
+    if (variable?.kind !== "template") return undefined;
+    return {
+      node: variable.node,
+      name: node.name,
+      part: { frame: evaluation.frame, variable: node.name, path: "" },
+    };
   }
   if (node.type !== "attribute" && node.type !== "item") return undefined;
   const outer = memberSource(node.object, evaluation, scope);
   if (outer === undefined || outer.node.kind === "scalar") return undefined;
   const key = node.type === "attribute" ? node.name : evaluate(node.key, evaluation);
-  const child = childOf(outer.node, key);
-  return child === undefined ? undefined : { node: child, name: `${outer.name}.${String(key)}` };
+  const index = placeOf(outer.node, key);
+  const child = outer.node.kind === "map" ? outer.node.entries[index]?.value : outer.node.items[index];
+  return child === undefined
+    ? undefined
+    : { node: child, name: `${outer.name}.${String(key)}`, part: partAt(outer.part, index) };
 }
 
 /** True if the node's value is just what is written, so that it needs no rendering. */
@@ -38,12 +48,11 @@ export const isPlain = (node: SourceNode): node is ScalarNode =>
   node.time === undefined &&
   (typeof node.value !== "string" || !isTemplate(node.value));
 
-function childOf(node: SourceNode, key: Value): SourceNode | undefined {
+function placeOf(node: SourceNode, key: Value): number {
   if (node.kind === "map") {
     // The last of two equal keys counts, as in YAML readers that let them pass.
-    return node.entries.findLast((entry) => !(key instanceof Undefined) && equals(entry.key.value, key))
-      ?.value;
+    return node.entries.findLastIndex((entry) => !(key instanceof Undefined) && equals(entry.key.value, key));
   }
-  if (node.kind !== "list" || typeof key !== "number") return undefined;
-  return node.items[key < 0 ? node.items.length + key : key];
+  if (node.kind !== "list" || typeof key !== "number") return -1;
+  return key < 0 ? node.items.length + key : key;
 }

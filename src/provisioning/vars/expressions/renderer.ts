@@ -1,7 +1,7 @@
 /**
  * One rendering: resolves names in a scope, renders lazy variables when they are used, and turns faults into errors
  * with a place. A Renderer lives for one call of the public functions in ../render.ts; what it computed of a variable
- * is kept with the Scope, unless it was impure.
+ * is kept with the Scope, unless it was impure: that is kept as long as Jinja does (frame.ts).
  */
 
 import { randomInt } from "node:crypto";
@@ -16,6 +16,7 @@ import { compileExpression, compileFile, compileString, isTemplate } from "./com
 import { WrittenTime, writtenTime } from "./date-time.ts";
 import { type Evaluation, evaluate, onCopies } from "./evaluate.ts";
 import { nameFix } from "./fault.ts";
+import { Frame, type Part, partAt } from "./frame.ts";
 import { globalNames, globalValue } from "./globals.ts";
 import { keyValue } from "./key-value.ts";
 import { expressionLimits } from "./limits.ts";
@@ -24,6 +25,7 @@ import { changesValues, Locals, type TemplateFile, type TextPosition } from "./l
 import { locatingFaults, locatingFaultsInFile } from "./locate-faults.ts";
 import { isPlain, memberSource } from "./member-source.ts";
 import { Output } from "./output.ts";
+import { cycleFault, shown, subjectOf } from "./render-words.ts";
 import { nameAlone, renderedData, withLastNewlines, withoutLastNewline } from "./rendered-string.ts";
 import { runTemplate, type TemplateHost } from "./run-template.ts";
 import type { RenderFileOptions, Runtime } from "./runtime.ts";
@@ -114,14 +116,15 @@ export class Renderer implements Runtime {
     return (this.context.now ?? Date.now)();
   }
 
-  variable(name: string): Value | undefined {
+  variable(name: string, frame?: Frame): Value | undefined {
     const found = this.context.scope.lookup(name);
     if (found === undefined) return undefined;
-    return found.kind === "data" ? (found.withTimes ?? found.value) : this.#lazy(name, found.node);
+    if (found.kind === "data") return found.withTimes ?? found.value;
+    return this.#lazy(name, found.node, frame && { frame, variable: name, path: "" });
   }
 
   /** A variable's template, or a member of one, rendered once. An undefined name in it makes it undefined itself. */
-  #lazy(name: string, node: SourceNode): Value {
+  #lazy(name: string, node: SourceNode, part: Part | undefined): Value {
     if (isPlain(node)) return node.float === true ? float(Number(node.value)) : node.value;
     const front = this.#front;
     const behind = front?.kept.get(node);
@@ -139,7 +142,7 @@ export class Renderer implements Runtime {
     const seenBefore = front?.isSeen === true;
     if (front !== undefined) front.isSeen = false;
     try {
-      const value = this.renderNode(node, name);
+      const value = this.renderNode(node, name, false, part);
       const keeper = front === undefined || front.isSeen ? this.#kept : front.kept;
       if (!this.#shared.impure) keeper.set(node, value);
       return value;
@@ -156,15 +159,20 @@ export class Renderer implements Runtime {
   }
 
   /** `subject` names what is rendered in messages. `asText`: text that looks like data stays text. */
-  renderNode(node: SourceNode, subject?: string, asText = false): Value {
-    if (node.kind === "list") return node.items.map((item) => this.renderNode(item, subject, asText));
-    if (node.kind === "map") return this.#renderMap(node, subject);
-    return this.#renderScalar(node, subject, asText);
+  renderNode(node: SourceNode, subject?: string, asText = false, part?: Part): Value {
+    if (node.kind === "list")
+      return node.items.map((item, index) =>
+        this.renderNode(item, subject, asText, part && partAt(part, index)),
+      );
+    if (node.kind === "map") return this.#renderMap(node, subject, part);
+    if (part === undefined) return this.#renderScalar(node, subject, asText);
+    return part.frame.once(part, this.#shared, () => this.#renderScalar(node, subject, asText));
   }
 
-  #renderMap(node: MapNode, subject: string | undefined): Value {
+  #renderMap(node: MapNode, subject: string | undefined, part: Part | undefined): Value {
     const dict = new Dict();
-    for (const { key, value } of node.entries) dict.set(keyValue(key), this.renderNode(value, subject));
+    for (const [index, { key, value }] of node.entries.entries())
+      dict.set(keyValue(key), this.renderNode(value, subject, false, part && partAt(part, index)));
     return dict;
   }
 
@@ -311,7 +319,8 @@ export class Renderer implements Runtime {
       runtime: this,
       locals,
       position,
-      name: (name, at) => this.#name(name, at),
+      frame: new Frame(),
+      name: (name, at, frame) => this.#name(name, at, frame),
       member: (node, evaluation) => this.#member(node, evaluation),
       written: (node, evaluation) => memberSource(node, evaluation, this.context.scope)?.node,
     };
@@ -326,8 +335,8 @@ export class Renderer implements Runtime {
     return { ...evaluation, name: (name, at) => this.#general(name, at), member: () => undefined };
   }
 
-  #name(name: string, at: number): Value {
-    const value = this.variable(name);
+  #name(name: string, at: number, frame: Frame): Value {
+    const value = this.variable(name, frame);
     return value === undefined ? this.#general(name, at) : value;
   }
   #general(name: string, at: number): Value {
@@ -344,7 +353,7 @@ export class Renderer implements Runtime {
   /** Only the member is rendered, where a variable's source has it. */
   #member(node: Expression, evaluation: Evaluation): Value | undefined {
     const found = memberSource(node, evaluation, this.context.scope);
-    return found === undefined ? undefined : this.#lazy(found.name, found.node);
+    return found === undefined ? undefined : this.#lazy(found.name, found.node, found.part);
   }
 
   #host(from: TemplateFile | undefined): TemplateHost {
@@ -366,19 +375,3 @@ interface RenderStringOptions {
   readonly locals?: Locals;
   readonly asText?: boolean;
 }
-
-function cycleFault(stack: Shared["stack"], name: string): Fault {
-  const names = stack.map((entry) => entry.name);
-  const from = names.indexOf(name);
-  const circle = [...names.slice(Math.max(0, from)), name].join(" → ");
-  return new Fault(`the variable refers to itself: ${circle}`, undefined, {
-    fix: "write another name for one of them",
-  });
-}
-
-const subjectOf = (text: string, subject: string | undefined): string =>
-  subject === undefined ? `render ${shown(text)}` : `render the variable "${subject}"`;
-const shown = (text: string): string => {
-  const line = text.trim().replace(/\s+/g, " ");
-  return `"${line.length > 60 ? `${line.slice(0, 59)}…` : line}"`;
-};

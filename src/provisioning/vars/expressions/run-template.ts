@@ -2,6 +2,7 @@
 
 import type { MacroDefinition, Statement, Target, Template } from "./ast.ts";
 import { applyFilter, type Evaluation, evaluate, evaluateArguments, truthAt } from "./evaluate.ts";
+import { Frame } from "./frame.ts";
 import { expressionLimits } from "./limits.ts";
 import type { Locals } from "./locals.ts";
 import { Loop, Namespace, TemplateModule } from "./loop.ts";
@@ -37,10 +38,11 @@ interface Blocks {
 
 export function runTemplate(
   template: Template,
-  evaluation: Evaluation,
+  given: Evaluation,
   host: TemplateHost,
   output = new Output(),
 ): Output {
+  const evaluation = { ...given, frame: new Frame(template.body) };
   new Runner(evaluation, host, output, registerBlocks(template, evaluation, undefined)).template(template);
   return output;
 }
@@ -81,7 +83,7 @@ class Runner {
       template.body.filter(({ type }) => type !== "text" && type !== "output" && type !== "block"),
     );
     const loaded = this.#load(extending.template);
-    const evaluation = loaded.enter(this.#evaluation.locals);
+    const evaluation = { ...loaded.enter(this.#evaluation.locals), frame: new Frame(loaded.template.body) };
     const blocks = registerBlocks(loaded.template, evaluation, this.#blocks);
     new Runner(evaluation, this.#host, this.#output, blocks).template(loaded.template);
   }
@@ -95,13 +97,20 @@ class Runner {
     return undefined;
   }
 
-  #into(output: Output, locals?: Locals): Runner {
-    const evaluation = locals === undefined ? this.#evaluation : { ...this.#evaluation, locals };
+  #into(output: Output, evaluation = this.#evaluation): Runner {
     return new Runner(evaluation, this.#host, output, this.#blocks);
   }
-  #captured(body: readonly Statement[], locals: Locals): string {
+  /** A scope within this one, for these statements. */
+  #inner(body: readonly Statement[]): Evaluation {
+    const { locals, frame } = this.#evaluation;
+    return { ...this.#evaluation, locals: locals.inner(), frame: new Frame(body, frame) };
+  }
+  #inside(body: readonly Statement[]): Runner {
+    return this.#into(this.#output, this.#inner(body));
+  }
+  #captured(body: readonly Statement[], evaluation = this.#inner(body)): string {
     const output = new Output();
-    this.#into(output, locals).run(body);
+    this.#into(output, evaluation).run(body);
     return output.text();
   }
 
@@ -149,24 +158,23 @@ class Runner {
     const evaluation = this.#evaluation;
     switch (statement.type) {
       case "set-block": {
-        const text = this.#captured(statement.body, evaluation.locals.inner());
+        const text = this.#captured(statement.body);
         this.#assign(statement.target, this.#filtered(statement.filter, text));
         return undefined;
       }
       case "filter-block": {
-        const text = this.#captured(statement.body, evaluation.locals.inner());
+        const text = this.#captured(statement.body);
         this.#output.push(this.#filtered(statement.filter, text));
         return undefined;
       }
       case "with": {
-        const locals = evaluation.locals.inner();
-        const inside = this.#into(this.#output, locals);
+        const inside = this.#inside(statement.body);
         for (const { target, value } of statement.assignments)
           inside.#assign(target, evaluate(value, evaluation));
         return inside.run(statement.body);
       }
       case "scope":
-        return this.#into(this.#output, evaluation.locals.inner()).run(statement.body);
+        return this.#inside(statement.body).run(statement.body);
       case "macro":
         evaluation.locals.set(statement.macro.name, this.#macro(statement.macro));
         return undefined;
@@ -217,8 +225,8 @@ class Runner {
     let items = iterate(over);
     if (statement.filter !== undefined) {
       const test = statement.filter;
+      const inside = this.#inside([]);
       items = items.filter((item) => {
-        const inside = this.#into(this.#output, evaluation.locals.inner());
         inside.#assign(statement.target, item);
         return truthAt(evaluate(test, inside.#evaluation), test.at, evaluation);
       });
@@ -228,12 +236,12 @@ class Runner {
     const loop = new Loop(items, depth, again);
     for (const [index, item] of items.entries()) {
       loop.index = index;
-      const inside = this.#into(this.#output, evaluation.locals.inner());
+      const inside = this.#inside(statement.body);
       inside.#evaluation.locals.set("loop", loop);
       inside.#assign(statement.target, item);
       if (inside.run(statement.body) === "break") break;
     }
-    if (items.length === 0) this.#into(this.#output, evaluation.locals.inner()).run(statement.otherwise);
+    if (items.length === 0) this.#inside(statement.otherwise).run(statement.otherwise);
   }
 
   #recursive(statement: Extract<Statement, { type: "for" }>, items: Value, depth: number): Value {
@@ -260,9 +268,9 @@ class Runner {
   #macro(definition: MacroDefinition): Macro {
     return new Macro(definition.name, (given) =>
       this.#deeper(definition.name, () => {
-        const locals = this.#evaluation.locals.inner();
-        bindParameters({ definition, given, locals, evaluation: this.#evaluation });
-        return this.#captured(definition.body, locals);
+        const evaluation = this.#inner(definition.body);
+        bindParameters({ definition, given, locals: evaluation.locals, evaluation });
+        return this.#captured(definition.body, evaluation);
       }),
     );
   }
@@ -285,7 +293,7 @@ class Runner {
     const locals = found.evaluation.locals.inner();
     for (const [key, value] of this.#evaluation.locals.own()) locals.set(key, value);
     locals.set("super", this.#blockAsMacro(name, level + 1));
-    new Runner({ ...found.evaluation, locals }, this.#host, this.#output, this.#blocks).run(found.body);
+    this.#into(this.#output, { ...found.evaluation, locals, frame: new Frame(found.body) }).run(found.body);
   }
 
   #blockAsMacro(name: string, level: number): Macro {

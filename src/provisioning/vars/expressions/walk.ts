@@ -9,6 +9,24 @@ export function* expressionsIn(body: readonly Statement[]): Generator<Expression
   }
 }
 
+const namesByBody = new WeakMap<readonly Statement[], ReadonlySet<string>>();
+
+/** The names that stand in these statements, but not in the scopes that they open. An `if` opens none. */
+export function namesOfScope(body: readonly Statement[]): ReadonlySet<string> {
+  const names = namesByBody.get(body) ?? new Set(body.flatMap(ownNames));
+  namesByBody.set(body, names);
+  return names;
+}
+
+function ownNames(statement: Statement): readonly string[] {
+  if (statement.type === "macro" || statement.type === "set-block") return [];
+  return (statement.type === "for" ? [statement.over] : partsOf(statement)).flatMap((part) => {
+    if (part === undefined) return [];
+    if (!("type" in part)) return statement.type === "if" ? part.flatMap(ownNames) : [];
+    return [...withInner(part)].flatMap((node) => (node.type === "name" ? [node.name] : []));
+  });
+}
+
 function* withInner(node: Expression): Generator<Expression> {
   yield node;
   for (const child of childrenOf(node)) if (child !== undefined) yield* withInner(child);

@@ -1,0 +1,57 @@
+/** As in Ansible, a delegated task sees the address, user and port of its delegate, where its own host has no such variable. */
+import { ProvisionError } from "../../../base/errors.ts";
+import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
+import type { Variable } from "../../vars/variable.ts";
+import type { HostPoint } from "../state/hosts-at-statement.ts";
+import { keyword } from "../state/statement-context.ts";
+import { impliedVariable, isImplied } from "./default-connection-variables.ts";
+import { keywordValue } from "./keyword-values.ts";
+import { TaskVariables } from "./task-variables.ts";
+import { variablesOfTarget } from "./variable-layers.ts";
+
+const ofTheWay: ReadonlySet<string> = new Set([
+  "ansible_connection",
+  ...["host", "user", "port", "private_key_file"].flatMap((name) => [
+    `ansible_${name}`,
+    `ansible_ssh_${name}`,
+  ]),
+]);
+
+export function delegateOf(point: HostPoint, variables: TaskVariables): string | undefined {
+  if (variables.delegation !== undefined) return variables.delegation.delegate();
+  const name = String(keywordValue(point, "delegateTo", variables) ?? "");
+  return name === "" ? undefined : name;
+}
+
+export function seeingDelegate(point: HostPoint, ofHost: TaskVariables): TaskVariables {
+  if (keyword(point.around, point.task, "delegateTo") === undefined) return ofHost;
+  const { scope } = ofHost.context;
+  const { run } = point.play;
+  // Once: one that is drawn by lot must be the one whose address the task is told.
+  let chosen: string | undefined;
+  const delegate = () => (chosen ??= delegateOf(point, ofHost));
+  const ofDelegate = (name: string, own: Variable | undefined): Variable | undefined => {
+    const target = run.hostNamed(delegate() ?? point.host.name);
+    if (target === point.host) return own;
+    const theirs = variablesOfTarget(point, ofHost, target);
+    const isController = name.endsWith("_host") && isImplicitLocalhost(target.name, run.inventory);
+    const value = isController ? (theirs.getExplicit(name) ?? delegate()) : theirs.get(name);
+    return value === undefined ? undefined : impliedVariable(value);
+  };
+  const lookup = (name: string): Variable | undefined => {
+    const own = scope.lookup(name);
+    if (!ofTheWay.has(name) || (own !== undefined && !isImplied(own))) return own;
+    try {
+      return ofDelegate(name, own);
+    } catch (error) {
+      // A condition may yet skip the task. If it does not, the task fails of this when it turns to the delegate.
+      if (error instanceof ProvisionError) return own;
+      throw error;
+    }
+  };
+  const names = () => {
+    const others = [...scope.names()].filter((name) => !ofTheWay.has(name));
+    return [...[...ofTheWay].filter((name) => lookup(name) !== undefined), ...others];
+  };
+  return new TaskVariables({ ...ofHost.context, scope: { lookup, names } }, { ofHost, delegate });
+}

@@ -1,0 +1,18 @@
+/** What messages call the thing that is rendered. */
+import { Fault } from "./value.ts";
+
+export function cycleFault(stack: readonly { readonly name: string }[], name: string): Fault {
+  const names = stack.map((entry) => entry.name);
+  const from = names.indexOf(name);
+  const circle = [...names.slice(Math.max(0, from)), name].join(" → ");
+  return new Fault(`the variable refers to itself: ${circle}`, undefined, {
+    fix: "write another name for one of them",
+  });
+}
+
+export const subjectOf = (text: string, subject: string | undefined): string =>
+  subject === undefined ? `render ${shown(text)}` : `render the variable "${subject}"`;
+export const shown = (text: string): string => {
+  const line = text.trim().replace(/\s+/g, " ");
+  return `"${line.length > 60 ? `${line.slice(0, 59)}…` : line}"`;
+};
