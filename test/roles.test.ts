@@ -394,6 +394,16 @@ describe("what the roles lay down", () => {
     expect(evaluateCondition('certificates_stranded == ["master2"]', every.span, context)).toBe(true);
   });
 
+  test("a certificate does not get the address of the signer, which a delegated task sees as ansible_host", () => {
+    const vars = { ansible_host: "10.9.9.9", hostvars: { slave1: {} } };
+    const context = contextOf(
+      { masters: 1, slaves: 1, vars, serviceManager: "systemd" },
+      "slave1",
+      rolesOf(every),
+    );
+    expect(evaluateCondition('"10.9.9.9" in certificates_own_names', every.span, context)).toBe(false);
+  });
+
   const lastSaidBy = (host: string): JsonObject => ({
     ansible_play_hosts: ["slave1"],
     certificates_fence: {

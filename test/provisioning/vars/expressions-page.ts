@@ -40,6 +40,9 @@ continue.
   \`if\` without \`else\` gives nothing.
 - Variables are rendered when they are used. One that refers to itself is an error that shows the circle. A member is rendered
   without its siblings, so \`conf.port\` may be used within \`conf\`.
+- A variable that is another each time (\`random\`, \`now()\`, \`lookup('password', '/dev/null')\`) is the same throughout one text,
+  condition or .j2 file, as in Ansible. It is drawn anew in each argument, item of \`loop\`, included file and other variable, and in each round
+  of a \`for\` or call of a macro, unless the template names it outside of them too. \`set_fact\` keeps one for good.
 - What a host said (facts, registered results) and what lookups read is never rendered, however it looks.
 - In \`{{ }}\` of a playbook a backslash stands for itself, as YAML has read it already: \`regex_replace('(a)', '\\1')\`. In
   template files and conditions write \`'\\\\1'\`, as in Python.
