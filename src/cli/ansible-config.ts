@@ -4,7 +4,6 @@ import { homedir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { expandHome } from "../base/expand-home.ts";
-import { nearest } from "../base/nearest.ts";
 import type { ConnectionDefaults } from "../provisioning/engine/api/run-request.ts";
 import type { ServerSettings } from "../provisioning/galaxy/galaxy-server.ts";
 import type { LoadInventoryOptions } from "../provisioning/inventory/load-inventory.ts";
@@ -13,6 +12,7 @@ import type { PluginKind } from "../provisioning/vars/plugins.ts";
 import { findConfig, parseConfig, type Setting } from "./ansible-config-file.ts";
 import type { FactCacheSettings } from "./fact-cache.ts";
 import type { CliIo } from "./io.ts";
+import { nameUnused } from "./unused-settings.ts";
 
 export interface AnsibleConfig {
   readonly file?: string | undefined;
@@ -74,6 +74,7 @@ export interface AnsibleConfig {
   readonly jinja2Native: boolean;
   readonly allowsUndefined: boolean;
   readonly diff: boolean;
+  readonly showsStats: boolean;
   readonly galaxyServer?: string;
   /** Those of `server_list`, by name. */
   readonly galaxyServers: Readonly<Record<string, ServerSettings>>;
@@ -119,6 +120,7 @@ const settings: Readonly<Record<string, string>> = {
   "inventory.ignore_patterns": "ANSIBLE_INVENTORY_IGNORE_REGEX",
   "defaults.strategy": "ANSIBLE_STRATEGY",
   "defaults.error_on_missing_handler": "ANSIBLE_ERROR_ON_MISSING_HANDLER",
+  "defaults.show_custom_stats": "ANSIBLE_SHOW_CUSTOM_STATS",
   "defaults.remote_user": "ANSIBLE_REMOTE_USER",
   "defaults.private_key_file": "ANSIBLE_PRIVATE_KEY_FILE",
   "defaults.vault_password_file": "ANSIBLE_VAULT_PASSWORD_FILE",
@@ -153,11 +155,16 @@ const settings: Readonly<Record<string, string>> = {
   "tags.skip": "ANSIBLE_SKIP_TAGS",
 };
 
-export function readAnsibleConfig(io: CliIo): AnsibleConfig {
+/** `about`: the keys that concern the command. It is silent on others that have no effect. */
+export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
   const file = findConfig(io);
   const values =
     file === undefined ? new Map<string, Setting>() : parseConfig(readFileSync(file, "utf8"), file);
-  if (file !== undefined) nameUnused(io, file, values);
+  const unused = [...values.keys()].filter(
+    (key) => !Object.hasOwn(settings, key) && !serverSetting.test(key),
+  );
+  const named = nameUnused(unused, Object.keys(settings), about);
+  if (named.length > 0) io.stderr(`${file}: not used here: ${named.join(", ")}\n`);
   for (const [key, name] of Object.entries(settings)) {
     const text = io.env[name];
     if (text !== undefined && text !== "")
@@ -167,15 +174,15 @@ export function readAnsibleConfig(io: CliIo): AnsibleConfig {
   return {
     ...configOf(read),
     file,
-    factCache: factCacheOf(read, io),
+    factCache: factCacheOf(read, io, about),
     galaxyServers: galaxyServersOf(read, io),
   };
 }
 
-function factCacheOf(read: Settings, io: CliIo): FactCacheSettings | undefined {
+function factCacheOf(read: Settings, io: CliIo, about: RegExp): FactCacheSettings | undefined {
   const kind = (read.text("defaults.fact_caching") ?? "memory").replace(/^ansible\.builtin\./, "");
   const folder = read.path("defaults.fact_caching_connection");
-  if (kind !== "jsonfile" && kind !== "memory")
+  if (kind !== "jsonfile" && kind !== "memory" && about.test("defaults.fact_caching"))
     io.stderr(`fact_caching = ${kind} is not used here: jsonfile is\n`);
   if (kind !== "jsonfile" || folder === undefined) return undefined;
   const seconds = Number(read.text("defaults.fact_caching_timeout") ?? 86_400);
@@ -274,6 +281,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     becomeMethod: read.text("privilege_escalation.become_method"),
     forceHandlers: read.flag("defaults.force_handlers", false),
     diff: read.flag("diff.always", false),
+    showsStats: read.flag("defaults.show_custom_stats", false),
     galaxyServer: read.text("galaxy.server"),
   };
 }
@@ -367,27 +375,4 @@ class Settings {
       fix: `${name} = ${good}, or take the line out`,
     });
   }
-}
-
-function nameUnused(io: CliIo, file: string, values: ReadonlyMap<string, Setting>): void {
-  const unused = [...values.keys()].filter(
-    (key) => !Object.hasOwn(settings, key) && !serverSetting.test(key),
-  );
-  if (unused.length === 0) return;
-  const named = unused.map((key) => {
-    const near = nearSetting(key);
-    return near === undefined ? key : `${key} (is ${near} meant?)`;
-  });
-  io.stderr(`${file}: not used here: ${named.join(", ")}\n`);
-}
-
-/** Of the same section: the section's own name must not count as likeness. */
-function nearSetting(key: string): string | undefined {
-  const section = key.slice(0, key.indexOf(".") + 1);
-  const names = Object.keys(settings).filter((each) => each.startsWith(section));
-  const near = nearest(
-    key.slice(section.length),
-    names.map((name) => name.slice(section.length)),
-  );
-  return near === undefined ? undefined : section + near;
 }

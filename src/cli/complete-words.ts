@@ -150,7 +150,7 @@ async function sourcesOf({ verb, args, options }: Line, io: CliIo): Promise<read
   if (verb === "rehearse") return [resolve(io.packageRoot, "inventory/rehearsal.ini")];
   const { usualInventory } = await import("./inventory-source.ts");
   const { readAnsibleConfig } = await import("./ansible-config.ts");
-  return usualInventory(io, readAnsibleConfig(io));
+  return usualInventory(io, readAnsibleConfig(io, /inventory/));
 }
 
 async function hostsAndGroups(line: Line, io: CliIo): Promise<readonly Candidate[]> {

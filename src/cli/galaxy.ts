@@ -9,6 +9,7 @@ import { reasonOf } from "../base/system-error.ts";
 import { GalaxyServer } from "../provisioning/galaxy/galaxy-server.ts";
 import type { Network } from "../provisioning/galaxy/get.ts";
 import { type InstallOptions, install } from "../provisioning/galaxy/install.ts";
+import { listCollections, listRoles } from "../provisioning/galaxy/list-installed.ts";
 import {
   collectionNamed,
   type Requirement,
@@ -42,6 +43,7 @@ const specs: readonly OptionSpec[] = [
   { long: "force", short: "f", help: "replace what is there" },
   { long: "force-with-deps", help: "replace what they depend on, too" },
   { long: "upgrade", short: "U", help: "replace collections of which there are newer ones" },
+  { long: "pre", help: "also versions of collections that come before a release" },
   { long: "no-deps", short: "n", help: "without what they depend on" },
   { long: "ignore-errors", short: "i", help: "go on with the others" },
   {
@@ -56,27 +58,42 @@ const specs: readonly OptionSpec[] = [
 ];
 
 const usage = "provision galaxy [role | collection] install [-r requirements.yml] [NAME[,VERSION]…]";
+const listUsage = "provision galaxy [role | collection] list [NAME…]";
 const publicServer = "https://galaxy.ansible.com/";
 
 export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise<number> {
   const options = parseOptions(specs, argv);
   if (options.has("help")) {
     const about = "A NAME is one that a Galaxy server knows, an address (git+https://…, …tar.gz) or a path.";
-    showHelp(io, `${usage}\n\n${about}`, { specs, words: ["install", "role", "collection"] });
+    showHelp(io, `${usage}\n${listUsage}\n\n${about}`, {
+      specs,
+      words: ["install", "list", "role", "collection"],
+    });
     return exitCodes.fine;
   }
   const [kind] = options.rest.filter((word, index) => index === 0 && /^(?:role|collection)$/.test(word));
   const [verb, ...names] = kind === undefined ? options.rest : options.rest.slice(1);
-  if (verb !== "install")
-    throw badUsage(`"${["galaxy", verb].join(" ").trim()}" is no command`, "galaxy installs", usage);
-  const { installedCollectionsPath, installedRolesPath } = await import("./prepare-run.ts");
-  const config = readAnsibleConfig(io);
+  if (verb !== "install" && verb !== "list")
+    throw badUsage(
+      `"${["galaxy", verb].join(" ").trim()}" is no command`,
+      "galaxy installs and lists",
+      usage,
+    );
+  const { installedCollectionsPath, installedRolesPath, rolePlaces } = await import("./prepare-run.ts");
+  const config = readAnsibleConfig(io, /galaxy/);
   const given = options.value("roles-path");
-  const [roles, collections] = kind === "collection" ? [undefined, given] : [given, undefined];
+  const roles = kind === "collection" ? undefined : given;
+  const collections = options.value("collections-path") ?? (kind === "collection" ? given : undefined);
   const folders = (named: string | undefined, configured: readonly string[]): readonly string[] => [
     ...(named === undefined ? [] : [resolve(io.cwd, named)]),
     ...configured,
   ];
+  if (verb === "list") {
+    const rolesPath = kind === "collection" ? [] : folders(roles, installedRolesPath(io, config));
+    const collectionsPath =
+      kind === "role" ? [] : folders(collections, rolePlaces(io, config).collectionsPath);
+    return list({ rolesPath, collectionsPath }, names, io);
+  }
   const reader: RequirementsReader = { cwd: io.cwd, exists: existsSync, read };
   const locate = (path: string): string => resolve(io.cwd, path);
   const named = (name: string): Requirement =>
@@ -91,13 +108,11 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
   const network = { env: io.env, signal: io.signal, ignoreCerts: options.has("ignore-certs") };
   await install(wanted, {
     rolesPath: folders(roles, installedRolesPath(io, config)),
-    collectionsPath: folders(
-      options.value("collections-path") ?? collections,
-      installedCollectionsPath(io, config),
-    ),
+    collectionsPath: folders(collections, installedCollectionsPath(io, config)),
     force: options.has("force"),
     forceWithDependencies: options.has("force-with-deps"),
     upgrade: options.has("upgrade"),
+    pre: options.has("pre"),
     withDependencies: !options.has("no-deps"),
     ignoreErrors: options.has("ignore-errors"),
     servers: serversOf(options.value("server"), config, network),
@@ -106,6 +121,22 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
     tell: (line) => io.stdout(`${stripControls(line)}\n`),
     tellError: (error) => io.stderr(`${formatError(error, { colour: io.colour, cwd: io.cwd })}\n`),
   });
+  return exitCodes.fine;
+}
+
+function list(
+  { rolesPath, collectionsPath }: Pick<InstallOptions, "rolesPath" | "collectionsPath">,
+  names: readonly string[],
+  io: CliIo,
+): number {
+  const isWanted = (name: string): boolean => names.length === 0 || names.includes(name);
+  const lines = [
+    ...[...new Set(rolesPath)].flatMap((folder) => listRoles(folder, isWanted)),
+    ...[...new Set(collectionsPath)].flatMap((folder) => listCollections(folder, isWanted)),
+  ];
+  if (lines.length === 0)
+    io.stderr(`none is installed in ${[...rolesPath, ...collectionsPath].join(", ")}\n`);
+  for (const line of lines) io.stdout(`${stripControls(line)}\n`);
   return exitCodes.fine;
 }
 

@@ -76,7 +76,7 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
     return exitCodes.fine;
   }
   const verb = chosenVerb(given, io);
-  const config = readAnsibleConfig(io);
+  const config = readAnsibleConfig(io, /inventory/);
   const { sources, rest } = sourcesOf(given, io, config);
   refusePlanted(io.cwd, sources);
   const { decrypt, passwords } = await openVaults(given, io, config);

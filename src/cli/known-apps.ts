@@ -16,7 +16,8 @@ interface NamedCluster {
 }
 
 function stateFile(io: CliIo, { url, inventory }: NamedCluster): string {
-  const cluster = url ?? resolve(io.cwd, inventory ?? usualInventory(io, readAnsibleConfig(io))[0] ?? "");
+  const cluster =
+    url ?? resolve(io.cwd, inventory ?? usualInventory(io, readAnsibleConfig(io, /inventory/))[0] ?? "");
   return join(ownState(io.env), "apps", createHash("sha256").update(cluster).digest("hex").slice(0, 24));
 }
 

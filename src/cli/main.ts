@@ -60,7 +60,7 @@ const verbs: Readonly<Record<string, Verb>> = {
     load: async () => (await import("./docs.ts")).docsCommand,
   },
   galaxy: {
-    usage: "galaxy install [-r FILE] [NAME…]",
+    usage: "galaxy install [-r FILE] [NAME…] | list",
     summary: "bring roles and collections of others",
     load: async () => (await import("./galaxy.ts")).galaxyCommand,
   },
@@ -250,7 +250,8 @@ function overview(columns: number): string {
     "",
     ...lines,
     "",
-    "Without -i: $PROVISION_INVENTORY, else inventory.ini, else inventory/.",
+    "As with ansible-playbook: provision [-i INVENTORY] PLAYBOOK…",
+    "Without -i: $PROVISION_INVENTORY, else that of ansible.cfg, else inventory.ini, else inventory/.",
     "Exit codes: 0 fine, 1 nothing was run, 2 a host failed, 4 a host could not be reached, 130 interrupted.",
     "provision VERB --help lists the options of a command.",
   ];

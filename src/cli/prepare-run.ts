@@ -64,6 +64,8 @@ export interface PrepareFields {
     inventory: Inventory,
     loading: LoadOptions,
   ) => readonly Playbook[];
+  /** All keys of ansible.cfg that have no effect are named: they were written for the playbooks of the user. */
+  readonly namesUnused?: boolean;
   readonly check?: boolean;
   readonly diff?: boolean;
 }
@@ -72,7 +74,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   const { options } = fields;
   const screen: ScreenHold = { hold: undefined };
   const io = askingAlone(fields.io, screen);
-  const config = readAnsibleConfig(io);
+  const config = readAnsibleConfig(io, fields.namesUnused === true ? /^/ : /inventory|vault/);
   const { sources, lack } = await sourcesOf(fields, config);
   refusePlanted(io.cwd, sources);
   const vaults = await openVaults(options, io, config);

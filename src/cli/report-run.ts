@@ -4,7 +4,8 @@ import type { EmitEvent } from "../provisioning/engine/api/events.ts";
 import type { RunSummary } from "../provisioning/engine/api/run-request.ts";
 import { runPlaybooks } from "../provisioning/engine/run-playbooks.ts";
 import { createReporter } from "../provisioning/reporting/create-reporter.ts";
-import { maskSecrets } from "../provisioning/reporting/mask-secrets.ts";
+import { customStats } from "../provisioning/reporting/custom-stats.ts";
+import { maskSecrets, stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { ReporterOptions } from "../provisioning/reporting/reporter.ts";
 import { rememberFailed } from "./failed-hosts.ts";
 import { beginsOnController } from "./inventory-source.ts";
@@ -43,6 +44,7 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
     cwd: io.cwd,
     mask: maskOf(prepared),
   });
+  const stats = prepared.config.showsStats && kindOf(run) !== "json" ? customStats() : undefined;
   let hasPlayed = false;
   /** No play had a host that --limit left in it. */
   const isNothing = (): boolean => !hasPlayed && request.limit !== undefined;
@@ -52,6 +54,7 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
       request,
       (event) => {
         watch?.(event);
+        stats?.note(event);
         // A connection that we gave up ourselves is no news.
         const isOurs = io.signal.aborted && event.type === "connect" && event.state === "failed";
         if (event.type === "play-start" && event.hosts.length > 0) hasPlayed = true;
@@ -66,6 +69,7 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
     return summary;
   } finally {
     await reporter.close();
+    for (const line of stats?.lines() ?? []) io.stdout(`${stripControls(maskOf(prepared)(line))}\n`);
   }
 }
 

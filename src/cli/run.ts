@@ -1,10 +1,12 @@
 /** `provision INVENTORY [PLAYBOOK…]`: load everything, then run it, or only say what would be run. */
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, globSync, readFileSync, statSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import type { JsonValue } from "../base/json.ts";
+import { shellWords } from "../base/shell-quote.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
+import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import type { Playbook } from "../provisioning/playbook/model.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import type { CliIo } from "./io.ts";
@@ -45,7 +47,11 @@ export async function runPlaybooksCommand(
         .filter((file) => existsSync(file))
         .map(dirname)
         .filter((folder) => folder !== io.packageRoot),
-    playbooks: (load, { sources }) => loadAll(filesFor(sources), load),
+    playbooks: (load, hosts) => {
+      if (files.length === 0) refuseToolkitSite(io, hosts);
+      return loadAll(filesFor(hosts.sources), load);
+    },
+    namesUnused: true,
     check: kind.plan,
     diff: kind.plan,
   });
@@ -84,6 +90,25 @@ function namedFiles(options: ParsedOptions, io: CliIo): { inventory?: string; fi
 export function holdsPlays(file: string): boolean {
   if (!/\.ya?ml$/.test(file) || !existsSync(file) || !statSync(file).isFile()) return false;
   return /^(?:\s*\n|#[^\n]*\n|---[^\n]*\n)*-\s/.test(readFileSync(file, "utf8"));
+}
+
+/** The toolkit's site.yml has nothing to do without a cluster: who has playbooks of his own has meant one of those. */
+function refuseToolkitSite(io: CliIo, inventory: Inventory): void {
+  const site = defaultPlaybook(io, inventory);
+  const isCluster = ["mesos_masters", "mesos_slaves"].some((group) => inventory.groups.has(group));
+  if (isCluster || dirname(site) !== io.packageRoot || io.cwd === io.packageRoot) return;
+  const own = globSync("{,playbooks/,plays/,ansible/}*.{yml,yaml}", { cwd: io.cwd })
+    .filter((file) => !/requirements\.ya?ml$/.test(file) && holdsPlays(resolve(io.cwd, file)))
+    .sort();
+  const likely = own.find((file) => /(?:^|\/)(?:site|main)\./.test(file)) ?? own[0];
+  if (likely === undefined) return;
+  throw new ProvisionError({
+    code: "missing-file",
+    action: "choose a playbook",
+    state: "none is given, and here is no site.yml",
+    why: "the toolkit's own is for an inventory with mesos_masters and mesos_slaves",
+    fix: `provision ${shellWords([...inventory.sources.flatMap((source) => ["-i", source.includes(",") ? source : relative(io.cwd, resolve(io.cwd, source))]), likely])}`,
+  });
 }
 
 /** The errors of all playbooks, together. */
@@ -134,8 +159,8 @@ export async function prepareVars(
 const help = (io: CliIo, kind: RunKind): string =>
   helpText(
     kind.plan === true
-      ? "provision plan INVENTORY [PLAYBOOK…]\n\nShows what would change on the hosts, and changes nothing."
-      : "provision INVENTORY [PLAYBOOK…]\n\nRuns the playbooks (site.yml, when none is named) against the hosts of the inventory.",
+      ? "provision plan INVENTORY [PLAYBOOK…]\nprovision plan [-i INVENTORY] PLAYBOOK…\n\nShows what would change on the hosts, and changes nothing."
+      : "provision INVENTORY [PLAYBOOK…]\nprovision [-i INVENTORY] PLAYBOOK…\n\nRuns the playbooks (site.yml, when none is named) against the hosts of the inventory.",
     allRunOptions,
     io.columns,
   );

@@ -97,7 +97,7 @@ const usages = (): string =>
 
 /** All passwords given; without any, one that is asked for. */
 async function passwords({ options, io }: Work, confirm: boolean): Promise<Vault> {
-  const given = vaultSources(options, readAnsibleConfig(io));
+  const given = vaultSources(options, readAnsibleConfig(io, /vault/));
   const sources: readonly VaultSource[] =
     given.length > 0 ? given : [{ id: defaultVaultId, source: "prompt" }];
   return readVault(sources, io, confirm);

@@ -295,8 +295,8 @@ describe("what is said", () => {
 
 describe("help", () => {
   test.each([
-    ["run", "INVENTORY [PLAYBOOK…]\n\nRuns"],
-    ["plan", "plan INVENTORY [PLAYBOOK…]\n\nShows"],
+    ["run", "INVENTORY [PLAYBOOK…]\nprovision [-i INVENTORY] PLAYBOOK…\n\nRuns"],
+    ["plan", "plan INVENTORY [PLAYBOOK…]\nprovision plan [-i INVENTORY] PLAYBOOK…\n\nShows"],
     ...[
       "init",
       "inventory",

@@ -6,6 +6,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -78,14 +79,14 @@ test("a collection goes where its own name says, and a list installs all that ca
   expect((await galaxy("install --ignore-errors --collections-path all")).out).toContain("is there already");
 });
 
-test("a link that leads out of a role keeps it out", async () => {
+test("a link that leads out of a role is left out", async () => {
   write({ "src/web/tasks/main.yml": "[]" });
   symlinkSync("tasks", join(dir, "src/web/inside"));
   expect((await galaxy("install ./src/web -p roles")).code).toBe(0);
   symlinkSync("../../../secret", join(dir, "src/web/out"));
-  const { code, errors } = await galaxy("install ./src/web -p others");
-  expect([code, errors]).toEqual([1, expect.stringContaining('"out" in it is a link that leads out of it')]);
-  expect(existsSync(join(dir, "others/web"))).toBe(false);
+  const { code, out } = await galaxy("install ./src/web -p others");
+  expect([code, out]).toEqual([0, expect.stringContaining('"out" is left out')]);
+  expect(readdirSync(join(dir, "others/web")).sort()).toEqual(["inside", "meta", "tasks"]);
 });
 
 test.each([
@@ -186,4 +187,19 @@ test.each([
   [{ ANSIBLE_GALAXY_SERVER: "ftp://one", ANSIBLE_GALAXY_SERVER_LIST: "hub" }, "hub"],
 ])("with %j the server is %s", async (env, name) => {
   expect((await galaxy("install a.b", env)).errors).toContain(`ask the Galaxy server "${name}"`);
+});
+
+test("a role goes into the first folder though a later one has it, and list shows what is there", async () => {
+  write({
+    "src/web/tasks/main.yml": "[]",
+    ".ansible/roles/web/meta/.galaxy_install_info": "version: v1",
+    "all/ansible_collections/acme/tools/galaxy.yml": "{namespace: acme, name: tools, version: 1.2.0}",
+  });
+  await galaxy("install ./src/web -p roles");
+  expect((await galaxy("role list web -p roles")).out).toBe(
+    `# ${dir}/roles\n- web, (unknown version)\n# ${dir}/.ansible/roles\n- web, v1\n`,
+  );
+  expect((await galaxy("collection list acme.tools -p all")).out).toBe(
+    `# ${dir}/all/ansible_collections\nacme.tools 1.2.0\n`,
+  );
 });

@@ -21,6 +21,8 @@ export interface BringOptions extends Network {
   readonly version?: string | undefined;
   /** Of an archive, as the server tells it. */
   readonly sha256?: string | undefined;
+  /** Hears what is left out. */
+  readonly tell?: (line: string) => void;
   /** For its download. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
@@ -48,7 +50,7 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
         : await archiveOf(origin.address, options);
     await unpack(archive, tree, options.signal);
   }
-  await refuseStrange(tree);
+  await keepHarmless(tree, tree, options);
   return join(tree, subfolder);
 }
 
@@ -57,8 +59,9 @@ const goesUp = (path: string): boolean => path.split("/").includes("..");
 /** What a tag, branch or commit holds, without its history. */
 async function gitArchive(
   url: string,
-  { workFolder, version = "HEAD", signal }: BringOptions,
+  { workFolder, version: asked = "", signal }: BringOptions,
 ): Promise<string> {
+  const version = asked === "" || asked === "*" ? "HEAD" : asked;
   const shown = hideUrlPasswords(url);
   if (version.startsWith("-")) throw failed(`bring ${shown}`, `"${version}" is no version`);
   const clone = join(workFolder, "clone");
@@ -118,18 +121,22 @@ async function unpack(archive: string, tree: string, signal: AbortSignal): Promi
   );
 }
 
-async function refuseStrange(tree: string): Promise<void> {
-  for (const entry of await readdir(tree, { recursive: true, withFileTypes: true })) {
-    const path = join(entry.parentPath, entry.name);
+/** Links that lead out are mostly leftovers of the author's tests: the rest is of use without them. */
+async function keepHarmless(folder: string, tree: string, options: BringOptions): Promise<void> {
+  for (const entry of await readdir(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name);
     const name = relative(tree, path);
     if (entry.isSymbolicLink()) {
       const target = await readlink(path);
       // Behind a name, ".." may be the parent of what another link leads to.
       const isUnsure = goesUp(target.replace(/^(?:\.{1,2}\/+)*(?:\.{1,2}$)?/, ""));
-      if (isUnsure || goesUp(relative(tree, resolve(dirname(path), target))))
-        throw strange(name, "a link that leads out of it");
+      if (isUnsure || goesUp(relative(tree, resolve(dirname(path), target)))) {
+        await rm(path);
+        options.tell?.(`"${name}" is left out: it is a link that leads out of what came`);
+      }
     } else if (!entry.isFile() && !entry.isDirectory()) throw strange(name, "neither file nor folder");
     else if (((await lstat(path)).mode & 0o6000) !== 0) throw strange(name, "a program with others' rights");
+    else if (entry.isDirectory()) await keepHarmless(path, tree, options);
   }
 }
 

@@ -23,6 +23,7 @@ const mostTries = 5_000;
 export async function chooseVersions<C extends Candidate>(
   wanted: readonly Wish[],
   candidates: Candidates<C>,
+  pre = false,
 ): Promise<ReadonlyMap<string, C>> {
   let conflict: readonly Wish[] | undefined;
   let tries = 0;
@@ -38,7 +39,9 @@ export async function chooseVersions<C extends Candidate>(
     for await (const candidate of candidates(open, rangeOf(own))) {
       if (++tries > mostTries) break;
       const [all, next] = [[...wishes, ...candidate.needs], new Map(chosen).set(open.name, candidate)];
-      const broken = [...next].find(([name, { version }]) => !suits(version, rangeOf(about(name, all))))?.[0];
+      const broken = [...next].find(
+        ([name, { version }]) => !suits(version, rangeOf(about(name, all)), pre),
+      )?.[0];
       if (broken !== undefined) conflict ??= about(broken, all);
       const found = broken === undefined ? await from(all, next) : { blamed: new Set([broken, open.name]) };
       // Another version of one that has no part in the conflict would only meet it again.
@@ -62,7 +65,8 @@ const rangeOf = (wishes: readonly Wish[]): string =>
   wishes.flatMap(({ version = "*" }) => (version === "*" ? [] : version)).join(",") || "*";
 
 /** Of one that is there or chosen: where any will do, it need not be a release. */
-export const suits = (version: string, range: string): boolean => range === "*" || fits(version, range);
+export const suits = (version: string, range: string, pre = false): boolean =>
+  range === "*" || fits(version, range, pre);
 
 function noVersion(wishes: readonly Wish[]): ProvisionError {
   const asked = wishes.map(({ version = "*", by }) => `${version}${by === undefined ? "" : ` for ${by}`}`);

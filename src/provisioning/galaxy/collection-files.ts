@@ -21,7 +21,8 @@ export interface Collection extends CollectionName {
 }
 
 const manifests = ["MANIFEST.json", "galaxy.yml"];
-const isCollection = (folder: string): boolean => manifests.some((file) => existsSync(join(folder, file)));
+export const isCollection = (folder: string): boolean =>
+  manifests.some((file) => existsSync(join(folder, file)));
 
 /** galaxy.yml stays in any case: it says who the collection is. */
 export async function removeIgnored(root: string, patterns: readonly RegExp[], within = ""): Promise<void> {

@@ -198,9 +198,9 @@ async function textOf(answer: Readable): Promise<string> {
   return text;
 }
 
-/** `>=1.2.0,<2`; `*` is any release. */
-export function fits(version: string, wanted: string): boolean {
-  const isRelease = !version.includes("-");
+/** `>=1.2.0,<2`; `*` is any release. With `pre`, what comes before a release counts as one. */
+export function fits(version: string, wanted: string, pre = false): boolean {
+  const isRelease = pre || !version.includes("-");
   return wanted.split(",").every((part) => {
     const [, operator = "", limit = ""] = /^\s*([<>=!]*)\s*(.*?)\s*$/.exec(part) ?? [];
     if (limit === "*" || limit === "") return isRelease;

@@ -25,7 +25,7 @@ import {
 } from "./requirements.ts";
 
 export interface InstallOptions {
-  /** The first is where new ones go; in all of them what is installed is looked for. */
+  /** The first is where new ones go; a collection or a dependency that is in any of them stays. */
   readonly rolesPath: readonly string[];
   readonly collectionsPath: readonly string[];
   /** Replaces what the user names. What that depends on is named by a stranger. */
@@ -33,6 +33,8 @@ export interface InstallOptions {
   readonly forceWithDependencies?: boolean;
   /** A collection that is there gives way to a newer one. */
   readonly upgrade: boolean;
+  /** Versions before a release (2.0.0-rc1) may be chosen. */
+  readonly pre?: boolean;
   readonly withDependencies: boolean;
   /** What cannot be had is told, and the rest installed. */
   readonly ignoreErrors: boolean;
@@ -106,7 +108,7 @@ async function attempt(options: InstallOptions, work: () => Promise<unknown>): P
 
 async function installChosen(wishes: readonly Wish[], settled: Settled, options: Course): Promise<void> {
   const choose = (some: readonly Wish[]) =>
-    chooseVersions(some, (wish, range) => choices(wish, range, settled, options));
+    chooseVersions(some, (wish, range) => choices(wish, range, settled, options), options.pre);
   const possible: Wish[] = [];
   for (const wish of wishes)
     await attempt(options, async () => {
@@ -138,7 +140,7 @@ async function* choices(
 ): AsyncGenerator<Choice> {
   const fixed = settled.get(name);
   if (fixed !== undefined) {
-    if (suits(fixed.version, range)) yield fixed;
+    if (suits(fixed.version, range, options.pre)) yield fixed;
     return;
   }
   const needs = ({ dependencies }: Pick<Artifact, "dependencies">) =>
@@ -147,14 +149,15 @@ async function* choices(
   const present = options.replaces("collection", name)
     ? undefined
     : presentCollection({ namespace, name: own }, options.collectionsPath);
-  const kept = present && suits(present.version, range) ? [{ ...present, needs: needs(present) }] : [];
+  const kept =
+    present && suits(present.version, range, options.pre) ? [{ ...present, needs: needs(present) }] : [];
   if (!options.upgrade) yield* kept;
   const servers = options.servers(origin.from === "server" ? origin.server : undefined);
   let isKnown = present !== undefined;
   for (const server of servers) {
     const known = await server.versions(name);
     isKnown ||= known.length > 0;
-    for (const version of known.filter((each) => fits(each, range))) {
+    for (const version of known.filter((each) => fits(each, range, options.pre))) {
       if (version === present?.version) {
         if (options.upgrade) yield* kept;
         continue;
@@ -182,7 +185,9 @@ function needsOf(
 
 async function installRole(role: Requirement, isNamed: boolean, options: Course): Promise<Requirement[]> {
   const { name } = role;
-  const present = options.rolesPath.map((folder) => join(folder, name)).find(existsSync);
+  const [folder = "roles"] = options.rolesPath;
+  // A stranger's dependency must not come to stand before a role of a later folder.
+  const present = (isNamed ? [folder] : options.rolesPath).map((each) => join(each, name)).find(existsSync);
   if (present !== undefined && !options.replaces("role", name)) {
     const version = installedVersion(present);
     const isOther = role.version !== undefined && version !== undefined && version !== role.version;
@@ -191,7 +196,6 @@ async function installRole(role: Requirement, isNamed: boolean, options: Course)
     options.tell(`${name}${shown(version)} is there already: ${present}${hint}`);
     return [];
   }
-  const [folder = "roles"] = options.rolesPath;
   refuseWithinOthers(folder, name);
   return inWorkFolder(folder, async (workFolder) => {
     const found = await located(role, options);
@@ -256,8 +260,8 @@ interface Located extends Partial<Artifact> {
 const bring = (
   found: Located,
   workFolder: string,
-  { signal, env, ignoreCerts }: InstallOptions,
-): Promise<string> => bringTree(found.origin, { ...found, workFolder, signal, env, ignoreCerts });
+  { signal, env, ignoreCerts, tell }: InstallOptions,
+): Promise<string> => bringTree(found.origin, { ...found, workFolder, signal, env, ignoreCerts, tell });
 
 const downloaded = (artifact: Artifact): Located => ({
   ...artifact,
@@ -294,7 +298,7 @@ async function moveTo(target: string, root: string, workFolder: string): Promise
 
 const installInfo = "meta/.galaxy_install_info";
 
-function installedVersion(role: string): string | undefined {
+export function installedVersion(role: string): string | undefined {
   const info = readYaml(join(role, installInfo));
   const version = info?.kind === "map" ? entryOf(info, "version") : undefined;
   return version?.kind === "scalar" && version.value !== null ? String(version.value) : undefined;

@@ -96,7 +96,11 @@ export function defineEditor<Args extends EditArgs>(editor: Editor<Args>): AnyMo
       plan: (args, state, context) => planEdit(editor, args, state, context),
       result({ answer }, outcome, args, context) {
         const path = hostPath(args.path, context);
-        const told = editor.tellsPath === true ? { ...pathAfter(outcome, statOf(answer), args), path } : {};
+        const isThere = answer.stat.exists || (outcome.changed && !outcome.failed && !context.check);
+        const told =
+          editor.tellsPath === true
+            ? { ...pathAfter(outcome, statOf(answer), args), path, ...(isThere && { state: "file" }) }
+            : {};
         const diff = registersBlankDiff(outcome, context) ? editor.blankDiff?.(path) : undefined;
         const base = { ...told, ...backupEntry(editor, outcome), ...(diff && { diff }) };
         const isRefused = outcome.failed && outcome.steps.length === 0;

@@ -343,10 +343,11 @@ export default defineModule({
   read,
   plan,
   after,
-  result(state, outcome, given) {
-    const actions = outcome.steps.flatMap(({ step, result }) =>
-      result.ok && step.do === "run" ? (step.deed ?? []) : [],
-    );
+  result(state, outcome, given, context) {
+    const done = context.check
+      ? plan(given, state, context).steps
+      : outcome.steps.flatMap(({ step, result }) => (result.ok ? [step] : []));
+    const actions = done.flatMap((step) => (step.do === "run" ? (step.deed ?? []) : []));
     if (given.state === "absent") return { actions, image: outcome.changed ? { state: "Deleted" } : {} };
     const image = outcome.after ? readInspected(outcome.after).found[0] : state.image;
     const builds = outcome.steps.filter(({ step }) => step.do === "run" && step.isTold === true);

@@ -98,16 +98,6 @@ const postgresql: Readonly<Record<string, Load>> = {
   postgresql_user: () => import("./postgresql-user.ts"),
 };
 
-const collections: Readonly<Record<string, Readonly<Record<string, Load>>>> = {
-  "ansible.builtin": builtin,
-  "ansible.legacy": builtin,
-  "ansible.posix": posix,
-  // Those of Docker and of PostgreSQL have moved out of it.
-  "community.general": { ...general, ...docker, ...postgresql },
-  "community.docker": docker,
-  "community.mysql": mysql,
-  "community.postgresql": postgresql,
-};
 const loaders: Readonly<Record<string, Load>> = {
   ...builtin,
   ...posix,
@@ -117,12 +107,29 @@ const loaders: Readonly<Record<string, Load>> = {
   ...postgresql,
 };
 
+const collections: Readonly<Record<string, Readonly<Record<string, Load>>>> = {
+  // Ansible leads these names on to the collections that modules have moved to.
+  "ansible.builtin": loaders,
+  "ansible.legacy": loaders,
+  "ansible.posix": posix,
+  // Those of Docker and of PostgreSQL have moved out of it.
+  "community.general": { ...general, ...docker, ...postgresql },
+  "community.docker": docker,
+  "community.mysql": mysql,
+  "ansible.mysql": mysql,
+  "community.postgresql": postgresql,
+};
+
 /** Other names of the same module. */
 const synonyms: Readonly<Record<string, string>> = {
   systemd_service: "systemd",
   gather_facts: "setup",
   yum: "dnf",
 };
+
+/** Up to version 5 of community.general its modules lay in folders, which could be part of their names. */
+const oldFolders =
+  /(?<=^community\.general)\.(?:system|files|packaging\.(?:language|os)|cloud\.docker|database\.postgresql)$/;
 
 export const moduleNames: readonly string[] = Object.keys(loaders).sort();
 
@@ -131,7 +138,7 @@ export function resolveModule(name: string): string | undefined {
   const dot = name.lastIndexOf(".");
   const own = name.slice(dot + 1);
   const short = synonyms[own] ?? own;
-  const home = dot === -1 ? loaders : (collections[name.slice(0, dot)] ?? {});
+  const home = dot === -1 ? loaders : (collections[name.slice(0, dot).replace(oldFolders, "")] ?? {});
   return Object.hasOwn(home, short) ? short : undefined;
 }
 

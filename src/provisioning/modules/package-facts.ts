@@ -1,14 +1,15 @@
 import type { JsonObject } from "../../base/json.ts";
 import { namedFields } from "../../base/named-fields.ts";
-import { type NamedLines, namedLines } from "../module-kit/answers.ts";
+import { type NamedLines, namedLines, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, list } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 
 const packagesSh = `if command -v dpkg-query >/dev/null; then echo manager apt
-  dpkg-query -W -f='\${db:Status-Status}\\tname=\${Package}\\tversion=\${Version}\\tarch=\${Architecture}\\tcategory=\${Section}\\n' | sed -n 's/^installed\\t/package /p'
+  all=$(dpkg-query -W -f='\${db:Status-Status}\\tname=\${Package}\\tversion=\${Version}\\tarch=\${Architecture}\\tcategory=\${Section}\\n') || exit
+  printf '%s\\n' "$all" | sed -n 's/^installed\\t/package /p'
 elif command -v rpm >/dev/null; then echo manager rpm; rpm -qa --qf 'package name=%{NAME}\\tversion=%{VERSION}\\trelease=%{RELEASE}\\tepoch=%{EPOCH}\\tarch=%{ARCH}\\tcategory=%{GROUP}\\n'
-elif command -v apk >/dev/null; then echo manager apk; apk info -v | sed 's/^/package name=/; s/-\\([0-9][^-]*-r[0-9]*\\)$/\\tversion=\\1/'
+elif command -v apk >/dev/null; then echo manager apk; all=$(apk info -v) || exit; printf '%s\\n' "$all" | sed 's/^/package name=/; s/-\\([0-9][^-]*-r[0-9]*\\)$/\\tversion=\\1/'
 fi`;
 
 interface Package extends JsonObject {
@@ -42,8 +43,13 @@ export default defineModule({
   reads: "host",
   readOnly: true,
   ask: () => ({ of: "script", sh: packagesSh, args: [] }),
-  read: (answer) => readPackages(namedLines(answer)),
-  plan: (_args, { manager }) =>
-    manager === "" ? refuse("this host has none of dpkg, rpm and apk") : nothing,
+  read: (answer) => ({
+    ...readPackages(namedLines(answer)),
+    problem: answer.code === 0 ? undefined : textOf(answer.stderr).trim(),
+  }),
+  plan: (_args, { manager, problem }) => {
+    if (manager === "") return refuse("this host has none of dpkg, rpm and apk");
+    return problem === undefined ? nothing : refuse(`the packages cannot be listed: ${problem}`);
+  },
   result: ({ packages }) => ({ ansible_facts: { packages } }),
 });

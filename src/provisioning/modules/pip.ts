@@ -72,7 +72,11 @@ interface PipState {
   readonly pip: readonly string[];
   /** Lines name==version. */
   readonly installed: readonly string[];
-  /** The same, ahead of the step of this task. */
+  /** Pip could not tell what is installed. */
+  readonly isUnlisted: boolean;
+  /** Plain names of those that lack what they depend on. */
+  readonly incomplete: readonly string[];
+  /** What was installed ahead of the step of this task. */
   readonly before?: readonly string[];
   /** What pip would do, in check mode. */
   readonly rehearsed: ScriptAnswer | undefined;
@@ -135,6 +139,8 @@ function read(
     found: findings[look.code] ?? "yes",
     pip: namedLines(look).all("word"),
     installed: linesSaid(look).filter((line) => /^\S+==/.test(line)),
+    isUnlisted: look.code !== 0,
+    incomplete: namedLines(look).all("incomplete"),
     before: known?.installed,
     rehearsed: rehearsal,
   };
@@ -179,7 +185,7 @@ function plan(given: PipArgs, state: PipState, context: ModuleContext): Plan {
   const isDone = state.before !== undefined;
   if (isDone && !context.check) return nothing;
   const steps = [pipStep(given, state.pip, context)];
-  const certain = whatIsSure(given, state.installed);
+  const certain = whatIsSure(given, state, context);
   if (certain !== undefined) return certain ? { steps, diffs: [] } : nothing;
   // Whether there is anything to do, only pip can tell.
   if (!context.check) return { steps, diffs: [], unchanged: true, again: true };
@@ -192,16 +198,23 @@ function plan(given: PipArgs, state: PipState, context: ModuleContext): Plan {
 }
 
 /** Will pip change something? Undefined where names and versions do not tell. */
-function whatIsSure(given: PipArgs, installed: readonly string[]): boolean | undefined {
+function whatIsSure(
+  given: PipArgs,
+  { installed, incomplete, isUnlisted }: PipState,
+  { call }: ModuleContext,
+): boolean | undefined {
   const { state, requirements } = given;
   if (wantsNothing(given)) return false;
   if (state === "forcereinstall") return true;
-  if (requirements !== undefined) return undefined;
+  if (requirements !== undefined || isUnlisted) return undefined;
   const names = new Set(installed.map((line) => plainName(line.split("==", 1)[0] ?? "")));
   const wanted = wantedOf(given);
   if (state === "absent") return wanted.some(({ name }) => name !== undefined && names.has(name));
   if (wanted.some(({ name, isPlain }) => isPlain && name !== undefined && !names.has(name))) return true;
   if (state === "latest" || given.editable || given.extra_args !== undefined) return undefined;
+  // Each option of pip has a variable: PIP_TARGET, PIP_CONSTRAINT, PIP_UPGRADE.
+  if (Object.keys(call?.environment ?? {}).some((name) => name.startsWith("PIP_"))) return undefined;
+  if (wanted.some(({ name = "" }) => incomplete.includes(name))) return undefined;
   return wanted.every((each) => isSettled(each, installed)) ? false : undefined;
 }
 

@@ -3,7 +3,7 @@ import { isJsonObject, type JsonObject } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import type { Step } from "../host/step.ts";
-import { outcomeOutput } from "../module-kit/answers.ts";
+import { outcomeOutput, outputResult } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -191,7 +191,7 @@ export default defineModule({
     const command = fileCommand(given, context);
     const cmd = "refused" in command ? undefined : command.shown;
     if (outcome.failed || cmd === undefined) return { cmd };
-    const { code, stdout, stderr } = outcomeOutput(outcome);
-    return { cmd, executed_commands: [cmd], msg: stdout, stderr, rc: code };
+    const { stdout, stdout_lines: _lines, ...output } = outputResult(outcomeOutput(outcome));
+    return { cmd, executed_commands: [cmd], msg: stdout, ...output };
   },
 });

@@ -1,10 +1,11 @@
 /** A role's name → its folder: beside the playbook, on the roles path, or in a collection (`namespace.collection.role`). */
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { basename, join, resolve, sep } from "node:path";
+import { basename, join, relative, resolve, sep } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { expandHome } from "../../base/expand-home.ts";
 import { nearest } from "../../base/nearest.ts";
+import { shellWords } from "../../base/shell-quote.ts";
 import { findYaml, isFolder, type LoadContext } from "./load-context.ts";
 
 export interface FoundRole {
@@ -111,6 +112,12 @@ function unknownRole(name: string, span: Span, context: LoadContext): ProvisionE
   const isFull = fullRoleName.test(name);
   const near = nearest(name, folders.flatMap(listFolders));
   const [namespace = "", collection = ""] = name.split(".");
+  const listed = requirementsNaming(isFull ? `${namespace}.${collection}` : name, context);
+  const otherwise = isFull
+    ? `provision galaxy collection install ${namespace}.${collection}`
+    : /^[\w-]+\.[\w-]+$/.test(name)
+      ? `provision galaxy install ${name}`
+      : `put it at ${join("roles", name, "tasks/main.yml")} beside the playbook`;
   return new ProvisionError({
     code: "unknown-role",
     action: `load role "${name}"`,
@@ -118,14 +125,27 @@ function unknownRole(name: string, span: Span, context: LoadContext): ProvisionE
     span,
     why: `looked in ${[...(isFull ? collectionFolders(context) : []), ...folders].join(", ")}`,
     fix:
-      near !== undefined
-        ? `write "${near}" instead of "${name}"`
-        : isFull
-          ? `provision galaxy collection install ${namespace}.${collection}`
-          : /^[\w-]+\.[\w-]+$/.test(name)
-            ? `provision galaxy install ${name}`
-            : `put it at ${join("roles", name, "tasks/main.yml")} beside the playbook`,
+      listed !== undefined
+        ? `provision galaxy install -r ${shellWords([listed])}`
+        : near !== undefined
+          ? `write "${near}" instead of "${name}"`
+          : otherwise,
   });
+}
+
+/** The project's list of requirements in which the name stands, alone or at the end of an address. */
+function requirementsNaming(name: string, { playbookDir, options }: LoadContext): string | undefined {
+  const { cwd = playbookDir } = options;
+  const namesIt = (file: string): boolean =>
+    readFileSync(file, "utf8")
+      .split(/[\s"',/{}[\]]+/)
+      .some((word) => word.replace(/\.(?:git|tar\.gz)$/, "") === name);
+  const file = [cwd, playbookDir]
+    .flatMap((folder) =>
+      ["", "roles", "collections"].flatMap((part) => findYaml(join(folder, part), "requirements") ?? []),
+    )
+    .find(namesIt);
+  return file && relative(cwd, file);
 }
 
 const listFolders = (folder: string): string[] =>

@@ -90,6 +90,11 @@ describe.skipIf(because(whyNoRsync))("rsync over the run's own connections", () 
     expect(await push({ src: "none" })).toMatchObject({ ok: false, code: 23, stdout: "", stderr });
   });
 
+  test("fails where only the far end knows of the failure", async () => {
+    const stderr = expect.stringContaining("No such file");
+    expect(await push({ src: "none", pulls: true })).toMatchObject({ ok: false, code: 23, stderr });
+  });
+
   test("tells by the shell's code and words that the far end has none", async () => {
     const stderr = expect.stringContaining("no-rsync: ");
     expect(await push({ rsync: "no-rsync" })).toMatchObject({ ok: false, code: 127, stderr });

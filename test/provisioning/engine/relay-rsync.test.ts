@@ -65,6 +65,7 @@ test.each([
   [12, 127, 127],
   [23, 1, 23],
   [23, 0, 23],
+  [0, 23, 23],
 ])("ends with the codes %i and %i fail with %i, and with what both have said", async (near, far, code) => {
   const result = await relay(end([planned], near), end([], far));
   expect([result.ok, result.code, result.stdout.length, Buffer.from(result.stderr).toString()]).toEqual([

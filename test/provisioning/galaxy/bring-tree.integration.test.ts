@@ -40,14 +40,32 @@ test("a folder comes without its history", async () => {
   ).toEqual(["tasks", "tasks/main.yml"]);
 });
 
-test.each<[string, (path: string) => void]>([
-  ["a link that leads out of it", (path) => symlinkSync("/etc", `${path}-link`)],
-  ["a link that leads out of it", (path) => symlinkSync("tool/../tool", `${path}-link`)],
-  ["a program with others' rights", (path) => chmodSync(path, 0o4755)],
-])("%s is not let in, however deep it lies", async (what, make) => {
+test("a link that leads out is left out and named, and what lies behind it is not touched", async () => {
+  const [path, outside] = [folderWith({ "files/tool": "" }), folderWith({})];
+  symlinkSync("/etc", join(outside, "mine"));
+  symlinkSync(outside, join(path, "files/link"));
+  const told: string[] = [];
+  expect(await bring({ from: "folder", path }, { tell: (line) => told.push(line) })).toEqual([
+    "files",
+    "files/tool",
+  ]);
+  expect([told, readdirSync(outside)]).toEqual([
+    [expect.stringContaining('"files/link" is left out')],
+    ["mine"],
+  ]);
+});
+
+test("any version of what git holds is its HEAD", async () => {
+  const url = folderWith({ a: "" });
+  const sh = "git init -q && git add a && git -c user.name=a -c user.email=a@b commit -qm one";
+  execFileSync("sh", ["-c", sh], { cwd: url, stdio: "pipe" });
+  expect(await bring({ from: "git", url }, { version: "*" })).toEqual(["a"]);
+});
+
+test("a program with others' rights is not let in, however deep it lies", async () => {
   const path = folderWith({ "files/tool": "" });
-  make(join(path, "files/tool"));
-  await expect(bring({ from: "folder", path })).rejects.toThrow(what);
+  chmodSync(join(path, "files/tool"), 0o4755);
+  await expect(bring({ from: "folder", path })).rejects.toThrow("a program with others' rights");
 });
 
 test("git is given no version that is an option, and no folder outside of what it brings", async () => {
@@ -190,19 +208,12 @@ test.each([
   ["../..", false],
   ["../../tool", false],
   ["../files/..", false],
+  ["a..b/../a..b", false],
 ])("a link in a folder to %s is let in: %s", async (target, isLetIn) => {
   const path = folderWith({ tool: "", "files/a..b": "" });
   symlinkSync(target, join(path, "files/link"));
-  const workFolder = folderWith({});
-  expect(
-    await bringTree({ from: "folder", path }, { ...network, workFolder }).catch(
-      (error: Error) => error.message,
-    ),
-  ).toBe(
-    isLetIn
-      ? join(workFolder, "tree")
-      : 'Cannot take what came: "files/link" in it is a link that leads out of it',
-  );
+  const tree = await bringTree({ from: "folder", path }, { ...network, workFolder: folderWith({}) });
+  expect(readdirSync(join(tree, "files")).includes("link")).toBe(isLetIn);
 });
 
 test("a program with its group's rights is not let in, nor a pipe, and a folder that is missing is named", async () => {

@@ -339,3 +339,28 @@ test("force replaces what is named, and what that depends on only if that is ask
   expect(await brought({ force: true })).toEqual(["bring a.web 1", "bring a.tools 1.0.0"]);
   expect(await brought({ forceWithDependencies: true })).toEqual(all);
 });
+
+test("what a role depends on does not displace a role of a later folder", async () => {
+  await courseOf([want("role", "a.web", "1")]);
+  const rolesPath = [join(folder, "new"), join(folder, "roles")];
+  expect(await courseOf([want("role", "a.web", "1")], { rolesPath })).toContain(
+    "a.base 1 is there already: roles/a.base",
+  );
+});
+
+test.each([
+  [false, undefined, "1.0.0"],
+  [true, undefined, "2.0.0-rc1"],
+  [true, ">=1.0.0", "2.0.0-rc1"],
+])("with pre %s and the range %s, %s is brought", async (pre, range, version) => {
+  const server = {
+    versions: async (): Promise<readonly string[]> => ["2.0.0-rc1", "1.0.0"],
+    collection: async (name: string, version: string) => ({ version, address: `${name} ${version}` }),
+  } as unknown as GalaxyServer;
+  const course = await courseOf([want("collection", "a.lib", range)], {
+    pre,
+    ignoreErrors: true,
+    servers: () => [server],
+  });
+  expect(course[0]).toBe(`bring a.lib ${version}`);
+});

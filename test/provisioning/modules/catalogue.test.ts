@@ -2,7 +2,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { argumentsOf, passesOver } from "../../../src/provisioning/module-kit/arguments.ts";
-import { catalogue, loadModule, moduleNames } from "../../../src/provisioning/modules/index.ts";
+import {
+  catalogue,
+  loadModule,
+  moduleNames,
+  resolveModule,
+} from "../../../src/provisioning/modules/index.ts";
 
 const tableFile = join(import.meta.dirname, "../../../src/provisioning/modules/parts/module-arguments.ts");
 
@@ -66,4 +71,16 @@ test("modules are found by all their spellings, and by no other", () => {
     "mysql_user",
     "postgresql_db",
   ]);
+});
+
+test.each([
+  ["community.general.system.modprobe", "modprobe"],
+  ["community.general.files.ini_file", "ini_file"],
+  ["community.general.packaging.language.npm", "npm"],
+  ["ansible.mysql.mysql_db", "mysql_db"],
+  ["ansible.builtin.sysctl", "sysctl"],
+  ["community.general.system.copy", undefined],
+  ["acme.general.system.modprobe", undefined],
+])("the name %s means %s", (name, short) => {
+  expect(resolveModule(name)).toBe(short);
 });

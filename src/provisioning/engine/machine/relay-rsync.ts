@@ -81,9 +81,11 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
     // Without the mark rsync has not run, and all that was said tells why.
     const [said = "", errors = ""] = parts.length === 1 && !timedOut ? ["", ...parts] : parts;
     const farErrors = far === undefined ? "" : decodeHostText(far.stderr);
+    // rsync learns of many failures at the far end only by the exit code of ssh, which our stand-in cannot know.
+    const worst = Math.max(code, farCode ?? 0);
     return {
-      ok: code === 0,
-      code: farCode === commandNotFound ? farCode : code,
+      ok: worst === 0,
+      code: worst,
       stdout: encodeHostText(said),
       stderr: encodeHostText([farErrors, errors].filter((text) => text !== "").join("\n")),
       elapsedMs: performance.now() - startedAt,
@@ -94,8 +96,6 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
     for (const program of programs) program.close();
   }
 }
-
-const commandNotFound = 127;
 
 const notAsPlanned = (asked: string): ProvisionError =>
   new ProvisionError({

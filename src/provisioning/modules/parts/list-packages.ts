@@ -1,12 +1,24 @@
 /** Which pip there is, and what is installed where it installs. */
 import { leaveFolderPython, runModulePython } from "./python-environment.ts";
 
-/** What pip would list, in a seventh of the time. Nothing is taken from the folder that it runs in. */
+/**
+ * What pip would list, in a seventh of the time, and which of it lacks something that it always needs, however far down.
+ * Nothing is taken from the folder that it runs in.
+ */
 const listPython = `${leaveFolderPython}
+import re
 from importlib.metadata import distributions
-found = {}
-for each in distributions(): found.setdefault(each.metadata["Name"], each.version)
-print("\\n".join(sorted("%s==%s" % pair for pair in found.items())))`;
+plain = lambda text: re.sub(r"[-_.]+", "-", re.match(r"[\\w.-]*", str(text)).group()).lower()
+found, needs = {}, {}
+for each in distributions():
+    about = each.metadata
+    found.setdefault(about["Name"], about["Version"])
+    needs.setdefault(plain(about["Name"]), {plain(need) for need in about.get_all("Requires-Dist") or [] if ";" not in need})
+print("\\n".join(sorted("%s==%s" % pair for pair in found.items())))
+while True:
+    lacking = [name for name in needs if not needs[name] <= needs.keys()]
+    if not lacking: break
+    for name in lacking: print("incomplete", name); del needs[name]`;
 
 /** $1 a virtual environment, $2 the pip that was asked for, $3 the Python of the host, $4 the folder. */
 const findSh = `cd -- "$4" || exit 6; y=
@@ -18,8 +30,8 @@ else for p in "$3" /usr/bin/python3 python3; do [ -n "$p" ] && "$p" -c '${leaveF
 fi
 export LC_ALL=C PIP_DISABLE_PIP_VERSION_CHECK=1`;
 /**
- * Prints "word …" for each word by which pip is called, and name==version of what is installed. A Python before 3.8
- * leaves the list to pip. Code 5: no environment, 6: no folder, 7: no pip.
+ * Prints "word …" for each word by which pip is called, name==version of what is installed, and "incomplete NAME". A
+ * Python before 3.8 leaves the list to pip. Code 5: no environment, 6: no folder, 7: no pip.
  */
 export const listPackagesSh = `${findSh}; printf 'word %s\\n' "$@"
 if [ -n "$y" ] && "$y" -c '${listPython}' 2>/dev/null; then exit 0; fi

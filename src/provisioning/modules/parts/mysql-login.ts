@@ -4,6 +4,7 @@
  */
 
 import type { Refusal } from "../../../base/refusal.ts";
+import { shellQuote } from "../../../base/shell-quote.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../../host/question.ts";
 import { safeReadsSh } from "../../host/safe-paths.ts";
 import type { Step } from "../../host/step.ts";
@@ -116,27 +117,51 @@ ${cleanUpSh('rm -f -- "$own"')}
 settings() ( [ -f "$config" ] && [ -r "$config" ] || exit 0
 ${safeReadsSh}
 take "$config"; exec cat <&5 )
-options() { { printf '[client]\\n%s\\n' "$early"; settings; printf '\\n[client]\\n'; cat; } >"$own"; }
-client() { program=$1; shift; HOME=/ "$program" "\${defaults:---defaults-extra-file}=$own" "$@"; }
-sql() { client "$(tool mariadb mysql)" --batch --binary-mode --local-infile=0 --default-character-set=utf8mb4 "$@"; }`;
+client() { program=$1; shift; HOME=/ "$program" "\${defaults:---defaults-extra-file}=$own" "$@"; }`;
+
+/** Dumps and imports heed all that the option files say, as in Ansible. */
+const wholeFilesSh = `${clientSh}
+options() { { printf '[client]\\n%s\\n' "$early"; settings; printf '\\n[client]\\n'; cat; } >"$own"; }`;
+
+const ofTheWay =
+  "host|port|socket|protocol|bind.address|ssl|tls|plugin.dir|default.auth|cleartext|get.server.public|server.public";
+
+/** Of an option file, who logs in and how. A # within a password is part of it, as to PyMySQL. */
+const loginLinesSed = String.raw`s/^[[:space:]]+//; s/[[:space:]]+$//
+/^!include/p
+/^\[/h
+G
+/\n\[[Cc]lient(-server|-mariadb)?\]/!d
+s/\n.*//
+/^password *= *([^"' ][^ ]*)?#/{s/[\\"]/\\&/g; s/= *(.*)/="\1"/;}
+/^(loose.)?(skip.|disable.|enable.)?(user|pass|${ofTheWay})/p`;
+
+/**
+ * For statements of our own, the option files tell only the way to the server and the login. What people set for their
+ * own sessions (table, tee, force, database) would spoil the answers, or hide an error.
+ */
+const sqlSh = `${clientSh}
+defaults=--defaults-file mysql=$(tool mariadb mysql)
+usual() { HOME=/ "$mysql" --print-defaults </dev/null 2>/dev/null | tr ' ' '\\n' | sed -En 's/^--((loose.)?(skip.|disable.|enable.)?(${ofTheWay}))/\\1/p'; }
+options() { { echo '[client]'; usual; printf '%s\\n' "$early"; settings | LC_ALL=C sed -En ${shellQuote(loginLinesSed)}; printf '\\n[client]\\n'; cat; } >"$own"; }
+sql() { client "$mysql" --batch --binary-mode --local-infile=0 --default-character-set=utf8mb4 "$@"; }`;
 
 /**
  * $1 SQL, $2 SQL whose answers are SQL again, then the logins. "login N" tells which of them did; the
  * server's answers follow it.
  */
-const askSh = `${clientSh}
+const askSh = `${sqlSh}
 tool mariadb mysql >/dev/null || exit 7
 first=$1 second=$2 at=0 all=; shift 2
 for login do printf '%s\\n' "$login" | options
 if said=$(echo 'DO 0;' | sql 2>&1); then echo "login $at"
 printf '%s\\n' "$first" | sql || exit 9
-[ -z "$second" ] || { echo; printf '%s\\n' "$second" | sql -N --raw | sql -N; }; exit; fi
+[ -z "$second" ] || { echo; third=$(printf '%s\\n' "$second" | sql -N --raw) && printf '%s\\n' "$third" | sql -N || exit 9; }; exit; fi
 at=$((at+1)) all="$all$said
 "; done; printf '%s' "$all" >&2; exit 8`;
 
 /** The login's options stand on stdin before an empty line; what follows is the client's. */
-const loginSh = `${clientSh}
-while IFS= read -r line && [ -n "$line" ]; do printf '%s\\n' "$line"; done | options`;
+const loginSh = `while IFS= read -r line && [ -n "$line" ]; do printf '%s\\n' "$line"; done | options`;
 
 /** Quotes and backslashes mean the same in each session (sql-text.ts). */
 const plainSql = "SET SESSION sql_mode = ''";
@@ -203,8 +228,8 @@ export function readMysql(
 }
 
 export interface MysqlCommand {
-  /** Calls `sql` or `client`. */
-  readonly sh: string;
+  /** Calls `client`. Without it, stdin holds statements of our own. */
+  readonly sh?: string;
   readonly words?: readonly string[];
   readonly stdin?: string;
   readonly cwd?: string | undefined;
@@ -217,13 +242,20 @@ export const mysqlStep = (
 ): Step => ({
   do: "run",
   why,
-  argv: ["sh", "-c", `${loginSh}\n${sh}`, "sh", ...files, ...words],
+  argv: [
+    "sh",
+    "-c",
+    sh === undefined ? `${sqlSh}\n${loginSh}\nsql` : `${wholeFilesSh}\n${loginSh}\n${sh}`,
+    "sh",
+    ...files,
+    ...words,
+  ],
   stdin: bytesOf(`${login}\n\n${stdin}`),
   cwd,
 });
 
 export const mysqlStatements = (why: string, statements: readonly string[], session: MysqlSession): Step =>
-  mysqlStep(why, { sh: "sql", stdin: [plainSql, ...statements, ""].join(";\n") }, session);
+  mysqlStep(why, { stdin: [plainSql, ...statements, ""].join(";\n") }, session);
 
 /** A cell of the client's batch output. */
 export const mysqlCell = (cell: string): string =>

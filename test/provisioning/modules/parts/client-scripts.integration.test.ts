@@ -119,10 +119,31 @@ describe("MySQL", () => {
     [{}, 7, ""],
     [{ mysql: "echo denied >&2; exit 1" }, 8, "denied\ndenied\n"],
     [{ mysql: "grep -q 'DO 0'" }, 9, ""],
+    [{ mysql: 'case "$*" in *--raw) echo lost >&2; exit 1;; esac' }, 9, "lost\n"],
   ])("with the clients %j a question ends with %i", (clients, code, stderr) => {
     const t = scratch(clients);
-    t.only("mktemp rm cat grep");
+    t.only("mktemp rm cat grep sed tr");
     expect(t.ask(question)).toMatchObject({ code, stderr });
+  });
+
+  test("of option files, our statements heed only the way and the login; an import heeds all", () => {
+    const usual = "--socket=/s --table --skip-ssl --force --user=x";
+    const t = scratch({ mariadb: `case $1 in --print-defaults) echo "${usual}";; *) cat "\${1#*=}";; esac` });
+    const own = [
+      "[client]",
+      " user = a\r",
+      'password=A"b#1',
+      "password=c # old",
+      "password='d#'",
+      "database=x",
+    ];
+    t.put("my cnf", [...own, "[mysql]", "table", "user=reader", "[client-server]", "port=1", ""].join("\n"));
+    const session = { login: "host=h", files: ["", t.at("my cnf")], lines: [] };
+    const heeded = ["user = a", 'password="A\\"b#1"', "password=c # old", "password='d#'", "port=1"];
+    expect(t.act(mysqlStatements("", [], session))).toEqual(
+      printed("[client]", "socket=/s", "skip-ssl", "", ...heeded, "", "[client]", "host=h"),
+    );
+    expect(t.act(mysqlStep("", { sh: "client mariadb" }, session)).stdout).toContain("[mysql]\ntable\n");
   });
 
   test("the client reads defaults, config_file and the login in that order from a private file, and has no home", () => {
@@ -131,7 +152,7 @@ describe("MySQL", () => {
     const session = { login: ' password="a\\\\b"\nport=2', files: ["port=1", t.at("my cnf")], lines: [] };
     expect(t.act(mysqlStatements("", ["A", "B"], session))).toEqual(
       printed(
-        "--defaults-extra-file / 600",
+        "--defaults-file / 600",
         "[client]",
         "port=1",
         "user=b",

@@ -239,7 +239,7 @@ describe("pip", () => {
   });
 
   test.skipIf(because(whyNo("python3")))(
-    "Python lists the first of each package, sorted, and nothing of the folder that it runs in",
+    "Python lists the first of each package, sorted, those that lack another, and nothing of the folder that it runs in",
     () => {
       const t = scratch();
       t.standIn("e/bin/python", 'export PYTHONPATH=$T/one:$T/two; real python3 -S "$@"');
@@ -253,6 +253,11 @@ describe("pip", () => {
         t.put(`${folder}/${name}-${version}.dist-info/METADATA`, `Name: ${name}\nVersion: ${version}\n`);
       const { stdout } = t.ask({ sh: listPackagesSh, args: ["e", "", "", "."] });
       expect(stdout).toBe("word e/bin/pip\na==3\nb==1\n");
+      const needs = { a: "B>=1", b: "gone; extra == 'x'", d: "E_e (>=1)", "e.e": "gone" };
+      for (const [name, need] of Object.entries(needs))
+        t.put(`one/${name}-1.dist-info/METADATA`, `Name: ${name}\nVersion: 1\nRequires-Dist: ${need}\n`);
+      const told = t.ask({ sh: listPackagesSh, args: ["e", "", "", "."] }).stdout;
+      expect(told.match(/^incomplete .*/gm)).toEqual(["incomplete e-e", "incomplete d"]);
     },
   );
 

@@ -1,0 +1,44 @@
+/** What `set_stats` has noted in a run, for `show_custom_stats` of ansible.cfg. */
+import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import type { EmitEvent } from "../engine/api/events.ts";
+
+export function customStats(): { readonly note: EmitEvent; readonly lines: () => readonly string[] } {
+  /** By host; those of the whole run under "". */
+  const noted = new Map<string, JsonObject>();
+  return {
+    note(event) {
+      const stats = event.type === "task-host" ? event.result["ansible_stats"] : undefined;
+      if (event.type !== "task-host" || !isJsonObject(stats) || !isJsonObject(stats["data"])) return;
+      const whose = stats["per_host"] === true ? event.host : "";
+      const join = stats["aggregate"] === false ? (_: JsonValue, next: JsonValue) => next : added;
+      noted.set(whose, joined(noted.get(whose) ?? {}, stats["data"], join));
+    },
+    lines: () =>
+      [...noted]
+        .sort(([a], [b]) => a.localeCompare(b))
+        .map(([whose, data]) => `stats of ${whose || "the run"}: ${JSON.stringify(data)}`),
+  };
+}
+
+type Join = (old: JsonValue, next: JsonValue) => JsonValue;
+
+function joined(old: JsonObject, next: JsonObject, join: Join): JsonObject {
+  const all = new Map(Object.entries(old));
+  for (const [name, value] of Object.entries(next)) {
+    const before = all.get(name);
+    if (value !== undefined) all.set(name, before === undefined ? value : join(before, value));
+  }
+  return Object.fromEntries(all);
+}
+
+/** Within mappings the later value counts. */
+const merged: Join = (old, next) =>
+  isJsonObject(old) && isJsonObject(next) ? joined(old, next, merged) : next;
+
+/** A value of another kind than the first is passed over, as in Ansible. */
+function added(old: JsonValue, next: JsonValue): JsonValue {
+  if (typeof old === "number" && typeof next === "number") return old + next;
+  if (typeof old === "string" && typeof next === "string") return old + next;
+  if (Array.isArray(old) && Array.isArray(next)) return [...old, ...next];
+  return isJsonObject(old) && isJsonObject(next) ? merged(old, next) : old;
+}

@@ -1,0 +1,71 @@
+/** What somebody meets who comes with an Ansible project. */
+import { writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, test } from "vitest";
+import { makeFolder } from "../../src/base/make-folder.ts";
+import { runHere } from "../support/run-here.ts";
+import { inNewFolders } from "../support/run-playbook.ts";
+
+let folder = "";
+inNewFolders((made) => {
+  folder = made;
+});
+
+function provision(words: string, files: Readonly<Record<string, string>> = {}) {
+  const hosts = { "inventories/prod/hosts": "[web]\na\nb\n[web:vars]\nansible_connection=local\n" };
+  for (const [name, text] of Object.entries({ ...hosts, ...files })) {
+    makeFolder(dirname(join(folder, name)));
+    writeFileSync(join(folder, name), text);
+  }
+  return runHere(folder, words.split(" "), { HOME: folder });
+}
+
+test("an inventory without a cluster is not run with the toolkit's site.yml, where the project has playbooks", async () => {
+  const files = { "playbooks/db.yml": "- hosts: db", "playbooks/site.yml": "- hosts: web" };
+  const { code, errors } = await provision("inventories/prod --list-hosts", files);
+  expect([code, errors]).toEqual([
+    1,
+    expect.stringContaining("fix: provision -i inventories/prod playbooks/site.yml"),
+  ]);
+  const cluster = { "cluster.ini": "[mesos_masters]\na\n" };
+  expect((await provision("cluster.ini --list-hosts", cluster)).code).toBe(0);
+});
+
+test.each([
+  ["ntp", "provision galaxy install -r roles/requirements.yml"],
+  ["motd", "provision galaxy install -r roles/requirements.yml"],
+  ["nt", "put it at roles/nt/"],
+])("the fix of the missing role %s is: %s", async (role, fix) => {
+  const { errors } = await provision("-i inventories/prod playbooks/site.yml", {
+    "playbooks/site.yml": `- {hosts: web, roles: [${role}]}`,
+    "roles/requirements.yml": "- {src: a.tgz, name: ntp}\n- src: git+file:///srv/motd.git\n",
+  });
+  expect(errors).toContain(`fix: ${fix}`);
+});
+
+test("commands that run no playbook name only the unused settings that concern them, and slips", async () => {
+  const cfg = { "ansible.cfg": "[defaults]\nstdout_callback = yaml\nforkz = 3\n[galaxy]\ncache_dir = x\n" };
+  const slip = "not used here: defaults.forkz (is defaults.forks meant?)";
+  expect((await provision("galaxy role list", cfg)).errors).toContain(`${slip}, galaxy.cache_dir\n`);
+  expect((await provision("task all -i inventories/prod -m debug")).errors).toContain(`${slip}\n`);
+});
+
+test("show_custom_stats prints what set_stats has noted", async () => {
+  const site = `- hosts: web
+  gather_facts: false
+  tasks:
+    - set_stats: {data: {n: 2, l: [x], m: {a: 1}, last: 1}}
+    - set_stats: {data: {m: {b: 2}, n: text}}
+    - set_stats: {data: {last: 7}, aggregate: false}
+    - set_stats: {data: {own: "{{ item }}"}, per_host: true}
+      loop: [1, 2]
+`;
+  const run = (files: Record<string, string>) => provision("-i inventories/prod site.yml", files);
+  expect((await run({ "site.yml": site })).text).not.toContain("stats of");
+  const { text } = await run({ "ansible.cfg": "[defaults]\nshow_custom_stats = true\n" });
+  expect(text.split("\n").slice(-4, -1)).toEqual([
+    'stats of the run: {"n":4,"l":["x","x"],"m":{"a":1,"b":2},"last":7}',
+    'stats of a: {"own":3}',
+    'stats of b: {"own":3}',
+  ]);
+});
