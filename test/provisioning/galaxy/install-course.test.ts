@@ -173,7 +173,7 @@ test("a role with a name of its own is asked for by its source, also where anoth
   });
 });
 
-test("what is installed is looked for in all folders, and what is new goes into the first", async () => {
+test("a collection is looked for in all folders, a role in the first, and what is new goes into the first", async () => {
   const wanted = [want("role", "a.web", "2"), want("collection", "a.lib")];
   await courseOf(wanted);
   const paths = {
@@ -181,7 +181,8 @@ test("what is installed is looked for in all folders, and what is new goes into 
     collectionsPath: [join(folder, "new"), folder],
   };
   expect(await courseOf(wanted, paths)).toEqual([
-    "a.web 2 is there already: roles/a.web",
+    "bring a.web 2",
+    "a.web 2 is installed: new/a.web",
     "a.lib 1.0.0 is there already: a/lib",
   ]);
   expect(await courseOf(wanted, { ...paths, force: true })).toEqual([

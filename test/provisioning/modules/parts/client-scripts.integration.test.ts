@@ -148,7 +148,7 @@ describe("MySQL", () => {
 
   test("the client reads defaults, config_file and the login in that order from a private file, and has no home", () => {
     const t = scratch({ mariadb: `echo "\${1%%=*} $HOME $(stat -c %a "\${1#*=}")"; cat "\${1#*=}" -` });
-    t.put("my cnf", "user=b");
+    t.put("my cnf", "[client]\nuser=b");
     const session = { login: ' password="a\\\\b"\nport=2', files: ["port=1", t.at("my cnf")], lines: [] };
     expect(t.act(mysqlStatements("", ["A", "B"], session))).toEqual(
       printed(
@@ -156,6 +156,7 @@ describe("MySQL", () => {
         "[client]",
         "port=1",
         "user=b",
+        "",
         "[client]",
         ' password="a\\\\b"',
         "port=2",
