@@ -1,5 +1,6 @@
 /** Runs playbooks on hosts. Everything that happens is told as an event; nothing here prints. */
 
+import { basename } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
 import { exitCodes } from "../../base/exit-codes.ts";
 import { nearest } from "../../base/nearest.ts";
@@ -49,6 +50,9 @@ export async function runPlaybooks(
 
 async function runAll(run: RunState): Promise<string | undefined> {
   for (const playbook of run.request.playbooks) {
+    // As in Ansible: the next playbook may count on what the one before did on every host.
+    if (run.failures.size > 0 && !run.isInterrupted)
+      return `Stopped before ${basename(playbook.file)}: hosts failed in the playbook before it.`;
     for (const play of playbook.plays) {
       if (run.isInterrupted) return "Interrupted.";
       const stopped = await runPlay(run, { play, playbookFile: playbook.owedTo ?? playbook.file });

@@ -334,7 +334,15 @@ function readTaskFile({ path, entry, context }: TaskFile): Statement[] {
 function taskFolders({ role, inHandlers, fileDir, playbookDir }: LoadContext): string[] {
   const ofRole =
     role === undefined ? [] : [...(inHandlers ? [join(role.dir, "handlers")] : []), join(role.dir, "tasks")];
-  return [...new Set([fileDir, ...ofRole, ...(role === undefined ? [] : [role.dir]), playbookDir])];
+  return [
+    ...new Set([
+      fileDir,
+      ...ofRole,
+      ...(role === undefined ? [] : [role.dir]),
+      playbookDir,
+      ...(role === undefined ? [] : [join(playbookDir, "tasks")]),
+    ]),
+  ];
 }
 
 const findTaskFile = (path: string, context: LoadContext): string | undefined =>

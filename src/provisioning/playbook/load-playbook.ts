@@ -33,7 +33,7 @@ import {
   unknownKeyword,
   wrongShape,
 } from "./read-values.ts";
-import { dependenciesOf } from "./role-dependencies.ts";
+import { withAllDependencies } from "./role-dependencies.ts";
 
 export type { LoadOptions } from "./load-context.ts";
 
@@ -318,12 +318,7 @@ function expandRoles(map: MapNode, context: LoadContext): RoleInvocation[] {
   const expanded: RoleInvocation[] = [];
   for (const item of list?.items ?? []) {
     const invocation = context.errors.attempt(() => loadInvocation(item, context));
-    if (invocation !== undefined) addWithDependencies(invocation, expanded);
+    if (invocation !== undefined) expanded.push(...withAllDependencies(invocation));
   }
   return expanded;
-}
-
-function addWithDependencies(invocation: RoleInvocation, expanded: RoleInvocation[]): void {
-  for (const dependency of dependenciesOf(invocation)) addWithDependencies(dependency, expanded);
-  expanded.push(invocation);
 }

@@ -151,7 +151,9 @@ function partMap(
   const name = from?.replace(/\.(?:ya?ml|json)$/, "") ?? "main";
   const what = `${part} of a role`;
   return context.errors.attempt(() => {
-    const files = isFolder(join(dir, part, name)) ? filesBelow(join(dir, part, name)) : [];
+    // As in Ansible, main.yml counts before a folder main/.
+    const isFileFirst = from === undefined && findYaml(join(dir, part), name) !== undefined;
+    const files = !isFileFirst && isFolder(join(dir, part, name)) ? filesBelow(join(dir, part, name)) : [];
     const nodes =
       files.length > 0
         ? files.map((file) => readYamlFile(file, context.options))
@@ -178,7 +180,8 @@ interface PartRequest {
 function loadPart(part: "tasks" | "handlers", { name: from, span }: PartRequest, context: LoadContext) {
   const dir = context.role?.dir ?? "";
   const name = from?.replace(/\.ya?ml$/, "") ?? "main";
-  const file = findYaml(join(dir, part), name);
+  // Ansible takes only the last name of `tasks_from: tasks/setup.yml` in an import.
+  const file = findYaml(join(dir, part), name) ?? findYaml(join(dir, part), name.replace(`${part}/`, ""));
   if (file === undefined) {
     if (from !== undefined && part === "tasks")
       context.errors.add(missingPart(part, { name: from, span }, context));

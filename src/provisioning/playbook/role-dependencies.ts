@@ -1,7 +1,11 @@
 /** Roles that other roles depend on, and when two of them are the same. */
+import type { MapNode } from "../source/node.ts";
 import type { IncludeRole, Inherited, Role, RoleInvocation } from "./model.ts";
 
 type Signed = Pick<RoleInvocation, "role" | "params" | "vars" | "when" | "tags">;
+
+const byName = (map: MapNode | undefined) =>
+  map?.entries.toSorted((a, b) => (String(a.key.value) < String(b.key.value) ? -1 : 1));
 
 /** The same role with the same parameters has the same. As in Ansible, one that is named by another path is another. */
 export const signatureOf = ({ role, params, vars, when, tags }: Signed, named: string): string =>
@@ -9,8 +13,8 @@ export const signatureOf = ({ role, params, vars, when, tags }: Signed, named: s
     [
       role.dir,
       named.includes("/") ? named : "",
-      params,
-      vars,
+      byName(params),
+      byName(vars),
       when.map(({ expression }) => expression),
       tags,
     ],
@@ -40,3 +44,9 @@ export function dependenciesOf(invocation: RoleInvocation): readonly RoleInvocat
     within: [...(invocation.within ?? []), invocation],
   }));
 }
+
+/** Each behind what it depends on. */
+export const withAllDependencies = (invocation: RoleInvocation): readonly RoleInvocation[] => [
+  ...dependenciesOf(invocation).flatMap(withAllDependencies),
+  invocation,
+];

@@ -42,7 +42,8 @@ export function readGatherKeywords(state: PlayState): void {
     const { epoch, atMs } = host.factsOf;
     const isOld =
       run.machines.epochOf(host.name) !== epoch || run.clock.monotonic() - atMs > limits.steadyAnswerAgeMs;
-    if (isByAnother || isOld || !covers(host.factKinds, subset)) host.factKinds = undefined;
+    const hasLearnt = host.yieldLearntFacts();
+    if (isByAnother || isOld || hasLearnt || !covers(host.factKinds, subset)) host.factKinds = undefined;
   }
 }
 

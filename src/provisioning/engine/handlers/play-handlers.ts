@@ -30,7 +30,7 @@ export const importedHandlers = (
     const inner = enterBlock(around, statement);
     return [
       ...importedHandlers([...statement.block, ...statement.rescue, ...statement.always], inner),
-      ...flatHandlers(handlersOfImport(statement), aroundHandlers(inner)),
+      ...flatHandlers(handlersOfImport(statement), { ...aroundHandlers(inner), chain: inner.chain }),
     ];
   });
 
@@ -52,7 +52,7 @@ export function flatHandlers(
   });
 }
 
-/** Of the play, the includes and the imports around handlers, variables and keywords count for them; conditions do not. */
+/** Of the play and the includes around handlers, variables and keywords count for them; conditions do not. */
 export const aroundHandlers = (around: StatementContext): StatementContext => ({
   ...around,
   chain: around.chain.map(({ tags: _tags, when: _when, ...inherited }) => ({
@@ -97,6 +97,7 @@ function keyOf(entry: HandlerEntry): string {
   const variables = [
     around.includeParams.flatMap((layer) => [...layer.keys()].map((name) => [name, layer.get(name)])),
     around.chain.slice(1).flatMap(({ vars }) => vars ?? []),
+    around.chain.flatMap(({ when }) => when),
     use?.params,
     use?.vars,
   ];

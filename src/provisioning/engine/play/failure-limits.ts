@@ -30,7 +30,7 @@ export function applyLimits(
   const limit = maxFailPercentage(play);
   // A host that a rescue may still catch is not lost yet.
   if (limit === undefined || around.rescuable) return;
-  const share = (play.batch.filter(hasFailed).length / play.batch.length) * 100;
+  const share = (play.batch.filter(hasFailed).length / (play.batch.length + (play.emptyPlaces ?? 0))) * 100;
   if (share <= limit) return;
   haltPlay(play, `max_fail_percentage is ${limit}, and ${Math.round(share)} % of the hosts failed`, "limit");
 }

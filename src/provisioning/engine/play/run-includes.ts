@@ -14,7 +14,11 @@ import type {
 } from "../../playbook/model.ts";
 import { readInherited } from "../../playbook/read-inherited.ts";
 import { nodeAt, readSeveral } from "../../playbook/read-values.ts";
-import { dependenciesOf, signatureAmongTasks } from "../../playbook/role-dependencies.ts";
+import {
+  dependenciesOf,
+  signatureAmongTasks,
+  withAllDependencies,
+} from "../../playbook/role-dependencies.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { layerOf } from "../../vars/precedence.ts";
@@ -108,7 +112,7 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     const takers = request.allowDuplicates ? through : withoutRole(play, once, through);
     if (takers.length === 0) continue;
     const around = innerContext(include, point.around, vars);
-    if (request.public) play.publicRoles.push(invocation);
+    if (request.public) play.publicRoles.push(...withAllDependencies({ ...invocation, vars: include.vars }));
     await enterRoleOf(work, { ...invocation, once }, { ...point, hosts: takers, around });
   }
 }

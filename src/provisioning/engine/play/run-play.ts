@@ -47,10 +47,12 @@ export async function runPlay(
   const whole = startPlayState(start);
   // `serial` may name a variable of a role or of a file.
   if (play.serial !== undefined) learnVariables(whole, [first]);
-  const batches = batchesOf(whole, first, hosts);
+  const batches = batchesOf(whole, first, allHosts);
   const title = titleOf(playBeforeHosts(run, play, playVars));
-  for (const [index, batch] of batches.entries()) {
-    const state = startPlayState({ ...start, batch });
+  for (const [index, places] of batches.entries()) {
+    const batch = places.filter(({ isLost }) => !isLost);
+    if (batch.length === 0) continue;
+    const state = startPlayState({ ...start, batch, emptyPlaces: places.length - batch.length });
     run.emit({
       type: "play-start",
       play: title,
@@ -133,13 +135,13 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
 }
 
 function endOfBatch(state: PlayState, batches: number): string | undefined {
-  const { batch } = state;
+  const { batch, emptyPlaces = 0 } = state;
   const lost = batch.filter(
     ({ stop }) => stop?.why === "failed" || stop?.why === "unreachable" || stop?.why === "halted",
   );
   for (const host of lost) host.isLost = true;
   if (state.halted !== undefined) return `Stopped: ${state.halted.reason}.`;
-  if (batch.length > 0 && lost.length === batch.length) {
+  if (lost.length === batch.length + emptyPlaces) {
     return batches > 1 ? "Stopped: every host of the batch failed." : "";
   }
   return undefined;

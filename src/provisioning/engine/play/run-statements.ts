@@ -133,7 +133,12 @@ async function runAlways(play: PlayState, block: Block, point: Point): Promise<v
     before.set(host, host.stop);
     host.stop = undefined;
   }
+  const winding = [...before].flatMap(([host, { why }]) =>
+    why === "failed" && !point.around.rescuable && !host.isWindingUp ? [host] : [],
+  );
+  for (const host of winding) host.isWindingUp = true;
   await runStatements(play, block.always, point);
+  for (const host of winding) host.isWindingUp = false;
   for (const [host, stop] of before) if (host.clearings === clearings.get(host)) host.stop ??= stop;
 }
 

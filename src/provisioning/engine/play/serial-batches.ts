@@ -70,17 +70,17 @@ export function batchSizes(serial: JsonValue | undefined, hosts: number): readon
   return batches;
 }
 
-/** 0 means all, as in Ansible. */
+/** 0 and less mean all, as in Ansible. */
 function sizeOf(entry: JsonValue | undefined, hosts: number): number | undefined {
   if (typeof entry === "number") return whole(entry, hosts);
   if (typeof entry !== "string") return undefined;
   const percent = /^\s*(\d+(?:\.\d+)?)\s*%\s*$/.exec(entry);
   if (percent !== null) return Math.max(1, Math.floor((Number(percent[1]) / 100) * hosts));
-  return /^\s*\d+\s*$/.test(entry) ? whole(Number(entry), hosts) : undefined;
+  return /^\s*-?\d+\s*$/.test(entry) ? whole(Number(entry), hosts) : undefined;
 }
 
 const whole = (size: number, hosts: number): number | undefined =>
-  !Number.isInteger(size) || size < 0 ? undefined : size === 0 ? Math.max(1, hosts) : size;
+  !Number.isInteger(size) ? undefined : size <= 0 ? Math.max(1, hosts) : size;
 
 export function inBatches<T>(items: readonly T[], sizes: readonly number[]): T[][] {
   const batches: T[][] = [];

@@ -51,7 +51,7 @@ export function becomeOf(point: HostPoint, variables: TaskVariables, target = po
   const secret = password === undefined || password === null ? defaults.becomePassword : String(password);
   if (secret !== undefined) play.run.request.secrets?.add(secret);
   return {
-    user: String(user ?? "root"),
+    user: String(user ?? "") || "root",
     method,
     password: secret,
     flags: flagWords,

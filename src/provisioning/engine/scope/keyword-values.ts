@@ -56,6 +56,6 @@ export function maxFailPercentage(play: PlayState): number | undefined {
   const [host] = play.batch;
   const node = play.play.maxFailPercentage;
   if (node === undefined || host === undefined) return undefined;
-  const value = Number(hostVariables(play, host).value(node));
+  const value = Number.parseFloat(String(hostVariables(play, host).value(node)));
   return Number.isFinite(value) ? value : undefined;
 }

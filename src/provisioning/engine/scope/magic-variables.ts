@@ -42,8 +42,12 @@ interface PlayRequest {
 type Make<R> = (request: R) => JsonValue | undefined;
 
 const names = (hosts: readonly HostState[]): JsonValue => hosts.map(({ name }) => name);
-const isAlive = ({ stop, isLost }: HostState): boolean =>
-  !isLost && (stop === undefined || (stop.why === "ended" && stop.isGone !== true));
+const isAlive = ({ stop, isLost, isWindingUp }: HostState): boolean =>
+  !isLost &&
+  !isWindingUp &&
+  (stop === undefined ||
+    (stop.why === "failed" && stop.isCaught === true) ||
+    (stop.why === "ended" && stop.isGone !== true));
 
 /** Variables that are the same for all hosts. */
 const ofPlay: Readonly<Record<string, Make<PlayRequest>>> = {

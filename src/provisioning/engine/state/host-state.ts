@@ -14,7 +14,13 @@ import type { FoundNote, Handler, WrittenNote } from "./handler-types.ts";
 /** Why a host takes part in the play no longer. */
 export type Stop =
   /** A rescue may bring it back, and sees the task as `ansible_failed_task`: only then it is rendered. */
-  | { readonly why: "failed"; readonly task: (() => JsonObject) | undefined; readonly result: JsonObject }
+  | {
+      readonly why: "failed";
+      readonly task: (() => JsonObject) | undefined;
+      readonly result: JsonObject;
+      /** A rescue is sure to come, so the host stays among ansible_play_hosts. */
+      readonly isCaught?: boolean;
+    }
   | { readonly why: "unreachable" }
   /**
    * By meta end_host, end_play or end_batch, which is no failure. `isGone`: it is not among ansible_play_hosts either.
@@ -70,6 +76,8 @@ export class HostState {
   stop: Stop | undefined;
   /** Failed or unreachable in an earlier play: the host takes part in none any more. */
   isLost = false;
+  /** It has failed for good, and is active only to go through `always`. */
+  isWindingUp = false;
   /** Runs what the host missed of the play since it was not reached: once its errors are cleared, as with Ansible. */
   missed: (() => Promise<void>)[] = [];
   /** How often meta: clear_host_errors was reached. */
@@ -117,6 +125,15 @@ export class HostState {
     const others = Object.fromEntries(entries.filter(([name]) => !isLikeGathered(name)));
     this.facts = { ...this.facts, ...bareNames(gathered) };
     this.moduleFacts = { ...this.moduleFacts, ...others };
+  }
+
+  /** What is gathered from now on replaces what modules have learnt (hostname tells ansible_fqdn). True if there is any. */
+  yieldLearntFacts(): boolean {
+    const learnt = this.moduleFacts;
+    if (!Object.keys(learnt).some(isLikeGathered)) return false;
+    this.moduleFacts = {};
+    this.keepFacts(learnt);
+    return true;
   }
 
   /** All facts, by the names of their variables. */

@@ -17,6 +17,8 @@ export interface PlayStart {
   readonly playbookFile: string;
   /** Hosts of this batch, those that failed too. */
   readonly batch: readonly HostState[];
+  /** Hosts that an earlier play lost. As in Ansible they keep their places in the batch, and count as not failed. */
+  readonly emptyPlaces?: number;
   /** Hosts of the whole play, over all batches. */
   readonly allHosts: readonly HostState[];
   /** The context of the play's own tasks. */

@@ -123,7 +123,7 @@ function groupBy(
 }
 
 /** delegate_facts gives a task's facts to the delegate, run_once gives them to all hosts. */
-function targetsOf(work: HostTask, { delegatedTo }: TaskOutcome): readonly HostState[] {
+export function targetsOf(work: HostTask, { delegatedTo }: TaskOutcome): readonly HostState[] {
   const { play, host, task, around, sharers } = work;
   const delegates = keyword(around, task, "delegateTo") !== undefined;
   if (!delegates || !flagOf(keyword(around, task, "delegateFacts"), work)) return sharers;
@@ -152,6 +152,10 @@ async function gather(
   const facts = await gatherForTask(work, variables, asked, effect);
   for (const target of targetsOf(work, outcome)) {
     target.facts = { ...(target.facts ?? {}), ...facts };
+    const fresh = prefixed(facts);
+    target.moduleFacts = Object.fromEntries(
+      Object.entries(target.moduleFacts).filter(([name]) => !Object.hasOwn(fresh, name)),
+    );
     if (effect.filter.length === 0) noteGathered(target, effect.subset);
     if (play.lackVarsFiles.has(target)) readPlayVarsFiles(play, target, true);
   }

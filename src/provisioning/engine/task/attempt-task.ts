@@ -49,8 +49,10 @@ export async function attemptTask(
   work: HostTask,
   variables: TaskVariables,
   loop?: LoopProgress,
+  attempts: Attempts = { count: 1 },
 ): Promise<TaskOutcome> {
-  const prepared = await prepareAtItsTurn(work, variables);
+  attempts.prepared ??= await prepareAtItsTurn(work, variables);
+  const { prepared } = attempts;
   const doubts = doubtsOf(prepared.module.args, prepared.given);
   if (!prepared.noLog) for (const doubt of doubts) work.play.run.tell(doubt, work.task.span);
   // A module that only looks never changes anything, so it notifies nobody, unless changed_when says otherwise.
@@ -73,6 +75,12 @@ export async function attemptTask(
   const marked = { ...ended, isProbe: prepared.isProbe, noLog: prepared.noLog || ended.noLog };
   const outcome = work.task.register === undefined ? marked : withWarnings(marked, doubts);
   return prepared.delegatedTo === undefined ? outcome : { ...outcome, delegatedTo: prepared.delegatedTo };
+}
+
+/** Of a task with `until`. Its arguments are rendered once: a password that they draw is the same in each attempt. */
+export interface Attempts {
+  count: number;
+  prepared?: PreparedTask;
 }
 
 function withWarnings(outcome: TaskOutcome, doubts: readonly string[]): TaskOutcome {

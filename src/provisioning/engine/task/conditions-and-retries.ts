@@ -7,13 +7,14 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import type { Condition, Task } from "../../playbook/model.ts";
+import { dropOmitted } from "../../vars/render.ts";
 import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { isNeverChanged } from "../handlers/resolve-notify.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { conditionsOf } from "../state/statement-context.ts";
 import { applyEffects } from "./apply-effects.ts";
-import { attemptTask } from "./attempt-task.ts";
+import { type Attempts, attemptTask } from "./attempt-task.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { failureToJudge, unsureOutcome, unsureOutcomeOf } from "./outcome-of-error.ts";
 import { wordsOf } from "./registered-msg.ts";
@@ -68,16 +69,17 @@ async function attempted(
   work: HostTask,
   currentVariables: CurrentVariables,
   loop: LoopProgress | undefined,
-  attempts?: number,
+  attempts?: Attempts,
 ): Promise<TaskOutcome> {
   const { play } = work;
   const attempt = () =>
-    attemptTask(work, currentVariables(), loop)
+    attemptTask(work, currentVariables(), loop, attempts)
       .then((made) => withFindings(work, currentVariables, made))
       .catch((error: unknown) => failureToJudge(work, error));
   const found = await withFacts(play, attempt);
   // changed_when and failed_when may look at it.
-  const outcome = attempts === undefined ? found : { ...found, result: { ...found.result, attempts } };
+  const outcome =
+    attempts === undefined ? found : { ...found, result: { ...found.result, attempts: attempts.count } };
   return settled(
     work,
     currentVariables,
@@ -119,12 +121,14 @@ async function retried(
 ): Promise<TaskOutcome> {
   const { task, play } = work;
   const variables = currentVariables();
-  const retries = task.retries === undefined ? limits.untilRetries : Number(variables.value(task.retries));
-  const delayMs = task.delay === undefined ? limits.untilDelayMs : Number(variables.value(task.delay)) * 1000;
+  const retries = Number((task.retries && dropOmitted(variables.value(task.retries))) ?? limits.untilRetries);
+  const delayMs =
+    1000 * Number((task.delay && dropOmitted(variables.value(task.delay))) ?? limits.untilDelayMs / 1000);
   // As in Ansible: with `retries: 0` the task runs once, and `until` is not looked at.
   if (!(retries > 0)) return attempted(work, currentVariables, loop);
-  for (let attempt = 1; ; attempt++) {
-    const outcome = await attempted(work, currentVariables, loop, attempt);
+  for (const attempts: Attempts = { count: 1 }; ; attempts.count++) {
+    const attempt = attempts.count;
+    const outcome = await attempted(work, currentVariables, loop, attempts);
     const counted = { ...outcome, attempts: attempt, result: { ...outcome.result, attempts: attempt } };
     const isLeftOut = outcome.wouldAct || (outcome.skipped && outcome.unsure);
     if (outcome.unreachable || isLeftOut || play.run.isInterrupted) return counted;

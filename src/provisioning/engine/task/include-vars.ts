@@ -1,6 +1,6 @@
 /** Variables that include_vars reads while a play runs. */
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
-import { basename, extname, join } from "node:path";
+import { basename, dirname, extname, join, resolve } from "node:path";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
@@ -11,6 +11,7 @@ import type { Variable } from "../../vars/variable.ts";
 import { findVarsFile, readVarsFile } from "../scope/read-vars-files.ts";
 import { searchPath } from "../scope/search-path.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
+import { isUnknownAhead, withoutEffects } from "../scope/unknown-ahead.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { HostTask } from "./host-task-types.ts";
@@ -28,7 +29,7 @@ export function loadVarsFiles(
 ): TaskOutcome {
   const { play, task, around } = work;
   const { files, layers } = withMessage(() => {
-    const found = filesOf(effect, searchPath(play, around, task), task.span);
+    const found = filesOf(effect, searchPath(play, around, task), task.span, around.roles.length > 0);
     return { files: found, layers: found.map((file) => readVarsFile(play.run, file, "include_vars")) };
   });
   const read = new Map(layers.flatMap((layer) => [...layer]));
@@ -36,7 +37,8 @@ export function loadVarsFiles(
   const vars = effect.merge ? merged(named, variablesOf(work)) : named;
   for (const target of targets) for (const [name, variable] of vars) target.includeVars.set(name, variable);
   // Only now, as the variables of a file are made of each other.
-  const variables = variablesOf(work);
+  // A variable that nobody uses must run no command and make no password, so only a registered result may have that done.
+  const variables = task.register === undefined ? withoutEffects(variablesOf(work)) : variablesOf(work);
   const shown: Record<string, JsonValue> = {};
   for (const [name, variable] of read) shown[name] = plain(variable, (node) => variables.data(node));
   const facts = effect.name === undefined ? shown : { [effect.name]: shown };
@@ -89,7 +91,7 @@ const plain = (variable: Variable, render: (node: SourceNode) => JsonValue): Jso
     return render(variable.node);
   } catch (error) {
     // The variable is rendered when it is used: what it lacks now is no error of this task.
-    if (error instanceof ProvisionError) return null;
+    if (error instanceof ProvisionError || isUnknownAhead(error)) return null;
     throw error;
   }
 };
@@ -101,9 +103,17 @@ function compiled(pattern: string, span: Span): RegExp {
   throw new ProvisionError({ code: "bad-argument", action, state: made.refused, span, fix: made.fix });
 }
 
-function filesOf({ from }: LoadVars, folders: readonly string[], span: Span): readonly string[] {
+function filesOf(
+  { from }: LoadVars,
+  folders: readonly string[],
+  span: Span,
+  isInRole: boolean,
+): readonly string[] {
   if ("file" in from) return [fileOf(from.file, folders, span)];
-  const root = findVarsFile(from.dir, folders, span);
+  // Outside of roles Ansible looks beside the task's file, and not in a vars/ there.
+  const beside = resolve(dirname(span.file), from.dir);
+  const root =
+    !isInRole && from.dir !== "" && existsSync(beside) ? beside : findVarsFile(from.dir, folders, span);
   const wanted = compiled(from.filesMatching ?? "", span);
   const ignored = from.ignoreFiles.map((ending) => compiled(`${ending}$`, span));
   const isRead = (path: string): boolean => {

@@ -18,6 +18,7 @@ import type { SourceNode } from "../../source/node.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import { omitPlaceholder } from "../../vars/expressions/omit-placeholder.ts";
 import { isTrue } from "../../vars/is-true.ts";
+import { dropOmitted } from "../../vars/render.ts";
 import { type ActingUser, actingUserOf } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { becomeOf } from "../scope/become.ts";
@@ -130,6 +131,7 @@ function argsOf(
     given[module.freeForm ?? "free_form"] = variables.value(task.args.freeForm);
   for (const [name, value] of Object.entries(given)) {
     if (value === omitPlaceholder) delete given[name];
+    else if (!Object.hasOwn(written, name)) given[name] = dropOmitted(value) ?? null;
   }
   const parsed = module.args.safeParse(given);
   if (parsed.success) {

@@ -13,6 +13,7 @@ import { MissingFacts } from "../scope/missing-facts.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import { conditionsOf, keyword } from "../state/statement-context.ts";
+import { targetsOf } from "./apply-effects.ts";
 import { type CurrentVariables, runItem, variablesWithResult } from "./conditions-and-retries.ts";
 import type { HostTask } from "./host-task-types.ts";
 import { outcomeOfError, unsureOutcomeOf } from "./outcome-of-error.ts";
@@ -62,15 +63,16 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
   const bulks = { areOff: false };
   /** As in Ansible, an item sees the result of the last one that ran: so `when` can leave out all that follow. */
   let before: JsonObject | undefined;
+  /** And what set_fact has set so far: also for a delegate, or below a parameter of the same name. */
+  const set = new Map<string, Variable>();
   for (const [index, item] of items.entries()) {
     // After an interrupt, items that were done ahead of their turn are still told.
     if (play.run.isInterrupted && !done.has(index)) break;
     if (index > 0 && loop.pause !== undefined) await play.run.pause(Number(outer().value(loop.pause)) * 1000);
     const vars = loopVariables(named, items, index);
-    const seen =
-      task.register === undefined || before === undefined
-        ? vars
-        : new Map([...vars, [task.register, dataVariable(before, "register")]]);
+    const seen = new Map([...set, ...vars]);
+    if (task.register !== undefined && before !== undefined)
+      seen.set(task.register, dataVariable(before, "register"));
     const currentVariables: CurrentVariables = () => variablesOf(work, seen);
     const ran = await runItem(work, currentVariables, { items, index, done, mayBeDone, bulks }).catch(
       (error: unknown) => {
@@ -85,12 +87,23 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
     const ended = { item, withTimes: itemWithTimes(items, index), label, vars: valuesOf(vars), outcome };
     outcomes.push(ended);
     if (!outcome.skipped) before = outcome.result;
+    for (const [name, variable] of setBy(work, outcome)) set.set(name, variable);
     work.onItem(ended);
     // A delegate that cannot be reached says nothing of the next item's.
     if (outcome.unreachable && keyword(work.around, task, "delegateTo") === undefined) break;
     if (endsLoop(work, currentVariables, outcome)) break;
   }
   return loopOutcome(outcomes);
+}
+
+function setBy(work: HostTask, outcome: TaskOutcome): readonly (readonly [string, Variable])[] {
+  const [effect] = outcome.effects;
+  if (effect?.effect !== "set-facts" || outcome.failed) return [];
+  const [target] = targetsOf(work, outcome);
+  return Object.keys(effect.facts).flatMap((name) => {
+    const variable = target?.setVars.get(name);
+    return variable === undefined ? [] : [[name, variable] as const];
+  });
 }
 
 /** loop_control's break_when sees the item's result under the name that the task registers. */

@@ -9,14 +9,16 @@ import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import type { MetaAction } from "../../module-kit/meta-actions.ts";
 import { metaOf, type Task } from "../../playbook/model.ts";
+import { isTrue } from "../../vars/is-true.ts";
 import { resultWithTimes } from "../../vars/keeping-times.ts";
 import type { TaskStatus } from "../api/events.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
-import { flagOf, wholeNumberOf } from "../scope/keyword-values.ts";
+import { keywordValue, wholeNumberOf } from "../scope/keyword-values.ts";
 import { hasChosenTags } from "../scope/render-and-choose-tags.ts";
 import { taskTitle } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
+import { haltPlay } from "../state/halt-play.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { Point } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -85,7 +87,8 @@ class TaskRun {
     const { run } = this.#play;
     const { hosts, around } = this.#point;
     const startedAt = run.clock.monotonic();
-    const once = await this.#asked("runOnce", first);
+    // As in Ansible, run_once says nothing to a meta action.
+    const once = this.#task.module !== "meta" && (await this.#asked("runOnce", first));
     if (once && this.#play.inStep === undefined)
       run.tell("run_once counts only under strategy linear: every host runs this task", this.#task.span);
     const group = once || isForFirstHost(this.#task) ? [first] : hosts;
@@ -176,6 +179,14 @@ class TaskRun {
     // Under run_once all hosts share the result, but only this one was changed and notifies.
     await withFacts(play, async () => this.#notify(host, outcome, isIgnored, items));
     if (once && (status === "failed" || status === "rescued")) this.#failSharers(sharers, host, outcome);
+    // The others would go on as if the task had been done for them.
+    if (
+      once &&
+      status === "unreachable" &&
+      play.inStep !== undefined &&
+      !(await this.#asked("ignoreErrors", host))
+    )
+      haltPlay(play, "a task with run_once could not reach its host", "fatal");
     this.#emitHost({ host, outcome, status, elapsedMs, noLog });
   }
 
@@ -190,9 +201,12 @@ class TaskRun {
     item: JsonObject = {},
   ): Promise<boolean> {
     const { around } = this.#point;
-    const node = keyword(around, this.#task, name);
-    return withFacts(this.#play, async () =>
-      flagOf(node, { play: this.#play, host, around, task: this.#task }, item),
+    const point = { play: this.#play, host, around, task: this.#task };
+    return withFacts(
+      this.#play,
+      async () =>
+        keyword(around, this.#task, name) !== undefined &&
+        isTrue(keywordValue(point, name, variablesOf(point).withData(item))),
     );
   }
 
@@ -213,7 +227,12 @@ class TaskRun {
       this.#play.run.noteFailed(host, "unreachable");
     }
     if (status === "failed" || status === "rescued") {
-      host.stop = { why: "failed", task: this.#told(host), result: outcome.result };
+      host.stop = {
+        why: "failed",
+        task: this.#told(host),
+        result: outcome.result,
+        isCaught: status === "rescued",
+      };
       if (status === "failed") this.#play.run.noteFailed(host, "failed");
     }
     return status;
