@@ -15,7 +15,7 @@ describe("serial", () => {
     [0, 3, [3]],
     [[1, 5], 12, [1, 5, 5, 1]],
     ["half", 3, undefined],
-    [-1, 3, undefined],
+    [-1, 3, [3]],
   ] as const)("%j of %i hosts", (serial, hosts, sizes) => {
     expect(batchSizes(serial, hosts)).toEqual(sizes);
   });
@@ -90,10 +90,8 @@ test.each([
   ["99%", [39, 1]],
   [" 30 ", [30, 10]],
   ["0", [40]],
-  ...[1.5, true, "", "%", ".5%", "-50%", "50%x", "-1", "2.0", "0x10", [1, "x"]].map((each) => [
-    each,
-    undefined,
-  ]),
+  ["-1", [40]],
+  ...[1.5, true, "", "%", ".5%", "-50%", "50%x", "2.0", "0x10", [1, "x"]].map((each) => [each, undefined]),
 ] as [never, number[] | undefined][])("serial %j makes of 40 hosts the batches %j", (serial, sizes) => {
   expect(batchSizes(serial, 40)).toEqual(sizes);
 });

@@ -410,7 +410,7 @@ describe("a role that is imported", () => {
     "roles/r/handlers/main.yml": `[${say("{{ x }}", "name: h")}]`,
     "roles/outer/tasks/main.yml": "[{import_role: {name: r}}]",
   };
-  const imports = "[{import_role: {name: r}, when: false}]";
+  const imports = "[{import_role: {name: r}}]";
   const uses = `${say("{{ x }}")}, ${notify("h")}`;
 
   test.each([
