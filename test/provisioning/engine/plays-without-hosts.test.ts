@@ -136,7 +136,7 @@ test.each([
     - {debug: {msg: "{{ x | default('unknown') }}"}}
     - {include_role: {name: one, public: true}, vars: {y: 1}}
     - {debug: {msg: "{{ x | default('unknown') }} {{ y | default('unknown') }}"}}`,
-    ["one 1", "unknown", "one 1", "1 unknown"],
+    ["one 1", "unknown", "one 1", "1 1"],
   ],
   [
     "a loop sees its index, its length and its neighbours",

@@ -51,8 +51,9 @@ export async function attemptTask(
   loop?: LoopProgress,
   attempts: Attempts = { count: 1 },
 ): Promise<TaskOutcome> {
-  attempts.prepared ??= await prepareAtItsTurn(work, variables);
-  const { prepared } = attempts;
+  const prepared = attempts.prepared ?? (await prepareAtItsTurn(work, variables));
+  // set_fact and its kin could only come to the same end again, so they get fresh values.
+  if (prepared.module.kind !== "controller") attempts.prepared = prepared;
   const doubts = doubtsOf(prepared.module.args, prepared.given);
   if (!prepared.noLog) for (const doubt of doubts) work.play.run.tell(doubt, work.task.span);
   // A module that only looks never changes anything, so it notifies nobody, unless changed_when says otherwise.
