@@ -8,8 +8,8 @@ import type { Sections } from "./sections.ts";
 export type PackageQuestion = Extract<Question, { of: "package" }>;
 
 const functions = `
-P() { if command -v dpkg-query >/dev/null 2>&1; then m dpkg
-dpkg-query -W -f 'name=\${Package}\\tarch=\${Architecture}\\tversion=\${Version}\\tstatus=\${Status}\\n' -- "$@" 2>/dev/null
+P() { if command -v dpkg-query >/dev/null 2>&1; then m dpkg; echo "native=$(dpkg --print-architecture 2>/dev/null)"
+dpkg-query -W -f 'name=\${Package}\\tarch=\${Architecture}\\tmulti=\${Multi-Arch}\\tversion=\${Version}\\tstatus=\${Status}\\n' -- "$@" 2>/dev/null
 elif command -v rpm >/dev/null 2>&1; then m rpm
 rpm -q --qf 'name=%{NAME}\\tarch=%{ARCH}\\tversion=%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\\tstatus=install ok installed\\n' -- "$@" 2>/dev/null
 elif command -v apk >/dev/null 2>&1; then m apk; for p do v=$(apk info -e -v -- "$p" 2>/dev/null) && printf 'name=%s\\tversion=%s\\tstatus=install ok installed\\n' "$p" "\${v#"$p"-}"; done
@@ -33,6 +33,8 @@ interface Installed {
   readonly version: string;
   readonly installed: boolean;
   readonly held: boolean;
+  /** A library of another architecture, which lies beside the host's own: a bare name means that one. */
+  readonly isBeside: boolean;
 }
 
 export function readPackages(sections: Sections): (question: PackageQuestion) => PackageAnswer {
@@ -40,7 +42,9 @@ export function readPackages(sections: Sections): (question: PackageQuestion) =>
   const candidates = readCandidates(sections);
   return ({ name }) => {
     const [bare = "", arch] = bareName(name).split(":");
-    const rows = (installed.get(bare) ?? []).filter((row) => arch === undefined || fits(row.arch, arch));
+    const rows = (installed.get(bare) ?? []).filter((row) =>
+      arch === undefined ? !row.isBeside : fits(row.arch, arch),
+    );
     const row = rows.find((each) => each.installed) ?? rows[0];
     const candidate = candidates.get(bareName(name)) ?? candidates.get(bare);
     return {
@@ -59,12 +63,15 @@ function readInstalled(sections: Sections): Map<string, Installed[]> {
   const found = new Map<string, Installed[]>();
   const body = sections.get("dpkg") ?? sections.get("rpm") ?? sections.get("apk");
   if (body === undefined) return found;
-  for (const line of decodeHostText(body).split("\n")) {
-    const { name, arch = "", version, status } = namedFields(line);
+  const lines = decodeHostText(body).split("\n");
+  const { native } = namedFields(lines[0] ?? "");
+  for (const line of lines) {
+    const { name, arch = "", multi, version, status } = namedFields(line);
     if (!name || version === undefined || status === undefined) continue;
     // dpkg's three words: what is wanted, whether it is broken, how far it is.
     const [want, , state = ""] = status.split(" ");
-    const row = { arch, version, installed: workingStates.has(state), held: want === "hold" };
+    const isBeside = multi === "same" && Boolean(native) && arch !== native;
+    const row = { arch, version, installed: workingStates.has(state), held: want === "hold", isBeside };
     found.set(name, [...(found.get(name) ?? []), row]);
   }
   return found;

@@ -6,13 +6,14 @@ import type { Step } from "../host/step.ts";
 import { bytesOf, recordsSaid } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, mode, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import { octalDigits } from "../module-kit/file-mode.ts";
+import { octalDigits, resolveMode } from "../module-kit/file-mode.ts";
 import { baseName } from "../module-kit/host-path.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { updateStep } from "./parts/apt-command.ts";
 import { askPpa, isPpa, type PpaState, planPpaKey, ppaSource, readPpa, samePpa } from "./parts/apt-ppa.ts";
 import {
+  bareSource,
   isSource,
   normalSource,
   orElseBack,
@@ -63,7 +64,7 @@ const readStats = (answer: ScriptAnswer): RepositoryState["stats"] =>
 function sourceOf(given: RepositoryArgs, { ppa }: RepositoryState): string | Refusal {
   if (isPpa(given)) return ppaSource(given, ppa);
   return isSource(given.repo)
-    ? given.repo.trim()
+    ? bareSource(given.repo)
     : { refused: `"${given.repo}" is not a source: deb [options] ADDRESS SUITE COMPONENTS` };
 }
 
@@ -101,11 +102,12 @@ function plan(given: RepositoryArgs, state: RepositoryState): Plan {
   if (changed.length === 0) return nothing;
   const key = given.state === "present" && isPpa(given) && ppa ? planPpaKey(given, ppa) : undefined;
   if (key?.fail !== undefined || key?.again === true) return key;
-  const digits = given.mode?.kind === "octal" ? octalDigits(given.mode.bits) : undefined;
   const steps = changed.map(({ path, text }): Step => {
     if (text.trim() === "") return { do: "run", why: `remove ${path}`, argv: ["rm", "-f", "--", path] };
     const replaces = state.stats.get(path);
-    const named = path === fileOf(given, source) ? digits : undefined;
+    const base = { bits: replaces?.mode ?? 0o644, isDirectory: false };
+    const named =
+      given.mode && path === fileOf(given, source) ? octalDigits(resolveMode(given.mode, base)) : undefined;
     const mode = named ?? (replaces === undefined ? "0644" : undefined);
     return { do: "write", why: `write ${path}`, path, from: { bytes: bytesOf(text) }, mode, replaces };
   });

@@ -8,7 +8,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import type { Diff, ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { aptStep, finishStep, isUpdate, updateStep } from "./parts/apt-command.ts";
-import { planDeb } from "./parts/apt-deb.ts";
+import { planDeb, wrongDeb } from "./parts/apt-deb.ts";
 import {
   goalOf,
   hasLeastVersion,
@@ -91,7 +91,7 @@ const args = defineArgs(
             fix: "give the other packages a task of their own",
             says: "unable to install additional packages when upgrading all installed packages",
           }
-        : undefined,
+        : wrongDeb(args.deb),
   },
 );
 type AptArgs = z.infer<typeof args>;
@@ -130,6 +130,9 @@ interface Change {
   readonly after: string;
 }
 
+const isProvided = (given: string, known: PackageAnswer | undefined, { provided }: AptState): boolean =>
+  known?.installed === false && provided.has(plainName(given));
+
 /** Which of the plain names are not as wanted. */
 function changesOf(args: AptArgs, state: AptState): readonly Change[] {
   if (simulates(args)) {
@@ -139,8 +142,9 @@ function changesOf(args: AptArgs, state: AptState): readonly Change[] {
   return namesOf(args).flatMap((given, index): Change[] => {
     const known = state.packages[index];
     const name = plainName(given);
-    const isProvided = known?.installed === false && state.provided.has(name) && goalOf(args) !== "absent";
-    const change = known && !isProvided ? changeOf(args, given, known) : undefined;
+    // A name that the lists offer is a package of its own, whoever else provides it.
+    const isVirtual = isProvided(given, known, state) && known?.candidate === undefined;
+    const change = known && !isVirtual ? changeOf(args, given, known) : undefined;
     if (change !== undefined) return [change];
     return state.configFiles.includes(name) ? [{ name, before: "(configuration)", after: "" }] : [];
   });
@@ -186,8 +190,10 @@ function isStale(args: AptArgs, state: AptState, context: ModuleContext): boolea
     goalOf(args) !== "absent" &&
     state.packages.some(({ installed }) => !installed);
   const wants = args.update_cache === true || args.cache_valid_time > 0 || isBare;
-  if (!wants || context.round > 0) return false;
-  return state.lists === 0 || state.fetchedAt + args.cache_valid_time <= context.now / 1000;
+  if (!wants || (context.round > 0 && !context.check)) return false;
+  // Lists of a moment ago know nothing of a source that was added since.
+  if (state.lists === 0 || args.cache_valid_time <= 0) return true;
+  return state.fetchedAt + args.cache_valid_time <= (state.now ?? context.now / 1000);
 }
 
 /** What another program is doing to the packages is waited for, and what was learnt before it is asked once more. */
@@ -213,7 +219,12 @@ function planFree(args: AptArgs, state: AptState, context: ModuleContext): Plan 
   // As with Ansible, fetching lists that bring nothing new changes nothing. That shows when they have been fetched.
   if (!hasMore && refresh.length > 0) return { steps: refresh, diffs: [], unchanged: true, again: true };
   // What is the newest version, and what a pattern means, is known only from fresh lists.
-  const askAgain = refresh.length > 0 && (simulates(args) || goalOf(args) === "latest");
+  const mayBeVirtual =
+    !simulates(args) && namesOf(args).some((name, index) => isProvided(name, state.packages[index], state));
+  const askAgain =
+    refresh.length > 0
+      ? simulates(args) || goalOf(args) === "latest" || mayBeVirtual
+      : mayBeVirtual && !state.knowsCandidates;
   if (askAgain) return { steps: refresh, diffs: [], unchanged: true, again: true };
   if (state.deb?.known === "nothing") return { steps: refresh, diffs: [], unchanged: true, again: true };
   const rest = state.deb === undefined ? planNames(args, state, context) : planDeb(args, state.deb, context);
@@ -269,8 +280,7 @@ function whyOf(args: AptArgs, changes: readonly Change[]): string {
 /** What a playbook names stays, whatever it came with: apt-get marks only what it installs. No change, as with Ansible. */
 function marking(args: AptArgs, { automatic }: AptState): readonly Step[] {
   const names = namesOf(args)
-    .filter(isPlain)
-    .map((name) => plainName(name).replace(/:.*/, ""))
+    .map((name) => name.replace(/\s*[>=:/].*/, ""))
     .filter((name) => automatic.has(name));
   return names.length === 0
     ? []
@@ -310,7 +320,7 @@ export default defineModule({
   example:
     "- name: ZooKeeper and its service\n  apt:\n    name: [zookeeper, zookeeperd]\n    update_cache: true\n    cache_valid_time: 3600\n",
   reads: "host",
-  ask: (args, context) => askApt(args, context),
+  ask: askApt,
   read: (answers, args, _context, known: AptState | undefined) => readApt(answers, args, known),
   plan,
   result(state, outcome, args, context) {

@@ -99,7 +99,7 @@ const folded = (value: string): string =>
         .split("\n")
         .map((line) => (line.trim() === "" ? "    ." : `    ${line.trim()}`))
         .join("\n")}`
-    : ` ${value}`;
+    : value && ` ${value}`;
 
 type SourceState = Answered<ReturnType<typeof ask>>;
 
@@ -180,9 +180,13 @@ export default defineModule({
   ask,
   read: (answers) => answers,
   plan,
-  result: (_state, _outcome, given) => ({
-    dest: sourcePath(given),
-    name: given.name,
-    repo: stanza(given, given.signed_by),
-  }),
+  result(state, _outcome, given) {
+    const { signedBy } = planKey(given, state);
+    return {
+      dest: sourcePath(given),
+      name: given.name,
+      repo: stanza(given, signedBy),
+      key_filename: signedBy?.startsWith("/") ? signedBy : null,
+    };
+  },
 });

@@ -15,7 +15,7 @@ import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
 
 const args = defineArgs(
   {
-    name: text("The package. Without it: what package.json in path names."),
+    name: text("The package. Without it: what package.json in path names.", { emptyIsNone: true }),
     path: path("Folder of the project, into whose node_modules it goes."),
     version: text("Version of the package: 4.1.0, ^4, latest.", { emptyIsNone: true }),
     global: flag("For all users, instead of into a project.", { default: false }),

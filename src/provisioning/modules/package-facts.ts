@@ -5,8 +5,8 @@ import { choice, defineArgs, list } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 
-const packagesSh = `if command -v dpkg-query >/dev/null; then echo manager apt
-  dpkg-query -W -f='\${db:Status-Status}\\tname=\${Package}\\tversion=\${Version}\\tarch=\${Architecture}\\tcategory=\${Section}\\n' | sed -n 's/^installed\\t/package /p'
+const packagesSh = `if command -v dpkg-query >/dev/null; then echo manager apt; echo "native $(dpkg --print-architecture)"
+  dpkg-query -W -f='\${db:Status-Status}\\tname=\${Package}\\tversion=\${Version}\\tarch=\${Architecture}\\tcategory=\${Section}\\n' | sed -n '/^not-installed/d; /^config-files/d; s/^[a-z-]*\\t/package /p'
 elif command -v rpm >/dev/null; then echo manager rpm; rpm -qa --qf 'package name=%{NAME}\\tversion=%{VERSION}\\trelease=%{RELEASE}\\tepoch=%{EPOCH}\\tarch=%{ARCH}\\tcategory=%{GROUP}\\n'
 elif command -v apk >/dev/null; then echo manager apk; apk info -v | sed 's/^/package name=/; s/-\\([0-9][^-]*-r[0-9]*\\)$/\\tversion=\\1/'
 fi`;
@@ -19,7 +19,8 @@ function readPackages(said: NamedLines): { readonly manager: string; readonly pa
   const manager = said.one("manager");
   const packages: Record<string, Package[]> = {};
   for (const row of said.all("package")) {
-    const { name = "", version = "", arch = "", category = "", release, epoch = "" } = namedFields(row);
+    const { name: bare = "", version = "", arch = "", category = "", release, epoch = "" } = namedFields(row);
+    const name = ["", arch].includes(said.one("native")) || arch === "all" ? bare : `${bare}:${arch}`;
     const ofRpm: JsonObject =
       release === undefined ? {} : { release, epoch: /^\d+$/.test(epoch) ? Number(epoch) : null };
     const entry = { name, version, ...ofRpm, arch, category, source: manager };

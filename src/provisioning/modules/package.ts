@@ -17,7 +17,7 @@ const own = {
 };
 
 const managerOf = (use: string, { facts }: ModuleContext): string =>
-  use === "auto" ? facts.base.packageManager : use;
+  use === "auto" ? facts.base.packageManager : use.replace(/^ansible\.(?:builtin|legacy)\./, "");
 
 export default handOn({
   name: "package",

@@ -199,7 +199,9 @@ function whatIsSure(given: PipArgs, installed: readonly string[]): boolean | und
   if (requirements !== undefined) return undefined;
   const names = new Set(installed.map((line) => plainName(line.split("==", 1)[0] ?? "")));
   const wanted = wantedOf(given);
-  if (state === "absent") return wanted.some(({ name }) => name !== undefined && names.has(name));
+  // pip leaves what the distribution has installed, and finds names in addresses (#egg=) and files.
+  if (state === "absent")
+    return wanted.some(({ name }) => name === undefined || names.has(name)) ? undefined : false;
   if (wanted.some(({ name, isPlain }) => isPlain && name !== undefined && !names.has(name))) return true;
   if (state === "latest" || given.editable || given.extra_args !== undefined) return undefined;
   return wanted.every((each) => isSettled(each, installed)) ? false : undefined;

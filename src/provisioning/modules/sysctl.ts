@@ -4,7 +4,7 @@ import type { PathStat } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { linesOf, textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
-import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
+import { choice, defineArgs, field, flag, path, readText, text } from "../module-kit/arguments.ts";
 import { askContent } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { tableOf } from "../module-kit/file-text.ts";
@@ -12,9 +12,11 @@ import type { Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 import { fileAt } from "../module-kit/plan-file.ts";
 
+const trimmed = field("text", (value) => readText(value).trim());
+
 const args = defineArgs(
   {
-    name: text("The setting: net.ipv4.ip_forward.", { required: true, aliases: ["key"] }),
+    name: trimmed("The setting: net.ipv4.ip_forward.", { required: true, aliases: ["key"] }),
     value: text("Its value.", { aliases: ["val"] }),
     state: choice(["present", "absent"])("Shall the file set it?", { default: "present" }),
     sysctl_file: path("The file.", { default: "/etc/sysctl.conf" }),

@@ -131,6 +131,14 @@ describe("packages", () => {
     ]);
   });
 
+  test("a library of another architecture is not the host's own", () => {
+    const dpkg = "native=amd64\nname=a\tarch=i386\tmulti=same\tversion=1\tstatus=install ok installed\n";
+    expect(values({ dpkg }, ["a", "a:i386"].map(ask))).toEqual([
+      { installed: false },
+      { installed: true, version: "1" },
+    ]);
+  });
+
   test("one that is held stays so when it is removed, and a host without a package manager has none", () => {
     const dpkg =
       "name=a\tversion=1\tstatus=hold ok config-files\nname=b\tversion=1\nname=c\tstatus=install ok installed\n";

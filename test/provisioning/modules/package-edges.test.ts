@@ -16,6 +16,42 @@ describe("apt", () => {
     expect(plan.steps).toMatchObject([{ why: "install a", argv: expect.arrayContaining(["a=2", "b*"]) }]);
   });
 
+  test.each([
+    ["present", { candidate: "9" }, ["install lzma"]],
+    ["latest", { candidate: "9" }, ["install lzma"]],
+    ["present", {}, []],
+  ])("%s of a name that is provided, where the lists say %j", async (state, offered, wanted) => {
+    const provided = { ...lists, "script 1": { stdout: "lzma\n" } };
+    const second = { ...provided, "package lzma": { installed: false, ...offered } };
+    const { whys, plan, questions } = await planned("apt", { name: "lzma", state }, [provided, second]);
+    expect([whys, plan.again]).toEqual([wanted, undefined]);
+    expect(questions).toContainEqual({ of: "package", name: "lzma", wantCandidate: true });
+  });
+
+  test.each([
+    [0, 4_000_000_000, 2],
+    [60, 4_000_000_060, 2],
+    [60, 4_000_000_059, 1],
+  ])("lists of this run, valid for %i s, at %i by the host's clock: %i steps", async (valid, now, steps) => {
+    const args = { name: "a", update_cache: true, cache_valid_time: valid };
+    const { whys } = await planned("apt", args, says("lists 3", "fetched 4000000000", `now ${now}`));
+    expect(whys).toHaveLength(steps);
+  });
+
+  test.each<[JsonObject, Answers, string]>([
+    [{ upgrade: "dist", autoremove: true, purge: true }, simulated("Remv a [1]"), "--purge"],
+    [{ name: "a", purge: true }, lists, "--purge"],
+    [{ name: "a", state: "absent", fail_on_autoremove: true }, { ...lists, "package a": {} }, "--no-remove"],
+  ])("an option that is not meant for %j stays away", async (args, answers, option) => {
+    const { commands } = await planned("apt", args, answers);
+    expect(commands).toEqual([expect.not.stringContaining(option)]);
+  });
+
+  test("what is named with a least version is kept too", async () => {
+    const { whys } = await planned("apt", { name: "a>=1" }, { ...lists, "script 3": { stdout: "a\n" } });
+    expect(whys).toEqual(["keep a"]);
+  });
+
   test("a pattern is removed by the names that it stands for", async () => {
     const { plan } = await planned(
       "apt",
@@ -66,6 +102,30 @@ describe("apt", () => {
     const answers = simulated(`E: Unable to locate package ${name}`);
     expect((await planned("apt", { name, only_upgrade: true }, answers, { check })).plan.fail).toBe(fail);
   });
+});
+
+test("a source is written as one line, with a mode in letters too", async () => {
+  const args = { repo: "deb  http://x\n  a b # c\n", mode: "u=rw,go=", update_cache: false };
+  const { plan } = await planned("apt_repository", args);
+  expect(plan).toMatchObject({ steps: [{ mode: "0600" }], diffs: [{ after: "deb http://x a b\n" }] });
+});
+
+test("blanks around the name of a sysctl mean nothing", async () => {
+  const answers = { "path /etc/sysctl.conf": { content: "a.b=4\n" }, ...says("4") };
+  expect((await planned("sysctl", { name: " a.b ", value: "4" }, answers)).whys).toEqual([]);
+});
+
+test("package_facts names a package of another architecture with it", async () => {
+  const rows = ["amd64", "i386"].map((arch) => `package name=c\tarch=${arch}`);
+  const { result } = await planned("package_facts", {}, says("manager apt", "native amd64", ...rows));
+  expect(result()).toMatchObject({
+    ansible_facts: { packages: { c: [{ arch: "amd64" }], "c:i386": [{ arch: "i386" }] } },
+  });
+});
+
+test("pip is asked to remove what an address names", async () => {
+  const { whys } = await planned("pip", { name: "git+file:///a#egg=b", state: "absent" }, says("word pip"));
+  expect(whys).toEqual(["remove git+file:///a#egg=b"]);
 });
 
 describe("apt_key", () => {

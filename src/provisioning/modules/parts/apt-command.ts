@@ -28,12 +28,13 @@ export interface AptOptions {
 const given = (condition: boolean | undefined, ...flags: readonly string[]) =>
   condition === true ? flags : [];
 
-/** `apt-get install …`, `remove`, `upgrade`, … with all the options of the task. */
+/** `apt-get install …`, `remove`, `upgrade`, … with the options of the task that are meant for it: an upgrade purges nothing. */
 export function aptGet(
   verb: readonly string[],
   names: readonly string[],
   options: AptOptions,
 ): readonly string[] {
+  const removes = verb[0] === "remove" || verb[0] === "autoremove";
   return [
     "apt-get",
     "-y",
@@ -46,9 +47,9 @@ export function aptGet(
     ...given(options.allow_change_held_packages || options.force, "--allow-change-held-packages"),
     ...given(options.force, "--allow-remove-essential"),
     ...given(options.only_upgrade, "--only-upgrade"),
-    ...given(options.fail_on_autoremove, "--no-remove"),
+    ...given(options.fail_on_autoremove && !removes, "--no-remove"),
     ...given(options.autoremove, "--auto-remove"),
-    ...given(options.purge, "--purge"),
+    ...given(options.purge && removes, "--purge"),
     // Else a name that means nothing is tried as a regular expression, and "php5*" is all that has "php" in it.
     ...given(
       names.some((name) => /^[\w:-]*[.*+]/.test(name)),
@@ -161,12 +162,13 @@ export const holderOf = (lines: readonly string[]): string | undefined =>
     .map((found) => found && `process ${found[1]} (${found[2]})`)
     .find(Boolean) ?? undefined;
 
-/** Number of package lists, then when they were last fetched (seconds since the epoch, 0: never). */
+/** Number of package lists, then when they were last fetched (seconds since the epoch, 0: never), and the time now. */
 export const listsSh = `n=0; for f in /var/lib/apt/lists/*_Packages* /var/lib/apt/lists/*_Sources*; do [ -e "$f" ] && n=$((n+1)); done
 echo "lists $n"
 for f in /var/lib/apt/periodic/update-success-stamp /var/lib/apt/lists; do
   [ -e "$f" ] && stat -c %Y -- "$f"
 done | sort -n | sed -n '$s/^/fetched /p'
+echo "now $(date +%s)"
 ${heldSh}
 ${interruptedSh}`;
 
@@ -178,11 +180,12 @@ export const simulateSh = `"$@" 2>&1 | grep -E '^(Inst |Remv |Purg |E: |[0-9]+ u
 
 /**
  * $1: names and patterns, then the command without them. apt-get refuses to remove anything if one of them means no
- * package, so it hears only of those that dpkg has.
+ * package, so it hears only of those that dpkg has. It would remove any version, whichever is named.
  */
-export const simulateRemovalSh = `set -f; for name in $1; do case $name in *[=/]*) set -- "$@" "$name";;
-*) set -- "$@" $(dpkg-query -W -f='\${db:Status-Status} \${binary:Package}\\n' -- "$name" 2>/dev/null | sed '/^not-installed /d; s/.* //');;
-esac; done; shift
+export const simulateRemovalSh = `set -f; had=$#; for name in $1; do case $name in *=*) wanted=\${name#*=};; *) wanted='*';; esac
+set -- "$@" $(dpkg-query -W -f='\${db:Status-Status} \${binary:Package} \${Version}\\n' -- "\${name%%[=/]*}" 2>/dev/null |
+while read -r status package version; do case $version in ($wanted) [ "$status" = not-installed ] || echo "$package";; esac; done)
+done; [ $# != "$had" ] || exit 0; shift
 ${simulateSh}`;
 
 /** The same command line, only thought through: needs no lock and no root. */

@@ -41,6 +41,15 @@ printf '%s %s\\n' name "$n" version "$v" installed "$i"
 [ "$v" != "$i" ] || drop "$@" needless
 drop "$@" no`;
 
+export const wrongDeb = (deb = "") =>
+  !/^https?:\/\//.test(deb) && /\.deb,|^\w+:\/\//.test(deb)
+    ? {
+        message: `"${deb}" is not one file of the host, nor an address of HTTP`,
+        fix: "give each file a task of its own",
+        isForAnsible: true,
+      }
+    : undefined;
+
 const fetchLimitMs = 300_000;
 
 const addressOf = ({ deb = "" }: DebArgs): string | undefined => (/^https?:\/\//.test(deb) ? deb : undefined);
@@ -127,6 +136,11 @@ needs=$("$@" -s --no-install-recommends "$f" 2>/dev/null | sed -n 's/^Inst \\([^
 [ -z "$needs" ] || "$@" $needs || exit
 "$@" --no-install-recommends "$f"`;
 
+/** apt-get knows a package file by its ending. $1 the file, then the command, which gets a link in its place. */
+const linkedSh = `f=$1; shift; d=$(mktemp -d) || exit; ${cleanUpSh('rm -rf -- "$d"')}
+chmod 755 "$d" && ln -s -- "$(readlink -f -- "$f")" "$d/it.deb" || exit
+for word do shift; [ "$word" != "$f" ] || word=$d/it.deb; set -- "$@" "$word"; done; "$@"`;
+
 function planInstall(args: DebArgs, state: DebState, context: ModuleContext): Plan {
   const file = fileOf(args, context);
   const isFetched = addressOf(args) !== undefined;
@@ -134,11 +148,17 @@ function planInstall(args: DebArgs, state: DebState, context: ModuleContext): Pl
   if (state.name === undefined) return refuse(`"${args.deb}" is not a package file`);
   if (state.installed === state.version) return nothing;
   const why = `install ${state.name}`;
+  // These two are for packages that are named.
+  const options = { ...args, only_upgrade: false, autoremove: false };
   const command =
     state.recommends && args.install_recommends !== false
-      ? ["sh", "-c", needsFirstSh, "sh", file, state.name, ...aptGet(["install"], [], args)]
-      : aptGet(["install"], [file], args);
-  const install = aptStep(why, command, args);
+      ? ["sh", "-c", needsFirstSh, "sh", file, state.name, ...aptGet(["install"], [], options)]
+      : aptGet(["install"], [file], options);
+  const install = aptStep(
+    why,
+    file.endsWith(".deb") ? command : ["sh", "-c", linkedSh, "sh", file, ...command],
+    args,
+  );
   const before = state.installed === "" ? "" : `${state.name} ${state.installed}\n`;
   return {
     steps: [

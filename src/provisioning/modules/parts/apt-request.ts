@@ -67,7 +67,11 @@ export function mainCommand(args: AptRequest): readonly string[] | undefined {
   const goal = goalOf(args);
   const upgrade = upgradeVerbs[upgradeOf(args)];
   if (upgrade !== undefined && names.length === 0) return aptGet(upgrade, [], args);
-  if (goal === "fixed") return aptGet(["install", "--fix-broken"], names, args);
+  const hasNoVersion = !names.some((name) => name.includes("="));
+  if (goal === "fixed") {
+    const keeping = names.length > 0 && hasNoVersion ? ["--no-upgrade"] : [];
+    return aptGet(["install", "--fix-broken", ...keeping], names, args);
+  }
   if (names.length === 0)
     return args.autoremove ? aptGet(["autoremove"], [], { ...args, autoremove: false }) : undefined;
   // "install" knows no least version. "satisfy" reads names as they stand in Depends.
@@ -78,7 +82,7 @@ export function mainCommand(args: AptRequest): readonly string[] | undefined {
       args,
     );
   // apt-get upgrades what is installed and named. "present" leaves it as it is.
-  const keeps = goal === "present" && needsSimulation(args) && !names.some((name) => name.includes("="));
+  const keeps = goal === "present" && needsSimulation(args) && hasNoVersion;
   const verbs = {
     present: "install",
     latest: "install",

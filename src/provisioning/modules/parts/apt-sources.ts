@@ -27,14 +27,16 @@ ${printNamedFileSh}; done`;
 export const readSources = (bytes: Uint8Array): readonly SourceFile[] =>
   readNamedFiles(bytes).map(({ name, bytes }) => ({ path: name, text: new TextDecoder().decode(bytes) }));
 
-/** "deb  [arch=amd64] http://x  y" and "deb [arch=amd64] http://x y # note" are the same source. */
-export const normalSource = (line: string): string =>
+/** One line without a comment, however YAML has folded it. */
+export const bareSource = (line: string): string =>
   line
     .replace(/\s#.*$/s, "")
     .trim()
-    .replaceAll(/\s+/g, " ")
-    .replace(/\[\s*/, "[")
-    .replace(/\s*\]/, "]");
+    .replaceAll(/\s+/g, " ");
+
+/** "deb  [arch=amd64] http://x  y" and "deb [arch=amd64] http://x y # note" are the same source. */
+export const normalSource = (line: string): string =>
+  bareSource(line).replace(/\[\s*/, "[").replace(/\s*\]/, "]");
 
 export const isSource = (line: string): boolean =>
   /^(deb|deb-src)\s+(\[[^\]]*\]\s+)?\S+\s+\S+(\s+\S+)*\s*$/.test(normalSource(line));

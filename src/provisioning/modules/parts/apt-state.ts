@@ -26,6 +26,10 @@ interface Asked extends AptRequest {
 export interface AptState {
   readonly lists: number;
   readonly fetchedAt: number;
+  /** By the host's clock, in seconds too. */
+  readonly now: number | undefined;
+  /** Whether the lists were asked for the names that are provided. */
+  readonly knowsCandidates: boolean;
   /** Since the first round. */
   readonly isRenewed: boolean;
   readonly packages: readonly PackageAnswer[];
@@ -37,7 +41,7 @@ export interface AptState {
   readonly refusals: readonly string[];
   readonly configFiles: readonly string[];
   readonly archives: number;
-  /** Virtual packages that installed ones stand for. */
+  /** Names that installed packages stand for; packages of those names may exist too. */
   readonly provided: ReadonlySet<string>;
   /** What came as somebody's dependency, and would go with it. */
   readonly automatic: ReadonlySet<string>;
@@ -48,7 +52,9 @@ export interface AptState {
   readonly isInterrupted: boolean;
 }
 
-const configFilesSh = `dpkg-query -W -f='\${db:Status-Status} \${Package}\\n' "$@" 2>/dev/null | sed -n 's/^config-files //p'`;
+/** Which of the names are not installed, but have files: what a removal left, or an installation that failed. */
+const configFilesSh = `for name do dpkg-query -W -f='\${db:Status-Status}\\n' -- "$name" 2>/dev/null |
+grep -qE '^(config-files|unpacked|half-)' && printf '%s\\n' "$name"; done; exit 0`;
 /** The same for every task, so that one message asks it once. */
 const providesSh = `dpkg-query -W -f='\${db:Status-Status} \${Provides}\\n' 2>/dev/null |
 sed -n 's/^installed \\(.\\)/\\1/p' | tr ',' '\\n' | sed 's/^ *//; s/[ :].*//' | sort -u`;
@@ -61,7 +67,7 @@ const archivesSh =
   'n=0; for f in /var/cache/apt/archives/*.deb; do [ -e "$f" ] && n=$((n+1)); done; echo "$n"';
 const oldArchivesSh = "apt-get -s -o Debug::NoLocking=true autoclean 2>/dev/null | grep -c '^Del'; exit 0";
 
-export function askApt(args: Asked, context: ModuleContext) {
+export function askApt(args: Asked, context: ModuleContext, known?: AptState) {
   const { main, least } = splitRequest(args);
   const command = simulates(args) ? mainCommand(main) : undefined;
   const leastCommand = least && mainCommand(least);
@@ -82,7 +88,12 @@ export function askApt(args: Asked, context: ModuleContext) {
     automatic: keepsNames(args) ? script(automaticSh) : undefined,
     packages: namesOf(args)
       .filter(isPlain)
-      .map((name) => ({ of: "package", name: plainName(name), wantCandidate: goal === "latest" }) as const),
+      .map(plainName)
+      .map((name) => {
+        // Reading the lists is dear, and few names are provided.
+        const wantCandidate = goal === "latest" || known?.provided.has(name) === true;
+        return { of: "package", name, wantCandidate } as const;
+      }),
   };
 }
 
@@ -102,6 +113,8 @@ export function readApt(
     isInterrupted: lists?.has("interrupted") ?? false,
     lists: Number(lists?.one("lists") ?? 0),
     fetchedAt,
+    now: lists?.has("now") ? Number(lists.one("now")) : undefined,
+    knowsCandidates: known !== undefined || goalOf(args) === "latest",
     isRenewed: known !== undefined && (known.isRenewed || known.fetchedAt !== fetchedAt),
     simulation: simulation.filter((line) => /^[A-Z]/.test(line) && !isRefusal(line)),
     summary: simulation.find((line) => /^\d/.test(line)),

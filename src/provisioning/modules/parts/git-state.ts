@@ -5,12 +5,15 @@ import { linesSaid, textOf } from "../../module-kit/answers.ts";
 import { told } from "../../module-kit/plan.ts";
 import { distrustIn } from "../../module-kit/vet-paths.ts";
 
-/** Prints head, address, dirty and exists of the checkout $2, then what the repository $3 offers. Code 7: no git. */
+/**
+ * Prints head, address, dirty and exists of the checkout $2, then what the repository $3 offers: that is asked from within
+ * the checkout, whose configuration may hold the proxy or the credentials. Code 7: no git.
+ */
 export const lookSh = `g=$1 d=$2 r=$3 o=$4 b=$5; export GIT_TERMINAL_PROMPT=0
 [ -z "$6" ] || export GIT_SSH_COMMAND="$6"
 [ -z "$7" ] || export GIT_CONFIG_PARAMETERS="$7"
 command -v "$g" >/dev/null || exit 7
-if [ -n "$b" ]; then i=$d; else i=$d/.git; fi
+if [ -n "$b" ]; then i=$d/config; else i=$d/.git; fi
 if [ -n "$d" ] && [ -e "$i" ]; then echo exists
   echo "head $("$g" -C "$d" rev-parse -q --verify HEAD 2>/dev/null)"
   echo "url $("$g" -C "$d" config --get "remote.$o.url")"
@@ -20,7 +23,7 @@ if [ -n "$d" ] && [ -e "$i" ]; then echo exists
   [ ! -f "$d/.gitmodules" ] || ! "$g" -C "$d" submodule status --recursive 2>/dev/null | grep -q '^-' || echo lacks-submodule
   [ -n "$b" ] || [ -z "$("$g" -C "$d" status --porcelain --untracked-files=no)" ] || echo dirty
 elif [ -e "$d" ] && [ -n "$(ls -A -- "$d" 2>/dev/null)" ]; then echo occupied; fi
-echo refs; "$g" ls-remote --symref -- "$r"`;
+echo refs; set --; case $r in *:*) [ -z "$d" ] || [ ! -e "$i" ] || set -- -C "$d";; esac; "$g" "$@" ls-remote --symref -- "$r"`;
 
 export interface GitState {
   readonly distrust: string | undefined;

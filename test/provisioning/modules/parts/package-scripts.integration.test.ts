@@ -48,15 +48,15 @@ describe("apt", () => {
   });
 
   test("the lists are counted and dated, and a holder of the lock and an interrupted dpkg are told", () => {
-    const t = scratch();
+    const t = scratch({ date: "echo 2000" });
     const ask = () => t.ask({ sh: listsSh, args: [] });
-    expect(ask()).toEqual(printed("lists 0"));
+    expect(ask()).toEqual(printed("lists 0", "now 2000"));
     t.sh(`mkdir -p var/lib/apt/lists var/lib/apt/periodic var/lib/dpkg/updates proc/1/fd proc/2/fd proc/3/fd proc/47/fd; cd var/lib
       touch apt/lists/a_Packages apt/lists/b_Packages.lz4 apt/lists/c_Sources apt/lists/d_Release dpkg/lock-frontend dpkg/updates/0001 dpkg/updates/0002
       touch -d @1000 apt/periodic/update-success-stamp; touch -d @999 apt/lists; i=$(stat -c %i dpkg/lock-frontend); cd ../../proc
       for p in 1 2 47; do ln -s "$T/var/lib/dpkg/lock-frontend" $p/fd/3; done; ln -s "$T/var/lib/dpkg/lock.old" 3/fd/3; echo upgrader >47/comm
       printf '1: POSIX ADVISORY %s 0 EOF\\n' "READ 1 08:01:$i" "WRITE 2 08:01:1$i" "WRITE 3 08:02:$i" "WRITE 47 08:01:$i" "WRITE 47 08:01:$i" >locks`);
-    expect(ask()).toEqual(printed("lists 3", "fetched 1000", "held 47 upgrader", "interrupted"));
+    expect(ask()).toEqual(printed("lists 3", "fetched 1000", "now 2000", "held 47 upgrader", "interrupted"));
   });
 
   test("of a rehearsal only what changes, what is refused and the sum are kept", () => {
@@ -72,18 +72,35 @@ describe("apt", () => {
     ]);
   });
 
-  test("a removal by patterns is rehearsed with the packages that dpkg has", () => {
-    const t = scratch({
-      "apt-get": "",
-      "dpkg-query": "printf '%s\\n' 'installed bc' 'not-installed bd' 'config-files be'",
-    });
-    const asked = askApt({ ...aptArgs, state: "absent", purge: true, name: ["b*", "c=1", "d/sid"] }, context);
-    expect([t.ask(asked.simulation), t.ask(asked.configFiles)]).toEqual([silent, printed("be")]);
-    expect(t.calls()).toEqual([
-      `dpkg-query|-W|-f=\${db:Status-Status} \${binary:Package}\\n|--|b*`,
-      `apt-get|${unasked}|--purge|remove|bc|be|c=1|d/sid`,
-      `dpkg-query|-W|-f=\${db:Status-Status} \${Package}\\n|b*|c|d/sid`,
-    ]);
+  const dpkgQuery = `for name do :; done; case $name in
+    'b*') printf '%s\\n' 'installed bc 1' 'not-installed bd' 'config-files be 1';; ?) echo "installed $name 1.5";; esac`;
+  test.each([
+    [["b*", "c=1.*", "d/sid", "e=2.*", "f=1"], [`apt-get|${unasked}|--auto-remove|--purge|remove|bc|be|c|d`]],
+    [["none*"], []],
+  ])("the removal of %j is rehearsed with the packages and versions that dpkg has", (name, calls) => {
+    const t = scratch({ "apt-get": "", "dpkg-query": dpkgQuery });
+    const asked = askApt({ ...aptArgs, state: "absent", purge: true, autoremove: true, name }, context);
+    expect(t.ask(asked.simulation)).toEqual(silent);
+    expect(t.calls().filter((call) => call.startsWith("apt-get"))).toEqual(calls);
+  });
+
+  test("what a removal or a failed installation has left is there to purge", () => {
+    const t = scratch({ "dpkg-query": 'echo "$4"' });
+    const left = ["config-files", "unpacked", "half-configured", "half-installed"];
+    const name = [...left, "installed", "not-installed"];
+    const asked = askApt({ ...aptArgs, state: "absent", purge: true, name }, context);
+    expect(t.ask(asked.configFiles)).toEqual(printed(...left));
+  });
+
+  test("a package file of any name is installed, whatever only_upgrade says", () => {
+    const t = scratch({ "apt-get": 'for file do :; done; case $file in *.deb) cat "$file";; esac' });
+    t.put("download", "it\n");
+    t.sh("mkdir -p tmp");
+    const state = { name: "web", version: "2", installed: "", recommends: false };
+    const args = { ...aptArgs, deb: "download", only_upgrade: true };
+    const argv = argvOf(planDeb(args, { known: "package", state }, context).steps[0]);
+    expect(t.run(argv)).toEqual(printed("it"));
+    expect(argv).not.toContain("--only-upgrade");
   });
 
   test("what is provided, what came by itself and what lies in the cache are told", () => {
@@ -301,6 +318,9 @@ describe("the look at a checkout", () => {
       };
       const main = `local refs/heads/main ${id}`;
       expect([look("empty"), look("full")]).toEqual([printed(...refs), printed("occupied", ...refs)]);
+      expect(look("empty", "bare")).toEqual(printed(...refs));
+      t.sh(`git -C 'c o' config "url.$T/r p.insteadOf" own:name`);
+      expect(t.ask({ sh: lookSh, args: ["git", "c o", "own:name", "up", "", "", ""] }).code).toBe(0);
       expect(lines("c o")).toEqual([...known, "branch main", main, ...refs]);
       expect(lines("b r", "bare")).toEqual([
         ...known,
