@@ -320,7 +320,7 @@ export default defineModule({
   example:
     "- name: ZooKeeper and its service\n  apt:\n    name: [zookeeper, zookeeperd]\n    update_cache: true\n    cache_valid_time: 3600\n",
   reads: "host",
-  ask: askApt,
+  ask: (args, context, known: AptState | undefined) => askApt(args, context, known),
   read: (answers, args, _context, known: AptState | undefined) => readApt(answers, args, known),
   plan,
   result(state, outcome, args, context) {

@@ -244,7 +244,7 @@ describe("package_facts", () => {
     Section: "net",
   };
   const rpm = { NAME: "a", VERSION: "2", RELEASE: "3.el9", EPOCH: "12", ARCH: "noarch", GROUP: "Net Tools" };
-  const others = ["config-files", "half-installed"].map((status) => ({ ...deb, "db:Status-Status": status }));
+  const others = ["config-files", "not-installed"].map((status) => ({ ...deb, "db:Status-Status": status }));
 
   test.each<[string, string, JsonObject]>([
     [
