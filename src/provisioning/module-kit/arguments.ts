@@ -165,6 +165,15 @@ function readItems(value: JsonValue): readonly JsonValue[] {
   return [value];
 }
 
+/** `a=1, b="two words"`: commas and blanks part them, but not within quotes or behind a backslash. */
+const pairPattern = /(?:\\.|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[^,\s])+/gs;
+
+const unquoted = (pair: string): string =>
+  pair.replace(
+    /\\(.)|(["'])((?:\\.|[^\\])*?)\2/gs,
+    (_, escaped?: string, _quote?: string, inner = "") => escaped ?? String(inner).replace(/\\(.)/gs, "$1"),
+  );
+
 export function readMap(value: JsonValue): JsonObject {
   if (isJsonObject(value)) return value;
   if (typeof value === "string") {
@@ -177,7 +186,7 @@ export function readMap(value: JsonValue): JsonObject {
         throw new Refused(wants("a map", value));
       }
     }
-    const pairs = text.split(/[,\s]+/).filter((pair) => pair !== "");
+    const pairs = (text.match(pairPattern) ?? []).map(unquoted);
     if (pairs.every((pair) => pair.includes("="))) {
       return Object.fromEntries(
         pairs.map((pair) => [pair.slice(0, pair.indexOf("=")), pair.slice(pair.indexOf("=") + 1)]),

@@ -7,7 +7,7 @@ import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { HttpAnswer, HttpQuestion, HttpRequest, PathQuestion } from "../host/question.ts";
 import type { Source } from "../host/step.ts";
 import type { ArgumentProblem } from "./argument-problem.ts";
-import { flag, list, map, path, refused, text } from "./arguments.ts";
+import { flag, list, map, path, readText, refused, text } from "./arguments.ts";
 import { askSourceFile } from "./attributes.ts";
 import { type DigestAlgorithm, digestOf } from "./digest.ts";
 import { baseName, hostPath } from "./host-path.ts";
@@ -59,6 +59,7 @@ export interface HttpArgs {
   readonly url_password?: string | undefined;
   readonly http_agent: string;
   readonly validate_certs: boolean;
+  readonly force?: boolean;
   readonly use_proxy?: boolean;
   readonly unredirected_headers?: readonly string[];
   readonly decompress?: boolean;
@@ -82,9 +83,14 @@ interface RequestOptions {
 }
 
 export function requestOf(args: HttpArgs, options: RequestOptions): HttpRequest {
-  const given = Object.entries(args.headers).map(([name, value]): [string, string] => [name, String(value)]);
+  const given = Object.entries(args.headers).map(([name, value]): [string, string] => [
+    name,
+    readText(value),
+  ]);
   const has = (name: string) => given.some(([other]) => other.toLowerCase() === name.toLowerCase());
-  const defaults = { "User-Agent": args.http_agent, ...authorization(args), ...options.more };
+  // Else a proxy may answer with what it has kept.
+  const fresh = args.force === true ? { "Cache-Control": "no-cache" } : undefined;
+  const defaults = { "User-Agent": args.http_agent, ...authorization(args), ...fresh, ...options.more };
   const missing = Object.entries(defaults).filter(([name]) => !has(name));
   return {
     url: args.url,

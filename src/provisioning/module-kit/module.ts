@@ -95,6 +95,8 @@ export interface SourceContext {
   readonly host: string;
   /** Where a path of the controller leads: relative ones begin beside the playbook. */
   readonly beside?: (path: string) => string;
+  /** What the shell of the user who acts makes of a path with ~, ~user or $NAME in it. */
+  readonly expand?: (path: string) => string;
 }
 
 /** By the argument that says where it is. */
@@ -168,8 +170,6 @@ export interface TreeEntry {
 export interface ModuleContext extends SourceContext {
   /** `base` speaks of the user who acts. */
   readonly facts: HostFacts;
-  /** What that user's shell makes of a path with ~, ~user or $NAME in it. */
-  readonly expand?: (path: string) => string;
   readonly check: boolean;
   /** Diffs will be shown: only then are old contents asked for. */
   readonly diff: boolean;

@@ -54,6 +54,15 @@ export const askGuards = (args: Guarded, context: ModuleContext) => ({
   removes: args.removes === undefined ? undefined : existsQuestion(args.removes, args, context),
 });
 
+/** Of script and uri: a link counts only if it leads somewhere, and chdir has no say. */
+export function askFollowedGuards({ creates, removes }: Guarded, context: ModuleContext) {
+  const ask = (pattern: string | undefined): PathQuestion | ScriptQuestion | undefined => {
+    const question = pattern === undefined ? undefined : existsQuestion(pattern, {}, context);
+    return question?.of === "path" ? { ...question, follow: true } : question;
+  };
+  return { creates: ask(creates), removes: ask(removes) };
+}
+
 const exists = (answer: PathAnswer | ScriptAnswer): boolean =>
   "code" in answer ? answer.code === 0 : answer.stat.exists;
 

@@ -58,15 +58,17 @@ function assembled(given: AssembleArgs, fragments: readonly Fragment[]): Uint8Ar
   if ("refused" in picked) return picked;
   const chosen = picked.made;
   const delimiter = given.delimiter?.replace(
-    /\\([nrt\\])/g,
-    (_, letter: string) => escapes[letter] ?? letter,
+    /\\([nrt\\'"]|x[0-7][\da-fA-F])/g,
+    (_, code: string) =>
+      escapes[code] ?? (code.length > 1 ? String.fromCharCode(Number.parseInt(code.slice(1), 16)) : code),
   );
   const parts: Buffer[] = [];
   for (const [index, { bytes }] of chosen.entries()) {
     // An empty one too.
     if (index > 0 && chosen[index - 1]?.bytes.at(-1) !== 10) parts.push(Buffer.from("\n"));
     if (index > 0 && delimiter) {
-      parts.push(Buffer.from(delimiter.endsWith("\n") ? delimiter : `${delimiter}\n`));
+      // Between fragments of the controller Ansible adds a newline in any case.
+      parts.push(Buffer.from(given.remote_src && delimiter.endsWith("\n") ? delimiter : `${delimiter}\n`));
     }
     parts.push(Buffer.from(bytes));
   }

@@ -96,7 +96,7 @@ function joined(
 function placeOf(lines: readonly string[], args: BlockArgs): number | Refusal {
   const anchor = args.insertbefore ?? args.insertafter ?? "EOF";
   if (args.insertbefore === "BOF") return 0;
-  if (anchor === "EOF") return lines.length;
+  if (args.insertbefore === undefined && anchor === "EOF") return lines.length;
   const compiled = pythonRegExp(anchor);
   if ("refused" in compiled) return compiled;
   const isAfter = args.insertbefore === undefined;

@@ -16,10 +16,12 @@ interface FetchArgs {
 }
 
 /** dest/host/path, or with `flat` dest itself (a folder when it ends with a slash). */
-function localPath(args: FetchArgs, { host, beside }: SourceContext): string {
+function localPath(args: FetchArgs, { host, beside, expand }: SourceContext): string {
   const dest = beside?.(args.dest) ?? args.dest;
-  if (!args.flat) return posix.join(dest, host, args.src.replace(/^~\//, ""));
-  return dest.endsWith("/") ? joinPath(dest, baseName(args.src)) : dest;
+  if (args.flat) return dest.endsWith("/") ? joinPath(dest, baseName(args.src)) : dest;
+  // The host says where its home is: no ".." of it may lead out of the host's folder.
+  const src = args.src.startsWith("~") ? posix.join("/", expand?.(args.src) ?? args.src.slice(1)) : args.src;
+  return posix.join(dest, host, src);
 }
 
 const notThere = "the remote file does not exist, not transferring, ignored";

@@ -148,14 +148,20 @@ function plan(args: FileArgs, current: Seen, context: ModuleContext): Plan {
     case "directory":
       return withTimes(args, path, current, planDirectory(args, path, current));
     case "link":
-      return planLink(args, path, current, context);
+      return withLinkTimes(args, current, planLink(args, path, current, context));
     case "hard":
-      return planHard(args, path, current, sourcePath(args, context));
+      return withLinkTimes(args, current, planHard(args, path, current, sourcePath(args, context)));
     case "touch":
       return planTouch(args, path, current);
     case "file":
       return withTimes(args, path, current, planExisting(args, path, current));
   }
+}
+
+/** The times are those of what the link will lead to: touch would make what is not there. */
+function withLinkTimes(args: FileArgs, current: Seen, plan: Plan): Plan {
+  const followed = current.src ?? current.followed;
+  return followed.stat.exists ? withTimes(args, current.path, { ...current, followed }, plan) : plan;
 }
 
 /** A slash at its end names a folder: no file or link is removed or made by that name. */

@@ -13,7 +13,6 @@ import {
   defineArgs,
   field,
   flag,
-  list,
   mode,
   readList,
   refused,
@@ -29,17 +28,18 @@ import { statResult } from "../module-kit/stat-result.ts";
 import { fnmatch } from "../python/fnmatch.ts";
 import { pythonRegExp } from "../python/regexp.ts";
 
+/** Blanks beside a comma belong to the name, and an empty text is one name: else more is found, and often removed. */
+const names = field("list of text", (value) =>
+  typeof value === "string" ? value.split(",") : readList(value),
+);
+
 const args = defineArgs({
-  paths: list("Folders to look into.", { required: true, aliases: ["name", "path"] }),
-  // An empty text is a pattern that no name matches. As no pattern it would find all, and what is found is often removed.
-  patterns: field("list of text", (value) => (value === "" ? [""] : readList(value)))(
-    "Names must match one of these: *.log, or with use_regex regular expressions.",
-    {
-      default: [],
-      aliases: ["pattern"],
-    },
-  ),
-  excludes: list("Names must match none of these.", { default: [], aliases: ["exclude"] }),
+  paths: names("Folders to look into.", { required: true, aliases: ["name", "path"] }),
+  patterns: names("Names must match one of these: *.log, or with use_regex regular expressions.", {
+    default: [],
+    aliases: ["pattern"],
+  }),
+  excludes: names("Names must match none of these.", { default: [], aliases: ["exclude"] }),
   use_regex: flag("patterns and excludes are Python regular expressions.", { default: false }),
   contains: text("A regular expression that a line of the file must match from its start."),
   read_whole_file: flag("contains may span lines.", { default: false }),
@@ -105,6 +105,9 @@ export c; for p do each "$p" sh -c "$apart" "grep -l $g $z -e \\"\\$c\\" --"; do
 [ -z "$h" ] || { echo sums; for p do each "$p" sh -c "$apart" "$h --"; done; }
 exit 0`;
 
+/** Ages count from the moment of the task, by the clock that has stamped the files. */
+const nowSh = 'echo "now $(date +%s)"\n';
+
 function readFound(line: string): Found | undefined {
   const found = parseStat(line);
   return found && { path: found.name, stat: found.stat };
@@ -116,6 +119,8 @@ interface Seen {
   readonly skipped: readonly (readonly [string, string])[];
   /** Names that Ansible's module looks at without going on: those just below `depth`. */
   readonly below: number;
+  /** By the clock of the host, in seconds, where an age is asked for. */
+  readonly now: number | undefined;
   readonly containing: ReadonlySet<string> | undefined;
   readonly sums: ReadonlyMap<string, string>;
 }
@@ -143,7 +148,9 @@ function readHost(answer: ScriptAnswer, given: FindArgs): Seen {
   const at = (mark: string) => (lines.indexOf(mark) === -1 ? lines.length : lines.indexOf(mark));
   const sums = at("sums");
   const contains = Math.min(at("contains"), sums);
+  const now = /^now (\d+)$/.exec(lines[0] ?? "")?.[1];
   return {
+    now: now === undefined ? undefined : Number(now),
     found: lines.slice(0, contains).flatMap((line) => readFound(line) ?? []),
     skipped: lines.slice(0, contains).flatMap(readSkipped),
     below: lines
@@ -209,7 +216,7 @@ function select(given: FindArgs, state: Seen, context: ModuleContext): readonly 
   const bits = given.mode && resolveMode(given.mode, { bits: 0, isDirectory: false });
   const chosen = state.found.filter(({ path, stat }) => {
     const name = baseName(path);
-    const old = context.now / 1000 - Math.floor(stat[given.age_stamp]);
+    const old = (state.now ?? context.now / 1000) - Math.floor(stat[given.age_stamp]);
     return (
       (given.file_type === "any" || stat.type === given.file_type) &&
       (given.hidden || !name.startsWith(".")) &&
@@ -271,9 +278,15 @@ export default defineModule({
     ];
     const paths = given.paths.map((path) => hostPath(path, context));
     const opensFiles = given.contains !== undefined || given.get_checksum;
-    const sh = opensFiles ? eachSh + findSh : findSh;
+    const hasAge = given.age !== undefined;
+    const sh = `${hasAge ? nowSh : ""}${opensFiles ? eachSh : ""}${findSh}`;
     // A whole tree may be the whole disk: asked ahead, it would be walked anew behind each change before this task.
-    return { of: "script", sh, args: [...flags, ...paths], ...(depth === "" && { atItsTurn: true }) };
+    return {
+      of: "script",
+      sh,
+      args: [...flags, ...paths],
+      ...((depth === "" || hasAge) && { atItsTurn: true }),
+    };
   },
   read,
   plan: (_given, { chosen }) => ("refused" in chosen ? refuse(chosen) : nothing),

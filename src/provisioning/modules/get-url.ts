@@ -189,13 +189,14 @@ function listed(list: HttpAnswer, name: string): string | undefined {
     .split(/\r?\n/)
     .map((line) => line.trim().split(/\s+/))
     .filter(([hex = ""]) => /^[0-9a-fA-F]{32,128}$/.test(hex));
-  const named = lines.find(([, file = ""]) => baseName(file.replace(/^[*./]+/, "")) === name);
+  const files = lines.map(([, file = ""]) => file.replace(/^[*./]+/, ""));
+  const named = lines[files.indexOf(name)] ?? lines[files.map(baseName).indexOf(name)];
   const only = lines.length === 1 && lines[0]?.length === 1 ? lines[0] : undefined;
   return (named ?? only)?.[0]?.toLowerCase();
 }
 
 const wantedDigest = (given: GetArgs, { list }: GetState, { value }: Checksum): string | undefined =>
-  list === undefined ? value.toLowerCase() : listed(list, fileName(given));
+  list === undefined ? value.replace(/\W/g, "").toLowerCase() : listed(list, fileName(given));
 
 function plan(given: GetArgs, state: GetState): Plan {
   const { target } = state;

@@ -79,6 +79,7 @@ function edit(before: string | undefined, args: LineArgs): Edited {
   }
   const compiled = args.regexp === undefined ? undefined : pythonRegExp(args.regexp);
   if (compiled !== undefined && "refused" in compiled) return compiled;
+  if (before === undefined && args.backrefs) return { missing: "", makesFolder: true };
   const lines = wholeLines(before ?? "");
   return args.state === "absent"
     ? removed(lines, args, compiled?.regexp)
@@ -136,7 +137,7 @@ const isAtTop = (args: LineArgs): boolean => args.insertbefore === "BOF" || args
 function placeOf(lines: readonly string[], args: LineArgs): number | Refusal {
   if (isAtTop(args)) return 0;
   const anchor = args.insertbefore ?? args.insertafter;
-  if (anchor === undefined || anchor === "EOF") return lines.length;
+  if (anchor === undefined || args.insertafter === "EOF") return lines.length;
   const compiled = pythonRegExp(anchor);
   if ("refused" in compiled) return compiled;
   const found = lines.flatMap((current, index) => (compiled.regexp.test(current) ? [index] : []));

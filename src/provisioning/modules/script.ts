@@ -6,7 +6,13 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
-import { askGuards, guardArgs, notSupported, readGuards, runResult } from "../module-kit/run-guards.ts";
+import {
+  askFollowedGuards,
+  guardArgs,
+  notSupported,
+  readGuards,
+  runResult,
+} from "../module-kit/run-guards.ts";
 import { splitWords } from "../python/split-words.ts";
 
 /**
@@ -60,7 +66,7 @@ export default defineModule({
   leftOut: ({ creates, removes }): JsonObject =>
     creates === undefined && removes === undefined ? notSupported : { changed: true },
   sources: (args) => ({ src: { from: "file", path: firstWord(args.cmd), in: "files" } }),
-  ask: (args, context) => askGuards(args, context),
+  ask: (args, context) => askFollowedGuards(args, context),
   read: (answers, args) => ({ needless: readGuards(answers, args) }),
   plan(args, state, context): Plan {
     if (state.needless !== undefined) return { ...nothing, skip: state.needless.ofScript };

@@ -15,7 +15,7 @@ const moreSh = `${safeReadsSh}
 f=$1
 a=; [ -r "$f" ] && a=r; [ -w "$f" ] && a=\${a}w; [ -x "$f" ] && a=\${a}x
 echo "access $a"
-if [ -L "$f" ]; then printf '\\0source %s\\n\\0' "$(readlink -f -- "$f")"; fi
+if [ -L "$f" ]; then printf '\\0source %s\\n\\0' "$(readlink -m -- "$f" 2>/dev/null || readlink -f -- "$f")"; fi
 if [ -n "$2" ] && [ -f "$f" ] && { [ ! -L "$f" ] || [ "$4" = follow ]; }; then c=$(exec 2>/dev/null; take "$1"; exec "$2"sum <&5); echo "checksum \${c%% *}"; fi
 if [ -n "$3" ] && command -v file >/dev/null; then printf 'mime %s\\n' "$(file -b --mime -- "$f")"; fi
 if [ -n "$5" ] && command -v lsattr >/dev/null; then printf '\\0flags %s\\n\\0' "$(lsattr -vd -- "$f" 2>/dev/null)"; fi

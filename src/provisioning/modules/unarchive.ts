@@ -117,7 +117,7 @@ function ask(given: UnarchiveArgs, context: ModuleContext) {
   const comparesAt = isAddress(given) ? 2 : isRemote(given) ? 0 : 1;
   return {
     dest: askAfter(dest),
-    creates: creates === undefined ? undefined : askAfter(hostPath(creates, context), false),
+    creates: creates === undefined ? undefined : askAfter(hostPath(creates, context)),
     places: (members ?? []).map(({ path, sizeBytes = 0 }) =>
       destQuestion(joinPath(dest, path), sizeBytes, { diff: false }),
     ),

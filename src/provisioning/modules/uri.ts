@@ -1,12 +1,13 @@
 import type { z } from "zod";
 import { compact } from "../../base/compact.ts";
 import { isJsonObject, type JsonObject, type JsonValue, parseData, pythonJson } from "../../base/json.ts";
+import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
 import { bytesOf, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, raw, text, whole, wholes } from "../module-kit/arguments.ts";
 import { askAfter, askSourceFile, attributeArgs, pathAfter, statOf } from "../module-kit/attributes.ts";
 import { defineFlagged } from "../module-kit/file-flags.ts";
-import { hostPath, joinPath } from "../module-kit/host-path.ts";
+import { baseName, hostPath, joinPath } from "../module-kit/host-path.ts";
 import {
   answerText,
   askClient,
@@ -19,6 +20,7 @@ import {
   httpArgs,
   maxFileBytes,
   nameInUrl,
+  nameOfBody,
   requestOf,
   shownUrl,
   tlsOf,
@@ -28,7 +30,7 @@ import {
 import type { Answered, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { destQuestion, planFile } from "../module-kit/plan-file.ts";
-import { askGuards, guardArgs, type Needless, readGuards } from "../module-kit/run-guards.ts";
+import { askFollowedGuards, guardArgs, type Needless, readGuards } from "../module-kit/run-guards.ts";
 import { reprData } from "../python/repr.ts";
 import { multipart } from "./parts/multipart.ts";
 
@@ -75,6 +77,8 @@ interface UriState {
   readonly answer?: HttpAnswer | undefined;
   readonly dest?: PathAnswer | undefined;
   readonly inside?: PathAnswer | undefined;
+  /** The answer names another file than `inside` tells of. */
+  readonly isRenamed?: boolean;
 }
 
 const redirects = {
@@ -131,7 +135,11 @@ function formPairs(body: JsonValue): [string, string][] {
   );
 }
 
-const fileName = (given: UriArgs): string => nameInUrl(given.url);
+/** In a folder, a file has the name that the answer gives it, or the address where it was found at last. */
+function fileName(given: UriArgs, answer?: HttpAnswer): string {
+  const name = baseName(percentDecoded(answer === undefined ? nameInUrl(given.url) : nameOfBody(answer)));
+  return /^\.*$|\0/.test(name) ? "index.html" : name;
+}
 const placesOf = (given: UriArgs, context: ModuleContext): readonly string[] => {
   const dest = hostPath(given.dest ?? "", context);
   return [dest, joinPath(dest, fileName(given))];
@@ -149,11 +157,15 @@ const looksFirst = (given: UriArgs): boolean =>
 
 /** First whether it is needed at all, then the request: a POST must not leave when `creates` says no. */
 function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined) {
+  if (context.round > 0 && known?.isRenamed) {
+    const path = joinPath(hostPath(given.dest ?? "", context), fileName(given, known.answer));
+    return { renamed: destQuestion(path, maxFileBytes, { diff: false, follow: true }) };
+  }
   if (looksFirst(given) && context.round === 0) {
     const { src } = given;
     return {
       body: given.remote_src && src !== undefined ? askSourceFile(hostPath(src, context)) : undefined,
-      guards: askGuards(given, context),
+      guards: askFollowedGuards(given, context),
       client: askClient(given, context),
       old: asksIfNewer(given) ? askAfter(hostPath(given.dest ?? "", context)) : undefined,
     };
@@ -179,10 +191,17 @@ function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined
 }
 
 function read(
-  { body, guards, client, old, ...answers }: Answered<ReturnType<typeof ask>>,
+  { body, guards, client, old, renamed, ...answers }: Answered<ReturnType<typeof ask>>,
   given: UriArgs,
+  _context: ModuleContext,
+  known: UriState | undefined,
 ): UriState {
-  if (guards === undefined) return answers;
+  if (renamed !== undefined) return { ...known, inside: renamed, isRenamed: false };
+  if (guards === undefined) {
+    const { answer, dest } = answers;
+    const isInside = dest !== undefined && isFolder(given, dest);
+    return { ...answers, isRenamed: isInside && fileName(given, answer) !== fileName(given) };
+  }
   const noBody = `"${given.src}" is not a file of the host that this user may read, or too long`;
   const stat = old && statOf(old);
   return {
@@ -209,6 +228,7 @@ function plan(given: UriArgs, state: UriState, context: ModuleContext): Plan {
     return { ...nothing, skip: `${given.method.toUpperCase()} is not sent in check mode` };
   }
   if (answer.failure !== undefined) {
+    if (given.status_code.includes(-1)) return nothing;
     const msg = `Status code was -1 and not [${given.status_code.join(", ")}]: Request failed: ${wordsOfUrllib(answer)}`;
     return refuse(told(`no answer from ${given.url}: ${answer.failure}`, msg));
   }
@@ -225,9 +245,9 @@ function plan(given: UriArgs, state: UriState, context: ModuleContext): Plan {
 const isFolder = (given: UriArgs, { stat }: PathAnswer): boolean =>
   (stat.exists && stat.type === "directory") || given.dest?.endsWith("/") === true;
 
-function destPath(given: UriArgs, dest: PathAnswer, context: ModuleContext): string {
+function destPath(given: UriArgs, { dest, answer }: UriState, context: ModuleContext): string {
   const path = hostPath(given.dest ?? "", context);
-  return isFolder(given, dest) ? joinPath(path, fileName(given)) : path;
+  return dest !== undefined && isFolder(given, dest) ? joinPath(path, fileName(given, answer)) : path;
 }
 
 const fileAt = (given: UriArgs, state: UriState, dest: PathAnswer): PathAnswer =>
@@ -240,8 +260,9 @@ function planDest(given: UriArgs, dest: PathAnswer, state: UriState, context: Mo
   const { answer } = state;
   // "Not modified" has no body, and says that the file is right.
   if (answer === undefined || answer.status === 304) return nothing;
+  if (state.isRenamed) return { ...nothing, again: true };
   return planFile({
-    path: destPath(given, dest, context),
+    path: destPath(given, state, context),
     current: fileAt(given, state, dest),
     from: bodySource(answer),
     sha256: bodyDigest(answer, "sha256"),
@@ -252,7 +273,7 @@ function planDest(given: UriArgs, dest: PathAnswer, state: UriState, context: Mo
 
 function jsonOf(answer: HttpAnswer): JsonObject {
   const type = headerOf(answer, "content-type") ?? "";
-  if (!/^(application|text)\/([\w.-]+\+)?(json|javascript)/.test(type)) return {};
+  if (!/^(application|text)\/([\w.-]+\+)?(json|javascript)/i.test(type)) return {};
   try {
     return { json: parseData(textOf(answer.body)) };
   } catch {
@@ -279,8 +300,8 @@ export default defineFlagged(
     ask,
     read,
     plan,
-    after: (given, { dest }, context) =>
-      dest === undefined ? undefined : askAfter(destPath(given, dest, context)),
+    after: (given, state, context) =>
+      state.dest === undefined ? undefined : askAfter(destPath(given, state, context)),
     result(state, outcome, given, context) {
       const { answer } = state;
       if (answer === undefined) return { url: given.url, ...needlessResult(state) };
@@ -289,7 +310,7 @@ export default defineFlagged(
         status: answer.status,
         redirected: new URL(answer.url).href !== new URL(given.url).href,
         elapsed: Math.round(answer.elapsedMs / 1000),
-        msg: answerText(answer),
+        msg: answer.failure === undefined ? answerText(answer) : `Request failed: ${wordsOfUrllib(answer)}`,
         ...headerResult(answer),
         ...jsonOf(answer),
         ...(given.return_content ? { content: bodyText(answer) } : {}),
@@ -297,7 +318,7 @@ export default defineFlagged(
           ? {}
           : {
               ...pathAfter(outcome, statOf(fileAt(given, state, state.dest)), given),
-              path: destPath(given, state.dest, context),
+              path: destPath(given, state, context),
               state: "file",
             }),
       };
@@ -305,6 +326,6 @@ export default defineFlagged(
   },
   {
     candidates: placesOf,
-    path: (given, { dest }, context) => (dest === undefined ? undefined : destPath(given, dest, context)),
+    path: (given, state, context) => (state.dest === undefined ? undefined : destPath(given, state, context)),
   },
 );

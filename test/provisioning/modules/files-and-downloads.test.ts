@@ -144,12 +144,13 @@ test.each<[string, JsonObject, object]>([
     { src: { from: "fragments", path: "s", keepVault: true } },
   ],
   ["copy", {}, { src: { from: "file", path: "s", in: "files", keepLinks: false, keepVault: false } }],
-  ["fetch", { src: "~/a/~/b" }, { dest: { from: "local", path: "/d/web1/a/~/b" } }],
+  ["fetch", { src: "~/a/~/b" }, { dest: { from: "local", path: "/d/web1/home/u/a/~/b" } }],
   ["fetch", { src: "/a/~/b" }, { dest: { from: "local", path: "/d/web1/a/~/b" } }],
 ])("%s with %j wants of the controller %j", async (name, args, wanted) => {
   const module = await loadModule(name);
   const given: unknown = module.args.parse({ src: "s", dest: "/d", ...args });
-  expect(module.kind === "host" && module.sources?.(given, { host: "web1" } as never)).toEqual(wanted);
+  const expand = (path: string) => path.replace(/^~/, "/../../home/u");
+  expect(module.kind === "host" && module.sources?.(given, { host: "web1", expand })).toEqual(wanted);
 });
 
 test("fetch leaves a large file that is here already", async () => {

@@ -50,9 +50,9 @@ describe("unarchive", () => {
     expect((await round({}, { "path /opt/f": link }, from(tar))).whys).toEqual([]);
   });
 
-  test("creates counts a link that leads nowhere", async () => {
+  test("creates counts no link that leads nowhere", async () => {
     const { questions } = await round({ ...remote, creates: "/c" }, {});
-    expect(questions[1]).toMatchObject({ path: "/c", follow: false });
+    expect(questions[1]).toMatchObject({ path: "/c", follow: true });
   });
 
   test("a tar goes through a pipe, unless its members are to get attributes", async () => {

@@ -292,7 +292,11 @@ export function moduleContext(
 ): Omit<ModuleContext, "round" | "elapsedMs"> {
   const { module, args, check, diff } = prepared;
   const search = fileSearchOf(point);
-  const ground = { host: point.host.name, beside: (path: string) => besidePlaybook(path, search) };
+  const ground = {
+    host: point.host.name,
+    beside: (path: string) => besidePlaybook(path, search),
+    expand: (path: string) => machine.paths.of(actingUserOfTask(prepared), path),
+  };
   const requests = module.kind === "host" ? module.sources?.(args as never, ground) : undefined;
   return {
     ...ground,
@@ -302,7 +306,6 @@ export function moduleContext(
         return machine.baseOf(actingUserOfTask(prepared));
       },
     },
-    expand: (path) => machine.paths.of(actingUserOfTask(prepared), path),
     check,
     diff,
     sources: readSources(requests ?? {}, search, variables),

@@ -31,7 +31,10 @@ export interface TreeGoal {
 
 export const askTree = (goal: TreeGoal) => ({
   root: askAfter(goal.root),
-  above: goal.directoryMode === undefined ? [] : foldersAbove(goal.root).map((path) => askAfter(path)),
+  above:
+    (goal.owner ?? goal.group ?? goal.directoryMode) === undefined
+      ? []
+      : foldersAbove(goal.root).map((path) => askAfter(path)),
   entries: goal.entries.map(({ path, entry }) =>
     destQuestion(joinPath(goal.root, path), entry.type === "file" ? entry.sizeBytes : 0, { diff: goal.diff }),
   ),

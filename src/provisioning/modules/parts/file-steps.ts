@@ -127,7 +127,6 @@ export function planTouch(args: TouchArgs, path: string, current: Current): Plan
 /** Times that a task names are set in other states than touch too; without a name they stay. */
 export function withTimes(args: TouchArgs, path: string, current: Current, plan: Plan): Plan {
   if (plan.fail !== undefined) return plan;
-  const exists = current.own.stat.exists;
   const times = [
     args.modification_time === undefined
       ? "preserve"
@@ -140,7 +139,7 @@ export function withTimes(args: TouchArgs, path: string, current: Current, plan:
   for (const time of times) {
     if (time === "preserve") continue;
     if ("refused" in time) return refuse(time);
-    if (exists && hasTime(time.set, current)) continue;
+    if (hasTime(time.set, current)) continue;
     steps.push({
       do: "run",
       why: `touch ${path}`,
@@ -162,8 +161,8 @@ export function askTimes(args: TouchArgs): ScriptQuestion | undefined {
   return times.length === 0 ? undefined : { of: "script", sh: timesSh, args: times };
 }
 
-function hasTime([which, , time]: readonly string[], { own, times }: Current): boolean {
-  const stat = statOf(own);
+function hasTime([which, , time]: readonly string[], { followed, times }: Current): boolean {
+  const stat = statOf(followed);
   return (
     stat !== undefined && times.includes(`${time} ${Math.floor(which === "-m" ? stat.mtime : stat.atime)}`)
   );
