@@ -7,13 +7,22 @@ import { badAnswer, type Sections } from "./sections.ts";
 export type UnitQuestion = Extract<Question, { of: "unit" }>;
 
 /**
+ * IS NAME COMMAND…: the status of an init script, as LSB's code. Many that were written by hand end with 0 in any case,
+ * and say in a line that the daemon does not run.
+ */
+export const initStatusSh = `IS() { name=$1; shift; said=$(LC_ALL=C "$@" status </dev/null 2>/dev/null) || return
+case $said in *'
+'*) return 0;; *"$name"*) said=\${said%%"$name"*}\${said#*"$name"};; esac
+case $(printf %s "$said" | tr A-Z a-z) in *stop*|*'not '*run*|*'is dead'*|*'dead but'*|*'could not access pid'*) return 3;; esac; }`;
+
+/**
  * R prints the names that a runlevel starts: what "enabled" means for an init script; F those with a unit file or an
  * init script, of which systemd makes one, and `own NAME` where the host has a unit file of its own, in /etc.
  * `systemctl show` stops at a name that it does not take: then US asks for each unit by itself, and UT whether that one,
  * which may be a template (`getty@.service`), is enabled. UT needs no running systemd, so it also finds the units of an
  * image that is being made.
  */
-const functions = `
+const functions = `${initStatusSh}
 R() { m rc; for u do for f in /etc/rc[2345S].d/S[0-9][0-9]"\${u%.service}" /etc/runlevels/default/"\${u%.service}"; do
 [ -e "$f" ] && { printf '%s\\n' "$u"; break; }; done; done; }
 F() { m files; for u do case $u in *.*) f=$u;; *) f=$u.service;; esac
@@ -27,7 +36,7 @@ UT() { printf 'Id=%s\\n' "$1"; shown=$(systemctl is-enabled -- "$1" 2>/dev/null)
 case $shown in ''|not-found) ;; *) printf 'LoadState=loaded\\nUnitFileState=%s\\n' "$shown";; esac; }
 U() { if [ -d /run/systemd/system ]; then m systemd; US "$@"; F "$@"
 else m sysv; for u do i=/etc/init.d/"\${u%.service}"; [ -x "$i" ] || continue
-"$i" status </dev/null >/dev/null 2>&1; printf '%s %s\\n' "$?" "$u"; done
+IS "\${u%.service}" "$i"; printf '%s %s\\n' "$?" "$u"; done
 m unbooted; for u do [ -x /etc/init.d/"\${u%.service}" ] || { UT "$u"; echo; }; done; fi; R "$@"; }
 `.trim();
 

@@ -52,7 +52,11 @@ const linksOf = (links: DiskLinks, name: string): JsonObject =>
 function deviceFacts(raw: RawFacts, links: DiskLinks, name: string): JsonObject {
   const text = (path: string): string => raw.file(`/sys/block/${name}/${path}`).trim();
   const sectors = text("size") || "0";
+  const serial = text("device/serial");
+  const wwn = links.ids.get(name)?.find((id) => id.startsWith("wwn-"));
   return {
+    ...(serial === "" ? {} : { serial }),
+    ...(wwn === undefined ? {} : { wwn: wwn.slice("wwn-".length) }),
     virtual: 1,
     links: linksOf(links, name),
     model: text("device/model") || null,

@@ -8,6 +8,7 @@ export function hardwareFacts(raw: RawFacts): JsonObject {
   const links = diskLinks(raw);
   return {
     ...processorFacts(raw.file("/proc/cpuinfo")),
+    ...allowedProcessors(raw.file("/proc/self/status"), raw.file("/proc/cpuinfo")),
     ...memoryFacts(raw.file("/proc/meminfo")),
     ...firmwareFacts(raw),
     mounts: mountFacts(raw, links),
@@ -44,6 +45,15 @@ function processorFacts(cpuinfo: string): JsonObject {
     processor_vcpus: socket ? count * cores * threads : count,
     processor_nproc: blocks.length,
   };
+}
+
+/** Of those that are there, the ones that this process may use: a container may have fewer than its machine. */
+function allowedProcessors(status: string, cpuinfo: string): JsonObject {
+  const list = /^Cpus_allowed_list:\s*(\S+)/m.exec(status)?.[1];
+  const ranges = list?.split(",").map((range) => range.split("-").map(Number)) ?? [];
+  const allowed = ranges.reduce((sum, [first = 0, last = first]) => sum + last - first + 1, 0);
+  const present = cpuinfo.match(/^processor\s*:/gm)?.length ?? 0;
+  return allowed > 0 && allowed < present ? { processor_nproc: allowed } : {};
 }
 
 function pairOf(line: string): [string, string] {
@@ -128,7 +138,7 @@ function volumeFacts(said: string): JsonValue {
 }
 
 /** Of devices and network shares; sizes for those that were safe to ask. */
-function mountFacts({ file, section }: RawFacts, links: DiskLinks): JsonObject[] {
+function mountFacts({ file, paths, section }: RawFacts, links: DiskLinks): JsonObject[] {
   const sizes = new Map(
     section("mounts")
       .split("\n")
@@ -136,23 +146,31 @@ function mountFacts({ file, section }: RawFacts, links: DiskLinks): JsonObject[]
       .map((row) => [row.path, row]),
   );
   const bound = boundPlaces(file("/proc/self/mountinfo"));
-  const found: JsonObject[] = [];
+  // /dev/disk knows a volume of LVM or LUKS by its number: dm-0.
+  const mapped = new Map(
+    paths(/^\/sys\/block\/([^/]+)\/dm\/name$/).map(([path, name]) => [
+      `/dev/mapper/${file(path).trim()}`,
+      name,
+    ]),
+  );
+  // Of several at one place the last covers the others.
+  const found = new Map<string, JsonObject>();
   for (const line of file("/proc/mounts").split("\n")) {
     const [device = "", at = "", fstype = "", options = ""] = line.split(" ").map(unescapeMount);
     if (!device.startsWith("/") && !device.includes(":/")) continue;
     if (fstype === "none") continue;
-    found.push({
+    found.set(at, {
       mount: at,
       device,
       fstype,
       options: bound.has(at) ? `${options},bind` : options,
-      uuid: links.uuids.get(device.slice(device.lastIndexOf("/") + 1))?.[0] ?? "N/A",
+      uuid: links.uuids.get(mapped.get(device) ?? device.slice(device.lastIndexOf("/") + 1))?.[0] ?? "N/A",
       dump: 0,
       passno: 0,
       ...sizeFacts(sizes.get(at)),
     });
   }
-  return found;
+  return [...found.values()];
 }
 
 /** Where only a part of a file system is mounted. Roles pass over these, so as to search each file system once. */

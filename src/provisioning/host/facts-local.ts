@@ -46,12 +46,14 @@ function readSections(text: string): Map<string, Section> | undefined {
   const sections = new Map<string, Section>();
   let current: Section | undefined;
   let key: string | undefined;
+  let keyDepth = 0;
   for (const line of text.split(/\r?\n/)) {
     const trimmed = line.trim();
     if (trimmed === "" || /^[#;]/.test(trimmed)) continue;
     const header = /^\[(.+)\]$/.exec(trimmed)?.[1];
     const pair = /^([^=:]+)[=:](.*)$/s.exec(trimmed);
-    if (/^\s/.test(line) && current !== undefined && key !== undefined) {
+    const depth = line.search(/\S/);
+    if (depth > keyDepth && current !== undefined && key !== undefined) {
       current.set(key, `${current.get(key)}\n${trimmed}`);
     } else if (header !== undefined) {
       current = sections.get(header) ?? new Map();
@@ -59,6 +61,7 @@ function readSections(text: string): Map<string, Section> | undefined {
       key = undefined;
     } else if (pair !== null && current !== undefined) {
       key = (pair[1] ?? "").trimEnd().toLowerCase();
+      keyDepth = depth;
       current.set(key, (pair[2] ?? "").trimStart());
     } else return undefined;
   }

@@ -6,6 +6,10 @@ interface Ipv4 {
   readonly address: string;
   readonly prefix: string;
   readonly broadcast: string;
+  /** Where the address has a name of its own: eth0:1. */
+  readonly label?: string | undefined;
+  /** Another of the same network came first. */
+  readonly isSecondary?: boolean;
 }
 interface Ipv6 {
   readonly address: string;
@@ -28,16 +32,25 @@ export function networkFacts(raw: RawFacts): JsonObject {
   const interfaces = names.map(
     (name) => [name.replaceAll("-", "_"), interfaceFacts(raw, name, addresses.get(name))] as const,
   );
-  const outer = names.filter((name) => name !== "lo").map((name) => addresses.get(name));
+  const all = names.flatMap((name) => addresses.get(name) ?? []);
+  const labelled = all
+    .flatMap(({ ipv4 }) => ipv4)
+    .flatMap((each) => {
+      const facts = each.isSecondary ? { ipv4_secondaries: [ipv4Facts(each)] } : { ipv4: ipv4Facts(each) };
+      return each.label === undefined ? [] : [[each.label.replaceAll(":", "_"), facts] as const];
+    });
   return {
-    interfaces: names,
+    interfaces: [...new Set([...names, ...labelled.map(([name]) => name)])],
+    ...Object.fromEntries(labelled.map(([name, facts]) => [name.replaceAll("-", "_"), facts])),
     ...Object.fromEntries(interfaces),
-    all_ipv4_addresses: outer
-      .flatMap((each) => each?.ipv4.map(({ address }) => address) ?? [])
+    all_ipv4_addresses: all
+      .flatMap((each) => each.ipv4.map(({ address }) => address))
       .filter((a) => !a.startsWith("127.")),
-    all_ipv6_addresses: outer.flatMap((each) => each?.ipv6.map(({ address }) => address) ?? []),
-    default_ipv4: defaultIpv4(raw, addresses),
-    default_ipv6: defaultIpv6(raw, addresses),
+    all_ipv6_addresses: all
+      .flatMap((each) => each.ipv6.map(({ address }) => address))
+      .filter((a) => a !== "::1"),
+    default_ipv4: wayOut(raw, "way4", addresses) ?? defaultIpv4(raw, addresses),
+    default_ipv6: wayOut(raw, "way6", addresses) ?? defaultIpv6(raw, addresses),
     ...storageNames(raw),
   };
 }
@@ -64,8 +77,15 @@ function addressesOf({ section, file }: RawFacts): Map<string, Addresses> {
     if (!match) continue;
     const [, name = "", family, address = "", prefix = family === "inet" ? "32" : "128", rest = ""] = match;
     const scope = /scope (\S+)/.exec(rest)?.[1] ?? "global";
+    const label = /\s([^\s\\]+)\\/.exec(rest)?.[1];
     if (family === "inet")
-      of(name).ipv4.push({ address, prefix, broadcast: /brd (\S+)/.exec(rest)?.[1] ?? "" });
+      of(name).ipv4.push({
+        address,
+        prefix,
+        broadcast: /brd (\S+)/.exec(rest)?.[1] ?? "",
+        label: label === name ? undefined : label,
+        isSecondary: rest.includes(" secondary "),
+      });
     else of(name).ipv6.push({ address, prefix, scope });
   }
   if (found.size > 0) return found;
@@ -100,7 +120,8 @@ function readInet6(text: string, of: (name: string) => Addresses): void {
 
 function interfaceFacts(raw: RawFacts, name: string, addresses: Addresses | undefined): JsonObject {
   const text = (path: string): string => raw.file(`/sys/class/net/${name}/${path}`).trim();
-  const [first, ...others] = addresses?.ipv4 ?? [];
+  const [first, ...others] =
+    addresses?.ipv4.filter((each) => each.label === undefined || each.isSecondary) ?? [];
   const flags = Number.parseInt(text("flags") || "0", 16);
   return {
     device: name,
@@ -111,11 +132,27 @@ function interfaceFacts(raw: RawFacts, name: string, addresses: Addresses | unde
     ...(/^-?\d+$/.test(text("speed")) ? { speed: Number(text("speed")) } : {}),
     ...bridgeFacts(raw, name),
     ...bondingFacts(text),
+    ...cardFacts(raw, name),
+    ...(text("bonding_slave/perm_hwaddr") === ""
+      ? {}
+      : { perm_macaddress: text("bonding_slave/perm_hwaddr") }),
     ...(text("address") === "" || name === "lo" ? {} : { macaddress: text("address") }),
     ...(first ? { ipv4: ipv4Facts(first) } : {}),
     ...(others.length > 0 ? { ipv4_secondaries: others.map(ipv4Facts) } : {}),
     ...(addresses && addresses.ipv6.length > 0 ? { ipv6: addresses.ipv6.map((each) => ({ ...each })) } : {}),
   };
+}
+
+/** Playbooks tell cards from what software makes by these. `ls -l`: `… /sys/class/net/eth0/device -> ../../../0000:00:03.0` */
+function cardFacts({ section }: RawFacts, name: string): JsonObject {
+  const links = section("cards").matchAll(
+    /\/net\/([^/\s]+)\/device(\/driver\/module)? -> (?:\S*\/)?([^/\s]+)$/gm,
+  );
+  return Object.fromEntries(
+    [...links]
+      .filter((link) => link[1] === name)
+      .map(([, , isModule, to = ""]) => [isModule ? "module" : "pciid", to]),
+  );
 }
 
 function bridgeFacts({ file, paths }: RawFacts, name: string): JsonObject {
@@ -146,17 +183,17 @@ function typeOf({ file, paths }: RawFacts, name: string): string {
   if (name === "lo") return "loopback";
   if (paths(/^\/sys\/class\/net\/([^/]+)\/bridge\/bridge_id$/).some((m) => m[1] === name)) return "bridge";
   if (paths(/^\/sys\/class\/net\/([^/]+)\/bonding\/mode$/).some((m) => m[1] === name)) return "bonding";
-  const kind = file(`/sys/class/net/${name}/type`).trim();
-  return kind === "1"
-    ? "ether"
-    : kind === "772"
-      ? "loopback"
-      : kind === "32"
-        ? "infiniband"
-        : kind === "776" || kind === "768"
-          ? "tunnel"
-          : "unknown";
+  return linkTypes.get(file(`/sys/class/net/${name}/type`).trim()) ?? "unknown";
 }
+
+/** A tunnel is one without a header of its own: tun, WireGuard. */
+const linkTypes: ReadonlyMap<string, string> = new Map([
+  ["1", "ether"],
+  ["32", "infiniband"],
+  ["512", "ppp"],
+  ["772", "loopback"],
+  ["65534", "tunnel"],
+]);
 
 const ipv4Facts = ({ address, prefix, broadcast }: Ipv4): JsonObject => {
   const mask = prefix === "0" ? 0 : (0xffffffff << (32 - Number(prefix))) >>> 0;
@@ -174,7 +211,30 @@ const ipv4Number = (text: string): number =>
 const ipv4Text = (value: number): string => [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join(".");
 const prefixOf = (mask: string): number => ipv4Number(mask).toString(2).replaceAll("0", "").length;
 
-/** /proc/net/route: little-endian hex; the default route of the lowest metric. */
+/**
+ * `ip route get`: `… via 10.0.0.1 dev eth0 src 10.0.0.5`. It heeds what the default route does not tell: rules, the
+ * routes of a VPN, and which of several addresses is used.
+ */
+function wayOut(
+  raw: RawFacts,
+  section: string,
+  addresses: ReadonlyMap<string, Addresses>,
+): JsonObject | undefined {
+  const [line = ""] = raw.section(section).split("\n");
+  const behind = (word: string) => new RegExp(` ${word} (\\S+)`).exec(line)?.[1];
+  const [name, address, gateway] = [behind("dev"), behind("src"), behind("via")];
+  if (name === undefined || address === undefined || !/^\d/.test(line)) return undefined;
+  const way = { interface: name, address, ...(gateway === undefined ? {} : { gateway }) };
+  for (const [owner, { ipv4, ipv6 }] of addresses) {
+    const four = ipv4.find((each) => each.address === address);
+    if (four) return { ...way, alias: four.label ?? owner, ...ipv4Facts(four), ...linkFacts(raw, owner) };
+    const six = ipv6.find((each) => each.address === address);
+    if (six) return { ...way, ...six, ...linkFacts(raw, owner) };
+  }
+  return way;
+}
+
+/** Without `ip`, /proc/net/route: little-endian hex; the default route of the lowest metric. */
 function defaultIpv4(raw: RawFacts, addresses: ReadonlyMap<string, Addresses>): JsonObject {
   const routes = raw
     .file("/proc/net/route")

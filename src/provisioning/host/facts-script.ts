@@ -39,8 +39,6 @@ const minimumFiles = [
   "/proc/$$/environ",
   "/sys/fs/selinux/enforce",
   "/sys/fs/selinux/policyvers",
-  "/sys/module/apparmor/parameters/enabled",
-  "/sys/kernel/security/apparmor/profiles",
 ];
 const filesOf: Readonly<Record<FactKind, readonly string[]>> = {
   network: [
@@ -53,6 +51,7 @@ const filesOf: Readonly<Record<FactKind, readonly string[]>> = {
     "/sys/class/net/*/flags",
     "/sys/class/net/*/type",
     "/sys/class/net/*/speed",
+    "/sys/class/net/*/bonding_slave/perm_hwaddr",
     "/sys/class/net/*/bridge/bridge_id",
     "/sys/class/net/*/bridge/stp_state",
     "/sys/class/net/*/brif/*/port_no",
@@ -70,6 +69,9 @@ const filesOf: Readonly<Record<FactKind, readonly string[]>> = {
     "/proc/mounts",
     "/proc/self/mountinfo",
     "/proc/uptime",
+    "/proc/self/status",
+    "/sys/block/*/dm/name",
+    "/sys/block/*/device/serial",
     "/sys/class/dmi/id/*",
     "/sys/block/*/size",
     "/sys/block/*/removable",
@@ -100,6 +102,8 @@ const filesOf: Readonly<Record<FactKind, readonly string[]>> = {
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/bios_vendor",
     "/sys/hypervisor/type",
+    "/proc/xen/capabilities",
+    "/run/systemd/container",
     "/.dockerenv",
     "/run/.containerenv",
   ],
@@ -128,8 +132,11 @@ elif command -v systemctl >/dev/null 2>&1 && case $(readlink /sbin/init) in */sy
 elif [ -d /etc/init.d ]; then echo sysvinit; else echo service; fi; }
 `.trim();
 
-const statMounts = `mt() { l=; while read -r d p t o x; do case $t in nfs*|cifs|smb*|fuse*|autofs|9p|ceph|gluster*|afs) continue;; esac
-case $d in /*|*:/*) case $p in *[!A-Za-z0-9_./:@,+=-]*) ;; *) l="$l $p";; esac;; esac; done </proc/mounts; [ -z "$l" ] || { m mounts; stat -f -c 'size=%s\tblocks=%b\tavailable=%a\tinodes=%c\tinodesFree=%d\tpath=%n' $l 2>/dev/null; }; }
+/** A server that does not answer holds whoever asks: its shares get two seconds, and no hold on our output. */
+const statMounts = `mt() { l= far= form='size=%s\tblocks=%b\tavailable=%a\tinodes=%c\tinodesFree=%d\tpath=%n'
+while read -r d p t o x; do case $p in *[!A-Za-z0-9_./:@,+=-]*) continue;; esac; case $d in /*|*:/*) ;; *) continue;; esac
+case $t in fuse*|autofs|9p|ceph|gluster*|afs) ;; nfs*|cifs|smb*) far="$far $p";; *) l="$l $p";; esac; done </proc/mounts
+m mounts; [ -z "$l" ] || stat -f -c "$form" $l; [ -z "$far" ] || timeout -s KILL 2 stat -f -c "$form" $far </dev/null | timeout 3 cat; } 2>/dev/null
 [ -r /proc/mounts ] && mt`;
 
 const listDisks =
@@ -148,7 +155,10 @@ for f in ${shellQuote(folder)}/*.fact; do [ -f "$f" ] || continue; m "local \${f
 direct "$f" || e=$(vetted "$f" 2>&1) || { m "factrefused \${f##*/}"; echo "$e"; continue; }
 if [ -x "$f" ]; then "$f" </dev/null 2>/dev/null; c=$?; [ $c = 0 ] || { m "factcode \${f##*/}"; echo $c; }; else cat "$f"; fi; done`;
 
-const askNetwork = `m ip; if command -v ip >/dev/null 2>&1; then ip -o addr show 2>/dev/null; elif command -v ifconfig >/dev/null 2>&1; then m ifconfig; ifconfig -a 2>/dev/null; fi`;
+/** The kernel is asked which way it would take to Ansible's two addresses. Nothing is sent to them. */
+const askNetwork = `m cards; LC_ALL=C ls -ld /sys/class/net/*/device /sys/class/net/*/device/driver/module 2>/dev/null
+m ip; if command -v ip >/dev/null 2>&1; then ip -o addr show 2>/dev/null
+m way4; ip -4 route get 8.8.8.8 2>/dev/null; m way6; ip -6 route get 2404:6800:400a:800::1012 2>/dev/null; elif command -v ifconfig >/dev/null 2>&1; then m ifconfig; ifconfig -a 2>/dev/null; fi`;
 
 /** What is asked of a host, in Ansible's words; an empty subset means all. */
 export interface FactRequest {
@@ -173,6 +183,7 @@ export function gatherFactsScript(subset: readonly string[] = [], factPath = usu
     'm python; for p in /usr/bin/python3 "$(command -v python3)"; do [ -x "$p" ] && { printf \'executable=%s\\nversion=\' "$p"; "$p" --version 2>&1; break; }; done',
     "m caps; command -v capsh >/dev/null 2>&1 && capsh --print 2>/dev/null | grep ^Current:",
     'm libselinux; for f in /lib*/libselinux.so.1 /lib/*/libselinux.so.1 /usr/lib*/libselinux.so.1; do [ -e "$f" ] && echo yes; done',
+    "m apparmor; [ -e /sys/kernel/security/apparmor ] && echo yes; m bits; getconf LONG_BIT 2>/dev/null",
     "m chroot; [ -r /proc/1/root/. ] && ! [ / -ef /proc/1/root/. ] && echo yes",
     ...(wanted.has("network") ? [askNetwork] : []),
     ...(wanted.has("hardware") ? [statMounts, listDisks, listVolumes] : []),

@@ -90,7 +90,7 @@ function distributionFacts({ file }: RawFacts): JsonObject {
     distribution_file_parsed: true,
     distribution_file_variety: family,
     os_family: family,
-    lsb: lsbFacts(os, lsb, names[id]),
+    lsb: lsbFacts(os, lsb, id === "raspbian" ? "Raspbian" : names[id]),
   };
 }
 
@@ -124,7 +124,8 @@ function lsbFacts(
 
 function kernelFacts({ file, section }: RawFacts): JsonObject {
   const machine = section("uname").trim();
-  const bits = /64|s390x|alpha/.test(machine) ? "64" : "32";
+  // A kernel of 64 bits may carry a system of 32, as on a Raspberry Pi.
+  const bits = section("bits").trim() || (/64|s390x|alpha/.test(machine) ? "64" : "32");
   return {
     system: file("/proc/sys/kernel/ostype").trim() || "Linux",
     kernel: file("/proc/sys/kernel/osrelease").trim(),
@@ -132,7 +133,7 @@ function kernelFacts({ file, section }: RawFacts): JsonObject {
     machine,
     architecture: /^i[3456]86$/.test(machine) ? "i386" : machine,
     userspace_bits: bits,
-    userspace_architecture: /^i[3456]86$/.test(machine) ? "i386" : machine,
+    userspace_architecture: /^(i[3456]86|x86_64)$/.test(machine) && bits === "32" ? "i386" : machine,
   };
 }
 
@@ -232,7 +233,8 @@ function dateFacts(said: NamedValues): JsonObject {
 function securityFacts({ file, section }: RawFacts): JsonObject {
   const enforce = file("/sys/fs/selinux/enforce").trim();
   const modes: Readonly<Record<string, string>> = { "0": "permissive", "1": "enforcing" };
-  const isOn = /^Y/.test(file("/sys/module/apparmor/parameters/enabled"));
+  // A container sees that the kernel has it, and can do nothing with it.
+  const isOn = section("apparmor") !== "";
   return {
     selinux:
       enforce === "" ? { status: "disabled" } : { status: "enabled", mode: modes[enforce] ?? "unknown" },
@@ -288,7 +290,7 @@ function dnsFacts(resolv: string): JsonObject {
     const [word, ...values] = line.trim().split(/\s+/);
     if (word === "nameserver") servers.push(...values.slice(0, 1));
     if (word === "domain") facts.domain = values[0] ?? "";
-    if (word === "search") facts.search = values;
+    if (word === "search" || word === "sortlist") facts[word] = values;
     if (word === "options") facts.options = Object.fromEntries(values.map(option));
   }
   return servers.length > 0 ? { nameservers: servers, ...facts } : facts;

@@ -8,7 +8,7 @@ interface Guess {
 }
 
 export function virtualFacts(raw: RawFacts): JsonObject {
-  const guesses = [...containers(raw), ...machines(raw), ...hosts(raw)];
+  const guesses = [...containers(raw), ...machines(raw), ...byModules(raw), ...hosts(raw)];
   const first = guesses[0] ?? { type: "NA", role: "NA" };
   const named = (role: string): string[] => [
     ...new Set(guesses.filter((g) => g.role === role).map((g) => g.type)),
@@ -28,10 +28,14 @@ function containers({ file, section }: RawFacts): Guess[] {
   if (seen.includes("docker") || /\/docker(\/|-[0-9a-f]+\.scope)/m.test(cgroup)) found.push("docker");
   if (seen.includes("podman")) found.push("podman");
   if (/\/lxc\//.test(cgroup)) found.push("lxc");
+  if (cgroup.includes("/system.slice/containerd.service")) found.push("containerd");
   const declared = /(?:^|\0)container=([^\0]+)/.exec(file("/proc/1/environ"))?.[1];
   if (declared !== undefined)
     found.push(declared === "lxc" || declared === "podman" || declared === "docker" ? declared : "container");
   if (seen.includes("openvz")) found.push("openvz");
+  // Only root may read the environment of the first process.
+  const noted = file("/run/systemd/container").trim();
+  if (noted !== "") found.push(noted);
   return [...found, ...(found.length > 0 && !found.includes("container") ? ["container"] : [])].map(
     (type) => ({
       type,
@@ -81,8 +85,19 @@ function machines({ file, section }: RawFacts): Guess[] {
     first(vendors, firmware("sys_vendor")) ??
     first(vendors, firmware("bios_vendor")) ??
     first(processors, file("/proc/cpuinfo"));
-  return type === undefined ? [] : [{ type, role: "guest" }];
+  const role = file("/proc/xen/capabilities").includes("control_d") ? "host" : "guest";
+  return type === undefined ? [] : [{ type, role }];
 }
+
+const modules: readonly (readonly [RegExp, Guess])[] = [
+  [/^kvm /m, { type: "kvm", role: "host" }],
+  [/^vboxdrv /m, { type: "virtualbox", role: "host" }],
+  [/^virtio /m, { type: "kvm", role: "guest" }],
+];
+
+/** Where the firmware has a name that nobody knows, the kernel's modules still tell. */
+const byModules = ({ file }: RawFacts): Guess[] =>
+  modules.filter(([pattern]) => pattern.test(file("/proc/modules"))).map(([, guess]) => guess);
 
 /** Where /dev/kvm is, machines could be run: that makes a host of what is no guest. */
 function hosts({ section }: RawFacts): Guess[] {

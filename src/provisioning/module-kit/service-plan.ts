@@ -108,7 +108,7 @@ const shownState = (unit: UnitAnswer, goal: ServiceGoal) => ({
   masked: goal.masked === undefined ? undefined : unit.enabled === "masked",
 });
 
-function command(goal: ServiceGoal, unit: UnitAnswer, verb: string): Step {
+function command(goal: ServiceGoal, unit: UnitAnswer, verb: string): Extract<Step, { do: "run" }> {
   const words = goal.arguments === undefined ? [] : goal.arguments.split(/\s+/).filter((word) => word !== "");
   const argv =
     unit.manager === "systemd"
@@ -124,7 +124,9 @@ function maskSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {
 }
 
 function enableSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {
-  if (goal.enabled === undefined || goal.enabled === isEnabled(unit)) return [];
+  // A mask hides whether the unit is enabled.
+  const isUncovered = unit.enabled === "masked" && goal.masked === false;
+  if (goal.enabled === undefined || (goal.enabled === isEnabled(unit) && !isUncovered)) return [];
   const isFixed = unit.enabled === "static" || unit.enabled === "alias";
   if (!goal.enabled && isFixed) return [];
   const verb = goal.enabled ? "enable" : "disable";
@@ -146,10 +148,14 @@ function stateSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {
   }
   if (goal.state === "reloaded") return [command(goal, unit, runs ? "reload" : "start")];
   if (goal.state !== "restarted") return [];
-  if (!runs) return [command(goal, unit, "start")];
-  if (goal.sleep === undefined) return [command(goal, unit, "restart")];
+  // No sleep here: a stop takes along the units that require this one, and a start does not bring them back.
+  if (unit.manager === "systemd") return [command(goal, unit, runs ? "restart" : "start")];
+  if (runs && goal.sleep === undefined) return [command(goal, unit, "restart")];
   const sleep: Step = { do: "run", why: `wait ${goal.sleep} s`, argv: ["sleep", String(goal.sleep)] };
-  return [command(goal, unit, "stop"), sleep, command(goal, unit, "start")];
+  const stop = command(goal, unit, "stop");
+  // A script that knows no status seems stopped while its daemon runs; and one that has nothing to stop may fail.
+  const tryStop = { ...stop, argv: ["sh", "-c", '"$@" || true', "sh", ...stop.argv] };
+  return [runs ? stop : tryStop, ...(goal.sleep ? [sleep] : []), command(goal, unit, "start")];
 }
 
 export function serviceResult(goal: ServiceGoal, unit: UnitAnswer): ModuleResult {

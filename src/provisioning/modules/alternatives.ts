@@ -164,7 +164,7 @@ export default defineModule({
         ),
       );
     if (!isSame) {
-      const link = given.link ?? current.link;
+      const link = given.link || current.link;
       if (!current.isThere) return refuse(`there is no ${target} on the host`);
       if (link === undefined)
         return refuse(`"${name}" is new: its link must be given`, `add "link: /usr/bin/${name}"`);

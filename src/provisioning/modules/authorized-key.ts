@@ -92,7 +92,8 @@ function wantedKeys(text: string, given: KeyArgs): readonly Key[] | string {
     if (key === undefined) return `"${line.trim().slice(0, 60)}" is not a public key`;
     keys.push({
       ...key,
-      options: given.key_options ?? key.options,
+      // A loop in a template leaves a comma at an end, with which sshd would refuse the key.
+      options: (given.key_options ?? key.options).replace(/^,|,$/g, ""),
       comment: given.comment ?? key.comment,
     });
   }
@@ -240,7 +241,7 @@ export default defineModule({
     key: given.key,
     keyfile: state.path,
     exclusive: given.exclusive,
-    state: "file",
+    state: given.path === undefined ? given.state : "file",
     manage_dir: given.manage_dir,
     path: given.path ?? null,
     key_options: given.key_options ?? null,

@@ -43,7 +43,7 @@ const args = defineArgs(
     check(args) {
       if (args.state === "present" && args.job === undefined)
         return requires("job", 'with state "present"', noJob);
-      if ((args.insertafter ?? args.insertbefore) !== undefined && !args.env)
+      if ((args.insertafter ?? args.insertbefore) !== undefined && !args.env && args.state === "present")
         return "insertafter and insertbefore need env";
       const timed = [args.minute, args.hour, args.day, args.month, args.weekday].some(
         (field) => field !== "*",
@@ -103,7 +103,8 @@ function plan(args: CronArgs, state: CronState, context: ModuleContext): Plan {
     return refuse("there is no crontab on the host: install the package cron");
   }
   const anchor = args.insertafter ?? args.insertbefore;
-  if (anchor !== undefined && args.state === "present" && !hasVariable(state.table, anchor)) {
+  const isNew = args.state === "present" && !hasVariable(state.table, args.name);
+  if (anchor !== undefined && isNew && !hasVariable(state.table, anchor)) {
     return refuse(`the table has no variable "${anchor}"`);
   }
   const after = editCron(state.table, args);
@@ -119,7 +120,7 @@ function plan(args: CronArgs, state: CronState, context: ModuleContext): Plan {
           argv: ["sh", "-c", installSh, "sh", args.user ?? ""],
           stdin: encodeHostText(after),
         }
-      : after.trim() === ""
+      : after.trim() === "" && !args.env
         ? { do: "run", why: `remove ${path}`, argv: ["rm", "-f", "--", path], touches: [path] }
         : {
             do: "write",

@@ -18,7 +18,7 @@ export default defineModule({
   summary: "Reads users, groups, hosts, services, … as the host knows them, into facts.",
   args: defineArgs({
     database: text("passwd, group, hosts, services, …", { required: true }),
-    key: text("Only this entry.", { default: "" }),
+    key: text("Only this entry."),
     service: text("Where to look: files, ldap, …"),
     split: text("What separates fields. Default: colons in passwd and its kin, else blanks."),
     fail_key: flag("Fail when there is no such key.", { default: true }),
@@ -28,7 +28,7 @@ export default defineModule({
   readOnly: true,
   ask(args) {
     const service = args.service === undefined ? [] : ["-s", args.service];
-    const key = args.key === "" ? [] : [args.key];
+    const key = args.key === undefined ? [] : [args.key];
     return { of: "script", sh: 'getent "$@"', args: [...service, args.database, ...key] };
   },
   read: (answer) => answer,
@@ -54,7 +54,7 @@ export default defineModule({
         return [name, entries.length === 1 ? entries.flat() : entries];
       }),
     );
-    const missing = answer.code === 2 ? { [args.key]: null } : {};
+    const missing = answer.code === 2 ? { [args.key ?? ""]: null } : {};
     return {
       ansible_facts: { [`getent_${args.database}`]: { ...found, ...missing } },
       ...(answer.code === 2 ? { msg: "One or more supplied key could not be found in the database." } : {}),

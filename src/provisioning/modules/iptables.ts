@@ -207,7 +207,7 @@ function stepsOf({ given, ...current }: ChainState): readonly Step[] {
   const { chain = "", table, policy } = given;
   const steps: Step[] = [];
   const run = (why: string, ...words: readonly string[]) =>
-    steps.push({ do: "run", why, argv: [toolOf(given), "-w", given.wait ?? "5", "-t", table, ...words] });
+    steps.push({ do: "run", why, argv: [toolOf(given), "-w", given.wait || "5", "-t", table, ...words] });
   const rule = ruleOf(given);
   if (given.flush) run("remove all rules", "-F", ...(chain === "" ? [] : [chain]));
   else if (policy !== undefined) {
@@ -218,9 +218,7 @@ function stepsOf({ given, ...current }: ChainState): readonly Step[] {
   } else {
     if (!current.hasChain && given.chain_management) run(`make the chain ${chain}`, "-N", chain);
     const place =
-      given.action === "insert"
-        ? ["-I", chain, ...(given.rule_num === undefined ? [] : [given.rule_num])]
-        : ["-A", chain];
+      given.action === "insert" ? ["-I", chain, ...(given.rule_num ? [given.rule_num] : [])] : ["-A", chain];
     if (rule.length > 0 && !current.hasRule) run("add a rule", ...place, ...rule);
   }
   return steps;

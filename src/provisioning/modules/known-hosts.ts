@@ -14,6 +14,7 @@ import { folderOf, hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { fileAt } from "../module-kit/plan-file.ts";
+import { fnmatch } from "../python/fnmatch.ts";
 
 const args = defineArgs(
   {
@@ -63,7 +64,9 @@ const isSameKey = (a: KeyLine, b: KeyLine): boolean =>
 const takesPlaceOf = (key: KeyLine, old: KeyLine): boolean =>
   key.marker === "" && old.marker === "" ? key.type === old.type : isSameKey(key, old);
 
-const hashed = (name: string, salt: Buffer): string => createHmac("sha1", salt).update(name).digest("base64");
+/** ssh looks for names in lower case. */
+const hashed = (name: string, salt: Buffer): string =>
+  createHmac("sha1", salt).update(name.toLowerCase()).digest("base64");
 
 function names(list: string, name: string): boolean {
   const [, one, salt = "", hash] = list.split("|");
@@ -80,9 +83,15 @@ function hiddenName(name: string, key: KeyLine): string {
 const shortKey = (given: KnownArgs): KeyLine[] =>
   (given.key ?? "").split("\n").flatMap((line) => readLine(line) ?? []);
 
+/** The task's key may be for a pattern, as those of authorities are: *.example.com. */
+const isFor = (key: KeyLine, name: string): boolean =>
+  names(key.names, name) ||
+  key.names
+    .split(",")
+    .some((pattern) => fnmatch(pattern.toLowerCase().replaceAll("[", "[[]")).test(name.toLowerCase()));
+
 /** A scan of several hosts has lines of others, too: they come along when those of `name` are added. */
-const ownKeys = (given: KnownArgs): KeyLine[] =>
-  shortKey(given).filter((key) => names(key.names, given.name));
+const ownKeys = (given: KnownArgs): KeyLine[] => shortKey(given).filter((key) => isFor(key, given.name));
 
 /** Whose the key is, if no line is of `name`. */
 const otherName = (given: KnownArgs): string | undefined =>
@@ -93,14 +102,15 @@ function edited(file: string, given: KnownArgs): string {
   const lines = linesOf(file);
   const isOf = (line: string) => {
     const own = readLine(line);
-    return own !== undefined && names(own.names, given.name) ? own : undefined;
+    if (own === undefined) return undefined;
+    return names(own.names, given.name) || keys.some((key) => key.names === own.names) ? own : undefined;
   };
   if (given.state === "absent") {
     const goes = (line: string) => {
       const own = isOf(line);
       if (own === undefined) return false;
       // As with ssh-keygen -R, a revoked key does not become good again by forgetting its host.
-      return keys.length === 0 ? own.marker === "" : keys.some((key) => isSameKey(key, own));
+      return keys.length === 0 ? own.marker === "" : keys.some((key) => takesPlaceOf(key, own));
     };
     return tableOf(lines.filter((line) => !goes(line)));
   }
@@ -118,7 +128,7 @@ function edited(file: string, given: KnownArgs): string {
     lineOf(given.hash_host ? { ...key, names: hiddenName(given.name, key) } : key),
   );
   const others = shortKey(given)
-    .filter((key) => added.length > 0 && !given.hash_host && !names(key.names, given.name))
+    .filter((key) => added.length > 0 && !given.hash_host && !isFor(key, given.name))
     .map(lineOf)
     .filter((line) => !kept.includes(line));
   return tableOf([...kept, ...added, ...others]);

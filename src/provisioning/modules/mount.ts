@@ -8,10 +8,11 @@ import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts
 import { askAfter, askContent } from "../module-kit/attributes.ts";
 import { makeFolder } from "../module-kit/copy-file.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import type { Plan } from "../module-kit/module.ts";
+import { hostPath } from "../module-kit/host-path.ts";
+import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 import { backupOf, fileAt } from "../module-kit/plan-file.ts";
-import { differsInSource, fstabLine, isMountedAt, removeEntry, setEntry } from "./parts/fstab.ts";
+import { differsInSource, fstabLine, isMountedAt, optionsAt, removeEntry, setEntry } from "./parts/fstab.ts";
 
 const states = [
   "mounted",
@@ -57,10 +58,19 @@ interface MountState {
   readonly table: string;
   readonly stat: PathStat | undefined;
   readonly isMounted: boolean;
+  /** Of ephemeral, which no table tells of: something else is mounted there, and with which options. */
+  readonly isOtherSource: boolean;
+  readonly options: readonly string[];
   readonly folderExists: boolean;
   /** Why its paths cannot be trusted. */
   readonly distrust: string | undefined;
 }
+
+const withHostPaths = (given: MountArgs, context: ModuleContext): MountArgs => ({
+  ...given,
+  path: hostPath(given.path, context),
+  src: given.src && hostPath(given.src, context),
+});
 
 const pathOf = (given: MountArgs): string => (given.path === "/" ? "/" : given.path.replace(/\/+$/, ""));
 
@@ -108,6 +118,19 @@ function remountWords(given: MountArgs, { table }: MountState): readonly string[
   return ["sh", "-c", sh, "sh", path, ...(given.fstab === "/etc/fstab" ? [] : ["-T", given.fstab])];
 }
 
+/** The kernel shows neither what only mount reads, nor what is usual, and writes sizes and modes in its own way. */
+function lacksOption(given: MountArgs, { options }: MountState): boolean {
+  const isShown = (option: string): boolean => {
+    if (/^(defaults|r?bind|loop|(no)?auto|nofail|_netdev|x-.*|)$/.test(option)) return true;
+    if (/^(exec|suid|dev)$/.test(option)) return !options.includes(`no${option}`);
+    const [, count, unit = ""] = /^size=(\d+)([mg])$/i.exec(option) ?? [];
+    if (count !== undefined)
+      return options.includes(`size=${Number(count) * (/g/i.test(unit) ? 1024 ** 2 : 1024)}k`);
+    return options.includes(option) || options.includes(option.replace(/^mode=0/, "mode="));
+  };
+  return !optionsOf(given).split(",").every(isShown);
+}
+
 function plan(given: MountArgs, state: MountState): Plan {
   if (state.distrust !== undefined) return refuse(state.distrust);
   const path = pathOf(given);
@@ -122,6 +145,15 @@ function plan(given: MountArgs, state: MountState): Plan {
   if (given.state === "mounted" && state.isMounted && isWritten) {
     const changes = differsInSource(state.table, after, { path }) ? "source" : "options";
     run(`mount ${path} anew`, "sh", "-c", anewSh, "sh", ...how, changes, path);
+  }
+  if (given.state === "ephemeral" && state.isMounted) {
+    if (state.isOtherSource)
+      return refuse(
+        `something else than "${given.src}" is mounted at "${path}"`,
+        'put a task with "state: unmounted" before this one',
+      );
+    if (lacksOption(given, state))
+      run(`mount ${path} anew`, "mount", "-t", how[0], "-o", `remount,${how[1]}`, how[2], path);
   }
   // After the mount: what cannot be mounted would keep the host from starting.
   if (isWritten) {
@@ -141,6 +173,49 @@ function plan(given: MountArgs, state: MountState): Plan {
   return { steps, diffs: isWritten ? [{ path: given.fstab, before: state.table, after }] : [] };
 }
 
+/** Prints "other" when what is mounted at $2 is not $1, be that a device, a folder that is bound, or an image. */
+const sourceSh = `[ "$1" -ef "$2" ] || findmnt -S "$1" -M "$2" >/dev/null && exit
+now=$(findmnt -no SOURCE -M "$2" | tail -n 1)
+case $now in ''|"\${1%/}") ;; *) [ "$1" -ef "$(cat "/sys/block/\${now#/dev/}/loop/backing_file")" ] || echo other;; esac 2>/dev/null`;
+
+const ask = (given: MountArgs) =>
+  ({
+    table: askContent(given.fstab),
+    folder: askAfter(pathOf(given)),
+    mounts: { of: "script", sh: mountsSh, args: pathsToVet(given) },
+    // The kernel names the place without links: /run/app for /var/run/app.
+    real: { of: "script", sh: 'readlink -f -- "$1"', args: [pathOf(given)] },
+    source:
+      given.state === "ephemeral"
+        ? { of: "script", sh: sourceSh, args: [given.src ?? "", pathOf(given)] }
+        : undefined,
+  }) satisfies Asking;
+
+const read = (
+  { table, folder, mounts, real, source }: Answered<ReturnType<typeof ask>>,
+  given: MountArgs,
+): MountState => ({
+  table: table.content === undefined ? "" : decodeHostText(table.content),
+  stat: fileAt(table),
+  folderExists: folder.stat.exists,
+  distrust: mounts.code === 7 ? textOf(mounts.stdout).trim() : table.distrust,
+  isMounted: [pathOf(given), ...linesSaid(real)].some((path) => isMountedAt(textOf(mounts.stdout), path)),
+  isOtherSource: source !== undefined && linesSaid(source).includes("other"),
+  options: optionsAt(textOf(mounts.stdout), linesSaid(real)[0] ?? pathOf(given)),
+});
+
+const result = (given: MountArgs, backupFile: string) => ({
+  name: pathOf(given),
+  fstab: given.fstab,
+  opts: optionsOf(given),
+  dump: given.dump,
+  passno: given.passno,
+  boot: given.boot ? "yes" : "no",
+  backup_file: backupFile,
+  src: given.src,
+  fstype: given.fstype,
+});
+
 export default defineModule({
   kind: "host",
   name: "mount",
@@ -149,30 +224,8 @@ export default defineModule({
   example:
     "- name: the disk for the data\n  mount: {path: /data, src: LABEL=data, fstype: ext4, opts: noatime, state: mounted}\n",
   reads: "host",
-  ask: (given) => ({
-    table: askContent(given.fstab),
-    folder: askAfter(pathOf(given)),
-    mounts: { of: "script", sh: mountsSh, args: pathsToVet(given) },
-    // The kernel names the place without links: /run/app for /var/run/app.
-    real: { of: "script", sh: 'readlink -f -- "$1"', args: [pathOf(given)] },
-  }),
-  read: ({ table, folder, mounts, real }, given): MountState => ({
-    table: table.content === undefined ? "" : decodeHostText(table.content),
-    stat: fileAt(table),
-    folderExists: folder.stat.exists,
-    distrust: mounts.code === 7 ? textOf(mounts.stdout).trim() : table.distrust,
-    isMounted: [pathOf(given), ...linesSaid(real)].some((path) => isMountedAt(textOf(mounts.stdout), path)),
-  }),
-  plan,
-  result: (_state, outcome, given) => ({
-    name: pathOf(given),
-    fstab: given.fstab,
-    opts: optionsOf(given),
-    dump: given.dump,
-    passno: given.passno,
-    boot: given.boot ? "yes" : "no",
-    backup_file: backupOf(outcome) ?? "",
-    src: given.src,
-    fstype: given.fstype,
-  }),
+  ask: (given, context) => ask(withHostPaths(given, context)),
+  read: (answers, given, context) => read(answers, withHostPaths(given, context)),
+  plan: (given, state, context) => plan(withHostPaths(given, context), state),
+  result: (_state, outcome, given, context) => result(withHostPaths(given, context), backupOf(outcome) ?? ""),
 });

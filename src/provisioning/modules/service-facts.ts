@@ -7,7 +7,8 @@ import { nothing } from "../module-kit/plan.ts";
 
 const servicesSh = `if [ -d /run/systemd/system ]; then
   systemctl list-units --all --type=service --no-legend --plain --no-pager | sed 's/^/unit /'
-  systemctl list-unit-files --type=service --no-legend --no-pager | sed 's/^/file /'
+  systemctl list-unit-files --type=service --no-legend --no-pager | while read -r n s _; do
+  [ "$s" != alias ] || s="$s $(systemctl is-active -- "$n" 2>/dev/null)"; printf 'file %s %s\\n' "$n" "$s"; done
   for f in /etc/init.d/*; do [ -x "$f" ] && echo "script \${f##*/}"; done
 else
   for f in /etc/init.d/*; do [ -x "$f" ] || continue; n=\${f##*/}; s=stopped
@@ -25,6 +26,7 @@ function readServices(said: NamedLines): JsonObject {
     found[name] ??= { name, state: "unknown", status: "unknown", source };
     return found[name];
   };
+  const activeUnits = new Set<string>();
   // The columns are systemctl's.
   for (const row of said.all("unit")) {
     const [name = "", load = "", active = "", sub] = row.split(/\s+/);
@@ -32,16 +34,19 @@ function readServices(said: NamedLines): JsonObject {
     // Playbooks compare with these two words; that a unit has failed is its status.
     unit.state = sub === "running" ? sub : "stopped";
     unit.status = troubles.has(load) ? load : active;
+    if (active === "active") activeUnits.add(name);
   }
   for (const row of said.all("file")) {
-    const [name = "", status = ""] = row.split(/\s+/);
+    const [name = "", status = "", ofAlias] = row.split(/\s+/);
+    const active = (status === "alias" && ofAlias) || "inactive";
     const unit = entry(name, "systemd");
     if (!troubles.has(unit.status ?? "")) unit.status = status;
-    if (unit.state === "unknown") unit.state = "inactive";
+    if (unit.state === "unknown") unit.state = active;
+    if (active === "active") activeUnits.add(name);
   }
   for (const name of said.all("script")) {
-    // As "service --status-all" tells of them, without running any: their state is their unit's.
-    const runs = found[`${name}.service`]?.state === "running";
+    // As "service --status-all" tells of them, without running any: running while their unit is active, if only as "exited".
+    const runs = activeUnits.has(`${name}.service`);
     found[name] = { name, state: runs ? "running" : "stopped", source: "sysv" };
   }
   for (const { name = "", state = "", status } of said.all("init").map(namedFields))

@@ -92,7 +92,9 @@ function readUnit({ unit, scoped }: Answers, args: SystemdArgs): UnitAnswer | un
   return {
     manager: "systemd",
     exists:
-      args.scope === "user" ? properties.LoadState === "loaded" : !["unknown", "not-found"].includes(enabled),
+      args.scope === "user"
+        ? ["loaded", "masked"].includes(properties.LoadState ?? "")
+        : !["unknown", "not-found"].includes(enabled),
     active: (properties.ActiveState ?? "inactive") as UnitAnswer["active"],
     enabled: enabled as UnitAnswer["enabled"],
     properties,

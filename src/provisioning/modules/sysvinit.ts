@@ -1,3 +1,4 @@
+import { initStatusSh } from "../host/ask-units.ts";
 import type { UnitAnswer } from "../host/question.ts";
 import { linesSaid } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, text, whole } from "../module-kit/arguments.ts";
@@ -5,8 +6,9 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { patternQuestion, planService, serviceResult, states } from "../module-kit/service-plan.ts";
 
 const statusSh = `[ -e "/etc/init.d/$1" ] || exit 9
-for f in /etc/rc[2345].d/S[0-9][0-9]"$1"; do [ -e "$f" ] && { echo enabled; break; }; done
-service "$1" status >/dev/null 2>&1 </dev/null && echo running; exit 0`;
+for l in 0 1 2 3 4 5 6 S; do for f in /etc/rc$l.d/S[0-9][0-9]"$1"; do [ -e "$f" ] && printf 'enabled\\nlevel %s\\n' $l; done; done
+${initStatusSh}
+IS "$1" service "$1" && echo running; exit 0`;
 
 export default defineModule({
   kind: "host",
@@ -33,14 +35,17 @@ export default defineModule({
     status: { of: "script", sh: statusSh, args: [args.name] },
     process: args.pattern === undefined ? undefined : patternQuestion(args.pattern),
   }),
-  read({ status, process }): UnitAnswer {
+  read({ status, process }, { runlevels = [], enabled }): UnitAnswer {
     const words = linesSaid(status);
-    const found = process !== undefined && process.stdout.length > 0;
+    const runs = process === undefined ? words.includes("running") : process.stdout.length > 0;
+    const levels = runlevels.length === 0 ? ["enabled"] : runlevels.map((level) => `level ${level}`);
+    // One runlevel that differs is enough to act.
+    const isEnabled = levels[enabled ? "every" : "some"]((level) => words.includes(level));
     return {
       manager: "sysvinit",
       exists: status.code !== 9,
-      active: found || words.includes("running") ? "active" : "inactive",
-      enabled: words.includes("enabled") ? "enabled" : "disabled",
+      active: runs ? "active" : "inactive",
+      enabled: isEnabled ? "enabled" : "disabled",
       properties: {},
     };
   },

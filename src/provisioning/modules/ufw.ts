@@ -55,7 +55,8 @@ function ruleWords(given: UfwArgs): readonly string[] {
   const { rule = "allow", direction } = given;
   const place = given.insert === undefined || given.delete ? [] : ["insert", String(given.insert)];
   // Roles that loop over rules give what an item lacks as an empty text.
-  const word = (name: string, value: string | undefined) => (value ? [name, value] : []);
+  const word = (name: string, value: string | undefined) =>
+    value ? [name, name === "comment" ? value : value.trim()] : [];
   const way = direction?.replace("incoming", "in").replace("outgoing", "out").replace("routed", "in");
   const on = [
     ...(!given.interface ? [] : [way ?? "in", "on", given.interface]),
@@ -81,7 +82,7 @@ function ruleWords(given: UfwArgs): readonly string[] {
 
 /** Its status, its settings (which the status of a firewall that is off does not tell), and its rules of each family. */
 const statusSh = `command -v ufw >/dev/null || exit 7; LC_ALL=C ufw status verbose
-grep -h '^DEFAULT_[A-Z]*_POLICY=' /etc/default/ufw; grep -h '^LOGLEVEL=' /etc/ufw/ufw.conf
+grep -h '^DEFAULT_[A-Z]*_POLICY=' /etc/default/ufw; grep -hE '^(LOGLEVEL|ENABLED)=' /etc/ufw/ufw.conf
 for d in /lib/ufw /etc/ufw /var/lib/ufw; do
   [ ! -r $d/user.rules ] || sed -n 's/^### tuple/v4 &/p' $d/user.rules
   [ ! -r $d/user6.rules ] || sed -n 's/^### tuple/v6 &/p' $d/user6.rules
@@ -92,7 +93,7 @@ const askStatus = { of: "script", sh: statusSh, args: [] } as const;
 /** What ufw itself said. */
 const shownStatus = (lines: readonly string[]): string =>
   lines
-    .filter((line) => !/^(DEFAULT_\w+=|LOGLEVEL=|v[46] ###)/.test(line))
+    .filter((line) => !/^(DEFAULT_\w+=|LOGLEVEL=|ENABLED=|v[46] ###)/.test(line))
     .join("\n")
     .trimEnd();
 
@@ -171,8 +172,12 @@ function plan(given: UfwArgs, state: UfwState): Plan {
     if (state.dryRunCode !== 0) return refuse(`ufw refuses the rule: ${state.dryRun.join("\n")}`);
     if (isReset || !isRuleThere(state)) run(`${given.delete ? "remove" : "add"} a rule`, ...ruleWords(given));
   }
-  if (given.state === "enabled" && !isActive(state)) run("switch the firewall on", "--force", "enable");
-  if (given.state === "disabled" && isActive(state)) run("switch the firewall off", "disable");
+  // This counts at the next start, whatever is in force now.
+  const atBoot = setting(state, "ENABLED");
+  if (given.state === "enabled" && (!isActive(state) || atBoot === "no"))
+    run("switch the firewall on", "--force", "enable");
+  if (given.state === "disabled" && (isActive(state) || atBoot === "yes"))
+    run("switch the firewall off", "disable");
   if (given.state === "reloaded") run("reload the firewall", "reload");
   return { steps, diffs: [] };
 }

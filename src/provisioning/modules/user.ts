@@ -92,12 +92,16 @@ const args = defineArgs({
 const isHash = (password: string): boolean =>
   /^!{0,2}\$[^$]+\$.+/.test(password) || /^[*!x]*$/.test(password) || /^[./0-9A-Za-z]{13}$/.test(password);
 
-/** $1 the user, $2 the group asked for, $3 the home, $4 the key's file; then the other groups. A home need be no folder: /dev/null. */
+/**
+ * $1 the user, $2 the group asked for, $3 the home, $4 the key's file; then the other groups. A home need be no folder:
+ * /dev/null. That of a user who is yet to be made may be there, and his key in it.
+ */
 const moreSh = `printf 'shadow %s\\n' "$(getent shadow "$1" 2>/dev/null)"
 getent group "$1" >/dev/null 2>&1 && echo own-group
-[ -z "$2" ] || printf 'group %s\\n' "$(getent group "$2" | cut -d: -f1)"
+[ -z "$2" ] || printf 'group %s\\n' "$(getent group "$2" | cut -d: -f1,3)"
 h=$3; [ -n "$h" ] || h=$(getent passwd "$1" | cut -d: -f6); [ -n "$h" ] && [ -e "$h" ] && echo home
-k=$4; case $k in /*) ;; *) k=$h/$k;; esac; [ -e "$k" ] || [ -e "$k.pub" ] && echo key
+b=$h; [ -n "$b" ] || b=$(useradd -D 2>/dev/null | sed -n 's/^HOME=//p')/$1
+k=$4; case $k in /*) ;; *) k=$b/$k;; esac; [ -e "$k" ] || [ -e "$k.pub" ] && echo key
 printf 'host %s\\n' "$(hostname)"; shift 4
 for g; do if n=$(getent group "$g" 2>/dev/null); then printf 'named %s:%s\\n' "$g" "\${n%%:*}"
 else printf 'unknown-group %s\\n' "$g"; fi; done`;
@@ -151,11 +155,13 @@ function ask(args: UserArgs) {
 
 function read({ user, more, parent, skeleton }: Answered<ReturnType<typeof ask>>): UserState {
   const said = namedLines(more);
+  const [groupName = "", groupId] = said.one("group").split(":");
   return {
     user,
     shadow: readShadow(said.one("shadow")),
     hasOwnGroup: said.has("own-group"),
-    groupName: said.one("group"),
+    groupName,
+    groupId,
     hasHome: said.has("home"),
     hasParent: parent?.stat.exists !== false,
     hasKey: said.has("key"),

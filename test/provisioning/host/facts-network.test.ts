@@ -104,12 +104,12 @@ tun0      Link encap:UNSPEC
   });
 });
 
-test("the loopback's addresses are not the host's, and a prefix may be 0 or missing", () => {
+test("the loopback's own addresses are not the host's, those added to it are, and a prefix may be 0 or missing", () => {
   const ip =
     "1: lo inet 10.9.9.9/32\n1: lo inet6 ::1/128\n12: a-b-c inet 10.0.0.5/0\n12: a-b-c inet6 2001::1 peer 2001::2\n";
   expect(facts(ip)).toMatchObject({
     a_b_c: { device: "a-b-c", ipv4: { netmask: "0.0.0.0" }, ipv6: [{ prefix: "128", scope: "global" }] },
-    all_ipv4_addresses: ["10.0.0.5"],
+    all_ipv4_addresses: ["10.9.9.9", "10.0.0.5"],
     all_ipv6_addresses: ["2001::1"],
   });
 });
@@ -133,7 +133,7 @@ test("each bridge has its own ports, and each interface its own kind", () => {
     br0: { type: "bridge", interfaces: ["eth0"], stp: false },
     br1: { type: "bridge", interfaces: ["eth1"] },
     bond0: { type: "bonding", slaves: [] },
-    tunl0: { type: "tunnel", promisc: true },
+    tunl0: { type: "unknown", promisc: true },
     lo1: { type: "loopback", promisc: false },
   });
 });

@@ -36,7 +36,6 @@ export const server: Read = {
     "/proc/loadavg": "0.10 1.25 3.50 1/100 77\n",
     "/proc/77/environ": "PATH=/bin\0OPTS=a=b\0odd\0",
     "/proc/1/environ": "PATH=/other\0",
-    "/sys/module/apparmor/parameters/enabled": "Y\n",
     "/proc/cpuinfo": [
       cpu(0, 0),
       cpu(1, 0),
@@ -129,6 +128,7 @@ export const server: Read = {
     ...below("/sys/class/net/ib0", { mtu: "2044\n", type: "32\n" }),
   },
   said: {
+    apparmor: "yes\n",
     date: `${date}nanoseconds=123456789\n`,
     lvm: "lvm\nvgs,data,100.00,20.00,1,1\nlvs,home,80.00,data\npvs,/dev/sdb1,100.00,20.00,data\n",
     uname: "x86_64\n",

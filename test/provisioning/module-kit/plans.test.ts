@@ -224,10 +224,10 @@ describe("a service", () => {
       { runs: ["systemctl restart web"] },
     ],
     [
-      "rests between stop and start if the task says so",
+      "is restarted by systemd without a rest, so that what requires it comes back",
       { state: "restarted", sleep: 3 },
       { active: "active" },
-      { runs: ["systemctl stop web", "sleep 3", "systemctl start web"] },
+      { runs: ["systemctl restart web"] },
     ],
   ])("%s", (_claim, goal, unit, told) => {
     expect(toldOf(goal, unit)).toEqual(told);

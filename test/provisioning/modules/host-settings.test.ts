@@ -368,10 +368,10 @@ describe("cron", () => {
     ]);
   });
 
-  test("a variable goes wherever it should have stood, and with it a file of empty lines", async () => {
+  test("a variable goes wherever it should have stood, and its file stays", async () => {
     const args = { name: "A", env: true, insertafter: "B", state: "absent", cron_file: "/c" };
-    expect((await planned("cron", args, { "path /c": { content: " \nA=1\n \n" } })).commands).toEqual([
-      "rm -f -- /c",
+    expect((await planned("cron", args, { "path /c": { content: " \nA=1\n \n" } })).whys).toEqual([
+      "write /c",
     ]);
   });
 });

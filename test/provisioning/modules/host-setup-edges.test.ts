@@ -234,8 +234,19 @@ describe("user", () => {
   });
   test.each<[string, JsonObject, Answers, string | undefined]>([
     ["may share its number", { uid: 5, non_unique: true }, {}, "useradd -u 5 -o -m u"],
-    ["needs no place among the members of its own group", { groups: "u" }, there(), undefined],
-    ["nor of the one that it gets", { group: "g", groups: "g,u" }, there("group g"), "usermod -g g u"],
+    ["is listed in its own group already", { groups: "u" }, there(), undefined],
+    [
+      "is listed in the one that it gets",
+      { group: "g", groups: "g,u" },
+      there("group g"),
+      "usermod -g g -G g,u u",
+    ],
+    [
+      "has its group under another name too",
+      { group: "g" },
+      { ...says("home", "group g:7"), "user u": { gid: 7, primaryGroup: "u" } },
+      undefined,
+    ],
     [
       "expires at 0, which is not never",
       { expires: 0 },

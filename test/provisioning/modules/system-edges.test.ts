@@ -28,10 +28,10 @@ describe("known_hosts", () => {
     ["a comment is no key", { key: own }, "#x,h rsa A\n", `#x,h rsa A\n${own}`],
     ["a forgotten host's revoked keys stay revoked", { state: "absent" }, own + revoked, revoked],
     [
-      "only the key that is named goes",
+      "only the key of the type that is named goes, also an older one",
       { state: "absent", key: own },
       `${own}h rsa X\nh dss A\n`,
-      "h rsa X\nh dss A\n",
+      "h dss A\n",
     ],
   ])("%s", async (_, args, content, after) => {
     const answers = { "path /kh": { content } };

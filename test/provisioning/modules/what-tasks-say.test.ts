@@ -625,7 +625,7 @@ test.each<[string, JsonObject, Answers, string[], More?]>([
   ["systemd", { name: "a", enabled: true, force: true }, { "unit a": {} }, ["systemctl --force enable a"]],
   ["systemd", { name: "a", enabled: true, force: false }, { "unit a": {} }, ["systemctl enable a"]],
   ["systemd", { name: "a", enabled: true, scope: "global" }, says("is-enabled generated"), []],
-  ["sysvinit", { name: "a", state: "stopped", pattern: "p" }, says("running"), ["service a stop"]],
+  ["sysvinit", { name: "a", state: "stopped", pattern: "p" }, says("running"), []],
   ["sysvinit", { name: "a", state: "started" }, says("enabled"), ["service a start"]],
   ["ufw", { default: "reject", direction: "outgoing" }, says('DEFAULT_OUTPUT_POLICY="REJECT"'), []],
   [

@@ -47,6 +47,8 @@ function editJob(lines: readonly string[], entry: CronEntry): readonly string[] 
 }
 
 function takenOver(lines: readonly string[], at: number, entry: CronEntry): readonly string[] {
+  // What Ansible wrote for a task without a name, while it took such.
+  if (lines[at - 1] === `${mark}None`) return lines.with(at - 1, mark + entry.name);
   const isNamed = lines[at - 1]?.startsWith(mark) === true;
   return isNamed ? [...lines, mark + entry.name, jobLine(entry)] : lines.toSpliced(at, 0, mark + entry.name);
 }
@@ -59,7 +61,7 @@ function jobLine(entry: CronEntry): string {
       : `@${entry.special_time}`;
   const user = entry.cron_file === undefined ? [] : [entry.user ?? "root"];
   // cron ends a command at a newline.
-  const job = withoutLastLineEnds(entry.job ?? "");
+  const job = withoutLastLineEnds(entry.job ?? "").replace(/^[\r\n]+/, "");
   return `${entry.disabled ? "#" : ""}${[time, ...user, job].join(" ")}`;
 }
 

@@ -81,6 +81,8 @@ export interface UserState {
   readonly hasOwnGroup: boolean;
   /** The name of the group that the task gives by name or number; empty when there is none. */
   readonly groupName: string;
+  /** Its number. */
+  readonly groupId?: string;
   readonly hasHome: boolean;
   /** The folder is there that the home shall stand in. */
   readonly hasParent: boolean;
@@ -165,11 +167,11 @@ function create(args: UserArgs, state: UserState): readonly Step[] {
 /** Groups that usermod -G must name, or undefined when they are right. */
 function wantedGroups(args: UserArgs, state: UserState): readonly string[] | undefined {
   if (args.groups === undefined) return undefined;
-  const primary = args.group === undefined ? state.user.primaryGroup : state.groupName;
-  const current = (state.user.groups ?? []).filter((name) => name !== primary);
+  // His own group counts like any other: who is listed in it stays a member when he gets another.
+  const current = state.user.groups ?? [];
   const wanted = args.groups
     .map((given) => state.groupNames.get(given) ?? given)
-    .filter((name) => name !== "" && name !== primary);
+    .filter((name) => name !== "");
   const missing = wanted.filter((name) => !current.includes(name));
   if (args.append) return missing.length === 0 ? undefined : missing;
   const extra = current.filter((name) => !wanted.includes(name));
@@ -192,7 +194,8 @@ function differences(args: UserArgs, state: UserState): readonly Difference[] {
   };
   const unique = args.non_unique ? ["-o"] : [];
   compare("uid", user.uid, args.uid, ["-u", String(args.uid), ...unique]);
-  if (args.group !== undefined) {
+  // Several groups may have one number.
+  if (args.group !== undefined && state.groupId !== String(user.gid)) {
     compare("group", user.primaryGroup, state.groupName, ["-g", args.group]);
   }
   const groups = wantedGroups(args, state);

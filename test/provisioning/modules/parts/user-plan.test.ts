@@ -41,7 +41,7 @@ test.each<[Partial<UserArgs>, Partial<UserState>, string[]]>([
   [
     {
       uid: 1001,
-      groups: ["dev", "", "adm"],
+      groups: ["", "adm"],
       comment: "Ann",
       shell: "/bin/sh",
       expires: 6 * 86_400,

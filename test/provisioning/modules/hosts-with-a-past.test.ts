@@ -1,0 +1,103 @@
+import { createHmac } from "node:crypto";
+import { expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { type Answers, planned, says } from "./tried.ts";
+
+const mounted = (options: string, source = ""): Answers => ({
+  "path /m": { type: "directory" },
+  "script 2": { stdout: `tmpfs /m tmpfs ${options} 0 0\n` },
+  "script 4": { stdout: source },
+});
+const ephemeral = { path: "/m", src: "tmpfs", fstype: "tmpfs", state: "ephemeral" };
+
+test.each<[string, JsonObject, Answers, string[]]>([
+  [
+    "systemd",
+    { name: "a", masked: false, enabled: false },
+    { "unit a": { enabled: "masked" } },
+    ["systemctl unmask a", "systemctl disable a"],
+  ],
+  [
+    "systemd",
+    { name: "a", scope: "user", state: "stopped" },
+    says("is-enabled masked", "property LoadState=masked"),
+    [],
+  ],
+  [
+    "service",
+    { name: "a", state: "restarted" },
+    { "unit a": { manager: "sysvinit", active: "failed" } },
+    ['sh -c "$@" || true sh service a stop', "service a start"],
+  ],
+  ["sysvinit", { name: "a", enabled: false, runlevels: [3] }, says("enabled", "level 2"), []],
+  [
+    "sysvinit",
+    { name: "a", enabled: true, runlevels: [2, 3] },
+    says("enabled", "level 2"),
+    ["update-rc.d a defaults", "update-rc.d a enable 2 3"],
+  ],
+  ["ufw", { state: "disabled" }, says("Status: inactive", "ENABLED=yes"), ["ufw disable"]],
+  ["ufw", { state: "enabled" }, says("Status: active", "ENABLED=no"), ["ufw --force enable"]],
+  [
+    "iptables",
+    { chain: "C", jump: "DROP", action: "insert", rule_num: "", wait: "" },
+    {},
+    ["iptables -w 5 -t filter -I C -j DROP"],
+  ],
+  ["mount", { ...ephemeral, opts: "size=1m,exec" }, mounted("rw,size=1024k"), []],
+  [
+    "mount",
+    { ...ephemeral, opts: "size=2m" },
+    mounted("rw,size=1024k"),
+    ["mount -t tmpfs -o remount,size=2m tmpfs /m"],
+  ],
+])("%s with %j on %j", async (name, args, answers, commands) => {
+  const done = await planned(name, args, answers);
+  expect([done.plan.fail, done.commands]).toEqual([undefined, commands]);
+});
+
+test("an ephemeral mount does not take another for its own", async () => {
+  expect((await planned("mount", ephemeral, mounted("rw", "other\n"))).plan.fail).toBeDefined();
+});
+
+test("a mount may lie in the home", async () => {
+  const { commands } = await planned("mount", { ...ephemeral, path: "~/m" });
+  expect(commands.at(-1)).toMatch(/ tmpfs \/[\w/]+\/m$/);
+});
+
+const written = async (name: string, args: JsonObject, content: string) =>
+  (await planned(name, args, { "path /f": { content } })).plan.diffs[0]?.after;
+
+test("a job without a name is taken over, and a variable that is there needs no anchor", async () => {
+  const job = { cron_file: "/f", name: "n", job: "\nx\n" };
+  expect(await written("cron", job, "#Ansible: None\n* * * * * root x\n")).toBe(
+    "#Ansible: n\n* * * * * root x\n",
+  );
+  expect(await written("cron", { ...job, job: "2", env: true, insertafter: "B" }, "n=1\n")).toBe('n="2"\n');
+});
+
+test("a host's key may be for a pattern, and its name is hidden in lower case", async () => {
+  const key = "@cert-authority *.example rsa A\n";
+  expect(await written("known_hosts", { path: "/f", name: "a.example", key }, "")).toBe(key);
+  expect(await written("known_hosts", { path: "/f", name: "a.example", key }, key)).toBeUndefined();
+  const line = await written(
+    "known_hosts",
+    { path: "/f", name: "Git", key: "Git rsa A", hash_host: true },
+    "",
+  );
+  const [, , salt = "", hash] = line?.split(/[| ]/) ?? [];
+  expect(hash).toBe(createHmac("sha1", Buffer.from(salt, "base64")).update("git").digest("base64"));
+});
+
+test("options of a key lose a comma at their end", async () => {
+  const args = { user: "u", key: "ssh-rsa A c", key_options: "no-pty," };
+  const { plan } = await planned("authorized_key", args, { "user u": { home: "/h" } });
+  expect(plan.diffs[0]?.after).toBe("no-pty ssh-rsa A c\n");
+});
+
+test("a script runs while its unit is active, and an alias is as active as its unit", async () => {
+  const said = says("unit ufw.service loaded active exited", "file sshd.service alias active", "script ufw");
+  expect((await planned("service_facts", {}, said)).result()).toMatchObject({
+    ansible_facts: { services: { ufw: { state: "running" }, "sshd.service": { state: "active" } } },
+  });
+});
