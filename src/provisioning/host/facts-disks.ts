@@ -1,4 +1,5 @@
 /** Block devices, their partitions, and the names that /dev/disk has for them. */
+import { compact } from "../../base/compact.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { RawFacts } from "./facts-output.ts";
 
@@ -55,8 +56,7 @@ function deviceFacts(raw: RawFacts, links: DiskLinks, name: string): JsonObject 
   const serial = text("device/serial");
   const wwn = links.ids.get(name)?.find((id) => id.startsWith("wwn-"));
   return {
-    ...(serial === "" ? {} : { serial }),
-    ...(wwn === undefined ? {} : { wwn: wwn.slice("wwn-".length) }),
+    ...compact({ serial: serial || undefined, wwn: wwn?.slice("wwn-".length) }),
     virtual: 1,
     links: linksOf(links, name),
     model: text("device/model") || null,

@@ -1,4 +1,5 @@
 /** Interfaces, addresses and the default routes. */
+import { compact } from "../../base/compact.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { RawFacts } from "./facts-output.ts";
 
@@ -224,7 +225,7 @@ function wayOut(
   const behind = (word: string) => new RegExp(` ${word} (\\S+)`).exec(line)?.[1];
   const [name, address, gateway] = [behind("dev"), behind("src"), behind("via")];
   if (name === undefined || address === undefined || !/^\d/.test(line)) return undefined;
-  const way = { interface: name, address, ...(gateway === undefined ? {} : { gateway }) };
+  const way = compact({ interface: name, address, gateway });
   for (const [owner, { ipv4, ipv6 }] of addresses) {
     const four = ipv4.find((each) => each.address === address);
     if (four) return { ...way, alias: four.label ?? owner, ...ipv4Facts(four), ...linkFacts(raw, owner) };

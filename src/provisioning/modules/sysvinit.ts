@@ -6,7 +6,8 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { patternQuestion, planService, serviceResult, states } from "../module-kit/service-plan.ts";
 
 const statusSh = `[ -e "/etc/init.d/$1" ] || exit 9
-for l in 0 1 2 3 4 5 6 S; do for f in /etc/rc$l.d/S[0-9][0-9]"$1"; do [ -e "$f" ] && printf 'enabled\\nlevel %s\\n' $l; done; done
+for l in 0 1 2 3 4 5 6 S; do for f in /etc/rc$l.d/S[0-9][0-9]"$1"; do [ -e "$f" ] || continue
+case $l in [2-5S]) echo enabled;; esac; echo level $l; done; done
 ${initStatusSh}
 IS "$1" service "$1" && echo running; exit 0`;
 

@@ -385,8 +385,8 @@ describe("facts", () => {
         file: (path) => used.add(path) && raw.file(path),
         paths: (pattern) => raw.paths(pattern).filter(([path]) => used.add(path)),
       });
-    // The shell's own environment has another name each time.
-    const paths = [...used].filter((path) => kind !== "min" || !path.endsWith("/environ"));
+    // The shell's own environment has another name each time, and a process's status cannot be made up.
+    const paths = [...used].filter((path) => (kind !== "min" || !path.endsWith("/environ")) && path !== "/proc/self/status");
     const { stdout } = runOn(
       { files: Object.fromEntries(paths.map((path) => [path, `<${path}>`])) },
       gatherFactsScript([kind]).script,
@@ -485,18 +485,18 @@ describe("facts", () => {
   });
 
   test.each([
-    [["ip", "ifconfig"], "ip -o addr show", "10.0.0.1"],
-    [["ifconfig"], "ifconfig -a", "10.0.0.2"],
-  ])("with %j addresses come from %j", (names, call, address) => {
+    [["ip", "ifconfig"], ["ip -o addr show", "ip -4 route get 8.8.8.8", "ip -6 route get 2404:6800:400a:800::1012"], "10.0.0.1"],
+    [["ifconfig"], ["ifconfig -a"], "10.0.0.2"],
+  ])("with %j addresses come from %j", (names, calls, address) => {
     const sh = (name: string) => (name === "ip" ? "echo '2: e inet 10.0.0.1/8'" : "echo 'e inet 10.0.0.2'");
     const programs = Object.fromEntries(names.map((name) => [name, sh(name)]));
     expect(gather({ programs }, ["network"])).toMatchObject({
       facts: { all_ipv4_addresses: [address] },
-      calls: [call],
+      calls,
     });
   });
 
-  test("of hardware ask no file system that may hang, and LVM for five seconds at most", () => {
+  test("of hardware ask no file system that may hang for good, and shares and LVM for some seconds at most", () => {
     const remote = "nfs4 cifs smb3 fuse.sshfs autofs 9p ceph glusterfs afs".split(" ");
     const mounts = [
       "/dev/a /one ext4",
@@ -515,10 +515,12 @@ describe("facts", () => {
     };
     const programs = { id, vgs: "", stat: "", timeout: "echo '  data,1,2,3,4'" };
     const { facts, calls } = gather({ files, programs }, ["hardware"]);
+    const stat = "stat -f -c size=%s\tblocks=%b\tavailable=%a\tinodes=%c\tinodesFree=%d\tpath=%n";
     const lvm = (name: string, columns: string) =>
       `timeout 5 ${name} --noheadings --nosuffix --units g --separator , -o ${columns}`;
-    expect(calls.filter((call) => !/^id\b/.test(call))).toEqual([
-      "stat -f -c size=%s\tblocks=%b\tavailable=%a\tinodes=%c\tinodesFree=%d\tpath=%n /one /two",
+    expect(calls.filter((call) => !/^id\b| cat$/.test(call))).toEqual([
+      `${stat} /one /two`,
+      `timeout -s KILL 2 ${stat} /nfs4 /cifs /smb3`,
       lvm("vgs", "vg_name,vg_size,vg_free,lv_count,pv_count"),
       lvm("lvs", "lv_name,lv_size,vg_name"),
       lvm("pvs", "pv_name,pv_size,pv_free,vg_name"),

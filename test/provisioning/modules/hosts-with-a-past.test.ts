@@ -5,8 +5,8 @@ import { type Answers, planned, says } from "./tried.ts";
 
 const mounted = (options: string, source = ""): Answers => ({
   "path /m": { type: "directory" },
-  "script 2": { stdout: `tmpfs /m tmpfs ${options} 0 0\n` },
-  "script 4": { stdout: source },
+  "script 0": { stdout: `tmpfs /m tmpfs ${options} 0 0\n` },
+  "script 2": { stdout: source },
 });
 const ephemeral = { path: "/m", src: "tmpfs", fstype: "tmpfs", state: "ephemeral" };
 

@@ -296,8 +296,8 @@ describe("services", () => {
     });
     const saidOf = async (name: string) => (await host.ask("sysvinit", { name, enabled: true })).said;
     expect([await saidOf("up"), await saidOf("down")]).toEqual([
-      [ended(0, "enabled\nrunning\n")],
-      [ended(0)],
+      [ended(0, `enabled\nlevel ${level}\nrunning\n`)],
+      [ended(0, "level 1\n")],
     ]);
   });
 
@@ -507,7 +507,7 @@ describe("user", () => {
     [
       { group: "33", groups: ["4", "no such"] },
       {},
-      [...ann, "group web", "host web1", "named 4:adm", "unknown-group no such"],
+      [...ann, "group web:33", "host web1", "named 4:adm", "unknown-group no such"],
     ],
     [{}, { "/srv/a n/.ssh/id_rsa": "" }, [...ann, "home", "key", "host web1"]],
     [

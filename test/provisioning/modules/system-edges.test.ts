@@ -218,9 +218,9 @@ describe("services", () => {
       "sleep 3",
       "service u start -a -b",
     ]);
-    expect(await stepsOf("sysvinit", args)).toEqual(["service u start -a -b"]);
+    expect((await stepsOf("sysvinit", args)).slice(1)).toEqual(["sleep 3", "service u start -a -b"]);
     const off = { name: "u", enabled: false, runlevels: ["3"] };
-    expect(await stepsOf("sysvinit", off, says("enabled"))).toEqual(["update-rc.d u disable 3"]);
+    expect(await stepsOf("sysvinit", off, says("enabled", "level 3"))).toEqual(["update-rc.d u disable 3"]);
     expect((await tried("sysvinit", off, { "script 0": { code: 9 } })).fail).toContain('no init script "u"');
   });
 

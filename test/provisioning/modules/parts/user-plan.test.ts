@@ -41,7 +41,7 @@ test.each<[Partial<UserArgs>, Partial<UserState>, string[]]>([
   [
     {
       uid: 1001,
-      groups: ["", "adm"],
+      groups: ["dev", "", "adm", "ann"],
       comment: "Ann",
       shell: "/bin/sh",
       expires: 6 * 86_400,
