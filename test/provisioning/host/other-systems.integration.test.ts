@@ -386,7 +386,9 @@ describe("facts", () => {
         paths: (pattern) => raw.paths(pattern).filter(([path]) => used.add(path)),
       });
     // The shell's own environment has another name each time, and a process's status cannot be made up.
-    const paths = [...used].filter((path) => (kind !== "min" || !path.endsWith("/environ")) && path !== "/proc/self/status");
+    const paths = [...used].filter(
+      (path) => (kind !== "min" || !path.endsWith("/environ")) && path !== "/proc/self/status",
+    );
     const { stdout } = runOn(
       { files: Object.fromEntries(paths.map((path) => [path, `<${path}>`])) },
       gatherFactsScript([kind]).script,
@@ -485,7 +487,11 @@ describe("facts", () => {
   });
 
   test.each([
-    [["ip", "ifconfig"], ["ip -o addr show", "ip -4 route get 8.8.8.8", "ip -6 route get 2404:6800:400a:800::1012"], "10.0.0.1"],
+    [
+      ["ip", "ifconfig"],
+      ["ip -o addr show", "ip -4 route get 8.8.8.8", "ip -6 route get 2404:6800:400a:800::1012"],
+      "10.0.0.1",
+    ],
     [["ifconfig"], ["ifconfig -a"], "10.0.0.2"],
   ])("with %j addresses come from %j", (names, calls, address) => {
     const sh = (name: string) => (name === "ip" ? "echo '2: e inet 10.0.0.1/8'" : "echo 'e inet 10.0.0.2'");
