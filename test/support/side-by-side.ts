@@ -33,7 +33,7 @@ import { runHere } from "./run-here.ts";
 export const quickCases: ReadonlySet<string> = new Set(
   `audited conditions conformed data delegates doors drawn empty-src errors expressions facts failures-on-purpose fatal filters first-sight folders generic habits keys late links lookups
   magic misc more-suites names no-hosts none not-reached notify odd-but-fine only-looking pardons
-  public-roles published rare-arguments registered results role-suites search shared slips spellings strangers suites tags truth types used-files`
+  public-roles published rare-arguments read-closely registered results role-suites search shared slips spellings strangers suites tags truth types used-files`
     .split(/\s+/)
     .map((name) => `${name}.txt`),
 );

@@ -97,8 +97,9 @@ export class HostLayers {
   }
 
   #groupFiles(groups: readonly InventoryGroup[], homes: readonly VarsHome[]): Variables[] {
-    return groups.flatMap(({ name }) =>
-      homes.flatMap(({ dir, folder, where }) => [
+    // A later inventory wins with any of its groups, also with one that is weaker.
+    return homes.flatMap(({ dir, folder, where }) =>
+      groups.flatMap(({ name }) => [
         ...this.#found("group", name, dir),
         ...this.#layers(folder.read("group_vars", name), `group_vars of group ${name}, ${where}`),
       ]),

@@ -196,7 +196,7 @@ export class InventoryBuilder {
       }
       if (declaredAt === undefined || host.declaredAt === undefined) continue;
       const place = `${declaredAt.file}:${declaredAt.line}`;
-      const message = `"${host.name}" is a host and a group (${place}): patterns mean the host`;
+      const message = `"${host.name}" is a host and a group (${place}): patterns mean the host, and behind ! or & the group`;
       warn(message, host.declaredAt);
     }
   }

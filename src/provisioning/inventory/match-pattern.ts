@@ -4,6 +4,7 @@ import { ProvisionError, type Span } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
 import { statPath } from "../../base/stat-path.ts";
 import { fnmatch } from "../python/fnmatch.ts";
+import { pythonRegExp } from "../python/regexp.ts";
 import { hostsOfGroup } from "./group-order.ts";
 import { parseHostAddress } from "./host-address.ts";
 import type { Inventory, InventoryHost } from "./inventory.ts";
@@ -71,11 +72,11 @@ export function matchPattern(
     for (const host of matcher.match(term)) hosts.add(host);
   let kept = [...hosts];
   for (const term of terms.filter((each) => each.startsWith("&"))) {
-    const others = new Set(matcher.match(term.slice(1)));
+    const others = new Set(matcher.match(term.slice(1), "group"));
     kept = kept.filter((host) => others.has(host));
   }
   for (const term of terms.filter((each) => each.startsWith("!"))) {
-    const others = new Set(matcher.match(term.slice(1)));
+    const others = new Set(matcher.match(term.slice(1), "group"));
     kept = kept.filter((host) => !others.has(host));
   }
   return kept;
@@ -139,11 +140,13 @@ class Matcher {
     this.#whole = whole;
   }
 
-  match(term: string): readonly string[] {
+  /** `rather`: what a name means that a host and a group have. */
+  match(term: string, rather: "host" | "group" = "host"): readonly string[] {
     if (term === "") {
       throw this.#error('a "!" or "&" stands alone', "it stands before a group, a host or a pattern");
     }
-    if (this.#inventory.hosts.has(term)) return [term];
+    const isGroup = rather === "group" && this.#inventory.groups.has(term);
+    if (!isGroup && this.#inventory.hosts.has(term)) return [term];
     if (term.startsWith("~")) return this.#enumerate(term, this.#regex(term));
     const { name, subscript } = this.#split(term);
     if (subscript !== undefined && !this.#isKnown(name))
@@ -177,17 +180,10 @@ class Matcher {
   }
 
   #regex(term: string): RegExp {
-    const source = term.slice(1).replace(/\(\?P</g, "(?<");
-    try {
-      return new RegExp(`^(?:${source})`, "u");
-    } catch (cause) {
-      throw this.#error(
-        `"${source}" is no regular expression`,
-        "after ~ a pattern is a regular expression",
-        undefined,
-        cause,
-      );
-    }
+    const source = term.slice(1);
+    const made = pythonRegExp(source);
+    if ("regexp" in made) return new RegExp(`^(?:${made.regexp.source})`, made.regexp.flags);
+    throw this.#error(`"${source}" is no regular expression`, "after ~ a pattern is a regular expression");
   }
 
   #split(term: string): { readonly name: string; readonly subscript?: Subscript } {
@@ -242,7 +238,7 @@ class Matcher {
     return this.#error(`the inventory has no host and no group "${name}"`, why, fix);
   }
 
-  #error(state: string, why?: string, fix?: string, cause?: unknown): ProvisionError {
+  #error(state: string, why?: string, fix?: string): ProvisionError {
     const { span, action = "choose hosts" } = this.#options;
     return new ProvisionError({
       code: "no-hosts",
@@ -251,7 +247,6 @@ class Matcher {
       span,
       why,
       fix,
-      cause,
     });
   }
 }

@@ -34,7 +34,8 @@ export function expandLoop(loop: LoopSource, context: RenderContext): readonly J
   const renderer = new Renderer(context);
   const expand = (): readonly JsonValue[] => {
     const written = form.endsWith("first_found") ? withoutUndefined(over, renderer) : over;
-    const value = bareVariable(loop, renderer) ?? renderer.renderNode(written);
+    const value =
+      bareVariable(loop, renderer) ?? renderer.renderNode(form === "loop" ? written : trimmed(written));
     if (form === "loop" || (form === "list" && isMapping(value))) return itemsOf(value, form, over.span);
     const terms = isList(value)
       ? value
@@ -51,6 +52,10 @@ export function expandLoop(loop: LoopSource, context: RenderContext): readonly J
     throw fault === undefined ? error : errorOf(fault, over.span);
   }
 }
+
+/** Behind `with_…` one text counts without the blanks around it, such as the newline of `>`. */
+const trimmed = (node: SourceNode): SourceNode =>
+  node.kind === "scalar" && typeof node.value === "string" ? { ...node, value: node.value.trim() } : node;
 
 /** Names of files that need an undefined variable are passed over: not every host has every fact. */
 function withoutUndefined(node: SourceNode, renderer: Renderer): SourceNode {

@@ -4,6 +4,7 @@ import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { ownName } from "../../base/own-name.ts";
 import { makeDateTime } from "./expressions/date-time.ts";
+import { nameOf } from "./expressions/lookups/filetree.ts";
 import type { Value } from "./expressions/value.ts";
 import type { TemplateSettings } from "./render-context.ts";
 
@@ -18,8 +19,10 @@ export function templateVariables(
   { given, path, dest }: TemplatePlace,
   settings: TemplateSettings | undefined,
 ): Readonly<Record<string, Value>> {
-  const { mtimeMs } = statSync(path);
-  const named = { file: given, host: hostname(), uid: ownName() };
+  const { mtimeMs, uid } = statSync(path);
+  // The file's owner, so that it does not matter who runs the playbook.
+  const owner = uid === process.getuid?.() ? ownName() : nameOf("/etc/passwd", uid);
+  const named = { file: given, host: hostname(), uid: owner };
   const managed = (settings?.managed ?? "Ansible managed").replace(
     /\{(file|host|uid)\}/g,
     (_all, name: keyof typeof named) => named[name].replaceAll("%", "%%"),

@@ -91,7 +91,10 @@ describe("groups", () => {
 });
 
 test.each([
-  ["[web]\nweb", '"web" is a host and a group (hosts:1): patterns mean the host'],
+  [
+    "[web]\nweb",
+    '"web" is a host and a group (hosts:1): patterns mean the host, and behind ! or & the group',
+  ],
   [
     "a:22\na:23",
     'port 23 does not count: host "a" was named with port 22 in hosts:1 (write ansible_port=23)',

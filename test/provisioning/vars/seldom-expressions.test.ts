@@ -11,7 +11,7 @@ test.each<[string, unknown]>([
   ["['😀' > '～', '～' > '😀']", [true, false]],
   ["[2 in range(3), 3 in range(3)]", [true, false]],
   ["[1].__class__.__name__", "list"],
-  ["['a b', 'c'] | quote", "'a b' c"],
+  ["[1, 2] | quote", "'[1, 2]'"],
   ["'k' | extract(nothing) | default('none there')", "none there"],
   ["[{'a': 1}] | subelements('a.b', skip_missing=true)", []],
   ["[1] | combinations(0) | list", [[]]],

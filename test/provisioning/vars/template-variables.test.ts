@@ -1,4 +1,4 @@
-import { utimesSync } from "node:fs";
+import { chownSync, utimesSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -34,14 +34,21 @@ test("the times of a template are those of this place", () => {
 });
 
 test("a template is told where it is from and where it goes", () => {
-  const place = { given: "%d%m.j2", path: import.meta.filename, dest: "/etc/x" };
+  const place = { given: "%d%m.j2", path: join(folderWith({ t: "" }), "t"), dest: "/etc/x" };
   const { username } = userInfo();
   expect(templateVariables(place, { managed: "{file} by {uid} on {host}" })).toMatchObject({
     ansible_managed: `%d%m.j2 by ${username} on ${hostname()}`,
     template_path: "%d%m.j2",
-    template_fullpath: import.meta.filename,
+    template_fullpath: place.path,
     template_destpath: "/etc/x",
     template_host: hostname(),
     template_uid: username,
   });
+});
+
+// Only root can give a file away.
+test.runIf(process.getuid?.() === 0)("the user in a template is who owns it, not who runs it", () => {
+  const path = join(folderWith({ t: "" }), "t");
+  chownSync(path, 54321, 0);
+  expect(templateVariables({ given: "t", path }, { managed: "{uid}" }).ansible_managed).toBe("54321");
 });

@@ -36,6 +36,8 @@ export interface Evaluation {
   member(node: Expression, evaluation: Evaluation): Value | undefined;
   /** The same as it is written. */
   written(node: Expression, evaluation: Evaluation): SourceNode | undefined;
+  /** Told what a filter has made, unless it only hands on. */
+  onFiltered?(filter: string, made: Value): void;
 }
 
 /** Each variable is copied when it is first named. One that is whole only in parts is still read part by part. */
@@ -322,6 +324,7 @@ export function applyFilter(
   const given = evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;
   const made = evaluation.runtime.filter(node.name, input, given);
+  if (!handsOn.has(node.name)) evaluation.onFiltered?.(node.name, made);
   const isRead = typeof input === "string" && (node.name === "from_json" || node.name === "from_yaml");
   // What they read from text is new at every depth, which matters only to a template that changes values.
   if (isRead && changesValues(evaluation.position.text)) return ownCopy(made);

@@ -23,7 +23,7 @@ export const nameAlone = ({ body: [first, second] }: Template): string | undefin
     ? first.expression.name
     : undefined;
 
-const textFilters: ReadonlySet<string> = new Set([
+export const textFilters: ReadonlySet<string> = new Set([
   "string",
   "to_json",
   "to_nice_json",

@@ -23,6 +23,7 @@ import { expressionLimits } from "./limits.ts";
 import { loadTemplate } from "./load-template.ts";
 import { changesValues, Locals, type TemplateFile, type TextPosition } from "./locals.ts";
 import { locatingFaults, locatingFaultsInFile } from "./locate-faults.ts";
+import { MadeTexts } from "./made-texts.ts";
 import { isPlain, memberSource } from "./member-source.ts";
 import { Output } from "./output.ts";
 import { nameAlone, renderedData, withLastNewlines, withoutLastNewline } from "./rendered-string.ts";
@@ -205,13 +206,14 @@ export class Renderer implements Runtime {
     const position: TextPosition = { text, at: 0 };
     return locatingFaults({ position, span, subject: subjectOf(text, subject) }, () => {
       const template = compileString(text);
-      const evaluation = this.#evaluation(locals, position);
+      const texts = new MadeTexts(this.context.scope);
+      const evaluation = texts.watching(this.#evaluation(locals, position));
       const output = runTemplate(template, evaluation, this.#host(undefined), new Output(true));
       const value = output.value(this.#none);
       const isNative = this.context.settings?.native === true;
       if (typeof value === "string") {
         const data = asText ? undefined : renderedData(value, text, template, isNative);
-        return data ?? withLastNewlines(value, text);
+        return data === undefined || data === null || texts.has(value) ? withLastNewlines(value, text) : data;
       }
       if (isNative) return value;
       const isData =

@@ -51,8 +51,8 @@ export function callLookup(given: CallArgs, renderer: Runtime, kind: "lookup" | 
   const found = attempt(textOf(errors, "strict"), () =>
     runLookup(textOf(name, "", "the name of a lookup"), call),
   );
-  if (found === undefined) return kind === "query" ? [] : null;
-  if (kind === "query" || flagOf(wantlist, false)) return found;
+  if (kind === "query" || flagOf(wantlist, false)) return found ?? [];
+  if (found === undefined) return null;
   if (found.length > 0 && found.every((item) => typeof item === "string")) return found.join(",");
   return found.length === 1 ? (found[0] ?? null) : found;
 }

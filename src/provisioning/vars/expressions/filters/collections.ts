@@ -25,6 +25,8 @@ interface Merging {
 }
 
 function merge(low: Mapping, high: Mapping, how: Merging): Dict {
+  // As in Ansible, what is combined with its equal stays as it is, also where lists are appended.
+  if (equals(low, high)) return Dict.of(mappingEntries(high));
   const merged = Dict.of(mappingEntries(low));
   spend(10 + merged.size);
   for (const [key, value] of mappingEntries(high)) {
@@ -76,10 +78,11 @@ const combine: Filter = (input, call) => {
   const all = [input, ...call.args]
     .flatMap((value): readonly Value[] => (isList(value) ? value : [value]))
     .filter((value) => value !== null);
-  return all.reduce<Dict>((merged, value) => {
+  // From the right: a null between two mappings does not keep them apart.
+  return all.reduceRight<Dict>((merged, value) => {
     if (!isMapping(value))
       throw new Fault(`failed to combine variables, expected dicts but got ${aTypeName(value)}`);
-    return merge(merged, value, how);
+    return merge(value, merged, how);
   }, new Dict());
 };
 

@@ -30,7 +30,7 @@ function json(
   usual: { indent?: number; sortKeys: boolean; ascii: boolean; separators?: readonly [string, string] },
 ): string {
   const given = Object.fromEntries(call.kwargs);
-  const [indent = given.indent] = call.args;
+  const [indent = given.indent, sortKeys = given.sort_keys] = call.args;
   const { separators } = given;
   const pair =
     separators !== undefined && isList(separators) ? separators.map((part) => textOf(part, "")) : undefined;
@@ -43,7 +43,7 @@ function json(
           : typeof indent === "string" && indent.length <= 16
             ? indent
             : wholeOf(indent, 4),
-    sortKeys: flagOf(given.sort_keys, usual.sortKeys),
+    sortKeys: flagOf(sortKeys, usual.sortKeys),
     ascii: flagOf(given.ensure_ascii, usual.ascii),
     separators: pair === undefined ? usual.separators : [pair[0] ?? ", ", pair[1] ?? ": "],
   });
@@ -111,7 +111,9 @@ const fromYaml: Filter = (input) => (typeof input === "string" ? yamlValue(input
 const fromYamlAll: Filter = (input) => {
   if (typeof input !== "string" && !(input instanceof Undefined)) return input;
   const [first = "", ...rest] = asText(input).split(/^---(?=\s|$)/m);
-  return [...(first.trim() === "" ? [] : [first]), ...rest].map(yamlValue);
+  // Comments and directives before the first mark are no document.
+  const hasContent = first.split("\n").some((line) => !/^(?:%|\s*(?:#|$))/.test(line));
+  return [...(hasContent ? [first] : []), ...rest].map(yamlValue);
 };
 
 /**

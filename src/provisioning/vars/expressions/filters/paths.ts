@@ -22,6 +22,21 @@ function splitext(path: string): Value {
 /** `~` is one's own home, `~name` another's; of an unknown name it stays. */
 export const expandUser = (path: string): string =>
   path.replace(/^~([^/]*)/, (whole, name: string) => (name === "" ? homedir() : (homeOf(name) ?? whole)));
+/** `$HOME` and `${HOME}`; what is not set stays. */
+export const expandVariables = (text: string, env: NodeJS.ProcessEnv = process.env): string =>
+  text.replace(/\$(?:(\w+)|\{(\w+)\})/g, (whole, a?: string, b?: string) => env[a ?? b ?? ""] ?? whole);
+
+/** As in Python, links are followed as far as the path is there, and before a `..` behind them is taken. */
+const realPath = (path: string): string =>
+  path.split("/").reduce((folder, name) => {
+    const next = posix.resolve(folder, name);
+    try {
+      return realpathSync(next);
+    } catch {
+      return next;
+    }
+  }, "/");
+
 function homeOf(user: string): string | undefined {
   const line = readFileSync("/etc/passwd", "utf8")
     .split("\n")
@@ -31,10 +46,13 @@ function homeOf(user: string): string | undefined {
 
 const urlsplit: Filter = (input, call) => {
   const [query] = parameters(call, ["query"]);
+  const address = asText(input)
+    .replace(/[\t\r\n]/g, "")
+    .trimStart();
   const [, scheme = "", , netloc = "", path = "", , search = "", , fragment = ""] =
-    /^(?:([a-zA-Z][\w+.-]*):)?(\/\/([^/?#]*))?([^?#]*)(\?([^#]*))?(#(.*))?$/s.exec(asText(input)) ?? [];
-  const [, , username = null, , password = null, host = ""] =
-    /^(([^:@]*)(:([^@]*))?@)?(.*)$/s.exec(netloc) ?? [];
+    /^(?:([a-zA-Z][\w+.-]*):)?(\/\/([^/?#]*))?([^?#]*)(\?([^#]*))?(#(.*))?$/s.exec(address) ?? [];
+  // The host begins behind the last @: names and passwords may hold one.
+  const [, , username = null, , password = null, host = ""] = /^(([^:]*)(:(.*))?@)?(.*)$/s.exec(netloc) ?? [];
   const [, hostname = "", port] = /^(\[[^\]]*\]|[^:]*)(?::(\d+)?)?$/.exec(host) ?? [];
   const parts = Dict.of([
     ["fragment", fragment],
@@ -60,11 +78,7 @@ export const pathFilters: Readonly<Record<string, Filter>> = {
   expanduser: textFilter(expandUser),
   expandvars: (input, call) => {
     call.runtime.markImpure();
-    const env = call.runtime.context.env ?? process.env;
-    return asText(input).replace(
-      /\$(?:(\w+)|\{(\w+)\})/g,
-      (whole, a?: string, b?: string) => env[a ?? b ?? ""] ?? whole,
-    );
+    return expandVariables(asText(input), call.runtime.context.env);
   },
   normpath: textFilter((path) => posix.normalize(path).replace(/(?<=.)\/$/, "")),
   commonpath: (input) => {
@@ -80,13 +94,8 @@ export const pathFilters: Readonly<Record<string, Filter>> = {
   },
   realpath: (input, call) => {
     call.runtime.markImpure();
-    const path = posix.resolve(asText(input));
-    try {
-      return realpathSync(path);
-    } catch {
-      // As in Python, a path that leads nowhere is its own real path.
-      return path;
-    }
+    const path = asText(input);
+    return realPath(path.startsWith("/") ? path : `${process.cwd()}/${path}`);
   },
   relpath: (input, call) => {
     const [start] = parameters(call, ["start"]);

@@ -188,7 +188,6 @@ const format: Filter = (input, call) => {
 const pythonQuote = (text: string): string => shellQuote(text).replaceAll("'\\''", `'"'"'`);
 const quote: Filter = (input, call) => {
   parameters(call, []);
-  if (isList(input)) return input.map((item) => pythonQuote(str(item))).join(" ");
   return input === null ? "''" : pythonQuote(asText(input));
 };
 
@@ -259,14 +258,15 @@ export const textFilters: Readonly<Record<string, Filter>> = {
   urlencode: urlencodeFilter,
   urldecode: textFilter(urldecode),
   filesizeformat,
-  xmlattr: (input) => {
+  xmlattr: (input, call) => {
+    const lead = flagOf(parameters(call, ["autospace"])[0], true) ? " " : "";
     if (!isMapping(input)) throw new Fault("xmlattr wants a mapping");
     const parts = mappingEntries(input)
       .filter(([, value]) => value !== null)
       .map(
         ([key, value]) => `${str(key)}="${str(value).replace(/[&<>'"]/g, (char) => escapes[char] ?? char)}"`,
       );
-    return parts.length > 0 ? ` ${parts.join(" ")}` : "";
+    return parts.length > 0 ? lead + parts.join(" ") : "";
   },
   pprint: (input) => prettyText(input),
 };

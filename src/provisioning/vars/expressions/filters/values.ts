@@ -26,10 +26,9 @@ import {
 } from "../value.ts";
 
 const defaultFilter: Filter = (input, call) => {
-  const usual = call.args[0] ?? call.kwargs.get("default_value") ?? "";
-  const given = call.args[1] ?? call.kwargs.get("boolean");
-  if (input instanceof Undefined) return call.args.length > 0 && call.args[0] === null ? null : usual;
-  return flagOf(given, false) && !truth(input) ? (call.args[0] === null ? null : usual) : input;
+  const [named = "", isBoolean] = [call.kwargs.get("default_value"), call.kwargs.get("boolean")];
+  const [usual = named, given = isBoolean] = call.args;
+  return input instanceof Undefined || (flagOf(given, false) && !truth(input)) ? usual : input;
 };
 
 const mandatory: Filter = (input, call) => {
@@ -97,7 +96,7 @@ const floatFilter: Filter = (input, call) => {
 
 const ternary: Filter = (input, call) => {
   const [yes, no, neither] = choices(call, ["true_val", "false_val", "none_val"], 2);
-  if (input === null && neither !== undefined) return neither;
+  if (input === null && neither !== undefined && neither !== null) return neither;
   return (truth(input) ? yes : no) ?? null;
 };
 
@@ -130,6 +129,7 @@ export const valueFilters: Readonly<Record<string, Filter>> = {
   string: asText,
   list: (input) => [...iterate(input)],
   items: (input) => {
+    if (input instanceof Undefined) return [];
     if (!isMapping(input)) throw new Fault(`a mapping is wanted, and ${aTypeName(input)} was given`);
     return mappingEntries(input).map(([key, value]) => tuple(key, value));
   },

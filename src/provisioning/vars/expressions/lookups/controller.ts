@@ -14,7 +14,7 @@ import { unquote } from "../../../source/split-key-values.ts";
 import { templateVariables } from "../../template-variables.ts";
 import { expandGlob } from "../expand-glob.ts";
 import { checkedHash } from "../filters/hashes.ts";
-import { expandUser } from "../filters/paths.ts";
+import { expandUser, expandVariables } from "../filters/paths.ts";
 import type { Syntax } from "../lexer.ts";
 import { limitText } from "../limit-size.ts";
 import { expressionLimits } from "../limits.ts";
@@ -27,13 +27,16 @@ import { Fault, isInt, isList, isMapping, mappingEntries, mappingGet, type Value
 import { readCsv, readIni } from "./tables.ts";
 import { url } from "./url.ts";
 
+/** In a path that begins with / or ~, variables of the environment count too: `/home/$USER/.ssh`. */
+const wholePath = (name: string): string => (/^[/~]/.test(name) ? expandUser(expandVariables(name)) : name);
+
 /** Where a file of the controller is looked for: `files/` or `templates/` of each folder, then the folder itself. */
 function findFile(
   name: string,
   kind: "files" | "templates" | "vars",
   searchPath: readonly string[],
 ): string | undefined {
-  const path = expandUser(name);
+  const path = wholePath(name);
   const candidates = isAbsolute(path)
     ? [path]
     : searchPath.flatMap((folder) => [join(folder, kind, path), join(folder, path)]);
@@ -60,7 +63,7 @@ function wanted(call: LookupCall, term: Value, kind: "files" | "templates"): str
 
 function readText(file: string, call: LookupCall): string {
   const stats = statSync(file);
-  if (!stats.isFile()) throw new Fault(`"${file}" is no file`);
+  if (!stats.isFile() && file !== "/dev/null") throw new Fault(`"${file}" is no file`);
   if (stats.size > expressionLimits.lookupBytes)
     throw new Fault(`"${file}" has more than ${expressionLimits.lookupBytes} bytes`);
   const text = decodeHostText(readFileSync(file));
@@ -178,15 +181,20 @@ const firstFound: Lookup = (call) => {
   });
 };
 
-const passwordCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.,:-_";
+const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+const punctuation = "!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~";
+const whitespace = " \t\n\r\v\f";
+const passwordCharacters = `${letters}0123456789.,:-_`;
 const characterClasses: Readonly<Record<string, string>> = {
-  ascii_letters: "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ",
+  ascii_letters: letters,
   ascii_lowercase: "abcdefghijklmnopqrstuvwxyz",
   ascii_uppercase: "ABCDEFGHIJKLMNOPQRSTUVWXYZ",
   digits: "0123456789",
   hexdigits: "0123456789abcdefABCDEF",
   octdigits: "01234567",
-  punctuation: "!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~",
+  punctuation,
+  whitespace,
+  printable: `0123456789${letters}${punctuation}${whitespace}`,
 };
 
 /** A password that is made once and kept in a file of the controller; /dev/null keeps none. */
@@ -199,9 +207,7 @@ const password: Lookup = (call) =>
     for (const setting of settings)
       given.set(setting.slice(0, setting.indexOf("=")), unquote(setting.slice(setting.indexOf("=") + 1)));
     const chars = passwordAlphabet(given.get("chars"));
-    const target = isAbsolute(expandUser(path))
-      ? expandUser(path)
-      : resolve(call.renderer.context.searchPath.at(-1) ?? ".", path);
+    const target = resolve(call.renderer.context.searchPath.at(-1) ?? ".", wholePath(path));
     const kept = path === "/dev/null" ? undefined : keptPassword(target);
     const length = wholeOf(given.get("length"), 20);
     limitText(length);
@@ -274,7 +280,7 @@ export const controllerLookups: Readonly<Record<string, Lookup>> = {
   lines: (call) => call.terms.flatMap((term) => splitLines(command(str(term), call))),
   fileglob: (call) =>
     call.terms.flatMap((term) => {
-      const pattern = expandUser(str(term));
+      const pattern = wholePath(str(term));
       if (isAbsolute(pattern)) return expandGlob(pattern);
       const { searchPath } = call.renderer.context;
       // Of folders of one name only the first counts, also where nothing in it matches.

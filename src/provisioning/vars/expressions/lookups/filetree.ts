@@ -66,7 +66,7 @@ function entryOf(root: string, path: string): Value {
 }
 
 /** The controller's name for a number; the number itself where it has none. */
-function nameOf(table: "/etc/passwd" | "/etc/group", id: number): string {
+export function nameOf(table: "/etc/passwd" | "/etc/group", id: number): string {
   if (statPath(table) === undefined) return String(id);
   const line = readFileSync(table, "utf8")
     .split("\n")

@@ -38,8 +38,13 @@ const skipped: Test = (input) => flag(input, "skipped", "skipped");
 
 function statusOf(path: Value, call: Invocation, follow = true): Stats | undefined {
   call.runtime.markImpure();
-  const options = { throwIfNoEntry: false } as const;
-  return follow ? statSync(asText(path), options) : lstatSync(asText(path), options);
+  const [name, options] = [asText(path), { throwIfNoEntry: false }];
+  try {
+    return follow ? statSync(name, options) : lstatSync(name, options);
+  } catch {
+    // As in Python, what cannot be looked at is not there: behind a closed folder, or below a file.
+    return undefined;
+  }
 }
 const onDisk =
   (holds: (stats: Stats) => boolean, follow = true): Test =>

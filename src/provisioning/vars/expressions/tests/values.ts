@@ -146,7 +146,7 @@ export const valueTests: Readonly<Record<string, Test>> = {
   isnan: nan,
   vault_encrypted: (input) => typeof input === "string" && isVaultText(input),
   uri,
-  url: (input, call) => uri(input, call) && /^[^:]+:\/\/[^/]+/.test(asText(input)),
+  url: (input, call) => uri(input, call) && /^(?:file:|(?:[^:/]+:)?\/\/[^/])/i.test(asText(input)),
   urn: (input) => typeof input === "string" && /^urn:[^:]+:./i.test(input),
 };
 const symbols: readonly (readonly [string, Test])[] = [
