@@ -183,7 +183,7 @@ class Matcher {
     const source = term.slice(1);
     const made = pythonRegExp(source);
     if ("regexp" in made) return new RegExp(`^(?:${made.regexp.source})`, made.regexp.flags);
-    throw this.#error(`"${source}" is no regular expression`, "after ~ a pattern is a regular expression");
+    throw this.#error(`"${source}" is no regular expression`, `after ~ stands one, and ${made.refused}`);
   }
 
   #split(term: string): { readonly name: string; readonly subscript?: Subscript } {

@@ -35,7 +35,8 @@ continue.
 - As with Ansible, a string comes to text: \`"{{ 1 + 1 }}"\` is the text \`2\`, and within an expression numbers stay numbers. Only
   the name alone of a variable that is a number, and no template itself, keeps it: \`"{{ port }}"\`. Lists, mappings and truth
   values stay what they are, and text that looks like one becomes one: \`[{{ a }}, {{ b }}]\` is a list,
-  \`{% if a %}True{% else %}False{% endif %}\` a truth value.
+  \`{% if a %}True{% else %}False{% endif %}\` a truth value. What \`to_json\`, \`to_yaml\` or \`string\` made stays text, also by way of
+  branches, variables, facts and items; not by way of \`hostvars\` or \`lookup('vars')\`, where \`| string\` keeps it.
 - A name that is undefined is an error with its file, line and column, unless \`default\` or \`is defined\` guards it. An inline
   \`if\` without \`else\` gives nothing.
 - Variables are rendered when they are used. One that refers to itself is an error that shows the circle. A member is rendered

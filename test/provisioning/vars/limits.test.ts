@@ -126,7 +126,7 @@ describe("with a hundred steps left", () => {
       "many | combinations(1)",
       "few | product([1, 2, 3])",
       "map | combine({})",
-      "{'a': few} | combine({'a': few}, list_merge='append_rp')",
+      "{'a': few} | combine({'a': few, 'b': 1}, list_merge='append_rp')",
     ].map(made),
   ])("%s is refused", (text) => expect(said(late(text))).toBe(tooLong));
 

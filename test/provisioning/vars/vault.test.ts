@@ -1,4 +1,5 @@
 /** What a run does with the vaults that it opens. That they are Ansible's: vault.integration.test.ts. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test, vi } from "vitest";
 import { formatEnvelope, parseEnvelope } from "../../../src/provisioning/vars/vault/envelope.ts";
@@ -195,4 +196,10 @@ test("a new password is asked for twice, and an id needs a source", async () => 
     code: "bad-usage",
     state: '--vault-id "a@" names no source',
   });
+});
+
+test("a password of any bytes loses only the blanks around it", () => {
+  const path = join(folderWith({}), "password");
+  writeFileSync(path, Buffer.from([0x20, 0xff, 0x80, 0xc2, 0xa0, 0x0a]));
+  expect([...readPasswordFile(path, "it")]).toEqual([0xff, 0x80, 0xc2, 0xa0]);
 });

@@ -45,7 +45,7 @@ export interface SecretOptions {
 export async function readSecret(source: VaultSource, options: SecretOptions): Promise<VaultSecret> {
   const { id } = source;
   if (isPrompt(source)) {
-    const typed = Buffer.from(await askTwice(id, options), "utf8");
+    const typed = without(blanks, Buffer.from(await askTwice(id, options), "utf8"));
     return { id, password: () => typed };
   }
   const path = resolve(options.cwd, expandHome(source.source, options.home ?? "~"));
@@ -63,7 +63,7 @@ export async function readSecret(source: VaultSource, options: SecretOptions): P
 async function askTwice(id: string, { ask, confirm }: SecretOptions): Promise<string> {
   const name = id === defaultVaultId ? "Vault password" : `Vault password (${id})`;
   const typed = await ask(`${name}: `);
-  if (typed === "") throw failed("the password is empty");
+  if (typed.trim() === "") throw failed("the password is empty");
   if (confirm === true && (await ask(`Confirm ${name.toLowerCase()}: `)) !== typed)
     throw failed("the two passwords differ");
   return typed;
@@ -76,13 +76,22 @@ export function readPasswordFile(path: string, what: string, id?: string): Buffe
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats === undefined) throw noPasswordFile(path, path, what);
   if (!stats.isFile()) throw fail(`"${path}" is no file`);
-  const bytes = isExecutable(path) ? runProgram(path, id, fail) : readBytes(path, fail);
+  const isProgram = isExecutable(path);
+  const bytes = isProgram ? runProgram(path, id, fail) : readBytes(path, fail);
   if (isVaultText(bytes.toString("latin1")))
     throw fail(`the file "${path}" is itself encrypted`, "name a file that holds the password in the clear");
-  const password = Buffer.from(bytes.toString("utf8").trim(), "utf8");
+  const password = without(isProgram ? "\r\n" : blanks, bytes);
   if (password.length === 0)
     throw fail(`"${path}" gives an empty password`, `write the password into ${path}`);
   return password;
+}
+
+const blanks = " \t\r\n\v\f";
+
+/** Takes them off both ends. Bytes stay bytes: a password from /dev/urandom is no UTF-8. */
+function without(marks: string, bytes: Buffer): Buffer {
+  const isKept = (byte: number): boolean => !marks.includes(String.fromCharCode(byte));
+  return bytes.subarray(Math.max(0, bytes.findIndex(isKept)), bytes.findLastIndex(isKept) + 1);
 }
 
 const noPasswordFile = (path: string, given: string, what: string): ProvisionError =>
