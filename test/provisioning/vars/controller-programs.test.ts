@@ -37,6 +37,7 @@ test.each([
 });
 
 test("a password's program has two minutes, and may ask on the terminal", () => {
+  vi.mocked(execFileSync).mockReturnValueOnce(Buffer.from("answer"));
   readPasswordFile(join(folderWith({ pw: "#!/bin/sh\n" }), "pw"), "it");
   expect(lastOptions()).toEqual({ timeout: 120_000, stdio: ["inherit", "pipe", "pipe"] });
 });

@@ -7,10 +7,10 @@ import { folderWith, refusalAwaited, refusalFrom } from "../written-files.ts";
 const options = (cwd: string) => ({ cwd, home: cwd, ask: async () => "" });
 
 test.each([
-  ["a-client", "got --vault-id prod"],
-  ["a-client.py", "got --vault-id prod"],
-  ["a-clients", "got"],
-  ["a-client.d/b", "got"],
+  ["a-client", " got --vault-id prod"],
+  ["a-client.py", " got --vault-id prod"],
+  ["a-clients", " got "],
+  ["a-client.d/b", " got "],
 ])("the program %s prints %j, and is run once", async (name, password) => {
   const home = folderWith({ [name]: '#!/bin/sh\necho " got $*"\n' });
   const secret = await readSecret({ id: "prod", source: `~/${name}` }, { ...options(home), cwd: "/" });

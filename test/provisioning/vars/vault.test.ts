@@ -99,19 +99,19 @@ describe("a password", () => {
     return [found.id, Buffer.from(found.password()).toString()];
   }
   test.each([
-    ["prompt", "default", "typed at Vault password: "],
-    ["prod@prompt_ask_vault_pass", "prod", "typed at Vault password (prod): "],
+    ["prompt", "default", "typed at Vault password:"],
+    ["prod@prompt_ask_vault_pass", "prod", "typed at Vault password (prod):"],
     ["prompts/pw", "default", "of the file"],
     ["@prompts/pw", "default", "of the file"],
   ])("of %s has the id %s and is %j", async (option, id, password) => {
     expect(await passwordOf(option)).toEqual([id, password]);
   });
 
-  test("is the same UTF-8 from a file and from the terminal, where blanks count", async () => {
+  test("is the same UTF-8 from a file and from the terminal, without the blanks around it", async () => {
     const options = { cwd: folderWith({ pw: " ä €\r\n" }), home: undefined, ask: async () => " ä €" };
     const read = async (source: string) =>
       Buffer.from((await readSecret(parseVaultId(source), options)).password());
-    expect([await read("pw"), await read("prompt")]).toEqual([Buffer.from("ä €"), Buffer.from(" ä €")]);
+    expect([await read("pw"), await read("prompt")]).toEqual([Buffer.from("ä €"), Buffer.from("ä €")]);
   });
 
   test.each([
