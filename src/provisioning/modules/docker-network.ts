@@ -28,7 +28,7 @@ const args = defineArgs({
   driver: text("bridge, overlay, macvlan, …", { default: "bridge" }),
   driver_options: anyTexts("For the driver."),
   ipam_config: listOfMembers(pool)("Maps with subnet, iprange, gateway, aux_addresses."),
-  ipam_driver: text("Who gives addresses."),
+  ipam_driver: text("Who gives addresses.", { emptyIsNone: true }),
   ipam_driver_options: anyTexts("For that driver."),
   enable_ipv6: flag("Shall it have IPv6?"),
   enable_ipv4: flag("Shall it have IPv4?"),
@@ -62,7 +62,8 @@ function bodyOf(given: NetworkArgs): JsonObject {
     Config: pools,
   });
   return compact<JsonObject>({
-    Driver: given.driver,
+    // The Engine gives a network that is only settings a driver of its own.
+    Driver: given.config_only ? undefined : given.driver || undefined,
     Options: given.driver_options,
     Labels: given.labels,
     EnableIPv4: given.enable_ipv4,
@@ -79,6 +80,15 @@ function bodyOf(given: NetworkArgs): JsonObject {
 
 /** Names of what differs: Driver, IPAM.Config. */
 function differing(wanted: JsonValue, found: JsonValue | undefined, name = ""): readonly string[] {
+  // Of these two a network has no more than the task names.
+  const isWhole = name === "IPAM.Options" || name === "AuxiliaryAddresses";
+  if (
+    isWhole &&
+    isJsonObject(wanted) &&
+    isJsonObject(found) &&
+    Object.keys(found).some((key) => !(key in wanted))
+  )
+    return [name];
   if (isJsonObject(wanted))
     return Object.entries(wanted).flatMap(([key, value]) =>
       differing(value, isJsonObject(found) ? found[key] : undefined, name === "" ? key : `${name}.${key}`),

@@ -59,7 +59,9 @@ function isAsWanted(given: VolumeArgs, volume: JsonObject): boolean {
     return Object.entries(wanted).every(([name, value]) => isJsonObject(own) && own[name] === value);
   };
   return (
-    volume["Driver"] === given.driver && has("Options", given.driver_options) && has("Labels", given.labels)
+    (given.driver === "" || volume["Driver"] === given.driver) &&
+    has("Options", given.driver_options) &&
+    has("Labels", given.labels)
   );
 }
 

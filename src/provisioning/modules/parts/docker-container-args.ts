@@ -40,11 +40,11 @@ const mount = defineArgs({
 });
 const network = defineArgs({
   name: text("The network.", { required: true }),
-  ipv4_address: text("The container's address in it."),
-  ipv6_address: text("The container's address in it."),
+  ipv4_address: text("The container's address in it.", { emptyIsNone: true }),
+  ipv6_address: text("The container's address in it.", { emptyIsNone: true }),
   aliases: list("More names of the container in it."),
   links: list("Other containers, as NAME or NAME:ALIAS."),
-  mac_address: text("The container's MAC address in it."),
+  mac_address: text("The container's MAC address in it.", { emptyIsNone: true }),
   driver_opts: anyTexts("For the driver."),
   gw_priority: whole("The network with the highest has the way out."),
 });
@@ -57,10 +57,10 @@ const deviceRequest = defineArgs({
 });
 const healthcheck = defineArgs({
   test: raw("The command: text for a shell, or a list that begins with CMD, CMD-SHELL or NONE."),
-  interval: duration("Time between two checks."),
-  timeout: duration("Time for one check."),
-  start_period: duration("Time for the start, in which failures do not count."),
-  start_interval: duration("Time between two checks during the start."),
+  interval: duration("Time between two checks.", { emptyIsNone: true }),
+  timeout: duration("Time for one check.", { emptyIsNone: true }),
+  start_period: duration("Time for the start, in which failures do not count.", { emptyIsNone: true }),
+  start_interval: duration("Time between two checks during the start.", { emptyIsNone: true }),
   retries: whole("So many failures make it unhealthy."),
 });
 const byteRate = defineArgs({
@@ -82,7 +82,7 @@ export const containerArgs = defineArgs(
     healthy_wait_timeout: decimal("With state healthy: seconds to wait for that; 0 for ever.", {
       default: 300,
     }),
-    image: text("What it is made from: nginx:1.27, or sha256:…"),
+    image: text("What it is made from: nginx:1.27, or sha256:…", { emptyIsNone: true }),
     pull: choice(["missing", "always", "never", "yes", "no", "true", "false"])(
       "When to pull the image; yes is always, no is missing.",
       { default: "missing" },

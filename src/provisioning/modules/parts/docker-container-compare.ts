@@ -76,6 +76,7 @@ export function differencesOf(
     );
     // To an update nothing means that it stays as it is.
     const updates = place.updates === true && (Boolean(wanted) || name === "restart_retries");
+    if (name === "published_ports") return mapDifferences(name, [wanted, addressed(found, wanted)], how);
     if (place.kind === "map") return mapDifferences(name, [wanted, found], how);
     return agree(place.kind, how, wanted, found) ? [] : [{ name, wanted, found, updates }];
   });
@@ -137,25 +138,27 @@ function plain(name: string, value: JsonValue | undefined): JsonValue {
       );
     case "exposed_ports":
       return exposedPorts(Object.keys(isJsonObject(value) ? value : {}), undefined) ?? {};
-    case "published_ports":
-      return isJsonObject(value) ? anyAddress(value) : {};
     default:
       return value ?? null;
   }
 }
 
-/** docker's own command writes no address for "all". */
-const anyAddress = (bindings: JsonObject): JsonObject =>
-  Object.fromEntries(
-    Object.entries(bindings).map(([port, list]) => [
+/** docker's own command writes no address for "all". That does for 0.0.0.0, but 0.0.0.0 not for it: IPv6 is missing. */
+function addressed(found: JsonValue, wanted: JsonValue): JsonObject {
+  const bindings = (all: JsonValue, port: string): readonly JsonObject[] => {
+    const list = isJsonObject(all) ? all[port] : undefined;
+    return Array.isArray(list) ? list.filter(isJsonObject) : [];
+  };
+  return Object.fromEntries(
+    Object.keys(isJsonObject(found) ? found : {}).map((port) => [
       port,
-      Array.isArray(list)
-        ? list.map((each: JsonValue) =>
-            isJsonObject(each) ? { ...each, HostIp: each["HostIp"] || "0.0.0.0" } : each,
-          )
-        : [],
+      bindings(found, port).map((each, at) => ({
+        ...each,
+        HostIp: each["HostIp"] || (bindings(wanted, port)[at]?.["HostIp"] === "" ? "" : "0.0.0.0"),
+      })),
     ]),
   );
+}
 
 function mapDifferences(
   name: string,

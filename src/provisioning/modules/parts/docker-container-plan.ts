@@ -135,8 +135,9 @@ function surroundingsOf(given: ContainerArgs, state: ContainerState, context: Mo
   return {
     envFile: state.envFile,
     hostIp: given.default_host_ip ?? ofNetworks.find((ip) => typeof ip === "string") ?? "0.0.0.0",
+    // Spelled as Ansible spells it, or a container that it has made would be made anew.
     hostPath: (path: string) =>
-      isRelative(path) ? posix.join(state.folder ?? "/", path) : hostPath(path, context),
+      posix.resolve(state.folder ?? "/", isRelative(path) ? path : hostPath(path, context)),
     containerId(name: string): string {
       const found = state.others.find(
         (each) => each["Name"] === `/${name}` || String(each["Id"]).startsWith(name),

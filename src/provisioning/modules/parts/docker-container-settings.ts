@@ -151,6 +151,8 @@ export function settingsOf(given: ContainerArgs, around: Surroundings): readonly
       return `/${other}:/${given.name}/${alias}`;
     }),
     mac_address: given.mac_address?.replaceAll("-", ":"),
+    // With 0 the Engine chooses, and tells what it chose.
+    memory_swap: given.memory_swap || undefined,
     mounts: given.mounts?.map(mountOf),
     network_mode: ofContainer(networkModeOf(given)),
     pid_mode: ofContainer(given.pid_mode),

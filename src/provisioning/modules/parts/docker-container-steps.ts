@@ -74,7 +74,7 @@ export function updates(
 ): readonly Step[] {
   if (differences.length === 0) return [];
   const { HostConfig } = bodyOf(settings.filter(({ place }) => place.updates));
-  const hasNewMemory = differences.some(({ name }) => name === "memory") && given.memory_swap === undefined;
+  const hasNewMemory = differences.some(({ name }) => name === "memory") && !given.memory_swap;
   const isUnlimited = valueAt(container, ["HostConfig", "MemorySwap"]) === -1;
   // As for a new container; the Engine wants both together.
   const swap: JsonObject = hasNewMemory ? { MemorySwap: isUnlimited ? -1 : 2 * (given.memory ?? 0) } : {};
@@ -143,7 +143,8 @@ export function stateChange(given: ContainerArgs, container: JsonObject | undefi
       leavesNoTrace: true,
     };
   }
-  const isPaused = runs && valueAt(container, ["State", "Paused"]) === true;
+  // A restart ends a pause.
+  const isPaused = runs && !given.restart && valueAt(container, ["State", "Paused"]) === true;
   const pauses = given.paused !== undefined && given.paused !== isPaused;
   const verb = given.paused === true ? "pause" : "unpause";
   return {
