@@ -1,13 +1,22 @@
-import { posix } from "node:path";
 import type { z } from "zod";
 import type { Refusal } from "../../base/refusal.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import type { Step } from "../host/step.ts";
 import { outcomeOutput } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
-import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
+import {
+  choice,
+  defineArgs,
+  field,
+  flag,
+  list,
+  path,
+  readList,
+  text,
+  whole,
+} from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import { hostPath } from "../module-kit/host-path.ts";
+import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { splitWords } from "../python/split-words.ts";
@@ -25,9 +34,11 @@ import { mysqlName, mysqlText, withoutGuard } from "./parts/sql-text.ts";
 
 const ofOld = "Of Ansible; has no effect.";
 
+const names = field("list of text", (value) => readList(value).map((name) => name.trim()));
+
 const args = defineArgs(
   {
-    name: list("The databases. `all` dumps or imports them all.", { required: true, aliases: ["db"] }),
+    name: names("The databases. `all` dumps or imports them all.", { required: true, aliases: ["db"] }),
     state: choice(["present", "absent", "dump", "import"])(
       "Shall they be there? dump writes them into a file, import reads one; both each time.",
       { default: "present" },
@@ -45,7 +56,7 @@ const args = defineArgs(
     }),
     skip_lock_tables: flag("Dump without locking tables.", { default: false }),
     dump_extra_args: text("More arguments of mysqldump."),
-    chdir: path("Folder that target and what it names are relative to."),
+    chdir: path("Folder that target and what it names are relative to.", { emptyIsNone: true }),
     restrict_config_file: flag("Of dump and import: read no other option files of the client.", {
       default: false,
     }),
@@ -76,11 +87,11 @@ interface DatabaseState {
   readonly hasTarget: boolean;
 }
 
-const targetOf = ({ target = "", chdir }: Given, context: ModuleContext): string =>
-  posix.resolve(
-    chdir === undefined ? context.facts.base.home : hostPath(chdir, context),
-    hostPath(target, context),
-  );
+/** As it is reached from the working folder, before chdir. */
+function targetOf({ target = "", chdir = "" }: Given, context: ModuleContext): string {
+  const file = hostPath(target, context);
+  return file.startsWith("/") ? file : joinPath(hostPath(chdir, context), file);
+}
 
 const isAll = ({ name }: Given): boolean => name.length === 1 && name[0] === "all";
 
@@ -109,7 +120,8 @@ const encodingFlag = ({ encoding }: Given): readonly string[] =>
   encoding === "" ? [] : [`--default-character-set=${encoding}`];
 
 function dumpWords(given: Given, more: readonly string[]): readonly string[] {
-  const names = isAll(given) ? [] : given.name;
+  const databases = isAll(given) ? [] : given.name;
+  const hasDash = databases.some((name) => name.startsWith("-"));
   return [
     ...(given.force ? ["--force"] : []),
     ...(given.skip_lock_tables ? ["--skip-lock-tables"] : []),
@@ -122,9 +134,9 @@ function dumpWords(given: Given, more: readonly string[]): readonly string[] {
     ...(given.master_data === 0
       ? []
       : [`--loose-master-data=${given.master_data}`, `--loose-source-data=${given.master_data}`]),
-    ...more,
-    ...(isAll(given) ? ["--all-databases"] : names.length > 1 ? ["--databases"] : []),
-    ...(names.length === 0 ? [] : ["--", ...names]),
+    ...(isAll(given) ? ["--all-databases"] : databases.length > 1 ? ["--databases"] : []),
+    // Among the task's own words may be tables, which stand behind their database.
+    ...(hasDash ? [...more, "--", ...databases] : [...databases, ...more]),
   ];
 }
 
@@ -144,7 +156,9 @@ interface FileCommand {
 
 function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusal | undefined {
   if (given.state !== "dump" && given.state !== "import") return undefined;
-  const target = targetOf(given, context);
+  const reached = targetOf(given, context);
+  // The command runs in chdir already.
+  const target = reached.startsWith("/") ? reached : hostPath(given.target ?? "", context);
   const packer = packerOf(target);
   const only = given.restrict_config_file ? "defaults=--defaults-file\n" : "";
   if (given.state === "import") {
@@ -173,7 +187,8 @@ function plan(given: Given, { session, known, hasTarget }: DatabaseState, contex
   const missing = given.name.filter((name) => !known.includes(name));
   if (given.state === "dump" && !isAll(given) && missing.length > 0)
     return refuse(`there is no database ${missing.join(", ")} to dump`);
-  if (!hasTarget) return refuse(`there is no ${targetOf(given, context)} on the host`);
+  // In check mode the task that brings the file has not brought it.
+  if (!hasTarget && !context.check) return refuse(`there is no ${targetOf(given, context)} on the host`);
   const command = fileCommand(given, context);
   if (command !== undefined && "refused" in command) return refuse(command);
   const steps: Step[] = [...statementsFor(given, known)].map(([why, sql]) =>

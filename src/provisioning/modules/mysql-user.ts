@@ -214,7 +214,10 @@ function plan(given: Given, state: UserState): Plan {
       "write host: … instead of host_all",
     );
   const work = workFor(given, state).filter(({ sql }) => sql.length > 0);
-  const steps = work.map(({ sql, why }) => mysqlStatements(why, [...sessionSql(given), ...sql], session));
+  // All in one session: the login may be one of these accounts, and work no more once that is changed.
+  const statements = [...sessionSql(given), ...work.flatMap(({ sql }) => sql)];
+  const why = work.map((each) => each.why).join(", ");
+  const steps = work.length === 0 ? [] : [mysqlStatements(why, statements, session)];
   return { steps, diffs: work.flatMap(({ diffs }) => diffs) };
 }
 

@@ -126,7 +126,8 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
 function plan(given: Given, state: DatabaseState, context: ModuleContext): Plan {
   if (state.problem !== undefined) return refuse(state.problem);
   if (isFile(given)) {
-    if (!state.hasTarget) return refuse(`there is no ${fileOf(given)} on the host`);
+    // In check mode the task that brings the file has not brought it.
+    if (!state.hasTarget && !context.check) return refuse(`there is no ${fileOf(given)} on the host`);
     const command = fileCommand(given, context);
     if ("refused" in command) return refuse(command);
     const why = given.state === "dump" ? `dump ${given.db} into` : `restore ${given.db} from`;

@@ -2,7 +2,7 @@ import type { z } from "zod";
 import type { Refusal } from "../../base/refusal.ts";
 import type { Step } from "../host/step.ts";
 import { requires } from "../module-kit/argument-problem.ts";
-import { choice, defineArgs, flag, list, map, text, whole } from "../module-kit/arguments.ts";
+import { choice, defineArgs, field, flag, map, readList, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
@@ -28,6 +28,11 @@ import {
 } from "./parts/postgresql-role.ts";
 import { postgresqlText } from "./parts/sql-text.ts";
 
+/** Templates that join lists leave empty items, and some twice. */
+const names = field("list of text", (value) => [
+  ...new Set(readList(value).flatMap((name) => name.trim() || [])),
+]);
+
 const args = defineArgs(
   {
     user: text("The role's name. PUBLIC is everybody.", { required: true, aliases: ["name"] }),
@@ -40,7 +45,7 @@ const args = defineArgs(
     }),
     no_password_changes: flag("Leave the password of a role that is there already.", { default: false }),
     expires: text("When the password expires: a date, or infinity."),
-    role_attr_flags: list("What it may do: CREATEDB, NOSUPERUSER, NOLOGIN …", { default: [] }),
+    role_attr_flags: names("What it may do: CREATEDB, NOSUPERUSER, NOLOGIN …", { default: [] }),
     conn_limit: whole("How many connections it may have; -1 is any number."),
     comment: text("A comment on it; empty takes it away."),
     configuration: map("Settings of its sessions: work_mem.", { default: {} }),
@@ -50,7 +55,7 @@ const args = defineArgs(
     }),
     db: text("The database to connect to, which priv speaks of.", { default: "", aliases: ["login_db"] }),
     priv: text('What it may do there: "CONNECT/orders:SELECT,INSERT". Newer collections have it no more.'),
-    groups: list("Roles that it is a member of. Newer collections have it no more.", { default: [] }),
+    groups: names("Roles that it is a member of. Newer collections have it no more.", { default: [] }),
     fail_on_user: flag("With absent: a role that something depends on is an error.", {
       default: true,
       aliases: ["fail_on_role"],

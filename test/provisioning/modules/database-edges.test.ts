@@ -250,3 +250,24 @@ describe("PostgreSQL", () => {
     expect(readPrivileges("orders:", "d")).toEqual([]);
   });
 });
+
+test("check mode foresees a restore whose file an earlier task would bring", async () => {
+  const args = { name: "d", state: "restore", target: "/d.sql" };
+  const { whys } = await planned("postgresql_db", args, {}, { context: { check: true } });
+  expect(whys).toEqual(["restore d from /d.sql"]);
+});
+
+test("the right password under another plugin than the one that is named is set anew", () => {
+  const wanted = { password: "p", encrypted: false };
+  const [, hash = ""] = / AS '(.*)'$/.exec(identification(wanted, undefined, false)?.sql ?? "") ?? [];
+  const columns = new Map(Object.entries({ plugin: "caching_sha2_password", authentication_string: hash }));
+  const account = { host: "%", columns, grants: new Map(), isLocked: false };
+  const isSo = (plugin: string) => identification({ ...wanted, plugin }, account, true)?.isSo;
+  expect([isSo(""), isSo("mysql_native_password")]).toEqual([true, false]);
+});
+
+test("the name of a database that is dumped is never taken for an option", async () => {
+  const args = { name: "-d", state: "dump", target: "/d.sql", dump_extra_args: "--no-data" };
+  const { runs } = await planned("mysql_db", args, says("login 0", "-d\texists"));
+  expect(runs[0]?.argv.slice(-3)).toEqual(["--no-data", "--", "-d"]);
+});

@@ -99,7 +99,12 @@ export function identification(
     if (wanted.encrypted)
       return { sql: identifiedAs(native, password), isSo: kept.toUpperCase() === password.toUpperCase() };
     const own = hasNative ? native : sha2;
-    return { sql: identifiedAs(own, hashFor(own, password)), isSo: matches(password, kept) };
+    // Old clients know only the native one: who names it wants it, also for the same password.
+    const isOtherPlugin = plugin === own && column("plugin") !== own;
+    return {
+      sql: identifiedAs(own, hashFor(own, password)),
+      isSo: !isOtherPlugin && matches(password, kept),
+    };
   }
   if (plugin === "") return undefined;
   const isPlugin = column("plugin") === plugin;
