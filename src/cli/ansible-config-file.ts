@@ -52,13 +52,19 @@ function configHere(io: CliIo): string | undefined {
   return undefined;
 }
 
+/** A key, or its line, whose value keeps its lines and its `#`. Ansible would stumble over a `#` in the others. */
+const freeText = /^\s*(?:[\w.]+\.)?(?:ansible_managed|password)\s*(?:[=:]|$)/i;
+
 export function parseConfig(text: string, file: string): Map<string, Setting> {
   const values = new Map<string, Setting>();
   let section = "";
   let last: string | undefined;
   let indent = 0;
+  let breaks = "\n";
   for (const [index, raw] of text.split(/\r?\n/).entries()) {
-    const line = raw.replace(/\s[;#].*$/, "");
+    const isFree = freeText.test(raw.search(/\S/) > indent && last !== undefined ? last : raw);
+    const line = raw.replace(isFree ? /\s;.*$/ : /\s[;#].*$/, "");
+    if (raw.trim() === "") breaks += "\n";
     const header = /^\s*\[([^\]]+)\]\s*$/.exec(line);
     if (/^\s*([#;].*)?$/.test(line)) continue;
     if (header !== null) {
@@ -78,7 +84,10 @@ export function parseConfig(text: string, file: string): Map<string, Setting> {
       if (earlier !== undefined) throw settingTwice(last, span, earlier.span);
       values.set(last, { text: unquote((pair[2] ?? "").trim()), span });
     } else if (goesOn && last !== undefined) {
-      values.set(last, { text: `${before.text} ${line.trim()}`.trim(), span: before.span });
+      values.set(last, {
+        text: `${before.text}${isFree ? breaks : " "}${line.trim()}`.trim(),
+        span: before.span,
+      });
     } else {
       throw new ProvisionError({
         code: "bad-config",
@@ -88,6 +97,7 @@ export function parseConfig(text: string, file: string): Map<string, Setting> {
         why: "lines are [section] or name = value",
       });
     }
+    breaks = "\n";
   }
   return values;
 }

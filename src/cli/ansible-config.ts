@@ -1,15 +1,12 @@
 /** ansible.cfg: the keys in common use are read, the others are named once and ignored. */
 import { readFileSync } from "node:fs";
-import { homedir } from "node:os";
-import { dirname, resolve } from "node:path";
-import { ProvisionError } from "../base/errors.ts";
-import { expandHome } from "../base/expand-home.ts";
-import type { ConnectionDefaults } from "../provisioning/engine/api/run-request.ts";
+import { join } from "node:path";
+import type { ConnectionDefaults, GatherDefaults } from "../provisioning/engine/api/run-request.ts";
 import type { ServerSettings } from "../provisioning/galaxy/galaxy-server.ts";
 import type { LoadInventoryOptions } from "../provisioning/inventory/load-inventory.ts";
-import { unquote } from "../provisioning/source/split-key-values.ts";
 import type { PluginKind } from "../provisioning/vars/plugins.ts";
 import { findConfig, parseConfig, type Setting } from "./ansible-config-file.ts";
+import { Settings } from "./ansible-config-values.ts";
 import type { FactCacheSettings } from "./fact-cache.ts";
 import type { CliIo } from "./io.ts";
 import { nameUnused } from "./unused-settings.ts";
@@ -51,6 +48,9 @@ export interface AnsibleConfig {
   readonly becomeMethod?: string;
   readonly becomeFlags?: string;
   readonly becomeExe?: string;
+  readonly becomeByMethod: NonNullable<ConnectionDefaults["becomeByMethod"]>;
+  readonly variables: NonNullable<ConnectionDefaults["variables"]>;
+  readonly gatherDefaults: GatherDefaults;
   readonly passwordFile?: string;
   readonly becomePasswordFile?: string;
   readonly remotePort?: number;
@@ -110,6 +110,13 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.no_log": "ANSIBLE_NO_LOG",
   "defaults.facts_modules": "ANSIBLE_FACTS_MODULES",
   "defaults.gathering": "ANSIBLE_GATHERING",
+  "defaults.gather_subset": "ANSIBLE_GATHER_SUBSET",
+  "defaults.gather_timeout": "ANSIBLE_GATHER_TIMEOUT",
+  "defaults.fact_path": "ANSIBLE_FACT_PATH",
+  "defaults.home": "ANSIBLE_HOME",
+  "defaults.async_dir": "ANSIBLE_ASYNC_DIR",
+  "defaults.no_target_syslog": "ANSIBLE_NO_TARGET_SYSLOG",
+  "defaults.syslog_facility": "ANSIBLE_SYSLOG_FACILITY",
   "defaults.fact_caching": "ANSIBLE_CACHE_PLUGIN",
   "defaults.fact_caching_connection": "ANSIBLE_CACHE_PLUGIN_CONNECTION",
   "defaults.fact_caching_prefix": "ANSIBLE_CACHE_PLUGIN_PREFIX",
@@ -146,6 +153,14 @@ const settings: Readonly<Record<string, string>> = {
   "privilege_escalation.become_flags": "ANSIBLE_BECOME_FLAGS",
   "privilege_escalation.become_exe": "ANSIBLE_BECOME_EXE",
   "privilege_escalation.become_ask_pass": "ANSIBLE_BECOME_ASK_PASS",
+  "sudo_become_plugin.user": "ANSIBLE_SUDO_USER",
+  "sudo_become_plugin.executable": "ANSIBLE_SUDO_EXE",
+  "sudo_become_plugin.flags": "ANSIBLE_SUDO_FLAGS",
+  "sudo_become_plugin.password": "ANSIBLE_SUDO_PASS",
+  "su_become_plugin.user": "ANSIBLE_SU_USER",
+  "su_become_plugin.executable": "ANSIBLE_SU_EXE",
+  "su_become_plugin.flags": "ANSIBLE_SU_FLAGS",
+  "su_become_plugin.password": "ANSIBLE_SU_PASS",
   "ssh_connection.host_key_checking": "ANSIBLE_SSH_HOST_KEY_CHECKING",
   "ssh_connection.timeout": "ANSIBLE_SSH_TIMEOUT",
   "ssh_connection.ssh_args": "ANSIBLE_SSH_ARGS",
@@ -158,6 +173,20 @@ const settings: Readonly<Record<string, string>> = {
   "tags.skip": "ANSIBLE_SKIP_TAGS",
 };
 
+/** Keys of one plugin, and the general variable that wins over them, unless their own is set. */
+const narrower: Readonly<Record<string, string>> = {
+  "ssh_connection.host_key_checking": "ANSIBLE_HOST_KEY_CHECKING",
+  "ssh_connection.timeout": "ANSIBLE_TIMEOUT",
+  ...Object.fromEntries(
+    ["sudo", "su"].flatMap((method) => [
+      [`${method}_become_plugin.user`, "ANSIBLE_BECOME_USER"],
+      [`${method}_become_plugin.executable`, "ANSIBLE_BECOME_EXE"],
+      [`${method}_become_plugin.flags`, "ANSIBLE_BECOME_FLAGS"],
+      [`${method}_become_plugin.password`, "ANSIBLE_BECOME_PASS"],
+    ]),
+  ),
+};
+
 /** `about`: the keys that concern the command. It is silent on others that have no effect. */
 export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
   const file = findConfig(io);
@@ -168,7 +197,7 @@ export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
   );
   const named = nameUnused(unused, Object.keys(settings), about);
   if (named.length > 0) io.stderr(`${file}: not used here: ${named.join(", ")}\n`);
-  for (const [key, name] of Object.entries(settings)) {
+  for (const [key, name] of [...Object.entries(narrower), ...Object.entries(settings)]) {
     const text = io.env[name];
     if (text !== undefined && text !== "")
       values.set(key, { text, span: { file: `$${name}`, line: 1, column: 1 } });
@@ -220,13 +249,29 @@ function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
   };
 }
 
+const becomeBy = (read: Settings, method: string) => ({
+  user: read.text(`${method}_become_plugin.user`),
+  exe: read.text(`${method}_become_plugin.executable`),
+  flags: read.text(`${method}_become_plugin.flags`),
+  password: read.text(`${method}_become_plugin.password`),
+});
+
+/** Where no folders are named, `home` stands in the place of ~/.ansible. */
+function orInHome(read: Settings, named: readonly string[], folder: string): readonly string[] {
+  const home = read.path("defaults.home");
+  if (named.length > 0 || home === undefined) return named;
+  const system = folder === "roles" ? ["/usr/share/ansible", "/etc/ansible"] : ["/usr/share/ansible"];
+  return [home, ...system].map((each) => join(each, folder));
+}
+
 function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
+  const collections = ["defaults.collections_path", "defaults.collections_paths"].flatMap((name) =>
+    read.paths(name, /:/),
+  );
   return {
     inventory: read.paths(read.has("defaults.inventory") ? "defaults.inventory" : "defaults.hostfile", /,/),
-    rolesPath: read.paths("defaults.roles_path", /:/),
-    collectionsPath: ["defaults.collections_path", "defaults.collections_paths"].flatMap((name) =>
-      read.paths(name, /:/),
-    ),
+    rolesPath: orInHome(read, read.paths("defaults.roles_path", /:/), "roles"),
+    collectionsPath: orInHome(read, collections, "collections"),
     playbookDir: read.path("defaults.playbook_dir"),
     library: read.paths("defaults.library", /:/),
     moduleUtils: read.paths("defaults.module_utils", /:/),
@@ -255,7 +300,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     remoteUser: read.text("defaults.remote_user"),
     privateKeyFile: read.path("defaults.private_key_file"),
     vaultPasswordFile: read.path("defaults.vault_password_file"),
-    vaultIds: read.words("defaults.vault_identity_list"),
+    vaultIds: read.items("defaults.vault_identity_list"),
     connection: read.text("defaults.transport"),
     forks: read.number("defaults.forks"),
     // 0 is Ansible's default, and means no limit.
@@ -268,8 +313,19 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     becomePasswordFile: read.path("defaults.become_password_file"),
     becomeFlags: read.text("privilege_escalation.become_flags"),
     becomeExe: read.text("privilege_escalation.become_exe"),
-    tags: read.words("tags.run"),
-    skipTags: read.words("tags.skip"),
+    becomeByMethod: { sudo: becomeBy(read, "sudo"), su: becomeBy(read, "su") },
+    variables: {
+      ansible_async_dir: read.text("defaults.async_dir"),
+      ansible_no_target_syslog: read.text("defaults.no_target_syslog"),
+      ansible_syslog_facility: read.text("defaults.syslog_facility"),
+    },
+    gatherDefaults: {
+      subset: read.text("defaults.gather_subset"),
+      timeout: read.text("defaults.gather_timeout"),
+      factPath: read.text("defaults.fact_path"),
+    },
+    tags: read.items("tags.run"),
+    skipTags: read.items("tags.skip"),
     sshArguments: {
       ssh_args: read.text("ssh_connection.ssh_args"),
       ssh_common_args: read.text("ssh_connection.ssh_common_args"),
@@ -290,95 +346,4 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     showsStats: read.flag("defaults.show_custom_stats", false),
     galaxyServer: read.text("galaxy.server"),
   };
-}
-
-/** Texts as what they mean; paths are relative to the file that names them. */
-class Settings {
-  readonly #values: ReadonlyMap<string, Setting>;
-  readonly #io: CliIo;
-
-  constructor(values: ReadonlyMap<string, Setting>, io: CliIo) {
-    this.#values = values;
-    this.#io = io;
-  }
-
-  has(key: string): boolean {
-    return this.#values.has(key);
-  }
-
-  text(key: string): string | undefined {
-    return this.#values.get(key)?.text || undefined;
-  }
-
-  words(key: string): readonly string[] {
-    return (this.text(key) ?? "").split(/[,\s]+/).filter((word) => word !== "");
-  }
-
-  /** Only commas part them. */
-  items(key: string): readonly string[] {
-    return (this.text(key) ?? "").split(",").flatMap((item) => unquote(item.trim()) || []);
-  }
-
-  patterns(key: string): readonly RegExp[] {
-    try {
-      return this.items(key).map((item) => new RegExp(item));
-    } catch (error) {
-      if (!(error instanceof SyntaxError)) throw error;
-      throw this.#bad(key, "it is a list of regular expressions", "^README, \\.tf$");
-    }
-  }
-
-  /** Whoever counts on merged maps would get other values: no setting to pass over. */
-  flag(key: string, otherwise: boolean): boolean {
-    const text = this.text(key);
-    if (text === undefined) return otherwise;
-    if (/^(yes|true|on|1|y|t)$/i.test(text)) return true;
-    if (/^(no|false|off|0|n|f)$/i.test(text)) return false;
-    throw this.#bad(key, "it is true or false", "true");
-  }
-
-  number(key: string): number | undefined {
-    const text = this.text(key);
-    if (text === undefined) return undefined;
-    if (!/^\d+$/.test(text) || Number(text) < 1) throw this.#bad(key, "it is a whole number from 1 up", "10");
-    return Number(text);
-  }
-
-  path(key: string): string | undefined {
-    return this.paths(key, /$^/)[0];
-  }
-
-  paths(key: string, separator: RegExp): readonly string[] {
-    const setting = this.#values.get(key);
-    if (setting === undefined) return [];
-    const base = setting.span.file.startsWith("$") ? this.#io.cwd : dirname(setting.span.file);
-    const home = this.#io.env["HOME"] ?? homedir();
-    const isList = key === "defaults.inventory" && setting.text.endsWith(",");
-    if (isList) return [setting.text];
-    return setting.text
-      .split(separator)
-      .map((each) => each.trim())
-      .filter((each) => each !== "")
-      .map((each) => resolve(base, expandHome(this.#expanded(each), home)));
-  }
-
-  /** `$NAME` of the environment, and Ansible's own name for the folder at hand. */
-  #expanded(path: string): string {
-    return path
-      .replace(/\{\{\s*(?:CWD|PWD)\s*\}\}/g, this.#io.cwd)
-      .replace(/\$(?:\{(\w+)\}|(\w+))/g, (whole, braced, bare) => this.#io.env[braced ?? bare] ?? whole);
-  }
-
-  #bad(key: string, why: string, good = "…"): ProvisionError {
-    const { text = "", span } = this.#values.get(key) ?? {};
-    const name = key.slice(key.indexOf(".") + 1);
-    return new ProvisionError({
-      code: "bad-config",
-      action: "read the configuration",
-      state: `${name} is "${text}"`,
-      span,
-      why,
-      fix: `${name} = ${good}, or take the line out`,
-    });
-  }
 }

@@ -9,6 +9,7 @@ import {
   becomeWords,
   usualBecomeMethod,
 } from "../provisioning/transport/become-methods.ts";
+import { connectionNamed } from "../provisioning/transport/connection-names.ts";
 import { readPasswordFile } from "../provisioning/vars/vault/password-source.ts";
 import type { AnsibleConfig } from "./ansible-config.ts";
 import type { CliIo } from "./io.ts";
@@ -32,10 +33,12 @@ export async function connectionOf(
     method,
     password,
     isAsked: config.askBecomePass,
-    file: options.value("become-password-file") ?? config.becomePasswordFile,
+    file: passwordFile(options, "become-password-file", "ask-become-pass", config.becomePasswordFile),
   });
   const argumentsOf = (name: string): string | undefined =>
     options.has(name) ? options.all(name).join(" ") : undefined;
+  const becomeUser = options.value("become-user");
+  const { sudo, su } = config.becomeByMethod;
   const sshConfig = options.value("ssh-config");
   return {
     user,
@@ -51,7 +54,12 @@ export async function connectionOf(
         : "off",
     sshConfigFile: sshConfig === undefined || sshConfig === "none" ? sshConfig : resolve(io.cwd, sshConfig),
     become: options.has("become") || config.become,
-    becomeUser: options.value("become-user") ?? config.becomeUser,
+    becomeUser: becomeUser ?? config.becomeUser,
+    becomeByMethod: {
+      sudo: { ...sudo, user: becomeUser ?? sudo?.user },
+      su: { ...su, user: becomeUser ?? su?.user },
+    },
+    variables: config.variables,
     becomeMethod: method,
     becomeExe: config.becomeExe,
     becomeFlags: config.becomeFlags === undefined ? undefined : becomeWords(config.becomeFlags),
@@ -68,14 +76,18 @@ export async function connectionOf(
   };
 }
 
+/** Who types that he wants to be asked does not mean the file of ansible.cfg. */
+const passwordFile = (options: ParsedOptions, file: string, ask: string, configured: string | undefined) =>
+  options.value(file) ?? (options.has(ask) ? undefined : configured);
+
 async function loginPassword(
   options: ParsedOptions,
   io: CliIo,
-  { askPass, passwordFile }: AnsibleConfig,
+  config: AnsibleConfig,
 ): Promise<string | undefined> {
-  const file = options.value("connection-password-file") ?? passwordFile;
+  const file = passwordFile(options, "connection-password-file", "ask-pass", config.passwordFile);
   if (file !== undefined) return passwordFrom(file, "the login password", io);
-  if (!options.has("ask-pass") && !askPass) return undefined;
+  if (!options.has("ask-pass") && !config.askPass) return undefined;
   return io.prompt("Login password: ", { hidden: true, otherwise: "--connection-password-file FILE" });
 }
 
@@ -99,7 +111,7 @@ async function passwordOfBecome(
 }
 
 const passwordFrom = (file: string, what: string, io: CliIo): string =>
-  readPasswordFile(pathOf(file, io), what).toString("utf8");
+  readPasswordFile(file === "-" ? "/dev/stdin" : pathOf(file, io), what).toString("utf8");
 
 const pathOf = (file: string, io: CliIo): string => resolve(io.cwd, expandHome(file, io.env["HOME"] ?? "~"));
 
@@ -115,7 +127,8 @@ const askSecret =
 
 function connectionKind(kind: string | undefined): ConnectionDefaults["connection"] {
   if (kind === undefined || kind === "smart") return undefined;
-  if (kind === "ssh" || kind === "local" || kind === "docker") return kind;
+  const known = connectionNamed(kind);
+  if (known !== undefined) return known;
   throw badUsage(
     `--connection is "${kind}"`,
     "it is ssh, local or docker",

@@ -122,7 +122,7 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
 }
 
 function limitOf(given: ParsedOptions, inventory: Inventory, io: CliIo): ReadonlySet<string> | undefined {
-  const limit = given.all("limit");
+  const limit = given.all("limit").slice(-1);
   if (limit.length === 0) return undefined;
   return new Set(matchPattern(limit, inventory, { action: "limit the hosts", cwd: io.cwd }));
 }

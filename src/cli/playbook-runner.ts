@@ -30,7 +30,7 @@ export const playbookRunner =
 
 const argvOf = ({ inventories, limit = [], extraVars = {} }: PlaybookRun): string[] => [
   ...inventories.flatMap((inventory) => ["-i", inventory]),
-  ...limit.flatMap((pattern) => ["-l", pattern]),
+  ...(limit.length === 0 ? [] : ["-l", limit.join(",")]),
   ...(Object.keys(extraVars).length === 0 ? [] : ["-e", JSON.stringify(extraVars)]),
 ];
 

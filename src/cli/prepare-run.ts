@@ -125,8 +125,8 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     check: fields.check ?? options.has("check"),
     diff: fields.diff ?? (options.has("diff") || config.diff),
     tags: {
-      only: options.has("tags") ? wordsOf(options, "tags") : config.tags,
-      skip: options.has("skip-tags") ? wordsOf(options, "skip-tags") : config.skipTags,
+      only: [...config.tags, ...wordsOf(options, "tags")],
+      skip: [...config.skipTags, ...wordsOf(options, "skip-tags")],
     },
     startAtTask: options.value("start-at-task"),
     confirmTask: options.has("step") ? confirmTask(io) : undefined,
@@ -139,6 +139,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     factsModules: config.factsModules,
     gathersExplicitly: config.gathersExplicitly,
     gathersOnce: config.gathersOnce,
+    gatherDefaults: config.gatherDefaults,
     mergesMaps: config.mergesMaps,
     hidesRoleVars: config.hidesRoleVars,
     strategy: config.strategy,
@@ -254,14 +255,11 @@ function limitOf(
   playbooks: readonly Playbook[],
   sources: readonly string[],
 ): readonly string[] {
-  return options.all("limit").flatMap((text) => {
-    if (text !== "@failed") return [text];
-    return resolveFailed(
-      io,
-      playbooks.map(({ file }) => file),
-      sources,
-    );
-  });
+  // The last one counts, as in Ansible: who adds `-l web1` to a script's own limit does not mean both.
+  const text = options.all("limit").at(-1);
+  if (text !== "@failed") return text === undefined ? [] : [text];
+  const files = playbooks.map(({ file }) => file);
+  return resolveFailed(io, files, sources);
 }
 
 function confirmTask(io: CliIo): (task: string) => Promise<"yes" | "no" | "continue"> {

@@ -22,12 +22,12 @@ export const connectionOptions: readonly OptionSpec[] = [
   { long: "become", short: "b", help: "act as another user (root, unless --become-user says otherwise)" },
   { long: "become-user", takes: "NAME", help: "act as NAME" },
   { long: "become-method", takes: "METHOD", help: becomeMethodWords },
-  { long: "ask-become-pass", short: "K", help: `ask for the password of ${becomeMethodWords}` },
+  { long: "ask-become-pass", short: "K", help: "ask for the password of sudo or su" },
   {
     long: "become-password-file",
     aliases: ["become-pass-file"],
     takes: "FILE",
-    help: `file or program that gives the password of ${becomeMethodWords}`,
+    help: "file or program that gives the password of sudo or su",
   },
   {
     long: "ssh-common-args",

@@ -1,4 +1,5 @@
 /** The vault options: where passwords come from. A prompt is asked at once; files and programs are read when needed. */
+import { existsSync } from "node:fs";
 import type { Span } from "../base/errors.ts";
 import type { OpenVaultFile } from "../provisioning/engine/api/run-request.ts";
 import type { DecryptText } from "../provisioning/source/readable-text.ts";
@@ -22,7 +23,11 @@ export interface Vaults {
 
 /** Without any password all of them refuse, and say which one is wanted. */
 export async function openVaults(options: ParsedOptions, io: CliIo, config: AnsibleConfig): Promise<Vaults> {
-  const vault = await readVault(vaultSources(options, config), io);
+  const given = vaultSources(options, config);
+  // What the typed passwords do not open is tried with the configured one.
+  const file = config.vaultPasswordFile;
+  const isMore = file !== undefined && existsSync(file) && given.every(({ source }) => source !== file);
+  const vault = await readVault(isMore ? [...given, { id: defaultVaultId, source: file }] : given, io);
   const open = (text: string, span?: Span): string => vault.openText(text, span);
   const openFile = (text: string, span: Span): Uint8Array => vault.openFile(text, span);
   return { open, openFile, decrypt: { decrypt: open }, passwords: vault.secrets, secrets: vault.plaintexts };

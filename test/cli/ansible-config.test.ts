@@ -184,7 +184,23 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ["defaults", "show_custom_stats", "ANSIBLE_SHOW_CUSTOM_STATS", "y", { showsStats: true }],
   ["diff", "always", "ANSIBLE_DIFF_ALWAYS", "y", { diff: true }],
   ["tags", "run", "ANSIBLE_RUN_TAGS", "a,b", { tags: ["a", "b"] }],
-  ["tags", "skip", "ANSIBLE_SKIP_TAGS", "c", { skipTags: ["c"] }],
+  ["tags", "skip", "ANSIBLE_SKIP_TAGS", "c d", { skipTags: ["c d"] }],
+  ["defaults", "fact_path", "ANSIBLE_FACT_PATH", "/f", { gatherDefaults: { factPath: "/f" } }],
+  ["defaults", "async_dir", "ANSIBLE_ASYNC_DIR", "~/j", { variables: { ansible_async_dir: "~/j" } }],
+  [
+    "su_become_plugin",
+    "password",
+    "ANSIBLE_SU_PASS",
+    "a #b",
+    { becomeByMethod: { su: { password: "a #b" } } },
+  ],
+  [
+    "defaults",
+    "home",
+    "ANSIBLE_HOME",
+    "/h",
+    { collectionsPath: ["/h/collections", "/usr/share/ansible/collections"] },
+  ],
 ];
 
 describe.each(settings)("%s.%s, or $%s, as %j", (section, key, name, text, understood) => {
@@ -376,6 +392,21 @@ test.each<[string, Given["env"], object]>([
     "[galaxy]\nserver_list = a\n[galaxy_server.a]\ntoken = t",
     { ANSIBLE_GALAXY_SERVER_A_TOKEN: "env" },
     { galaxyServers: { a: { token: "env" } } },
+  ],
+  [
+    "[defaults]\nansible_managed = a #1\n  b #2\n\n  # no\n  c ; d\nforks = 2 # e",
+    {},
+    { ansibleManaged: "a #1\nb #2\n\nc", forks: 2 },
+  ],
+  [
+    "[ssh_connection]\nhost_key_checking = no",
+    { ANSIBLE_HOST_KEY_CHECKING: "yes" },
+    { hostKeyChecking: true },
+  ],
+  [
+    "",
+    { ANSIBLE_BECOME_PASS: "a", ANSIBLE_SU_PASS: "b" },
+    { becomeByMethod: { sudo: { password: "a" }, su: { password: "b" } } },
   ],
   ["[defaults]\ntask_timeout = 0", {}, { taskTimeoutSeconds: undefined }],
   ["#\n;\n [defaults] ;\r\nremote_user = bob  #\r\nforks=12", {}, { remoteUser: "bob", forks: 12 }],

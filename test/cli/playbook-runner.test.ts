@@ -53,7 +53,7 @@ test("it has the rehearsal's options, and all inventories and playbooks in their
   expect([...(asked?.inventory.hosts.keys() ?? [])]).toEqual(["y", "x"]);
   expect(asked).toMatchObject({
     verbosity: 1,
-    limit: ["x", "y"],
+    limit: ["x,y"],
     playbooks: playbooks.map((file) => ({ file })),
   });
 });

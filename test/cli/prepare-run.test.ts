@@ -125,7 +125,7 @@ describe("a run", () => {
     ["a.yml -t onr", '--tags: no task has the tag "onr" (--tags one?)'],
     ["a.yml --skip-tags two", '--skip-tags: no task has the tag "two" (the tags are one)'],
     ["a.yml -t one,all --skip-tags one,never", "--tags one,all with --skip-tags one,never leaves no task"],
-    ["a.yml -l b -l b", "--limit b,b: no play"],
+    ["a.yml -l a -l b", "--limit b: no play"],
     ["a.yml --skip-tags one", "--skip-tags one leaves no task to run"],
     ["none.yml -t all", ""],
     ["none.yml -t one", "(no task has any tag)"],
@@ -213,7 +213,7 @@ test("what ansible.cfg says of a run gets there", async () => {
   expect(await requestOf("-f=2 -C -t c,\t,\td -t e --skip-tags f", { env })).toMatchObject({
     forks: 2,
     check: true,
-    tags: { only: ["c", "d", "e"], skip: ["f"] },
+    tags: { only: ["a", "c", "d", "e"], skip: ["b", "f"] },
   });
 });
 
@@ -428,4 +428,15 @@ test.each([
 
 test("hosts of a cluster are looked at as root, whether -b is typed or not", () => {
   expect(asRoot("a", ioWith()).plays).toMatchObject([{ hosts: { value: "a" }, become: { value: "true" } }]);
+});
+
+test("the configured vault password is tried behind those that are typed", async () => {
+  writeFileSync(join(dir, "typed"), "one");
+  writeFileSync(join(dir, "configured"), "two");
+  const { vaults } = await prepareRun({
+    options: optionsOf("-i hosts.ini --vault-id prod@typed"),
+    io: ioWith({ env: { ANSIBLE_VAULT_PASSWORD_FILE: "configured" } }),
+    playbooks: () => [],
+  });
+  expect(vaults.passwords.map(({ password }) => String(password()))).toEqual(["one", "two"]);
 });

@@ -158,7 +158,7 @@ function internals(
   return {
     _ansible_check_mode: context.check,
     _ansible_diff: context.diff,
-    _ansible_no_log: noLog,
+    _ansible_no_log: noLog || /^(?:true|yes|on|[1yt])$/i.test(String(variable("ansible_no_target_syslog"))),
     _ansible_debug: false,
     _ansible_verbosity: verbosity,
     _ansible_version: version,

@@ -18,19 +18,22 @@ export default defineModule({
   readOnly: true,
   ask: () => undefined,
   read: () => undefined,
-  plan: (args) => ({
-    steps: [
-      {
-        do: "reconnect",
-        why: "wait for the connection",
-        delayMs: args.delay * 1000,
-        timeoutMs: args.timeout * 1000,
-        test: ["true"],
-      },
-    ],
-    diffs: [],
-    unchanged: true,
-  }),
+  plan: (args, _state, { check }) =>
+    check
+      ? { steps: [], diffs: [], skip: "in check mode the host that is waited for may never come" }
+      : {
+          steps: [
+            {
+              do: "reconnect",
+              why: "wait for the connection",
+              delayMs: args.delay * 1000,
+              timeoutMs: args.timeout * 1000,
+              test: ["true"],
+            },
+          ],
+          diffs: [],
+          unchanged: true,
+        },
   result: (_current, outcome) => ({
     elapsed: Math.round(outcome.steps.reduce((sum, { result }) => sum + result.elapsedMs, 0) / 1000),
   }),

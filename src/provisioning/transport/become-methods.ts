@@ -5,15 +5,17 @@ import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { splitWords } from "../python/split-words.ts";
 import { withoutBuiltin } from "../source/full-names.ts";
 
-const becomeMethods = ["sudo", "su"] as const;
+const becomeMethods = ["sudo", "su", "doas"] as const;
 export type BecomeMethod = (typeof becomeMethods)[number];
 export const usualBecomeMethod: BecomeMethod = "sudo";
 
 /** By its short name or its full one. */
 export const becomeMethodNamed = (name: unknown): BecomeMethod | undefined =>
-  becomeMethods.find((method) => method === withoutBuiltin(String(name)));
+  becomeMethods.find(
+    (method) => method === withoutBuiltin(String(name)).replace(/^community\.general\.(?=doas$)/, ""),
+  );
 
-export const becomeMethodWords = becomeMethods.join(" or ");
+export const becomeMethodWords = "sudo, su or doas";
 
 export interface Become {
   readonly user: string;
@@ -42,7 +44,7 @@ export function launchOf(become: Become | null): Launch {
   return launchers[become.method](become);
 }
 
-const launchers: Readonly<Record<BecomeMethod, (become: Become) => Launch>> = { sudo, su };
+const launchers: Readonly<Record<BecomeMethod, (become: Become) => Launch>> = { sudo, su, doas };
 
 /** Of `become_exe` and `become_flags`. What has a blank in it stands in quotes, as in Ansible. */
 export function becomeWords(text: string): readonly string[] {
@@ -62,8 +64,18 @@ function sudo({ user, password, flags, exe = "sudo" }: Become): Launch {
   const text = `[provision ${randomBytes(12).toString("hex")}] password:`;
   const ready = randomBytes(16).toString("hex");
   const inner = `printf '%s\\n' ${ready}; exec ${shell}`;
-  const words = [...becomeWords(exe), ...given, "-S", "-p", text, "-u", user, "--", shell, "-c", inner];
+  // Ansible's usual flags, which people copy and add to, forbid the question that the password answers.
+  const asking = given.flatMap((flag) =>
+    /^(?:-n|--non-interactive)$/.test(flag) ? [] : flag.replace(/^(-[AEHPSbiks]*)n/, "$1"),
+  );
+  const words = [...becomeWords(exe), ...asking, "-S", "-p", text, "-u", user, "--", shell, "-c", inner];
   return { command: `exec ${shellWords(words)}`, prompt: { text, password }, ready };
+}
+
+/** doas takes a password from a terminal alone, so it is never let ask. */
+function doas({ user, flags = [], exe = "doas" }: Become): Launch {
+  const words = [...becomeWords(exe), ...flags, "-n", "-u", user, "--", shell, "-s", word];
+  return { command: `exec ${shellWords(words)}`, word };
 }
 
 /** su's prompt is the system's own and in its language, but always the last thing on a line of its own. */
@@ -119,6 +131,11 @@ const reasons: readonly Reason[] = [
     when: /not in the sudoers file|may not run sudo|is not allowed to (execute|run)|I'm afraid I can't do that/,
     state: () => "the login user may not use sudo",
     fix: "add the login user to the sudo group on that host",
+  },
+  {
+    when: /^doas: (?:Auth\w+ required|Operation not permitted)/m,
+    state: () => "doas does not let the login user in without a password",
+    fix: 'add "permit nopass USER" to /etc/doas.conf of that host',
   },
   {
     when: /no valid sudoers sources/,

@@ -37,6 +37,8 @@ describe("how a host is reached", () => {
     ["a", "", {}, "a - - ssh 10 - - -"],
     ["localhost", "", {}, "127.0.0.1 - - local 10 - /usr/bin/python3 -"],
     ["a", "", { ...given, pythonInterpreter: "py" }, "a u 1 ssh 5 k py sh"],
+    ["a", "", { pythonInterpreter: "auto_silent" }, "a - - ssh 10 - - -"],
+    ["localhost", "", { pythonInterpreter: "py" }, "127.0.0.1 - - local 10 - /usr/bin/python3 -"],
     ["a", "remote_user: v, port: 2, connection: docker,", given, "a v 2 docker 5 k - sh"],
     ["a", "vars: {ansible_ssh_host: '{{ 1 }}', ansible_user: w},", {}, "1 w - ssh 10 - - -"],
     ["a", "vars: {ansible_ssh_host: '{{ ansible_host }}.x'},", {}, "a - - ssh 10 - - -"],

@@ -21,14 +21,26 @@ describe("becoming another user", () => {
   });
 
   test("a method is known by its short name and its full one", () => {
-    const names = ["su", "ansible.builtin.sudo", "sudosh", "doas"];
-    expect(names.map(becomeMethodNamed)).toEqual(["su", "sudo", undefined, undefined]);
+    const names = ["su", "ansible.builtin.sudo", "sudosh", "community.general.doas"];
+    expect(names.map(becomeMethodNamed)).toEqual(["su", "sudo", undefined, "doas"]);
   });
 
   test("flags take the place of -H, also where there are none", () => {
     expect(
       [[], ["-E", "-i"]].map((flags) => launchOf({ ...become, flags }).command.split(" -n ")[0]),
     ).toEqual(["exec sudo", "exec sudo -E -i"]);
+  });
+
+  test("with a password, flags that forbid the question are left out", () => {
+    const flags = ["-H", "-n", "-En", "--non-interactive", "-gnobody"];
+    expect(launchOf({ ...become, flags, password: "p" }).command).toMatch(/^exec sudo -H -E -gnobody -S -p /);
+  });
+
+  test("doas is never let ask", () => {
+    expect(launchOf({ user: "www", method: "doas", password: "p" })).toEqual({
+      command: "exec doas -n -u www -- /bin/sh -s provision",
+      word: "provision",
+    });
   });
 
   test("sudo may stand anywhere", () => {

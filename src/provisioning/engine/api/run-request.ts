@@ -51,6 +51,7 @@ export interface RunRequest {
   readonly gathersExplicitly?: boolean;
   /** `gathering = smart`: what an earlier play has gathered stays, whoever would gather now. */
   readonly gathersOnce?: boolean;
+  readonly gatherDefaults?: GatherDefaults;
   readonly templates?: TemplateSettings;
   /** The ansible.cfg that was read. */
   readonly configFile?: string | undefined;
@@ -78,6 +79,9 @@ export interface RunRequest {
   readonly environment: RunEnvironment;
 }
 
+/** Of ansible.cfg, for plays that do not say. */
+export type GatherDefaults = Readonly<Partial<Record<"subset" | "timeout" | "factPath", string>>>;
+
 /** Facts by the names of their variables. */
 export interface FactCache {
   read(host: string): JsonObject | undefined;
@@ -103,6 +107,10 @@ export interface ConnectionDefaults {
   readonly becomePassword?: string;
   readonly becomeFlags?: readonly string[];
   readonly becomeExe?: string;
+  /** What is set for one method counts before the general setting. */
+  readonly becomeByMethod?: Readonly<Partial<Record<BecomeMethod, BecomeSettings>>>;
+  /** Settings by the names of the variables that win over them: `ansible_async_dir`. */
+  readonly variables?: Readonly<Record<string, string | undefined>>;
   /** The shell of `shell`, and the Python of modules of others. */
   readonly shellExecutable?: string;
   readonly pythonInterpreter?: string;
@@ -110,6 +118,7 @@ export interface ConnectionDefaults {
   readonly askSecret?: (question: string) => Promise<string>;
 }
 
+type BecomeSettings = Readonly<Partial<Record<"user" | "exe" | "flags" | "password", string>>>;
 type SshArgumentsName = "ssh_args" | "ssh_common_args" | "ssh_extra_args";
 
 export type OpenVaultFile = (ciphertext: string, span: Span) => Uint8Array;

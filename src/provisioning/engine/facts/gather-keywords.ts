@@ -23,18 +23,19 @@ export function readGatherKeywords(state: PlayState): void {
     gatherTimeout = setupDefault(play, "gather_timeout"),
     factPath = setupDefault(play, "fact_path"),
   } = play;
+  const usual = run.request.gatherDefaults ?? {};
   for (const host of batch) {
     const variables = hostVariables(state, host);
-    const subset = gatherSubset === undefined ? [] : namesIn(variables.value(gatherSubset));
+    const subset = namesIn(gatherSubset === undefined ? (usual.subset ?? "") : variables.value(gatherSubset));
     refuseUnknown(subset, gatherSubset?.span);
     const hasGathered = host.playFacts !== undefined && covers(host.factKinds, subset);
     if (run.request.gathersOnce === true && hasGathered) continue;
-    const seconds = gatherTimeout === undefined ? undefined : Number(variables.value(gatherTimeout));
+    const seconds = Number(gatherTimeout === undefined ? usual.timeout : variables.value(gatherTimeout));
     const request: PlayFacts = {
       subset,
       actingUser: gathererOf(state, host, variables),
-      timeoutMs: seconds !== undefined && seconds > 0 ? seconds * 1000 : undefined,
-      factPath: factPath === undefined ? undefined : variables.text(factPath),
+      timeoutMs: seconds > 0 ? seconds * 1000 : undefined,
+      factPath: factPath === undefined ? usual.factPath : variables.text(factPath),
     };
     host.playFacts = request;
     const isByAnother = host.factsBy !== request.actingUser.key;

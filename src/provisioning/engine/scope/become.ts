@@ -33,7 +33,9 @@ export function becomeOf(point: HostPoint, variables: TaskVariables, target = po
   // The method's own spelling (ansible_sudo_user, ansible_su_pass) counts before the general one.
   const setting = (name: string) =>
     (method && own.get(`ansible_${method}_${name}`)) ?? own.get(`ansible_become_${name}`);
-  const user = setting("user") ?? keywordValue(point, "becomeUser", variables) ?? defaults.becomeUser;
+  const usual = (method && defaults.becomeByMethod?.[method]) ?? {};
+  const user =
+    setting("user") ?? keywordValue(point, "becomeUser", variables) ?? usual.user ?? defaults.becomeUser;
   if (method === undefined) {
     throw new ProvisionError({
       code: "bad-argument",
@@ -44,11 +46,13 @@ export function becomeOf(point: HostPoint, variables: TaskVariables, target = po
     });
   }
   const password = setting("pass") ?? own.get("ansible_become_password");
-  const flags = setting("flags") ?? keywordValue(point, "becomeFlags", variables);
-  const flagWords =
-    typeof flags === "string" && flags.trim() !== "" ? becomeWords(flags) : defaults.becomeFlags;
-  const exe = setting("exe") ?? keywordValue(point, "becomeExe", variables);
-  const secret = password === undefined || password === null ? defaults.becomePassword : String(password);
+  const flags = setting("flags") ?? keywordValue(point, "becomeFlags", variables) ?? usual.flags;
+  const flagWords = typeof flags === "string" ? becomeWords(flags) : defaults.becomeFlags;
+  const exe = setting("exe") ?? keywordValue(point, "becomeExe", variables) ?? usual.exe;
+  const secret =
+    password === undefined || password === null
+      ? (defaults.becomePassword ?? usual.password)
+      : String(password);
   if (secret !== undefined) play.run.request.secrets?.add(secret);
   return {
     user: String(user ?? "") || "root",

@@ -3,8 +3,8 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import { nearest } from "../../../base/nearest.ts";
-import { ownEntry } from "../../../base/own-entry.ts";
 import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
+import { connectionNamed } from "../../transport/connection-names.ts";
 import type { ConnectionPlan } from "../../transport/session.ts";
 import type { OptionLines } from "../../transport/ssh-config.ts";
 import { isTrue } from "../../vars/is-true.ts";
@@ -65,22 +65,6 @@ export function planOf(
   return plan.connection === "local" ? { ...plan, cwd: play.baseDir } : plan;
 }
 
-const connections: Readonly<Record<string, ConnectionPlan["connection"]>> = {
-  ssh: "ssh",
-  paramiko: "ssh",
-  paramiko_ssh: "ssh",
-  smart: "ssh",
-  local: "local",
-  docker: "docker",
-  "ansible.builtin.ssh": "ssh",
-  "ansible.builtin.paramiko_ssh": "ssh",
-  "ansible.legacy.ssh": "ssh",
-  "ansible.legacy.local": "local",
-  "community.general.docker": "docker",
-  "ansible.builtin.local": "local",
-  "community.docker.docker": "docker",
-};
-
 function connectionPlan(request: ConnectionRequest): ConnectionPlan {
   const { name, variable, keywords, defaults } = request;
   // Of two spellings the one with "ssh" counts, as in Ansible, wherever each of them is set: it is the last here.
@@ -92,12 +76,18 @@ function connectionPlan(request: ConnectionRequest): ConnectionPlan {
     text("ansible_port", "ansible_ssh_port") ?? orUndefined(keywords.port) ?? defaults.port?.toString();
   const seconds = text("ansible_timeout", "ansible_ssh_timeout");
   const ssh = sshArgumentsOf(request);
+  const connection = connectionKind(request, text("ansible_connection"));
+  const ofDocker = (name: string) => (connection === "docker" ? text(`ansible_docker_${name}`) : undefined);
   return {
     name,
-    connection: connectionKind(request, text("ansible_connection")),
-    host: text("ansible_host", "ansible_ssh_host") ?? name,
+    connection,
+    host: ofDocker("host") ?? text("ansible_host", "ansible_ssh_host") ?? name,
     port: port === undefined ? undefined : portNumber(name, port),
-    user: text("ansible_user", "ansible_ssh_user") ?? orUndefined(keywords.user) ?? defaults.user,
+    user:
+      ofDocker("user") ??
+      text("ansible_user", "ansible_ssh_user") ??
+      orUndefined(keywords.user) ??
+      defaults.user,
     password: text("ansible_password", "ansible_ssh_pass", "ansible_ssh_password") ?? defaults.password,
     privateKeyFile:
       text("ansible_private_key_file", "ansible_ssh_private_key_file") ?? defaults.privateKeyFile,
@@ -143,7 +133,7 @@ function connectionKind(
 ): ConnectionPlan["connection"] {
   const given = variable ?? (request.isImplicit ? "local" : orUndefined(request.keywords.connection));
   if (given === undefined) return request.defaults.connection ?? "ssh";
-  const known = ownEntry(connections, given);
+  const known = connectionNamed(given);
   if (known !== undefined) return known;
   throw new ProvisionError({
     code: "bad-argument",

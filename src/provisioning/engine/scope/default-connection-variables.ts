@@ -3,9 +3,11 @@
  * sets them. As in Ansible, only a task on the host sees them, and `hostvars` does not.
  */
 import type { JsonValue } from "../../../base/json.ts";
+import { ownEntry } from "../../../base/own-entry.ts";
 import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
 import type { Layer } from "../../vars/precedence.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
+import type { ConnectionDefaults } from "../api/run-request.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import { environmentsOf, keyword } from "../state/statement-context.ts";
 
@@ -44,6 +46,13 @@ const names = [...new Set([...otherSpelling.keys(), ...Object.keys(keywords), ..
 const isProgram = (name: string): name is keyof typeof programs => Object.hasOwn(programs, name);
 const isKeyword = (name: string): name is keyof typeof keywords => Object.hasOwn(keywords, name);
 
+/** Of ansible.cfg. `auto_silent` and its kin name no program, and roles would write them into commands. */
+function settingOf(defaults: ConnectionDefaults, name: string): string | undefined {
+  if (!isProgram(name)) return ownEntry(defaults.variables ?? {}, name);
+  const program = defaults[programs[name]];
+  return /^auto(?:_|$)/.test(program ?? "") ? undefined : program;
+}
+
 type Written = (name: string) => Variable | undefined;
 
 /** Vagrant writes ansible_ssh_host, and roles read ansible_host. One that is made of the other says nothing of it. */
@@ -69,10 +78,17 @@ export function impliedVariables({ play, host, around, task }: HostPoint, writte
       return dataVariable((run.request.connection.timeoutMs ?? 10_000) / 1000, origin.layer);
     if (name === "ansible_private_key_file")
       return privateKeyFile === undefined ? undefined : dataVariable(privateKeyFile, origin.layer);
-    if (isProgram(name)) {
-      const program = run.request.connection[programs[name]];
-      if (program !== undefined) return dataVariable(program, origin.layer);
-      return isController && name === "ansible_python_interpreter" ? usualPython : undefined;
+    if (isController && name === "ansible_python_interpreter") return usualPython;
+    const setting = settingOf(run.request.connection, name);
+    if (setting !== undefined) return dataVariable(setting, origin.layer);
+    if (name === "discovered_interpreter_python" && task !== undefined) {
+      const chosen = written("ansible_python_interpreter") ?? get("ansible_python_interpreter");
+      const node = {
+        kind: "scalar",
+        value: "{{ ansible_facts.python.executable }}",
+        span: task.span,
+      } as const;
+      return chosen === undefined ? { kind: "template", node, origin } : undefined;
     }
     // Old conditions compare it with the name of a stage, and count on its being defined.
     if (name === "environment" && task !== undefined) {

@@ -93,7 +93,8 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
     isProbe: isDryRun ? isAlways : check,
     diff: flag("diff", play.run.request.diff),
     noLog: noLogWith(point, variables),
-    environment: environmentOf(point, variables),
+    // As in Ansible, nothing is put around the text of raw.
+    environment: module.name === "raw" ? {} : environmentOf(point, variables),
     become: becomeOf(point, variables, target),
     timeoutMs: seconds > 0 ? seconds * 1000 : undefined,
   };

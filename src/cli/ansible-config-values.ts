@@ -1,0 +1,98 @@
+/** The texts of ansible.cfg as flags, numbers, lists and paths. */
+import { homedir } from "node:os";
+import { dirname, resolve } from "node:path";
+import { ProvisionError } from "../base/errors.ts";
+import { expandHome } from "../base/expand-home.ts";
+import { unquote } from "../provisioning/source/split-key-values.ts";
+import type { Setting } from "./ansible-config-file.ts";
+import type { CliIo } from "./io.ts";
+
+/** Texts as what they mean; paths are relative to the file that names them. */
+export class Settings {
+  readonly #values: ReadonlyMap<string, Setting>;
+  readonly #io: CliIo;
+
+  constructor(values: ReadonlyMap<string, Setting>, io: CliIo) {
+    this.#values = values;
+    this.#io = io;
+  }
+
+  has(key: string): boolean {
+    return this.#values.has(key);
+  }
+
+  text(key: string): string | undefined {
+    return this.#values.get(key)?.text || undefined;
+  }
+
+  words(key: string): readonly string[] {
+    return (this.text(key) ?? "").split(/[,\s]+/).filter((word) => word !== "");
+  }
+
+  /** Only commas part them. */
+  items(key: string): readonly string[] {
+    return (this.text(key) ?? "").split(",").flatMap((item) => unquote(item.trim()) || []);
+  }
+
+  patterns(key: string): readonly RegExp[] {
+    try {
+      return this.items(key).map((item) => new RegExp(item));
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+      throw this.#bad(key, "it is a list of regular expressions", "^README, \\.tf$");
+    }
+  }
+
+  flag(key: string, otherwise: boolean): boolean {
+    const text = this.text(key);
+    if (text === undefined) return otherwise;
+    if (/^(yes|true|on|1|y|t)$/i.test(text)) return true;
+    if (/^(no|false|off|0|n|f)$/i.test(text)) return false;
+    throw this.#bad(key, "it is true or false", "true");
+  }
+
+  number(key: string): number | undefined {
+    const text = this.text(key);
+    if (text === undefined) return undefined;
+    if (!/^\d+$/.test(text) || Number(text) < 1) throw this.#bad(key, "it is a whole number from 1 up", "10");
+    return Number(text);
+  }
+
+  path(key: string): string | undefined {
+    return this.paths(key, /$^/)[0];
+  }
+
+  paths(key: string, separator: RegExp): readonly string[] {
+    const setting = this.#values.get(key);
+    if (setting === undefined) return [];
+    const base = setting.span.file.startsWith("$") ? this.#io.cwd : dirname(setting.span.file);
+    const home = this.#io.env["HOME"] ?? homedir();
+    const isList = key === "defaults.inventory" && setting.text.endsWith(",");
+    if (isList) return [setting.text];
+    return setting.text
+      .split(separator)
+      .map((each) => each.trim())
+      .filter((each) => each !== "")
+      .map((each) => resolve(base, expandHome(this.#expanded(each), home)));
+  }
+
+  /** `$NAME` of the environment, and Ansible's own name for the folder at hand. */
+  #expanded(path: string): string {
+    return path
+      .replace(/\{\{\s*(?:CWD|PWD)\s*\}\}/g, this.#io.cwd)
+      .replace(/\$(?:\{(\w+)\}|(\w+))/g, (whole, braced, bare) => this.#io.env[braced ?? bare] ?? whole);
+  }
+
+  #bad(key: string, why: string, good = "…"): ProvisionError {
+    const { text = "", span } = this.#values.get(key) ?? {};
+    const name = key.slice(key.indexOf(".") + 1);
+    return new ProvisionError({
+      code: "bad-config",
+      action: "read the configuration",
+      state: `${name} is "${text}"`,
+      span,
+      why,
+      fix: `${name} = ${good}, or take the line out`,
+    });
+  }
+}
