@@ -370,7 +370,7 @@ test.each<[string, Given["env"], object]>([
   [
     "[defaults]\nansible_managed = 'é#1;2'\n[tags]\nrun = a b",
     {},
-    { ansibleManaged: "é#1;2", tags: ["a", "b"] },
+    { ansibleManaged: "é#1;2", tags: ["a b"] },
   ],
   [
     "[defaults]\nhost_key_checking = no\n[ssh_connection]\nhost_key_checking = yes",

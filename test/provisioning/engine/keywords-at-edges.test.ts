@@ -80,6 +80,8 @@ describe("the way to a host", () => {
     ["ansible_ssh_host_key_checking=no", "", {}, { hostKeyChecking: "off" }],
     ["ansible_host_key_checking=yes", "", {}, { hostKeyChecking: "strict" }],
     ["", "", { connection: "docker" }, { connection: "docker" }],
+    ["ansible_docker_host=c ansible_docker_user=u", "connection: docker", given, { host: "c", user: "u" }],
+    ["ansible_docker_host=c ansible_docker_user=u", "", given, { host: "a", user: "option" }],
     ["", "connection: paramiko", { connection: "docker" }, { connection: "ssh" }],
     ["ansible_connection=community.docker.docker", "connection: local", {}, { connection: "docker" }],
     ["ansible_ssh_args='-F /one' ansible_ssh_extra_args='-F /two'", "", given, { sshConfigFile: "/two" }],
