@@ -1,4 +1,5 @@
 /** Block devices, their partitions, and the names that /dev/disk has for them. */
+import { compact } from "../../base/compact.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { RawFacts } from "./facts-output.ts";
 
@@ -52,7 +53,10 @@ const linksOf = (links: DiskLinks, name: string): JsonObject =>
 function deviceFacts(raw: RawFacts, links: DiskLinks, name: string): JsonObject {
   const text = (path: string): string => raw.file(`/sys/block/${name}/${path}`).trim();
   const sectors = text("size") || "0";
+  const serial = text("device/serial");
+  const wwn = links.ids.get(name)?.find((id) => id.startsWith("wwn-"));
   return {
+    ...compact({ serial: serial || undefined, wwn: wwn?.slice("wwn-".length) }),
     virtual: 1,
     links: linksOf(links, name),
     model: text("device/model") || null,

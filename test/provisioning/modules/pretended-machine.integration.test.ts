@@ -244,7 +244,7 @@ describe("package_facts", () => {
     Section: "net",
   };
   const rpm = { NAME: "a", VERSION: "2", RELEASE: "3.el9", EPOCH: "12", ARCH: "noarch", GROUP: "Net Tools" };
-  const others = ["config-files", "half-installed"].map((status) => ({ ...deb, "db:Status-Status": status }));
+  const others = ["config-files", "not-installed"].map((status) => ({ ...deb, "db:Status-Status": status }));
 
   test.each<[string, string, JsonObject]>([
     [
@@ -296,8 +296,8 @@ describe("services", () => {
     });
     const saidOf = async (name: string) => (await host.ask("sysvinit", { name, enabled: true })).said;
     expect([await saidOf("up"), await saidOf("down")]).toEqual([
-      [ended(0, "enabled\nrunning\n")],
-      [ended(0)],
+      [ended(0, `enabled\nlevel ${level}\nrunning\n`)],
+      [ended(0, "level 1\n")],
     ]);
   });
 
@@ -507,7 +507,7 @@ describe("user", () => {
     [
       { group: "33", groups: ["4", "no such"] },
       {},
-      [...ann, "group web", "host web1", "named 4:adm", "unknown-group no such"],
+      [...ann, "group web:33", "host web1", "named 4:adm", "unknown-group no such"],
     ],
     [{}, { "/srv/a n/.ssh/id_rsa": "" }, [...ann, "home", "key", "host web1"]],
     [

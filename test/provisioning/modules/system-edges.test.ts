@@ -28,10 +28,10 @@ describe("known_hosts", () => {
     ["a comment is no key", { key: own }, "#x,h rsa A\n", `#x,h rsa A\n${own}`],
     ["a forgotten host's revoked keys stay revoked", { state: "absent" }, own + revoked, revoked],
     [
-      "only the key that is named goes",
+      "only the key of the type that is named goes, also an older one",
       { state: "absent", key: own },
       `${own}h rsa X\nh dss A\n`,
-      "h rsa X\nh dss A\n",
+      "h dss A\n",
     ],
   ])("%s", async (_, args, content, after) => {
     const answers = { "path /kh": { content } };
@@ -218,9 +218,9 @@ describe("services", () => {
       "sleep 3",
       "service u start -a -b",
     ]);
-    expect(await stepsOf("sysvinit", args)).toEqual(["service u start -a -b"]);
+    expect((await stepsOf("sysvinit", args)).slice(1)).toEqual(["sleep 3", "service u start -a -b"]);
     const off = { name: "u", enabled: false, runlevels: ["3"] };
-    expect(await stepsOf("sysvinit", off, says("enabled"))).toEqual(["update-rc.d u disable 3"]);
+    expect(await stepsOf("sysvinit", off, says("enabled", "level 3"))).toEqual(["update-rc.d u disable 3"]);
     expect((await tried("sysvinit", off, { "script 0": { code: 9 } })).fail).toContain('no init script "u"');
   });
 

@@ -1,4 +1,5 @@
 /** What a run does with the vaults that it opens. That they are Ansible's: vault.integration.test.ts. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test, vi } from "vitest";
 import { formatEnvelope, parseEnvelope } from "../../../src/provisioning/vars/vault/envelope.ts";
@@ -98,19 +99,19 @@ describe("a password", () => {
     return [found.id, Buffer.from(found.password()).toString()];
   }
   test.each([
-    ["prompt", "default", "typed at Vault password: "],
-    ["prod@prompt_ask_vault_pass", "prod", "typed at Vault password (prod): "],
+    ["prompt", "default", "typed at Vault password:"],
+    ["prod@prompt_ask_vault_pass", "prod", "typed at Vault password (prod):"],
     ["prompts/pw", "default", "of the file"],
     ["@prompts/pw", "default", "of the file"],
   ])("of %s has the id %s and is %j", async (option, id, password) => {
     expect(await passwordOf(option)).toEqual([id, password]);
   });
 
-  test("is the same UTF-8 from a file and from the terminal, where blanks count", async () => {
+  test("is the same UTF-8 from a file and from the terminal, without the blanks around it", async () => {
     const options = { cwd: folderWith({ pw: " ä €\r\n" }), home: undefined, ask: async () => " ä €" };
     const read = async (source: string) =>
       Buffer.from((await readSecret(parseVaultId(source), options)).password());
-    expect([await read("pw"), await read("prompt")]).toEqual([Buffer.from("ä €"), Buffer.from(" ä €")]);
+    expect([await read("pw"), await read("prompt")]).toEqual([Buffer.from("ä €"), Buffer.from("ä €")]);
   });
 
   test.each([
@@ -195,4 +196,10 @@ test("a new password is asked for twice, and an id needs a source", async () => 
     code: "bad-usage",
     state: '--vault-id "a@" names no source',
   });
+});
+
+test("a password of any bytes loses only the blanks around it", () => {
+  const path = join(folderWith({}), "password");
+  writeFileSync(path, Buffer.from([0x20, 0xff, 0x80, 0xc2, 0xa0, 0x0a]));
+  expect([...readPasswordFile(path, "it")]).toEqual([0xff, 0x80, 0xc2, 0xa0]);
 });
