@@ -75,7 +75,7 @@ export function readPasswordFile(path: string, what: string, id?: string): Buffe
     new ProvisionError({ code: "vault-locked", action: `read ${what}`, state, fix, cause });
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats === undefined) throw noPasswordFile(path, path, what);
-  if (!stats.isFile()) throw fail(`"${path}" is no file`);
+  if (!stats.isFile() && !stats.isFIFO()) throw fail(`"${path}" is no file`);
   const isProgram = isExecutable(path);
   const bytes = isProgram ? runProgram(path, id, fail) : readBytes(path, fail);
   if (isVaultText(bytes.toString("latin1")))
