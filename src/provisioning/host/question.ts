@@ -55,7 +55,12 @@ export interface HttpRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
   readonly timeoutMs: number;
-  readonly followRedirects: "all" | "safe" | "none";
+  /** It ends sooner where nothing comes or leaves for so long. */
+  readonly silenceMs?: number;
+  /** "urllib2": as "safe", and a POST that turns into a GET. */
+  readonly followRedirects: "all" | "safe" | "urllib2" | "none";
+  /** Without a login of its own it takes that of the host's ~/.netrc. */
+  readonly useNetrc?: boolean;
   readonly validateCerts: boolean;
   /** Bytes of the answer's body that are kept; a longer one is an error. */
   readonly maxBodyBytes: number;
@@ -171,6 +176,8 @@ export interface HttpAnswer {
   readonly reason?: string | undefined;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
+  /** Set-Cookie of the redirects that led here. */
+  readonly earlierCookies?: string;
   /** Of a spooled body, which is empty above. */
   readonly file?: SpooledBody;
   readonly url: string;

@@ -2,6 +2,7 @@
 
 import { basicHeader } from "../../base/basic-header.ts";
 import { compact } from "../../base/compact.ts";
+import { cookieLines } from "../../base/cookie-lines.ts";
 import type { JsonObject } from "../../base/json.ts";
 import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { HttpAnswer, HttpQuestion, HttpRequest, PathQuestion } from "../host/question.ts";
@@ -38,11 +39,11 @@ export const httpArgs = {
   unredirected_headers: list("Headers that are not sent on to another host.", { default: [] }),
   ciphers: refused("is not chosen here: both sides agree on the best that they have"),
   use_gssapi: refused("is not possible: give url_username and url_password, or headers", { unless: false }),
-  use_netrc: refused("is not possible: no netrc is read; give url_username and url_password", {
-    unless: false,
-  }),
+  use_netrc: flag("Without another login, take that of ~/.netrc of the host.", { default: true }),
   decompress: flag("Unpack a compressed answer.", { default: true }),
-  unix_socket: path("A socket of the host instead of TCP, reached as the user who logs in."),
+  unix_socket: path("A socket of the host instead of TCP, reached as the user who logs in.", {
+    emptyIsNone: true,
+  }),
   client_cert: path("A certificate (PEM, of the host) to log in with; it may hold the key too.", {
     emptyIsNone: true,
   }),
@@ -61,6 +62,7 @@ export interface HttpArgs {
   readonly validate_certs: boolean;
   readonly force?: boolean;
   readonly use_proxy?: boolean;
+  readonly use_netrc?: boolean;
   readonly unredirected_headers?: readonly string[];
   readonly decompress?: boolean;
   readonly unix_socket?: string | undefined;
@@ -104,6 +106,7 @@ export function requestOf(args: HttpArgs, options: RequestOptions): HttpRequest 
     spool: options.digests && { aboveBytes: spoolAboveBytes, digests: options.digests },
     tls: options.tls,
     useProxy: args.use_proxy !== false,
+    useNetrc: args.use_netrc !== false,
     decompress: args.decompress !== false,
     unixSocket: args.unix_socket,
     unredirected: args.unredirected_headers,
@@ -161,8 +164,9 @@ export const bodyDigest = ({ body, file }: HttpAnswer, algorithm: DigestAlgorith
 
 function authorization(args: HttpArgs): Readonly<Record<string, string>> {
   const inUrl = URL.parse(args.url);
-  const user = args.url_username ?? percentDecoded(inUrl?.username ?? "");
-  const password = args.url_password ?? percentDecoded(inUrl?.password ?? "");
+  // Roles give an empty user where they have none: a password alone is no login then.
+  const user = args.url_username || percentDecoded(inUrl?.username ?? "");
+  const password = (args.url_username && args.url_password) || percentDecoded(inUrl?.password ?? "");
   if (user === "" && password === "") return {};
   return { Authorization: basicHeader(`${user}:${password}`) };
 }
@@ -181,21 +185,21 @@ export function wrongUrl(url: string): ArgumentProblem | undefined {
 }
 
 /** Headers as Ansible registers them: lower case, dashes as underscores, a whole address for location, cookies apart. */
-export function headerResult({ headers, url }: HttpAnswer): JsonObject {
+export function headerResult({ headers, url, earlierCookies = "" }: HttpAnswer): JsonObject {
   const named = Object.entries(headers).map(([name, value]) => [
     name.toLowerCase().replaceAll("-", "_"),
     value,
   ]);
   const result: JsonObject = Object.fromEntries(named);
   const location = typeof result.location === "string" ? URL.parse(result.location, url)?.href : undefined;
-  // Several cookies come in one line, and the commas of their dates do not part them.
-  const lines = typeof result.set_cookie === "string" ? result.set_cookie.split(/,(?=\s*[^\s;,=]+=)/) : [];
-  const cookies = lines.map((line) => /^\s*([^=;\s]+)=([^;]*)/.exec(line)?.slice(1) ?? []);
+  const lines = [earlierCookies, String(result.set_cookie ?? "")].flatMap(cookieLines);
+  const pairs = lines.map((line) => /^\s*([^=;\s]+)=([^;]*)/.exec(line)?.slice(1) ?? []);
+  const cookies = new Map(pairs.map(([name = "", value = ""]) => [name, value]));
   return {
     ...result,
     ...compact<JsonObject>({ location }),
-    cookies: Object.fromEntries(cookies.map(([name = "", value = ""]) => [name, value])),
-    cookies_string: cookies.map((cookie) => cookie.join("=")).join("; "),
+    cookies: Object.fromEntries(cookies),
+    cookies_string: [...cookies].map((cookie) => cookie.join("=")).join("; "),
   };
 }
 

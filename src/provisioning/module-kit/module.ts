@@ -103,6 +103,8 @@ export interface SourceContext {
 export interface Sources<T> {
   readonly src?: T | undefined;
   readonly dest?: T | undefined;
+  /** The files of a form (uri). */
+  readonly parts?: readonly T[] | undefined;
 }
 
 /** `copy`, `template`, `script`, … : a file, a rendered template or a whole folder of the controller. */
@@ -113,6 +115,8 @@ export type SourceRequest =
       readonly path: string;
       readonly in: "files" | "templates" | "tasks";
       readonly keepLinks?: boolean;
+      /** Its bytes are wanted, up to limits.bodyBytes. */
+      readonly isBody?: boolean;
       /** A vault file travels as it is. */
       readonly keepVault?: boolean;
     }
@@ -203,6 +207,8 @@ export interface TaskCall {
   startsOn(): "host" | "controller" | "other";
   /** The host that is acted on is the controller itself. */
   isLocal(): boolean;
+  /** The user who logs in by ssh acts himself: sshd would hand a command to his own shell. */
+  hasLoginShell?(): boolean;
   /** Of the user who logs in, whoever acts. */
   loginHome(): string;
   /** Of the user who runs us. */

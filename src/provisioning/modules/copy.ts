@@ -11,7 +11,7 @@ import {
   readPath,
   text,
 } from "../module-kit/arguments.ts";
-import { askAfter, attributeArgs } from "../module-kit/attributes.ts";
+import { askAfter, attributeArgs, pathAfter } from "../module-kit/attributes.ts";
 import {
   askCopy,
   type CopyGoal,
@@ -117,7 +117,15 @@ function treeGoal(args: CopyArgs, context: ModuleContext): TreeGoal | undefined 
     backup: args.backup,
     validate: args.validate,
     diff: context.diff,
+    follow: args.follow,
   };
+}
+
+/** Of a folder that holds one file and nothing else, Ansible tells as of that file. */
+function onlyFile(args: CopyArgs, context: ModuleContext): string | undefined {
+  const { root = "", entries = [] } = treeGoal(args, context) ?? {};
+  const [first] = entries;
+  return entries.length === 1 && first?.entry.type === "file" ? joinPath(root, first.path) : undefined;
 }
 
 const fileSource = (args: CopyArgs, context: ModuleContext): Source | undefined =>
@@ -182,7 +190,10 @@ export default defineFlagged(
     read,
     plan,
     after(args, state, context) {
-      if (state.kind === "tree") return {};
+      if (state.kind === "tree") {
+        const only = onlyFile(args, context);
+        return only === undefined ? {} : { file: askAfter(only) };
+      }
       if (state.kind === "file")
         return { file: askAfter(finalPath(goalOf(args, context), state.file, context)) };
       return { remote: askRemoteAfter({ ...args, src: args.src ?? "" }, state.remote, context) };
@@ -194,8 +205,12 @@ export default defineFlagged(
         const remote = remoteResult({ ...args, src: src ?? "" }, state.remote, context, ended);
         return { src, ...remote, ...backupResult(outcome) };
       }
-      if (state.kind === "tree") return { src, dest: hostPath(args.dest, context).replace(/\/*$/, "/") };
       const ended = { ...outcome, after: after?.file };
+      if (state.kind === "tree") {
+        const dest = onlyFile(args, context);
+        if (dest === undefined) return { src, dest: hostPath(args.dest, context).replace(/\/*$/, "/") };
+        return { src, ...pathAfter(ended, undefined, args), dest, state: "file", ...backupResult(outcome) };
+      }
       const [goal, source] = [goalOf(args, context), fileSource(args, context)];
       return { src, ...copyResult({ goal, source, state: state.file, context, outcome: ended }) };
     },

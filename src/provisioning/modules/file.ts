@@ -16,10 +16,12 @@ import {
   askTimes,
   type Current,
   existingAttributes,
+  isKnownFormat,
   modeBelowSh,
   ownerBelowSh,
   planTouch,
   withTimes,
+  withTimesBelow,
 } from "./parts/file-steps.ts";
 
 const states = ["file", "directory", "absent", "link", "hard", "touch"] as const;
@@ -39,7 +41,7 @@ const args = defineArgs(
       "What the path shall be. `file` only sets attributes of what is there. Default: what it is, else file.",
     ),
     src: path("What a link leads to, or the file that a hard link shares.", { emptyIsNone: true }),
-    recurse: flag("Set owner, group and mode of all that is in the folder too.", { default: false }),
+    recurse: flag("Set owner, group, mode and times of all that is in the folder too.", { default: false }),
     force: flag("Make a link although its target is missing, or a file stands in its place.", {
       default: false,
     }),
@@ -59,6 +61,18 @@ const args = defineArgs(
           says: recurseWants,
         };
       }
+      const times = [
+        [args.modification_time, args.modification_time_format],
+        [args.access_time, args.access_time_format],
+      ] as const;
+      const odd = times.find(
+        ([time = "now", format]) => !["now", "preserve"].includes(time) && !isKnownFormat(format),
+      );
+      if (odd !== undefined)
+        return {
+          message: `"${odd[1]}" must have %Y, %m and %d, and no others but %H, %M and %S`,
+          isForAnsible: true,
+        };
       const links = args.state === "link" || args.state === "hard";
       return !links && args.src !== undefined && args.state !== undefined ? strayedSrc : undefined;
     },
@@ -71,8 +85,13 @@ const belowSh = `[ -d "$1" ] || exit 0
 find "$1/." ! -type l -exec ls -lnd -- {} + | cut -c1-10 | sort -u
 [ -z "$2" ] || find "$1/." ! -user "$2" | head -n 1 | sed 's/.*/owner/'
 [ -z "$3" ] || find "$1/." ! -group "$3" | head -n 1 | sed 's/.*/group/'`;
+const timesBelowSh = `
+for t in '-m %Y' '-a %X'; do find "$1/." -mindepth 1 ! -type l -exec stat -c "$t" -- {} + | sort -u | head -n 2; done`;
 
 const isSlashed = ({ path }: FileArgs): boolean => trimmed(path) !== path;
+
+const namesTimes = (args: FileArgs): boolean =>
+  [args.modification_time, args.access_time].some((time) => time !== undefined && time !== "preserve");
 
 const wantsFolder = (args: FileArgs): boolean => args.state === "directory" || args.recurse;
 
@@ -93,7 +112,9 @@ function ask(args: FileArgs, context: ModuleContext) {
     src: args.src === undefined ? undefined : askAfter(sourcePath(args, context)),
     inside: mayGoInside(args) ? askAfter(pathInside(args, context), false) : undefined,
     times: askTimes(args),
-    below: args.recurse ? { of: "script", sh: belowSh, args: words } : undefined,
+    below: args.recurse
+      ? { of: "script", sh: belowSh + (namesTimes(args) ? timesBelowSh : ""), args: words }
+      : undefined,
     content:
       args.state === "absent" && context.diff ? { of: "script", sh: contentSh, args: [path] } : undefined,
   } satisfies Asking;
@@ -117,7 +138,8 @@ function read(answers: Answered<ReturnType<typeof ask>>, args: FileArgs, context
     below: {
       owner: lines.includes("owner"),
       group: lines.includes("group"),
-      modes: lines.filter((line) => line.length === 10),
+      modes: lines.filter((line) => line.length === 10 && !line.includes(" ")),
+      times: lines.filter((line) => /^-[ma] /.test(line)),
     },
   };
 }
@@ -146,7 +168,12 @@ function plan(args: FileArgs, current: Seen, context: ModuleContext): Plan {
     case "absent":
       return planAbsent(path, current);
     case "directory":
-      return withTimes(args, path, current, planDirectory(args, path, current));
+      return withTimesBelow(
+        args,
+        path,
+        current,
+        withTimes(args, path, current, planDirectory(args, path, current)),
+      );
     case "link":
       return withLinkTimes(args, current, planLink(args, path, current, context));
     case "hard":

@@ -65,7 +65,7 @@ const args = defineArgs(
     force: flag("Fetch the file also when dest exists and the server says it is no newer.", {
       default: false,
     }),
-    timeout: whole("Seconds to wait for an answer.", { default: 10 }),
+    timeout: whole("Seconds to wait for an answer, and for each further piece of it.", { default: 10 }),
     backup: flag("Keep the old file beside the new one, with the time in its name.", { default: false }),
     tmp_dest: path("Of Ansible; a file is always written beside dest first."),
     ...attributeArgs,

@@ -40,7 +40,7 @@ const args = defineArgs(
     check(args) {
       if (args.state === "present" && args.line === undefined)
         return requires("line", 'with state "present"', "line is required with state=present");
-      if (args.backrefs && args.regexp === undefined)
+      if (args.state === "present" && args.backrefs && args.regexp === undefined)
         return requires("regexp", "with backrefs", "regexp is required with backrefs=true");
       const none = args.line === undefined && args.regexp === undefined && args.search_string === undefined;
       const says = "one of line, search_string, or regexp is required with state=absent";

@@ -3,14 +3,19 @@ import { defineArgs, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { notSupported } from "../module-kit/run-guards.ts";
 
+/** What is written for bash means something else to sh: `test -e x &>/dev/null || install`. */
+const ownShellSh = `exec "\${SHELL:-/bin/sh}" -c "$1"`;
+
 export default defineModule({
   kind: "host",
   name: "raw",
-  summary: "Runs text in the login shell's sh, with nothing around it.",
+  summary: "Runs text in the login shell, with nothing around it.",
   args: defineArgs(
     {
       cmd: text("What shall be run.", { required: true, aliases: ["free_form", "_raw_params"] }),
-      executable: path("The shell.", { emptyIsNone: true, default: "/bin/sh" }),
+      executable: path("The shell. Default: by ssh and without become the user's own, else /bin/sh.", {
+        emptyIsNone: true,
+      }),
     },
     { passesOver: true },
   ),
@@ -21,9 +26,10 @@ export default defineModule({
   alwaysActs: true,
   ask: () => undefined,
   read: () => undefined,
-  plan: (args) => ({
-    steps: [{ do: "run", why: "run as it stands", argv: [args.executable, "-c", args.cmd] }],
-    diffs: [],
-  }),
+  plan({ cmd, executable }, _state, { call }) {
+    const isOwn = executable === undefined && call?.hasLoginShell?.() === true;
+    const argv = isOwn ? ["/bin/sh", "-c", ownShellSh, "sh", cmd] : [executable ?? "/bin/sh", "-c", cmd];
+    return { steps: [{ do: "run", why: "run as it stands", argv }], diffs: [] };
+  },
   result: (_state, outcome) => outputResult(outcomeOutput(outcome)),
 });

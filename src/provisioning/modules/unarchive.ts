@@ -14,6 +14,7 @@ import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { destQuestion } from "../module-kit/plan-file.ts";
 import { fnmatch } from "../python/fnmatch.ts";
 import { type ArchiveEntry, kindOfArchive, listArchive, listZip } from "./parts/archive-listing.ts";
+import { pathInAddress } from "./parts/file-address.ts";
 import {
   bringStep,
   compareSh,
@@ -102,7 +103,7 @@ function zipMembers(given: UnarchiveArgs, bytes: Uint8Array): readonly ArchiveEn
 
 /** Where the archive lies on the host while it is compared and unpacked. */
 function archivePath(given: UnarchiveArgs, context: ModuleContext): string {
-  if (isRemote(given) && !isAddress(given)) return hostPath(given.src, context);
+  if (isRemote(given) && !isAddress(given)) return pathInAddress(given.src) ?? hostPath(given.src, context);
   const source = context.sources.src;
   const isLocal = source?.kind === "file" || source?.kind === "large";
   const key = isLocal ? source.sha256 : digestOf(given.src, "sha256");

@@ -32,7 +32,7 @@ import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { destQuestion, planFile } from "../module-kit/plan-file.ts";
 import { askFollowedGuards, guardArgs, type Needless, readGuards } from "../module-kit/run-guards.ts";
 import { reprData } from "../python/repr.ts";
-import { multipart } from "./parts/multipart.ts";
+import { filesOfForm, multipart } from "./parts/multipart.ts";
 
 const args = defineArgs(
   {
@@ -42,10 +42,10 @@ const args = defineArgs(
     body_format: choice(["raw", "json", "form-urlencoded", "form-multipart"])("How body is written.", {
       default: "raw",
     }),
-    src: path("A file of the controller that is sent as body."),
-    remote_src: flag("src is a path of the host.", { default: false }),
+    src: path("A file of the controller that is sent as body.", { emptyIsNone: true }),
+    remote_src: flag("src, and the files of a form, are paths of the host.", { default: false }),
     status_code: wholes("Codes that are fine.", { default: [200] }),
-    timeout: whole("Seconds to wait for an answer.", { default: 30 }),
+    timeout: whole("Seconds to wait for an answer, and for each further piece of it.", { default: 30 }),
     follow_redirects: choice(["all", "none", "safe", "urllib2", "yes", "no"])("safe: only of GET and HEAD.", {
       default: "safe",
     }),
@@ -71,6 +71,8 @@ interface UriState {
   readonly client?: ClientFiles | undefined;
   /** src, where it is a file of the host. */
   readonly body?: Uint8Array | undefined;
+  /** The files of a form, where they are the host's. */
+  readonly parts?: readonly Uint8Array[] | undefined;
   /** When the file at dest was written, as a header says it. */
   readonly since?: string | undefined;
   /** Undefined in check mode, where nothing is sent: a GET may start a build, too. */
@@ -85,7 +87,7 @@ const redirects = {
   all: "all",
   yes: "all",
   safe: "safe",
-  urllib2: "safe",
+  urllib2: "urllib2",
   none: "none",
   no: "none",
 } as const;
@@ -116,9 +118,17 @@ function bodyOf(given: UriArgs, context: ModuleContext, known: UriState | undefi
     const form = typeof body === "string" ? body : new URLSearchParams(formPairs(body)).toString();
     return { bytes: bytesOf(form), type: formType };
   }
-  if (given.body_format === "form-multipart" && isJsonObject(body)) return multipart(body);
+  if (given.body_format === "form-multipart" && isJsonObject(body)) {
+    const own = context.sources.parts?.flatMap((part) => (part.kind === "file" ? [part.bytes] : []));
+    return multipart(body, own ?? known?.parts);
+  }
   return { bytes: bytesOf(typeof body === "string" ? body : pythonJson(body)), type: formType };
 }
+
+const formFiles = ({ body, body_format }: UriArgs): readonly string[] =>
+  body_format === "form-multipart" && isJsonObject(body) ? filesOfForm(body) : [];
+
+const bodyFile = (path: string) => ({ from: "file", path, in: "files", isBody: true }) as const;
 
 /** As Python writes them: True, and nothing at all for None. */
 function formPairs(body: JsonValue): [string, string][] {
@@ -150,7 +160,7 @@ const asksIfNewer = ({ dest, force }: UriArgs): boolean =>
 
 const looksFirst = (given: UriArgs): boolean =>
   asksIfNewer(given) ||
-  (given.remote_src && given.src !== undefined) ||
+  (given.remote_src && (given.src !== undefined || formFiles(given).length > 0)) ||
   [given.creates, given.removes, given.client_cert, given.client_key, given.ca_path].some(
     (path) => path !== undefined,
   );
@@ -165,12 +175,13 @@ function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined
     const { src } = given;
     return {
       body: given.remote_src && src !== undefined ? askSourceFile(hostPath(src, context)) : undefined,
+      parts: given.remote_src ? formFiles(given).map((file) => askSourceFile(hostPath(file, context))) : [],
       guards: askFollowedGuards(given, context),
       client: askClient(given, context),
       old: asksIfNewer(given) ? askAfter(hostPath(given.dest ?? "", context)) : undefined,
     };
   }
-  if (context.check) return {};
+  if (context.check || wrongSource(given, context) !== undefined) return {};
   const { bytes, type } = bodyOf(given, context, known);
   const request = requestOf(given, {
     method: given.method,
@@ -191,7 +202,7 @@ function ask(given: UriArgs, context: ModuleContext, known: UriState | undefined
 }
 
 function read(
-  { body, guards, client, old, renamed, ...answers }: Answered<ReturnType<typeof ask>>,
+  { body, parts = [], guards, client, old, renamed, ...answers }: Answered<ReturnType<typeof ask>>,
   given: UriArgs,
   _context: ModuleContext,
   known: UriState | undefined,
@@ -202,26 +213,33 @@ function read(
     const isInside = dest !== undefined && isFolder(given, dest);
     return { ...answers, isRenamed: isInside && fileName(given, answer) !== fileName(given) };
   }
-  const noBody = `"${given.src}" is not a file of the host that this user may read, or too long`;
+  const names = [given.src, ...formFiles(given)];
+  const files = [body, ...parts];
+  const unread = files.findIndex((file) => file !== undefined && file.content === undefined);
+  const noBody = `"${names[unread]}" is not a file of the host that this user may read, or too long`;
   const stat = old && statOf(old);
   return {
     since: stat?.type === "file" ? new Date(stat.mtime * 1000).toUTCString() : undefined,
     needless: readGuards(guards, given),
-    wrong:
-      body !== undefined && body.content === undefined
-        ? (body.distrust ?? noBody)
-        : wrongClient(given, client),
+    wrong: unread === -1 ? wrongClient(given, client) : (files[unread]?.distrust ?? noBody),
     client,
     body: body?.content,
+    parts: parts.flatMap(({ content }) => (content === undefined ? [] : [content])),
   };
+}
+
+function wrongSource(given: UriArgs, { sources }: ModuleContext): string | undefined {
+  const files = [sources.src, ...(sources.parts ?? [])];
+  const at = files.findIndex((file) => file !== undefined && file.kind !== "file");
+  if (at === -1) return undefined;
+  const why = files[at]?.kind === "large" ? "is too long for a body" : "is not a file";
+  return `"${[given.src, ...formFiles(given)][at]}" ${why}`;
 }
 
 function plan(given: UriArgs, state: UriState, context: ModuleContext): Plan {
   const { answer } = state;
   if (state.needless !== undefined) return nothing;
-  const wrong =
-    state.wrong ??
-    (context.sources.src?.kind === "large" ? `"${given.src}" is too long for a body` : undefined);
+  const wrong = state.wrong ?? wrongSource(given, context);
   if (wrong !== undefined) return refuse(wrong);
   if (looksFirst(given) && context.round === 0) return { ...nothing, again: true };
   if (answer === undefined) {
@@ -294,8 +312,9 @@ export default defineFlagged(
     example:
       "- name: the master answers\n  uri:\n    url: http://127.0.0.1:5050/health\n    status_code: 200\n  register: health\n  until: health is succeeded\n  retries: 10\n",
     reads: "world",
-    sources: ({ src, remote_src }) => ({
-      src: src === undefined || remote_src ? undefined : { from: "file", path: src, in: "files" },
+    sources: (given) => ({
+      src: given.src === undefined || given.remote_src ? undefined : bodyFile(given.src),
+      parts: given.remote_src || formFiles(given).length === 0 ? undefined : formFiles(given).map(bodyFile),
     }),
     ask,
     read,

@@ -11,20 +11,20 @@ export interface HttpProxy {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-const defaultPort = 8080;
-
 export function proxyFor(url: URL, env: Env): HttpProxy | undefined {
   const named = (name: string) => env[name] ?? env[name.toUpperCase()];
   if (isExempt(url, named("no_proxy") ?? "")) return undefined;
-  const given = named(url.protocol === "https:" ? "https_proxy" : "http_proxy") ?? named("all_proxy");
+  const given = named(url.protocol === "https:" ? "https_proxy" : "http_proxy");
   if (given === undefined || given === "") return undefined;
   const proxy = URL.parse(given.includes("://") ? given : `http://${given}`);
-  if (proxy?.protocol !== "http:")
+  // Many write https_proxy=https://… of a proxy that speaks no TLS, and Python asks it for a tunnel all the same.
+  const isTunnel = url.protocol === "https:" && proxy?.protocol === "https:" && proxy.username === "";
+  if (proxy === null || (proxy.protocol !== "http:" && !isTunnel))
     throw new Error("the environment names a proxy that is not http://HOST:PORT");
   const credentials = `${percentDecoded(proxy.username)}:${percentDecoded(proxy.password)}`;
   return {
     host: proxy.hostname.replace(/^\[|\]$/g, ""),
-    port: Number(proxy.port || defaultPort),
+    port: Number(proxy.port || (isTunnel ? 443 : 80)),
     headers: credentials === ":" ? {} : { "Proxy-Authorization": basicHeader(credentials) },
   };
 }
@@ -32,6 +32,7 @@ export function proxyFor(url: URL, env: Env): HttpProxy | undefined {
 /** no_proxy is a list of names that stand for themselves and what is below them, or one *. */
 function isExempt({ hostname, port }: URL, list: string): boolean {
   return list
+    .toLowerCase()
     .split(/[,\s]+/)
     .filter((name) => name !== "")
     .some((name) => {

@@ -1,6 +1,6 @@
 /** One HTTP request over a socket that was dialled for it. */
 
-import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
+import { Agent, type ClientRequest, request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest, Agent as TlsAgent } from "node:https";
 import { isIP } from "node:net";
 import type { Duplex } from "node:stream";
@@ -19,7 +19,13 @@ type Asked = Omit<HttpRequest, "body" | "tls"> & {
   readonly tls: HttpRequest["tls"] | undefined;
 };
 
-export async function requestOnce(ways: Ways, request: Asked, signal: AbortSignal): Promise<Answered> {
+/** `moves` is called whenever bytes have come or left. */
+export async function requestOnce(
+  ways: Ways,
+  request: Asked,
+  signal: AbortSignal,
+  moves = (): void => undefined,
+): Promise<Answered> {
   const url = new URL(request.url);
   if (url.protocol !== "http:" && url.protocol !== "https:")
     throw new Error(`"${url.protocol}" is neither http nor https`);
@@ -36,7 +42,7 @@ export async function requestOnce(ways: Ways, request: Asked, signal: AbortSigna
   try {
     if (proxy !== undefined && isTls) await tunnel({ socket: raw, proxy, name, port, signal });
     const socket = isTls ? await secured(raw, name, request, signal) : raw;
-    return await exchange({ url, request, socket, signal, proxy: isTls ? undefined : proxy });
+    return await exchange({ url, request, socket, signal, moves, proxy: isTls ? undefined : proxy });
   } finally {
     raw.destroy();
   }
@@ -66,11 +72,12 @@ interface Exchange {
   readonly request: Asked;
   readonly socket: Duplex;
   readonly signal: AbortSignal;
+  readonly moves: () => void;
   /** Asked for the whole address. */
   readonly proxy: HttpProxy | undefined;
 }
 
-function exchange({ url, request, socket, signal, proxy }: Exchange): Promise<Answered> {
+function exchange({ url, request, socket, signal, moves, proxy }: Exchange): Promise<Answered> {
   return new Promise((resolve, reject) => {
     const isTls = url.protocol === "https:";
     const send = isTls ? httpsRequest : httpRequest;
@@ -91,20 +98,43 @@ function exchange({ url, request, socket, signal, proxy }: Exchange): Promise<An
       headers: { host: url.host, connection: "close", ...length, ...proxy?.headers, ...request.headers },
     });
     outgoing.once("error", (error) => reject(signal.aborted ? signal.reason : error));
-    outgoing.once("response", (incoming) => answered(incoming, request).then(resolve, reject));
+    outgoing.once("response", (incoming) =>
+      answered(incoming, request, moves).then(resolve, (error: unknown) =>
+        reject(signal.aborted ? signal.reason : error),
+      ),
+    );
     // Unheard, this answer closes the request without an error, and not even the signal would end the wait.
     outgoing.once("upgrade", (_incoming, upgraded) => {
       upgraded.destroy();
       reject(new Error("it changes to another protocol"));
     });
-    outgoing.end(request.body);
+    sendBody(outgoing, request.body, moves);
   });
 }
 
-async function answered(incoming: IncomingMessage, request: Asked): Promise<Answered> {
+const pieceBytes = 64 * 1024;
+
+function sendBody(outgoing: ClientRequest, body: Uint8Array | undefined, moves: () => void): void {
+  moves();
+  if (body === undefined || body.length <= pieceBytes) outgoing.end(body);
+  else
+    outgoing.write(body.subarray(0, pieceBytes), (error) => {
+      if (!error) sendBody(outgoing, body.subarray(pieceBytes), moves);
+    });
+}
+
+async function* noted(chunks: AsyncIterable<Buffer>, moves: () => void): AsyncIterable<Buffer> {
+  moves();
+  for await (const chunk of chunks) {
+    moves();
+    yield chunk;
+  }
+}
+
+async function answered(incoming: IncomingMessage, request: Asked, moves: () => void): Promise<Answered> {
   const packed = request.decompress === true && incoming.headers["content-encoding"] === "gzip";
   const stream = packed ? incoming.compose(createGunzip()) : incoming;
-  const body = await readBody(stream as AsyncIterable<Buffer>, request);
+  const body = await readBody(noted(stream as AsyncIterable<Buffer>, moves), request);
   const headers = Object.fromEntries(
     Object.entries(incoming.headers).map(([name, value]) => [
       name,

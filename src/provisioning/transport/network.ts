@@ -6,6 +6,8 @@ import { isUnsigned } from "../../base/system-error.ts";
 import type { HttpAnswer, HttpRequest, TcpAnswer } from "../host/question.ts";
 import type { Network } from "./base-session.ts";
 import { type Dial, type DialSocket, NoWayOut, type Ways } from "./dial.ts";
+import { CookieJar } from "./http-cookies.ts";
+import { digestLogin } from "./http-digest.ts";
 import { limits } from "./limits.ts";
 import { listenTo } from "./listen.ts";
 
@@ -88,21 +90,27 @@ function failureOf(error: unknown, timeoutMs: number): Failure {
 
 async function fetchOver(ways: Ways, request: HttpRequest): Promise<HttpAnswer> {
   const started = performance.now();
-  const signal = AbortSignal.timeout(request.timeoutMs);
   const { requestOnce } = await import("./http-request.ts");
+  const silence = silenceOf(request);
+  const signal = AbortSignal.any([AbortSignal.timeout(request.timeoutMs), silence.signal]);
+  const jar = new CookieJar();
   let { url, method, body, headers, tls } = request;
   try {
     for (let hop = 0; hop <= limits.redirects; hop++) {
-      const own = { ...request, url, method, headers, body, tls };
-      const answer = await requestOnce(ways, own, signal);
+      const own = { ...request, url, method, headers: jar.addedTo(headers, url), body, tls };
+      const send = (headers: HttpRequest["headers"]) =>
+        requestOnce(ways, { ...own, headers }, signal, silence.heard);
+      const first = await send(own.headers);
+      const digest = digestLogin(own, first);
+      const answer = digest === undefined ? first : await send(digest);
       const next = redirectOf(request, method, answer.status, answer.headers.location);
-      if (next === undefined) return { ...answer, url, elapsedMs: performance.now() - started };
-      const target = new URL(next.location, url);
-      headers = passedOn(request, headers, {
-        isSameOrigin: target.origin === new URL(url).origin,
-        hasBody: next.method === method,
-      });
-      if (target.origin !== new URL(url).origin) tls = tls?.ca === undefined ? undefined : { ca: tls.ca };
+      if (next === undefined)
+        return { ...answer, ...jar.told(), url, elapsedMs: performance.now() - started };
+      jar.take(answer.headers["set-cookie"], url);
+      const target = new URL(bytesEscaped(next.location), url);
+      const isSameOrigin = isSamePlace(new URL(url), target);
+      headers = passedOn(request, headers, { isSameOrigin, hasBody: next.method === method });
+      if (!isSameOrigin) tls = tls?.ca === undefined ? undefined : { ca: tls.ca };
       url = target.href;
       if (next.method !== method) body = undefined;
       method = next.method;
@@ -110,8 +118,27 @@ async function fetchOver(ways: Ways, request: HttpRequest): Promise<HttpAnswer> 
     return noAnswer(url, { failure: `more than ${limits.redirects} redirects` }, performance.now() - started);
   } catch (error) {
     return noAnswer(url, failureOf(error, request.timeoutMs), performance.now() - started);
+  } finally {
+    silence.end();
   }
 }
+
+function silenceOf({ silenceMs }: HttpRequest) {
+  const giveUp = new AbortController();
+  const timer =
+    silenceMs === undefined
+      ? undefined
+      : setTimeout(() => giveUp.abort(new Error(`no answer within ${silenceMs / 1000} s`)), silenceMs);
+  return { signal: giveUp.signal, heard: () => void timer?.refresh(), end: () => clearTimeout(timer) };
+}
+
+/** Node reads each byte of a header as a character. */
+const bytesEscaped = (location: string): string =>
+  location.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
+
+/** Also where a server sends its visitors on from http to https. */
+const isSamePlace = (from: URL, to: URL): boolean =>
+  from.origin === to.origin || (to.protocol === "https:" && to.port === "" && from.host === to.host);
 
 /** Credentials stay with the address that they were meant for, and what tells of a body goes with it. */
 function passedOn(
@@ -139,5 +166,6 @@ function redirectOf(
   if (location === undefined || ![301, 302, 303, 307, 308].includes(status)) return undefined;
   if (followRedirects === "none" || (followRedirects === "safe" && !isSafe)) return undefined;
   const keeps = isSafe || status === 307 || status === 308;
+  if (followRedirects === "urllib2" && !isSafe && (keeps || method !== "POST")) return undefined;
   return { location, method: keeps ? method : "GET" };
 }

@@ -75,7 +75,7 @@ describe("what only Ansible's module can do", () => {
     ["get_url", { ...address, ciphers: "HIGH" }, true],
     ["get_url", { ...address, ciphers: "HIGH", timeout: "soon" }, true],
     ["get_url", { ...address, use_gssapi: true }, true],
-    ["get_url", { ...address, use_netrc: true }, true],
+    ["get_url", { ...address, use_netrc: true }, false],
     ["get_url", { ...address, use_gssapi: false, use_netrc: false }, false],
     ["get_url", { ...address, timeout: "soon" }, false],
     ["get_url", { ...address, nonsense: 1 }, false],

@@ -121,7 +121,7 @@ describe("a request", () => {
     [{ url_username: "u" }, { Authorization: `Basic ${btoa("u:")}` }],
     [{ url: "http://a:b%40@h/" }, { Authorization: `Basic ${btoa("a:b@")}` }],
     [{ url_username: "u", headers: { AUTHORIZATION: "x" } }, { AUTHORIZATION: "x" }],
-    [{ url_password: "p" }, { Authorization: `Basic ${btoa(":p")}` }],
+    [{ url_password: "p" }, {}],
     [{ url_username: "u", headers: { authorization: 1 } }, { authorization: "1" }],
   ])("with %j has the headers %j", (more, wanted) => {
     expect(headersOf(more)).toEqual({ "User-Agent": "ours", ...wanted });
@@ -162,6 +162,7 @@ describe("a request", () => {
     });
     expect(requestOf(args, { ...options, body, tls, more: { Accept: "x" }, digests: ["md5"] })).toEqual({
       url,
+      useNetrc: true,
       body,
       tls,
       method: "POST",

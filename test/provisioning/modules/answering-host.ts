@@ -48,7 +48,7 @@ const fragments = (files: Readonly<Record<string, string>>): SourceAnswer => ({
   files: Object.entries(files).map(([name, text]) => ({ name, bytes: bytes(text) })),
 });
 
-function sourceAt(argument: keyof Sources<string>, { sources, places }: Case): SourceAnswer | undefined {
+function sourceAt(argument: "src" | "dest", { sources, places }: Case): SourceAnswer | undefined {
   const [given, path] = [sources?.[argument], places?.[argument]];
   if (path !== undefined) return { kind: "place", path, exists: path !== "/none" };
   return typeof given === "string" ? fileSource(bytes(given)) : given && fragments(given);

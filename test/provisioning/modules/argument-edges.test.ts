@@ -210,10 +210,13 @@ describe("file", () => {
     ["%m%d", "0102"],
     ["%Y%d", "202602"],
     ["%Y%m", "202601"],
-  ])("refuses a time of the form %s, which names no day", async (access_time_format, access_time) => {
-    const { fail } = await tried("file", { path: "/d/f", access_time, access_time_format }, there);
-    expect(fail).toBe(`"${access_time}" is not a time of the form "${access_time_format}"`);
-  });
+  ])(
+    "leaves a time of the form %s, which names no day, to Ansible",
+    async (access_time_format, access_time) => {
+      const refused = tried("file", { path: "/d/f", access_time, access_time_format }, there);
+      await expect(refused).rejects.toThrow('"isForAnsible": true');
+    },
+  );
 
   test.each<[boolean, string]>([
     [true, "followed"],

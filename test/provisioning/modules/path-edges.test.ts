@@ -181,9 +181,10 @@ describe("copy", () => {
     ["web/", "/", "/"],
   ])("the folder %s to %s fills %s", async (src, dest, root) => {
     const { whys, askedAfter, result } = await copy(tree, { src, dest });
-    expect(whys).toEqual([`make the folder ${root}`, `write ${root === "/" ? "" : root}/a`]);
-    expect(askedAfter()).toEqual([]);
-    expect(result()).toEqual({ src, dest: dest === "/" ? "/" : "/x/" });
+    const only = `${root === "/" ? "" : root}/a`;
+    expect(whys).toEqual([`make the folder ${root}`, `write ${only}`]);
+    expect(askedAfter()).toMatchObject([{ path: only }]);
+    expect(result()).toEqual({ src, dest: only, state: "file" });
   });
 
   test("flags are set of a file, also of one from the host, and never of a folder", async () => {

@@ -1313,7 +1313,7 @@ describe("uri", () => {
     ["all", "all"],
     ["yes", "all"],
     ["safe", "safe"],
-    ["urllib2", "safe"],
+    ["urllib2", "urllib2"],
     ["none", "none"],
     ["no", "none"],
   ])("follow_redirects: %s follows %s", async (follow_redirects, followRedirects) => {

@@ -11,9 +11,11 @@ const takenFor = (url: string, env: Record<string, string>): string | undefined 
 test.each<[string, Record<string, string>, string | undefined]>([
   ["http://a/", { http_proxy: "p:1", https_proxy: "q:2", all_proxy: "r:3" }, "p 1"],
   ["https://a/", { http_proxy: "p:1", https_proxy: "q:2", all_proxy: "r:3" }, "q 2"],
-  ["https://a/", { http_proxy: "p:1", ALL_PROXY: "r:3" }, "r 3"],
+  ["https://a/", { http_proxy: "p:1", ALL_PROXY: "socks5://r:3" }, undefined],
+  ["https://a/", { https_proxy: "https://q:2" }, "q 2"],
+  ["http://a/", { http_proxy: "p:1", no_proxy: "A" }, undefined],
   ["http://a/", { http_proxy: "", HTTP_PROXY: "p:1" }, undefined],
-  ["http://a/", { http_proxy: "http://[::1]" }, "::1 8080"],
+  ["http://a/", { http_proxy: "http://[::1]" }, "::1 80"],
   ["http://a/", { HTTP_PROXY: "p:1", NO_PROXY: "b,a" }, undefined],
   ["http://a/", { https_proxy: "q:2" }, undefined],
   ["http://a/", {}, undefined],
@@ -102,8 +104,8 @@ test("a silent proxy is left when the request is given up", async () => {
 test.each([
   ["example.com", "http://example.com/", undefined],
   [".example.com", "http://example.com/", undefined],
-  ["example.com", "http://a.example.com.evil/", "p 8080"],
-  ["a,", "http://example.com./", "p 8080"],
+  ["example.com", "http://a.example.com.evil/", "p 80"],
+  ["a,", "http://example.com./", "p 80"],
 ])("with no_proxy=%s, %s goes by %s", (list, url, proxy) =>
   expect(takenFor(url, { http_proxy: "p", no_proxy: list })).toBe(proxy),
 );

@@ -98,6 +98,11 @@ describe("a redirect", () => {
     },
   );
 
+  test("from http to https of the same name takes credentials along", async () => {
+    const headers = { Authorization: "a" };
+    expect((await followed(301, { url: "http://a/", headers }, "https://a/")).next?.headers).toEqual(headers);
+  });
+
   test("that drops the body keeps a header that only has content- within its name", async () => {
     const { next } = await followed(303, {
       method: "PUT",

@@ -54,6 +54,8 @@ export const limits = {
   untilDelayMs: 5_000,
   /** Files of the controller up to this size travel inside the message. */
   inlineBytes: 262_144,
+  /** A file of the controller that a request sends is held in memory. */
+  bodyBytes: 1024 ** 3,
   /** Files and roles that --syntax-check follows includes into. */
   checkedIncludes: 2_000,
 } as const;

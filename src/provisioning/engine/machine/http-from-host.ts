@@ -1,9 +1,11 @@
 /** HTTP as a program of the host would speak it: through the host's proxies, and believing whom the host believes. */
+import { basicHeader } from "../../../base/basic-header.ts";
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { HttpAnswer, HttpRequest } from "../../host/question.ts";
 import type { Env } from "../../host/step.ts";
 import type { Session } from "../../transport/session.ts";
 import type { ActingUser } from "./acting-user.ts";
+import { loginIn, netrcScript } from "./netrc.ts";
 
 /** Runs a script that changes nothing. Gives what it prints. */
 type AskHost = (script: string, actingUser: ActingUser) => Promise<Uint8Array>;
@@ -35,6 +37,26 @@ export class HostRequests {
   }
 
   async send(session: Session, request: HttpRequest, actingUser: ActingUser): Promise<HttpAnswer> {
+    if (request.useNetrc !== true) return this.#send(session, request, actingUser);
+    // Those to the host itself are mostly checks of health: they stay one round trip, unless a login is asked for.
+    const plain = isLoopback(request.url) ? await this.#send(session, request, actingUser) : undefined;
+    if (plain !== undefined && plain.status !== 401) return plain;
+    const withLogin = await this.#withLogin(request, actingUser);
+    if (plain !== undefined && withLogin === undefined) return plain;
+    return this.#send(session, withLogin ?? request, actingUser);
+  }
+
+  /** Read anew each time: the task before may have written the file. */
+  async #withLogin(request: HttpRequest, actingUser: ActingUser): Promise<HttpRequest | undefined> {
+    const hasLogin = Object.keys(request.headers).some((name) => /^authorization$/i.test(name));
+    if (hasLogin) return undefined;
+    const netrc = new TextDecoder().decode(await this.#ask(netrcScript(actingUser.env), actingUser));
+    const login = loginIn(netrc, URL.parse(request.url)?.hostname ?? "");
+    if (login === undefined) return undefined;
+    return { ...request, headers: { ...request.headers, Authorization: basicHeader(login) } };
+  }
+
+  async #send(session: Session, request: HttpRequest, actingUser: ActingUser): Promise<HttpAnswer> {
     const goesOut = request.useProxy === true && !isLoopback(request.url);
     const env = { ...(goesOut ? await this.#proxiesOf(actingUser) : {}), ...actingUser.env };
     const answer = await session.http(request, env);

@@ -1,7 +1,8 @@
 /** Questions that no script answers: HTTP requests and TCP connections, which the session makes from the host. */
 import { ProvisionError } from "../../../base/errors.ts";
-import type { Answer, HttpAnswer, Question, TcpAnswer } from "../../host/question.ts";
+import type { Answer, HttpAnswer, HttpRequest, Question, TcpAnswer } from "../../host/question.ts";
 import type { Session } from "../../transport/session.ts";
+import { limits } from "../api/run-limits.ts";
 import type { HostRequests } from "./http-from-host.ts";
 import type { Message } from "./message-types.ts";
 import { byDeadline, msUntil } from "./task-deadline.ts";
@@ -12,7 +13,7 @@ export async function askNetwork(
   { session, requests }: { readonly session: Session; readonly requests: HostRequests },
 ): Promise<Answer> {
   if (question.of === "http") {
-    const answer = await byDeadline(deadline, question.request, (request) =>
+    const answer = await byDeadline(deadline, patient(question.request), (request) =>
       requests.send(session, request, actingUser),
     );
     return { of: "http", value: carried(answer) };
@@ -24,6 +25,12 @@ export async function askNetwork(
     return { of: "tcp", value: carried(answer) };
   }
   throw new Error(`a question of "${question.of}" was left unanswered`);
+}
+
+/** A module's timeout is one of silence, as Ansible's: a download that goes on may take its time. */
+function patient(request: HttpRequest): HttpRequest {
+  const wholeMs = request.spool === undefined ? limits.taskQuestionTimeoutMs : limits.stepTimeoutMs;
+  return { ...request, silenceMs: request.timeoutMs, timeoutMs: Math.max(request.timeoutMs, wholeMs) };
 }
 
 /** It says nothing of the port: no retry would help, and wait_for would take it for closed. */

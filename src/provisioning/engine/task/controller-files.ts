@@ -50,12 +50,13 @@ export const fileSearchOf = ({ play, task, around }: TaskPoint): FileSearch => (
 type Opening = Pick<FileSearch, "openVaultFile">;
 
 export const readSources = (
-  { src, dest }: Sources<SourceRequest>,
+  { src, dest, parts }: Sources<SourceRequest>,
   search: FileSearch,
   variables: TaskVariables,
 ): Sources<SourceAnswer> => ({
   src: src && readingSource(() => readSource(src, search, variables)),
   dest: dest && readingSource(() => readSource(dest, search, variables)),
+  parts: parts?.map((part) => readingSource(() => readSource(part, search, variables))),
 });
 
 function readSource(request: SourceRequest, search: FileSearch, variables: TaskVariables): SourceAnswer {
@@ -69,7 +70,11 @@ function readSource(request: SourceRequest, search: FileSearch, variables: TaskV
   const opening = request.keepVault === true ? {} : search;
   if (statSync(path).isDirectory())
     return { kind: "tree", entries: readTree(path, request.keepLinks === true, opening) };
-  return request.keepVault === true ? readAnew(path, statSync(path), {}) : readFile(path, search);
+  const answer = request.keepVault === true ? readAnew(path, statSync(path), {}) : readFile(path, search);
+  const isHeld = request.isBody === true && answer.kind === "large" && answer.sizeBytes <= limits.bodyBytes;
+  return isHeld
+    ? { kind: "file", bytes: readFileSync(path), sha256: answer.sha256, mode: answer.mode }
+    : answer;
 }
 
 function readFragments(

@@ -317,6 +317,9 @@ export function moduleContext(
       isJob: false,
       startsOn: () => whereItStarts(point, prepared, variables),
       isLocal: () => connectionOf(point, variables, prepared.target).connection === "local",
+      hasLoginShell: () =>
+        connectionOf(point, variables, prepared.target).connection === "ssh" &&
+        (prepared.become === null || prepared.become.user === machine.base.user),
       loginHome: () => machine.base.home,
       controllerHome: () => homedir(),
       overDefaultsOf: (name) => {

@@ -14,6 +14,7 @@ import { foldersAbove, joinPath } from "../../module-kit/host-path.ts";
 import type { Answered, Diff, Plan, TreeEntry } from "../../module-kit/module.ts";
 import { nothing, refuse } from "../../module-kit/plan.ts";
 import { destQuestion, planFile } from "../../module-kit/plan-file.ts";
+import { ownersOfLink } from "./file-links.ts";
 
 export interface TreeGoal {
   /** Where the entries go below. */
@@ -27,16 +28,24 @@ export interface TreeGoal {
   readonly backup: boolean;
   readonly validate?: string | undefined;
   readonly diff: boolean;
+  readonly follow?: boolean;
 }
 
-export const askTree = (goal: TreeGoal) => ({
+/** As with Ansible, links at the host are written through only where the folder holds no other. */
+const follows = ({ follow, entries }: TreeGoal): boolean =>
+  follow === true && entries.every(({ entry }) => entry.type !== "directory");
+
+export const askTree = (goal: TreeGoal, follow = follows(goal)) => ({
   root: askAfter(goal.root),
   above:
     (goal.owner ?? goal.group ?? goal.directoryMode) === undefined
       ? []
       : foldersAbove(goal.root).map((path) => askAfter(path)),
   entries: goal.entries.map(({ path, entry }) =>
-    destQuestion(joinPath(goal.root, path), entry.type === "file" ? entry.sizeBytes : 0, { diff: goal.diff }),
+    destQuestion(joinPath(goal.root, path), entry.type === "file" ? entry.sizeBytes : 0, {
+      diff: goal.diff,
+      follow: (follow && entry.type === "file") || undefined,
+    }),
   ),
 });
 
@@ -45,6 +54,7 @@ export type TreeState = Answered<ReturnType<typeof askTree>>;
 export function planTree(goal: TreeGoal, { root, above, entries }: TreeState): Plan {
   const steps: Step[] = [];
   const diffs: Diff[] = [];
+  const settled = { ...goal, follow: follows(goal) };
   if (!root.stat.exists) {
     const missing = foldersAbove(goal.root).filter((_, index) => above[index]?.stat.exists === false);
     steps.push(...newFolders([...missing, goal.root], folderWants(goal)));
@@ -52,7 +62,7 @@ export function planTree(goal: TreeGoal, { root, above, entries }: TreeState): P
   for (const [index, entry] of goal.entries.entries()) {
     const answer = entries[index];
     if (answer === undefined) throw new Error("a tree entry was not asked for");
-    const plan = planEntry(goal, entry, answer);
+    const plan = planEntry(settled, entry, answer);
     if (plan.fail !== undefined) return plan;
     steps.push(...plan.steps);
     diffs.push(...plan.diffs);
@@ -66,10 +76,12 @@ function planEntry(goal: TreeGoal, { path: relative, mode, entry }: TreeEntry, a
   if (entry.type === "directory") return planFolder(goal, path, answer);
   if (stat !== undefined && !goal.force) return nothing;
   if (entry.type === "link") {
-    if (answer.linkTarget === entry.target) return nothing;
+    if (stat !== undefined && answer.linkTarget === entry.target)
+      return { steps: planAttributes(path, stat, { owner: goal.owner, group: goal.group }).steps, diffs: [] };
     return {
       steps: [
         { do: "run", why: `link ${path}`, argv: ["ln", "-sfn", "--", entry.target, path], touches: [path] },
+        ...ownersOfLink(goal, path).steps,
       ],
       diffs: [{ path, before: answer.linkTarget ?? "", after: entry.target }],
     };
@@ -87,7 +99,7 @@ function planEntry(goal: TreeGoal, { path: relative, mode, entry }: TreeEntry, a
     wanted,
     backup: goal.backup,
     validate: goal.validate,
-    follow: false,
+    follow: goal.follow === true && stat !== undefined,
   });
 }
 

@@ -27,8 +27,9 @@ export function planLink(args: LinkArgs, path: string, current: Current, context
   const stat = statOf(current.own);
   if (args.src === undefined && stat?.type !== "link") return withoutSource("symlinks");
   const target = args.src === undefined ? current.own.linkTarget : hostPath(args.src, context);
+  // The attributes are meant for what it leads to, which may not be there yet.
   if (target === undefined || current.own.linkTarget === target)
-    return existingAttributes(args, path, current);
+    return args.follow && !current.followed.stat.exists ? nothing : existingAttributes(args, path, current);
   if (!args.force && current.src?.stat.exists === false) {
     const msg = `src file does not exist, use "force=yes" if you really want to create the link: ${sourcePath(args, context)}`;
     return refuse(told(`"${target}" does not exist (force: true makes the link all the same)`, msg));
@@ -65,7 +66,7 @@ export function planLink(args: LinkArgs, path: string, current: Current, context
   };
 }
 
-function ownersOfLink({ owner, group }: LinkArgs, path: string): Plan {
+export function ownersOfLink({ owner, group }: Pick<LinkArgs, "owner" | "group">, path: string): Plan {
   const set = (what: string, program: string, name: string | undefined): Step[] =>
     name
       ? [

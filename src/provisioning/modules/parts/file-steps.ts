@@ -27,7 +27,13 @@ export interface Current {
   /** What `askTimes` said. */
   readonly times: readonly string[];
   /** recurse: what lies below and is not as wanted. */
-  readonly below: { readonly owner: boolean; readonly group: boolean; readonly modes: readonly string[] };
+  readonly below: {
+    readonly owner: boolean;
+    readonly group: boolean;
+    readonly modes: readonly string[];
+    /** Each time that something there has, as "-m SECONDS" and "-a SECONDS". */
+    readonly times?: readonly string[];
+  };
 }
 
 export interface TouchArgs extends WantedAttributes {
@@ -150,6 +156,30 @@ export function withTimes(args: TouchArgs, path: string, current: Current, plan:
   return { ...plan, steps };
 }
 
+/** The same of all that is in a folder. Links are left as they are, and so is what they lead to. */
+export function withTimesBelow(args: TouchArgs, path: string, current: Current, plan: Plan): Plan {
+  if (plan.fail !== undefined) return plan;
+  const named = [
+    ["-m", args.modification_time, args.modification_time_format],
+    ["-a", args.access_time, args.access_time_format],
+  ] as const;
+  const steps = named.flatMap(([which, given, format]): Step[] => {
+    const time = timeOf(which, given ?? "preserve", format, true);
+    if (time === "preserve" || "refused" in time) return [];
+    const isRight = (current.below.times ?? [])
+      .filter((line) => line.startsWith(which))
+      .every((line) => current.times.includes(line.replace(which, time.set[2] ?? "now")));
+    const argv = ["sh", "-c", timesBelowSh, "sh", path, ...time.set];
+    return isRight ? [] : [{ do: "run", why: `touch all in ${path}`, argv }];
+  });
+  return { ...plan, steps: [...steps, ...plan.steps] };
+}
+
+/** -execdir goes by no names of folders, which others could swap for links. busybox lacks it. */
+const timesBelowSh = `${safePathsSh}
+reach "$1/."; shift; how=-execdir; find . -prune -execdir true {} + 2>/dev/null || how=-exec
+find . -depth ! -type l $how touch -h -c "$@" -- {} +`;
+
 /** A time in a task is one of the host's zone. Prints each as touch gets it, and in seconds. */
 const timesSh = `for t do echo "$t $(date -d "$(echo "$t" | sed -E 's/(....)(..)(..)(..)(..)./\\1-\\2-\\3 \\4:\\5:/')" +%s)"; done`;
 
@@ -175,6 +205,10 @@ function timeOf(which: string, given: string | undefined, format: string, exists
   if (parts === undefined) return { refused: `"${given}" is not a time of the form "${format}"` };
   return { set: [which, "-t", parts] };
 }
+
+/** Names of months, years of two digits and their kin are for Ansible's module. */
+export const isKnownFormat = (format: string): boolean =>
+  !/%[^YmdHMS]/.test(format) && ["%Y", "%m", "%d"].every((field) => format.includes(field));
 
 const fields: Readonly<Record<string, string>> = { Y: "4" };
 

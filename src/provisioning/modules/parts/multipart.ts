@@ -1,5 +1,7 @@
 /** multipart/form-data: a map of names to text or {content, filename, mime_type}. */
+import { posix } from "node:path";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import { ownEntry } from "../../../base/own-entry.ts";
 import { readText } from "../../module-kit/arguments.ts";
 import { digestOf } from "../../module-kit/digest.ts";
 
@@ -8,23 +10,51 @@ export interface MultipartBody {
   readonly type: string;
 }
 
-export function multipart(fields: JsonObject): MultipartBody {
+/** A filename without content names a file that is sent. */
+const fileOf = (value: JsonValue): string | undefined =>
+  isJsonObject(value) && value.filename && !value.content ? readText(value.filename) : undefined;
+
+export const filesOfForm = (fields: JsonObject): readonly string[] =>
+  Object.values(fields).flatMap((value) => fileOf(value) ?? []);
+
+/** `files`: what is in those of `filesOfForm`. */
+export function multipart(fields: JsonObject, files: readonly Uint8Array[] = []): MultipartBody {
   // Made from the contents, so that the same task sends the same bytes, and no content can hold it.
-  const boundary = `provision-${digestOf(JSON.stringify(fields), "sha256")}`;
-  const parts = Object.entries(fields).map(([name, value]) => part(name, value));
-  const body = parts.map((text) => `--${boundary}\r\n${text}\r\n`).join("");
+  const sums = files.map((bytes) => digestOf(bytes, "sha256")).join("");
+  const boundary = `provision-${digestOf(JSON.stringify(fields) + sums, "sha256").slice(0, 40)}`;
+  const left = files.values();
+  const parts = Object.entries(fields).flatMap(([name, value]) => {
+    const file = fileOf(value) === undefined ? undefined : left.next().value;
+    const content = file ?? Buffer.from(readText(isJsonObject(value) ? (value.content ?? "") : value));
+    return [Buffer.from(`--${boundary}\r\n${head(name, value)}\r\n\r\n`), content, Buffer.from("\r\n")];
+  });
   return {
-    bytes: new TextEncoder().encode(`${body}--${boundary}--\r\n`),
+    bytes: Buffer.concat([...parts, Buffer.from(`--${boundary}--\r\n`)]),
     type: `multipart/form-data; boundary=${boundary}`,
   };
 }
 
 const quoted = (text: string): string => `"${text.replaceAll('"', "%22").replaceAll(/\r?\n/g, "%0A")}"`;
 
-function part(name: string, value: JsonValue): string {
-  if (!isJsonObject(value))
-    return `Content-Disposition: form-data; name=${quoted(name)}\r\n\r\n${readText(value)}`;
-  const fileName = value.filename === undefined ? "" : `; filename=${quoted(readText(value.filename))}`;
-  const type = value.mime_type === undefined ? "text/plain" : readText(value.mime_type);
-  return `Content-Disposition: form-data; name=${quoted(name)}${fileName}\r\nContent-Type: ${type}\r\n\r\n${readText(value.content ?? "")}`;
+const types: Readonly<Record<string, string>> = {
+  ".txt": "text/plain",
+  ".csv": "text/csv",
+  ".html": "text/html",
+  ".json": "application/json",
+  ".xml": "application/xml",
+  ".pdf": "application/pdf",
+  ".zip": "application/zip",
+  ".png": "image/png",
+  ".jpg": "image/jpeg",
+  ".jpeg": "image/jpeg",
+  ".svg": "image/svg+xml",
+};
+
+function head(name: string, value: JsonValue): string {
+  const named = `Content-Disposition: form-data; name=${quoted(name)}`;
+  if (!isJsonObject(value)) return named;
+  const file = value.filename ? posix.basename(readText(value.filename)) : "";
+  const guessed = ownEntry(types, posix.extname(file).toLowerCase()) ?? "application/octet-stream";
+  const type = value.mime_type ? readText(value.mime_type) : guessed;
+  return `${named}${file && `; filename=${quoted(file)}`}\r\nContent-Type: ${type}`;
 }

@@ -183,8 +183,10 @@ test("each entry of a tree gets what the task says", () => {
     above: [],
     entries: [there({ type: "link" }, { linkTarget: "old" }), there({}, { sha256: "other" }), folder],
   });
-  expect(steps.slice(0, 2)).toMatchObject([
+  expect(steps.slice(0, 4)).toMatchObject([
     { argv: ["ln", "-sfn", "--", "new", "/r/l"], touches: ["/r/l"] },
+    { argv: ["chown", "-h", "ann", "--", "/r/l"] },
+    { argv: ["chgrp", "-h", "dev", "--", "/r/l"] },
     {
       path: "/r/f",
       from: { file: "/src/f", sha256: "sum", sizeBytes: 9 },
@@ -193,8 +195,8 @@ test("each entry of a tree gets what the task says", () => {
       validate: expect.anything(),
     },
   ]);
-  expect(JSON.stringify(steps[1])).toContain("check");
-  expect(commandsOf(steps.slice(2)).join(" ")).toMatch(/ann.*dev.* \/r\/d$/);
+  expect(JSON.stringify(steps[3])).toContain("check");
+  expect(commandsOf(steps.slice(4)).join(" ")).toMatch(/ann.*dev.* \/r\/d$/);
   expect([diffs[0], askTree(goal).entries.map(({ path }) => path)]).toEqual([
     { path: "/r/l", before: "old", after: "new" },
     ["/r/l", "/r/f", "/r/d"],
@@ -387,7 +389,7 @@ test("a form's parts stand between the boundary that its type names", () => {
     "c",
     boundary,
     `${named}"g"`,
-    "Content-Type: text/plain",
+    "Content-Type: application/octet-stream",
     "",
     "",
     `${boundary}--`,

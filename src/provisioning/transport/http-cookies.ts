@@ -1,0 +1,45 @@
+/** Cookies that a redirect sets, for the requests that follow it: a login often leads on to its page. */
+import { cookieLines } from "../../base/cookie-lines.ts";
+import type { HttpAnswer, HttpRequest } from "../host/question.ts";
+
+interface Cookie {
+  readonly pair: string;
+  readonly host: string;
+  /** It is for the names below `host` too. */
+  readonly isWide: boolean;
+  readonly isSecure: boolean;
+}
+
+export class CookieJar {
+  readonly #cookies = new Map<string, Cookie>();
+
+  take(header: string | undefined, url: string): void {
+    const { hostname } = new URL(url);
+    for (const line of cookieLines(header ?? "")) {
+      const [pair = "", ...marks] = line.split(";").map((part) => part.trim());
+      const domain = /;\s*domain=\.?([^;\s]+)/i.exec(line)?.[1]?.toLowerCase() ?? "";
+      const isWide = domain.includes(".") && `.${hostname}`.endsWith(`.${domain}`);
+      const host = isWide ? domain : hostname;
+      const isSecure = marks.some((mark) => mark.toLowerCase() === "secure");
+      if (pair.includes("="))
+        this.#cookies.set(`${host} ${pair.split("=")[0]}`, { pair, host, isWide, isSecure });
+    }
+  }
+
+  /** A Cookie of the task's own stays as it is. */
+  addedTo(headers: HttpRequest["headers"], url: string): HttpRequest["headers"] {
+    if (this.#cookies.size === 0 || Object.keys(headers).some((name) => /^cookie$/i.test(name)))
+      return headers;
+    const { hostname, protocol } = new URL(url);
+    const pairs = [...this.#cookies.values()]
+      .filter(({ host, isWide }) => hostname === host || (isWide && hostname.endsWith(`.${host}`)))
+      .filter(({ isSecure }) => !isSecure || protocol === "https:")
+      .map(({ pair }) => pair);
+    return pairs.length === 0 ? headers : { ...headers, Cookie: pairs.join("; ") };
+  }
+
+  told(): Pick<HttpAnswer, "earlierCookies"> {
+    const pairs = [...this.#cookies.values()].map(({ pair }) => pair);
+    return pairs.length === 0 ? {} : { earlierCookies: pairs.join(", ") };
+  }
+}

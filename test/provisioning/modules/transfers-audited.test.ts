@@ -1,0 +1,57 @@
+/** What the second reading of Ansible's modules of files and downloads has shown; see also side-by-side/audited-transfers.txt. */
+import { expect, test } from "vitest";
+import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
+import { HostRequests } from "../../../src/provisioning/engine/machine/http-from-host.ts";
+import { loginIn } from "../../../src/provisioning/engine/machine/netrc.ts";
+import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
+import type { TaskCall } from "../../../src/provisioning/module-kit/module.ts";
+import { planTree } from "../../../src/provisioning/modules/parts/copy-tree.ts";
+import { CookieJar } from "../../../src/provisioning/transport/http-cookies.ts";
+import type { Session } from "../../../src/provisioning/transport/session.ts";
+import { absent, there } from "./parts/given.ts";
+import { planned } from "./tried.ts";
+
+test.each([
+  [true, {}, `/bin/sh -c exec "\${SHELL:-/bin/sh}" -c "$1" sh x`],
+  [false, {}, "/bin/sh -c x"],
+  [true, { executable: "zsh" }, "zsh -c x"],
+])("raw, where a login shell is at hand (%s), with %j runs %s", async (has, more, command) => {
+  const context = { call: { hasLoginShell: () => has } as TaskCall };
+  expect((await planned("raw", { cmd: "x", ...more }, {}, { context })).commands).toEqual([command]);
+});
+
+test.each([
+  ['machine b login x password y\nmachine a\n login me\n password "p w"', "me:p w"],
+  ["machine b login x password default", undefined],
+  ["# machine a login x password y\ndefault login all password #1", "all:#1"],
+  ["machine a login me\ndefault login x password y", undefined],
+])("of the netrc %j, a has the login %s", (netrc, login) => expect(loginIn(netrc, "a")).toBe(login));
+
+test("a request that leaves the host has the login of its netrc from the start", async () => {
+  const requests = new HostRequests(async () => Buffer.from("machine a login me password pw"));
+  const http = async ({ headers }: HttpRequest) => ({ headers });
+  const request = { url: "https://a/", headers: {}, useNetrc: true } as HttpRequest;
+  const answer = await requests.send({ http } as unknown as Session, request, actingAsLogin);
+  expect(answer.headers).toEqual({ Authorization: `Basic ${btoa("me:pw")}` });
+});
+
+test.each([
+  ["https://a.site.test/", "own=1; wide=2; secret=3; foreign=4"],
+  ["http://a.site.test/", "own=1; wide=2; foreign=4"],
+  ["https://b.site.test/", "wide=2"],
+  ["https://other.test/", undefined],
+])("%s gets of a redirect's cookies %s", (url, cookie) => {
+  const jar = new CookieJar();
+  const header = "own=1, wide=2; Domain=.site.test, secret=3; Secure, foreign=4; Domain=other.test";
+  jar.take(header, "https://a.site.test/");
+  expect(jar.addedTo({}, url)["Cookie"]).toBe(cookie);
+});
+
+test("a link in a copied folder gets the owner, new or old", () => {
+  const entries = [{ path: "l", mode: 0o777, entry: { type: "link", target: "t" } }] as const;
+  const goal = { root: "/d", entries, owner: "somebody", force: true, backup: false, diff: false };
+  for (const link of [absent, there({ type: "link" }, { linkTarget: "t" })]) {
+    const { steps } = planTree(goal, { root: there({ type: "directory" }), above: [], entries: [link] });
+    expect(steps.at(-1)).toMatchObject({ argv: ["chown", "-h", "somebody", "--", "/d/l"] });
+  }
+});
