@@ -99,7 +99,7 @@ function exchange({ url, request, socket, signal, moves, proxy }: Exchange): Pro
     });
     outgoing.once("error", (error) => reject(signal.aborted ? signal.reason : error));
     outgoing.once("response", (incoming) =>
-      answered(incoming, request, moves).then(resolve, (error: unknown) =>
+      answered(incoming, { request, signal, moves }).then(resolve, (error: unknown) =>
         reject(signal.aborted ? signal.reason : error),
       ),
     );
@@ -123,18 +123,23 @@ function sendBody(outgoing: ClientRequest, body: Uint8Array | undefined, moves: 
     });
 }
 
-async function* noted(chunks: AsyncIterable<Buffer>, moves: () => void): AsyncIterable<Buffer> {
+type Reading = Pick<Exchange, "request" | "signal" | "moves">;
+
+async function* noted(chunks: AsyncIterable<Buffer>, { signal, moves }: Reading): AsyncIterable<Buffer> {
   moves();
   for await (const chunk of chunks) {
     moves();
     yield chunk;
   }
+  // An answer that tells no length ends with its connection, also where we have cut that.
+  signal.throwIfAborted();
 }
 
-async function answered(incoming: IncomingMessage, request: Asked, moves: () => void): Promise<Answered> {
+async function answered(incoming: IncomingMessage, reading: Reading): Promise<Answered> {
+  const { request } = reading;
   const packed = request.decompress === true && incoming.headers["content-encoding"] === "gzip";
   const stream = packed ? incoming.compose(createGunzip()) : incoming;
-  const body = await readBody(noted(stream as AsyncIterable<Buffer>, moves), request);
+  const body = await readBody(noted(stream as AsyncIterable<Buffer>, reading), request);
   const headers = Object.fromEntries(
     Object.entries(incoming.headers).map(([name, value]) => [
       name,

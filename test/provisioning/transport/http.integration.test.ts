@@ -49,8 +49,8 @@ const headersOf = (answer: { body: Uint8Array }) => JSON.parse(text(answer.body)
 const echo: RequestListener = ({ headers, url }, response) =>
   response.end(JSON.stringify({ ...headers, url }));
 
-test("an answer that falls silent is given up, though the whole may take longer", async () => {
-  const port = await serve((_request, response) => void response.write("begun"));
+test("an answer without a length that falls silent is given up, and not taken for whole", async () => {
+  const port = await serve(({ socket }) => void socket.write("HTTP/1.0 200 OK\r\n\r\nbegun"));
   const answer = await ask(`http://127.0.0.1:${port}/`, { silenceMs: 50 });
   expect(answer).toMatchObject({ status: -1, failure: "no answer within 0.05 s" });
 });
