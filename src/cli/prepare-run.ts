@@ -102,6 +102,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     catalogue: { ...catalogue, foreign: modulesWhere(foreign, counts) },
     extraVars,
     cwd: io.cwd,
+    env: io.env,
     groups: () => hostsByGroup(inventory),
     warn,
     ...rolePlaces(io, config, places),

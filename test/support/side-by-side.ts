@@ -32,10 +32,10 @@ import { runHere } from "./run-here.ts";
 /** Files of cases that take some tenths of a second each, and no rare programs: they are in the fast tier. */
 export const quickCases: ReadonlySet<string> = new Set(
   `anew audited conditions conformed data delegates doors drawn empty-src engine-read errors expressions
-  facts failures-on-purpose fatal filters first-sight folders generic habits keys late links lookups magic
-  misc more-suites names no-hosts none not-reached notify odd-but-fine only-looking pardons public-roles
-  published rare-arguments registered results role-suites search shared slips spellings strangers
-  suite-findings suites tags truth types used-files`
+  facts failures-on-purpose fatal filters first-sight folders generic habits included-roles keys late links
+  lookups magic misc more-suites names no-hosts none not-reached notify odd-but-fine only-looking pardons
+  public-roles published rare-arguments registered results role-suites search shared slips spellings
+  strangers suite-findings suites tags truth types used-files`
     .split(/\s+/)
     .map((name) => `${name}.txt`),
 );

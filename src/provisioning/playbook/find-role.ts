@@ -1,5 +1,5 @@
 /** A role's name → its folder: beside the playbook, on the roles path, or in a collection (`namespace.collection.role`). */
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join, relative, resolve, sep } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
@@ -18,14 +18,22 @@ export function findRole(name: string, span: Span, context: LoadContext): FoundR
   const inCollection = collectionRole(name, context);
   if (inCollection !== undefined) return inCollection;
   const folders = roleFolders(context);
+  const inRoles = join(context.playbookDir, "roles", name);
+  if (/^\w/.test(name) && isFolder(inRoles)) return roleAt(inRoles, name);
   const direct = resolve(context.playbookDir, expandHome(name));
-  if (/\/|^\.\.?$/.test(name) && isFolder(direct)) return { dir: direct, name: fullName(direct) ?? name };
+  if (/\/|^\.\.?$/.test(name) && isFolder(direct)) return roleAt(direct, name);
   const dir = folders.map((folder) => join(folder, name)).find(isFolder);
-  if (dir !== undefined) return { dir, name: fullName(dir) ?? name };
+  if (dir !== undefined) return roleAt(dir, name);
   const fromHere = context.options.cwd === undefined ? undefined : resolve(context.options.cwd, name);
   if (fromHere !== undefined && name.includes("/") && isFolder(fromHere))
-    return { dir: fromHere, name: fullName(fromHere) ?? basename(fromHere) };
+    return roleAt(fromHere, basename(fromHere));
   throw unknownRole(name, span, context);
+}
+
+/** As in Ansible, a linked role is where the link leads: `..` and the roles beside it are those there. */
+function roleAt(dir: string, name: string): FoundRole {
+  const full = fullName(dir);
+  return full === undefined ? { dir: realpathSync(dir), name } : { dir, name: full };
 }
 
 const roleFolders = ({ playbookDir, options, role }: LoadContext): string[] => [

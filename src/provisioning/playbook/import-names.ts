@@ -10,6 +10,7 @@ import { renderToString } from "../vars/render.ts";
 import { dataVariable } from "../vars/variable.ts";
 import { shortRoleName } from "./find-role.ts";
 import type { KnownNames, LoadContext } from "./load-context.ts";
+import type { Role } from "./model.ts";
 import { readText } from "./read-values.ts";
 
 export const isNameNotKnownYet = (error: unknown): boolean =>
@@ -33,19 +34,27 @@ export function knowing(context: LoadContext, vars: Partial<Record<Kind, MapNode
     const node = vars[kind];
     if (node !== undefined) parts[kind] = [known(node), ...(parts[kind] ?? [])];
   }
-  return { ...context, names: { parts, use: context.names.use } };
+  return { ...context, names: { ...context.names, parts } };
 }
 
 /** What an include brings knows the variables of its loop. */
 export function knowingItem(context: LoadContext, item: Layer | undefined): LoadContext {
   if (item === undefined) return context;
-  const { parts, use } = context.names;
-  return { ...context, names: { parts: { ...parts, taskVars: [item, ...(parts.taskVars ?? [])] }, use } };
+  const { parts } = context.names;
+  return {
+    ...context,
+    names: { ...context.names, parts: { ...parts, taskVars: [item, ...(parts.taskVars ?? [])] } },
+  };
 }
+
+const behindDependencies = (role: Role): readonly Role[] => [
+  ...role.dependencies.flatMap((each) => behindDependencies(each.role)),
+  role,
+];
 
 export function importedName(keyword: string, node: SourceNode, outer: LoadContext, own?: MapNode): string {
   const text = readText(keyword, node);
-  if (!text.includes("{{")) return text;
+  if (!/\{[{%]/.test(text)) return text;
   outer.names.use.happened = true;
   const context = knowing(outer, { taskVars: own });
   const magic = new Map([
@@ -60,11 +69,22 @@ export function importedName(keyword: string, node: SourceNode, outer: LoadConte
           ["role_name", dataVariable(shortRoleName(context.role), "magic")],
         ] as const)),
   ]);
-  const scope = new LayeredScope({ ...context.names.parts, magic });
+  const { parts, rolesOfPlay } = context.names;
+  const roles = [...rolesOfPlay, ...(context.role?.dependencies ?? []).map(({ role }) => role)]
+    .flatMap(behindDependencies)
+    .toReversed();
+  const ofRoles = (part: "vars" | "defaults") => roles.flatMap((role) => role[part] ?? []).map(known);
+  const scope = new LayeredScope({
+    ...parts,
+    roleVars: [...(parts.roleVars ?? []), ...ofRoles("vars")],
+    roleDefaults: [...(parts.roleDefaults ?? []), ...ofRoles("defaults")],
+    magic,
+  });
   try {
     return renderToString(node, {
       scope,
       searchPath: [context.fileDir],
+      env: context.options.env,
       openVault: context.options.decrypt && open(context),
     });
   } catch (error) {

@@ -26,6 +26,8 @@ export interface LoadOptions {
   readonly decrypt?: ((text: string, span: Span) => string) | undefined;
   /** -e: names of imports may hold them. */
   readonly extraVars?: Layer;
+  /** For lookups in these names. */
+  readonly env?: Readonly<Record<string, string | undefined>>;
   /** Hosts by group, for the same. */
   readonly groups?: () => JsonValue;
   readonly warn?: Warn | undefined;
@@ -44,6 +46,8 @@ export interface KnownNames {
     ScopeParts,
     "extraVars" | "taskVars" | "roleVars" | "varsFiles" | "playVars" | "roleDefaults"
   >;
+  /** Those of `roles:`, and the imported ones as far as the play has been read. */
+  readonly rolesOfPlay: Set<Role>;
   /** A name was made of them: what was read may be something else with other variables. */
   readonly use: { happened: boolean };
 }
@@ -86,7 +90,7 @@ export const freshContext = (
   collections: [],
   mayFail: false,
   inHandlers: false,
-  names: { parts: { extraVars: options.extraVars }, use: { happened: false } },
+  names: { parts: { extraVars: options.extraVars }, rolesOfPlay: new Set(), use: { happened: false } },
   importing: [file],
   roles: new Map(),
 });

@@ -148,7 +148,7 @@ function includeTasks(request: IncludeRequest): IncludeTasks {
     vars,
     file: needed(args, "file", entry),
     listen: readListen(map, context.inHandlers),
-    load: (path, item) => {
+    load: (path, item, roles = []) => {
       const errors = new ErrorCollector();
       const inner = {
         ...knowingItem(knowing(context, { taskVars: vars }), item),
@@ -156,7 +156,11 @@ function includeTasks(request: IncludeRequest): IncludeTasks {
         // At its turn a file may include itself, as long as a condition ends that.
         importing: [],
       };
-      const statements = readTaskFile({ path: inRoleTasks(path, context) ?? path, entry, context: inner });
+      const found =
+        inRoleTasks(path, context) ??
+        findTaskFile(path, context) ??
+        roles.map(({ dir }) => resolve(dir, "tasks", path)).find(isFile);
+      const statements = readTaskFile({ path: found ?? path, entry, context: inner });
       errors.throwIfAny();
       return statements;
     },
@@ -276,6 +280,8 @@ function importRole(request: IncludeRequest): Block {
     },
     knowing(context, { taskVars: inherited.vars }),
   );
+  const isPublic = isOn(args, "public", request);
+  if (isPublic) context.names.rolesOfPlay.add(role);
   const once = signatureAmongTasks(role, parts, inherited);
   // A template that needs a host cannot be read here, and leaves duplicates allowed.
   const allowDuplicates = new ErrorCollector().attempt(() => isOn(args, "allow_duplicates", request)) ?? true;
@@ -283,7 +289,7 @@ function importRole(request: IncludeRequest): Block {
     allowDuplicates,
     ...roleBlock(role, map.span, { ...inherited, invocation: { once } }),
     notify: notifyAt(map),
-    ...(isOn(args, "public", request) ? {} : { isPrivate: true }),
+    ...(isPublic ? {} : { isPrivate: true }),
   };
 }
 

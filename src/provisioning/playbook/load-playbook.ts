@@ -17,7 +17,7 @@ import { loadHandlers } from "./load-handlers.ts";
 import { loadPrompts } from "./load-prompts.ts";
 import { loadInvocation } from "./load-role.ts";
 import { loadStatements } from "./load-statements.ts";
-import type { Play, Playbook, RoleInvocation } from "./model.ts";
+import type { Play, Playbook, Role, RoleInvocation } from "./model.ts";
 import { inheritedKeywords, isInherited, readInherited } from "./read-inherited.ts";
 import {
   checkChoice,
@@ -216,11 +216,15 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
   const named = nodeAt(map, "collections");
   const around = collectionAround(outer.playbookDir);
   const varsFiles = severalAt(map, "vars_files");
+  const rolesOfPlay = new Set<Role>();
   const context: LoadContext = {
-    ...knowing(outer, {
-      playVars: inherited.vars,
-      varsFiles: knownFiles(varsFiles, knowing(outer, { playVars: inherited.vars })),
-    }),
+    ...knowing(
+      { ...outer, names: { ...outer.names, rolesOfPlay } },
+      {
+        playVars: inherited.vars,
+        varsFiles: knownFiles(varsFiles, knowing(outer, { playVars: inherited.vars })),
+      },
+    ),
     collections: [
       ...(named === undefined ? [] : readNames("collections", named)),
       ...(around === undefined ? [] : [around.name]),
@@ -257,14 +261,18 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
 /** Files of variables whose names are known already; what is wrong with one is told when the play runs. */
 function knownFiles(files: readonly SourceNode[], context: LoadContext): MapNode | undefined {
   const read = (node: SourceNode): MapNode | undefined => {
+    if (node.kind === "list") return node.items.map(read).find((found) => found !== undefined);
     // A lookup would run once more, and before anybody has asked for the file.
     if (node.kind !== "scalar" || /\b(?:lookup|query|q)\(/.test(String(node.value))) return undefined;
     const name = new ErrorCollector().attempt(() => importedName("vars_files", node, context));
     if (name === undefined) return undefined;
-    const file = resolve(context.playbookDir, expandHome(name));
-    const found = isFile(file)
-      ? new ErrorCollector().attempt(() => readYamlFile(file, context.options))
-      : undefined;
+    const file = ["vars", ""]
+      .map((part) => resolve(context.playbookDir, part, expandHome(name)))
+      .find(isFile);
+    const found =
+      file === undefined
+        ? undefined
+        : new ErrorCollector().attempt(() => readYamlFile(file, context.options));
     return found?.kind === "map" ? found : undefined;
   };
   return files.map(read).reduce(overlay, undefined);
@@ -320,5 +328,6 @@ function expandRoles(map: MapNode, context: LoadContext): RoleInvocation[] {
     const invocation = context.errors.attempt(() => loadInvocation(item, context));
     if (invocation !== undefined) expanded.push(...withAllDependencies(invocation));
   }
+  for (const { role } of expanded) context.names.rolesOfPlay.add(role);
   return expanded;
 }

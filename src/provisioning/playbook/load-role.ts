@@ -4,7 +4,7 @@ import { basename, extname, isAbsolute, join } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { fileFix } from "../../base/file-fix.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
-import { collectionAround, collectionOf, findRole } from "./find-role.ts";
+import { collectionAround, collectionOf, type FoundRole, findRole } from "./find-role.ts";
 import { importedName, knowing } from "./import-names.ts";
 import { validationTask } from "./load-argument-specs.ts";
 import { findYaml, isFile, isFolder, type LoadContext, readYamlFile } from "./load-context.ts";
@@ -82,8 +82,8 @@ function readRole(
   const role: Role = {
     name,
     dir,
-    defaults: partMap(dir, "defaults", from.defaultsFrom, outer),
-    vars: partMap(dir, "vars", from.varsFrom, outer),
+    defaults: partMap(dir, "defaults", { name: from.defaultsFrom, span }, outer),
+    vars: partMap(dir, "vars", { name: from.varsFrom, span }, outer),
     tasks: [],
     handlers: [],
     dependencies: [],
@@ -91,14 +91,13 @@ function readRole(
   };
   const seen = knowing(outer, { roleVars: role.vars, roleDefaults: role.defaults });
   const context: LoadContext = { ...seen, role, collections, importing: [...outer.importing, self] };
-  const dependencies = dependenciesOf(meta, context);
   // Statements name their role, so the role is filled in place.
+  Object.assign(role, { dependencies: dependenciesOf(meta, context) });
   const tasks = loadPart("tasks", { name: from.tasksFrom, span }, context);
   const validation = validates ? validationOf(role, from.tasksFrom, meta, context) : undefined;
   return Object.assign(role, {
     tasks: validation === undefined ? tasks : [validation, ...tasks],
     handlers: loadPart("handlers", { name: from.handlersFrom, span }, context),
-    dependencies,
   });
 }
 
@@ -145,15 +144,20 @@ function readPart(dir: string, part: string, name: string, context: LoadContext)
 function partMap(
   dir: string,
   part: string,
-  from: string | undefined,
+  { name: from, span }: PartRequest,
   context: LoadContext,
 ): MapNode | undefined {
-  const name = from?.replace(/\.(?:ya?ml|json)$/, "") ?? "main";
+  const written = from?.replace(/\.(?:ya?ml|json)$/, "") ?? "main";
+  const name = isFolder(join(dir, part, part)) ? written : written.replace(new RegExp(`^${part}/`), "");
   const what = `${part} of a role`;
   return context.errors.attempt(() => {
     // As in Ansible, main.yml counts before a folder main/.
     const isFileFirst = from === undefined && findYaml(join(dir, part), name) !== undefined;
     const files = !isFileFirst && isFolder(join(dir, part, name)) ? filesBelow(join(dir, part, name)) : [];
+    const isMissing = files.length === 0 && findYaml(join(dir, part), name) === undefined;
+    // Ansible passes over it in a role without that folder.
+    if (from !== undefined && isMissing && isFolder(join(dir, part)))
+      throw missingPart(part, { name: from, span }, { name: basename(dir), dir });
     const nodes =
       files.length > 0
         ? files.map((file) => readYamlFile(file, context.options))
@@ -184,7 +188,7 @@ function loadPart(part: "tasks" | "handlers", { name: from, span }: PartRequest,
   const file = findYaml(join(dir, part), name) ?? findYaml(join(dir, part), name.replace(`${part}/`, ""));
   if (file === undefined) {
     if (from !== undefined && part === "tasks")
-      context.errors.add(missingPart(part, { name: from, span }, context));
+      context.errors.add(missingPart(part, { name: from, span }, { name: context.role?.name ?? "", dir }));
     return [];
   }
   const node = context.errors.attempt(() => readYamlFile(file, context.options));
@@ -203,14 +207,14 @@ function collectionsOf(dir: string, meta: SourceNode | undefined): readonly stri
   ];
 }
 
-const missingPart = (part: string, { name, span }: PartRequest, { role }: LoadContext): ProvisionError =>
+const missingPart = (part: string, { name, span }: PartRequest, role: FoundRole): ProvisionError =>
   new ProvisionError({
     code: "missing-file",
-    action: `load role "${role?.name}"`,
+    action: `load role "${role.name}"`,
     state: `it has no file "${part}/${name}"`,
     span,
-    why: `${part}_from names a file in ${role?.dir}/${part}`,
-    fix: fileFix(`${name}.yml`, [join(role?.dir ?? "", part, `${name}.yml`)]),
+    why: `${part}_from names a file in ${role.dir}/${part}`,
+    fix: fileFix(`${name}.yml`, [join(role.dir, part, `${name}.yml`)]),
   });
 
 function flagOf(meta: SourceNode | undefined, key: string): boolean {

@@ -104,6 +104,7 @@ export interface RoleInvocation extends Inherited {
   readonly once?: string;
   /** The roles that depend on it, outermost first. */
   readonly within?: readonly RoleInvocation[];
+  readonly isDependency?: true;
   readonly span: Span;
 }
 
@@ -233,8 +234,11 @@ export interface IncludeTasks extends Inherited, MayFail {
   readonly baseDir: string;
   /** It stands for one task whose module is named by a template, which is `file`: only that task is counted. */
   readonly isAction?: true;
-  /** Reads and checks the file; `path` is rendered, `item` holds the variables of the loop. Throws ProvisionError. */
-  load(path: string, item?: Layer): readonly Statement[];
+  /**
+   * Reads and checks the file; `path` is rendered, `item` holds the variables of the loop. The last place
+   * to look in is tasks/ of the `roles` around it. Throws ProvisionError.
+   */
+  load(path: string, item?: Layer, roles?: readonly Role[]): readonly Statement[];
 }
 export interface IncludeRole extends Inherited, MayFail {
   readonly kind: "include-role";

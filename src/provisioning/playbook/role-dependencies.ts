@@ -41,6 +41,7 @@ export function dependenciesOf(invocation: RoleInvocation): readonly RoleInvocat
     ...dependency,
     tags: [...invocation.tags, ...dependency.tags],
     when: [...invocation.when, ...dependency.when],
+    isDependency: true,
     within: [...(invocation.within ?? []), invocation],
   }));
 }

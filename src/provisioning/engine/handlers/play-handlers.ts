@@ -1,5 +1,5 @@
 /** The handlers of a play. A role that is used with several sets of variables has a handler for each. */
-import { handlersOfImport, type Statement } from "../../playbook/model.ts";
+import { handlersOfImport, type RoleInvocation, type Statement } from "../../playbook/model.ts";
 import { writtenName } from "../scope/task-titles.ts";
 import type { HandlerEntry } from "../state/handler-types.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -20,6 +20,23 @@ export function handlersOf({ play, around }: PlayState): readonly HandlerEntry[]
   );
 }
 
+/** Of an included role and what it depends on, behind those that they import. Conditions around them count. */
+export function includedHandlers(
+  roles: readonly RoleInvocation[],
+  outer: StatementContext,
+): readonly HandlerEntry[] {
+  const uses = roles.map((use) => ({ ...use.role, around: enterRole(outer, use) }));
+  return [
+    ...uses.flatMap(({ tasks, around }) => importedHandlers(tasks, around)),
+    ...uses.flatMap(({ handlers, around }) =>
+      flatHandlers(handlers, { ...aroundHandlers(around), chain: around.chain }).map((entry) => ({
+        ...entry,
+        isIncluded: true as const,
+      })),
+    ),
+  ];
+}
+
 /** Of the roles that import_role brings among these statements. They inherit from all that stands around the import. */
 export const importedHandlers = (
   statements: readonly Statement[],
@@ -38,10 +55,7 @@ export const importedHandlers = (
  * A nameless block (import_tasks) is only a bracket around its handlers. A named one is a handler itself: "restart x"
  * means the block then, never a step in it of the same name.
  */
-export function flatHandlers(
-  statements: readonly Statement[],
-  around: StatementContext,
-): readonly HandlerEntry[] {
+function flatHandlers(statements: readonly Statement[], around: StatementContext): readonly HandlerEntry[] {
   return statements.flatMap((statement): readonly HandlerEntry[] => {
     if (statement.kind === "include-role") return [];
     if (statement.kind !== "block") return [{ handler: statement, around }];
@@ -52,7 +66,7 @@ export function flatHandlers(
   });
 }
 
-/** Of the play and the includes around handlers, variables and keywords count for them; conditions do not. */
+/** Of the play, variables and keywords count for its handlers; conditions do not. */
 export const aroundHandlers = (around: StatementContext): StatementContext => ({
   ...around,
   chain: around.chain.map(({ tags: _tags, when: _when, ...inherited }) => ({
@@ -71,19 +85,35 @@ export function withEntries(
   known: readonly HandlerEntry[],
   added: readonly HandlerEntry[],
 ): readonly HandlerEntry[] {
-  const all = [...known];
-  const keys = new Set(known.map(keyOf));
+  const all = new Map(known.map((entry) => [keyOf(entry), entry]));
+  let rank = known.reduce((most, entry) => Math.max(most, entry.rank ?? 0), 0);
   const used = new Set(known.map(({ handler }) => handler));
   for (const entry of added) {
     const key = keyOf(entry);
-    if (keys.has(key)) continue;
-    keys.add(key);
     // The same handler with other variables is notified and runs by itself.
-    const own = used.has(entry.handler) ? { ...entry, handler: { ...entry.handler } } : entry;
+    const own =
+      all.get(key) ?? (used.has(entry.handler) ? { ...entry, handler: { ...entry.handler } } : entry);
+    // Whichever of two uses has notified it, the condition of the other must not hold it back.
+    const around = conditionsText(own) === conditionsText(entry) ? own.around : aroundHandlers(own.around);
+    const ranked = { ...own, around, rank: ++rank };
     used.add(own.handler);
-    all.push(own);
+    keptKeys.set(ranked, key);
+    all.set(key, ranked);
   }
-  return all;
+  return [...all.values()];
+}
+
+const conditionsText = ({ around }: HandlerEntry): string =>
+  JSON.stringify(around.chain.flatMap(({ when }) => when.map(({ expression }) => expression)));
+
+/** Those that stand at a place in the files where no known one does, each once. */
+export function unknownAmong(
+  entries: readonly HandlerEntry[],
+  known: readonly HandlerEntry[],
+): readonly HandlerEntry[] {
+  const placeOf = ({ handler: { span } }: HandlerEntry): string => `${span.file}:${span.line}:${span.column}`;
+  const places = new Set(known.map(placeOf));
+  return entries.filter((entry) => !places.has(placeOf(entry)) && places.add(placeOf(entry)));
 }
 
 const keptKeys = new WeakMap<HandlerEntry, string>();
@@ -97,7 +127,7 @@ function keyOf(entry: HandlerEntry): string {
   const variables = [
     around.includeParams.flatMap((layer) => [...layer.keys()].map((name) => [name, layer.get(name)])),
     around.chain.slice(1).flatMap(({ vars }) => vars ?? []),
-    around.chain.flatMap(({ when }) => when),
+    entry.isIncluded ? "[]" : conditionsText(entry),
     use?.params,
     use?.vars,
   ];

@@ -71,6 +71,7 @@ function handlersNamed(
     if (!mayBeCalled(writtenName(handler), name)) return false;
     return spellingsOf(titleOf(entry), handler.role).includes(name);
   });
+  named.sort((a, b) => (a.rank ?? 0) - (b.rank ?? 0));
   // A role may be used several times with different parameters: the handler of the same use counts.
   const use = useOf(point.around);
   const latest = named.at(-1);

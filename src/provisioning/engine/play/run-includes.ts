@@ -26,7 +26,7 @@ import { omitPlaceholder } from "../../vars/render.ts";
 import { setVariable, type Variable } from "../../vars/variable.ts";
 import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
-import { aroundHandlers, flatHandlers, importedHandlers, withEntries } from "../handlers/play-handlers.ts";
+import { importedHandlers, includedHandlers, unknownAmong, withEntries } from "../handlers/play-handlers.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { itemsUnlessSkipped } from "../scope/loop-items.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
@@ -72,9 +72,12 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
   const { play, include } = work;
   const inclusions = await inclusionsOf(work, point, (variables) => variables.text(include.file));
   if (inclusions === undefined) return;
+  const roles = point.around.roles.map(({ role }) => role).toReversed();
   const loaded = inclusions.map((each) => ({
     ...each,
-    statements: tryLoad(work, { ...point, hosts: each.hosts }, () => include.load(each.request, each.vars)),
+    statements: tryLoad(work, { ...point, hosts: each.hosts }, () =>
+      include.load(each.request, each.vars, roles),
+    ),
   }));
   applyLimits(play, include, point);
   for (const { statements, vars, hosts, through } of loaded) {
@@ -84,6 +87,7 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
     if (!play.run.startAtAndStep.waitsForStart && include.isAction !== true)
       for (const host of hosts) host.count("ok");
     const around = innerContext(include, point.around, vars);
+    play.handlers = withEntries(play.handlers, importedHandlers(statements, around));
     await enterStatements(work, statements, { ...point, hosts: through, around });
   }
 }
@@ -105,15 +109,34 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     ),
   }));
   applyLimits(play, include, point);
-  for (const { request, invocation, vars, hosts, through } of loaded) {
-    if (invocation === undefined) continue;
-    for (const host of hosts) noteRole(play, point.around, host);
-    const once = signatureAmongTasks(invocation.role, request.load, include);
-    const takers = request.allowDuplicates ? through : withoutRole(play, once, through);
-    if (takers.length === 0) continue;
-    const around = innerContext(include, point.around, vars);
+  const uses = loaded.flatMap(({ invocation: read, ...each }) => {
+    if (read === undefined) return [];
+    const invocation = { ...read, once: signatureAmongTasks(read.role, each.request.load, include) };
+    const around = innerContext(include, point.around, each.vars);
+    return [{ ...each, invocation, around, roles: withAllDependencies(invocation) }];
+  });
+  for (const { request, invocation, roles } of uses) {
     if (request.public) play.publicRoles.push(...withAllDependencies({ ...invocation, vars: include.vars }));
-    await enterRoleOf(work, { ...invocation, once }, { ...point, hosts: takers, around });
+    await play.run.loadModules(modulesIn(roles.flatMap(({ role }) => role.handlers)));
+  }
+  for (const [index, { request, invocation, around, roles, hosts, through }] of uses.entries()) {
+    for (const host of hosts) noteRole(play, point.around, host);
+    // A dependency that has run has its handlers in the play already.
+    const due = roles.filter(
+      (role) => !role.isDependency || withoutRole(play, role.once, through).length > 0,
+    );
+    play.handlers = withEntries(play.handlers, includedHandlers(due, around));
+    // A role may notify handlers of the roles that follow it in the loop.
+    const own = new Set(hosts);
+    const later = uses
+      .slice(index + 1)
+      .filter(
+        (use) => use.invocation.role.dir !== invocation.role.dir && use.hosts.some((host) => own.has(host)),
+      )
+      .flatMap((use) => includedHandlers(use.roles, use.around));
+    play.handlers = withEntries(play.handlers, unknownAmong(later, play.handlers));
+    const takers = request.allowDuplicates ? through : withoutRole(play, invocation.once, through);
+    if (takers.length > 0) await enterRoleOf(work, invocation, { ...point, hosts: takers, around });
   }
 }
 
@@ -124,12 +147,7 @@ async function enterRoleOf(work: IncludeWork, invocation: RoleInvocation, point:
     if (hosts.length > 0) await enterRoleOf(work, dependency, { ...point, hosts });
   }
   const around = enterRole(point.around, invocation);
-  const { handlers, tasks } = invocation.role;
-  await play.run.loadModules(modulesIn(handlers));
-  // Of one name the last one counts: its own.
-  const brought = [...importedHandlers(tasks, around), ...flatHandlers(handlers, aroundHandlers(around))];
-  play.handlers = withEntries(play.handlers, brought);
-  await enterStatements(work, tasks, { ...point, around });
+  await enterStatements(work, invocation.role.tasks, { ...point, around });
   noteRoleEnd(play, invocation.once, point.hosts);
 }
 
@@ -152,7 +170,6 @@ async function enterStatements(
   await play.run.loadModules(modulesIn(statements));
   play.publicRoles.push(...importedRoles(statements));
   if (tryLoad(work, point, () => checkTags(play, around, statements)) === undefined) return;
-  play.handlers = withEntries(play.handlers, importedHandlers(statements, around));
   await work.runStatements(play, statements, point);
 }
 

@@ -46,7 +46,7 @@ async function applyOne(
       play.endedRoles.push({ use: around.roles.at(-1), hosts: new Set(hosts) });
       return;
     case "clear_facts":
-      for (const host of hosts) {
+      for (const host of play.inStep ?? hosts) {
         host.facts = undefined;
         host.moduleFacts = {};
         host.factKinds = undefined;
@@ -54,11 +54,11 @@ async function applyOne(
       }
       return;
     case "clear_host_errors":
-      for (const host of play.run.hosts()) {
+      for (const host of play.allHosts) {
         host.isLost = false;
         host.clearings++;
+        play.run.failures.delete(host.name);
       }
-      play.run.failures.clear();
       forgiveFatal(play);
       for (const host of play.batch) host.stop = afterClearing(host.stop);
       return;

@@ -1,4 +1,5 @@
 /** Variables that Ansible sets itself, and that nothing overrides. */
+import { randomUUID } from "node:crypto";
 import { dirname } from "node:path";
 import type { JsonValue } from "../../../base/json.ts";
 import { groupNamesOf, hostsByGroup } from "../../inventory/group-order.ts";
@@ -11,7 +12,7 @@ import type { Located } from "../state/hosts-at-statement.ts";
 import { importedRolesOf } from "../state/imported-role-vars.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
-import { keyword, type StatementContext } from "../state/statement-context.ts";
+import { keyword, type RoleInUse, type StatementContext } from "../state/statement-context.ts";
 import { playTitle } from "./render-without-host.ts";
 import { searchPath } from "./search-path.ts";
 
@@ -23,20 +24,29 @@ export interface MagicRequest {
   readonly task: Located | undefined;
 }
 
-/** Roles of `roles:` and of imports, and those that they depend on. */
-function roleNames(play: Play): {
+/** Roles of `roles:`, of imports and of public includes so far, and those that they depend on. */
+function roleNames({ play, publicRoles = [] }: PlayRequest): {
   readonly own: readonly string[];
   readonly dependent: readonly string[];
 } {
-  const names = (isDependent: boolean) =>
-    play.roles.filter(({ within }) => (within !== undefined) === isDependent).map(({ role }) => role.name);
-  const imported = importedRolesOf(play).map(({ role }) => role.name);
-  return { own: [...names(false), ...imported], dependent: [...new Set(names(true))] };
+  const roles = publicRoles.length > 0 ? publicRoles : [...play.roles, ...importedRolesOf(play)];
+  const names = (wanted: boolean) =>
+    roles.filter(({ isDependency = false }) => isDependency === wanted).map(({ role }) => role.name);
+  return { own: names(false), dependent: [...new Set(names(true))] };
+}
+
+const uuids = new WeakMap<Role, string>();
+
+function uuidOf(role: Role): string {
+  const uuid = uuids.get(role) ?? randomUUID();
+  uuids.set(role, uuid);
+  return uuid;
 }
 
 interface PlayRequest {
   readonly run: RunState;
   readonly play: Play;
+  readonly publicRoles?: readonly RoleInUse[];
 }
 
 type Make<R> = (request: R) => JsonValue | undefined;
@@ -54,13 +64,13 @@ const ofPlay: Readonly<Record<string, Make<PlayRequest>>> = {
   groups: ({ run }) => hostsByGroup(run.inventory),
   playbook_dir: ({ play }) => play.baseDir,
   ansible_play_name: ({ run, play }) => playTitle(run, play),
-  ansible_play_role_names: ({ play }) => roleNames(play).own,
-  ansible_dependent_role_names: ({ play }) => roleNames(play).dependent,
-  ansible_role_names: ({ play }) => {
-    const { own, dependent } = roleNames(play);
+  ansible_play_role_names: (request) => roleNames(request).own,
+  ansible_dependent_role_names: (request) => roleNames(request).dependent,
+  ansible_role_names: (request) => {
+    const { own, dependent } = roleNames(request);
     return [...new Set([...own, ...dependent])];
   },
-  role_names: ({ play }) => roleNames(play).own,
+  role_names: (request) => roleNames(request).own,
   ansible_check_mode: ({ run }) => run.request.check,
   ansible_diff_mode: ({ run }) => run.request.diff,
   ansible_config_file: ({ run }) => run.request.configFile ?? null,
@@ -87,6 +97,10 @@ const ofRole: Readonly<Record<string, Make<Pick<MagicRequest, "around">>>> = {
     return role === undefined ? undefined : shortRoleName(role);
   },
   role_path: ({ around }) => around?.roles.at(-1)?.role.dir,
+  role_uuid: ({ around }) => {
+    const role = around?.roles.at(-1)?.role;
+    return role && uuidOf(role);
+  },
   ansible_role_name: ({ around }) => around?.roles.at(-1)?.role.name,
   ansible_collection_name: ({ around }) => {
     const role = around?.roles.at(-1)?.role;
@@ -142,9 +156,7 @@ export const magicNames = (request: MagicRequest): readonly string[] =>
   allNames.filter((name) => !mayLack.has(name) || magicVariable(request, name) !== undefined);
 
 export const magicVariable = (request: MagicRequest, name: string): Variable | undefined =>
-  magicOfPlay({ run: request.run, play: request.play.play }, name) ??
-  made(makers, request, name) ??
-  variableOfDelegate(request, name);
+  magicOfPlay(request.play, name) ?? made(makers, request, name) ?? variableOfDelegate(request, name);
 
 function variableOfDelegate({ around, task }: MagicRequest, name: string): Variable | undefined {
   const make = Object.hasOwn(ofDelegate, name) ? ofDelegate[name] : undefined;

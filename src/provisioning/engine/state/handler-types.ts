@@ -12,6 +12,10 @@ export type Handler = Exclude<Statement, { kind: "include-role" }>;
 export interface HandlerEntry {
   readonly handler: Handler;
   readonly around: StatementContext;
+  /** Of one name the highest counts: a role that comes again is the last one again, though its handlers keep their turn. */
+  readonly rank?: number;
+  /** Of a role that include_role has brought: other conditions around it make no other handler. */
+  readonly isIncluded?: true;
 }
 
 /** A note that an earlier run left. */

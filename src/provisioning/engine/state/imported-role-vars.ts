@@ -26,10 +26,13 @@ export const importedRolesOf = ({
     ...handlers,
   ]);
 
-function collect(statement: Statement, found: RoleInUse[]): void {
+function collect(statement: Statement, found: RoleInUse[], isDependency = false): void {
   if (statement.kind !== "block" || statement.isPrivate) return;
-  for (const inner of [...statement.block, ...statement.rescue, ...statement.always]) collect(inner, found);
+  const dependencies = (statement.isRole && statement.role?.dependencies.length) || 0;
+  for (const [index, inner] of [...statement.block, ...statement.rescue, ...statement.always].entries())
+    collect(inner, found, index < dependencies);
   // Behind those that it imports or depends on, so that its variables win over theirs.
   const { role, invocation, vars = invocation?.vars } = statement;
-  if (statement.isRole === true && role !== undefined) found.push({ role, params: undefined, vars });
+  if (statement.isRole === true && role !== undefined)
+    found.push({ role, params: undefined, vars, isDependency });
 }

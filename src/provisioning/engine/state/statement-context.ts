@@ -14,6 +14,8 @@ export interface RoleInUse {
   readonly use?: string | undefined;
   /** This role is in the list only because it depends on the next one. */
   readonly isDependent?: true;
+  /** Among the roles of a play: another one has brought it. */
+  readonly isDependency?: boolean;
 }
 
 export interface StatementContext {

@@ -27,6 +27,20 @@ import {
 } from "./task-outcome.ts";
 
 export async function runTaskOnHost(work: HostTask): Promise<TaskOutcome> {
+  const { task, sharers } = work;
+  // As in Ansible, a loop that fails leaves none of the variables that its items have set.
+  const setsInLoop = task.loop !== undefined && ["set_fact", "include_vars"].includes(task.module);
+  const layers = setsInLoop ? sharers.flatMap((host) => [host.setVars, host.includeVars]) : [];
+  const before = layers.map((layer) => ({ layer, entries: [...layer] }));
+  const outcome = await runToOutcome(work);
+  for (const { layer, entries } of outcome.failed ? before : []) {
+    layer.clear();
+    for (const [name, variable] of entries) layer.set(name, variable);
+  }
+  return outcome;
+}
+
+async function runToOutcome(work: HostTask): Promise<TaskOutcome> {
   try {
     const outcome = await (work.task.loop === undefined ? runOnce(work) : runLoop(work));
     return toldAsInterrupted(work, outcome);

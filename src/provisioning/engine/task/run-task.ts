@@ -42,6 +42,7 @@ const onFirstHost: ReadonlySet<string> = new Set(["add_host", "pause"]);
 const metasOfPlay: ReadonlySet<string | undefined> = new Set([
   "end_play",
   "end_batch",
+  "clear_facts",
   "clear_host_errors",
   "refresh_inventory",
 ]);
