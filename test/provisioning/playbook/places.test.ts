@@ -21,7 +21,8 @@ describe("the name of an import", () => {
   test.each([
     ["vars: [x: a, x: b]", "debug"],
     ["vars: {x: a}, vars_files: [vars.yml]", "debug"],
-    ["vars: {x: a}, vars_files: [gone.yml, list.yml, [vars.yml], '{{ later }}']", "ping"],
+    ["vars: {x: a}, vars_files: [gone.yml, list.yml, [gone.yml], '{{ later }}']", "ping"],
+    ["vars: {x: a}, vars_files: [[gone.yml, vars.yml]]", "debug"],
     ['vars: {x: a}, vars_files: [\'{{ lookup("items", ["vars.yml"]) }}\']', "ping"],
   ])("with %s brings %s", (keywords, action) => {
     expect(actionsOf(playOf(`${keywords}, tasks: [import_tasks: '{{ x }}.yml']`, files).tasks)).toEqual([
@@ -113,7 +114,7 @@ describe("roles", () => {
     expect(once.map((each) => once.indexOf(each))).toEqual([0, 1, 2, 0]);
   });
 
-  test("a path starts at the playbook, or else where one stands; a bare name never there", () => {
+  test("a path starts at roles/, at the playbook, or else where one stands; a bare name never there", () => {
     const files = {
       "here/far/r/tasks/main.yml": "",
       "here/bare/tasks/main.yml": "",
@@ -123,7 +124,7 @@ describe("roles", () => {
     const dirOf = (name: string) =>
       load(site(`roles: [${name}]`, files), (dir) => ({ cwd: join(dir, "here") })).play.roles[0]?.role.dir;
     expect(dirOf("far/r")).toMatch(/\/here\/far\/r$/);
-    expect(dirOf("near/r")).not.toContain("/roles/");
+    expect(dirOf("near/r")).toContain("/roles/");
     expect(() => dirOf("bare")).toThrow('there is no role "bare"');
   });
 

@@ -85,6 +85,7 @@ test.each<[string, object]>([
   ["roles: ['{{ x }}']", { state: expect.stringContaining("not known yet"), fix: undefined }],
   ["tasks: [import_tasks: '{{ 1 + }}']", { state: expect.not.stringContaining("not known yet") }],
   ["tasks: [import_role: {name: r, tasks_from: gone}]", { state: 'it has no file "tasks/gone"' }],
+  ["tasks: [import_role: {name: r, vars_from: gone}]", { state: 'it has no file "vars/gone"' }],
   [
     "tasks: [import_tasks: self.yml]",
     { why: expect.stringMatching(/^\S+site.yml → \S+self.yml → \S+self.yml$/) },
@@ -95,6 +96,7 @@ test.each<[string, object]>([
 ])("a play with %s is refused", (keywords, said) => {
   const files = {
     ...role,
+    "roles/r/vars/main.yml": "a: 1",
     "self.yml": "[import_tasks: self.yml]",
     "roles/self/meta/main.yml": "dependencies: [self]",
   };
