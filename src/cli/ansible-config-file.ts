@@ -55,8 +55,14 @@ function configHere(io: CliIo): string | undefined {
 /** A key, or its line, whose value keeps its lines and its `#`. Ansible would stumble over a `#` in the others. */
 const freeText = /^\s*(?:[\w.]+\.)?(?:ansible_managed|password)\s*(?:[=:]|$)/i;
 
-export function parseConfig(text: string, file: string): Map<string, Setting> {
+/** A key of [DEFAULT] counts in each section of the file that lacks it, if `isKnown` there. */
+export function parseConfig(
+  text: string,
+  file: string,
+  isKnown: (key: string) => boolean,
+): Map<string, Setting> {
   const values = new Map<string, Setting>();
+  const sections: string[] = [];
   let section = "";
   let last: string | undefined;
   let indent = 0;
@@ -69,6 +75,7 @@ export function parseConfig(text: string, file: string): Map<string, Setting> {
     if (/^\s*([#;].*)?$/.test(line)) continue;
     if (header !== null) {
       section = header[1] ?? "";
+      sections.push(section);
       last = undefined;
       continue;
     }
@@ -99,7 +106,22 @@ export function parseConfig(text: string, file: string): Map<string, Setting> {
     }
     breaks = "\n";
   }
-  return values;
+  return withDefaults(values, sections, isKnown);
+}
+
+function withDefaults(
+  values: Map<string, Setting>,
+  sections: readonly string[],
+  isKnown: (key: string) => boolean,
+): Map<string, Setting> {
+  const spread = [...values].flatMap(([key, setting]) => {
+    const name = /^DEFAULT(\..*)/.exec(key)?.[1];
+    const keys = name === undefined ? [] : sections.map((section) => section + name).filter(isKnown);
+    return keys.length === 0
+      ? [[key, setting] as const]
+      : keys.filter((own) => !values.has(own)).map((own) => [own, setting] as const);
+  });
+  return new Map(spread);
 }
 
 const settingTwice = (key: string, span: Span, earlier: Span): ProvisionError =>

@@ -191,10 +191,8 @@ const narrower: Readonly<Record<string, string>> = {
 export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
   const file = findConfig(io);
   const values =
-    file === undefined ? new Map<string, Setting>() : parseConfig(readFileSync(file, "utf8"), file);
-  const unused = [...values.keys()].filter(
-    (key) => !Object.hasOwn(settings, key) && !serverSetting.test(key),
-  );
+    file === undefined ? new Map<string, Setting>() : parseConfig(readFileSync(file, "utf8"), file, isKnown);
+  const unused = [...values.keys()].filter((key) => !isKnown(key));
   const named = nameUnused(unused, Object.keys(settings), about);
   if (named.length > 0) io.stderr(`${file}: not used here: ${named.join(", ")}\n`);
   for (const [key, name] of [...Object.entries(narrower), ...Object.entries(settings)]) {
@@ -223,6 +221,7 @@ function factCacheOf(read: Settings, io: CliIo, about: RegExp): FactCacheSetting
 }
 
 const serverSetting = /^galaxy_server\..+\.(?:url|token|username|password)$/;
+const isKnown = (key: string): boolean => Object.hasOwn(settings, key) || serverSetting.test(key);
 
 function galaxyServersOf(read: Settings, { env }: CliIo): AnsibleConfig["galaxyServers"] {
   const entries = read.words("galaxy.server_list").map((name) => {

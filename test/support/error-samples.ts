@@ -58,7 +58,7 @@ const tasks = (text: string): Readonly<Record<string, string>> => ({
 
 const real: Partial<Record<ErrorCode, Sample>> = {
   "bad-app": () => readAppFile(`id: www\ncmd: serve\ninstances: \${COUNT}\n`, "www.yml", {}),
-  "bad-config": () => parseConfig("[defaults]\nforks 10\n", "ansible.cfg"),
+  "bad-config": () => parseConfig("[defaults]\nforks 10\n", "ansible.cfg", () => true),
   "bad-expression": () =>
     evaluateExpression("1 + ", place("site.yml", 4, 13, '      when: "1 + "', 4), empty),
   "bad-inventory": async (dir) => {

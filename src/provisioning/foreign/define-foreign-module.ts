@@ -45,14 +45,14 @@ export function defineForeignModule(found: FoundModule): AnyModule {
     alwaysActs: true,
     judgesItself: true,
     sources: (args) => ({ src: sourceOf(found, args) }),
-    ask: (_args, context) => askPlaces(archive.name, interpreterOf("python", callOf(context))),
+    ask: (_args, context) => askPlaces(archive.name, pythonOf(style, callOf(context)).given),
     read: readPlaces,
     plan(args, host, context): Plan {
       const call = callOf(context);
       if (found.companion !== undefined && !doesWithout(found, call))
         return withoutCompanion(found.name, found.companion);
       if (style.kind === "powershell") return refuse("it is written for Windows");
-      if (host.python === undefined && needsPython(style)) return withoutPython(call);
+      if (host.python === undefined && needsPython(style)) return withoutPython(style, call);
       const bring = host.hasArchive ? [] : bringArchive(host.folder, archive.name, archive.bytes());
       const src = broughtSource(args, host.folder, context);
       if (src !== undefined && "refused" in src) return refuse(src);
@@ -99,6 +99,18 @@ function callOf({ call }: ModuleContext): TaskCall {
 function interpreterOf(language: string, call: TaskCall): string | undefined {
   const value = call.variable(`ansible_${language}_interpreter`);
   return typeof value !== "string" || value === "" || /^auto(?:_|$)/.test(value) ? undefined : value;
+}
+
+/** A first line that names a Python 3 by its path (that of a venv, say) counts before ansible_python_interpreter. */
+function pythonOf(style: ModuleStyle, call: TaskCall): { given: string | undefined; language: string } {
+  const written =
+    style.kind === "python"
+      ? /^#![ \t]*(\S+)/.exec(style.source)?.[1]
+      : "interpreter" in style
+        ? style.interpreter
+        : undefined;
+  const [path, language = "python"] = /^\/\S*\/(python3[\d.]*)(?!\S)/.exec(written ?? "") ?? [];
+  return { given: interpreterOf(language, call) ?? path, language };
 }
 
 const needsPython = (style: ModuleStyle): boolean =>
@@ -179,12 +191,14 @@ const withoutCompanion = (name: string, companion: string): Plan =>
     "ansible-playbook runs such a task; or do its work with other modules",
   );
 
-function withoutPython(call: TaskCall): Plan {
-  const given = interpreterOf("python", call);
-  if (given !== undefined)
+function withoutPython(style: ModuleStyle, call: TaskCall): Plan {
+  const { given, language } = pythonOf(style, call);
+  // The usual one is installed, not looked for elsewhere.
+  const isUsual = given === "/usr/bin/python3" && language !== "python";
+  if (given !== undefined && !isUsual)
     return refuse(
       `there is no "${given}" on the host`,
-      "set ansible_python_interpreter to a Python that is there",
+      `set ansible_${language}_interpreter to a Python that is there`,
     );
   return refuse(
     "there is no Python 3 on the host, and the module is written in it",

@@ -9,7 +9,7 @@ export interface PythonImport {
 }
 
 const statement =
-  /^[ \t]*(?:from[ \t]+(\.*)[ \t]*([\w.]*)[ \t]+import[ \t]*(\([^)]*\)|[^\n]*)|import[ \t]+([^\n]+))/gm;
+  /(?:^|[:;])[ \t]*(?:from[ \t]+(\.*)[ \t]*([\w.]*)[ \t]+import[ \t]*(\([^)]*\)|[^\n;]*)|import[ \t]+([^\n;]+))/gm;
 
 export function importsOf(source: string): PythonImport[] {
   const joined = source.replace(/\\\r?\n/g, " ");
@@ -25,6 +25,6 @@ const namesIn = (text: string): string[] =>
   text
     .replace(/#[^\n]*/g, "")
     .replace(/[()]/g, "")
-    .split(/[,;]/)
+    .split(",")
     .map((name) => name.trim().split(/\s+/)[0] ?? "")
     .filter((name) => /^[\w.]+$/.test(name));

@@ -183,7 +183,7 @@ export function gatherFactsScript(subset: readonly string[] = [], factPath = usu
     'm python; for p in /usr/bin/python3 "$(command -v python3)"; do [ -x "$p" ] && { printf \'executable=%s\\nversion=\' "$p"; "$p" --version 2>&1; break; }; done',
     "m caps; command -v capsh >/dev/null 2>&1 && capsh --print 2>/dev/null | grep ^Current:",
     'm libselinux; for f in /lib*/libselinux.so.1 /lib/*/libselinux.so.1 /usr/lib*/libselinux.so.1; do [ -e "$f" ] && echo yes; done',
-    "m apparmor; [ -e /sys/kernel/security/apparmor ] && echo yes; m bits; getconf LONG_BIT 2>/dev/null",
+    "m apparmor; [ -e /sys/kernel/security/apparmor ] && echo yes; m lsb; command -v lsb_release; m bits; getconf LONG_BIT 2>/dev/null",
     "m chroot; [ -r /proc/1/root/. ] && ! [ / -ef /proc/1/root/. ] && echo yes",
     ...(wanted.has("network") ? [askNetwork] : []),
     ...(wanted.has("hardware") ? [statMounts, listDisks, listVolumes] : []),

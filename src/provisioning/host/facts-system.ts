@@ -1,5 +1,6 @@
 /** Distribution, kernel, names, user, time, environment: Ansible's "min" facts. */
 import type { JsonObject, JsonValue } from "../../base/json.ts";
+import { ownEntry } from "../../base/own-entry.ts";
 import type { RawFacts } from "./facts-output.ts";
 import { badAnswer } from "./sections.ts";
 
@@ -15,7 +16,7 @@ export const systemFacts = (raw: RawFacts): JsonObject => ({
   cmdline: commandLine(raw.file("/proc/cmdline"), (_before, value) => value),
   proc_cmdline: commandLine(raw.file("/proc/cmdline"), joinRepeated),
   loadavg: loadFacts(raw.file("/proc/loadavg")),
-  machine_id: (raw.file("/etc/machine-id") || raw.file("/var/lib/dbus/machine-id")).trim(),
+  machine_id: (raw.file("/var/lib/dbus/machine-id") || raw.file("/etc/machine-id")).trim(),
   pkg_mgr: raw.section("pkg").trim(),
   service_mgr: raw.section("svc").trim(),
   is_chroot: raw.section("chroot").trim() === "yes",
@@ -66,7 +67,7 @@ const families: readonly (readonly [RegExp, string])[] = [
   [/\barch\b/, "Archlinux"],
 ];
 
-function distributionFacts({ file }: RawFacts): JsonObject {
+function distributionFacts({ file, section }: RawFacts): JsonObject {
   const os = assignments(file("/etc/os-release"));
   const lsb = assignments(file("/etc/lsb-release"));
   const id = os.ID ?? "";
@@ -79,19 +80,44 @@ function distributionFacts({ file }: RawFacts): JsonObject {
     lsb.DISTRIB_CODENAME ??
     /\((\w[\w -]*)\)/.exec(os.VERSION ?? "")?.[1] ??
     "NA";
-  const [major = "", minor] = version.split(".");
+  const distribution = ownEntry(names, id) ?? derivativeOf(file) ?? (os.NAME || "Linux");
   return {
-    distribution: names[id] ?? (os.NAME?.split(" ")[0] || "Linux"),
+    distribution,
     distribution_version: version,
-    distribution_major_version: major,
+    distribution_major_version: version.split(".")[0] ?? "",
     distribution_release: release,
-    distribution_minor_version: minor ?? "NA",
+    ...minorVersion(distribution, version, file),
     distribution_file_path: "/etc/os-release",
     distribution_file_parsed: true,
     distribution_file_variety: family,
     os_family: family,
-    lsb: lsbFacts(os, lsb, id === "raspbian" ? "Raspbian" : names[id]),
+    lsb: lsbFacts(section("lsb").trim() === "" ? {} : os, lsb),
   };
+}
+
+/** What the files of a system without a name above may mention, and what it counts as then. The first wins. */
+const mentions: readonly (readonly [RegExp, string])[] = [
+  [/Debian|Raspbian/, "Debian"],
+  [/Ubuntu/, "Ubuntu"],
+  [/SteamOS/, "SteamOS"],
+  [/Parrot/, "Parrot"],
+  [/Devuan/, "Devuan"],
+  [/Cumulus/, "Cumulus Linux"],
+  [/Mint/, "Linux Mint"],
+  [/UOS|[Uu]os/, "Uos"],
+  [/[Dd]eepin/, "Deepin"],
+];
+
+const derivativeOf = (file: RawFacts["file"]): string | undefined =>
+  ["/etc/os-release", "/etc/lsb-release"].flatMap((path) =>
+    mentions.filter(([pattern]) => pattern.test(file(path))),
+  )[0]?.[1];
+
+/** Ansible knows it of these two alone, and roles ask whether it is defined. */
+function minorVersion(distribution: string, version: string, file: RawFacts["file"]): JsonObject {
+  if (distribution === "Amazon") return { distribution_minor_version: version.split(".")[1] ?? "NA" };
+  const point = distribution === "Debian" ? /\d\.(\d+)/.exec(file("/etc/debian_version"))?.[1] : undefined;
+  return point === undefined ? {} : { distribution_minor_version: point };
 }
 
 /** Debian's point release and a release candidate's name stand in files of their own. */
@@ -106,15 +132,13 @@ function versionOf(id: string, os: Readonly<Record<string, string>>, file: RawFa
   return os.VERSION_ID ?? "NA";
 }
 
-function lsbFacts(
-  os: Readonly<Record<string, string>>,
-  lsb: Readonly<Record<string, string>>,
-  name?: string,
-): JsonObject {
-  const release = lsb.DISTRIB_RELEASE ?? os.VERSION_ID;
+/** `os` is empty where there is no `lsb_release`: roles install it when these facts are missing. */
+function lsbFacts(os: NamedValues, lsb: NamedValues): JsonObject {
+  const { ID: id = "", NAME: name = "" } = os;
+  const release = lsb.DISTRIB_RELEASE ?? os.VERSION_ID ?? (id === "" ? undefined : "n/a");
   if (release === undefined) return {};
   return {
-    id: lsb.DISTRIB_ID ?? name ?? "",
+    id: lsb.DISTRIB_ID ?? (name.toLowerCase() === id ? name : id.charAt(0).toUpperCase() + id.slice(1)),
     release,
     codename: lsb.DISTRIB_CODENAME ?? os.VERSION_CODENAME ?? "",
     description: lsb.DISTRIB_DESCRIPTION ?? os.PRETTY_NAME ?? "",

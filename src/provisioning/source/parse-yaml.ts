@@ -39,9 +39,8 @@ export function parseYaml(
 ): SourceNode {
   refuseHugeText(text, file);
   const source = new SourceText(text, file);
-  const withExponents =
-    triesJson && /^\s*[[{]/.test(text) && exponent.test(text) ? jsonNode(source) : undefined;
-  if (withExponents !== undefined) return withExponents;
+  const asJson = triesJson && /^\s*[[{]/.test(text) && onlyJson.test(text) ? jsonNode(source) : undefined;
+  if (asJson !== undefined) return asJson;
   const strict = composeOne(source, new Lexer());
   if (strict === undefined) return nothing(source, 0);
   const [problem] = strict.errors;
@@ -56,8 +55,8 @@ export function parseYaml(
   return new Conversion(source, warn, keysAreText).convert(document.contents as Node, undefined);
 }
 
-/** `1e-05` is a number to JSON, as which Ansible tries each file first, and text to its YAML. */
-const exponent = /[:,[]\s*-?\d+(?:\.\d+)?[eE][-+]?\d+\s*[,\]}]/;
+/** Ansible tries each file as JSON first. There `1e-05` is a number, and `{"__ansible_vault": …}` a text with a tag. */
+const onlyJson = /[:,[]\s*-?\d+(?:\.\d+)?[eE][-+]?\d+\s*[,\]}]|"__ansible_(?:unsafe|vault)"/;
 
 /** Tags are resolved here and not by the library, whose YAML 1.1 differs from PyYAML's in small things. */
 const composerOptions = { schema: "failsafe", uniqueKeys: false, merge: false, logLevel: "silent" } as const;
@@ -170,6 +169,7 @@ class Conversion {
       const pairs = node.items.map(({ key, value }) => ({
         key: this.#key(key, span),
         value: this.#item(value, node, tag),
+        merges: isScalar(key) && key.source === "<<" && key.type === Scalar.PLAIN,
       }));
       return { kind: "map", entries: this.#entries(pairs), span } satisfies MapNode;
     }
@@ -193,16 +193,17 @@ class Conversion {
       span,
       float,
       time,
-      tag,
+      tag: typeof value === "string" ? tag : undefined,
     };
   }
 
   #value(node: Scalar, tag: KeptTag | undefined, span: Span): PlainValue {
-    const text = String(node.source ?? node.value ?? "");
-    if (tag !== undefined) return { value: text };
+    const text = this.#text(node);
+    // Within a list or map that is !unsafe, numbers and truth values stay what they are.
+    if (tag !== undefined && node.tag?.startsWith("!") === true) return { value: text };
     const standard = node.tag?.startsWith(standardTag) ? node.tag.slice(standardTag.length) : undefined;
     if (standard === undefined) return node.type === Scalar.PLAIN ? plainValue(text) : { value: text };
-    if (standard === "str" || standard === "python/unicode") return { value: text };
+    if (standard === "str" || standard === "merge" || standard === "python/unicode") return { value: text };
     if (standard === "binary") return { value: decodeHostText(Buffer.from(text, "base64")) };
     if (standard === "timestamp") return plainValue(text);
     if (standard === "null") return { value: null };
@@ -215,13 +216,26 @@ class Conversion {
     throw yamlError(span, `"${text}" is no ${standard}`, undefined);
   }
 
+  /** The library ends each block with a newline. PyYAML adds none where the file ends without one. */
+  #text(node: Scalar): string {
+    const text = String(node.source ?? node.value ?? "");
+    if (node.type !== Scalar.BLOCK_LITERAL && node.type !== Scalar.BLOCK_FOLDED) return text;
+    const [start = 0, end = 0] = node.range ?? [];
+    if (end < this.#source.text.length) return text;
+    const written = this.#source.text.slice(start);
+    const lastLine = written.slice(written.lastIndexOf("\n") + 1);
+    const keepsEmptyLines = /^.\d?\+/.test(written);
+    const isCut = keepsEmptyLines ? /[^ ]/.test(lastLine) : lastLine !== "";
+    return isCut ? text.replace(/\n$/, "") : text;
+  }
+
   #keptTag(node: Node): KeptTag | undefined {
     const tag = "tag" in node ? node.tag : undefined;
     if (tag === undefined || tag === "!") return undefined;
     if (tag === "!vault" || tag === "!vault-encrypted") return "!vault";
     if (tag === "!unsafe") return "!unsafe";
     const fits = isScalar(node)
-      ? /:(?:str|int|float|bool|null|binary|timestamp|python\/unicode)$/
+      ? /:(?:str|int|float|bool|null|binary|timestamp|merge|python\/unicode)$/
       : isMap(node)
         ? /:(?:map|set|python\/dict)$/
         : /:(?:seq|omap|pairs)$/;
@@ -252,11 +266,11 @@ class Conversion {
   }
 
   /** Merge keys first, as PyYAML: what is written here wins over what is merged. */
-  #entries(pairs: readonly MapEntry[]): readonly MapEntry[] {
+  #entries(pairs: readonly (MapEntry & { readonly merges: boolean })[]): readonly MapEntry[] {
     const own = new Map<string, MapEntry>();
     const merged = new Map<string, MapEntry>();
-    for (const pair of pairs) {
-      if (pair.key.value === "<<") {
+    for (const { merges, ...pair } of pairs) {
+      if (merges) {
         for (const entry of mergedEntries(pair)) merged.set(keyText(entry.key), entry);
         this.#expandedNodes += merged.size;
         this.#refuseExplosion(pair.key.span);

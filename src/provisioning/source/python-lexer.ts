@@ -1,6 +1,7 @@
 /**
- * The YAML library's lexer, less one rule: PyYAML, and so Ansible, wants no indentation within quotes and brackets. Many
- * a long `{{ }}` is written so. The library has no option for it: two methods of its lexer are wrapped.
+ * The YAML library's lexer, less two rules: PyYAML, and so Ansible, wants no indentation within quotes and brackets (many
+ * a long `{{ }}` is written so), and takes the dash of `[tar, -f, -]` for a word. The library has no option for them:
+ * methods of its lexer are wrapped.
  */
 import { Lexer } from "yaml";
 
@@ -8,6 +9,9 @@ type Part = Generator<string, unknown>;
 interface Inner {
   /** Columns that a line needs to go on with the value. */
   indentNext: number;
+  flowLevel: number;
+  charAt(ahead: number): string | undefined;
+  pushIndicators(): Part;
   parseQuotedScalar(): Part;
   parseFlowCollection(): Part;
 }
@@ -27,5 +31,10 @@ export function pythonLexer(): Lexer {
       }
     };
   }
+  const pushIndicators = inner.pushIndicators.bind(lexer);
+  inner.pushIndicators = function* (): Part {
+    const isWord = inner.flowLevel > 0 && inner.charAt(0) === "-" && /[,\]}]/.test(inner.charAt(1) ?? "");
+    return isWord ? 0 : yield* pushIndicators();
+  };
   return lexer;
 }

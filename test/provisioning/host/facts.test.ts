@@ -48,11 +48,11 @@ test.each<[Read["files"], object]>([
       "/etc/os-release": "ID=centos\nVERSION_ID=7\n",
       "/etc/redhat-release": "CentOS Linux release 7.9.2009 (Core)\n",
     },
-    { distribution_version: "7.9.2009", distribution_minor_version: "9" },
+    { distribution_version: "7.9.2009" },
   ],
   [
     { "/etc/os-release": "ID=ubuntu\nVERSION_ID=24.04\n", "/etc/debian_version": "12.5\n" },
-    { distribution_version: "24.04", distribution_minor_version: "04" },
+    { distribution_version: "24.04" },
   ],
   [{ "/proc/1/environ": "A=init\0", "/proc/77/environ": "A=own\0" }, { env: { A: "own" } }],
 ])("%j means %j", (files, facts) =>
@@ -148,11 +148,30 @@ test.each([
   );
 });
 
+test.each([
+  ['ID=neon\nNAME="KDE neon"', "", "KDE neon"],
+  ['ID=cumulus-linux\nNAME="Cumulus Linux"', "", "Cumulus Linux"],
+  ['ID=own\nNAME=Own\nPRETTY_NAME="Own, on Debian 12"', "DISTRIB_ID=Ubuntu", "Debian"],
+  ["ID=own\nNAME=Own", "DISTRIB_ID=Ubuntu", "Ubuntu"],
+])("a derivative with %j and %j is %s", (os, lsb, name) => {
+  expect(system(below("/etc", { "os-release": os, "lsb-release": lsb }))["distribution"]).toBe(name);
+});
+
+test("Ubuntu has no minor version, and Debian without lsb_release no lsb", () => {
+  const of = (id: string) =>
+    system(below("/etc", { "os-release": `ID=${id}\nVERSION_ID=24.04`, debian_version: "12.5" }));
+  expect(of("ubuntu")).not.toHaveProperty("distribution_minor_version");
+  expect(of("debian")["lsb"]).toEqual({});
+});
+
 test("lsb-release says what lsb is, and os-release what that leaves out", () => {
   const os = "ID=kali\nVERSION_ID=1.2\nVERSION_CODENAME=a\nPRETTY_NAME=A";
   const lsb = "DISTRIB_ID=Other\nDISTRIB_RELEASE=3.4\nDISTRIB_CODENAME=b\nDISTRIB_DESCRIPTION=B";
   expect(
-    [lsb, ""].map((text) => system(below("/etc", { "os-release": os, "lsb-release": text }))["lsb"]),
+    [lsb, ""].map(
+      (text) =>
+        system(below("/etc", { "os-release": os, "lsb-release": text }), { lsb: "/bin/lsb_release" })["lsb"],
+    ),
   ).toEqual([
     { id: "Other", release: "3.4", major_release: "3", codename: "b", description: "B" },
     { id: "Kali", release: "1.2", major_release: "1", codename: "a", description: "A" },
@@ -173,13 +192,13 @@ test.each<[Read["files"], Read["said"], object]>([
   [{ "/sys/fs/selinux/enforce": "2\n" }, {}, { selinux: { status: "enabled", mode: "unknown" } }],
   [{ "/sys/module/apparmor/parameters/enabled": "Y\n" }, {}, { apparmor: { status: "disabled" } }],
   [
-    { "/etc/os-release": "ID=raspbian\nVERSION_ID=12\n" },
-    {},
-    { distribution: "Debian", lsb: { id: "Raspbian" } },
+    { "/etc/os-release": "ID=raspbian\nVERSION_ID=12\n", "/etc/debian_version": "12.4\n" },
+    { lsb: "/bin/lsb_release" },
+    { distribution: "Debian", distribution_minor_version: "4", lsb: { id: "Raspbian" } },
   ],
   [{}, { uname: "aarch64\n", bits: "32\n" }, { userspace_bits: "32" }],
   [{ "/proc/sys/crypto/fips_enabled": "0\n" }, {}, { fips: false }],
-  [{ "/etc/machine-id": "a\n", "/var/lib/dbus/machine-id": "b\n" }, {}, { machine_id: "a" }],
+  [{ "/etc/machine-id": "a\n", "/var/lib/dbus/machine-id": "b\n" }, {}, { machine_id: "b" }],
   [{ "/etc/resolv.conf": " nameserver \t ::1\n" }, {}, { dns: { nameservers: ["::1"] } }],
   [{ "/proc/cmdline": 'root=UUID=1 e=""\n' }, {}, { cmdline: { root: "UUID=1", e: "" } }],
   [{ "/etc/ssh/ssh_host_rsa_key.pub": "ssh-rsa K\n" }, {}, { ssh_host_key_rsa_public: "K" }],

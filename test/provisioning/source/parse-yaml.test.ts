@@ -318,7 +318,7 @@ test.each<[string, unknown]>([
   ["!!int 1.9", 1],
   ["! a", "a"],
   ["!!pairs [a: 1]", [["a", 1]]],
-  ["!unsafe [1, {a: 2}]", ["1", { a: "2" }]],
+  ["!unsafe [1, {a: 2}]", [1, { a: 2 }]],
   ["{010: a}", { 8: "a" }],
 ])("%j means %j", (text, value) => expect(toPlain(parseYaml(text, "x"))).toEqual(value));
 

@@ -37,7 +37,7 @@ const outOfReach = [
   "l | map(attribute='constructor') | list",
   "l | map(attribute='__proto__.constructor') | list",
   "[d] | selectattr('constructor', 'defined') | first",
-  "[d] | sort(attribute='__proto__') | list",
+  "[d, d] | sort(attribute='__proto__') | list",
   "[d] | groupby('constructor') | list",
   "'{0.__class__}'.format(1)",
   "'{0.constructor}'.format(d)",

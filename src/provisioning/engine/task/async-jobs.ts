@@ -37,9 +37,11 @@ export function jobOf({ task, play }: TaskPoint, variables: TaskVariables): Task
   if (!(seconds > 0)) return undefined;
   const module = play.run.module(task.module);
   const isForeign = module.judgesItself === true;
-  // An action plugin says itself whether it can, and which of its modules is the job.
-  if ((module.kind === "controller" && !isForeign) || withoutJobs.has(module.name)) throw noJob(task);
   const poll = task.poll === undefined ? 1 : Number(variables.value(task.poll));
+  const gathersNow = module.name === "setup" && poll !== 0;
+  // An action plugin says itself whether it can, and which of its modules is the job.
+  const staysHere = module.kind === "controller" && !isForeign && !gathersNow;
+  if (staysHere || withoutJobs.has(module.name)) throw noJob(task);
   const { random } = play.run.request.environment;
   const jobId = `j${play.run.clock.now()}.${Math.floor(random() * 1e9)}${isForeign ? ofOthers : ""}`;
   const folder = jobsFolder((name) => variables.get(name));

@@ -57,6 +57,9 @@ export class Locals {
   own(): ReadonlyMap<string, Value> {
     return this.#names;
   }
+  all(): ReadonlyMap<string, Value> {
+    return new Map([...(this.#outer?.all() ?? []), ...this.#names]);
+  }
   inner(): Locals {
     return new Locals(this);
   }

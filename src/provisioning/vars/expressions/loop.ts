@@ -1,42 +1,47 @@
 /** Objects that templates talk to: loop, namespace, cycler, joiner, macros, imported modules. */
 import { equals } from "./compare.ts";
+import { pairsOf } from "./members.ts";
 import { parameters, type Runtime } from "./runtime.ts";
 import { str } from "./text.ts";
-import {
-  type CallArgs,
-  Fault,
-  isMapping,
-  mappingEntries,
-  PyObject,
-  tuple,
-  Undefined,
-  type Value,
-} from "./value.ts";
+import { type CallArgs, Fault, PyObject, tuple, Undefined, type Value } from "./value.ts";
 
 export class Loop extends PyObject {
   override readonly typeName = "LoopContext";
   index = 0;
-  readonly #items: readonly Value[];
+  readonly #items: Value[] = [];
+  readonly #source: Iterator<Value>;
   readonly #depth: number;
   readonly #again: ((items: Value) => Value) | undefined;
   #last: readonly Value[] | undefined;
-  constructor(items: readonly Value[], depth: number, again: ((items: Value) => Value) | undefined) {
+  constructor(source: Iterator<Value>, depth: number, again: ((items: Value) => Value) | undefined) {
     super();
-    this.#items = items;
+    this.#source = source;
     this.#depth = depth;
     this.#again = again;
   }
+  /** An item is drawn when it is first needed: the `if` of a loop sees what the rounds before have done. */
+  at(index: number): Value | undefined {
+    while (this.#items.length <= index) {
+      const next = this.#source.next();
+      if (next.done === true) break;
+      this.#items.push(next.value);
+    }
+    return this.#items[index];
+  }
+  #length(): number {
+    this.at(Number.POSITIVE_INFINITY);
+    return this.#items.length;
+  }
   override attribute(name: string): Value | undefined {
     const { index } = this;
-    const { length } = this.#items;
     const values: Readonly<Record<string, () => Value>> = {
       index: () => index + 1,
       index0: () => index,
-      revindex: () => length - index,
-      revindex0: () => length - index - 1,
+      revindex: () => this.#length() - index,
+      revindex0: () => this.#length() - index - 1,
       first: () => index === 0,
-      last: () => index === length - 1,
-      length: () => length,
+      last: () => this.at(index + 1) === undefined,
+      length: () => this.#length(),
       depth: () => this.#depth,
       depth0: () => this.#depth - 1,
       previtem: () => this.#neighbour(index - 1, "previtem"),
@@ -45,7 +50,7 @@ export class Loop extends PyObject {
     return Object.hasOwn(values, name) ? values[name]?.() : undefined;
   }
   #neighbour(index: number, name: string): Value {
-    const item = this.#items[index];
+    const item = this.at(index);
     if (item !== undefined) return item;
     return new Undefined({ of: "member", name: `loop.${name}`, message: `there is no loop.${name} here` });
   }
@@ -66,7 +71,7 @@ export class Loop extends PyObject {
     return this.#again(given.args[0] ?? null);
   }
   override text(): string {
-    return `<LoopContext ${this.index + 1}/${this.#items.length}>`;
+    return `<LoopContext ${this.index + 1}/${this.#length()}>`;
   }
 }
 
@@ -75,9 +80,8 @@ export class Namespace extends PyObject {
   readonly #members = new Map<string, Value>();
   constructor(given: CallArgs) {
     super();
-    for (const source of given.args)
-      if (isMapping(source))
-        for (const [key, value] of mappingEntries(source)) this.#members.set(str(key), value);
+    for (const [key, value] of given.args.flatMap((source) => pairsOf(source, "namespace")))
+      this.#members.set(str(key), value);
     for (const [key, value] of given.kwargs) this.#members.set(key, value);
   }
   override attribute(name: string): Value | undefined {

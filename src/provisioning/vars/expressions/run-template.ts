@@ -60,8 +60,10 @@ function registerBlocks(template: Template, evaluation: Evaluation, known: Block
 class Runner {
   readonly #evaluation: Evaluation;
   readonly #host: TemplateHost;
-  readonly #output: Output;
+  #output: Output;
   readonly #blocks: Blocks;
+  /** The template that this one extends, once it has said so. */
+  #parent: LoadedTemplate | undefined;
   constructor(evaluation: Evaluation, host: TemplateHost, output: Output, blocks: Blocks) {
     this.#evaluation = evaluation;
     this.#host = host;
@@ -73,23 +75,18 @@ class Runner {
     const own = new Map<string, Value>();
     for (const name of this.#blocks.bodies.keys()) own.set(name, this.#blockAsMacro(name, 0));
     if (own.size > 0) this.#evaluation.locals.set("self", new TemplateModule(own));
-    const extending = template.body.find((statement) => statement.type === "extends");
-    if (extending === undefined) {
-      this.run(template.body);
-      return;
-    }
-    // A template that extends another one gives it definitions. Its own text is not shown.
-    this.#into(new Output()).run(
-      template.body.filter(({ type }) => type !== "text" && type !== "output" && type !== "block"),
-    );
-    const loaded = this.#load(extending.template);
+    const output = this.#output;
+    this.run(template.body);
+    const loaded = this.#parent;
+    if (loaded === undefined) return;
     const evaluation = { ...loaded.enter(this.#evaluation.locals), frame: new Frame(loaded.template.body) };
     const blocks = registerBlocks(loaded.template, evaluation, this.#blocks);
-    new Runner(evaluation, this.#host, this.#output, blocks).template(loaded.template);
+    new Runner(evaluation, this.#host, output, blocks).template(loaded.template);
   }
 
   run(statements: readonly Statement[]): Signal {
     for (const statement of statements) {
+      if (this.#parent !== undefined && (statement.type === "output" || statement.type === "block")) continue;
       if (statement.type !== "text") this.#output.beforeExpression();
       const signal = this.#statement(statement);
       if (signal !== undefined) return signal;
@@ -222,26 +219,29 @@ class Runner {
   #for(statement: Extract<Statement, { type: "for" }>, over: Value, depth: number): void {
     const evaluation = this.#evaluation;
     evaluation.position.at = statement.over.at;
-    let items = iterate(over);
-    if (statement.filter !== undefined) {
-      const test = statement.filter;
-      const inside = this.#inside([]);
-      items = items.filter((item) => {
-        inside.#assign(statement.target, item);
-        return truthAt(evaluate(test, inside.#evaluation), test.at, evaluation);
-      });
-    }
+    const items = iterate(over);
     spend(items.length);
     const again = statement.recursive ? (more: Value) => this.#recursive(statement, more, depth) : undefined;
-    const loop = new Loop(items, depth, again);
-    for (const [index, item] of items.entries()) {
-      loop.index = index;
+    const loop = new Loop(this.#chosen(statement, items), depth, again);
+    for (let item = loop.at(0); item !== undefined; item = loop.at(++loop.index)) {
       const inside = this.#inside(statement.body);
       inside.#evaluation.locals.set("loop", loop);
       inside.#assign(statement.target, item);
       if (inside.run(statement.body) === "break") break;
     }
-    if (items.length === 0) this.#inside(statement.otherwise).run(statement.otherwise);
+    if (loop.at(0) === undefined) this.#inside(statement.otherwise).run(statement.otherwise);
+  }
+
+  *#chosen(
+    { filter, target }: Extract<Statement, { type: "for" }>,
+    items: readonly Value[],
+  ): Iterator<Value> {
+    if (filter === undefined) return yield* items;
+    const inside = this.#inside([]);
+    for (const item of items) {
+      inside.#assign(target, item);
+      if (truthAt(evaluate(filter, inside.#evaluation), filter.at, this.#evaluation)) yield item;
+    }
   }
 
   #recursive(statement: Extract<Statement, { type: "for" }>, items: Value, depth: number): Value {
@@ -291,7 +291,7 @@ class Runner {
     const found = this.#blocks.bodies.get(name)?.[level];
     if (found === undefined) return;
     const locals = found.evaluation.locals.inner();
-    for (const [key, value] of this.#evaluation.locals.own()) locals.set(key, value);
+    for (const [key, value] of this.#evaluation.locals.all()) locals.set(key, value);
     locals.set("super", this.#blockAsMacro(name, level + 1));
     this.#into(this.#output, { ...found.evaluation, locals, frame: new Frame(found.body) }).run(found.body);
   }
@@ -309,7 +309,12 @@ class Runner {
   #otherFile(
     statement: Extract<Statement, { type: "include" | "import" | "from-import" | "extends" }>,
   ): void {
-    if (statement.type === "extends") return;
+    if (statement.type === "extends") {
+      // From here on the template only gives definitions to the other one. Its own text is not shown.
+      this.#parent ??= this.#load(statement.template);
+      this.#output = new Output();
+      return;
+    }
     if (statement.type === "include") {
       const loaded = this.#find(statement.template);
       if (loaded === undefined) {
@@ -350,7 +355,9 @@ class Runner {
   #find(template: Extract<Statement, { type: "extends" }>["template"]): ReturnType<TemplateHost["load"]> {
     const value = evaluate(template, this.#evaluation);
     this.#evaluation.position.at = template.at;
-    return this.#host.load(isList(value) ? value.map(str) : [str(value)]);
+    return this.#host.load(
+      isList(value) ? value.filter((name) => !(name instanceof Undefined)).map(str) : [str(value)],
+    );
   }
   #load(
     template: Extract<Statement, { type: "extends" }>["template"],

@@ -43,7 +43,7 @@ const map: Filter = (input, call) => {
   if (attribute === undefined) throw new Fault('map wants the name of a filter, or attribute="…"');
   return items.map((item) => {
     const found = lookInto(item, attribute);
-    return found instanceof Undefined && usual !== undefined ? usual : found;
+    return found instanceof Undefined ? (usual ?? found) : found;
   });
 };
 
@@ -80,14 +80,21 @@ function keyed(items: readonly Value[], attribute: Value | undefined, caseSensit
     typeof attribute === "string" ? attribute.split(",") : attribute === undefined ? [] : [attribute];
   return items.map((item) => {
     const values = paths.length === 0 ? [item] : paths.map((path) => lookInto(item, path));
-    return { key: values.map((value) => caseless(defined(value), caseSensitive)), item };
+    return { key: values.map((value) => caseless(value, caseSensitive)), item };
   });
 }
 function defined(value: Value): Value {
   if (value instanceof Undefined) throw value.fault();
   return value;
 }
-const byKey = (a: Keyed, b: Keyed): number => compare(a.key, b.key, "sort");
+/** A key that is missing matters only where it is compared: not in a list of one, nor behind one that decides. */
+function byKey(a: Keyed, b: Keyed): number {
+  for (const [index, key] of a.key.entries()) {
+    const order = compare([defined(key)], [defined(b.key[index] ?? null)], "sort");
+    if (order !== 0) return order;
+  }
+  return 0;
+}
 
 const sort: Filter = (input, call) => {
   const [reverse, sensitive, attribute] = parameters(call, ["reverse", "case_sensitive", "attribute"]);
@@ -150,7 +157,7 @@ const join: Filter = (input, call) => {
   const items = iterate(input).map((item) =>
     str(defined(attribute === undefined || attribute === null ? item : lookInto(item, attribute))),
   );
-  const between = textOf(separator, "");
+  const between = separator === undefined ? "" : str(separator);
   limitText(items.reduce((sum, item) => sum + item.length + between.length, 0));
   return items.join(between);
 };

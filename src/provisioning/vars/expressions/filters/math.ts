@@ -29,7 +29,7 @@ const round: Filter = (input, call) => {
   if (method !== "ceil" && method !== "floor")
     throw new Fault(`round knows common, ceil and floor, not "${method}"`);
   const scale = 10 ** digits;
-  return float(Math[method](value * scale) / scale);
+  return float(Math[method](value * scale) / scale + 0);
 };
 
 const root: Filter = (input, call) => {

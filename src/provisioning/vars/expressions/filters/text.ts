@@ -20,7 +20,7 @@ import {
 } from "../runtime.ts";
 import { splitText } from "../split-text.ts";
 import { characters, str, textLength } from "../text.ts";
-import { Dict, Fault, isList, isMapping, mappingEntries, tuple, type Value } from "../value.ts";
+import { Dict, Fault, isList, isMapping, mappingEntries, tuple, Undefined, type Value } from "../value.ts";
 import { comment } from "./comment.ts";
 
 const method =
@@ -30,7 +30,7 @@ const method =
 
 const replace: Filter = (input, call) => {
   const [old, fresh, count] = parameters(call, ["old", "new", "count"], 2);
-  return replaceText(asText(input), str(old ?? ""), str(fresh ?? ""), wholeOf(count, -1));
+  return replaceText(asText(input), str(old ?? null), str(fresh ?? null), wholeOf(count, -1));
 };
 
 const split: Filter = (input, call) => {
@@ -57,9 +57,9 @@ const indent: Filter = (input, call) => {
   const [width, first, blank] = parameters(call, ["width", "first", "blank"]);
   const pad = typeof width === "string" ? width : " ".repeat(padding(width));
   const [head = "", ...rest] = splitLines(`${asText(input)}\n`);
-  const blanks = flagOf(blank, false);
+  const padsBlanks = flagOf(blank, false);
   limitText(pad.length * (rest.length + 1));
-  const lines = rest.map((line) => (line === "" && !blanks ? line : pad + line));
+  const lines = rest.map((line) => (line === "" && !padsBlanks ? line : pad + line));
   const text = [flagOf(first, false) ? pad + head : head, ...lines].join("\n");
   limitText(text.length);
   return text;
@@ -84,39 +84,55 @@ interface WrapOptions {
   readonly breaks: boolean;
   readonly hyphens: boolean;
 }
-/** Words and the blanks between them, in the pieces at which a line may end. */
+const blanks = /([\t-\r ]+)/;
+const letter = String.raw`[\p{L}_]`;
+const wordSign = String.raw`[\p{L}\p{N}_]`;
+const beforeDash = `(?:${wordSign}|[!"'&.,?])`;
+/** Behind a hyphen with two letters on each side (not in "e-mail"), and on both sides of a dash between words. */
+const withinWord = new RegExp(
+  [
+    `(?<=${letter}-?${letter}-)(?=${letter}-?${letter})`,
+    `(?<=${beforeDash})(?=-{2,}${wordSign})`,
+    `(?=${wordSign})(?<=${beforeDash}-{2,})`,
+  ].join("|"),
+  "u",
+);
+
 function wrapLine(line: string, options: WrapOptions): string[] {
-  const pieces =
-    line.match(
-      options.hyphens ? /\s+|[^\s-]*[^\s\W]-+(?=[^\s\d\W])|\S+?(?<=[^\W\d]-)(?=[^\W\d])|\S+/g : /\s+|\S+/g,
-    ) ?? [];
-  const queue = [...pieces].reverse();
+  const words = line.split(blanks).filter((word) => word !== "");
+  const queue = (options.hyphens ? words.flatMap((word) => word.split(withinWord)) : words).reverse();
   const lines: string[] = [];
-  let current = "";
-  const flush = (): void => {
-    if (current.trim() !== "") lines.push(current.trimEnd());
-    current = "";
-  };
   while (queue.length > 0) {
-    const piece = queue.pop() ?? "";
-    if (current === "" && lines.length > 0 && piece.trim() === "") continue;
-    if (current.length + piece.length <= options.size) current += piece;
-    else if (piece.length > options.size && options.breaks) {
-      const room = options.size - current.length;
-      current += piece.slice(0, room);
-      queue.push(piece.slice(room));
-      flush();
-    } else if (piece.trim() === "") flush();
-    else if (current === "") {
-      current = piece;
-      flush();
-    } else {
-      flush();
-      queue.push(piece);
-    }
+    if (lines.length > 0 && queue.at(-1)?.trim() === "") queue.pop();
+    const pieces = takeLine(queue, options);
+    if (pieces.at(-1)?.trim() === "") pieces.pop();
+    if (pieces.length > 0) lines.push(pieces.join(""));
   }
-  if (current.trim() !== "") flush();
   return lines;
+}
+
+/** What fits, from the end of the queue. A piece that no line can hold fills this one, up to a hyphen if it has one. */
+function takeLine(queue: string[], { size, breaks, hyphens }: WrapOptions): string[] {
+  const pieces: string[] = [];
+  let room = size;
+  for (let piece = queue.pop(); piece !== undefined; piece = queue.pop()) {
+    if (piece.length <= room || (!breaks && pieces.length === 0)) {
+      pieces.push(piece);
+      room -= piece.length;
+      continue;
+    }
+    if (piece.length <= size || !breaks) {
+      queue.push(piece);
+      break;
+    }
+    const fitting = piece.slice(0, room);
+    const toHyphen = fitting.slice(0, fitting.lastIndexOf("-") + 1);
+    const head = hyphens && /[^-]/.test(toHyphen) ? toHyphen : fitting;
+    pieces.push(head);
+    queue.push(piece.slice(head.length));
+    break;
+  }
+  return pieces;
 }
 
 const center: Filter = (input, call) => {
@@ -202,7 +218,7 @@ const urlencodeFilter: Filter = (input) => {
   const pairs = isMapping(input) ? mappingEntries(input) : isList(input) ? input.map(iterate) : undefined;
   if (pairs === undefined) return urlencode(asText(input), /[^\w.~/-]/gu);
   const part = (value: Value | undefined): string =>
-    urlencode(str(value ?? ""), /[^\w.~-]/gu).replaceAll("%20", "+");
+    urlencode(str(value ?? null), /[^\w.~-]/gu).replaceAll("%20", "+");
   return pairs.map(([key, value]) => `${part(key)}=${part(value)}`).join("&");
 };
 
@@ -262,7 +278,7 @@ export const textFilters: Readonly<Record<string, Filter>> = {
     const lead = flagOf(parameters(call, ["autospace"])[0], true) ? " " : "";
     if (!isMapping(input)) throw new Fault("xmlattr wants a mapping");
     const parts = mappingEntries(input)
-      .filter(([, value]) => value !== null)
+      .filter(([, value]) => value !== null && !(value instanceof Undefined))
       .map(
         ([key, value]) => `${str(key)}="${str(value).replace(/[&<>'"]/g, (char) => escapes[char] ?? char)}"`,
       );

@@ -53,7 +53,7 @@ const intFilter: Filter = (input, call) => {
   if (input instanceof KeptObject) return input.number("int") ?? fallback;
   if (isNumeric(input)) {
     const whole = Math.trunc(toNumber(input));
-    return Number.isFinite(whole) ? whole + 0 : fallback;
+    return Number.isFinite(whole) ? fromBigInt(BigInt(whole)) : fallback;
   }
   if (typeof input !== "string") return fallback;
   return parseWhole(input, wholeOf(base, 10)) ?? fallback;
@@ -73,7 +73,9 @@ function parseWhole(input: string, base: number): Value | undefined {
     return sign === "-" ? negate(value) : value;
   }
   const fraction = parseFloatText(text);
-  return fraction === undefined || !Number.isFinite(fraction) ? undefined : Math.trunc(fraction) + 0;
+  return fraction === undefined || !Number.isFinite(fraction)
+    ? undefined
+    : fromBigInt(BigInt(Math.trunc(fraction)));
 }
 /** Exactly: `host | hash('md5') | int(base=16) % 60` is how playbooks spread their jobs over the hour. */
 const wholeIn = (digits: string, radix: number): bigint =>
