@@ -34,10 +34,11 @@ function planned(source: string, host: readonly string[], values: JsonObject = {
   const [argv, told] = last?.do === "run" ? [last.argv, new TextDecoder().decode(last.stdin)] : [[], ""];
   return { questions, plan, argv, told };
 }
-const [ready, python] = [["python /py", "archive"], "#!/usr/bin/python3.9\n"];
+const [ready, python] = [["python /py", "archive"], "#!/usr/bin/python\n"];
 
 test.each<[string, JsonObject, string]>([
   [python, {}, "/py"],
+  ["#!/usr/bin/python3.9\n", {}, "/py"],
   ["#!/usr/bin/env python3 -u\n", {}, "/py"],
   ["#!/usr/bin/env ruby -w\n", {}, "/usr/bin/env ruby -w"],
   ["#!/usr/bin/env ruby\n", { ansible_ruby_interpreter: "/own" }, "/own"],
