@@ -23,6 +23,13 @@ export interface Locked {
   readonly taken: Promise<void>;
 }
 
+/** Getters stay getters, for a terminal changes its size. Nothing is inherited, which a copy by `...` would lose. */
+const withSignal = (io: CliIo, signal: AbortSignal): CliIo =>
+  Object.create(Object.prototype, {
+    ...Object.getOwnPropertyDescriptors(io),
+    signal: { value: signal, enumerable: true },
+  });
+
 /** A cluster is what has masters. Check mode changes nothing, and keeps nobody out. */
 export async function whileLocked(
   { request, inventory }: Prepared,
@@ -40,7 +47,7 @@ export async function whileLocked(
   });
   const signal = AbortSignal.any([io.signal, lock.lost]);
   try {
-    const code = await change({ io: Object.create(io, { signal: { value: signal } }), taken: lock.taken });
+    const code = await change({ io: withSignal(io, signal), taken: lock.taken });
     if (!lock.lost.aborted) return code;
   } catch (error) {
     if (!lock.lost.aborted) throw error;
