@@ -227,9 +227,17 @@ test.each([
   ["ANSIBLE_JINJA2_NATIVE", "yes", "native"],
   ["ANSIBLE_ERROR_ON_UNDEFINED_VARS", "no", "allowsUndefined"],
 ])("%s=%s turns on %s, and nothing else", async (name, value, field) => {
-  const request = await requestOf("--no-ask-ahead", { env: { [name]: value } });
+  const request = await requestOf("--no-ask-ahead -f 2", { env: { [name]: value } });
   const on = Object.entries({ ...request, ...request.templates }).filter(([, each]) => each === true);
   expect(on).toEqual([[field, true]]);
+});
+
+test.each([
+  ["--no-ask-ahead", {}, true],
+  ["-f 2", {}, false],
+  ["--no-ask-ahead", { ANSIBLE_FORKS: "2" }, false],
+])("with %s and %j the forks are unsaid: %s", async (words, env, areUnsaid) => {
+  expect((await requestOf(words, { env })).areForksUnsaid).toBe(areUnsaid);
 });
 
 test("facts of the cache are a run's, unless it is flushed", async () => {

@@ -92,7 +92,7 @@ test.each([
       environment: { cwd: dir, env: { HOME: dir } },
     },
   ],
-  ["site.yml -vvv -l a -l b --start-at-task t", { verbosity: 3, limit: ["a", "b"], startAtTask: "t" }],
+  ["site.yml -vvv -l a -l b --start-at-task t", { verbosity: 3, limit: ["b"], startAtTask: "t" }],
   [
     "task b --playbook-dir sub -m ping",
     { playbooks: [{ plays: [{ name: "b", hosts: { value: "b" }, baseDir: join(dir, "sub") }] }] },

@@ -60,12 +60,13 @@ test.each<[string, Values, Values, Values, object | null]>([
     {},
     { flags: ["-D", "/srv/my app"] },
   ],
+  ["root with the options' flags", {}, { become: true }, { becomeFlags: ["-E"] }, { flags: ["-E"] }],
   [
-    "root with the options' flags",
+    "root without flags, where the host's are empty",
     { ansible_become_flags: " " },
     { become: true },
     { becomeFlags: ["-E"] },
-    { flags: ["-E"] },
+    { flags: [] },
   ],
   [
     "root by a program of one's own",

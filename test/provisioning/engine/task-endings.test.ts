@@ -217,7 +217,8 @@ describe("what a task registers", () => {
   const broken = { ...failed, ...output, msg: "Cannot x: why" };
   const modules = {
     one: madeUp({ hasOneDiff: true }),
-    probed: madeUp({ leftOut: ({ result }) => result ?? {} }),
+    probed: madeUp({ alwaysActs: true, leftOut: ({ result }) => result ?? {} }),
+    unchecked: madeUp({ leftOut: () => ({ skipped: true }) }),
   };
   const inVain = '"false" did not come true in 2 attempts';
   const any = expect.any(String);
@@ -268,6 +269,7 @@ describe("what a task registers", () => {
     ["probed: {result: {msg: m}}, check_mode: true", "would-change", { ...changed, msg: "m" }],
     ["probed: {result: {msg: m}}", "changed", { ...changed, msg: "m" }],
     ["probed: {plan: {steps: []}}, check_mode: true", "ok", ok],
+    ["unchecked: {plan: {steps: []}}, check_mode: true", "skipped", { failed: false, skipped: true }],
     [`${put}, failed_when: false`, "changed", { ...changed, failed_when_result: false }],
     [`${put}, failed_when: nothing`, "failed", { changed: true, failed: true, failed_when_result: any }],
     [

@@ -244,12 +244,12 @@ describe("an action plugin", () => {
   });
 
   test.each([
-    ["no_log: true", { check: false, diff: false, noLog: true }],
-    ["diff: true", { check: false, diff: true, noLog: false }],
-    ["check_mode: true", { check: true, diff: false, noLog: false }],
+    ["no_log: true", { no_log: true }],
+    ["diff: true", { diff: true }],
+    ["check_mode: true", { check_mode: true }],
     [
       "become: true, become_user: bob, vars: {ansible_user: ann}",
-      { check: false, diff: false, noLog: false, becomeUser: "bob", remoteUser: "ann" },
+      { become: true, become_user: "bob", remote_user: "ann" },
     ],
   ])("with %s is called with %j", async (keywords, options) => {
     const called = vi.spyOn(TaskVariables.prototype, "callAction").mockReturnValue(undefined);
@@ -259,8 +259,21 @@ describe("an action plugin", () => {
       return { result: {} };
     };
     await runTasks([`plugin: {a: 1}, ${keywords}`], { modules: { plugin: { ...plugin, run } } });
+    const context = {
+      check_mode: false,
+      diff: false,
+      no_log: false,
+      become: false,
+      become_user: "root",
+      become_method: "sudo",
+      connection: "ssh",
+      remote_addr: "a",
+      ...options,
+    };
+    const task = expect.objectContaining({ action: "plugin", line: 2 });
+    const source = expect.objectContaining({ plugin: { a: 1 } });
     expect(called.mock.calls).toEqual([
-      ["name", { a: 1, check: options.check }, { becomeUser: null, remoteUser: null, ...options }],
+      ["name", { a: 1, check: context.check_mode }, { context, task, source }],
     ]);
   });
 

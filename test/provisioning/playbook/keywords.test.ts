@@ -560,7 +560,7 @@ describe("a role", () => {
     expect([actionsOf(block), plain(role?.vars)]).toEqual([["ping"], { v: 1 }]);
   });
 
-  test("is another use for other conditions, variables, tags or parts, and each import is its own", () => {
+  test("is another use for other variables or parts, not for conditions or tags, and each import is its own", () => {
     const uses = [
       "}",
       "}, when: a",
@@ -572,7 +572,7 @@ describe("a role", () => {
     const blocks = playOf(`tasks: [${uses.map((use) => `{import_role: {name: r${use}}`)}]`, role)
       .tasks as Block[];
     const once = blocks.map((each) => each.invocation?.once);
-    expect(once.map((each) => once.indexOf(each))).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 0]);
+    expect(once.map((each) => once.indexOf(each))).toEqual([0, 0, 2, 0, 4, 5, 6, 7, 0]);
     expect(new Set(blocks.map((each) => each.use)).size).toBe(9);
   });
 
