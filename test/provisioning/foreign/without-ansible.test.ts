@@ -17,7 +17,10 @@ const places = { ...foreignPlaces(noConfig, {}), ansible: undefined, collections
 function slipsIn(task: string): readonly string[] {
   const dir = folderWith({ "site.yml": `- hosts: a\n  tasks:\n    - {${task}}\n` });
   const foreign = new ForeignModules(places);
-  const { plays } = loadPlaybook(join(dir, "site.yml"), { catalogue: { ...catalogue, foreign }, rolesPath: [] });
+  const { plays } = loadPlaybook(join(dir, "site.yml"), {
+    catalogue: { ...catalogue, foreign },
+    rolesPath: [],
+  });
   const [first] = plays[0]?.tasks ?? [];
   if (first?.kind !== "task") throw new Error("no task was read");
   return first.unknownArguments.map(({ state }) => state);
