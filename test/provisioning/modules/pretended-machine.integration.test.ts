@@ -707,13 +707,8 @@ describe("dumps of databases", () => {
   });
 
   test.each<[string, string[], boolean, RegExp]>([
-    [
-      "dump",
-      ["mariadb-dump", "mysqldump"],
-      false,
-      /^mariadb-dump\|--defaults-extra-file=.*\|--quick\|--\|d$/,
-    ],
-    ["dump", ["mysqldump"], true, /^mysqldump\|--defaults-file=.*\|--quick\|--\|d$/],
+    ["dump", ["mariadb-dump", "mysqldump"], false, /^mariadb-dump\|--defaults-extra-file=.*\|--quick\|d$/],
+    ["dump", ["mysqldump"], true, /^mysqldump\|--defaults-file=.*\|--quick\|d$/],
     ["import", ["mariadb", "mysql"], true, /^mariadb\|--defaults-file=.*\|--one-database\|--\|d$/],
     ["import", ["mysql"], false, /^mysql\|--defaults-extra-file=.*\|--one-database\|--\|d$/],
   ])(
