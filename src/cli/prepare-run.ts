@@ -116,7 +116,10 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   const playbooks =
     lack === undefined
       ? fields.playbooks(load, inventory, loading)
-      : withoutHosts(() => fields.playbooks(load, inventory, loading), lack, warn);
+      : withoutHosts(() => fields.playbooks(load, inventory, loading), lack, {
+          warn,
+          isRead: isOnlyRead(fields),
+        });
   const limit = limitOf(fields, playbooks, sources);
   const request: RunRequest = {
     playbooks,
@@ -203,16 +206,23 @@ async function sourcesOf(
   }
 }
 
+/** Not where the first word names nothing: that may be a misspelt playbook, which would pass for checked. */
+const isOnlyRead = ({ options, inventory }: PrepareFields): boolean =>
+  inventory === undefined &&
+  !options.has("list-hosts") &&
+  ["syntax-check", "list-tasks", "list-tags"].some((name) => options.has(name));
+
 function withoutHosts(
   load: () => readonly Playbook[],
   lack: ProvisionError,
-  warn: Warn,
+  { warn, isRead }: { readonly warn: Warn; readonly isRead: boolean },
 ): readonly Playbook[] {
   const errors = new ErrorCollector();
   const playbooks = errors.attempt(load);
   // A playbook that cannot be read may be one that needs no inventory.
-  if (lack.code === "bad-usage" && errors.errors.some(({ span }) => span !== undefined)) errors.throwIfAny();
-  if (playbooks === undefined || !beginsOnController(playbooks)) throw lack;
+  if (isRead || (lack.code === "bad-usage" && errors.errors.some(({ span }) => span !== undefined)))
+    errors.throwIfAny();
+  if (playbooks === undefined || !(isRead || beginsOnController(playbooks))) throw lack;
   if (lack.code === "missing-file") warn(`${lack.message}: localhost is the only host`, undefined);
   return playbooks;
 }

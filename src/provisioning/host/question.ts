@@ -59,6 +59,8 @@ export interface HttpRequest {
   readonly silenceMs?: number;
   /** "urllib2": as "safe", and a POST that turns into a GET. */
   readonly followRedirects: "all" | "safe" | "urllib2" | "none";
+  /** "user:password", sent only to a server that asks for it, in the way that it asks. */
+  readonly login?: string;
   /** Without a login of its own it takes that of the host's ~/.netrc. */
   readonly useNetrc?: boolean;
   readonly validateCerts: boolean;

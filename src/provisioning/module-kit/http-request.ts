@@ -25,7 +25,7 @@ export const httpArgs = {
   headers: map("Headers of the request.", { default: {} }),
   url_username: text("User for basic authentication.", { aliases: ["username", "user"] }),
   url_password: text("Password for basic authentication.", { aliases: ["password"], secret: true }),
-  force_basic_auth: flag("Of Ansible; the password is sent with the first request anyway.", {
+  force_basic_auth: flag("Send the password with the first request, not only when the server asks for it.", {
     default: false,
   }),
   http_agent: text("The User-Agent header.", { default: "provision" }),
@@ -58,6 +58,7 @@ export interface HttpArgs {
   readonly headers: JsonObject;
   readonly url_username?: string | undefined;
   readonly url_password?: string | undefined;
+  readonly force_basic_auth?: boolean;
   readonly http_agent: string;
   readonly validate_certs: boolean;
   readonly force?: boolean;
@@ -92,12 +93,16 @@ export function requestOf(args: HttpArgs, options: RequestOptions): HttpRequest 
   const has = (name: string) => given.some(([other]) => other.toLowerCase() === name.toLowerCase());
   // Else a proxy may answer with what it has kept.
   const fresh = args.force === true ? { "Cache-Control": "no-cache" } : undefined;
-  const defaults = { "User-Agent": args.http_agent, ...authorization(args), ...fresh, ...options.more };
+  const login = loginOf(args);
+  const isForced = login !== undefined && args.force_basic_auth === true;
+  const forced = isForced ? { Authorization: basicHeader(login) } : undefined;
+  const defaults = { "User-Agent": args.http_agent, ...forced, ...fresh, ...options.more };
   const missing = Object.entries(defaults).filter(([name]) => !has(name));
   return {
     url: args.url,
     method: options.method.toUpperCase(),
     headers: Object.fromEntries([...missing, ...given]),
+    login: isForced ? undefined : login,
     body: options.body,
     timeoutMs: options.timeoutMs,
     followRedirects: options.followRedirects,
@@ -162,13 +167,12 @@ export const bodySource = ({ body, file }: HttpAnswer): Source =>
 export const bodyDigest = ({ body, file }: HttpAnswer, algorithm: DigestAlgorithm): string =>
   file === undefined ? digestOf(body, algorithm) : (file.digests[algorithm] ?? "");
 
-function authorization(args: HttpArgs): Readonly<Record<string, string>> {
+function loginOf(args: HttpArgs): string | undefined {
   const inUrl = URL.parse(args.url);
   // Roles give an empty user where they have none: a password alone is no login then.
   const user = args.url_username || percentDecoded(inUrl?.username ?? "");
   const password = (args.url_username && args.url_password) || percentDecoded(inUrl?.password ?? "");
-  if (user === "" && password === "") return {};
-  return { Authorization: basicHeader(`${user}:${password}`) };
+  return user === "" && password === "" ? undefined : `${user}:${password}`;
 }
 
 /** What is wrong with an address that cannot be asked. */

@@ -18,10 +18,11 @@ interface FetchArgs {
 /** dest/host/path, or with `flat` dest itself (a folder when it ends with a slash). */
 function localPath(args: FetchArgs, { host, beside, expand }: SourceContext): string {
   const dest = beside?.(args.dest) ?? args.dest;
-  if (args.flat) return dest.endsWith("/") ? joinPath(dest, baseName(args.src)) : dest;
-  // The host says where its home is: no ".." of it may lead out of the host's folder.
-  const src = args.src.startsWith("~") ? posix.join("/", expand?.(args.src) ?? args.src.slice(1)) : args.src;
-  return posix.join(dest, host, src);
+  // A host may have said the path, its home, even its name: no ".." of them leads out of its folder.
+  const fromRoot = (path: string): string => posix.join("/", path);
+  if (args.flat) return dest.endsWith("/") ? joinPath(dest, baseName(fromRoot(args.src))) : dest;
+  const src = args.src.startsWith("~") ? (expand?.(args.src) ?? args.src.slice(1)) : args.src;
+  return posix.join(dest, host.replace(/(?<=^|\/)\.\.?(?=\/|$)/g, "_"), fromRoot(src));
 }
 
 const notThere = "the remote file does not exist, not transferring, ignored";
@@ -44,10 +45,13 @@ export default defineModule({
   args: defineArgs(
     {
       src: path("The file on the host.", { required: true, whenMissing }),
-      dest: path("Folder of the controller; the file goes to dest/HOST/src.", {
-        required: true,
-        whenMissing,
-      }),
+      dest: path(
+        "Folder of the controller; the file goes to dest/HOST/src, and no `..` leads above dest/HOST.",
+        {
+          required: true,
+          whenMissing,
+        },
+      ),
       flat: flag("Put the file at dest itself (below it when dest ends with a slash).", { default: false }),
       fail_on_missing: flag("Fail when the host has no such file.", { default: true }),
       validate_checksum: flag("Of Ansible; a transfer that is not whole always fails, and leaves nothing.", {

@@ -157,7 +157,9 @@ function argvOf(args: SyncArgs, context: ModuleContext): readonly string[] {
   const from = isOneMachine || !isPull ? src : onHost(args.src, args, context);
   const to = isOneMachine || isPull ? dest : onHost(args.dest, args, context);
   const namesOther = isOneMachine && [from, to].some((place) => /^[^/]*:/.test(place) && !isAddress(place));
-  return [rsync, ...optionsOf(args, context), ...given(namesOther, `--rsh=${sshOf(args)}`), from, to];
+  // A path that a host has said must not be read as an option.
+  const places = [from, to].map((place) => place.replace(/^-/, "./-"));
+  return [rsync, ...optionsOf(args, context), ...given(namesOther, `--rsh=${sshOf(args)}`), ...places];
 }
 
 function farEnd(args: SyncArgs, context: ModuleContext) {

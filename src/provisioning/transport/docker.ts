@@ -1,5 +1,6 @@
 /** `ansible_connection: docker`: a container of this machine's Docker, by `docker exec -i`. */
 import { BaseSession, type SessionParts } from "./base-session.ts";
+import { checkNames } from "./check-names.ts";
 import { NoWayOut } from "./dial.ts";
 import { spawnChannel } from "./local-channel.ts";
 import { networkOver } from "./network.ts";
@@ -7,6 +8,7 @@ import { dialByRelay } from "./relay.ts";
 import type { ConnectionPlan, Session } from "./session.ts";
 
 export async function openDockerSession(plan: ConnectionPlan): Promise<Session> {
+  checkNames(plan);
   const login = plan.user === undefined ? [] : ["--user", plan.user];
   const openChannel: SessionParts["openChannel"] = ({ command }) =>
     spawnChannel("docker", ["exec", "-i", ...login, plan.host, "/bin/sh", "-c", command]);

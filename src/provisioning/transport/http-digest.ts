@@ -1,5 +1,6 @@
-/** Digest authentication (RFC 7616), for servers that refuse Basic: WildFly's management, many devices. */
+/** The answer to a 401: Basic, or Digest (RFC 7616) as WildFly's management and many devices want it. */
 import { createHash, randomBytes } from "node:crypto";
+import { basicHeader } from "../../base/basic-header.ts";
 import type { HttpAnswer, HttpRequest } from "../host/question.ts";
 
 const hashes = new Map([
@@ -8,15 +9,22 @@ const hashes = new Map([
   ["SHA-256", "sha256"],
 ]);
 
-/** The headers of a second try, where a request with a user and a password was asked for a digest. */
-export function digestLogin(
-  { url, method, headers }: Pick<HttpRequest, "url" | "method" | "headers">,
+type Asked = Pick<HttpRequest, "url" | "method">;
+
+/** The Authorization of a second try, where the server has asked for one that we can give. Digest comes first. */
+export function askedLogin(
+  login: string,
+  request: Asked,
   answer: Pick<HttpAnswer, "status" | "headers">,
-): HttpRequest["headers"] | undefined {
-  if (answer.status !== 401) return undefined;
-  const challenge = /(?:^|,)\s*Digest\s(.*)/i.exec(answer.headers["www-authenticate"] ?? "")?.[1];
-  const basic = /^Basic (.*)/.exec(headers["Authorization"] ?? "")?.[1];
-  if (challenge === undefined || basic === undefined) return undefined;
+): string | undefined {
+  const ways = answer.status === 401 ? (answer.headers["www-authenticate"] ?? "") : "";
+  const basic = /(?:^|,)\s*Basic(?:[\s,]|$)/i.test(ways) ? basicHeader(login) : undefined;
+  return digestLogin(login, request, ways) ?? basic;
+}
+
+function digestLogin(login: string, { url, method }: Asked, ways: string): string | undefined {
+  const challenge = /(?:^|,)\s*Digest\s(.*)/i.exec(ways)?.[1];
+  if (challenge === undefined) return undefined;
   // Of several challenges the first counts.
   const fields = [...challenge.matchAll(/\b(\w+)=(?:"([^"]*)"|([^\s,]*))/g)].reverse();
   const said = new Map(fields.map(([, name = "", quoted, plain]) => [name.toLowerCase(), quoted ?? plain]));
@@ -25,7 +33,7 @@ export function digestLogin(
   if (hash === undefined || nonce === undefined) return undefined;
   const sum = (...parts: readonly (string | undefined)[]) =>
     createHash(hash).update(parts.join(":")).digest("hex");
-  const [username, ...password] = Buffer.from(basic, "base64").toString().split(":");
+  const [username, ...password] = login.split(":");
   const { pathname, search } = new URL(url);
   const uri = pathname + search;
   const cnonce = said.has("qop") ? randomBytes(8).toString("hex") : undefined;
@@ -35,5 +43,5 @@ export function digestLogin(
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `${name}="${value}"`);
   const plain = [`algorithm=${algorithm}`, ...(cnonce === undefined ? [] : ["qop=auth", "nc=00000001"])];
-  return { ...headers, Authorization: `Digest ${[...quoted, ...plain].join(", ")}` };
+  return `Digest ${[...quoted, ...plain].join(", ")}`;
 }

@@ -85,7 +85,9 @@ function exchange({ url, request, socket, signal, moves, proxy }: Exchange): Pro
     // The socket is ready, whatever kind of Duplex it is.
     agent.createConnection = () => socket as ReturnType<typeof agent.createConnection>;
     const credentials =
-      url.username === "" ? {} : { auth: percentDecoded(`${url.username}:${url.password}`) };
+      url.username === "" || request.login !== undefined
+        ? {}
+        : { auth: percentDecoded(`${url.username}:${url.password}`) };
     const length = request.body ? { "content-length": String(request.body.length) } : {};
     const outgoing = send({
       agent,

@@ -7,7 +7,7 @@ import type { HttpAnswer, HttpRequest, TcpAnswer } from "../host/question.ts";
 import type { Network } from "./base-session.ts";
 import { type Dial, type DialSocket, NoWayOut, type Ways } from "./dial.ts";
 import { CookieJar } from "./http-cookies.ts";
-import { digestLogin } from "./http-digest.ts";
+import { askedLogin } from "./http-digest.ts";
 import { limits } from "./limits.ts";
 import { listenTo } from "./listen.ts";
 
@@ -94,15 +94,18 @@ async function fetchOver(ways: Ways, request: HttpRequest): Promise<HttpAnswer> 
   const silence = silenceOf(request);
   const signal = AbortSignal.any([AbortSignal.timeout(request.timeoutMs), silence.signal]);
   const jar = new CookieJar();
-  let { url, method, body, headers, tls } = request;
+  let { url, method, body, headers, tls, login } = request;
   try {
     for (let hop = 0; hop <= limits.redirects; hop++) {
-      const own = { ...request, url, method, headers: jar.addedTo(headers, url), body, tls };
+      const own = { ...request, url, method, body, tls };
       const send = (headers: HttpRequest["headers"]) =>
-        requestOnce(ways, { ...own, headers }, signal, silence.heard);
-      const first = await send(own.headers);
-      const digest = digestLogin(own, first);
-      const answer = digest === undefined ? first : await send(digest);
+        requestOnce(ways, { ...own, headers: jar.addedTo(headers, own.url) }, signal, silence.heard);
+      let answer = await send(headers);
+      const asked = login === undefined ? undefined : askedLogin(login, own, answer);
+      if (asked !== undefined) {
+        jar.take(answer.headers["set-cookie"], url);
+        answer = await send({ ...headers, Authorization: asked });
+      }
       const next = redirectOf(request, method, answer.status, answer.headers.location);
       if (next === undefined)
         return { ...answer, ...jar.told(), url, elapsedMs: performance.now() - started };
@@ -110,7 +113,10 @@ async function fetchOver(ways: Ways, request: HttpRequest): Promise<HttpAnswer> 
       const target = new URL(bytesEscaped(next.location), url);
       const isSameOrigin = isSamePlace(new URL(url), target);
       headers = passedOn(request, headers, { isSameOrigin, hasBody: next.method === method });
-      if (!isSameOrigin) tls = tls?.ca === undefined ? undefined : { ca: tls.ca };
+      if (!isSameOrigin) {
+        tls = tls?.ca === undefined ? undefined : { ca: tls.ca };
+        login = undefined;
+      }
       url = target.href;
       if (next.method !== method) body = undefined;
       method = next.method;

@@ -5,7 +5,7 @@ import { networkInterfaces } from "node:os";
 import { ownName } from "../../base/own-name.ts";
 import { limits } from "./limits.ts";
 import { badLine, type ConfigLine } from "./ssh-config-lines.ts";
-import { expandTokens, type TokenValues } from "./ssh-tokens.ts";
+import { expandCommand, type TokenValues } from "./ssh-tokens.ts";
 import { wildcard } from "./ssh-wildcard.ts";
 
 export interface MatchRequest {
@@ -102,7 +102,7 @@ async function holds(line: ConfigLine, { name, value }: Criterion, request: Matc
     case "sessiontype":
       return isListed("exec");
     case "exec":
-      return succeeds(expandTokens(value, names), line);
+      return succeeds(expandCommand(value, names), line);
     default:
       throw badLine(line.place, `Match ${line.rest}`, `"${name}" is no criterion that we know`);
   }

@@ -4,11 +4,12 @@ import { homedir, networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { expandHome } from "../../base/expand-home.ts";
 import { ownName } from "../../base/own-name.ts";
+import { checkName, checkNames } from "./check-names.ts";
 import { unheeded } from "./known-ssh-options.ts";
 import type { ConnectionPlan } from "./session.ts";
 import { type OptionLines, readSshConfig, type SshOptions } from "./ssh-config.ts";
 import { badLine } from "./ssh-config-lines.ts";
-import { expandPath, expandTokens, type TokenValues } from "./ssh-tokens.ts";
+import { expandCommand, expandPath, expandTokens, type TokenValues } from "./ssh-tokens.ts";
 import { wildcard } from "./ssh-wildcard.ts";
 
 export interface SshSettings {
@@ -50,6 +51,7 @@ export interface SshSettings {
 }
 
 export async function sshSettings(plan: ConnectionPlan): Promise<SshSettings> {
+  checkNames(plan);
   const options = await readSshConfig({ host: plan.host, options: linesOf(plan), files: filesOf(plan) });
   for (const message of unheeded(options)) plan.warn?.(message);
   const text = (keyword: string): string | undefined => options.text(keyword);
@@ -133,7 +135,11 @@ function namesOf(plan: ConnectionPlan, options: SshOptions): TokenValues {
   if (!/^\d+$/.test(port) || Number(port) < 1 || Number(port) > 65_535)
     throw badOption(options, "port", "it is no port");
   const names = { host: original, original, port, user, alias: options.text("hostkeyalias") };
-  return { ...names, host: expandTokens(options.text("hostname") ?? original, names) };
+  const named = options.text("hostname");
+  const host = named === undefined ? original : expandTokens(named, names);
+  for (const address of [host, names.alias]) checkName("address", address, plan.name);
+  checkName("user", user, plan.name);
+  return { ...names, host };
 }
 
 function badOption(options: SshOptions, keyword: string, state: string): Error {
@@ -160,8 +166,8 @@ function wayOf(options: SshOptions, names: TokenValues): Pick<SshSettings, "jump
     return { jumps: jump.split(",").map((each) => each.trim()) };
   if (command === undefined || command.toLowerCase() === "none") return { jumps: [] };
   const throughSsh = jumpIn(command);
-  if (throughSsh !== undefined) return { jumps: [throughSsh] };
-  return { jumps: [], proxyCommand: expandTokens(command, names) };
+  if (throughSsh !== undefined) return { jumps: [expandCommand(throughSsh, names)] };
+  return { jumps: [], proxyCommand: expandCommand(command, names) };
 }
 
 /** `ssh -W %h:%p [-q] [-p PORT] [-l USER] HOST` is a jump host: it is spoken to by us, once for all hosts behind it. */

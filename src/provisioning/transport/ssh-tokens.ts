@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { homedir, hostname } from "node:os";
 import { expandHome } from "../../base/expand-home.ts";
 import { ownName } from "../../base/own-name.ts";
+import { checkName } from "./check-names.ts";
 
 export interface TokenValues {
   /** As it is connected to. */
@@ -36,6 +37,14 @@ export function expandTokens(text: string, values: TokenValues): string {
   };
   return text.replace(/%(.)/g, (whole, letter: string) => known[letter]?.() ?? whole);
 }
+
+/** Of what a shell will read. Nothing is quoted, as the token may stand in quotes already, or in two shells. */
+export const expandCommand = (command: string, values: TokenValues): string =>
+  command.replace(/%./g, (token) => {
+    const value = expandTokens(token, values);
+    if (/[hjknpr]/.test(token)) checkName("name in a command", value, values.original);
+    return value;
+  });
 
 /** Of a path: home, variables of the environment, tokens. */
 export const expandPath = (path: string, values: TokenValues): string =>

@@ -45,6 +45,8 @@ export interface ScopeParts {
   readonly inventory?: Layers;
   /** In the order of roleVars. */
   readonly roleDefaults?: Layers;
+  /** Where the facts stand instead when a setting of a connection is rendered. */
+  readonly weakFacts?: Layer | undefined;
   /** How the host is reached, where no variable says it: ansible_user, ansible_host, … */
   readonly implied?: Layer | undefined;
 }
@@ -66,6 +68,7 @@ const strongestFirst: readonly (keyof ScopeParts)[] = Object.keys({
   facts: 0,
   inventory: 0,
   roleDefaults: 0,
+  weakFacts: 0,
   implied: 0,
 } satisfies Record<keyof ScopeParts, 0>) as (keyof ScopeParts)[];
 

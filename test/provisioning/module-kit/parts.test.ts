@@ -112,8 +112,17 @@ describe("an argument", () => {
 describe("a request", () => {
   const options = { method: "post", timeoutMs: 1, followRedirects: "none" } as const;
   const headersOf = (more: object) =>
-    requestOf({ url: "http://h/", headers: {}, http_agent: "ours", validate_certs: true, ...more }, options)
-      .headers;
+    requestOf(
+      {
+        url: "http://h/",
+        headers: {},
+        http_agent: "ours",
+        validate_certs: true,
+        force_basic_auth: true,
+        ...more,
+      },
+      options,
+    ).headers;
 
   test.each<[object, object]>([
     [{ url: "http://a%40:b@h/" }, { Authorization: `Basic ${btoa("a@:b")}` }],
@@ -168,7 +177,8 @@ describe("a request", () => {
       method: "POST",
       timeoutMs: 1,
       followRedirects: "none",
-      headers: { "User-Agent": "provision", Authorization: `Basic ${btoa("u:p")}`, Accept: "x" },
+      headers: { "User-Agent": "provision", Accept: "x" },
+      login: "u:p",
       validateCerts: true,
       useProxy: false,
       decompress: true,

@@ -145,6 +145,9 @@ test.each<[string, JsonObject, object]>([
   ],
   ["copy", {}, { src: { from: "file", path: "s", in: "files", keepLinks: false, keepVault: false } }],
   ["fetch", { src: "~/a/~/b" }, { dest: { from: "local", path: "/d/web1/home/u/a/~/b" } }],
+  ["fetch", { src: "/l/../../../root/x" }, { dest: { from: "local", path: "/d/web1/root/x" } }],
+  ["fetch", { src: "../x" }, { dest: { from: "local", path: "/d/web1/x" } }],
+  ["fetch", { src: "/a/b/..", dest: "/d/", flat: true }, { dest: { from: "local", path: "/d/a" } }],
   ["fetch", { src: "/a/~/b" }, { dest: { from: "local", path: "/d/web1/a/~/b" } }],
 ])("%s with %j wants of the controller %j", async (name, args, wanted) => {
   const module = await loadModule(name);

@@ -118,6 +118,32 @@ describe("a redirect", () => {
   });
 });
 
+test.each<[string, string | undefined, (string | undefined)[]]>([
+  ["/here", 'Basic realm="r"', [undefined, undefined, "Basic"]],
+  ["/here", 'Basic realm="r", Digest realm="r", nonce="n"', [undefined, undefined, "Digest"]],
+  ["/here", 'Digest realm="r", nonce="n", algorithm=other', [undefined, undefined]],
+  ["/here", undefined, [undefined, undefined]],
+  ["https://b/", 'Basic realm="r"', [undefined, undefined]],
+])("led to %s and asked for %s, the requests carry the logins %j", async (location, asks, wanted) => {
+  const body = new Uint8Array();
+  const once = vi.mocked(requestOnce).mockReset();
+  once.mockResolvedValue({
+    status: 401,
+    headers: asks === undefined ? {} : { "www-authenticate": asks },
+    body,
+  });
+  once.mockResolvedValueOnce({ status: 302, headers: { location }, body });
+  const request = {
+    url: "https://a/",
+    method: "GET",
+    headers: {},
+    timeoutMs: 60_000,
+    followRedirects: "all",
+  };
+  await failing("unused").http({ ...request, login: "u:p" } as HttpRequest, {});
+  expect(once.mock.calls.map(([, { headers }]) => headers["Authorization"]?.split(" ")[0])).toEqual(wanted);
+});
+
 const coded = (code: string, message = "words") => Object.assign(new Error(message), { code });
 
 test.each<[unknown, object]>([

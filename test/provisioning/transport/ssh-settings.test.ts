@@ -26,6 +26,38 @@ function settingsOf(config: string, plan: Partial<ConnectionPlan> = {}) {
   });
 }
 
+describe("names that a host may have said", () => {
+  const proxy = "ProxyCommand nc %h %p %r\n";
+  test.each<[string, Partial<ConnectionPlan>]>([
+    ...["$(id)", "`id`", "a;b", "a b", "a\n", "-oX", "*", "a,b", "@revoked", "../x"].map(
+      (host): [string, Partial<ConnectionPlan>] => ["", { host }],
+    ),
+    ["", { user: "a\nProxyCommand id" }],
+    ["", { privateKeyFile: "a\nProxyCommand id" }],
+    ["UserKnownHostsFile /k/%r\n", { user: "../x" }],
+    ["HostName %r\n", { user: "*" }],
+    [proxy, { user: "$(id)" }],
+    [proxy, { user: "a$IFS-e" }],
+    [proxy, { user: "a -e" }],
+    ['Match exec "true %r"\n', { user: "a;true" }],
+  ])("with %j, %j is refused", (config, plan) =>
+    expect(settingsOf(config, plan)).rejects.toThrow(/ holds "/),
+  );
+
+  test.each([
+    ["fe80::1%lo", "LAN\\ann"],
+    ["a_b.example", "pc$"],
+    ["vm+gate", "ann@example.org"],
+  ])("%s and %s are names", async (host, user) => {
+    expect((await settingsOf(proxy, { host, user })).proxyCommand).toBe(`nc ${host} 22 ${user}`);
+  });
+
+  test("a user with a blank logs in, and %r of a jump by ssh -W is the user", async () => {
+    expect((await settingsOf("ProxyCommand nc %h %p\n", { user: "Ann Lee" })).user).toBe("Ann Lee");
+    expect((await settingsOf("ProxyCommand ssh -W %h:%p %r@b\n", { user: "ann" })).jumps).toEqual(["ann@b"]);
+  });
+});
+
 describe("ssh settings", () => {
   test("ssh_config names host, user, port, key and known hosts", async () => {
     const config = `Host web*\n  HostName %h.example.com\n  User deploy\n  Port 2222\n  IdentityFile ~/.ssh/deploy\n  IdentitiesOnly yes\n  UserKnownHostsFile /k/%h\n  ConnectTimeout 3\n  IdentityAgent none\n`;

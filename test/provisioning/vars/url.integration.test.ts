@@ -8,6 +8,7 @@ import { contextOf, renderText, span } from "./contexts.ts";
 const serving = `
 const serve = (asked, answer) => {
   if (asked.url === "/none") answer.statusCode = 404;
+  if (asked.url === "/auth" && !asked.headers.authorization) return answer.writeHead(401, { "www-authenticate": 'Basic realm="r"' }).end();
   if (asked.url === "/moved") return answer.writeHead(302, { location: "/auth" }).end();
   if (asked.url === "/away") return answer.writeHead(302, { location: "http://127.0.0.1:" + other.address().port + "/sent" }).end();
   if (asked.url === "/sent") return answer.end(["authorization", "cookie", "x-own", "user-agent"].map((name) => asked.headers[name]).join("|"));
@@ -36,6 +37,12 @@ test("lines that an address answers are data", () => {
   expect(at("query('url', base)")).toEqual(["one", "{{ 7 * 7 }}"]);
   expect(at("lookup('url', base, split_lines=false)")).toBe("one\n{{ 7 * 7 }}\n");
   expect(at("lookup('url', base ~ '/auth', username='a', password='b')")).toBe("Basic YTpi");
+});
+
+test("a server that asks for no login gets none", () => {
+  expect(at("lookup('url', base ~ '/sent', username='a', password='b')")).toBe("|||provision");
+  expect(at("lookup('url', base.replace('//', '//a:b@') ~ '/sent')")).toBe("|||provision");
+  expect(at("lookup('url', base.replace('//', '//a:b@') ~ '/auth')")).toBe("Basic YTpi");
 });
 
 test("a redirect is followed", () => {
@@ -79,7 +86,8 @@ require("node:https").createServer({ key: pem, cert: pem }, (_, answer) => answe
 
 test("passwords and cookies do not follow a redirect to another site", () => {
   const headers = "{'Cookie': 'c', 'X-Own': 'o'}";
-  const sent = (path: string) => at(`lookup('url', base ~ '${path}', username='a', headers=${headers})`);
+  const sent = (path: string) =>
+    at(`lookup('url', base ~ '${path}', username='a', force_basic_auth=true, headers=${headers})`);
   expect([sent("/sent"), sent("/away")]).toEqual(["Basic YTo=|c|o|provision", "||o|provision"]);
 });
 

@@ -14,7 +14,7 @@ import { becomeOf } from "../scope/become.ts";
 import { connectionOf, planOf } from "../scope/connection-plan.ts";
 import { environmentOf } from "../scope/environment.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
-import { hostVariables } from "../scope/variable-layers.ts";
+import { hostVariables, steeringVariables } from "../scope/variable-layers.ts";
 import type { HostState, PlayFacts } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -79,8 +79,9 @@ export async function gatherOnDemand(play: PlayState, host: HostState): Promise<
  */
 function planAtPlay(play: PlayState, host: HostState): ConnectionPlan {
   const variables = hostVariables(play, host);
-  if (!play.allHosts.includes(host)) return planOf(play, host, variables);
-  return connectionOf({ play, host, around: play.around, task: undefined }, variables);
+  const point = { play, host, around: play.around, task: undefined };
+  if (!play.allHosts.includes(host)) return planOf(play, host, steeringVariables(point, variables));
+  return connectionOf(point, variables);
 }
 
 export const allFacts: PlayFacts = { subset: [], actingUser: actingAsLogin };

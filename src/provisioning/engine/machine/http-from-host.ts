@@ -37,7 +37,8 @@ export class HostRequests {
   }
 
   async send(session: Session, request: HttpRequest, actingUser: ActingUser): Promise<HttpAnswer> {
-    if (request.useNetrc !== true) return this.#send(session, request, actingUser);
+    if (request.useNetrc !== true || request.login !== undefined)
+      return this.#send(session, request, actingUser);
     // Those to the host itself are mostly checks of health: they stay one round trip, unless a login is asked for.
     const plain = isLoopback(request.url) ? await this.#send(session, request, actingUser) : undefined;
     if (plain !== undefined && plain.status !== 401) return plain;

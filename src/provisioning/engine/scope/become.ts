@@ -15,12 +15,13 @@ import type { HostPoint } from "../state/hosts-at-statement.ts";
 import { keyword } from "../state/statement-context.ts";
 import { keywordValue } from "./keyword-values.ts";
 import type { TaskVariables } from "./task-variables.ts";
-import { variablesOfTarget } from "./variable-layers.ts";
+import { steeringVariables, variablesOfTarget } from "./variable-layers.ts";
 
 /** `target` is the host that is acted on. */
-export function becomeOf(point: HostPoint, variables: TaskVariables, target = point.host): Become | null {
+export function becomeOf(point: HostPoint, seen: TaskVariables, target = point.host): Become | null {
   const { play, around, task } = point;
-  const own = variablesOfTarget(point, variables, target);
+  const variables = steeringVariables(point, seen);
+  const own = variablesOfTarget(point, seen, target);
   const wanted = own.get("ansible_become") ?? keywordValue(point, "become", variables);
   const defaults = play.run.request.connection;
   if (!isTrue(wanted ?? defaults.become)) return null;

@@ -16,7 +16,7 @@ import type { PlayState } from "../state/play-state.ts";
 import { keywordValue } from "./keyword-values.ts";
 import { readSshArguments } from "./ssh-arguments.ts";
 import type { TaskVariables } from "./task-variables.ts";
-import { variablesOfTarget } from "./variable-layers.ts";
+import { steeringVariables, variablesOfTarget } from "./variable-layers.ts";
 
 interface ConnectionRequest {
   readonly name: string;
@@ -40,10 +40,11 @@ export function connectionOf(
   target = point.host,
 ): ConnectionPlan {
   const own = variablesOfTarget(point, variables, target);
+  const ofTask = steeringVariables(point, variables);
   return planOf(point.play, target, own, {
-    user: keywordValue(point, "remoteUser", variables),
-    port: keywordValue(point, "port", variables),
-    connection: keywordValue(point, "connection", variables),
+    user: keywordValue(point, "remoteUser", ofTask),
+    port: keywordValue(point, "port", ofTask),
+    connection: keywordValue(point, "connection", ofTask),
   });
 }
 

@@ -23,4 +23,9 @@ const notFacts =
 const ofPlugins =
   /^ansible_(interpreter_python\w*|python_module_rlimit_nofile|module_compression|pipelining|socket|network_os|connection_user|system_tmpdirs|admin_users|common_remote_group|no_target_syslog|(?:scp|sftp|docker)_extra_args|(?:paramiko|winrm|psrp)_\w+)$/;
 
-export const isNoFact = (name: string): boolean => notFacts.test(name) || ofPlugins.test(name);
+/** What the run itself tells, and where it tells nothing (outside of a role) or any variable would win, a fact would. */
+const ofRun =
+  /^(hostvars|vars|omit|environment|groups|group_names|play_hosts|playbook_dir|inventory_(?:hostname(?:_short)?|dir|file)|role_(?:names?|path|uuid)|ansible_(?:role_names|collection_name|delegated_host))$/;
+
+export const isNoFact = (name: string): boolean =>
+  notFacts.test(name) || ofPlugins.test(name) || ofRun.test(name);

@@ -70,12 +70,15 @@ function readWords(from: string, text: string): SshArguments {
       const value = word.slice(at + 1) || words.shift();
       if (value === undefined) throw badArguments(from, text, `-${letter} stands without its value`);
       if (letter === "F") configFile = value;
-      else lines.push(lineOf(letter, value) ?? unknownLetter(from, text, letter));
+      else lines.push(lineOf(letter, inOneLine(value)) ?? unknownLetter(from, text, letter));
       break;
     }
   }
   return { from, text: lines.join("\n"), configFile };
 }
+
+/** A second line would be a second option. */
+const inOneLine = (value: string): string => value.replace(/[\r\n]+/g, " ");
 
 function lineOf(letter: string, value: string): string | undefined {
   if (letter === "o") return value;

@@ -36,10 +36,10 @@ export const hostVariables = (play: PlayState, host: HostState): TaskVariables =
  * name what only the task's own host has, and its `inventory_hostname` is that host's.
  */
 export function variablesOfTarget(point: HostPoint, seen: TaskVariables, target: HostState): TaskVariables {
-  const variables = seen.delegation?.ofHost ?? seen;
+  const variables = steeringVariables(point, seen.delegation?.ofHost ?? seen);
   if (target === point.host) return variables;
   const ofHost = variables.context.scope;
-  const own = contextOf({ ...point, host: target }, undefined, point.host).scope;
+  const own = contextOf({ ...point, host: target }, undefined, { player: point.host, steers: true }).scope;
   const names = () => own.names();
   const either = (name: string): Variable | undefined =>
     own.lookup(name) ?? (name.startsWith(prefix) ? undefined : ofHost.lookup(name));
@@ -58,6 +58,38 @@ export function variablesOfTarget(point: HostPoint, seen: TaskVariables, target:
   return new TaskVariables({ ...variables.context, scope: { names, lookup } });
 }
 
+/**
+ * The same variables for settings of a connection: there facts are the weakest of all. Else a host could answer with a
+ * fact `bastion`, and so write the ProxyCommand that the inventory builds of that variable.
+ */
+export function steeringVariables(point: HostPoint, variables: TaskVariables): TaskVariables {
+  const { play } = point;
+  const { run } = play;
+  const steering = (context: RenderContext, factsLast: () => Scope): RenderContext => {
+    const { scope, hosts } = context;
+    const lookup = (name: string): Variable | undefined => {
+      const found = scope.lookup(name);
+      const mayHoldFact =
+        found?.origin.layer === "facts" || (run.request.mergesMaps && found?.kind === "template");
+      return mayHoldFact ? (factsLast().lookup(name) ?? found) : found;
+    };
+    const ofOther = (name: string): RenderContext | undefined => {
+      const other = hosts?.context(name);
+      return (
+        other &&
+        steering(other, () => scopeOfOther(play, run.hostNamed(listedName(name, run.inventory)), true))
+      );
+    };
+    return {
+      ...context,
+      scope: { lookup, names: () => scope.names() },
+      hosts: hosts && { ...hosts, context: ofOther },
+    };
+  };
+  const factsLast = () => contextOf(point, undefined, { steers: true }).scope;
+  return new TaskVariables(steering(variables.context, factsLast), variables.delegation);
+}
+
 const layersOfTask: ReadonlySet<string> = new Set(["vars", "include params", "role params"]);
 
 /** Variables before the task's turn: `unknown` names, and values that may change until then, cannot be had. */
@@ -67,11 +99,11 @@ export const variablesAhead = (
   loop?: LoopVariables,
 ): TaskVariables => withoutEffects(withUnknown(variablesOf(point, loop), unknown));
 
-/** `player`: whose `vars_files` count where the host is none of the play's. */
+/** `player`: whose `vars_files` count where the host is none of the play's. `steers`: see steeringVariables. */
 function contextOf(
   { play, host, around, task }: HostPoint,
   loop: LoopVariables | undefined,
-  player = host,
+  { player = host, steers = false } = {},
 ): RenderContext {
   const { run } = play;
   const roles = around.roles.toReversed();
@@ -91,7 +123,7 @@ function contextOf(
     varsFiles: [play.varsFiles.get(host) ?? play.varsFiles.get(player) ?? noVariables],
     varsPrompt: play.playVars,
     playVars: [layerOf(play.play.vars, "play vars")],
-    facts: factLayer(host),
+    [steers ? "weakFacts" : "facts"]: factLayer(host),
     inventory: [inventoryVariables(run, host.name, play.play.baseDir)],
     roleDefaults: [...defaultsFirst(own, roles), ...others].map(({ role }) =>
       layerOf(role.defaults, `defaults of role ${role.name}`),
@@ -206,13 +238,14 @@ const missingFact =
   };
 
 /** Variables of another host, as `hostvars[name]` shows them: without those of plays and roles. */
-function scopeOfOther(run: RunState, play: PlayState, host: HostState): Scope {
+function scopeOfOther(play: PlayState, host: HostState, steers = false): Scope {
+  const { run } = play;
   const parts: ScopeParts = {
     magic: magicLayer({ run, play, host, around: undefined, task: undefined }),
     extraVars: run.request.extraVars,
     setFacts: setLayer(host),
     includeVars: host.includeVars,
-    facts: factLayer(host),
+    [steers ? "weakFacts" : "facts"]: factLayer(host),
     inventory: [inventoryVariables(run, host.name, play.play.baseDir)],
   };
   return new LayeredScope(parts, missingFact(host), run.request.mergesMaps);
@@ -231,7 +264,7 @@ function directoryOf(run: RunState, play: PlayState): HostDirectory {
     context: (name) => {
       const isKnown = run.inventory.hosts.has(name) || run.hasHost(name);
       if (!isKnown && !isImplicitLocalhost(name, run.inventory)) return undefined;
-      const scope = scopeOfOther(run, play, run.hostNamed(listedName(name, run.inventory)));
+      const scope = scopeOfOther(play, run.hostNamed(listedName(name, run.inventory)));
       return renderContext(run, { scope, searchPath: [play.play.baseDir], hosts: directory });
     },
   };

@@ -2,6 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { basicHeader } from "../../../../base/basic-header.ts";
+import { percentDecoded } from "../../../../base/percent-decoded.ts";
 import { proxyVariables } from "../../../../base/proxy-variables.ts";
 import { splitLines } from "../../../python/split-lines.ts";
 import { expressionLimits } from "../limits.ts";
@@ -16,15 +17,18 @@ import { Fault, isMapping, mappingEntries } from "../value.ts";
 const fetching = `
 let text = "";
 process.stdin.on("data", (part) => { text += part; }).on("end", async () => {
-  const { url, headers, limit, timeoutMs, proxyEnv } = JSON.parse(text);
+  const { url, headers, login, limit, timeoutMs, proxyEnv } = JSON.parse(text);
   const signal = AbortSignal.timeout(timeoutMs);
-  const ask = async (at, redirects) => {
+  const ask = async (at, redirects, more = {}) => {
     const { get, Agent } = require(at.protocol === "https:" ? "node:https" : "node:http");
-    const own = Object.entries(headers).filter(([name]) => at.origin === new URL(url).origin || !/^(authorization|cookie)$/i.test(name));
+    const isHome = at.origin === new URL(url).origin;
+    const own = Object.entries({ ...headers, ...more }).filter(([name]) => isHome || !/^(authorization|cookie)$/i.test(name));
     const options = { agent: new Agent({ proxyEnv }), headers: { "user-agent": "provision", ...Object.fromEntries(own) }, signal };
     const answer = await new Promise((done, fail) => get(at, options, done).on("error", fail));
     if (answer.statusCode < 300) return answer;
     answer.destroy();
+    const isAsked = answer.statusCode === 401 && /(^|,) *basic( |,|$)/i.test(answer.headers["www-authenticate"] ?? "");
+    if (isAsked && login && !more.authorization) return ask(at, redirects, { authorization: login });
     if (answer.statusCode < 400 && answer.headers.location && redirects < 10) return ask(new URL(answer.headers.location, at), redirects + 1);
     throw new Error("it answered " + answer.statusCode + " " + answer.statusMessage);
   };
@@ -56,7 +60,7 @@ function read(address: string, call: LookupCall): string {
   if (protocol !== "http:" && protocol !== "https:")
     throw new Fault(`the lookup url reads http and https, not "${address}"`);
   const timeoutMs = wholeOf(call.options.get("timeout"), 10) * 1000;
-  const request = { url: address, headers: headersOf(call), limit: expressionLimits.lookupBytes, timeoutMs };
+  const request = { ...addressed(address, call), limit: expressionLimits.lookupBytes, timeoutMs };
   const checks = flagOf(call.options.get("validate_certs"), true);
   const isProxied = flagOf(call.options.get("use_proxy"), true);
   const proxyEnv = proxyVariables(isProxied ? (call.renderer.context.env ?? {}) : {});
@@ -76,7 +80,8 @@ function read(address: string, call: LookupCall): string {
   }
 }
 
-function headersOf(call: LookupCall): Record<string, string> {
+/** As with uri, a login waits until the server asks for it, unless it is forced. */
+function addressed(address: string, call: LookupCall) {
   const given = call.options.get("headers");
   const headers = Object.fromEntries(
     given !== undefined && isMapping(given)
@@ -84,7 +89,14 @@ function headersOf(call: LookupCall): Record<string, string> {
       : [],
   );
   const [user, password] = ["username", "password"].map((name) => call.options.get(name));
-  if (user === undefined || user === null) return headers;
-  const pair = `${str(user)}:${textOf(password, "")}`;
-  return { ...headers, authorization: basicHeader(pair) };
+  const at = new URL(address);
+  const inUrl =
+    at.username + at.password === "" ? undefined : percentDecoded(`${at.username}:${at.password}`);
+  const pair = user === undefined || user === null ? inUrl : `${str(user)}:${textOf(password, "")}`;
+  if (pair === undefined) return { url: address, headers };
+  at.username = "";
+  at.password = "";
+  return flagOf(call.options.get("force_basic_auth"), false)
+    ? { url: at.href, headers: { ...headers, authorization: basicHeader(pair) } }
+    : { url: at.href, headers, login: basicHeader(pair) };
 }
