@@ -1,20 +1,21 @@
 import { expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
 import { becomeOf } from "../../../src/provisioning/engine/scope/become.ts";
-import type { TaskVariables } from "../../../src/provisioning/engine/scope/task-variables.ts";
+import { TaskVariables } from "../../../src/provisioning/engine/scope/task-variables.ts";
 import type { HostPoint } from "../../../src/provisioning/engine/state/hosts-at-statement.ts";
+import { contextOf, span } from "../vars/contexts.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 
 /** By the host's variables, the task's keywords, and what options and ansible.cfg say. */
 function become(host: Values, keywords: Values, connection: Values = {}) {
   const secrets = new Set<string>();
-  const task = Object.fromEntries(Object.entries(keywords).map(([name, value]) => [name, { value }]));
+  const task = Object.fromEntries(
+    Object.entries(keywords).map(([name, value]) => [name, { kind: "scalar", value, span }]),
+  );
   const play = { run: { request: { connection: { become: false, ...connection }, secrets } } };
   const place = { play, host: {}, task, around: { chain: [] } } as unknown as HostPoint;
-  const variables = {
-    get: (name: string) => host[name],
-    value: ({ value }: { value: unknown }) => value,
-  } as unknown as TaskVariables;
+  const variables = new TaskVariables(contextOf({ data: host as JsonObject }));
   return { become: becomeOf(place, variables), secrets: [...secrets] };
 }
 
