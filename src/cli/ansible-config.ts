@@ -61,6 +61,8 @@ export interface AnsibleConfig {
   readonly noLog: boolean;
   /** hash_behaviour = merge. */
   readonly mergesMaps: boolean;
+  /** inject_facts_as_vars = False. */
+  readonly hidesFactVars: boolean;
   readonly hidesRoleVars: boolean;
   readonly strategy: string | undefined;
   /** error_on_missing_handler = False. */
@@ -146,6 +148,7 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.connection_password_file": "ANSIBLE_CONNECTION_PASSWORD_FILE",
   "defaults.become_password_file": "ANSIBLE_BECOME_PASSWORD_FILE",
   "defaults.hash_behaviour": "ANSIBLE_HASH_BEHAVIOUR",
+  "defaults.inject_facts_as_vars": "ANSIBLE_INJECT_FACT_VARS",
   "defaults.private_role_vars": "ANSIBLE_PRIVATE_ROLE_VARS",
   "privilege_escalation.become": "ANSIBLE_BECOME",
   "privilege_escalation.become_user": "ANSIBLE_BECOME_USER",
@@ -292,6 +295,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     strategy: read.text("defaults.strategy"),
     allowsMissingHandlers: !read.flag("defaults.error_on_missing_handler", true),
     mergesMaps: read.text("defaults.hash_behaviour") === "merge",
+    hidesFactVars: !read.flag("defaults.inject_facts_as_vars", true),
     hidesRoleVars: read.flag("defaults.private_role_vars", false),
     factsModules: read.words("defaults.facts_modules"),
     gathersExplicitly: read.text("defaults.gathering") === "explicit",

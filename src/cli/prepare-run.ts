@@ -142,6 +142,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     gathersOnce: config.gathersOnce,
     gatherDefaults: config.gatherDefaults,
     mergesMaps: config.mergesMaps,
+    hidesFactVars: config.hidesFactVars,
     hidesRoleVars: config.hidesRoleVars,
     strategy: config.strategy,
     allowsMissingHandlers: config.allowsMissingHandlers,

@@ -83,6 +83,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ["defaults", "any_errors_fatal", "ANSIBLE_ANY_ERRORS_FATAL", "True", { anyErrorsFatal: true }],
   ["defaults", "no_log", "ANSIBLE_NO_LOG", "True", { noLog: true }],
   ["defaults", "hash_behaviour", "ANSIBLE_HASH_BEHAVIOUR", "merge", { mergesMaps: true }],
+  ["defaults", "inject_facts_as_vars", "ANSIBLE_INJECT_FACT_VARS", "no", { hidesFactVars: true }],
   ["defaults", "private_role_vars", "ANSIBLE_PRIVATE_ROLE_VARS", "yes", { hidesRoleVars: true }],
   ["defaults", "strategy", "ANSIBLE_STRATEGY", "free", { strategy: "free" }],
   [

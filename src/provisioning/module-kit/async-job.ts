@@ -84,3 +84,6 @@ for t in start end; do printf '%s ' $t; cat -- $t 2>/dev/null || echo; done
 printf 'stdout-bytes %s\\n\\n' "$(wc -c <stdout)"; cat -- stdout stderr`;
 
 export const removeJobSh = `${jobsSh}; cd -P -- "$jobs" && rm -rf "./$2"`;
+
+/** The result of every job has these, whether its module prints or not. */
+export const noOutput = { stdout: "", stdout_lines: [], stderr: "", stderr_lines: [] } as const;

@@ -2,7 +2,7 @@ import type { JsonObject } from "../../base/json.ts";
 import type { ScriptAnswer } from "../host/question.ts";
 import { namedLines, outputResult, textOf, withoutLastLineEnds } from "../module-kit/answers.ts";
 import { choice, defineArgs, text } from "../module-kit/arguments.ts";
-import { isJobId, jobStatusSh, jobsFolder, removeJobSh } from "../module-kit/async-job.ts";
+import { isJobId, jobStatusSh, jobsFolder, noOutput, removeJobSh } from "../module-kit/async-job.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
@@ -40,8 +40,6 @@ const withoutEmptyEnds = ({ code, stdout, stderr }: JobState) => ({
   stdout: withoutLastLineEnds(stdout),
   stderr: withoutLastLineEnds(stderr),
 });
-
-const noOutput = { stdout: "", stdout_lines: [], stderr: "", stderr_lines: [] } as const;
 
 const folderOf = ({ call }: ModuleContext): string => jobsFolder((name) => call?.variable(name));
 

@@ -45,6 +45,8 @@ export interface RunRequest {
   readonly allowsMissingHandlers?: boolean;
   /** hash_behaviour = merge: see vars/merge-maps.ts. Default false. */
   readonly mergesMaps?: boolean;
+  /** inject_facts_as_vars = False: facts stand in `ansible_facts` alone, but for `ansible_local`. Default false. */
+  readonly hidesFactVars?: boolean;
   /** What stands in `vars/` of a role is seen by the role alone. */
   readonly hidesRoleVars?: boolean;
   /** Plays that do not say `gather_facts` have no facts. Default false. */

@@ -136,8 +136,9 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
 
 function endOfBatch(state: PlayState, batches: number): string | undefined {
   const { batch, emptyPlaces = 0 } = state;
+  // A host that has failed stays lost, though end_host or end_play in an `always` has ended it since.
   const lost = batch.filter(
-    ({ stop }) => stop?.why === "failed" || stop?.why === "unreachable" || stop?.why === "halted",
+    ({ stop, name }) => stop !== undefined && (stop.why !== "ended" || state.run.failures.has(name)),
   );
   for (const host of lost) host.isLost = true;
   if (state.halted !== undefined) return `Stopped: ${state.halted.reason}.`;

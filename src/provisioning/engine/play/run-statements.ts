@@ -6,6 +6,7 @@
 import type { Block, Statement, Task } from "../../playbook/model.ts";
 import { setVariable } from "../../vars/variable.ts";
 import { wholeNumberOf } from "../scope/keyword-values.ts";
+import { hasAnyChosen } from "../scope/render-and-choose-tags.ts";
 import { forgiveFatal } from "../state/halt-play.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { Point } from "../state/hosts-at-statement.ts";
@@ -82,15 +83,17 @@ async function runBlock(play: PlayState, block: Block, point: Point): Promise<vo
 }
 
 async function runOnce(play: PlayState, block: Block, { hosts, around, upcoming }: Point): Promise<void> {
-  const inner = enterBlock(around, block);
-  const outer = { ...inner, rescuable: around.rescuable };
+  const outer = enterBlock(around, block);
+  // A rescue without a task to run would swallow the failure, so it counts as none.
+  const hasRescue = hasAnyChosen(play, outer, block.rescue);
+  const inner = hasRescue ? { ...outer, rescuable: true } : outer;
   const always = { statements: block.always, from: 0, around: outer, next: upcoming };
   await runStatements(play, block.block, { hosts, around: inner, upcoming: always });
   if (inner.rescuable || block.always.length > 0) {
     for (const host of hosts) if (wasCleared(host.stop)) host.stop = undefined;
   }
   const failed = hosts.filter(({ stop }) => isRescuable(stop));
-  if (block.rescue.length > 0 && failed.length > 0) {
+  if (hasRescue && failed.length > 0) {
     await runRescue(play, block, { hosts: failed, around: outer, upcoming: always });
   }
   if (block.always.length > 0) await runAlways(play, block, { hosts, around: outer, upcoming });

@@ -18,6 +18,22 @@ export const hasChosenTags = (
   statement: Inherited,
 ): boolean => around.handlers || isChosen(tagNames(play, around, statement), play.run.request.tags);
 
+/**
+ * Whether tags leave any of these statements; conditions and what includes bring are not looked at. An imported role
+ * always leaves something, as Ansible ends it with a step of its own that no tag takes away.
+ */
+export const hasAnyChosen = (
+  play: PlayWithoutHost,
+  around: StatementContext,
+  statements: readonly Statement[],
+): boolean =>
+  statements.some((each) =>
+    each.kind === "block"
+      ? each.isRole === true ||
+        hasAnyChosen(play, enterBlock(around, each), [...each.block, ...each.rescue, ...each.always])
+      : hasChosenTags(play, around, each),
+  );
+
 export function tagNames(
   play: PlayWithoutHost,
   around: StatementContext,

@@ -91,7 +91,7 @@ function contextOf(
     varsFiles: [play.varsFiles.get(host) ?? play.varsFiles.get(player) ?? noVariables],
     varsPrompt: play.playVars,
     playVars: [layerOf(play.play.vars, "play vars")],
-    facts: factLayer(host),
+    facts: factLayer(run, host),
     inventory: [inventoryVariables(run, host.name, play.play.baseDir)],
     roleDefaults: [...defaultsFirst(own, roles), ...others].map(({ role }) =>
       layerOf(role.defaults, `defaults of role ${role.name}`),
@@ -158,7 +158,9 @@ function setLayer(host: HostState): ReadonlyMap<string, Variable> {
 
 const prefix = "ansible_";
 
-function factLayer(host: HostState): Layer {
+function factLayer({ request }: RunState, host: HostState): Layer {
+  const isHidden = (name: string): boolean =>
+    isNoFact(name) || (request.hidesFactVars === true && name !== "ansible_local");
   const { facts, moduleFacts } = host;
   const hasOwn = Object.keys(moduleFacts).length > 0;
   // A fact that a module learnt must not hide that the others are still to be gathered.
@@ -171,7 +173,7 @@ function factLayer(host: HostState): Layer {
       return isWhole || !host.gathersOnDemand ? dataVariable(withLocal(all), "facts") : undefined;
     }
     // Facts are what a host says. With ansible_connection among them it would have its tasks run on the controller.
-    if (isNoFact(name)) return undefined;
+    if (isHidden(name)) return undefined;
     const bare = name.startsWith(prefix)
       ? name.slice(prefix.length)
       : tellsOfGathering(name)
@@ -186,7 +188,7 @@ function factLayer(host: HostState): Layer {
   };
   const keys = (): readonly string[] => [
     ...(isWhole ? ["ansible_facts"] : []),
-    ...Object.keys({ ...prefixed(facts ?? {}), ...moduleFacts }).filter((name) => !isNoFact(name)),
+    ...Object.keys({ ...prefixed(facts ?? {}), ...moduleFacts }).filter((name) => !isHidden(name)),
   ];
   return { get, keys };
 }
@@ -212,7 +214,7 @@ function scopeOfOther(run: RunState, play: PlayState, host: HostState): Scope {
     extraVars: run.request.extraVars,
     setFacts: setLayer(host),
     includeVars: host.includeVars,
-    facts: factLayer(host),
+    facts: factLayer(run, host),
     inventory: [inventoryVariables(run, host.name, play.play.baseDir)],
   };
   return new LayeredScope(parts, missingFact(host), run.request.mergesMaps);

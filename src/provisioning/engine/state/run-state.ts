@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Clock } from "../../../base/clock.ts";
 import { ProvisionError } from "../../../base/errors.ts";
-import type { JsonObject } from "../../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { Warn } from "../../../base/warn.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
 import { isImplicitLocalhost, matchPattern, type Unmatched } from "../../inventory/match-pattern.ts";
@@ -41,6 +41,8 @@ export class RunState {
   hadHosts = false;
   /** Results of jobs that ended with their task, by id: they were never started on their host. */
   readonly endedJobs = new Map<string, JsonObject>();
+  /** The `cmd` of jobs that nobody waits for, for async_status. It is not left on the host, as it may hold secrets. */
+  readonly jobCommands = new Map<string, JsonValue>();
   /** One pause for all hosts of a task. */
   readonly pauses = new Map<Task, Promise<string>>();
   readonly #emit: EmitEvent;

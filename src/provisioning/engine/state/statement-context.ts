@@ -52,7 +52,6 @@ export const enterBlock = (around: StatementContext, block: Block): StatementCon
       ? around.includeParams
       : [...around.includeParams, layerOf(block.includeParams, "include params")],
   notify: block.notify.length > 0 ? block.notify : around.notify,
-  rescuable: around.rescuable || block.rescue.length > 0,
 });
 
 export const enterRole = (

@@ -8,7 +8,7 @@ import { readAnswer } from "../../foreign/read-answer.ts";
 import { compileStep } from "../../host/compile-step.ts";
 import type { Step } from "../../host/step.ts";
 import { textOf } from "../../module-kit/answers.ts";
-import { jobsFolder, makeJobsFolder, startJob } from "../../module-kit/async-job.ts";
+import { jobsFolder, makeJobsFolder, noOutput, startJob } from "../../module-kit/async-job.ts";
 import type { Module } from "../../module-kit/module.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
@@ -95,12 +95,20 @@ const noJob = ({ module, span }: TaskPoint["task"]): ProvisionError =>
   );
 
 /** The result of async_status. If the job ran a module of others, it is that module's own answer. */
-export function withAnswer(ended: ModuleOutcome, { module, args }: PreparedTask): ModuleOutcome {
+export function withAnswer(
+  play: PlayState,
+  ended: ModuleOutcome,
+  { module, args }: PreparedTask,
+): ModuleOutcome {
   const { jid = "" } = args as { readonly jid?: string };
   const { finished, stdout, stderr, rc } = ended.result;
-  if (module.name !== "async_status" || !jid.endsWith(ofOthers) || finished !== 1) return ended;
+  if (module.name !== "async_status" || finished !== 1) return ended;
+  const cmd = play.run.jobCommands.get(jid);
+  if (cmd !== undefined) return { ...ended, result: { ...ended.result, cmd } };
+  if (!jid.endsWith(ofOthers)) return ended;
   const answer = readAnswer({ code: Number(rc), stdout: String(stdout), stderr: String(stderr) });
-  const result = { ansible_job_id: jid, started: 1, finished: 1, ...answer };
+  const { results_file = "" } = ended.result;
+  const result = { ...noOutput, results_file, ansible_job_id: jid, started: 1, finished: 1, ...answer };
   return asItSays({ ...ended, acted: true, failed: false, failure: undefined, result }, false);
 }
 
@@ -118,7 +126,8 @@ export const asJob = (module: Module<unknown, unknown>): Module<unknown, unknown
   result(state, outcome, args, context) {
     const started = outcome.steps.at(-1)?.result;
     if (started === undefined) return module.result?.(state, outcome, args, context) ?? {};
-    return { results_file: textOf(started.stdout) };
+    const cmd = programs.has(module.name) ? module.result?.(state, outcome, args, context)["cmd"] : undefined;
+    return { results_file: textOf(started.stdout), cmd };
   },
 });
 
@@ -135,7 +144,7 @@ export function withJob(
     finished: outcome.timedOut ? 0 : 1,
     results_file: `${folder.replace(/^~(?=\/|$)/, () => home)}/${jobId}`,
   };
-  return { ...outcome, result: { ...outcome.result, ...job } };
+  return { ...outcome, result: { ...noOutput, ...outcome.result, ...job } };
 }
 
 /**
@@ -189,7 +198,7 @@ export function endedJobOf(play: PlayState, { module, args }: PreparedTask): Tas
     return { ...emptyOutcome, result: { changed: false, failed: false, ansible_job_id: jid, erased: "" } };
   }
   const [changed, failed] = [ended["changed"] === true, ended["failed"] === true];
-  const result = { ...ended, ansible_job_id: jid, started: 1, finished: 1 };
+  const result = { ...noOutput, ...ended, ansible_job_id: jid, started: 1, finished: 1 };
   const failure = failed ? { failure: { message: String(ended["msg"]) } } : {};
   return { ...emptyOutcome, changed, failed, result, ...failure };
 }

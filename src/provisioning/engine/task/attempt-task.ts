@@ -208,7 +208,7 @@ async function runOnMachine(
       ? outOfTime(ran, work.task.action, stepTimeoutMs / 1000, job !== undefined)
       : module.judgesItself === true
         ? asItSays(ran, isPretending(prepared))
-        : withAnswer(ran, prepared);
+        : withAnswer(work.play, ran, prepared);
   // That a module which only looks has found nothing is an answer, and stays in its result.
   const warnings = module.readOnly === true || prepared.noLog ? [] : warningsIn(ended.result);
   for (const warning of warnings) work.play.run.warn(warning, placeOf(work.task));
@@ -217,6 +217,8 @@ async function runOnMachine(
   const { networkMs, hostMs } = messages;
   const whole = outcomeOf(work, prepared, machine, job === undefined ? ended : withJob(ended, job, home));
   const isForgotten = job?.isForgotten === true && !prepared.check;
+  const { cmd } = whole.result;
+  if (isForgotten && cmd !== undefined && !prepared.noLog) work.play.run.jobCommands.set(job.jobId, cmd);
   const outcome = isForgotten ? forgotten(work.play, whole, job, isDetached && ended.acted) : whole;
   const tellsHow = loop !== undefined && work.task.register !== undefined && !outcome.skipped;
   const invocation: JsonObject = tellsHow ? { invocation: invocationOf(module.args, prepared.given) } : {};
