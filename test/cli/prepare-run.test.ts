@@ -223,6 +223,7 @@ test.each([
   ["ANSIBLE_GATHERING", "explicit", "gathersExplicitly"],
   ["ANSIBLE_HASH_BEHAVIOUR", "merge", "mergesMaps"],
   ["ANSIBLE_PRIVATE_ROLE_VARS", "yes", "hidesRoleVars"],
+  ["ANSIBLE_INJECT_FACT_VARS", "no", "hidesFactVars"],
   ["ANSIBLE_ERROR_ON_MISSING_HANDLER", "no", "allowsMissingHandlers"],
   ["ANSIBLE_JINJA2_NATIVE", "yes", "native"],
   ["ANSIBLE_ERROR_ON_UNDEFINED_VARS", "no", "allowsUndefined"],

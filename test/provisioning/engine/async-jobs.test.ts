@@ -12,6 +12,7 @@ type Outcome = Parameters<typeof withJob>[0] & Parameters<typeof forgotten>[1];
 const outcome = (more: object = {}) =>
   ({ acted: true, changed: true, failed: false, result: { rc: 0 }, ...more }) as unknown as Outcome;
 const job = (isForgotten: boolean) => ({ jobId: "j", folder: "/jobs", isForgotten }) as TaskJob;
+const noOutput = { stdout: "", stdout_lines: [], stderr: "", stderr_lines: [] };
 const newPlay = () => ({ run: { endedJobs: new Map() } }) as Parameters<typeof forgotten>[0];
 const status = (play: ReturnType<typeof newPlay>, mode = "status") =>
   endedJobOf(play, { module: { name: "async_status" }, args: { jid: "j", mode } } as Parameters<
@@ -19,8 +20,12 @@ const status = (play: ReturnType<typeof newPlay>, mode = "status") =>
   >[1]);
 
 test.each([
-  [{}, false, { ansible_job_id: "j", results_file: "/jobs/j", started: 1, finished: 1 }],
-  [{ timedOut: true }, false, { ansible_job_id: "j", results_file: "/jobs/j", started: 1, finished: 0 }],
+  [{}, false, { ...noOutput, ansible_job_id: "j", results_file: "/jobs/j", started: 1, finished: 1 }],
+  [
+    { timedOut: true },
+    false,
+    { ...noOutput, ansible_job_id: "j", results_file: "/jobs/j", started: 1, finished: 0 },
+  ],
   [{ acted: false }, false, {}],
   [{}, true, {}],
 ])("a job that ended with %j (forgotten: %s) adds %j to its result", (more, isForgotten, added) => {

@@ -314,12 +314,13 @@ describe("async", () => {
   const fares = { "start job": { stdout: Buffer.from("/jobs/j") } };
   const started = { changed: true, failed: false, started: 1, finished: 0 };
   const folder = "make the folder of jobs";
+  const noOutput = { stdout: "", stdout_lines: [], stderr: "", stderr_lines: [] };
 
   test.each<[string, string, object]>([
     [
       "act: , async: 5, timeout: 9",
       `${folder}, true`,
-      { ...started, finished: 1, ansible_job_id: id, results_file: `~/.ansible_async/${id}` },
+      { ...started, ...noOutput, finished: 1, ansible_job_id: id, results_file: `~/.ansible_async/${id}` },
     ],
     ["put: , async: 5, poll: 0", `${folder}, true`, { ...started, ansible_job_id: id, results_file: "" }],
     [
@@ -389,7 +390,7 @@ describe("async", () => {
     [
       "j1m",
       "changed",
-      { changed: true, failed: false, ansible_job_id: "j1m", started: 1, finished: 1, x: 1 },
+      { ...noOutput, changed: true, failed: false, ansible_job_id: "j1m", started: 1, finished: 1, x: 1 },
     ],
     ["jm1", "ok", { ...ok, finished: 1, rc: 0, stdout: '{"changed": true, "x": 1}', stderr: "" }],
   ])(
@@ -447,7 +448,13 @@ describe("async", () => {
   test("the result of what was done at once is kept for async_status", async () => {
     const tasks = ["put: {result: {x: 1}}, async: 5, poll: 0", `async_status: {jid: ${id}}`];
     const ran = await runTasks(tasks);
-    expect(endings(ran)[1]?.result).toEqual({ ...started, finished: 1, ansible_job_id: id, x: 1 });
+    expect(endings(ran)[1]?.result).toEqual({
+      ...started,
+      ...noOutput,
+      finished: 1,
+      ansible_job_id: id,
+      x: 1,
+    });
     expect([ran.trips.length, statuses(ran)]).toEqual([1, "changed changed"]);
   });
 

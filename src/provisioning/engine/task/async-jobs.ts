@@ -95,21 +95,28 @@ const noJob = ({ module, span }: TaskPoint["task"]): ProvisionError =>
   );
 
 /** The result of async_status. If the job ran a module of others, it is that module's own answer. */
-export function withAnswer(
-  play: PlayState,
-  ended: ModuleOutcome,
-  { module, args }: PreparedTask,
-): ModuleOutcome {
+export function withAnswer(ended: ModuleOutcome, { module, args }: PreparedTask): ModuleOutcome {
   const { jid = "" } = args as { readonly jid?: string };
   const { finished, stdout, stderr, rc } = ended.result;
-  if (module.name !== "async_status" || finished !== 1) return ended;
-  const cmd = play.run.jobCommands.get(jid);
-  if (cmd !== undefined) return { ...ended, result: { ...ended.result, cmd } };
-  if (!jid.endsWith(ofOthers)) return ended;
+  if (module.name !== "async_status" || !jid.endsWith(ofOthers) || finished !== 1) return ended;
   const answer = readAnswer({ code: Number(rc), stdout: String(stdout), stderr: String(stderr) });
-  const { results_file = "" } = ended.result;
-  const result = { ...noOutput, results_file, ansible_job_id: jid, started: 1, finished: 1, ...answer };
+  const { results_file } = ended.result;
+  const result = {
+    ...noOutput,
+    ...(results_file === undefined ? {} : { results_file }),
+    ansible_job_id: jid,
+    started: 1,
+    finished: 1,
+    ...answer,
+  };
   return asItSays({ ...ended, acted: true, failed: false, failure: undefined, result }, false);
+}
+
+/** async_status tells the `cmd` of a job that has ended, if this run has started it. */
+export function withCommand(play: PlayState, ended: ModuleOutcome): ModuleOutcome {
+  const { ansible_job_id: jid, finished } = ended.result;
+  const cmd = finished === 1 ? play.run.jobCommands.get(String(jid)) : undefined;
+  return cmd === undefined ? ended : { ...ended, result: { ...ended.result, cmd } };
 }
 
 /**
@@ -127,7 +134,7 @@ export const asJob = (module: Module<unknown, unknown>): Module<unknown, unknown
     const started = outcome.steps.at(-1)?.result;
     if (started === undefined) return module.result?.(state, outcome, args, context) ?? {};
     const cmd = programs.has(module.name) ? module.result?.(state, outcome, args, context)["cmd"] : undefined;
-    return { results_file: textOf(started.stdout), cmd };
+    return { results_file: textOf(started.stdout), ...(cmd === undefined ? {} : { cmd }) };
   },
 });
 

@@ -28,6 +28,7 @@ import {
   type TaskJob,
   timeoutResult,
   withAnswer,
+  withCommand,
   withJob,
 } from "./async-jobs.ts";
 import { asActionSays, asItSays, saidText } from "./foreign-result.ts";
@@ -208,7 +209,7 @@ async function runOnMachine(
       ? outOfTime(ran, work.task.action, stepTimeoutMs / 1000, job !== undefined)
       : module.judgesItself === true
         ? asItSays(ran, isPretending(prepared))
-        : withAnswer(work.play, ran, prepared);
+        : withCommand(work.play, withAnswer(ran, prepared));
   // That a module which only looks has found nothing is an answer, and stays in its result.
   const warnings = module.readOnly === true || prepared.noLog ? [] : warningsIn(ended.result);
   for (const warning of warnings) work.play.run.warn(warning, placeOf(work.task));
