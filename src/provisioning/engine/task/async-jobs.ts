@@ -3,6 +3,7 @@
  * `poll: 0` a program goes on as a job of the host when its task is done (module-kit/async-job.ts). Modules that run no
  * program do their work at once, and async_status tells of it later.
  */
+import { compact } from "../../../base/compact.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import { readAnswer } from "../../foreign/read-answer.ts";
 import { compileStep } from "../../host/compile-step.ts";
@@ -103,7 +104,7 @@ export function withAnswer(ended: ModuleOutcome, { module, args }: PreparedTask)
   const { results_file } = ended.result;
   const result = {
     ...noOutput,
-    ...(results_file === undefined ? {} : { results_file }),
+    ...compact({ results_file }),
     ansible_job_id: jid,
     started: 1,
     finished: 1,
@@ -134,7 +135,7 @@ export const asJob = (module: Module<unknown, unknown>): Module<unknown, unknown
     const started = outcome.steps.at(-1)?.result;
     if (started === undefined) return module.result?.(state, outcome, args, context) ?? {};
     const cmd = programs.has(module.name) ? module.result?.(state, outcome, args, context)["cmd"] : undefined;
-    return { results_file: textOf(started.stdout), ...(cmd === undefined ? {} : { cmd }) };
+    return { results_file: textOf(started.stdout), ...compact({ cmd }) };
   },
 });
 
