@@ -115,8 +115,8 @@ export function withAnswer(ended: ModuleOutcome, { module, args }: PreparedTask)
 
 /** async_status tells the `cmd` of a job that has ended, if this run has started it. */
 export function withCommand(play: PlayState, ended: ModuleOutcome): ModuleOutcome {
-  const { ansible_job_id: jid, finished } = ended.result;
-  const cmd = finished === 1 ? play.run.jobCommands.get(String(jid)) : undefined;
+  const { ansible_job_id: jid, rc } = ended.result;
+  const cmd = rc === undefined ? undefined : play.run.jobCommands.get(String(jid));
   return cmd === undefined ? ended : { ...ended, result: { ...ended.result, cmd } };
 }
 
