@@ -123,7 +123,7 @@ function contextOf(
     varsFiles: [play.varsFiles.get(host) ?? play.varsFiles.get(player) ?? noVariables],
     varsPrompt: play.playVars,
     playVars: [layerOf(play.play.vars, "play vars")],
-    [steers ? "weakFacts" : "facts"]: factLayer(host),
+    [steers ? "weakFacts" : "facts"]: factLayer(run, host),
     inventory: [inventoryVariables(run, host.name, play.play.baseDir)],
     roleDefaults: [...defaultsFirst(own, roles), ...others].map(({ role }) =>
       layerOf(role.defaults, `defaults of role ${role.name}`),
@@ -190,7 +190,9 @@ function setLayer(host: HostState): ReadonlyMap<string, Variable> {
 
 const prefix = "ansible_";
 
-function factLayer(host: HostState): Layer {
+function factLayer({ request }: RunState, host: HostState): Layer {
+  const isHidden = (name: string): boolean =>
+    isNoFact(name) || (request.hidesFactVars === true && name !== "ansible_local");
   const { facts, moduleFacts } = host;
   const hasOwn = Object.keys(moduleFacts).length > 0;
   // A fact that a module learnt must not hide that the others are still to be gathered.
@@ -203,7 +205,7 @@ function factLayer(host: HostState): Layer {
       return isWhole || !host.gathersOnDemand ? dataVariable(withLocal(all), "facts") : undefined;
     }
     // Facts are what a host says. With ansible_connection among them it would have its tasks run on the controller.
-    if (isNoFact(name)) return undefined;
+    if (isHidden(name)) return undefined;
     const bare = name.startsWith(prefix)
       ? name.slice(prefix.length)
       : tellsOfGathering(name)
@@ -218,7 +220,7 @@ function factLayer(host: HostState): Layer {
   };
   const keys = (): readonly string[] => [
     ...(isWhole ? ["ansible_facts"] : []),
-    ...Object.keys({ ...prefixed(facts ?? {}), ...moduleFacts }).filter((name) => !isNoFact(name)),
+    ...Object.keys({ ...prefixed(facts ?? {}), ...moduleFacts }).filter((name) => !isHidden(name)),
   ];
   return { get, keys };
 }
@@ -245,7 +247,7 @@ function scopeOfOther(play: PlayState, host: HostState, steers = false): Scope {
     extraVars: run.request.extraVars,
     setFacts: setLayer(host),
     includeVars: host.includeVars,
-    [steers ? "weakFacts" : "facts"]: factLayer(host),
+    [steers ? "weakFacts" : "facts"]: factLayer(run, host),
     inventory: [inventoryVariables(run, host.name, play.play.baseDir)],
   };
   return new LayeredScope(parts, missingFact(host), run.request.mergesMaps);

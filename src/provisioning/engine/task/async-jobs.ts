@@ -3,12 +3,13 @@
  * `poll: 0` a program goes on as a job of the host when its task is done (module-kit/async-job.ts). Modules that run no
  * program do their work at once, and async_status tells of it later.
  */
+import { compact } from "../../../base/compact.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import { readAnswer } from "../../foreign/read-answer.ts";
 import { compileStep } from "../../host/compile-step.ts";
 import type { Step } from "../../host/step.ts";
 import { textOf } from "../../module-kit/answers.ts";
-import { jobsFolder, makeJobsFolder, startJob } from "../../module-kit/async-job.ts";
+import { jobsFolder, makeJobsFolder, noOutput, startJob } from "../../module-kit/async-job.ts";
 import type { Module } from "../../module-kit/module.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
@@ -100,8 +101,23 @@ export function withAnswer(ended: ModuleOutcome, { module, args }: PreparedTask)
   const { finished, stdout, stderr, rc } = ended.result;
   if (module.name !== "async_status" || !jid.endsWith(ofOthers) || finished !== 1) return ended;
   const answer = readAnswer({ code: Number(rc), stdout: String(stdout), stderr: String(stderr) });
-  const result = { ansible_job_id: jid, started: 1, finished: 1, ...answer };
+  const { results_file } = ended.result;
+  const result = {
+    ...noOutput,
+    ...compact({ results_file }),
+    ansible_job_id: jid,
+    started: 1,
+    finished: 1,
+    ...answer,
+  };
   return asItSays({ ...ended, acted: true, failed: false, failure: undefined, result }, false);
+}
+
+/** async_status tells the `cmd` of a job that has ended, if this run has started it. */
+export function withCommand(play: PlayState, ended: ModuleOutcome): ModuleOutcome {
+  const { ansible_job_id: jid, rc } = ended.result;
+  const cmd = rc === undefined ? undefined : play.run.jobCommands.get(String(jid));
+  return cmd === undefined ? ended : { ...ended, result: { ...ended.result, cmd } };
 }
 
 /**
@@ -118,7 +134,8 @@ export const asJob = (module: Module<unknown, unknown>): Module<unknown, unknown
   result(state, outcome, args, context) {
     const started = outcome.steps.at(-1)?.result;
     if (started === undefined) return module.result?.(state, outcome, args, context) ?? {};
-    return { results_file: textOf(started.stdout) };
+    const cmd = programs.has(module.name) ? module.result?.(state, outcome, args, context)["cmd"] : undefined;
+    return { results_file: textOf(started.stdout), ...compact({ cmd }) };
   },
 });
 
@@ -135,7 +152,7 @@ export function withJob(
     finished: outcome.timedOut ? 0 : 1,
     results_file: `${folder.replace(/^~(?=\/|$)/, () => home)}/${jobId}`,
   };
-  return { ...outcome, result: { ...outcome.result, ...job } };
+  return { ...outcome, result: { ...noOutput, ...outcome.result, ...job } };
 }
 
 /**
@@ -189,7 +206,7 @@ export function endedJobOf(play: PlayState, { module, args }: PreparedTask): Tas
     return { ...emptyOutcome, result: { changed: false, failed: false, ansible_job_id: jid, erased: "" } };
   }
   const [changed, failed] = [ended["changed"] === true, ended["failed"] === true];
-  const result = { ...ended, ansible_job_id: jid, started: 1, finished: 1 };
+  const result = { ...noOutput, ...ended, ansible_job_id: jid, started: 1, finished: 1 };
   const failure = failed ? { failure: { message: String(ended["msg"]) } } : {};
   return { ...emptyOutcome, changed, failed, result, ...failure };
 }
