@@ -198,6 +198,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   "cluster/operations/look/ask-daemons.ts": "why sshd could not connect: strerror of the host",
   "provisioning/inventory/expand-range.ts": "a user: the step of a range",
   "provisioning/source/parse-yaml.ts": "the package yaml",
+  "provisioning/transport/network.ts": "Node",
   "provisioning/transport/ssh-auth.ts": "the package ssh2",
   "provisioning/transport/ssh-forward.ts": "the package ssh2",
   "provisioning/vars/expressions/locate-faults.ts": "V8",

@@ -177,7 +177,7 @@ export function gatherFactsScript(subset: readonly string[] = [], factPath = usu
     `${sectionPrologue(nonce)}m kinds; printf '%s\\n' '${[...wanted].join(" ")}'`,
     readFiles,
     `rf ${files.join(" ")}`,
-    'm uname; uname -m; m id; id; m user; u=$(id -u); if command -v getent >/dev/null 2>&1; then getent passwd "$u"; else grep "^[^:]*:[^:]*:$u:" /etc/passwd; fi',
+    'm pwd; pwd; m uname; uname -m; m id; id; m user; u=$(id -u); if command -v getent >/dev/null 2>&1; then getent passwd "$u"; else grep "^[^:]*:[^:]*:$u:" /etc/passwd; fi',
     "m date; LC_ALL=C date '+year=%Y%nmonth=%m%nday=%d%nhour=%H%nminute=%M%nsecond=%S%nnanoseconds=%N%nepoch=%s%ntz=%Z%noffset=%z%nweekday=%A%nweekdayNumber=%w%nweek=%W'; m pkg; pk; m svc; sv; fq",
     "m container; [ -e /.dockerenv ] && echo docker; [ -e /run/.containerenv ] && echo podman; [ -d /proc/vz ] && [ ! -d /proc/bc ] && echo openvz; [ -d /proc/xen ] && echo xen; [ -c /dev/kvm ] && echo kvmhost",
     'm python; for p in /usr/bin/python3 "$(command -v python3)"; do [ -x "$p" ] && { printf \'executable=%s\\nversion=\' "$p"; "$p" --version 2>&1; break; }; done',

@@ -295,16 +295,19 @@ function capabilityFacts(said: string): JsonObject {
   return { system_capabilities: names, system_capabilities_enforced: "True" };
 }
 
-/** As the shell was given it, before anything was set for our own questions. */
-function environmentOf({ file, paths }: RawFacts): JsonObject {
+/** As the shell was given it, before anything was set for our own questions. sudo hands it no PWD: it sets that. */
+function environmentOf({ file, paths, section }: RawFacts): JsonObject {
   const [own] = paths(/^\/proc\/\d+\/environ$/).filter((match) => match[0] !== "/proc/1/environ");
   const text = file(own?.[0] ?? "/proc/1/environ");
-  return Object.fromEntries(
-    text
-      .split("\0")
+  const pwd = section("pwd").trim();
+  const env: Record<string, string> = Object.fromEntries(
+    [...(pwd === "" ? [] : [`PWD=${pwd}`]), ...text.split("\0")]
       .filter((pair) => pair.includes("="))
       .map((pair) => [pair.slice(0, pair.indexOf("=")), pair.slice(pair.indexOf("=") + 1)]),
   );
+  // As commands get it where a host sets no locale (compile-step.ts).
+  const hasLocale = env["LC_ALL"] || env["LC_CTYPE"] || !/^(|C|POSIX)$/.test(env["LANG"] ?? "");
+  return hasLocale ? env : { ...env, LC_CTYPE: "C.UTF-8" };
 }
 
 function dnsFacts(resolv: string): JsonObject {

@@ -301,7 +301,11 @@ function jsonOf(answer: HttpAnswer): JsonObject {
 
 /** What conditions look for: "Connection refused". */
 const wordsOfUrllib = ({ failure = "", failedBy }: HttpAnswer): string =>
-  failedBy === "refusal" ? "<urlopen error [Errno 111] Connection refused>" : failure;
+  failedBy === "refusal"
+    ? "<urlopen error [Errno 111] Connection refused>"
+    : failedBy === "trust"
+      ? `<urlopen error [SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: ${failure}>`
+      : failure;
 
 export default defineFlagged(
   {

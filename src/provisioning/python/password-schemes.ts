@@ -2,6 +2,7 @@
 import { hashSync } from "bcryptjs";
 import { ownEntry } from "../../base/own-entry.ts";
 import { md5Crypt } from "./md5-crypt.ts";
+import { remembered } from "./remembered.ts";
 import { shaCrypt } from "./sha-crypt.ts";
 
 interface Given {
@@ -33,8 +34,9 @@ const ofSha = (algorithm: "sha256" | "sha512", usualRounds: number): PasswordSch
 
 export const bcrypt: PasswordScheme = {
   ...saltOf(22, 22),
-  hash: ({ password, salt, rounds = 12, ident = "2b" }) =>
+  hash: remembered(({ password, salt, rounds = 12, ident = "2b" }: Given) =>
     hashSync(password, `$${ident}$${String(rounds).padStart(2, "0")}$${salt}`),
+  ),
 };
 
 const schemes: Readonly<Record<string, PasswordScheme>> = {

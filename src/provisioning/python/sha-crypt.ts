@@ -1,5 +1,7 @@
 /** The password hashes $5$ and $6$ of /etc/shadow, after Ulrich Drepper's specification. */
 import { createHash, hash, randomInt } from "node:crypto";
+import { remembered } from "./remembered.ts";
+import { type RoundInput, sha512Rounds } from "./sha512-rounds.ts";
 
 export interface ShaCryptOptions {
   readonly algorithm: "sha256" | "sha512";
@@ -11,22 +13,10 @@ const usualRounds = 5000;
 /** Of salts too. */
 const alphabet = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
-const kept = new Map<string, string>();
-const keptLimit = 200;
-
 export const randomSalt = (length: number): string =>
   Array.from({ length }, () => alphabet[randomInt(alphabet.length)] ?? "").join("");
 
-/** It takes long on purpose, so what one host has asked for is kept for the others. */
-export function shaCrypt(options: ShaCryptOptions): string {
-  const key = JSON.stringify(options);
-  const known = kept.get(key);
-  if (known !== undefined) return known;
-  const made = work(options);
-  if (kept.size >= keptLimit) kept.clear();
-  kept.set(key, made);
-  return made;
-}
+export const shaCrypt = remembered(work);
 
 function work({ algorithm, password, salt, rounds: wanted }: ShaCryptOptions): string {
   const rounds = Math.max(1000, Math.min(999_999_999, wanted));
@@ -48,25 +38,27 @@ function work({ algorithm, password, salt, rounds: wanted }: ShaCryptOptions): s
   const p = stretched(sum(...Array.from({ length: key.length }, () => key)), key.length);
   const s = stretched(sum(...Array.from({ length: 16 + (a[0] ?? 0) }, () => saltBytes)), saltBytes.length);
 
-  let c = a;
-  // One call of the library and no new buffer a round: there are hundreds of thousands.
-  const input = Buffer.alloc(size + s.length + 2 * p.length);
-  for (let round = 0; round < rounds; round++) {
-    const odd = round % 2 === 1;
-    let end = 0;
-    const add = (piece: Buffer): void => {
-      input.set(piece, end);
-      end += piece.length;
-    };
-    add(odd ? p : c);
-    if (round % 3 !== 0) add(s);
-    if (round % 7 !== 0) add(p);
-    add(odd ? c : p);
-    c = hash(algorithm, input.subarray(0, end), "buffer");
-  }
+  // What is put together goes by the round's remainders of 2, 3 and 7, so it is the same after 42.
+  const inputs = Array.from({ length: 42 }, (_, round): RoundInput => {
+    const between = [...(round % 3 === 0 ? [] : [s]), ...(round % 7 === 0 ? [] : [p])];
+    const bytes = Buffer.concat(round % 2 === 1 ? [p, ...between, a] : [a, ...between, p]);
+    return { bytes, at: round % 2 === 1 ? bytes.length - size : 0 };
+  });
+  const c = (algorithm === "sha512" ? sha512Rounds : sha256Rounds)(a, inputs, rounds);
   const prefix = algorithm === "sha512" ? "$6$" : "$5$";
   const shown = rounds === usualRounds ? "" : `rounds=${rounds}$`;
   return `${prefix}${shown}${salt}$${algorithm === "sha512" ? encode512(c) : encode256(c)}`;
+}
+
+/** The digest goes as text: a new buffer for each would cost more than all else. */
+function sha256Rounds(first: Buffer, inputs: readonly RoundInput[], rounds: number): Buffer {
+  let digest = first.toString("binary");
+  for (let left = rounds; left > 0; left -= inputs.length)
+    for (const { bytes, at } of inputs.slice(0, left)) {
+      for (let index = 0; index < digest.length; index++) bytes[at + index] = digest.charCodeAt(index);
+      digest = hash("sha256", bytes, "binary");
+    }
+  return Buffer.from(digest, "binary");
 }
 
 /** Three bytes, by their places, as letters. */

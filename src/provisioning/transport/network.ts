@@ -84,7 +84,8 @@ function failureOf(error: unknown, timeoutMs: number): Failure {
   if (error instanceof NoWayOut) return { failure: error.message, failedBy: "connection" };
   const code = String((error as { code?: unknown } | null)?.code ?? error);
   const failure = error instanceof Error && error.message !== "" ? error.message : code;
-  if (isUnsigned(error)) return { failure, failedBy: "trust" };
+  // Node advises one of its own options, though it is the host whose authorities count.
+  if (isUnsigned(error)) return { failure: failure.replace(/; if the root CA .*/, ""), failedBy: "trust" };
   return code === "ECONNREFUSED" ? { failure, failedBy: "refusal" } : { failure };
 }
 

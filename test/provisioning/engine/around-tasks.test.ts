@@ -241,7 +241,7 @@ describe("a play with facts", () => {
   test("gathers them in its environment, less what needs them or has no value", async () => {
     const environment = `[{A: 1, B: "{{ ansible_env.A }}{{ '' }}"}, "{{ {'C': ansible_env.A} }}"]`;
     const ran = await run(gathering(`environment: ${environment}, tasks: [${say("{{ ansible_env }}")}]`));
-    expect(shown(ran).map((line) => line.replace(/\s/g, ""))).toEqual(['a:{"A":"1"}']);
+    expect(shown(ran).map((line) => line.replace(/\s/g, ""))).toEqual(['a:{"LC_CTYPE":"C.UTF-8","A":"1"}']);
   });
 
   test("reads a file of variables that is named by a fact once they are there", async () => {

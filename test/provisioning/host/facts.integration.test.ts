@@ -139,9 +139,14 @@ describe("facts", () => {
     }, settled);
   });
 
-  test("the environment is the one that the shell was given", () => {
+  test("the environment is the one that the shell was given, and what commands get beyond it", () => {
     const run = runScript(["dash"], gatherFactsScript(["min"]), { PATH: "/usr/bin:/bin", ODD: "a\nb=c" });
-    expect(readGatheredFacts(run, 0).env).toEqual({ PATH: "/usr/bin:/bin", ODD: "a\nb=c" });
+    expect(readGatheredFacts(run, 0).env).toEqual({
+      PWD: process.cwd(),
+      LC_CTYPE: "C.UTF-8",
+      PATH: "/usr/bin:/bin",
+      ODD: "a\nb=c",
+    });
   });
 
   test("the smallest subset leaves out network and hardware", () => {

@@ -54,7 +54,11 @@ test.each<[Read["files"], object]>([
     { "/etc/os-release": "ID=ubuntu\nVERSION_ID=24.04\n", "/etc/debian_version": "12.5\n" },
     { distribution_version: "24.04" },
   ],
-  [{ "/proc/1/environ": "A=init\0", "/proc/77/environ": "A=own\0" }, { env: { A: "own" } }],
+  [
+    { "/proc/1/environ": "A=init\0", "/proc/77/environ": "A=own\0" },
+    { env: { A: "own", LC_CTYPE: "C.UTF-8" } },
+  ],
+  [{ "/proc/77/environ": "LANG=de_DE\0" }, { env: { LANG: "de_DE" } }],
 ])("%j means %j", (files, facts) =>
   expect(systemFacts(rawOf({ files, said: { date } }))).toMatchObject(facts),
 );

@@ -209,6 +209,7 @@ describe("uri", () => {
 
   test.each([
     ["refusal", "<urlopen error [Errno 111] Connection refused>"],
+    ["trust", "<urlopen error [SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: no luck>"],
     ["silence", "no luck"],
   ])("tells of a %s in the words that conditions look for", async (failedBy, words) => {
     const answers = { [`http ${url}`]: { status: -1, failure: "no luck", failedBy } };

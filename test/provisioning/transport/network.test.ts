@@ -123,6 +123,10 @@ const coded = (code: string, message = "words") => Object.assign(new Error(messa
 test.each<[unknown, object]>([
   [new DOMException("x", "TimeoutError"), { failure: "no answer within 2 s", failedBy: "timeout" }],
   [coded("SELF_SIGNED_CERT_IN_CHAIN"), { failure: "words", failedBy: "trust" }],
+  [
+    coded("DEPTH_ZERO_SELF_SIGNED_CERT", "words; if the root CA is installed locally, try …"),
+    { failure: "words", failedBy: "trust" },
+  ],
   [coded("ECONNREFUSED"), { failure: "words", failedBy: "refusal" }],
   [coded("ECONNREFUSED", ""), { failure: "ECONNREFUSED", failedBy: "refusal" }],
 ])("a port that ends with %s is told as %j", async (error, wanted) => {

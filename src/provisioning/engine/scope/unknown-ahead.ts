@@ -22,9 +22,15 @@ export const withoutEffects = ({ context }: TaskVariables): TaskVariables =>
     },
   });
 
-/** A touch of one of these names is noticed, even through other variables. */
+/** A touch of one of these names is noticed, even through other variables. What is dear to work out waits, too. */
 export const withUnknown = ({ context }: TaskVariables, unknown: ReadonlySet<string>): TaskVariables =>
-  new TaskVariables({ ...context, scope: scopeWithout(context.scope, unknown) });
+  new TaskVariables({
+    ...context,
+    scope: scopeWithout(context.scope, unknown),
+    onDear: (what) => {
+      throw new UnknownAhead(what);
+    },
+  });
 
 const scopeWithout = (scope: Scope, unknown: ReadonlySet<string>): Scope => ({
   lookup: (name) => {

@@ -58,10 +58,14 @@ const isGnuSh = "tar --version 2>/dev/null | grep -q GNU";
 
 /**
  * `member` reads the next name of a listing into n. GNU tar, for which `escapes` is set, writes all but printable ASCII as
- * printf reads it; asked for names as they are, it would let one with a newline pass for two.
+ * printf reads it; asked for names as they are, it would let one with a newline pass for two. A byte costs a process
+ * only when it is first met: thousands of names may have it.
  */
-const memberSh = `member() { IFS= read -r n || return; case $escapes:$n in 1:*\\\\*)
-n=$(printf "$(printf '/%s/' "$n" | sed 's/%/%%/g')"); n=\${n#/}; n=\${n%/};; esac; }`;
+export const memberSh = `member() { IFS= read -r n || return; case $escapes:$n in 1:*\\\\*) ;; *) return 0;; esac; _rest=$n n=
+while n=$n\${_rest%%\\\\*}; case $_rest in *\\\\*) ;; *) return 0;; esac; do _rest=\${_rest#*\\\\} _byte=
+case $_rest in [0123][01234567][01234567]*) _code=\${_rest%"\${_rest#???}"}; eval "_byte=\\$_byte$_code";; *) _code=\${_rest%"\${_rest#?}"};; esac
+[ -n "$_byte" ] || { _byte=$(printf "\\\\$_code/"); _byte=\${_byte%/}; case $_code in ???) eval "_byte$_code=\\$_byte";; esac; }
+n=$n$_byte _rest=\${_rest#"$_code"}; done; }`;
 
 /** Of names on stdin: the first folder of each, which gets the attributes too, as an archive may not name it. */
 const topFoldersSh = `sed -n 's|^\\([^./][^/]*\\)/.*|\\1|p' | sort -u`;

@@ -71,6 +71,15 @@ const withInput = (input: Value, { args, kwargs }: CallArgs): CallArgs => ({
   kwargs,
 });
 
+const dearFrom = { items: 20_000, chars: 1024 * 1024 } as const;
+
+/** Whether a filter takes longer than the round trip that is saved by working it out before its task's turn. */
+export function isDear(name: string, input: Value): boolean {
+  if (shortName(name) === "password_hash") return true;
+  if (typeof input === "string") return input.length > dearFrom.chars;
+  return Array.isArray(input) && input.length > dearFrom.items;
+}
+
 export function callFilter(input: Value, call: Invocation): Value {
   const name = shortName(call.name);
   const filter = isProjectsOwn("filter", call.name, call.runtime) ? undefined : ownEntry(filters, name);

@@ -11,7 +11,7 @@ import { renderHandlebars } from "../handlebars/render-handlebars.ts";
 import type { RenderContext } from "../render-context.ts";
 import { dataVariable, inFrontOf, type Scope } from "../variable.ts";
 import type { Expression, Template } from "./ast.ts";
-import { callFilter, callTest, hasFilter, hasTest } from "./builtins.ts";
+import { callFilter, callTest, hasFilter, hasTest, isDear } from "./builtins.ts";
 import { compileExpression, compileFile, compileString, isTemplate } from "./compile.ts";
 import { WrittenTime, writtenTime } from "./date-time.ts";
 import { type Evaluation, evaluate, onCopies } from "./evaluate.ts";
@@ -81,14 +81,15 @@ export class Renderer implements Runtime {
     if (!hosts.has(name)) {
       const context = this.context.hosts?.context(name);
       // What must not happen here must not happen by way of another host's variables either.
-      const { onImpure, allowCommands } = this.context;
-      const made = context === undefined ? undefined : { ...context, onImpure, allowCommands };
+      const { onImpure, onDear, allowCommands } = this.context;
+      const made = context === undefined ? undefined : { ...context, onImpure, onDear, allowCommands };
       hosts.set(name, made === undefined ? undefined : new Renderer(made, this.#shared));
     }
     return hosts.get(name);
   }
 
   filter(name: string, input: Value, call: CallArgs): Value {
+    if (this.context.onDear !== undefined && isDear(name, input)) this.context.onDear(name);
     return callFilter(input, { name, runtime: this, ...call });
   }
   test(name: string, input: Value, call: CallArgs): boolean {

@@ -1,0 +1,12 @@
+/** A password hash takes long on purpose, so what one host or task has asked for is kept for the others. */
+const keptLimit = 10_000;
+
+export function remembered<Given>(hash: (given: Given) => string): (given: Given) => string {
+  const kept = new Map<string, string>();
+  return (given) => {
+    const key = JSON.stringify(given);
+    const made = kept.get(key) ?? hash(given);
+    if (kept.size < keptLimit) kept.set(key, made);
+    return made;
+  };
+}
