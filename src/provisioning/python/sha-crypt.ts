@@ -1,7 +1,6 @@
 /** The password hashes $5$ and $6$ of /etc/shadow, after Ulrich Drepper's specification. */
 import { createHash, hash, randomInt } from "node:crypto";
 import { remembered } from "./remembered.ts";
-import { type RoundInput, sha512Rounds } from "./sha512-rounds.ts";
 
 export interface ShaCryptOptions {
   readonly algorithm: "sha256" | "sha512";
@@ -44,19 +43,30 @@ function work({ algorithm, password, salt, rounds: wanted }: ShaCryptOptions): s
     const bytes = Buffer.concat(round % 2 === 1 ? [p, ...between, a] : [a, ...between, p]);
     return { bytes, at: round % 2 === 1 ? bytes.length - size : 0 };
   });
-  const c = (algorithm === "sha512" ? sha512Rounds : sha256Rounds)(a, inputs, rounds);
+  const c = digestRounds(algorithm, a, inputs, rounds);
   const prefix = algorithm === "sha512" ? "$6$" : "$5$";
   const shown = rounds === usualRounds ? "" : `rounds=${rounds}$`;
   return `${prefix}${shown}${salt}$${algorithm === "sha512" ? encode512(c) : encode256(c)}`;
 }
 
-/** The digest goes as text: a new buffer for each would cost more than all else. */
-function sha256Rounds(first: Buffer, inputs: readonly RoundInput[], rounds: number): Buffer {
+/** What a round digests. The digest of the round before it is written into it `at` this place. */
+interface RoundInput {
+  readonly bytes: Buffer;
+  readonly at: number;
+}
+
+/** The inputs are taken in turn, again and again. The digest goes as text: a new buffer for each would cost more than all else. */
+function digestRounds(
+  algorithm: string,
+  first: Buffer,
+  inputs: readonly RoundInput[],
+  rounds: number,
+): Buffer {
   let digest = first.toString("binary");
   for (let left = rounds; left > 0; left -= inputs.length)
     for (const { bytes, at } of inputs.slice(0, left)) {
       for (let index = 0; index < digest.length; index++) bytes[at + index] = digest.charCodeAt(index);
-      digest = hash("sha256", bytes, "binary");
+      digest = hash(algorithm, bytes, "binary");
     }
   return Buffer.from(digest, "binary");
 }

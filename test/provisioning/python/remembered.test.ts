@@ -1,0 +1,9 @@
+import { expect, test, vi } from "vitest";
+import { remembered } from "../../../src/provisioning/python/remembered.ts";
+
+test("the hashes of a thousand users are worked out for the first host alone", () => {
+  const work = vi.fn((user: number) => `hash ${user}`);
+  const hash = remembered(work);
+  for (let turn = 0; turn < 2000; turn++) expect(hash(turn % 1000)).toBe(`hash ${turn % 1000}`);
+  expect(work).toHaveBeenCalledTimes(1000);
+});
