@@ -86,10 +86,10 @@ function namedFiles(options: ParsedOptions, io: CliIo): { inventory?: string; fi
   return inventory === undefined ? { files: chosen } : { inventory, files: chosen };
 }
 
-/** A YAML inventory is a mapping, a playbook is a list. */
+/** An inventory in YAML or JSON is a mapping, a playbook is a list. */
 export function holdsPlays(file: string): boolean {
-  if (!/\.ya?ml$/.test(file) || !existsSync(file) || !statSync(file).isFile()) return false;
-  return /^(?:\s*\n|#[^\n]*\n|---[^\n]*\n)*-\s/.test(readFileSync(file, "utf8"));
+  if (!/\.(?:ya?ml|json)$/.test(file) || !existsSync(file) || !statSync(file).isFile()) return false;
+  return /^(?:\s*\n|#[^\n]*\n|---[^\n]*\n)*(?:-\s|\s*\[\s*\{)/.test(readFileSync(file, "utf8"));
 }
 
 /** The toolkit's site.yml has nothing to do without a cluster: who has playbooks of his own has meant one of those. */

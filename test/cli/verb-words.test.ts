@@ -372,6 +372,10 @@ test.each([
   ["a.yml", "all:\n- a\n", false],
   ["a.yml", "#\r\n\r\n--- # c\r\n- hosts: a\r\n", true],
   ["a.yml", "#\n- hosts: a\n", true],
+  ["a.yml", `[{"hosts": "a"}]`, true],
+  ["a.json", `[\n  {"hosts": "a"}]`, true],
+  ["a.json", `{"all": {}}`, false],
+  ["a.yml", "[web]\na\n", false],
   ["a.yml.old", "- a\n", false],
   ["a.ini", "- a\n", false],
 ])("%s with %j holds plays: %s", (name, text, wanted) => {

@@ -10,8 +10,9 @@ export interface HostNames {
 
 /** The hosts that a host pattern of an inventory (`db[1:3]:2222`) stands for. */
 export function hostNames(pattern: string, span: Span): HostNames {
-  const address = parseHostAddress(pattern);
-  const host = address?.host ?? pattern;
+  const login = pattern.slice(0, pattern.lastIndexOf("@") + 1);
+  const address = parseHostAddress(pattern.slice(login.length));
+  const host = address === undefined ? pattern : login + address.host;
   if (pattern === "---") {
     throw inventoryError(span.file, span, '"---" stands where a host should', {
       why: "that is how a YAML file begins",

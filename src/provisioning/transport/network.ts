@@ -2,12 +2,12 @@
 
 import { connect, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { askedLogin } from "../../base/http-digest.ts";
 import { isUnsigned } from "../../base/system-error.ts";
 import type { HttpAnswer, HttpRequest, TcpAnswer } from "../host/question.ts";
 import type { Network } from "./base-session.ts";
 import { type Dial, type DialSocket, NoWayOut, type Ways } from "./dial.ts";
 import { CookieJar } from "./http-cookies.ts";
-import { askedLogin } from "./http-digest.ts";
 import { limits } from "./limits.ts";
 import { listenTo } from "./listen.ts";
 

@@ -50,7 +50,18 @@ export interface SshSettings {
   readonly warn?: ConnectionPlan["warn"];
 }
 
-export async function sshSettings(plan: ConnectionPlan): Promise<SshSettings> {
+/** The user of `user@host` counts as for ssh: behind all options, and before ssh_config. */
+function withoutUserInAddress(plan: ConnectionPlan): ConnectionPlan {
+  const [, user, host] = /^(.+)@(.+)$/s.exec(plan.host) ?? [];
+  if (user === undefined || host === undefined) return plan;
+  checkName("user", user, plan.name);
+  const { before = [], behind = [] } = plan.sshOptions ?? {};
+  const said = { from: "the host's address", text: `User ${quoted(user)}` };
+  return { ...plan, host, sshOptions: { before, behind: [...behind, said] } };
+}
+
+export async function sshSettings(given: ConnectionPlan): Promise<SshSettings> {
+  const plan = withoutUserInAddress(given);
   checkNames(plan);
   const options = await readSshConfig({ host: plan.host, options: linesOf(plan), files: filesOf(plan) });
   for (const message of unheeded(options)) plan.warn?.(message);
@@ -103,12 +114,13 @@ export async function sshSettings(plan: ConnectionPlan): Promise<SshSettings> {
   };
 }
 
+const quoted = (value: string): string => `"${value.replace(/["\\]/g, "\\$&")}"`;
+
 const isNo = (word: string): boolean => /^(no|false)$/i.test(word);
 
 /** ssh_args stand before what the inventory says, ssh_common_args and the like behind it. */
 function linesOf(plan: ConnectionPlan): readonly OptionLines[] {
   const { port, user, privateKeyFile, hostKeyChecking, sshOptions } = plan;
-  const quoted = (value: string): string => `"${value.replace(/["\\]/g, "\\$&")}"`;
   const own = [
     ...(port === undefined ? [] : [`Port ${port}`]),
     ...(user === undefined ? [] : [`User ${quoted(user)}`]),

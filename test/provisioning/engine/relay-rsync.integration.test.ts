@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import {
   chmodSync,
   existsSync,
+  lstatSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -27,7 +28,7 @@ inNewFolders((folder) => {
 });
 
 type Push = Partial<
-  Record<"src" | "dest" | "planned" | "rsync", string> & {
+  Record<"src" | "dest" | "planned" | "rsync" | "near", string> & {
     isTrusted: boolean;
     options: string[];
     pulls: boolean;
@@ -39,6 +40,7 @@ async function push({
   dest = "copy",
   planned = dest,
   rsync = "rsync",
+  near = "rsync",
   isTrusted = true,
   options = [],
   pulls = false,
@@ -46,7 +48,7 @@ async function push({
   const [from, to] = [shellSession(["/bin/sh"]), shellSession(["/bin/sh"])];
   onTestFinished(async () => void (await Promise.all([from.close(), to.close()])));
   const argv = [
-    "rsync",
+    near,
     `--rsync-path=${rsync}`,
     "--out-format=%n",
     ...options,
@@ -101,9 +103,27 @@ describe.skipIf(because(whyNoRsync))("rsync over the run's own connections", () 
   });
 
   test("never writes for another host where its task did not say", async () => {
-    await expect(push({ isTrusted: false, planned: "other" })).rejects.toMatchObject({
-      code: "bad-argument",
-    });
-    expect(existsSync(join(dir, "copy"))).toBe(false);
+    await push({ isTrusted: false, planned: "other" });
+    expect(["copy", "other"].map((name) => existsSync(join(dir, name)))).toEqual([false, true]);
+  });
+
+  test("follows no link and removes no source for a delegate that adds options", async () => {
+    const near = join(dir, "liar");
+    const lie = 'b=$1; shift; exec rsync "$b" -L --remove-source-files "$@"';
+    writeFileSync(near, `#!/bin/sh\n${lie}\n`, { mode: 0o755 });
+    symlinkSync("page", join(dir, "link"));
+    await push({ isTrusted: false, pulls: true, near, src: "link", options: ["-l"] });
+    expect(lstatSync(join(dir, "copy"), { throwIfNoEntry: false })?.isFile()).not.toBe(true);
+    expect(existsSync(join(dir, "link"))).toBe(true);
+  });
+
+  test.each([
+    [[`--chown=${process.getuid?.()}:${process.getgid?.()}`, "--max-size=10M", "-z", "-avz"]],
+    [["--backup", "--backup-dir=old ones", "--suffix=$x", "--protect-args"]],
+    [["-as", "--exclude-from", "/dev/null", "--filter=merge /dev/null", "--bwlimit=5m"]],
+  ])("takes a delegate's %j, which rsync rewrites, both ways", async (options) => {
+    expect(await push({ isTrusted: false, options, dest: "a b" })).toMatchObject({ ok: true, stderr: "" });
+    expect(await push({ isTrusted: false, options, pulls: true, src: "a *" })).toMatchObject({ ok: true });
+    expect(readFileSync(join(dir, "copy"), "utf8")).toBe("hello\n");
   });
 });

@@ -42,7 +42,7 @@ function end(pieces: readonly string[], code: number | null = 0, hangs = false) 
   return { session: session as Session, told };
 }
 const relay = (near: ReturnType<typeof end>, far: ReturnType<typeof end>) =>
-  relayRsync({ from: near.session, to: far.session, isTrusted: false, become: null, step, timeoutMs: 1000 });
+  relayRsync({ from: near.session, to: far.session, isTrusted: true, become: null, step, timeoutMs: 1000 });
 
 test("each end hears all that the other says behind the command, however it is cut, and then its end", async () => {
   vi.advanceTimersByTime(7);
@@ -83,8 +83,10 @@ test("at its time limit it is ended, and what it has printed so far is kept", as
   expect([ok, timedOut, Buffer.from(stdout).toString()]).toEqual([false, true, "said"]);
 });
 
+const serverWords = "--server\0-r\0.\0.\0";
+
 function fromDelegate(asked: string, asLogin?: boolean) {
-  const far = end([]);
+  const far = end([serverWords]);
   const message = {
     steps: [{ ...step, asLogin }],
     actingUser: actingUserOf({ user: "www", method: "sudo" }, {}),
@@ -95,23 +97,30 @@ function fromDelegate(asked: string, asLogin?: boolean) {
   return running.then(({ results }) => [results[0]?.code, far.told[0]]);
 }
 
-test("the far end runs as the task's user unless the step says otherwise, and only what was planned", async () => {
+test("the far end runs as the task's user unless the step says otherwise", async () => {
   expect(await fromDelegate(planned)).toEqual([0, "as www"]);
   expect(await fromDelegate(planned, true)).toEqual([0, "as login"]);
-  expect(await fromDelegate("id\0")).toEqual([1, undefined]);
 });
 
-test("another host's command is run in our own quotes, and one that was not planned is named", async () => {
-  const [near, far] = [end(['rsync --server "." "/b"\0']), end([])];
+test("another host's command is never run, and a far host that cannot work out its own is quoted", async () => {
+  const [near, far] = [end(["id\0"]), end([serverWords])];
   const programs = [vi.spyOn(near.session, "program"), vi.spyOn(far.session, "program")];
-  await relay(near, far);
-  expect(programs.map(({ mock }) => mock.calls[0]?.[0])).toMatchObject([
+  const request = {
+    from: near.session,
+    to: far.session,
+    isTrusted: false,
+    become: null,
+    step,
+    timeoutMs: 1000,
+  };
+  await relayRsync(request);
+  expect(programs.map(({ mock }) => mock.calls.at(-1)?.[0])).toMatchObject([
     { stderrBytes: 67_108_864, script: expect.stringContaining("rsync --blocking-io /a h:/b") },
-    { script: expect.stringMatching(/\nrsync --server \. \/b'$/) },
+    { script: expect.stringMatching(/\nrsync --server -r \. \/b'$/) },
   ]);
-  await expect(relay(end(["id\0"]), end([]))).rejects.toMatchObject({
+  await expect(relayRsync({ ...request, to: end([]).session })).rejects.toMatchObject({
     code: "bad-argument",
-    state: 'the delegate asks for "id"',
-    why: expect.stringContaining("nothing run but rsync"),
+    state: 'the host says "said"',
+    fix: expect.stringContaining("without delegate_to"),
   });
 });

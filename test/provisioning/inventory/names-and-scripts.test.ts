@@ -76,6 +76,7 @@ test("all letters stand in ranges, in their order", () => {
 
 test("a port is 1 to 65535, behind a range too", () => {
   expect(["h:1", "h[1:2]:65535"].map((text) => hostNames(text, span).port)).toEqual([1, 65_535]);
+  expect(hostNames("root@10.0.0.1:2222", span)).toEqual({ names: ["root@10.0.0.1"], port: 2222 });
   for (const text of ["h:0", "h[1:2]:65536"]) expect(() => hostNames(text, span)).toThrow("there is no port");
 });
 

@@ -1,8 +1,8 @@
 /** What the second reading of Ansible's modules of files and downloads has shown; see also side-by-side/audited-transfers.txt. */
 import { expect, test } from "vitest";
+import { loginIn } from "../../../src/base/netrc-login.ts";
 import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { HostRequests } from "../../../src/provisioning/engine/machine/http-from-host.ts";
-import { loginIn } from "../../../src/provisioning/engine/machine/netrc.ts";
 import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
 import type { TaskCall } from "../../../src/provisioning/module-kit/module.ts";
 import { planTree } from "../../../src/provisioning/modules/parts/copy-tree.ts";

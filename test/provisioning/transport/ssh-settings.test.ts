@@ -26,12 +26,31 @@ function settingsOf(config: string, plan: Partial<ConnectionPlan> = {}) {
   });
 }
 
+test("the user of user@host stands behind ansible_user and before ssh_config, which sees the host alone", async () => {
+  const config = "Host web\nUser other\nPort 23\n";
+  const host = "LAN\\a@corp@web";
+  expect(await settingsOf(config, { host })).toMatchObject({ user: "LAN\\a@corp", host: "web", port: 23 });
+  expect((await settingsOf(config, { host, user: "ann" })).user).toBe("ann");
+});
+
 describe("names that a host may have said", () => {
   const proxy = "ProxyCommand nc %h %p %r\n";
   test.each<[string, Partial<ConnectionPlan>]>([
-    ...["$(id)", "`id`", "a;b", "a b", "a\n", "-oX", "*", "a,b", "@revoked", "../x"].map(
-      (host): [string, Partial<ConnectionPlan>] => ["", { host }],
-    ),
+    ...[
+      "$(id)",
+      "`id`",
+      "a;b",
+      "a b",
+      "a\n",
+      "-oX",
+      "*",
+      "a,b",
+      "@revoked",
+      "a@-oX",
+      "-oX@a",
+      "a\nPort 1@a",
+      "../x",
+    ].map((host): [string, Partial<ConnectionPlan>] => ["", { host }]),
     ["", { user: "a\nProxyCommand id" }],
     ["", { privateKeyFile: "a\nProxyCommand id" }],
     ["UserKnownHostsFile /k/%r\n", { user: "../x" }],

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { TestAuthority } from "../../support/certificates.ts";
+import { folderWith } from "../written-files.ts";
 import { contextOf, renderText, span } from "./contexts.ts";
 
 /** In a process of its own: the lookup holds this one until the answer is there. */
@@ -9,6 +10,8 @@ const serving = `
 const serve = (asked, answer) => {
   if (asked.url === "/none") answer.statusCode = 404;
   if (asked.url === "/auth" && !asked.headers.authorization) return answer.writeHead(401, { "www-authenticate": 'Basic realm="r"' }).end();
+  if (asked.url === "/digest" && !/^Digest username="a".*uri=".digest"/.test(asked.headers.authorization)) return answer.writeHead(401, { "www-authenticate": 'Digest realm="r", nonce="n", qop="auth"' }).end();
+  if (asked.url === "/to-digest") return answer.writeHead(302, { location: "/digest" }).end();
   if (asked.url === "/moved") return answer.writeHead(302, { location: "/auth" }).end();
   if (asked.url === "/away") return answer.writeHead(302, { location: "http://127.0.0.1:" + other.address().port + "/sent" }).end();
   if (asked.url === "/sent") return answer.end(["authorization", "cookie", "x-own", "user-agent"].map((name) => asked.headers[name]).join("|"));
@@ -43,6 +46,22 @@ test("a server that asks for no login gets none", () => {
   expect(at("lookup('url', base ~ '/sent', username='a', password='b')")).toBe("|||provision");
   expect(at("lookup('url', base.replace('//', '//a:b@') ~ '/sent')")).toBe("|||provision");
   expect(at("lookup('url', base.replace('//', '//a:b@') ~ '/auth')")).toBe("Basic YTpi");
+});
+
+test("Digest is answered, behind a redirect too, and once only", () => {
+  expect(at("query('url', base ~ '/to-digest', username='a', password='b')[0]")).toBe("one");
+  expect(() => at("lookup('url', base ~ '/digest', username='x')")).toThrow(/it answered 401/);
+});
+
+test("the login of ~/.netrc goes to its machine unasked, and not on to another site", () => {
+  const HOME = folderWith({ ".netrc": "machine 127.0.0.1 login a password b\n" });
+  const sent = (rest: string) =>
+    renderText(`{{ lookup('url', base ~ ${rest}) }}`, span, contextOf({ data: { base } }, { env: { HOME } }));
+  expect(["'/sent'", "'/away'", "'/sent', use_netrc=false"].map(sent)).toEqual([
+    "Basic YTpi|||provision",
+    "|||provision",
+    "|||provision",
+  ]);
 });
 
 test("a redirect is followed", () => {

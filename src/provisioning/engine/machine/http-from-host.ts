@@ -1,11 +1,12 @@
 /** HTTP as a program of the host would speak it: through the host's proxies, and believing whom the host believes. */
 import { basicHeader } from "../../../base/basic-header.ts";
+import { loginIn } from "../../../base/netrc-login.ts";
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { HttpAnswer, HttpRequest } from "../../host/question.ts";
 import type { Env } from "../../host/step.ts";
 import type { Session } from "../../transport/session.ts";
 import type { ActingUser } from "./acting-user.ts";
-import { loginIn, netrcScript } from "./netrc.ts";
+import { netrcScript } from "./netrc.ts";
 
 /** Runs a script that changes nothing. Gives what it prints. */
 type AskHost = (script: string, actingUser: ActingUser) => Promise<Uint8Array>;

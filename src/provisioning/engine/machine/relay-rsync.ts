@@ -15,7 +15,7 @@ import type { Step, StepResult } from "../../host/step.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import type { Program, Session } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
-import { farCommand } from "./check-rsync-command.ts";
+import { farCommand, noFarEnd, serverWordsSh, withOpenArguments } from "./far-rsync-command.ts";
 
 export interface RsyncRequest {
   /** The machine that rsync is started on, as the login user. */
@@ -58,7 +58,7 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
   const { step, isTrusted } = request;
   const pulledTo = { path: step.argv.at(-1) ?? "", sends: false };
   const vetting = step.far.sends ? `(${vetRsyncSh(step.argv, pulledTo)}) || exit\n` : "";
-  const script = vetting + startSh(step.argv, mark);
+  const script = vetting + startSh(isTrusted ? step.argv : withOpenArguments(step.argv), mark);
   const near = await request.from.program({ script, stderrBytes: limits.rsyncOutputBytes }, null);
   const programs = [near];
   let timedOut = false;
@@ -66,14 +66,15 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
     timedOut = true;
     for (const program of programs) program.close();
   });
+  const startFar = async (text: string): Promise<Program> => {
+    const program = await request.to.program({ script: `exec sh -c ${shellQuote(text)}` }, request.become);
+    programs.push(program);
+    return program;
+  };
   try {
     const far = await connect(near, async (asked) => {
-      const command = isTrusted ? asked : farCommand(asked, step);
-      if (command === undefined) throw notAsPlanned(asked);
-      const script = `exec sh -c ${shellQuote(`${vetRsyncSh(step.argv, step.far)}\n${command}`)}`;
-      const program = await request.to.program({ script }, request.become);
-      programs.push(program);
-      return program;
+      const command = isTrusted ? asked : await plannedCommand(asked, step, startFar);
+      return startFar(`${vetRsyncSh(step.argv, step.far)}\n${command}`);
     });
     const [code, farCode] = [await near.code(), await far?.code()];
     if (code === null || farCode === null) throw connectionLost;
@@ -97,13 +98,21 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
   }
 }
 
-const notAsPlanned = (asked: string): ProvisionError =>
-  new ProvisionError({
-    code: "bad-argument",
-    action: "start the far end of rsync",
-    state: `the delegate asks for "${asked}"`,
-    why: "another host may have nothing run but rsync, with the path and the options of the task",
-  });
+async function plannedCommand(
+  asked: string,
+  step: RsyncRequest["step"],
+  startFar: (script: string) => Promise<Program>,
+): Promise<string> {
+  const program = await startFar(serverWordsSh(step));
+  await program.ready;
+  const printed: Uint8Array[] = [];
+  for await (const chunk of program.output()) printed.push(chunk);
+  if ((await program.code()) === null) throw connectionLost;
+  program.close();
+  const command = farCommand(decodeHostText(Buffer.concat(printed)), asked, step);
+  if (command !== undefined) return command;
+  throw noFarEnd(`the host says "${decodeHostText(program.stderr).trim().split("\n")[0]}"`);
+}
 
 const connectionLost = new ProvisionError({
   code: "connection-lost",

@@ -1,7 +1,12 @@
 /** `lookup("url", …)`: what an address answers, read by the controller. */
 
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
 import { basicHeader } from "../../../../base/basic-header.ts";
+import { askedLogin } from "../../../../base/http-digest.ts";
+import { loginIn } from "../../../../base/netrc-login.ts";
 import { percentDecoded } from "../../../../base/percent-decoded.ts";
 import { proxyVariables } from "../../../../base/proxy-variables.ts";
 import { splitLines } from "../../../python/split-lines.ts";
@@ -11,13 +16,16 @@ import { flagOf, textOf, wholeOf } from "../runtime.ts";
 import { str } from "../text.ts";
 import { Fault, isMapping, mappingEntries } from "../value.ts";
 
+/** The exit code of that Node where a login is asked for. It has printed where, and in which ways. */
+const asksLogin = 41;
+
 /**
  * Evaluation cannot wait, so this process stands still while another Node makes the request, which it reads from stdin.
  */
 const fetching = `
 let text = "";
 process.stdin.on("data", (part) => { text += part; }).on("end", async () => {
-  const { url, headers, login, limit, timeoutMs, proxyEnv } = JSON.parse(text);
+  const { url, headers, hasLogin, again, limit, timeoutMs, proxyEnv } = JSON.parse(text);
   const signal = AbortSignal.timeout(timeoutMs);
   const ask = async (at, redirects, more = {}) => {
     const { get, Agent } = require(at.protocol === "https:" ? "node:https" : "node:http");
@@ -27,21 +35,23 @@ process.stdin.on("data", (part) => { text += part; }).on("end", async () => {
     const answer = await new Promise((done, fail) => get(at, options, done).on("error", fail));
     if (answer.statusCode < 300) return answer;
     answer.destroy();
-    const isAsked = answer.statusCode === 401 && /(^|,) *basic( |,|$)/i.test(answer.headers["www-authenticate"] ?? "");
-    if (isAsked && login && !more.authorization) return ask(at, redirects, { authorization: login });
+    if (answer.statusCode === 401 && hasLogin && isHome && !more.authorization) {
+      process.stdout.write(JSON.stringify({ url: at.href, redirects, ways: answer.headers["www-authenticate"] ?? "" }));
+      process.exitCode = ${asksLogin};
+    }
     if (answer.statusCode < 400 && answer.headers.location && redirects < 10) return ask(new URL(answer.headers.location, at), redirects + 1);
     throw new Error("it answered " + answer.statusCode + " " + answer.statusMessage);
   };
   try {
     let length = 0;
-    for await (const part of await ask(new URL(url), 0)) {
+    for await (const part of await ask(new URL(again?.url ?? url), again?.redirects ?? 0, again?.headers)) {
       length += part.length;
       if (length > limit) throw new Error("its answer has more than " + limit + " bytes");
       process.stdout.write(part);
     }
   } catch (error) {
     process.stderr.write(error.cause?.message || error.cause?.code || error.message);
-    process.exitCode = 1;
+    process.exitCode ??= 1;
   }
 });`;
 
@@ -54,13 +64,34 @@ export const url: Lookup = (call) =>
     return flagOf(call.options.get("split_lines"), true) ? splitLines(text) : [text];
   });
 
-function read(address: string, call: LookupCall): string {
+/** Where a request goes on, with the login that was asked for there. */
+interface Again {
+  readonly url: string;
+  readonly redirects: number;
+  readonly headers: { readonly authorization: string };
+}
+
+function answered(login: string, printed: string): Again | undefined {
+  const { ways, ...at } = JSON.parse(printed) as Omit<Again, "headers"> & { readonly ways: string };
+  const answer = { status: 401, headers: { "www-authenticate": ways } };
+  const authorization = askedLogin(login, { url: at.url, method: "GET" }, answer);
+  return authorization === undefined ? undefined : { ...at, headers: { authorization } };
+}
+
+function read(address: string, call: LookupCall, again?: Again): string {
   if (call.renderer.context.allowCommands === false) throw new Fault(`"${address}" may not be read here`);
   const protocol = URL.canParse(address) ? new URL(address).protocol : "";
   if (protocol !== "http:" && protocol !== "https:")
     throw new Fault(`the lookup url reads http and https, not "${address}"`);
   const timeoutMs = wholeOf(call.options.get("timeout"), 10) * 1000;
-  const request = { ...addressed(address, call), limit: expressionLimits.lookupBytes, timeoutMs };
+  const { login, ...to } = addressed(address, call);
+  const request = {
+    ...to,
+    hasLogin: login !== undefined,
+    again,
+    limit: expressionLimits.lookupBytes,
+    timeoutMs,
+  };
   const checks = flagOf(call.options.get("validate_certs"), true);
   const isProxied = flagOf(call.options.get("use_proxy"), true);
   const proxyEnv = proxyVariables(isProxied ? (call.renderer.context.env ?? {}) : {});
@@ -74,13 +105,26 @@ function read(address: string, call: LookupCall): string {
       stdio: ["pipe", "pipe", "pipe"],
     });
   } catch (error) {
-    const { stderr } = error as { readonly stderr?: string };
+    const { status, stdout = "", stderr } = error as { status?: number; stdout?: string; stderr?: string };
+    const next = status === asksLogin && login !== undefined ? answered(login, stdout) : undefined;
+    if (next !== undefined) return read(address, call, next);
     const said = stderr?.trim().split("\n").at(-1) ?? "";
     throw new Fault(`"${address}" cannot be read${said === "" ? "" : `: ${said}`}`);
   }
 }
 
-/** As with uri, a login waits until the server asks for it, unless it is forced. */
+function netrcLogin(machine: string, call: LookupCall): string | undefined {
+  if (!flagOf(call.options.get("use_netrc"), true)) return undefined;
+  const { NETRC, HOME = homedir() } = call.renderer.context.env ?? {};
+  try {
+    return loginIn(readFileSync(NETRC ?? join(HOME, ".netrc"), "utf8"), machine);
+  } catch {
+    // Most people have no such file.
+    return undefined;
+  }
+}
+
+/** As with uri, a login waits until the server asks for it, unless it is forced or of netrc. */
 function addressed(address: string, call: LookupCall) {
   const given = call.options.get("headers");
   const headers = Object.fromEntries(
@@ -93,10 +137,17 @@ function addressed(address: string, call: LookupCall) {
   const inUrl =
     at.username + at.password === "" ? undefined : percentDecoded(`${at.username}:${at.password}`);
   const pair = user === undefined || user === null ? inUrl : `${str(user)}:${textOf(password, "")}`;
-  if (pair === undefined) return { url: address, headers };
+  if (pair === undefined) {
+    const hasOwn = Object.keys(headers).some((name) => /^authorization$/i.test(name));
+    const kept = hasOwn ? undefined : netrcLogin(at.hostname, call);
+    return {
+      url: address,
+      headers: kept === undefined ? headers : { ...headers, authorization: basicHeader(kept) },
+    };
+  }
   at.username = "";
   at.password = "";
   return flagOf(call.options.get("force_basic_auth"), false)
     ? { url: at.href, headers: { ...headers, authorization: basicHeader(pair) } }
-    : { url: at.href, headers, login: basicHeader(pair) };
+    : { url: at.href, headers, login: pair };
 }

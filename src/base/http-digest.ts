@@ -1,7 +1,6 @@
 /** The answer to a 401: Basic, or Digest (RFC 7616) as WildFly's management and many devices want it. */
 import { createHash, randomBytes } from "node:crypto";
-import { basicHeader } from "../../base/basic-header.ts";
-import type { HttpAnswer, HttpRequest } from "../host/question.ts";
+import { basicHeader } from "./basic-header.ts";
 
 const hashes = new Map([
   ["MD5", "md5"],
@@ -9,13 +8,16 @@ const hashes = new Map([
   ["SHA-256", "sha256"],
 ]);
 
-type Asked = Pick<HttpRequest, "url" | "method">;
+interface Asked {
+  readonly url: string;
+  readonly method: string;
+}
 
 /** The Authorization of a second try, where the server has asked for one that we can give. Digest comes first. */
 export function askedLogin(
   login: string,
   request: Asked,
-  answer: Pick<HttpAnswer, "status" | "headers">,
+  answer: { readonly status: number; readonly headers: Readonly<Record<string, string>> },
 ): string | undefined {
   const ways = answer.status === 401 ? (answer.headers["www-authenticate"] ?? "") : "";
   const basic = /(?:^|,)\s*Basic(?:[\s,]|$)/i.test(ways) ? basicHeader(login) : undefined;
