@@ -25,6 +25,10 @@ test.each([
   ["machine b login x password default", undefined],
   ["# machine a login x password y\ndefault login all password #1", "all:#1"],
   ["machine a login me\ndefault login x password y", undefined],
+  ["machine b # our default server\n login x password y", undefined],
+  ["machine a login me password pw # the old password was x", "me:pw"],
+  ["machine b login x password y\nmacdef init\nget default\nuser x\npassword y\n\n", undefined],
+  ['macdef init\n! echo "\n\nmachine a login me password "p w"', "me:p w"],
 ])("of the netrc %j, a has the login %s", (netrc, login) => expect(loginIn(netrc, "a")).toBe(login));
 
 test("a request that leaves the host has the login of its netrc from the start", async () => {

@@ -5,20 +5,24 @@ import type { Env } from "../../host/step.ts";
 export const netrcScript = ({ NETRC }: Env): string =>
   `f=${NETRC === undefined ? `\${NETRC:-$HOME/.netrc}` : shellQuote(NETRC)}; [ ! -f "$f" ] || head -c 1048576 <"$f"`;
 
+const word = String.raw`"(?:\\.|[^"\\])*"|\S+`;
+
+/** A comment, a macro up to its empty line, a keyword with its value, or any word. In the first two "default" means nothing. */
+const item = new RegExp(
+  String.raw`#.*|macdef\s[^]*?(?:\n\r?\n|$)|(machine|login|user|password|account)\s+(${word})|${word}`,
+  "g",
+);
+
 /** `user:password` of the machine's last entry, else of the default one. */
 export function loginIn(netrc: string, machine: string): string | undefined {
-  const text = netrc.replace(/^[ \t]*#.*$/gm, "");
-  const words = (text.match(/"(?:\\.|[^"\\])*"|\S+/g) ?? [])
-    .map((word) => word.replace(/^"(.*)"$/s, "$1").replace(/\\(.)/g, "$1"))
-    .values();
   const entries = new Map<string, Map<string, string>>();
   let entry = new Map<string, string>();
-  for (const word of words) {
-    if (word === "machine" || word === "default") {
+  for (const [whole, keyword, written = ""] of netrc.matchAll(item)) {
+    const value = written.replace(/^"(.*)"$/s, "$1").replace(/\\(.)/g, "$1");
+    if (keyword === "machine" || whole === "default") {
       entry = new Map();
-      entries.set(word === "default" ? word : (words.next().value ?? ""), entry);
-    } else if (["login", "user", "password", "account"].includes(word))
-      entry.set(word === "user" ? "login" : word, words.next().value ?? "");
+      entries.set(keyword === undefined ? whole : value, entry);
+    } else if (keyword !== undefined) entry.set(keyword === "user" ? "login" : keyword, value);
   }
   const found = entries.get(machine) ?? entries.get("default");
   const [login, password] = [found?.get("login"), found?.get("password")];
