@@ -8,12 +8,13 @@ export type UnitQuestion = Extract<Question, { of: "unit" }>;
 
 /**
  * IS NAME COMMAND…: the status of an init script, as LSB's code. Many that were written by hand end with 0 in any case,
- * and say in a line that the daemon does not run.
+ * and say in a line that the daemon does not run. Its name is no such word: "Stopwatch is running".
  */
 export const initStatusSh = `IS() { name=$1; shift; said=$(LC_ALL=C "$@" status </dev/null 2>/dev/null) || return
 case $said in *'
-'*) return 0;; *"$name"*) said=\${said%%"$name"*}\${said#*"$name"};; esac
-case $(printf %s "$said" | tr A-Z a-z) in *stop*|*'not '*run*|*'is dead'*|*'dead but'*|*'could not access pid'*) return 3;; esac; }`;
+'*) return 0;; esac; said=$(printf %s "$said" | tr A-Z a-z) name=$(printf %s "$name" | tr A-Z a-z)
+while case $said in *"$name"*) [ -n "$name" ];; *) false;; esac; do said=\${said%%"$name"*}\${said#*"$name"}; done
+case $said in *stop*|*'not '*run*|*'is dead'*|*'dead but'*|*'could not access pid'*) return 3;; esac; }`;
 
 /**
  * R prints the names that a runlevel starts: what "enabled" means for an init script; F those with a unit file or an

@@ -12,6 +12,8 @@ const linesFrom = (sh: string, ...args: readonly string[]) =>
 test.each([
   ["stopwatch is running", "0"],
   ["stopwatch is NOT running", "3"],
+  ["Stopwatch is running", "0"],
+  ["Checking stopwatch: stopwatch is running", "0"],
   ["Stopped", "3"],
   ["one runs\none is stopped", "0"],
 ])("an init script that ends with 0 and says %j has the status %s", (said, code) => {
