@@ -10,6 +10,7 @@
         # It is this host that answers.
         validate_certs: false
         use_proxy: false
+        use_netrc: false
         timeout: 5
       register: marathon_health
       until: marathon_health.status == 200

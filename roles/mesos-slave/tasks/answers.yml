@@ -10,6 +10,7 @@
         # It is this host that answers.
         validate_certs: false
         use_proxy: false
+        use_netrc: false
         timeout: 5
       register: mesos_slave_health
       until: mesos_slave_health.status == 200

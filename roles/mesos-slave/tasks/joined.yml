@@ -7,6 +7,7 @@
         # It is this host that answers.
         validate_certs: false
         use_proxy: false
+        use_netrc: false
         timeout: 5
         # That of the packages may want a password.
         status_code: [200, 401]

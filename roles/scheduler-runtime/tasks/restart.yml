@@ -12,6 +12,7 @@
     # It is this host that answers.
     validate_certs: false
     use_proxy: false
+    use_netrc: false
     timeout: 5
     return_content: true
     # Who asks for a password, or for a certificate, answers too.

@@ -19,6 +19,7 @@
     headers: {Accept: text/plain}
     validate_certs: false
     use_proxy: false
+    use_netrc: false
     timeout: 5
     return_content: true
   loop: "{{ scheduler_runtime_daemons }}"
