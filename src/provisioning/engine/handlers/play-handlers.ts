@@ -85,6 +85,7 @@ export function withEntries(
   known: readonly HandlerEntry[],
   added: readonly HandlerEntry[],
 ): readonly HandlerEntry[] {
+  if (added.length === 0) return known;
   const all = new Map(known.map((entry) => [keyOf(entry), entry]));
   let rank = known.reduce((most, entry) => Math.max(most, entry.rank ?? 0), 0);
   const used = new Set(known.map(({ handler }) => handler));
@@ -111,6 +112,7 @@ export function unknownAmong(
   entries: readonly HandlerEntry[],
   known: readonly HandlerEntry[],
 ): readonly HandlerEntry[] {
+  if (entries.length === 0) return entries;
   const placeOf = ({ handler: { span } }: HandlerEntry): string => `${span.file}:${span.line}:${span.column}`;
   const places = new Set(known.map(placeOf));
   return entries.filter((entry) => !places.has(placeOf(entry)) && places.add(placeOf(entry)));
