@@ -69,7 +69,7 @@ export const inventoryOptions: readonly OptionSpec[] = [
     long: "limit",
     short: "l",
     takes: "PATTERN",
-    help: "only these hosts; @failed: those that failed last time",
+    help: "only these hosts (the last -l counts); @failed: those that failed last time",
   },
 ];
 
