@@ -9,9 +9,12 @@ import { hasLeft } from "../cluster/operations/findings/left.ts";
 import type { EngineEvent } from "../provisioning/engine/api/events.ts";
 import type { RunSummary } from "../provisioning/engine/api/run-request.ts";
 import { runPlaybooks } from "../provisioning/engine/run-playbooks.ts";
+import type { Play } from "../provisioning/playbook/model.ts";
 import type { OpenSession } from "../provisioning/transport/session.ts";
+import { scalar } from "./ad-hoc.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import type { CliIo } from "./io.ts";
+import { isOwnRole } from "./own-role.ts";
 import type { Prepared } from "./prepare-run.ts";
 
 const leastMs = 2_000;
@@ -82,11 +85,13 @@ async function check(
     const quick = { ...plan, connectTimeoutMs, isTimeoutGiven: true };
     return environment.openSession(hosts.includes(plan.name) ? plan : quick, abort);
   };
+  const site = load(defaultPlaybook(io, inventory));
+  const plays = request.noLog === true ? site.plays.map((play) => withOwnRolesHeard(play, io)) : site.plays;
   return await runPlaybooks(
     {
       ...request,
       environment: { ...environment, openSession },
-      playbooks: [load(defaultPlaybook(io, inventory))],
+      playbooks: [{ ...site, plays }],
       limit: hosts,
       check: true,
       diff: false,
@@ -97,6 +102,15 @@ async function check(
     emit,
     signal,
   );
+}
+
+/** Under `no_log` of ansible.cfg no drift would be found. The toolkit's roles hide their secrets themselves. */
+function withOwnRolesHeard(play: Play, io: CliIo): Play {
+  const roles = play.roles.map((use) => {
+    const isSaid = [play, use, ...(use.within ?? [])].some(({ noLog }) => noLog !== undefined);
+    return isSaid || !isOwnRole(use.role, io.packageRoot) ? use : { ...use, noLog: scalar("false") };
+  });
+  return { ...play, roles };
 }
 
 /** Files alone: whether services run is known already, and packages may be newer elsewhere. */

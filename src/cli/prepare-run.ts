@@ -32,6 +32,7 @@ import { factCache } from "./fact-cache.ts";
 import { resolveFailed } from "./failed-hosts.ts";
 import { beginsOnController, usualInventory } from "./inventory-source.ts";
 import { type CliIo, warnOn } from "./io.ts";
+import { isOfCommand, ownPlays } from "./own-role.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 import { refusePlanted } from "./refuse-planted.ts";
 import { openVaults, type Vaults } from "./vault-passwords.ts";
@@ -121,6 +122,9 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
           isRead: isOnlyRead(fields),
         });
   const limit = limitOf(fields, playbooks, sources);
+  // With the tags of ansible.cfg, `stop` would leave out its tasks and end well.
+  const isCommand = playbooks.some(({ file }) => isOfCommand(file, io.packageRoot));
+  const usualTags = isCommand ? { tags: [], skipTags: [] } : config;
   const request: RunRequest = {
     playbooks,
     inventory,
@@ -129,8 +133,8 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     check: fields.check ?? options.has("check"),
     diff: fields.diff ?? (options.has("diff") || config.diff),
     tags: {
-      only: [...config.tags, ...wordsOf(options, "tags")],
-      skip: [...config.skipTags, ...wordsOf(options, "skip-tags")],
+      only: [...usualTags.tags, ...wordsOf(options, "tags")],
+      skip: [...usualTags.skipTags, ...wordsOf(options, "skip-tags")],
     },
     startAtTask: options.value("start-at-task"),
     confirmTask: options.has("step") ? confirmTask(io) : undefined,
@@ -144,6 +148,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
     gathersExplicitly: config.gathersExplicitly,
     gathersOnce: config.gathersOnce,
     gatherDefaults: config.gatherDefaults,
+    needsAllFacts: ownPlays(io.packageRoot),
     mergesMaps: config.mergesMaps,
     hidesFactVars: config.hidesFactVars,
     hidesRoleVars: config.hidesRoleVars,

@@ -5,7 +5,7 @@ import type { Span } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
 import type { AnyModule } from "../../module-kit/module.ts";
-import type { Playbook } from "../../playbook/model.ts";
+import type { Play, Playbook } from "../../playbook/model.ts";
 import type { BecomeMethod } from "../../transport/become-methods.ts";
 import type { ConnectionPlan, OpenSession } from "../../transport/session.ts";
 import type { Plugins } from "../../vars/plugins.ts";
@@ -54,6 +54,8 @@ export interface RunRequest {
   /** `gathering = smart`: what an earlier play has gathered stays, whoever would gather now. */
   readonly gathersOnce?: boolean;
   readonly gatherDefaults?: GatherDefaults;
+  /** Plays that have all facts as variables, whatever hidesFactVars, gathersExplicitly and gatherDefaults say. */
+  readonly needsAllFacts?: (play: Play) => boolean;
   readonly templates?: TemplateSettings;
   /** The ansible.cfg that was read. */
   readonly configFile?: string | undefined;

@@ -23,7 +23,8 @@ export function readGatherKeywords(state: PlayState): void {
     gatherTimeout = setupDefault(play, "gather_timeout"),
     factPath = setupDefault(play, "fact_path"),
   } = play;
-  const usual = run.request.gatherDefaults ?? {};
+  const { gatherDefaults = {}, needsAllFacts } = run.request;
+  const usual = needsAllFacts?.(play) === true ? { ...gatherDefaults, subset: "" } : gatherDefaults;
   for (const host of batch) {
     const variables = hostVariables(state, host);
     const subset = namesIn(gatherSubset === undefined ? (usual.subset ?? "") : variables.value(gatherSubset));

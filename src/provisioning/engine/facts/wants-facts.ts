@@ -17,8 +17,8 @@ export function gathersFacts(state: PlayState): boolean {
   const [first] = batch;
   if (first === undefined) return false;
   const point = { play: state, host: first, around };
-  const { gathersExplicitly = false } = run.request;
-  return play.gatherFacts === undefined ? !gathersExplicitly : flagOf(play.gatherFacts, point);
+  if (play.gatherFacts !== undefined) return flagOf(play.gatherFacts, point);
+  return run.request.gathersExplicitly !== true || run.request.needsAllFacts?.(play) === true;
 }
 
 /** Of a play that gathers. */

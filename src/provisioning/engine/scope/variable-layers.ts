@@ -123,7 +123,7 @@ function contextOf(
     varsFiles: [play.varsFiles.get(host) ?? play.varsFiles.get(player) ?? noVariables],
     varsPrompt: play.playVars,
     playVars: [layerOf(play.play.vars, "play vars")],
-    [steers ? "weakFacts" : "facts"]: factLayer(run, host),
+    [steers ? "weakFacts" : "facts"]: factLayer(play, host),
     inventory: [inventoryVariables(run, host.name, play.play.baseDir)],
     roleDefaults: [...defaultsFirst(own, roles), ...others].map(({ role }) =>
       layerOf(role.defaults, `defaults of role ${role.name}`),
@@ -190,9 +190,9 @@ function setLayer(host: HostState): ReadonlyMap<string, Variable> {
 
 const prefix = "ansible_";
 
-function factLayer({ request }: RunState, host: HostState): Layer {
-  const isHidden = (name: string): boolean =>
-    isNoFact(name) || (request.hidesFactVars === true && name !== "ansible_local");
+function factLayer({ run: { request }, play }: PlayState, host: HostState): Layer {
+  const hides = request.hidesFactVars === true && request.needsAllFacts?.(play) !== true;
+  const isHidden = (name: string): boolean => isNoFact(name) || (hides && name !== "ansible_local");
   const { facts, moduleFacts } = host;
   const hasOwn = Object.keys(moduleFacts).length > 0;
   // A fact that a module learnt must not hide that the others are still to be gathered.
@@ -247,7 +247,7 @@ function scopeOfOther(play: PlayState, host: HostState, steers = false): Scope {
     extraVars: run.request.extraVars,
     setFacts: setLayer(host),
     includeVars: host.includeVars,
-    [steers ? "weakFacts" : "facts"]: factLayer(run, host),
+    [steers ? "weakFacts" : "facts"]: factLayer(play, host),
     inventory: [inventoryVariables(run, host.name, play.play.baseDir)],
   };
   return new LayeredScope(parts, missingFact(host), run.request.mergesMaps);
