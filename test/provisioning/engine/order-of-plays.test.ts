@@ -64,6 +64,10 @@ describe("hosts that fail", () => {
     [`tasks: [{block: [${say(0)}, ${aIsLost}, ${say(1)}]}, ${say(2)}, ${clear}]`, "a0 b0 b1 b2 a1 a2 a9 b9"],
     [`tasks: [{block: [{meta: end_host, ${on("a")}}], always: [${say(1)}]}]`, "b1 a9 b9"],
     [`tasks: [{meta: end_host, ${on("a")}}, ${say("{{ ansible_play_hosts | join }}")}]`, "bb a9 b9"],
+    [
+      `tasks: [{block: [{include_tasks: x.yml, when: "inventory_hostname == 'a' and nope"}, ${say("{{ ansible_play_hosts | join }}")}], rescue: [{meta: noop}]}]`,
+      "bab a9 b9",
+    ],
     [`serial: 1, tasks: [${say(1)}, {meta: end_play}, ${say(2)}]`, "a1 a9 b9"],
     [
       `serial: 1, tasks: [{meta: end_batch, ${on("a")}}, ${say("{{ ansible_play_hosts | join }}")}]`,

@@ -34,7 +34,7 @@ export function failTask(work: FailedInclude, { host, around }: WhereItFailed, e
     tellFailure(work, { host, around }, outcome, "ignored");
   } else if (around.rescuable) {
     host.count("rescued");
-    host.stop = { why: "failed", task: undefined, result: outcome.result };
+    host.stop = { why: "failed", task: undefined, result: outcome.result, isCaught: true };
     tellFailure(work, { host, around }, outcome, "rescued");
   } else failInclude(work, { host, around }, error);
 }
