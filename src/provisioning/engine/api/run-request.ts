@@ -5,7 +5,7 @@ import type { Span } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
 import type { AnyModule } from "../../module-kit/module.ts";
-import type { Play, Playbook } from "../../playbook/model.ts";
+import type { Play, Playbook, Role } from "../../playbook/model.ts";
 import type { BecomeMethod } from "../../transport/become-methods.ts";
 import type { ConnectionPlan, OpenSession } from "../../transport/session.ts";
 import type { Plugins } from "../../vars/plugins.ts";
@@ -55,7 +55,7 @@ export interface RunRequest {
   readonly gathersOnce?: boolean;
   readonly gatherDefaults?: GatherDefaults;
   /** Plays that have all facts as variables, whatever hidesFactVars, gathersExplicitly and gatherDefaults say. */
-  readonly needsAllFacts?: (play: Play) => boolean;
+  readonly needsAllFacts?: (state: PlayWithRoles) => boolean;
   readonly templates?: TemplateSettings;
   /** The ansible.cfg that was read. */
   readonly configFile?: string | undefined;
@@ -81,6 +81,11 @@ export interface RunRequest {
    */
   readonly admission?: Promise<void>;
   readonly environment: RunEnvironment;
+}
+
+interface PlayWithRoles {
+  readonly play: Play;
+  readonly publicRoles: readonly { readonly role: Role }[];
 }
 
 /** Of ansible.cfg, for plays that do not say. */

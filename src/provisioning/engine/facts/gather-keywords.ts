@@ -24,7 +24,7 @@ export function readGatherKeywords(state: PlayState): void {
     factPath = setupDefault(play, "fact_path"),
   } = play;
   const { gatherDefaults = {}, needsAllFacts } = run.request;
-  const usual = needsAllFacts?.(play) === true ? { ...gatherDefaults, subset: "" } : gatherDefaults;
+  const usual = needsAllFacts?.(state) === true ? { ...gatherDefaults, subset: "" } : gatherDefaults;
   for (const host of batch) {
     const variables = hostVariables(state, host);
     const subset = namesIn(gatherSubset === undefined ? (usual.subset ?? "") : variables.value(gatherSubset));

@@ -18,7 +18,7 @@ export function gathersFacts(state: PlayState): boolean {
   if (first === undefined) return false;
   const point = { play: state, host: first, around };
   if (play.gatherFacts !== undefined) return flagOf(play.gatherFacts, point);
-  return run.request.gathersExplicitly !== true || run.request.needsAllFacts?.(play) === true;
+  return run.request.gathersExplicitly !== true || run.request.needsAllFacts?.(state) === true;
 }
 
 /** Of a play that gathers. */

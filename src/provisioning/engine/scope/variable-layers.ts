@@ -190,7 +190,8 @@ function setLayer(host: HostState): ReadonlyMap<string, Variable> {
 
 const prefix = "ansible_";
 
-function factLayer({ run: { request }, play }: PlayState, host: HostState): Layer {
+function factLayer(play: PlayState, host: HostState): Layer {
+  const { request } = play.run;
   const hides = request.hidesFactVars === true && request.needsAllFacts?.(play) !== true;
   const isHidden = (name: string): boolean => isNoFact(name) || (hides && name !== "ansible_local");
   const { facts, moduleFacts } = host;
