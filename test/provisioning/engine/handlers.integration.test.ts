@@ -54,6 +54,26 @@ describe("handlers", () => {
     expect(shown(await run(playbook, text))).toEqual(rolled);
   });
 
+  test.each(["import_role", "include_role"])(
+    "an owed handler runs though a condition around %s holds no longer",
+    async (how) => {
+      const folder = join(dir, "project");
+      mkdirSync(folder);
+      const name = `owed under a condition ${dir}`;
+      const files = {
+        "roles/r/tasks/main.yml": `- {copy: {content: x, dest: "{{ d }}/f"}, notify: "${name}"}\n- {fail: {}, when: fails is defined}\n`,
+        "roles/r/handlers/main.yml": `- {name: "${name}", debug: {msg: restart}}\n`,
+      };
+      const playbook = play(`  tasks:
+    - {block: [{${how}: {name: r}}], when: done is not defined}
+    - set_fact: {done: true}
+`);
+      const owing = await run(playbook, { folder, files, extraVars: [`d=${dir}`, "fails=true"] });
+      expect([owing.summary.exitCode, shown(owing)]).toEqual([2, []]);
+      expect(shown(await run(playbook, { folder, files }))).toEqual(["a: restart"]);
+    },
+  );
+
   test("an unknown handler is an error, and nothing was changed by its task", async () => {
     const ran = await run(
       play(`  tasks:

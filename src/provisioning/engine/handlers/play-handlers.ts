@@ -47,7 +47,9 @@ export const importedHandlers = (
     const inner = enterBlock(around, statement);
     return [
       ...importedHandlers([...statement.block, ...statement.rescue, ...statement.always], inner),
-      ...flatHandlers(handlersOfImport(statement), { ...aroundHandlers(inner), chain: inner.chain }),
+      ...flatHandlers(handlersOfImport(statement), { ...aroundHandlers(inner), chain: inner.chain }).map(
+        (entry) => ({ ...entry, isImported: true as const }),
+      ),
     ];
   });
 

@@ -5,7 +5,8 @@
 
 import { ProvisionError } from "../../../base/errors.ts";
 import type { Block } from "../../playbook/model.ts";
-import { forgetOwed } from "../handlers/owed-notes.ts";
+import { forgetOwed, noteKey, noteOf } from "../handlers/owed-notes.ts";
+import { aroundHandlers } from "../handlers/play-handlers.ts";
 import { forcesHandlers, wholeNumberOf } from "../scope/keyword-values.ts";
 import { handlerTitle } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
@@ -84,16 +85,23 @@ async function onePass(
   runHandler: RunHandler,
 ): Promise<Map<HostState, Handler[]>> {
   const ran = new Map<HostState, Handler[]>();
-  for (const { handler, around } of play.handlers) {
+  for (const { handler, around, isImported, isIncluded } of play.handlers) {
     const due = hosts.filter((host) => host.isActive && host.notified.has(handler));
     const [first] = due;
     if (first === undefined || play.run.isInterrupted) continue;
+    // The conditions around its role held in the run that owes it. Those of a first installation hold no longer.
+    const isConditional = (isImported || isIncluded) && around.chain.some(({ when }) => when.length > 0);
+    const key = isConditional ? noteKey(noteOf(play, handler)) : "";
+    const owing = new Set(due.filter((host) => host.writtenNotes.get(key)?.isOfEarlierRun === true));
     for (const host of due) {
       host.notified.delete(handler);
       host.owedEarlier.delete(handler);
     }
     const unrolled = handler.kind === "block" ? withoutRolling(handler) : handler;
-    const run = (wave: readonly HostState[]): Promise<void> => runHandler(unrolled, wave, around);
+    const run = async (wave: readonly HostState[]): Promise<void> => {
+      for (const [isOwed, some] of Map.groupBy(wave, (host) => owing.has(host)))
+        await runHandler(unrolled, some, isOwed ? aroundHandlers(around) : around);
+    };
     const rolling = handler.kind === "include-tasks" ? undefined : handler.rolling;
     if (rolling === undefined) await run(due);
     else {

@@ -16,6 +16,8 @@ export interface HandlerEntry {
   readonly rank?: number;
   /** Of a role that include_role has brought: other conditions around it make no other handler. */
   readonly isIncluded?: true;
+  /** Of a role that import_role has brought. */
+  readonly isImported?: true;
 }
 
 /** A note that an earlier run left. */
