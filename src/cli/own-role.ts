@@ -1,6 +1,17 @@
-import { dirname, join } from "node:path";
+import { dirname, join, sep } from "node:path";
+import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import type { Role } from "../provisioning/playbook/model.ts";
 
 /** One of the toolkit's, and not somebody's of the same name. */
 export const isOwnRole = (role: Role | undefined, packageRoot: string): boolean =>
   role !== undefined && dirname(role.dir) === join(packageRoot, "roles");
+
+/** A playbook that stands for a command: `restart`, `restore`. */
+export const isOfCommand = (file: string, packageRoot: string): boolean =>
+  file.startsWith(join(packageRoot, "src") + sep);
+
+/** Tells plays that count on the toolkit's roles, also in a copy of its site.yml. */
+export const ownPlays =
+  (packageRoot: string): RunRequest["needsAllFacts"] =>
+  ({ play, publicRoles }) =>
+    isOfCommand(play.span.file, packageRoot) || publicRoles.some(({ role }) => isOwnRole(role, packageRoot));
