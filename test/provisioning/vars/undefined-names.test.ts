@@ -59,8 +59,6 @@ test.each([
     '21: host "h2" has no variable "port" | if it may be missing: put | default(…) behind it',
   ],
   ["{{ listed | join(',') }}", "18: the text looks like a list but is text | write | from_yaml behind it"],
-  ["{{ listed[0] }}", "15: the text looks like a list but is text | write | from_yaml behind it"],
-  ["{{ listed | length }}", "18: the text looks like a list but is text | write | from_yaml behind it"],
   [
     "{{ mapped.a }}",
     '16: the text looks like a mapping but is text, so it has no "a" | write | from_yaml behind it',

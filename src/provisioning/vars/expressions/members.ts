@@ -41,10 +41,7 @@ export function attributeOf(object: Value, name: string, at: number): Value {
 export function itemOf(object: Value, key: Value, at: number): Value {
   if (object instanceof Undefined) return chained(object);
   if (key instanceof Undefined) throw key.fault();
-  if (typeof object === "string") {
-    if (isInt(key)) refuseWrittenList(object);
-    return indexed(characters(object), object, key, at);
-  }
+  if (typeof object === "string") return indexed(characters(object), object, key, at);
   if (isList(object)) return indexed(object, object, key, at);
   let found: Value | undefined;
   if (object instanceof PyObject) found = object.item(key);
@@ -60,10 +57,10 @@ function indexed(items: readonly Value[], object: Value, key: Value, at: number)
 }
 
 /**
- * Text like "['a', 'b']", from -e or a template, is a list to older Ansible. Here it stays text, and to take it letter
- * by letter is never meant.
+ * Text like "['a', 'b']", from -e or a template, is a list to older Ansible. Here it stays text, and to go through it
+ * letter by letter is never meant. Its length and single letters are: conditions ask them of what a command has printed.
  */
-export function refuseWrittenList(text: string): void {
+function refuseWrittenList(text: string): void {
   if (/^\[\s*(?:\]$|["'{[]|-?\d|[Tt]rue|[Ff]alse|None|null)/.test(text) && text.endsWith("]"))
     throw new Fault("the text looks like a list but is text", undefined, {
       fix: "write | from_yaml behind it",

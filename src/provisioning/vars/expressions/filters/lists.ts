@@ -5,7 +5,7 @@ import { binary } from "../arithmetic.ts";
 import { compare, equals, truth } from "../compare.ts";
 import { KeptObject } from "../kept-object.ts";
 import { limitItems, limitText } from "../limit-size.ts";
-import { iterate, refuseWrittenList } from "../members.ts";
+import { iterate } from "../members.ts";
 import { spend, spendOn } from "../render-budget.ts";
 import { choices, type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import { characters, repr, str, textLength } from "../text.ts";
@@ -163,10 +163,7 @@ const join: Filter = (input, call) => {
 };
 
 function length(input: Value): Value {
-  if (typeof input === "string") {
-    refuseWrittenList(input);
-    return textLength(input);
-  }
+  if (typeof input === "string") return textLength(input);
   if (isList(input)) return input.length;
   if (isMapping(input)) return input instanceof Dict ? input.size : mappingKeys(input).length;
   const own = input instanceof KeptObject ? input.number("len") : undefined;
@@ -248,7 +245,7 @@ const at =
   (from: "first" | "last"): Filter =>
   (input, call) => {
     parameters(call, []);
-    const items = iterate(input);
+    const items = typeof input === "string" ? characters(input) : iterate(input);
     const found = from === "first" ? items[0] : items.at(-1);
     return found === undefined ? nothing(`the list is empty, so it has no ${from} item`) : found;
   };
