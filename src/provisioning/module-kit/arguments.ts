@@ -199,6 +199,8 @@ export function readMap(value: JsonValue): JsonObject {
 /** An argument of Ansible's that is not taken, and why. Where Ansible is installed, its own module does such a task. */
 export const refused = (why: string, options: Common & { readonly unless?: JsonValue } = {}) =>
   field<undefined>("refused", (value) => {
+    // A role's empty default asks for nothing.
+    if (value === "" || (Array.isArray(value) && value.length === 0)) return undefined;
     if ((typeof options.unless === "boolean" ? readFlag(value) : value) === options.unless) return undefined;
     throw new Refused({ message: why, isForAnsible: true });
   })(`Left to the installed Ansible's module. Without one it ${why}.`, options);
@@ -214,6 +216,8 @@ export function readPath(value: JsonValue): string {
 export const path: MakeField<string> = field("path", readPath);
 export const flag: MakeField<boolean> = field("bool", readFlag);
 export const whole: MakeField<number> = field("int", readWhole);
+/** Where 0 turns something off, people write `no` as well. Not for ids: 0 is root. */
+export const wholeOrNo: MakeField<number> = field("int", (value) => (value === false ? 0 : readWhole(value)));
 export const decimal: MakeField<number> = field("number", readNumber);
 export const readList = (value: JsonValue): readonly string[] => readItems(value).map(readPlainText);
 export const list: MakeField<readonly string[]> = field("list of text", readList);

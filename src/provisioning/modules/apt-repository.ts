@@ -31,7 +31,7 @@ const args = defineArgs({
   update_cache: flag("Fetch the package lists after a change.", { default: true, aliases: ["update-cache"] }),
   update_cache_retries: whole("How often to try to fetch the lists.", { default: 5 }),
   update_cache_retry_max_delay: whole("Most seconds between two tries.", { default: 12 }),
-  codename: text("With ppa: the release, when it is not the host's own."),
+  codename: text("With ppa: the release, when it is not the host's own.", { emptyIsNone: true }),
   install_python_apt: flag("Of Ansible; no Python is needed.", { default: true }),
   validate_certs: flag("With ppa: check the certificates of who tells of its key.", { default: true }),
 });

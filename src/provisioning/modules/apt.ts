@@ -3,7 +3,7 @@ import type { JsonObject } from "../../base/json.ts";
 import type { PackageAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { linesOf, outcomeOutput } from "../module-kit/answers.ts";
-import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
+import { choice, defineArgs, flag, list, path, text, whole, wholeOrNo } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Diff, ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
@@ -37,9 +37,11 @@ const args = defineArgs(
       "present: installed; latest: the newest of the lists; build-dep: what building needs; fixed: broken dependencies mended.",
       { default: "present" },
     ),
-    deb: path("A .deb file of the host, or the address of one, installed with what it depends on."),
+    deb: path("A .deb file of the host, or the address of one, installed with what it depends on.", {
+      emptyIsNone: true,
+    }),
     update_cache: flag("Fetch the package lists first.", { aliases: ["update-cache"] }),
-    cache_valid_time: whole(
+    cache_valid_time: wholeOrNo(
       "Seconds for which package lists count as fresh; more than 0 implies update_cache.",
       {
         default: 0,

@@ -5,7 +5,7 @@ import { shellQuote } from "../../base/shell-quote.ts";
 import { safeTreesSh } from "../host/safe-trees.ts";
 import type { Env, RunStep, Step } from "../host/step.ts";
 import { textOf } from "../module-kit/answers.ts";
-import { defineArgs, flag, path, refused, text, whole } from "../module-kit/arguments.ts";
+import { defineArgs, flag, path, refused, text, wholeOrNo } from "../module-kit/arguments.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
 import { makeFolder } from "../module-kit/copy-file.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -26,7 +26,7 @@ const args = defineArgs(
     clone: flag("Clone when there is nothing yet.", { default: true }),
     update: flag("Fetch what is new.", { default: true }),
     force: flag("Throw away what was changed in the checkout.", { default: false }),
-    depth: whole("Only so many commits of history."),
+    depth: wholeOrNo("Only so many commits of history."),
     single_branch: flag("Only the history of version.", { default: false }),
     bare: flag("No checkout, only the repository.", { default: false }),
     recursive: flag("Submodules too.", { default: true }),

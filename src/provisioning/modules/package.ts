@@ -9,9 +9,12 @@ const own = {
     default: [],
     aliases: ["pkg"],
   }),
-  state: choice(["present", "installed", "latest", "absent", "removed"])("What they shall be.", {
-    default: "present",
-  }),
+  state: choice(["present", "installed", "latest", "absent", "removed", "build-dep", "fixed"])(
+    "What they shall be; build-dep and fixed are apt's.",
+    {
+      default: "present",
+    },
+  ),
   update_cache: flag("Fetch the package lists first.", { aliases: ["update-cache"] }),
   use: text("Of Ansible: auto, apt or dnf.", { default: "auto" }),
 };

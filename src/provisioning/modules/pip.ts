@@ -3,7 +3,7 @@ import type { JsonObject } from "../../base/json.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
 import type { Env, Step } from "../host/step.ts";
 import { linesSaid, namedLines, outcomeOutput, outputResult, textOf } from "../module-kit/answers.ts";
-import { choice, defineArgs, flag, list, path, text } from "../module-kit/arguments.ts";
+import { choice, defineArgs, field, flag, path, readList, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
@@ -22,8 +22,10 @@ import { besideFolder, makeEnvironment } from "./parts/python-environment.ts";
 
 const args = defineArgs(
   {
-    name: list(
+    // A role's `packages:` with nothing behind it is an empty list.
+    name: field("list of text", (value) => readList(value ?? []))(
       "Packages, also with versions and extras (django[argon2]>=4,<5), folders and addresses of the host.",
+      { takesNull: true },
     ),
     version: text("Version of the one package: 4.2, or >=4.", { emptyIsNone: true }),
     requirements: text("A file of the host that lists packages.", { emptyIsNone: true }),
@@ -34,11 +36,11 @@ const args = defineArgs(
       emptyIsNone: true,
     }),
     virtualenv_command: path("What makes it. Default: virtualenv, or python3 -m venv where that is missing."),
-    virtualenv_python: text("The Python that it gets, where virtualenv makes it."),
+    virtualenv_python: text("The Python that it gets, where virtualenv makes it.", { emptyIsNone: true }),
     virtualenv_site_packages: flag("It sees the packages of the system.", { default: false }),
     extra_args: text("More arguments for pip, split as sh splits words."),
     editable: flag("Install folders and checkouts so that changes in them count.", { default: false }),
-    chdir: path("Folder to run in."),
+    chdir: path("Folder to run in.", { emptyIsNone: true }),
     executable: path("The pip to use: pip3.12, or a path."),
     umask: text("umask of what is installed, in octal digits."),
     break_system_packages: flag("Change a Python that belongs to the distribution.", { default: false }),

@@ -12,7 +12,7 @@ const own = {
   name: text("The service.", { required: true }),
   state: choice(states)("started and stopped act when needed; restarted and reloaded always."),
   enabled: flag("Shall it start with the host?"),
-  sleep: whole("Init scripts: seconds between stop and start of a restart."),
+  sleep: whole("Init scripts: seconds between stop and start of a restart.", { emptyIsNone: true }),
   pattern: text("Init scripts without a status: what its line in ps contains."),
   runlevel: text("Of other systems; has no effect.", { default: "default" }),
   arguments: text("More words for the init script.", { aliases: ["args"] }),

@@ -282,3 +282,21 @@ describe("script", () => {
     ]).toEqual([undefined, '"s" is not a script: too large, or a folder']);
   });
 });
+
+test.each<[string, JsonObject, JsonObject, JsonObject]>([
+  ["apt", { update_cache: true }, { deb: "", cache_valid_time: false }, {}],
+  ["apt_repository", { repo: "ppa:a/b" }, { codename: "" }, {}],
+  ["git", { repo: "r", dest: "/d" }, { archive: "", separate_git_dir: "", gpg_whitelist: [] }, {}],
+  ["git", { repo: "r", dest: "/d" }, { depth: false }, { depth: 0 }],
+  ["get_url", { url: "http://a/b", dest: "/d" }, { ciphers: [] }, {}],
+  ["pip", { name: "a" }, { chdir: "", virtualenv_python: "" }, {}],
+  ["pip", {}, { name: null }, { name: [] }],
+  ["service", { name: "s", state: "restarted" }, { sleep: "" }, {}],
+])("to %s with %j a role's default %j is %j", async (module, args, given, meant) => {
+  const { args: schema } = await loadModule(module);
+  expect(schema.parse({ ...args, ...given })).toEqual(schema.parse({ ...args, ...meant }));
+});
+
+test.each(["build-dep", "fixed"])("package takes apt's state %s", async (state) => {
+  expect(await isTaken("package", { name: "a", state })).toBe(true);
+});
