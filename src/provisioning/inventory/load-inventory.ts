@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { constants } from "node:fs";
 import { access, readdir, readFile } from "node:fs/promises";
 import { basename, dirname, extname, join, resolve } from "node:path";
@@ -182,7 +183,7 @@ async function readSource(
   const before = [...builder.sources];
   builder.sources.push(file);
   if (options.filesOnly !== true && (await offerToPlugins(file, before, builder, options))) return;
-  const text = clearText(readableText(bytes, file), file, options.decrypt);
+  const text = clearText(readableText(withReadableComments(bytes), file), file, options.decrypt);
   if (extname(file) === ".toml")
     return options.filesOnly === true ? undefined : parseYamlInventory(await readToml(file), file, builder);
   if (!isYaml(text, file)) return parseIni(text, file, builder);
@@ -190,6 +191,10 @@ async function readSource(
   if (!isPluginSetup(node)) parseYamlInventory(node, file, builder, options.warn);
   else if (options.filesOnly !== true) await runInventoryPlugin(file, before, builder, options);
 }
+
+/** A comment may be in any encoding. Its mark stays, so that lines keep their numbers. */
+const withReadableComments = (bytes: Buffer): Buffer =>
+  isUtf8(bytes) ? bytes : Buffer.from(bytes.toString("latin1").replace(/^([#;]).*/gm, "$1"), "latin1");
 
 function clearText(text: string, file: string, decrypt: DecryptText | undefined): string {
   if (!isVaultText(text)) return text;

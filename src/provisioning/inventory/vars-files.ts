@@ -88,6 +88,7 @@ export function readVarsFile(path: string, decrypt?: DecryptText, warn?: Warn): 
   const root = parseYaml(clearText(text, path, decrypt), path, warn);
   const vars = new Map<string, SourceNode>();
   if (root.kind === "scalar" && root.value === null) return { path, vars };
+  if (root.kind === "list" && root.items.length === 0) return { path, vars };
   if (root.kind !== "map") {
     throw new ProvisionError({
       code: "bad-yaml",

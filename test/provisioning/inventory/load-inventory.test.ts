@@ -61,6 +61,12 @@ describe("an inventory", () => {
     expect(`${error?.span?.line ?? 1}:${error?.span?.column ?? 1}`).toBe(place);
   });
 
+  test("may have comments in another encoding", async () => {
+    const file = join(filesIn({ hosts: "" }), "hosts");
+    writeFileSync(file, "# B\xfcro\n; K\xf6ln\nweb\n", "latin1");
+    expect([...(await loadInventory([file])).hosts.keys()]).toEqual(["web"]);
+  });
+
   test("that is no UTF-8 text is refused with its line", async () => {
     const folder = filesIn({ x: "" });
     writeFileSync(join(folder, "h.ini"), Buffer.from("[g]\nm\xfcnchen", "latin1"));

@@ -81,7 +81,7 @@ test.each([
   ["[{'key': 1}] | items2dict", "to contain the keys 'key' and 'value'"],
   ["[{'value': 1}] | items2dict", "to contain the keys 'key' and 'value'"],
   ["['ab'] | items2dict(0, 1)", "and a str is in it"],
-  ["'1K!' | human_to_bytes", "is no size in bytes"],
+  ["'1,5K' | human_to_bytes", "is no size in bytes"],
   ["'10.0.0.1' | ipmath('1.5')", "ipmath wants a whole number"],
   ["'ab' | regex_search('(a)', '\\g<>')", "Unknown argument"],
   ["['ab'] | dict", "dict wants pairs"],

@@ -35,6 +35,8 @@ export const flagOf = (node: SourceNode | undefined, point: AroundTask, item: Js
 export function wholeNumberOf(node: SourceNode, point: AroundTask, what: string, least = 1): number {
   const value = variablesOf({ task: undefined, ...point }).value(node);
   const number = typeof value === "string" && /^\s*\d+\s*$/.test(value) ? Number(value) : value;
+  // Where 0 means no limit, so does less, and a fraction is cut off: both come of reckoning with the number of hosts.
+  if (least === 0 && typeof number === "number") return Math.max(0, Math.trunc(number));
   if (typeof number === "number" && Number.isInteger(number) && number >= least) return number;
   throw new ProvisionError({
     code: "bad-argument",

@@ -52,6 +52,7 @@ export function readVarsFile(run: RunState, file: string, layer: string): Readon
     isVaultText(text) && openVault !== undefined ? openVault(text, { file, line: 1, column: 1 }) : text;
   const node = parseYaml(plainText, file, run.tell);
   if (node.kind === "scalar" && node.value === null) return new Map();
+  if (node.kind === "list" && node.items.length === 0) return new Map();
   if (node.kind === "map") return layerOf(node, `${layer} ${basename(file)}`);
   // Old projects write a dash before each.
   if (layer === "vars_files" && node.kind === "list" && node.items.every((item) => item.kind === "map")) {

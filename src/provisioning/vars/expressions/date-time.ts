@@ -344,7 +344,13 @@ export function parseDateTime(text: string, pattern: string): DateTime {
     A: "([A-Za-z]+)",
     s: "(\\d+)",
   };
-  const full = pattern.replaceAll("%T", "%H:%M:%S").replaceAll("%F", "%Y-%m-%d").replaceAll("%D", "%m/%d/%y");
+  const full = pattern
+    .replaceAll("%c", "%a %b %d %T %Y")
+    .replaceAll("%x", "%D")
+    .replaceAll("%X", "%T")
+    .replaceAll("%T", "%H:%M:%S")
+    .replaceAll("%F", "%Y-%m-%d")
+    .replaceAll("%D", "%m/%d/%y");
   const source = full.replace(/%([\s\S])|\s+|[\s\S]/g, (part: string, letter?: string) => {
     if (letter === undefined)
       return part.trim() === "" ? "\\s+" : part.replace(/[\\^$.*+?()[\]{}|/]/, "\\$&");

@@ -40,7 +40,11 @@ export function attributeOf(object: Value, name: string, at: number): Value {
 
 export function itemOf(object: Value, key: Value, at: number): Value {
   if (object instanceof Undefined) return chained(object);
-  if (key instanceof Undefined) throw key.fault();
+  if (key instanceof Undefined) {
+    // No item of a list is at a place that is undefined, so `default` may follow.
+    if (isList(object) && !key.isBlank) return key;
+    throw key.fault();
+  }
   if (typeof object === "string") return indexed(characters(object), object, key, at);
   if (isList(object)) return indexed(object, object, key, at);
   let found: Value | undefined;

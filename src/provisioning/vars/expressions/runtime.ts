@@ -76,7 +76,8 @@ export function textOf(value: Value | undefined, usual: string, what = "text"): 
 export function numberOf(value: Value | undefined, usual: number, what = "a number"): number {
   if (value === undefined || value === null) return usual;
   if (isNumeric(value)) return toNumber(value);
-  if (typeof value === "string" && /^\s*[-+]?\d+(?:\.\d+)?\s*$/.test(value)) return Number(value);
+  if (typeof value === "string" && /^\s*[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d{1,2})?\s*$/i.test(value))
+    return Number(value);
   throw new Fault(`${what} is wanted, and ${aTypeName(value)} was given`);
 }
 export const wholeOf = (value: Value | undefined, usual: number, what = "a whole number"): number =>

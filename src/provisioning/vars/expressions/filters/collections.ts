@@ -75,9 +75,10 @@ const combine: Filter = (input, call) => {
     recursive: flagOf(recursive, false),
     lists: textOf(lists, "replace"),
   };
+  // A null that has gone through a text is left out as well, as by flatten.
   const all = [input, ...call.args]
     .flatMap((value): readonly Value[] => (isList(value) ? value : [value]))
-    .filter((value) => value !== null);
+    .filter((value) => value !== null && value !== "None" && value !== "null");
   // From the right: a null between two mappings does not keep them apart.
   return all.reduceRight<Dict>((merged, value) => {
     if (!isMapping(value))

@@ -139,6 +139,8 @@ const decodeBase64: Filter = (input, call) => {
   const bytes = base64Bytes(asText(input));
   // Python's name for it has one more hyphen.
   const name = textOf(encoding, "utf-8").replace(/^utf[-_]?16[-_]?le$/i, "utf-16le");
+  if (/^latin[-_]1$/i.test(name)) return bytes.toString("latin1");
+  if (/^utf[-_]?8[-_]sig$/i.test(name)) return decodeHostText(bytes).replace(/^\ufeff/, "");
   if (/^utf[-_]?8$/i.test(name)) return decodeHostText(bytes);
   return new TextDecoder(name, { fatal: true, ignoreBOM: true }).decode(bytes);
 };

@@ -5,7 +5,7 @@ import { bcrypt, type PasswordScheme, schemeNames, schemeOf } from "../../../pyt
 import { callForeign } from "../foreign.ts";
 import { expressionLimits } from "../limits.ts";
 import { asText, type Filter, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
-import { Fault } from "../value.ts";
+import { Fault, isInt } from "../value.ts";
 
 const digest = (algorithm: string, text: string): string =>
   createHash(algorithm).update(encodeHostText(text)).digest("hex");
@@ -74,7 +74,9 @@ const passwordHash: Filter = (input, call) => {
     if (made !== undefined) return made;
     throw new Fault(`password_hash does not support "${name}": it knows ${schemeNames.join(", ")}`);
   }
-  const chosen = textOf(salt, "") || randomText(call, wholeOf(size, kind.saltLength), saltCharacters);
+  const chosen =
+    (isInt(salt ?? null) ? asText(salt ?? null) : textOf(salt, "")) ||
+    randomText(call, wholeOf(size, kind.saltLength), saltCharacters);
   return checkedHash(name, kind, {
     password: asText(input),
     salt: chosen,
@@ -86,6 +88,8 @@ const passwordHash: Filter = (input, call) => {
 const pythonNames: Readonly<Record<string, string>> = {
   blake2b: "blake2b512",
   blake2s: "blake2s256",
+  sha512_224: "sha512-224",
+  sha512_256: "sha512-256",
   sha3_224: "sha3-224",
   sha3_256: "sha3-256",
   sha3_384: "sha3-384",

@@ -138,7 +138,7 @@ const extreme =
   (sign: 1 | -1): Filter =>
   (input, call) => {
     const [sensitive, attribute] = parameters(call, ["case_sensitive", "attribute"]);
-    const [first, ...rest] = keyed(iterate(input), attribute, flagOf(sensitive, false));
+    const [first, ...rest] = keyed(iterate(input), attribute ?? undefined, flagOf(sensitive, false));
     if (first === undefined) return nothing(`the list is empty, so it has no ${call.name}`);
     return rest.reduce((best, one) => (byKey(one, best) * sign > 0 ? one : best), first).item;
   };
@@ -154,6 +154,8 @@ const sum: Filter = (input, call) => {
 
 const join: Filter = (input, call) => {
   const [separator, attribute] = parameters(call, ["d", "attribute"]);
+  // Who does not know whether a text or a list of texts comes, joins with nothing between.
+  if (typeof input === "string" && (separator ?? "") === "" && attribute === undefined) return input;
   const items = iterate(input).map((item) =>
     str(defined(attribute === undefined || attribute === null ? item : lookInto(item, attribute))),
   );
@@ -295,7 +297,7 @@ function random(input: Value, call: Invocation): Value {
   ]);
   const below = randomBelow(call, seed);
   if (isList(input) || typeof input === "string") {
-    if (start !== undefined || step !== undefined)
+    if (flagOf(start, false) || flagOf(step, false))
       throw new Fault("start and step can only be used where random is given a whole number");
     const items = iterate(input);
     if (items.length === 0) throw new Fault("random of an empty list");

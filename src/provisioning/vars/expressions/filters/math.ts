@@ -71,14 +71,17 @@ const humanReadable: Filter = (input, call) => {
 
 const humanToBytes: Filter = (input, call) => {
   const [defaultUnit, isBits] = parameters(call, ["default_unit", "isbits"]);
+  // What a command has printed behind the unit does not count: "1.5G free".
   const [, number = "", given = ""] =
-    /^\s*(\d*\.?\d+)\s*([a-zA-Z]*)\s*$/.exec(String(isNumeric(input) ? toNumber(input) : input)) ?? [];
+    /^\s*(\d+(?:\.\d*)?|\.\d+)(?:\s*([a-zA-Z]+)(?!\w)|(?=\s*$))/.exec(
+      String(isNumeric(input) ? toNumber(input) : input),
+    ) ?? [];
   const unit = given === "" ? textOf(defaultUnit, "") : given;
   const wants = flagOf(isBits, false) ? "b" : "B";
   const power = sizes.indexOf(unit.charAt(0).toUpperCase() === "B" ? "" : unit.charAt(0).toUpperCase());
   const rest = power > 0 ? unit.slice(1) : unit;
   // Of a single letter the case tells bits from bytes, but for a size in bytes "b" is understood too.
-  const words = wants === "B" ? /^(?:B|byte|bytes|)$/i : /^(?:b|[bB][iI][tT][sS]?|)$/;
+  const words = wants === "B" ? /^(?:B|[a-z]*bytes?|)$/i : /^(?:b|[a-zA-Z]*[bB][iI][tT][sS]?|)$/;
   if (number === "" || power < 0 || !words.test(rest))
     throw new Fault(
       `human_to_bytes() can't interpret following string: "${String(input)}" is no size in ${wants === "B" ? "bytes" : "bits"}`,

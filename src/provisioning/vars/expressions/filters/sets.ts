@@ -3,7 +3,7 @@ import { contains, equals } from "../compare.ts";
 import { expressionLimits } from "../limits.ts";
 import { iterate } from "../members.ts";
 import { spend } from "../render-budget.ts";
-import { type Filter, flagOf, parameters, wholeOf } from "../runtime.ts";
+import { choices, type Filter, flagOf, parameters, wholeOf } from "../runtime.ts";
 import { Fault, hashKey, isList, isMapping, tuple, Undefined, type Value } from "../value.ts";
 import { lookInto } from "./attribute.ts";
 
@@ -39,8 +39,11 @@ const distinct = (items: readonly Value[]): Value[] => {
 const picking =
   (isIn: boolean): Filter =>
   (input, call) => {
-    const [other = null] = parameters(call, ["b"], 1);
+    choices(call, ["b"], 1);
     const items = iterate(input);
+    // With nothing to look for, the other may be null or undefined.
+    if (items.length === 0) return [];
+    const [other = null] = parameters(call, ["b"], 1);
     if (typeof other === "string" && isList(input))
       return distinct(items.filter((item) => contains(other, item) === isIn));
     return picked(items, iterate(other), isIn);

@@ -7,7 +7,7 @@ import { numberValue } from "../lexer.ts";
 import { expressionLimits } from "../limits.ts";
 import { iterate } from "../members.ts";
 import { asText, choices, type Filter, flagOf, parameters, textOf, wholeOf } from "../runtime.ts";
-import { repr, str } from "../text.ts";
+import { characters, repr, str } from "../text.ts";
 import {
   aTypeName,
   Fault,
@@ -129,7 +129,7 @@ export const valueFilters: Readonly<Record<string, Filter>> = {
   int: intFilter,
   float: floatFilter,
   string: asText,
-  list: (input) => [...iterate(input)],
+  list: (input) => [...(typeof input === "string" ? characters(input) : iterate(input))],
   items: (input) => {
     if (input instanceof Undefined) return [];
     if (!isMapping(input)) throw new Fault(`a mapping is wanted, and ${aTypeName(input)} was given`);
