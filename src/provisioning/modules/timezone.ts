@@ -40,7 +40,7 @@ export default defineModule({
     };
   },
   plan(args, state, context): Plan {
-    if (!state.exists) {
+    if (!state.exists || args.name === "") {
       return refuse(`the host knows no zone "${args.name}" (is the package tzdata there?)`);
     }
     // timedatectl needs D-Bus, which small images go without.

@@ -81,6 +81,7 @@ test.each<[string, JsonObject, string]>([
   ["package_facts", {}, "this host has none of dpkg, rpm and apk"],
   ["sysvinit", { name: "x", state: "started" }, 'there is no init script "x" on the host'],
   ["timezone", { name: "Mars/Base" }, 'the host knows no zone "Mars/Base" (is the package tzdata there?)'],
+  ["timezone", { name: "" }, 'the host knows no zone "" (is the package tzdata there?)'],
 ])("%s says what a bare machine lacks", async (name, args, fail) => {
   expect((await machine().ask(name, args)).plan.fail).toBe(fail);
 });
