@@ -311,8 +311,8 @@ describe("what stands around a statement", () => {
       "b",
       "p",
     ]);
-    expect(around).toMatchObject({ rescuable: true, handlers: false, depth: 0 });
-    const ofHandler = aroundHandlers({ ...around, depth: 2 });
+    expect(around).toMatchObject({ handlers: false, depth: 0 });
+    const ofHandler = aroundHandlers({ ...around, rescuable: true, depth: 2 });
     expect(ofHandler).toMatchObject({ rescuable: false, handlers: true, depth: 0, notify: [] });
     expect(ofHandler.chain.flatMap(({ tags, when }) => [...tags, ...when])).toEqual([]);
     expect([...settingsOf(ofHandler, undefined, "becomeUser")]).toHaveLength(2);

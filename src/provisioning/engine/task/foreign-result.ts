@@ -40,11 +40,13 @@ export const saidText = (value: JsonValue | undefined): string =>
   value === undefined || value === null ? "" : typeof value === "string" ? value : JSON.stringify(value);
 
 function failureIn(result: JsonObject): ShownFailure {
-  const { msg, rc, stderr, module_stderr: said } = result;
+  const { msg, rc, stderr: own, module_stderr: said } = result;
+  // The result of a job always has a stderr, empty where the module broke down.
+  const stderr = own || (said ?? own);
   return {
     message: saidText(msg).trim() || "the module failed and does not say why",
     ...(typeof rc === "number" && rc !== 0 ? { code: rc } : {}),
-    ...(typeof (stderr ?? said) === "string" ? { stderr: saidText(stderr ?? said) } : {}),
+    ...(typeof stderr === "string" ? { stderr } : {}),
   };
 }
 
