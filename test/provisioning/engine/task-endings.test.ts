@@ -135,7 +135,7 @@ describe("what is told of a task", () => {
       ["call"],
       undefined,
       [{ path: "/h", before: "1", after: "2" }],
-      { message: "why", stderr: "" },
+      { message: "why", stderr: "x" },
     ]);
   });
 

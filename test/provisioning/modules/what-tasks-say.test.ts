@@ -144,7 +144,7 @@ describe("arguments", () => {
     ["ufw", { rule: "allow", interface: "a", direction: "in" }, "interface_out", [null], ["b"]],
     ["ufw", {}, "logging", ["on"], [null]],
     ["uri", { url: "http://h/", src: "a" }, "body", [null], ["b"]],
-    ["pip", {}, "name", ["a"], [null]],
+    ["pip", {}, "name", ["a", null], []],
     ["pip", { name: "a" }, "requirements", [""], ["r"]],
     ["timezone", {}, "hwclock", ["UTC"], [null]],
     ["sysvinit", { name: "a" }, "enabled", [false], [null]],
