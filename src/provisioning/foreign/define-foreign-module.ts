@@ -15,6 +15,7 @@ import { digestOf } from "../module-kit/digest.ts";
 import type { AnyModule, ModuleContext, Plan, TaskCall } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 import { reprData } from "../python/repr.ts";
+import { isTrue } from "../vars/is-true.ts";
 import { type Archive, programArchive, pythonArchive } from "./archive.ts";
 import { broughtSource, doesWithout, sourceOf } from "./companions.ts";
 import { ansibleVersion, type FoundModule } from "./find-module.ts";
@@ -170,7 +171,7 @@ function internals(
   return {
     _ansible_check_mode: context.check,
     _ansible_diff: context.diff,
-    _ansible_no_log: noLog || /^(?:true|yes|on|[1yt])$/i.test(String(variable("ansible_no_target_syslog"))),
+    _ansible_no_log: noLog || isTrue(variable("ansible_no_target_syslog")),
     _ansible_debug: false,
     _ansible_verbosity: verbosity,
     _ansible_version: version,

@@ -1,4 +1,4 @@
-/** The logins that a user of a host keeps in ~/.netrc. */
+/** Prints the ~/.netrc of a user of a host. base/netrc-login.ts reads the logins in it. */
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { Env } from "../../host/step.ts";
 
