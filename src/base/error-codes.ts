@@ -38,7 +38,6 @@ export const errorCodes = [
   "missing-file",
   "no-docker",
   "no-hosts",
-  "no-task",
   "no-terminal",
   "output-too-large",
   "port-in-use",

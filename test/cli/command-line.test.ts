@@ -83,7 +83,7 @@ describe("exit codes", () => {
     [["empty.ini", "good.yml"], 1],
     [["hosts.ini", "good.yml", "--limit", "nobody"], 1],
     [["hosts.ini", "good.yml", "--frks", "3"], 1],
-    [["hosts.ini", "good.yml", "--start-at-task", "nope"], 1],
+    [["hosts.ini", "good.yml", "--start-at-task", "nope"], 0],
     [["hosts.ini", "good.yml", "--tags", "x"], 0],
     [["hosts.ini", "good.yml", "--tags", "xx"], 0],
     [["hosts.ini", "good.yml", "--tags", "untagged"], 0],

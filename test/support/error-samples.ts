@@ -202,12 +202,6 @@ const told: Partial<Record<ErrorCode, Omit<ErrorFields, "code">>> = {
     state: "no Docker Engine answers here",
     why: "a rehearsal runs its hosts as Docker containers; installing and starting Docker needs root",
   },
-  "no-task": {
-    action: 'start at task "instal"',
-    state: "no task of the plays that were run has this name",
-    why: "the name is as --list-tasks shows it; * and ? stand for anything",
-    fix: '--start-at-task "install"',
-  },
   "no-terminal": {
     action: 'ask "Password of sudo"',
     state: "there is no terminal",

@@ -116,3 +116,4 @@
   apt:
     update_cache: true
     cache_valid_time: "{{ base_package_lists_max_age_s }}"
+  when: not ansible_check_mode

@@ -26,6 +26,8 @@
 - name: so do its programs
   blockinfile:
     path: /etc/zookeeper/conf/environment
+    # With "absent" this makes no file: it lets one be missing.
+    create: true
     marker: "# {mark} of what the role zookeeper wrote"
     state: absent
   notify: restart zookeeper

@@ -1,7 +1,6 @@
 /** Runs playbooks on hosts. Everything that happens is told as an event; nothing here prints. */
 
 import { basename } from "node:path";
-import { ProvisionError } from "../../base/errors.ts";
 import { exitCodes } from "../../base/exit-codes.ts";
 import { nearest } from "../../base/nearest.ts";
 import type { EmitEvent } from "./api/events.ts";
@@ -61,19 +60,15 @@ async function runAll(run: RunState): Promise<string | undefined> {
   }
   if (run.isInterrupted) return "Interrupted.";
   reportOwed(run);
-  // Nothing was done, and a name in "hosts" is nearly one that there is: it was misspelt.
-  const misspelt = run.hadHosts ? undefined : run.unmatchedHosts.find(({ near }) => near !== undefined);
-  if (misspelt !== undefined) throw misspelt.error;
-  if (!run.startAtAndStep.waitsForStart) return undefined;
+  if (run.startAtAndStep.waitsForStart) tellNoStart(run);
+  return undefined;
+}
+
+function tellNoStart(run: RunState): void {
   const wanted = run.request.startAtTask ?? "";
   const near = nearest(wanted, run.startAtAndStep.passedOver);
-  throw new ProvisionError({
-    code: "no-task",
-    action: `start at task "${wanted}"`,
-    state: "no task of the plays that were run has this name",
-    why: "the name is as --list-tasks shows it; * and ? stand for anything",
-    fix: near === undefined ? "--list-tasks" : `--start-at-task "${near}"`,
-  });
+  const hint = near === undefined ? "--list-tasks shows their names" : `--start-at-task "${near}"?`;
+  run.warn(`no task is called "${wanted}", so none was run (${hint})`);
 }
 
 function summarize(run: RunState, startedAt: number, stopped: string | undefined): RunSummary {

@@ -106,8 +106,10 @@ function fromFile(term: string, options: MatchOptions): readonly string[] {
   const { span, action = "choose hosts" } = options;
   const file = fileOf(term, options);
   try {
-    const lines = readFileSync(file, "utf8").split("\n");
-    return lines.map((line) => line.trim()).filter((line) => line !== "" && !line.startsWith("#"));
+    const lines = readFileSync(file, "utf8").match(/\S(?:.*\S)?/g) ?? [];
+    const patterns = lines.filter((line) => !line.startsWith("#"));
+    // No pattern at all means every host: who has commented out the last line means none.
+    return patterns.length === 0 ? lines : patterns;
   } catch (cause) {
     if (!(cause instanceof Error && "code" in cause)) throw cause;
     const state = `the file "${term.slice(1)}" cannot be read (${cause.code})`;

@@ -56,8 +56,14 @@ const args = defineArgs(
       },
     ),
     purge: flag("With absent: remove the configuration too.", { default: false }),
-    autoremove: flag("Remove packages that nothing needs any more.", { default: false }),
-    autoclean: flag("Remove downloaded packages that the lists no longer offer.", { default: false }),
+    autoremove: flag(
+      "Remove packages that nothing needs any more. Without packages or an upgrade, not beside update_cache or autoclean.",
+      { default: false },
+    ),
+    autoclean: flag(
+      "Remove downloaded packages that the lists no longer offer. Not beside packages, an upgrade or update_cache.",
+      { default: false },
+    ),
     clean: flag("Remove all downloaded packages.", { default: false }),
     default_release: text("Release to take packages from.", {
       emptyIsNone: true,
@@ -97,6 +103,17 @@ const args = defineArgs(
   },
 );
 type AptArgs = z.infer<typeof args>;
+
+const namesWork = (args: AptArgs): boolean =>
+  namesOf(args).length > 0 || upgradeOf(args) !== "no" || args.deb !== undefined;
+
+/** Ansible's module ends with the first thing that it has done: packages or an upgrade, else the lists, else autoclean. */
+function heeded(args: AptArgs): AptArgs {
+  if (namesWork(args)) return { ...args, autoclean: false };
+  if (args.update_cache === true || args.cache_valid_time > 0)
+    return { ...args, autoclean: false, autoremove: false };
+  return args.autoclean ? { ...args, autoremove: false } : args;
+}
 
 /** What is there and may stay: beside a version (tool=1.*) apt-get would upgrade it. */
 function settled(args: AptArgs, { packages }: AptState): readonly string[] {
@@ -322,14 +339,19 @@ export default defineModule({
   example:
     "- name: ZooKeeper and its service\n  apt:\n    name: [zookeeper, zookeeperd]\n    update_cache: true\n    cache_valid_time: 3600\n",
   reads: "host",
-  ask: (args, context, known: AptState | undefined) => askApt(args, context, known),
+  ask: (args, context, known: AptState | undefined) => askApt(heeded(args), context, known),
   read: (answers, args, _context, known: AptState | undefined) => readApt(answers, args, known),
-  plan,
+  plan: (args, state, context) => plan(heeded(args), state, context),
   result(state, outcome, args, context) {
     // Whether the lists brought anything new is known only where they were looked at again.
     const fetched = context.round > 0 ? state.isRenewed : outcome.steps.some(({ step }) => isUpdate(step));
     const updated = context.check ? isStale(args, state, context) : fetched;
+    const idle = (["autoremove", "autoclean"] as const).filter((name) => args[name] && !heeded(args)[name]);
     return {
+      ...(context.check && updated && !namesWork(args) && !outcome.failed && { changed: true }),
+      ...(idle.length > 0 && {
+        warnings: idle.map((name) => `${name} has no effect beside the rest: give it a task of its own`),
+      }),
       cache_updated: updated,
       cache_update_time: state.fetchedAt,
       ...outputOf(args, state, outcome),

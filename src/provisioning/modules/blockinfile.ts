@@ -39,8 +39,6 @@ type BlockArgs = z.infer<typeof args>;
 const withoutEnd = (line: string): string => line.replace(/\r?\n$/, "");
 
 function edit(before: string | undefined, args: BlockArgs): Edited {
-  if (before === undefined && args.state === "absent")
-    return { missing: `File ${args.path} not present`, makesFolder: args.create };
   if (before === undefined && !args.create) {
     return told(
       `"${args.path}" does not exist (create: true would make it)`,
@@ -48,6 +46,8 @@ function edit(before: string | undefined, args: BlockArgs): Edited {
       { fix: 'add "create: true"', registers: { rc: 257 } },
     );
   }
+  if (before === undefined && args.state === "absent")
+    return { missing: `File ${args.path} not present`, makesFolder: true };
   const lines = wholeLines(before ?? "");
   const markers = [args.marker_begin, args.marker_end].map((mark) => args.marker.replaceAll("{mark}", mark));
   const [begin = "", end = ""] = markers;

@@ -31,10 +31,9 @@ const args = defineArgs(
     env: flag("The entry is a variable of the table: NAME=value.", { default: false }),
     insertafter: text("env: put a new variable after this one.", { emptyIsNone: true }),
     insertbefore: text("env: put a new variable before this one.", { emptyIsNone: true }),
-    user: text(
-      "Whose table; with cron_file, who runs the job. Default: the acting user, root with cron_file.",
-      { emptyIsNone: true },
-    ),
+    user: text("Whose table; default: the acting user's. With cron_file it is required, and runs the job.", {
+      emptyIsNone: true,
+    }),
     cron_file: path("A file of /etc/cron.d instead of a user's table.", { emptyIsNone: true }),
     backup: flag("Keep the old table: a file in /tmp, named in the result.", { default: false }),
   },
@@ -43,6 +42,11 @@ const args = defineArgs(
     check(args) {
       if (args.state === "present" && args.job === undefined)
         return requires("job", 'with state "present"', noJob);
+      if (args.state === "present" && args.cron_file !== undefined && args.user === undefined)
+        return {
+          ...requires("user", "with cron_file"),
+          fix: 'add "user: root", or who else shall run the job',
+        };
       if ((args.insertafter ?? args.insertbefore) !== undefined && !args.env && args.state === "present")
         return "insertafter and insertbefore need env";
       const timed = [args.minute, args.hour, args.day, args.month, args.weekday].some(

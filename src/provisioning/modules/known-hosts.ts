@@ -2,6 +2,7 @@ import { createHmac } from "node:crypto";
 import type { z } from "zod";
 import type { JsonObject } from "../../base/json.ts";
 import type { PathAnswer } from "../host/question.ts";
+import type { Step } from "../host/step.ts";
 import { bytesOf, linesOf, textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
@@ -142,6 +143,16 @@ function registeredDiff(file: PathAnswer, given: KnownArgs, context: ModuleConte
   return { before_header: beforeHeader, after_header: path, before, after: edited(before, given) };
 }
 
+/** Ansible forgets a whole host by `ssh-keygen -R`, which keeps the file as it was. */
+const keptAsOld = (path: string, file: PathAnswer): Step => ({
+  do: "write",
+  why: `write ${path}.old`,
+  path: `${path}.old`,
+  from: { bytes: file.content ?? bytesOf("") },
+  replaces: fileAt(file),
+  follow: false,
+});
+
 export default defineModule({
   kind: "host",
   name: "known_hosts",
@@ -190,6 +201,7 @@ export default defineModule({
     return {
       steps: [
         ...(isNew ? [makeFolder(folderOf(path)), closed] : []),
+        ...(given.key === undefined ? [keptAsOld(path, file)] : []),
         {
           do: "write",
           why: `write ${path}`,

@@ -272,7 +272,9 @@ function inNewEnvironment(given: PipArgs, context: ModuleContext): Plan {
     umask: given.umask,
   });
   if ("refused" in make) return refuse(make);
-  return { steps: wantsNothing(given) ? [make] : [make, pipStep(given, newPip(path), context)], diffs: [] };
+  // As with Ansible, an environment into which nothing goes is no change.
+  if (wantsNothing(given)) return { steps: [make], diffs: [], unchanged: !context.check };
+  return { steps: [make, pipStep(given, newPip(path), context)], diffs: [] };
 }
 
 /** Checkouts and files of requirements are installed anew each time: there the list of packages tells a change. */

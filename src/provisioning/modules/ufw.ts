@@ -3,7 +3,7 @@ import type { Step } from "../host/step.ts";
 import { linesOf, linesSaid, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, refused, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import type { Plan } from "../module-kit/module.ts";
+import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 
 const args = defineArgs(
@@ -155,7 +155,7 @@ function isRuleThere(state: UfwState): boolean {
   });
 }
 
-function plan(given: UfwArgs, state: UfwState): Plan {
+function plan(given: UfwArgs, state: UfwState, { check }: ModuleContext): Plan {
   if (!state.hasUfw) return refuse("there is no ufw on the host: install the package ufw");
   const steps: Step[] = [];
   const run = (why: string, ...words: readonly string[]) =>
@@ -166,6 +166,8 @@ function plan(given: UfwArgs, state: UfwState): Plan {
   if (given.default !== undefined && (isReset || !hasDefault(given, state))) {
     run(`${given.default} by default`, "default", given.default, given.direction ?? "incoming");
   }
+  // As with Ansible, the default of a firewall that is off is no change: nothing heeds it yet.
+  const unseen = isReset || isActive(state) || check ? 0 : steps.length;
   if (given.logging !== undefined && (isReset || !hasLogging(given, state)))
     run("set the logging", "logging", given.logging);
   if (given.rule !== undefined) {
@@ -179,7 +181,7 @@ function plan(given: UfwArgs, state: UfwState): Plan {
   if (given.state === "disabled" && (isActive(state) || atBoot === "yes"))
     run("switch the firewall off", "disable");
   if (given.state === "reloaded") run("reload the firewall", "reload");
-  return { steps, diffs: [] };
+  return { steps, diffs: [], ...(unseen > 0 && unseen === steps.length && { unchanged: true }) };
 }
 
 export default defineModule({

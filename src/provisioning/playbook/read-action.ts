@@ -160,9 +160,21 @@ function readArgs(loaded: string, value: SourceNode, context: LoadContext): Task
   if (/(?:^|\.)win_(?:shell|command)$/.test(module))
     return { map: empty, freeForm: value, variable: undefined };
   const takesText = context.options.catalogue.takesFreeForm(module);
+  if (module === "set_fact" && wholeTemplate.test(text)) return asOneVariable(value, context);
   if (!takesText && wholeTemplate.test(text)) return { map: empty, freeForm: undefined, variable: value };
   const args = splitText(module, text, value, context);
   return value.tag === "!unsafe" ? asUnsafe(args) : args;
+}
+
+/** To Ansible, `set_fact: "{{ settings }}"` is free text, and so one variable of this name. */
+function asOneVariable(value: ScalarNode, context: LoadContext): TaskArgs {
+  const { span } = value;
+  context.options.warn?.(
+    'set_fact sets none of the variables in this (give it to "args:" of the task)',
+    span,
+  );
+  const entries = [{ key: textNode("_raw_params", span), value }];
+  return { map: { kind: "map", entries, span }, freeForm: undefined, variable: undefined };
 }
 
 /** The pieces of `!unsafe docker ps --format {{.Names}}` are no templates either. */

@@ -215,9 +215,16 @@ export function readTags(node: SourceNode): Tag[] {
 }
 
 export function readConditions(what: string, node: SourceNode, warn: Warn | undefined): Condition[] {
-  return readSeveral(node).flatMap((item) => {
-    // An alias of YAML puts one list of conditions into another.
-    if (item.kind === "list") return readConditions(what, item, warn);
+  return readSeveral(node).map((item) => {
+    // An alias of YAML puts one list of conditions into another, and Ansible does not look into it.
+    if (item.kind === "list") {
+      const isTrue = item.items.length > 0;
+      warn?.(
+        `a condition of "${what}" is a list, which is always ${isTrue} (write its conditions beside the others)`,
+        item.span,
+      );
+      return { expression: isTrue, span: item.span };
+    }
     // A colon and a space in a condition without quotes make a mapping of it, which Ansible takes for true.
     if (item.kind === "map") {
       const isTrue = item.entries.length > 0;

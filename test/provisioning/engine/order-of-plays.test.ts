@@ -301,13 +301,18 @@ describe("a run", () => {
     ]);
   });
 
-  test("warns of a misspelt group, which is an error if no play had hosts", async () => {
+  test("refuses a limit that leaves nobody or misspells who is spared, and warns of other names", async () => {
+    const limited = (limit: string) =>
+      run(play(`tasks: [${say(1)}]`), { inventory: "[webs]\na\n[dbs]\nb\n", request: { limit: [limit] } });
+    await expect(limited("gone")).rejects.toMatchObject({ code: "no-hosts" });
+    await expect(limited("all:!dbz")).rejects.toMatchObject({ fix: 'write "dbs"' });
+    const ran = await limited("webs,dbz");
+    expect([said(ran), eventsOf(ran, "warning").length]).toEqual(["a1", 1]);
+  });
+
+  test("warns of a misspelt group", async () => {
     const inventory = "[webservers]\na\n";
-    const misspelt = play("tasks: []", "webserver");
-    await expect(run(misspelt, { inventory })).rejects.toMatchObject({
-      fix: expect.stringContaining("webservers"),
-    });
-    expect(eventsOf(await run(misspelt + play("tasks: []"), { inventory }), "warning")).toMatchObject([
+    expect(eventsOf(await run(play("tasks: []", "webserver"), { inventory }), "warning")).toMatchObject([
       {
         message: expect.stringMatching(/ \(.*webservers.*\?\)$/),
         place: expect.stringMatching(/site\.yml:1$/),

@@ -27,15 +27,15 @@ test.each([
 test.each([
   ["strat it", '--start-at-task "start it"'],
   ["something else", "--list-tasks"],
-])("--start-at-task %j, which no task is called, suggests %s", async (startAtTask, fix) => {
-  await expect(run({ startAtTask })).rejects.toMatchObject({ code: "no-task", fix });
+  ["start", "--list-tasks"],
+  ["web : prepar", '--start-at-task "web : prepare"'],
+])("--start-at-task %j, which no task is called, runs none and suggests %s", async (startAtTask, fix) => {
+  const ran = await runWithoutHosts({ playbook, files, request: { startAtTask } });
+  const warnings = ran.events.flatMap((event) => (event.type === "warning" ? [event.message] : []));
+  expect([shown(ran), warnings]).toEqual([[], [expect.stringContaining(fix)]]);
 });
 
-test("a start is a whole name, the role's spelling is suggested too, and --step asks from the start on", async () => {
-  await expect(run({ startAtTask: "start" })).rejects.toMatchObject({ action: 'start at task "start"' });
-  await expect(run({ startAtTask: "web : prepar" })).rejects.toMatchObject({
-    fix: '--start-at-task "web : prepare"',
-  });
+test("--step asks from the start on", async () => {
   const confirmTask = async (task: string) => (task === "start it" ? "no" : "yes");
   expect(await run({ startAtTask: "start it", confirmTask })).toBe("four");
 });

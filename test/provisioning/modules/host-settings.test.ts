@@ -361,7 +361,7 @@ describe("alternatives", () => {
 describe("cron", () => {
   test("a file in a folder below cron.d keeps its owner, and only variables are registered as such", async () => {
     const answers = { "path /etc/cron.d/a/b": { content: "A =1\n=2\n", uid: 7 } };
-    const task = await planned("cron", { name: "n", job: "B=1 j", cron_file: "a/b" }, answers);
+    const task = await planned("cron", { name: "n", job: "B=1 j", cron_file: "a/b", user: "root" }, answers);
     expect([task.plan.steps, task.result()?.envs]).toMatchObject([
       [{ path: "/etc/cron.d/a/b", replaces: { uid: 7 } }],
       ["A"],

@@ -69,7 +69,7 @@ const written = async (name: string, args: JsonObject, content: string) =>
   (await planned(name, args, { "path /f": { content } })).plan.diffs[0]?.after;
 
 test("a job without a name is taken over, and a variable that is there needs no anchor", async () => {
-  const job = { cron_file: "/f", name: "n", job: "\nx\n" };
+  const job = { cron_file: "/f", user: "root", name: "n", job: "\nx\n" };
   expect(await written("cron", job, "#Ansible: None\n* * * * * root x\n")).toBe(
     "#Ansible: n\n* * * * * root x\n",
   );

@@ -32,7 +32,7 @@ describe("a path that somebody else could lead astray", () => {
   });
 
   test.each<[string, JsonObject, Answers]>([
-    ["cron", { name: "a", job: "b", cron_file: "/d/x" }, { "path /d/x": { distrust } }],
+    ["cron", { name: "a", job: "b", cron_file: "/d/x", user: "root" }, { "path /d/x": { distrust } }],
     ["known_hosts", { name: "a", key: "a ssh-rsa A", path: "/d/x" }, { "path /d/x": { distrust } }],
     ["fetch", { src: "/d/x", dest: "got" }, { "path /d/x": { content: "a" }, ...vetted }],
     ["get_url", { url: "https://files.test/a", dest: "/a", ca_path: "/d/x" }, { "path /d/x": { distrust } }],
@@ -234,7 +234,9 @@ describe("cron", () => {
   const job = { name: "a", job: "b" };
 
   test("a file with a whole path lies there, and not in /etc/cron.d", async () => {
-    expect((await planned("cron", { ...job, cron_file: "/etc/mine/x" })).whys).toEqual(["write /etc/mine/x"]);
+    expect((await planned("cron", { ...job, cron_file: "/etc/mine/x", user: "root" })).whys).toEqual([
+      "write /etc/mine/x",
+    ]);
   });
 
   test("registers where the old table was kept", async () => {

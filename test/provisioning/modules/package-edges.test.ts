@@ -47,6 +47,31 @@ describe("apt", () => {
     expect(commands).toEqual([expect.not.stringContaining(option)]);
   });
 
+  test.each<[JsonObject, string[], string[]]>([
+    [{ autoremove: true, update_cache: true }, ["update the package lists"], ["autoremove"]],
+    [
+      { autoclean: true, autoremove: true, cache_valid_time: 1 },
+      ["update the package lists"],
+      ["autoremove", "autoclean"],
+    ],
+    [{ autoclean: true, autoremove: true }, ["remove old downloaded packages"], ["autoremove"]],
+    [{ autoclean: true, upgrade: "dist" }, [], ["autoclean"]],
+    [{ autoclean: true }, ["remove old downloaded packages"], []],
+  ])("of %j only the first thing is done, and the rest is warned of", async (args, whys, idle) => {
+    const task = await planned("apt", args, { ...simulated("2"), "script 2": { stdout: "2" } });
+    const warnings = (task.result()?.["warnings"] ?? []) as string[];
+    expect([task.whys, warnings.map((each) => each.split(" ")[0])]).toEqual([whys, idle]);
+  });
+
+  test.each<[JsonObject, true | undefined]>([
+    [{ update_cache: true }, true],
+    [{ cache_valid_time: 4_000_000_000 }, undefined],
+    [{ update_cache: true, name: "a" }, undefined],
+  ])("in check mode the lists of %j count as a change: %s", async (args, changed) => {
+    const task = await planned("apt", args, { ...lists, "package a": { version: "1" } }, { check: true });
+    expect([task.whys, task.result()?.["changed"]]).toEqual([[], changed]);
+  });
+
   test("what is named with a least version is kept too", async () => {
     const { whys } = await planned("apt", { name: "a>=1" }, { ...lists, "script 3": { stdout: "a\n" } });
     expect(whys).toEqual(["keep a"]);

@@ -814,7 +814,7 @@ test.each<[string, JsonObject, Answers, string]>([
   ["blockinfile", { path: "/f", block: "a" }, {}, "Path /f does not exist !"],
   [
     "cron",
-    { name: "n", job: "j", cron_file: "/etc/crontab" },
+    { name: "n", job: "j", cron_file: "/etc/crontab", user: "root" },
     {},
     "Will not manage /etc/crontab via cron_file, see documentation.",
   ],

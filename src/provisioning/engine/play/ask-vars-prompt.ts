@@ -56,8 +56,13 @@ async function answerTo(prompt: VarsPrompt, state: PlayState): Promise<string> {
   });
 }
 
-/** Ansible goes on without a value where there is no default. Here it must be given in advance. */
-function unasked({ name, span }: VarsPrompt, fallback: string | undefined, { run }: PlayState): string {
+/** Without a default Ansible goes on with the word "None", which must not become somebody's password. */
+function unasked(prompt: VarsPrompt, fallback: string | undefined, { run }: PlayState): string {
+  const { name, span } = prompt;
+  if (fallback === undefined && !prompt.private && prompt.encrypt === undefined) {
+    run.tell(`no terminal to ask for "${name}" on: it is the word "None" (-e ${name}=… gives it)`, span);
+    return "None";
+  }
   if (fallback === undefined) {
     throw new ProvisionError({
       code: "no-terminal",

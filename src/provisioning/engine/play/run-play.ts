@@ -38,7 +38,6 @@ export async function runPlay(
   const asksFirst = play.varsPrompt.length > 0 && JSON.stringify(toPlain(play.hosts)).includes("{{");
   const early = asksFirst ? await askVarsPrompt(playBeforeHosts(run, play)) : undefined;
   const allHosts = await withFacts(playBeforeHosts(run, play), async () => targetsOf(run, play, early));
-  if (allHosts.length > 0) run.hadHosts = true;
   const hosts = allHosts.filter(({ isLost }) => !isLost);
   const [first] = hosts;
   if (first === undefined) return undefined;

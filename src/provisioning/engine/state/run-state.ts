@@ -35,10 +35,6 @@ export class RunState {
   readonly #growths: HostGrowth[] = [];
   /** Hosts that failed or could not be reached, by name. */
   readonly failures = new Map<string, "failed" | "unreachable">();
-  /** Names in `hosts:` of plays that match nothing. */
-  readonly unmatchedHosts: Unmatched[] = [];
-  /** A play had hosts. */
-  hadHosts = false;
   /** Results of jobs that ended with their task, by id: they were never started on their host. */
   readonly endedJobs = new Map<string, JsonObject>();
   /** The `cmd` of jobs that nobody waits for, for async_status. It is not left on the host, as it may hold secrets. */
@@ -109,11 +105,8 @@ export class RunState {
   }
 
   /** A pattern that matches nothing is worth a warning and no error: one playbook serves many inventories. */
-  passOver(unmatched: Unmatched): void {
-    const { state, fix, span } = unmatched.error;
-    this.unmatchedHosts.push(unmatched);
-    const hint = unmatched.near === undefined ? "" : ` (${fix}?)`;
-    this.warn(`${state}${hint}`, span && `${span.file}:${span.line}`);
+  passOver({ error: { state, fix, span }, near }: Unmatched): void {
+    this.tell(near === undefined ? state : `${state} (${fix}?)`, span);
   }
 
   nextTaskId(): number {
@@ -201,9 +194,17 @@ export class RunState {
   limited(names: readonly string[]): readonly string[] {
     const { limit, environment } = this.request;
     if (limit === undefined || limit.length === 0) return names;
+    const missed: Unmatched[] = [];
+    const onUnmatched = (each: Unmatched): void => void missed.push(each);
     const kept = new Set(
-      matchPattern(limit, this.inventory, { action: "limit the run", cwd: environment.cwd }),
+      matchPattern(limit, this.inventory, { action: "limit the run", cwd: environment.cwd, onUnmatched }),
     );
+    const spares = limit.some((each) => each.includes("!"));
+    for (const each of missed) {
+      // A misspelt `!db` would let the run reach the very hosts that it was to spare.
+      if (kept.size === 0 || (spares && each.near !== undefined)) throw each.error;
+      this.passOver(each);
+    }
     return names.filter((name) => kept.has(name));
   }
 }

@@ -307,6 +307,7 @@ function outcomeOf(
     };
   }
   const isSkipped = skipped !== undefined;
+  const onlyLooks = module.kind === "host" && module.readOnly === true;
   const shared = machine.answers.machine;
   const isUnsure = prepared.check && (host.isUnsure || shared.isUnsure);
   // A package that check mode did not install may be missing here.
@@ -341,7 +342,8 @@ function outcomeOf(
     changed,
     failed,
     skipped: isSkipped,
-    wouldAct,
+    // A change that only the result foretells (fresh package lists) leaves the host's other answers sure.
+    wouldAct: wouldAct || (changed && !failed && isPretending(prepared) && !onlyLooks),
     isForetold: prepared.module.kind === "host" && prepared.module.foretellsResult,
     unsure,
     result: prepared.diff && diff.length > 0 && !("diff" in base) ? { ...base, diff: registered } : base,
