@@ -78,6 +78,8 @@ function pageOf(page: ModuleDocs, columns: number, docs: DocsModule): string {
     );
     lines.push(`      ${wrapped(info.about, columns, 6)}`);
   }
+  if (page.differences.length > 0) lines.push("", 'UNLIKE WITH ANSIBLE ("THERE")');
+  for (const each of page.differences) lines.push(`  - ${wrapped(each.replaceAll("`", ""), columns, 4)}`);
   lines.push(
     "",
     "EXAMPLE",

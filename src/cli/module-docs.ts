@@ -12,12 +12,16 @@ export interface ModuleDocs {
   readonly example: string;
   /** How it behaves where modules differ: acts each time, only looks, acts on the controller. */
   readonly notes: readonly string[];
+  /** From Ansible's module of its name. */
+  readonly differences: readonly string[];
 }
 
 export async function moduleDocs(name: string): Promise<ModuleDocs> {
   const module = await loadModule(name);
   const { summary, freeForm, example } = module;
-  return { name, summary, args: sorted(argumentsOf(module.args)), freeForm, example, notes: notesOf(module) };
+  const args = sorted(argumentsOf(module.args));
+  const differences = (module.kind === "host" && module.differences) || [];
+  return { name, summary, args, freeForm, example, notes: notesOf(module), differences };
 }
 
 export const allModuleDocs = (): Promise<readonly ModuleDocs[]> => Promise.all(moduleNames.map(moduleDocs));
@@ -67,7 +71,9 @@ function markdownOf(docs: ModuleDocs): string {
       : docs.args.size === 0
         ? "\nTakes no arguments.\n"
         : `\n| argument | kind | default | |\n| --- | --- | --- | --- |\n${[...docs.args].map(argumentRow).join("")}`;
-  return `\n## ${docs.name}\n\n${docs.summary}\n${notes}${table}\n\`\`\`yaml\n${docs.example}\`\`\`\n`;
+  const lines = docs.differences.map((each) => `- ${each}\n`).join("");
+  const differences = lines === "" ? "" : `\nUnlike with Ansible ("there"):\n\n${lines}`;
+  return `\n## ${docs.name}\n\n${docs.summary}\n${notes}${table}${differences}\n\`\`\`yaml\n${docs.example}\`\`\`\n`;
 }
 
 /** The whole of docs/modules.md. */

@@ -20,6 +20,9 @@ const warnedOf = new Set([
   "a file mode without quotes and zero",
   "a password with a hash sign",
   "--tags that match nothing",
+  "hosts typo",
+  "--start-at-task that is not there",
+  "a group of the playbook that the inventory misses",
 ]);
 
 async function told(mistake: WrittenMistake): Promise<string> {

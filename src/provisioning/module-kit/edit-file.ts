@@ -56,6 +56,8 @@ export type Edited =
 export interface Editor<Args extends EditArgs> {
   readonly name: string;
   readonly summary: string;
+  /** See Module. */
+  readonly differences?: readonly string[];
   readonly args: z.ZodType<Args>;
   readonly example: string;
   /** What the result calls the old file that was kept. */
@@ -80,6 +82,7 @@ export function defineEditor<Args extends EditArgs>(editor: Editor<Args>): AnyMo
       kind: "host",
       name: editor.name,
       summary: editor.summary,
+      differences: editor.differences,
       args: editor.args,
       example: editor.example,
       reads: "host",

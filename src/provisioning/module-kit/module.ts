@@ -28,6 +28,8 @@ export interface HostModule<Args, Asked extends Asking, State, After extends Ask
   readonly kind: "host";
   readonly name: string;
   readonly summary: string;
+  /** For the docs: what it does otherwise than Ansible's module of its name ("there"), one difference each. */
+  readonly differences?: readonly string[];
   /** What a task may pass. Unknown keys are errors. Descriptions (`.describe`) become the docs. */
   readonly args: z.ZodType<Args>;
   /** The argument that free-form text goes to (`command: ls` → cmd), if any. */

@@ -256,6 +256,10 @@ export default defineModule({
   kind: "host",
   name: "apt_key",
   summary: "Lets apt trust a key for all sources. New roles rather use deb822_repository with signed_by.",
+  differences: [
+    "Without `keyring` the key gets a file in `trusted.gpg.d`, and does not go into `trusted.gpg`: so the host needs gpg only for `keyserver`, and to take a key out of a shared keyring.",
+    "A key that is still expired is a change each time. There it fails.",
+  ],
   args,
   example:
     "- name: the makers' key\n  apt_key: {url: 'https://packages.example.com/key.asc', state: present}\n",

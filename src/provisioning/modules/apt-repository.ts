@@ -126,6 +126,10 @@ export default defineModule({
   kind: "host",
   name: "apt_repository",
   summary: "Adds a source of Debian packages, as a line of sources.list, or removes it.",
+  differences: [
+    "A source that is valid already is not made valid in a comment too, which would list it twice.",
+    "The key of a `ppa:` comes over HTTPS, and must have the fingerprint that Launchpad tells.",
+  ],
   args,
   example:
     "- name: backports\n  apt_repository:\n    repo: deb https://repo.example.com/debian bookworm-backports main\n    filename: backports\n",

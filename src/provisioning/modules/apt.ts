@@ -335,6 +335,12 @@ export default defineModule({
   kind: "host",
   name: "apt",
   summary: "Installs, upgrades and removes Debian packages.",
+  differences: [
+    "A host without package lists gets them whenever a package is missing, unless `update_cache: false`. Ansible fetches them only where it has to install python3-apt.",
+    "`clean` is a change if it removes a file. Ansible's versions say never, or always.",
+    "`latest` leaves a package on hold as it is, unless `allow_change_held_packages`. There it fails.",
+    "`absent` of a pattern that matches nothing is ok. There it fails.",
+  ],
   args,
   example:
     "- name: ZooKeeper and its service\n  apt:\n    name: [zookeeper, zookeeperd]\n    update_cache: true\n    cache_valid_time: 3600\n",

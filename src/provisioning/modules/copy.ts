@@ -176,6 +176,13 @@ export default defineFlagged(
     kind: "host",
     name: "copy",
     summary: "Copies a file, a folder or a text to the host.",
+    differences: [
+      "With `remote_src` and a folder, links are copied as links. There some are left out.",
+      "With `remote_src` and a folder, `owner` and `group` go to what is copied, not to all that was in `dest` before.",
+      "With `remote_src` and a folder, all copies are new files. There those of new subfolders keep their times and extended attributes, and the others do not.",
+      "With `remote_src` and a folder, the owner may write to the new folders, unless root copies: only root can move the others into their place.",
+      "The registered `src` is the task's own, and there is none with `content`. There it is a temporary file that is gone.",
+    ],
     args,
     example:
       "- name: the message of the day\n  copy:\n    content: Managed by Provision.\n    dest: /etc/motd\n    mode: '0644'\n",

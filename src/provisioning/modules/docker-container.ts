@@ -105,6 +105,12 @@ export default defineModule({
   kind: "host",
   name: "docker_container",
   summary: "Makes, changes, starts, stops and removes a container of Docker.",
+  differences: [
+    "The host needs the program `docker`, and no library of Python.",
+    "A container that `docker run` has made is ok if it is right. There it is changed.",
+    "Check mode tells that `memory`, `restart_policy` and their kin would change. There only the real run does.",
+    "`env` takes numbers. There they fail, as truth values do in both.",
+  ],
   args: containerArgs,
   example:
     "- name: the web server runs\n  docker_container:\n    name: web\n    image: nginx:1.27\n    ports: ['8080:80']\n    restart_policy: unless-stopped\n",

@@ -335,6 +335,9 @@ export default defineModule({
   kind: "host",
   name: "docker_image",
   summary: "Pulls, builds, loads, names, pushes and removes an image of Docker.",
+  differences: [
+    "With `push`, a new name by `repository` is a change also where the registry has the image already.",
+  ],
   args,
   example:
     "- name: our image is built\n  docker_image:\n    name: web\n    source: build\n    build: {path: /srv/web}\n",

@@ -286,6 +286,9 @@ export default defineFlagged(
     kind: "host",
     name: "file",
     summary: "Sees to it that a path is a folder, a link, gone, and owned by whom.",
+    differences: [
+      "`follow: false` on a link, and `touch` of a link that leads nowhere, work. There they fail.",
+    ],
     args,
     example:
       "- name: where the data lies\n  file: {path: /var/lib/zookeeper, state: directory, owner: root, mode: '0755'}\n",

@@ -341,6 +341,7 @@ export default defineModule({
   kind: "host",
   name: "git",
   summary: "Checks out a repository, and keeps it at a version.",
+  differences: ["A checkout that is right is not fetched into.", "A tag that has moved needs no `force`."],
   args,
   example:
     "- name: our own tools\n  git: {repo: 'https://git.example.com/tools.git', dest: /opt/tools, version: v1.4}\n",

@@ -165,6 +165,9 @@ function placed(inside: readonly string[], given: IniArgs): Changed | undefined 
 export default defineEditor<IniArgs>({
   name: "ini_file",
   summary: "Sets or removes options in an INI file.",
+  differences: [
+    "A last line without an end is ended before another is added, so that two lines do not become one.",
+  ],
   args,
   hasOneDiff: true,
   blankDiff: (path) => ({

@@ -228,6 +228,10 @@ export default defineModule({
   kind: "host",
   name: "iptables",
   summary: "Adds and removes rules of the kernel's firewall. They last until the host starts anew.",
+  differences: [
+    "`chain_management` makes a chain without an empty rule in it.",
+    "With `log_prefix` or `log_level` and no `jump`, the registered `rule` has the `-j LOG` that both add.",
+  ],
   args,
   example:
     "- name: the web is open\n  iptables: {chain: INPUT, protocol: tcp, destination_port: '80', jump: ACCEPT}\n",

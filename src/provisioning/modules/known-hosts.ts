@@ -157,6 +157,9 @@ export default defineModule({
   kind: "host",
   name: "known_hosts",
   summary: "Puts the key of a host into a known_hosts file, or takes it out.",
+  differences: [
+    "A last line without an end is ended before another is added, so that two lines do not become one.",
+  ],
   args,
   example:
     "- name: the repository's host is known\n  known_hosts:\n    name: git.example.com\n    key: git.example.com ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGitHostKeyExampleOnlyxxxxxxxxxxxxxxxx\n",

@@ -149,6 +149,9 @@ function placeOf(lines: readonly string[], args: LineArgs): number | Refusal {
 export default defineEditor({
   name: "lineinfile",
   summary: "Sees to it that a line is in a file, or not.",
+  differences: [
+    "A last line without an end is ended before another is added, so that two lines do not become one.",
+  ],
   args,
   backupKey: "backup",
   blankDiff: blankDiffs,

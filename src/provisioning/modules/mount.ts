@@ -220,6 +220,10 @@ export default defineModule({
   kind: "host",
   name: "mount",
   summary: "Mounts a file system, now and at every start.",
+  differences: [
+    "`mounted` with another source unmounts the old one first, which else would stay mounted.",
+    "`ephemeral` is ok once it is right. There it mounts anew each time.",
+  ],
   args,
   example:
     "- name: the disk for the data\n  mount: {path: /data, src: LABEL=data, fstype: ext4, opts: noatime, state: mounted}\n",

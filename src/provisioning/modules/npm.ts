@@ -192,6 +192,7 @@ export default defineModule({
   kind: "host",
   name: "npm",
   summary: "Installs and removes packages of Node.js with npm.",
+  differences: ["A version such as `latest` or `^4` is ok once it is there. There it is a change each time."],
   args,
   example: "- name: what the app needs\n  npm: {path: /srv/app, production: true}\n",
   reads: "host",

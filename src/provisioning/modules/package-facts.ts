@@ -34,6 +34,7 @@ export default defineModule({
   kind: "host",
   name: "package_facts",
   summary: "Puts all installed packages and their versions into ansible_facts.packages.",
+  differences: ["Packages have no `origin`: reading the package lists for it takes a second."],
   args: defineArgs({
     manager: list("Of Ansible: which package managers; the host's own is found out.", { default: ["auto"] }),
     strategy: choice(["first", "all"])("Of Ansible: hosts with several package managers.", {

@@ -158,6 +158,11 @@ export default defineModule({
   kind: "host",
   name: "postgresql_db",
   summary: "Makes, changes, removes, dumps and restores databases of PostgreSQL.",
+  differences: [
+    "The host needs the program `psql`, and no library of Python.",
+    "A dump that fails is a failure, also a packed one, and leaves the old file.",
+    "Check mode tells that a dump would be written. There it is left out.",
+  ],
   args,
   example:
     "- name: the shop's data\n  postgresql_db: {name: shop, owner: shop, encoding: UTF-8, template: template0}\n  become: true\n  become_user: postgres\n",

@@ -108,6 +108,7 @@ export default defineModule({
   kind: "host",
   name: "stat",
   summary: "Says what a path is: kind, owner, mode, size, times, checksum.",
+  differences: ["A path below a file does not exist. There it fails."],
   args: defineArgs({
     path: pathOrNothing("The path.", { required: true, aliases: ["dest", "name"], takesNull: true }),
     follow: flag("Look at what a link leads to.", { default: false }),

@@ -193,6 +193,11 @@ export default defineModule({
   name: "synchronize",
   summary:
     "Brings files and folders from the controller to the host, or back, with rsync. Both must have it.",
+  differences: [
+    "A relative `link_dest` starts at `dest`, as rsync means it.",
+    "A `link_dest` may hold `dest`. There it fails.",
+    "It speaks over the run's connection: passwords, jump hosts and `become` work, and `delegate_to` needs no way to the host.",
+  ],
   args,
   example: "- name: the site\n  synchronize: {src: site/, dest: /srv/www, delete: true}\n",
   reads: "world",

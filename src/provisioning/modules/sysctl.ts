@@ -110,6 +110,10 @@ export default defineModule({
   kind: "host",
   name: "sysctl",
   summary: "Sets a setting of the kernel, in a file and at once.",
+  differences: [
+    "Of another setting that stands twice both lines stay. There the last one goes, which is the one in force.",
+    "A link (`99-sysctl.conf`) is written through. There a file takes its place, and what it led to is no longer read at the start.",
+  ],
   args,
   example:
     "- name: containers may reach the net\n  sysctl: {name: net.ipv4.ip_forward, value: '1', sysctl_set: true}\n",

@@ -152,6 +152,12 @@ export default defineModule({
   name: "systemd",
   twin: "systemd_service",
   summary: "Starts, stops, enables and masks a unit of systemd, and lets systemd read its files.",
+  differences: [
+    "Enabling a unit by its path is ok once it is right. There it is a change each time.",
+    "Disabling a static unit is ok. There it is a change each time, and the unit stays as it is.",
+    "Masking a unit whose file lies in /etc/systemd/system fails. There it is a change, and the service still starts.",
+    "A unit that is not there can be masked and stopped in one task. There it fails.",
+  ],
   args,
   example:
     "- name: the new unit runs\n  systemd:\n    name: marathon\n    state: started\n    enabled: true\n    daemon_reload: true\n",

@@ -188,6 +188,9 @@ export default defineModule({
   kind: "host",
   name: "ufw",
   summary: "Sets up the firewall ufw: rules, defaults, on and off.",
+  differences: [
+    "`logging` of a firewall that is off is ok once it is right. There it is a change each time.",
+  ],
   args,
   example:
     "- name: the console is for the office\n  ufw: {rule: allow, to_port: '8080', proto: tcp, from_ip: 10.1.0.0/16}\n",

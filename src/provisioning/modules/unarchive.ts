@@ -301,6 +301,7 @@ export default defineModule({
   kind: "host",
   name: "unarchive",
   summary: "Unpacks an archive into a folder of the host.",
+  differences: ["Check mode tells whether a tar archive would change something. There it is left out."],
   args,
   example: "- name: the tool\n  unarchive: {src: tool.tar.gz, dest: /opt, creates: /opt/tool/bin}\n",
   reads: "host",

@@ -312,6 +312,9 @@ export default defineFlagged(
     kind: "host",
     name: "uri",
     summary: "Sends an HTTP request from the host and looks at the answer.",
+    differences: [
+      "The request goes over the session's connection, from the host's network and through its proxies, and believes the well-known authorities and the host's. Long bodies pass through a file of the controller.",
+    ],
     args,
     example:
       "- name: the master answers\n  uri:\n    url: http://127.0.0.1:5050/health\n    status_code: 200\n  register: health\n  until: health is succeeded\n  retries: 10\n",

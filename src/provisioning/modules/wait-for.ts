@@ -240,6 +240,11 @@ export default defineModule({
   kind: "host",
   name: "wait_for",
   summary: "Waits until a port is open or closed, a path is there or gone, a file contains something.",
+  differences: [
+    "Of a file beyond 24 MiB the last 8 MiB are searched.",
+    "`drained` with a name or an address of IPv6 counts connections to all addresses of the host.",
+    "`search_regex` of a port fills `match_groups` too.",
+  ],
   args,
   example: "- name: ZooKeeper listens\n  wait_for: {port: 2181, timeout: 30}\n",
   whenRefused: { elapsed: 0 },

@@ -393,7 +393,7 @@ test.each<[string, "first" | "later"]>([
   ["stat: {path: '{{ r.stat.path }}'}", "first"],
   ["stat: {path: '{{ item }}'}, loop: [/, /etc]", "first"],
   ["set_fact: {'{{ \"a\" }}': 1}", "later"],
-  ["set_fact: '{{ {\"a\": 1} }}'", "later"],
+  ["set_fact: , args: '{{ {\"a\": 1} }}'", "later"],
   ["meta: clear_facts", "later"],
   ["group_by: {key: g}", "later"],
   ["include_tasks: none.yml, loop: []", "later"],
