@@ -3,10 +3,13 @@
  * the rest with a sentence. Values arrive rendered; `null` counts as not given,
  * unless the argument takes it.
  */
+
 import { z } from "zod";
 import { Float, isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import { nearest } from "../../base/nearest.ts";
+import { parsePythonLiteral } from "../python/literal.ts";
 import { reprData } from "../python/repr.ts";
+import { toPlain } from "../source/to-plain.ts";
 import {
   type ArgumentProblem,
   isMissing,
@@ -183,6 +186,10 @@ export function readMap(value: JsonValue): JsonObject {
         const parsed: unknown = JSON.parse(text);
         if (isJsonObject(parsed)) return parsed;
       } catch {
+        // As a template prints one: {'a': True}.
+        const literal = parsePythonLiteral(text, { file: "", line: 1, column: 1 });
+        const plain = literal && toPlain(literal);
+        if (isJsonObject(plain)) return plain;
         throw new Refused(wants("a map", value));
       }
     }

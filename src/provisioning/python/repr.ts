@@ -20,7 +20,7 @@ export function reprString(text: string): string {
   });
   return `${quote}${body}${quote}`;
 }
-function escapeCode(code: number): string {
+export function escapeCode(code: number): string {
   if (code < 0x100) return `\\x${code.toString(16).padStart(2, "0")}`;
   if (code < 0x10000) return `\\u${code.toString(16).padStart(4, "0")}`;
   return `\\U${code.toString(16).padStart(8, "0")}`;

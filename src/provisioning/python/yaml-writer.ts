@@ -136,7 +136,8 @@ class Writer<V> {
     const members = node.is === "list" ? node.items : node.entries.map(([, member]) => member);
     if (this.#options.style === "flow" || members.length === 0) return true;
     if (this.#options.style === "block") return false;
-    return !members.some((member) => isCollection(this.#source.nodeOf(member)));
+    const isPlain = (one: YamlNode<V>): boolean => !isCollection(one) && one.is !== "lines";
+    return members.every((member) => isPlain(this.#source.nodeOf(member)));
   }
 
   #blockList(items: readonly V[], inMapping: boolean): void {
@@ -212,6 +213,10 @@ class Writer<V> {
   /** After a last line without an end the block says so. */
   #lines({ tag, text }: { readonly tag: string; readonly text: string }): void {
     this.#mark(tag, { spaced: true });
+    if (this.#flowDepth > 0) {
+      this.#deeper(true, () => this.#doubleQuoted(text, true));
+      return;
+    }
     this.#mark(text.endsWith("\n") ? "|" : "|-", { spaced: true });
     this.#deeper(true, () => {
       for (const line of text.replace(/\n$/, "").split("\n")) {

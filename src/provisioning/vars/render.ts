@@ -25,7 +25,7 @@ export const render = (node: SourceNode, context: RenderContext): JsonValue =>
 export const renderData = (node: SourceNode, context: RenderContext): JsonValue =>
   run(context, (renderer) => toData(renderer.renderNode(node)), node.span);
 
-/** Arguments of a task. An argument that takes text keeps it, even if it looks like a list or a truth value. */
+/** Arguments of a task. An argument that takes text gets text: what looks like a list or a mapping, as Python prints it. */
 export const renderArguments = (
   node: MapNode,
   isText: (name: string) => boolean,

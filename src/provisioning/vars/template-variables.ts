@@ -3,7 +3,7 @@
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { ownName } from "../../base/own-name.ts";
-import { makeDateTime } from "./expressions/date-time.ts";
+import { makeDateTime, zonedTime } from "./expressions/date-time.ts";
 import { nameOf } from "./expressions/lookups/filetree.ts";
 import type { Value } from "./expressions/value.ts";
 import type { TemplateSettings } from "./render-context.ts";
@@ -28,7 +28,7 @@ export function templateVariables(
     (_all, name: keyof typeof named) => named[name].replaceAll("%", "%%"),
   );
   return {
-    ansible_managed: makeDateTime(mtimeMs, false).format(managed),
+    ansible_managed: zonedTime(mtimeMs, false).format(managed),
     template_path: given,
     template_fullpath: path,
     template_mtime: makeDateTime(mtimeMs, false),

@@ -436,9 +436,12 @@ test.each(["j2", "hbs"] as const)("a slip in a .%s template names its file", (la
   expect(at?.file).toBe("t");
 });
 
-test("an argument that takes text keeps what looks like a list", () => {
-  const args = yaml("{text: '[{{ n }}]', other: '[{{ n }}]'}") as MapNode;
-  expect(renderArguments(args, (name) => name === "text", context)).toEqual({ text: "[2]", other: [2] });
+test("an argument that takes text gets what looks like a list as Python prints it", () => {
+  const args = yaml("{text: '[{{ n }},true]', other: '[{{ n }}]'}") as MapNode;
+  expect(renderArguments(args, (name) => name === "text", context)).toEqual({
+    text: "[2, True]",
+    other: [2],
+  });
 });
 
 test.each([

@@ -380,7 +380,7 @@ describe("a template that names another", () => {
     );
 
   test.each([
-    ["{% include 'part.j2' %}", "beside"],
+    ["{% include 'part.j2' %}", "searched"],
     ["{% include root ~ '/templates/part.j2' %}", "searched"],
     ["{% include ['part.j2/x', 'folder.j2'] %}", "behind a folder"],
     ["{% import 'macros.j2' as all %}{{ all.m() }} {{ all._own is defined }}", "nobody False"],
@@ -399,7 +399,7 @@ describe("a template that names another", () => {
   ])("%s is refused", (text) => expect(() => rendered(text)).toThrow("the end of the tag is wanted"));
 
   test("is told which name the other lacks", () => {
-    const { state, span } = refusalOf(() => rendered("{% from 'macros.j2' import other %}"));
+    const { state, span } = refusalOf(() => rendered("{% from 'macros.j2' import other %}{{ other() }}"));
     expect([state, span?.column]).toEqual(['the template does not define "other"', 4]);
   });
 });

@@ -36,7 +36,11 @@ continue.
   the name alone of a variable that is a number, and no template itself, keeps it: \`"{{ port }}"\`. Lists, mappings and truth
   values stay what they are, and text that looks like one becomes one: \`[{{ a }}, {{ b }}]\` is a list,
   \`{% if a %}True{% else %}False{% endif %}\` a truth value. What \`to_json\`, \`to_yaml\` or \`string\` made stays text, also by way of
-  branches, variables, facts and items; not by way of \`hostvars\` or \`lookup('vars')\`, where \`| string\` keeps it.
+  branches, variables, facts, items and \`hostvars\`. Without them an argument that takes text (\`line\`, \`stdin\`) gets \`{"a": {{ n }}}\` as
+  Python prints it, \`{'a': 1}\`.
+- \`to_yaml\` and \`to_nice_yaml\` write a \`!vault\` value as its ciphertext, if it is given to them by name, or in the list or mapping
+  where it is written (also after \`combine\`). What has gone through a string (\`"{{ secret }}"\`), or another filter that takes it
+  out (\`dict2items\`, \`map\`), is written in clear.
 - A name that is undefined is an error with its file, line and column, unless \`default\` or \`is defined\` guards it. An inline
   \`if\` without \`else\` gives nothing.
 - Variables are rendered when they are used. One that refers to itself is an error that shows the circle. A member is rendered

@@ -72,7 +72,6 @@ is version version! operator strict version_type`.split("\n"),
 test.each([
   ["'10.0.0.0/8' | network_in_network", 'wants an argument "test"'],
   ["'10.0.0.0/8' | network_in_usable", 'wants an argument "test"'],
-  ["'10.0.0.0/8' | network_in_usable('x')", 'wants an address or a network, and not "x"'],
   ["'10.0.0.0/16' | ipsubnet(8)", "a /16 network has no subnets of the size /8"],
   ["'10.0.0.0/16' | ipsubnet('11.0.0.0/8')", "10.0.0.0/16 is not in the network 11.0.0.0/8"],
   ["[{'a': 1}] | rekey_on_member('b')", "Key 'b' was not found in an item"],

@@ -49,12 +49,12 @@ export const topics = [
   "encodings",
   "addresses",
   "queries",
+  "methods",
 ];
 export const linesIn = (name: string): readonly string[] => read(name).trimEnd().split("\n");
 
 /** Where we differ on purpose: what we give, and why. Ansible's own answer is another. */
 export const meant: readonly (readonly [template: string, value: JsonValue | "an error", why: string])[] = [
-  ["{{ '[1, NaN]' | from_json }}", "an error", "JSON has no NaN"],
   [
     "{% for u in users %}{% do u.update({'z': 1}) %}{% endfor %}{{ users[0].z }}",
     "1",

@@ -38,7 +38,7 @@ const rendered = (text: string): string => {
 };
 
 test.each([
-  ["{% for n in 'abcd' %}{% include n %} {% endfor %}", "beside templates role play "],
+  ["{% for n in 'abcd' %}{% include n %} {% endfor %}", "templates templates role play "],
   ["{% include '/b' %} {% include ['gone', 'a/b', 'c', 'a'] %}", "templates role"],
   ["#jinja2: variable_start_string: '<<', variable_end_string: '>>'\n{% include 'signs' %}", "1{{ 2 }}"],
   ["{% set l = 'L' %}{% include 'sees' %} {% include 'sees' without context %}", "VL --"],
@@ -57,7 +57,7 @@ test.each(["{% include 'a' ignore it %}", "{% include 'a' with it %}", "{% from 
   (text) => expect(refusalOf(() => rendered(text)).span).toMatchObject({ line: 1 }),
 );
 
-test("a mistake in such a file is shown there, with its #jinja2: line counted", () => {
+test("a mistake in such a file is shown there, with its #jinja2: line, which is text, counted", () => {
   const file = join(root, "beside/broken");
   expect(refusalOf(() => rendered("{% include 'broken' %}"))).toMatchObject({
     action: `render ${file}`,

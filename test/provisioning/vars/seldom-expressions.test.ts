@@ -110,7 +110,7 @@ test.each<[string, unknown]>([
   ["[gone | default, gone | default(none)]", ["", null]],
   ["[[{'n': 1}], {'n': 2}] | lists_mergeby('n') | length", "2"],
   ["'x\\ny\\n' | replace('\\n', '%c' % 10) | from_csv", [{ x: "y" }]],
-  ["'a|b||,|' | replace('|', '%c' % 10) | from_csv", [{ a: "b" }, { a: "" }]],
+  ["'a|b||,|' | replace('|', '%c' % 10) | from_csv", [{ a: "b" }, { a: "", null: [""] }]],
   ["('a' | password_hash('md5', 'salt')) != ('a' * 4096) | password_hash('md5', 'salt')", true],
   ["[true | ipaddr, none | ipaddr, 'x' | ipsubnet, 'x' | nthhost(1)]", [false, false, false, false]],
   [
@@ -132,7 +132,7 @@ test.each<[string, unknown]>([
   ["['0.0.0.0/0', '0.0.0.0/0', '::/0'] | cidr_merge", ["0.0.0.0/0", "::/0"]],
   ["['10.0.0.0/25', '10.0.0.0/24', '10.0.0.0/26'] | cidr_merge", ["10.0.0.0/24"]],
   ["['10.0.0.0/24', '10.0.0.0/22', '10.0.0.0/23'] | cidr_merge", ["10.0.0.0/22"]],
-  ["['x' | hwaddr, 'x' | hwaddr('bool'), '1A:2b:3c:4d:5e:6f' | hwaddr]", [false, false, "1A:2b:3c:4d:5e:6f"]],
+  ["['x' | hwaddr, 'x' | hwaddr('bool'), '1A:2b:3c:4d:5e:6f' | hwaddr]", [null, null, "1A:2b:3c:4d:5e:6f"]],
 ])("%s is %j", (expression, value) => expect(at(expression)).toEqual(value));
 
 describe("two hours east of Greenwich", () => {
@@ -141,11 +141,11 @@ describe("two hours east of Greenwich", () => {
   test.each([
     ["now() | string", "1970-01-02 02:00:00.750000"],
     ["now().hour ~ ' ' ~ now(utc=true).hour", "2 0"],
-    ["now(fmt='%H %z %s')", "02 +0200 86400"],
-    ["now(true, '%H %z %s')", "00 +0000 86400"],
-    ["now().replace(hour=3).strftime('%H %z %Z.') ~ now(true).strftime('%Z')", "03 +0200 .UTC"],
+    ["now(fmt='%H %z %s')", "02  86400"],
+    ["now(true, '%H %z %s')", "00  79200"],
+    ["now().astimezone().replace(hour=3).strftime('%H %z %Z.') ~ now(true).strftime('%Z')", "03 +0200 +02."],
     ["('1970-01-02 02:00:00.25' | to_datetime('%F %T.%f')).timestamp()", "86400.25"],
-    ["(now() + (now() - now(true))).strftime('%H %z')", "04 +0200"],
+    ["(now() + (now() - now(true))).strftime('%H %z')", "04 "],
     ["'%H' | strftime", "02"],
     ["'%H' | strftime(none, true)", "00"],
     ["now().fromtimestamp(0) ~ ' ' ~ now().utcfromtimestamp(0)", "1970-01-01 02:00:00 1970-01-01 00:00:00"],

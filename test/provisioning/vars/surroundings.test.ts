@@ -169,7 +169,7 @@ describe("a rendered string", () => {
     ["{{ lookup('list', '[1]', convert_data=false) }}", "[1]"],
     ["{{ lookup('list', '[1]', convert_data=true) }}", [1]],
     ["{{ lookup('list', '[1]', wantlist=false) }}", [1]],
-    [String.raw`{{ 'a\'b\"c\n' }}{% set d = 'e\tf' %}{{ d }}`, "a'b\"c\\ne\tf"],
+    [String.raw`{{ 'a\'b\"c\n' }}{% set d = 'e\tf' %}{{ d }}`, "a'b\\\"c\\ne\tf"],
     ["{{ none }}{{ [1] | map('float') | list }}{{ '' }}", [1]],
     ["{{ none }}{{ '2026-01-02 03:04:05' | to_datetime }}", "2026-01-02 03:04:05"],
     ["{{ [9007199254740993] | map('string') | list }}", ["9007199254740993"]],

@@ -58,7 +58,6 @@ test.each([
     "{{ hostvars.h2.port }}",
     '21: host "h2" has no variable "port" | if it may be missing: put | default(…) behind it',
   ],
-  ["{{ listed | join(',') }}", "18: the text looks like a list but is text | write | from_yaml behind it"],
   [
     "{{ mapped.a }}",
     '16: the text looks like a mapping but is text, so it has no "a" | write | from_yaml behind it',

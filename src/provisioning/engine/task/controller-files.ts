@@ -125,6 +125,7 @@ function readTemplate(
   if (!stat.isFile()) throw noFile(request.path, search);
   const text = decodeHostText(opened(path, search));
   const language = extname(path) === ".hbs" ? "hbs" : "j2";
+  const { searchPath } = variables.context;
   const rendered = renderTemplateFile(
     {
       text,
@@ -136,7 +137,8 @@ function readTemplate(
         variables.context.settings,
       ),
     },
-    { ...variables.context, searchPath: [join(path, ".."), ...variables.context.searchPath] },
+    // As in Ansible, its own folder comes behind the others. The last one has to be the playbook's.
+    { ...variables.context, searchPath: [...searchPath, join(path, ".."), ...searchPath.slice(-1)] },
   );
   const bytes = encodeHostText(rendered);
   return { kind: "file", bytes, sha256: sha256(bytes), mode: stat.mode & 0o7777 };

@@ -1,5 +1,6 @@
 /** + - * / // % ** as Python has them: whole numbers stay whole, text and lists repeat and join. */
 import type { BinaryOperator } from "./ast.ts";
+import { without } from "./compare.ts";
 import { formatPercent } from "./format-percent.ts";
 import { limitItems, limitText } from "./limit-size.ts";
 import { expressionLimits } from "./limits.ts";
@@ -12,6 +13,7 @@ import {
   isInt,
   isList,
   isNumeric,
+  Keys,
   PyObject,
   Tuple,
   toNumber,
@@ -23,8 +25,8 @@ import {
 
 export function binary(operator: BinaryOperator, left: Value, right: Value): Value {
   if (left instanceof Undefined) throw left.fault();
-  if (right instanceof Undefined) throw right.fault();
   if (operator === "%" && typeof left === "string") return formatPercent(left, right);
+  if (right instanceof Undefined) throw right.fault();
   if (isNumeric(left) && isNumeric(right)) return numeric(operator, left, right);
   const made = sequences(operator, left, right) ?? objects(operator, left, right);
   if (made !== undefined) return made;
@@ -47,6 +49,8 @@ function sequences(operator: BinaryOperator, left: Value, right: Value): Value |
     if (isWhole(right)) return repeat(left, toNumber(right));
     return isWhole(left) ? repeat(right, toNumber(left)) : undefined;
   }
+  if (operator === "-" && isList(left) && isList(right) && (left instanceof Keys || right instanceof Keys))
+    return Keys.from(new Set(without(left, right)));
   if (operator !== "+") return undefined;
   if (typeof left === "string" && typeof right === "string") {
     limitText(left.length + right.length);

@@ -6,9 +6,11 @@ import {
   Dict,
   Fault,
   Float,
+  hashKey,
   isList,
   isMapping,
   isNumeric,
+  Keys,
   type Mapping,
   mappingEntries,
   mappingGet,
@@ -42,10 +44,16 @@ export function equals(a: Value, b: Value): boolean {
   if (isList(a) && isList(b)) {
     if (a instanceof Tuple !== b instanceof Tuple || a.length !== b.length) return false;
     spendOn(a.length);
+    if (a instanceof Keys && b instanceof Keys) return without(a, b).length === 0;
     return a.every((item, index) => equals(item, b[index] ?? null));
   }
   if (isMapping(a) && isMapping(b)) return equalMappings(a, b);
   return false;
+}
+
+export function without(keys: readonly Value[], others: readonly Value[]): Value[] {
+  const known = new Set(others.map(hashKey));
+  return keys.filter((key) => !known.has(hashKey(key)));
 }
 
 /**

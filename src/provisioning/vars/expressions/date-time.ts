@@ -2,33 +2,28 @@
 
 import type { JsonValue } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
-import { TimeTuple } from "./time-tuple.ts";
-import { type CallArgs, Fault, float, isNumeric, PyObject, toNumber, tuple, type Value } from "./value.ts";
+import { formatTime, isoWeek, localZoneName, months, offsetText, pad } from "./time-format.ts";
+import { CalendarWeek, TimeTuple } from "./time-tuple.ts";
+import { type CallArgs, Fault, float, isNumeric, PyObject, toNumber, type Value } from "./value.ts";
 
-const days = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
-const months = [
-  "January",
-  "February",
-  "March",
-  "April",
-  "May",
-  "June",
-  "July",
-  "August",
-  "September",
-  "October",
-  "November",
-  "December",
-];
 /** Python counts days from the first of the year 1. */
 const daysBefore1970 = 719_163;
-const pad = (value: number, size = 2, fill = "0"): string => String(value).padStart(size, fill);
 
 /** `epochMs` as a clock on the wall shows it, here or in UTC. */
 export function makeDateTime(epochMs: number, utc: boolean): DateTime {
-  const offset = utc ? 0 : -new Date(epochMs).getTimezoneOffset();
-  return new DateTime(epochMs + offset * 60_000, offset);
+  return new DateTime(epochMs + (utc ? 0 : localOffset(epochMs)) * 60_000);
 }
+const localOffset = (epochMs: number): number => 0 - new Date(epochMs).getTimezoneOffset();
+
+/** The same with its zone. */
+export function zonedTime(epochMs: number, utc: boolean): DateTime {
+  const offset = utc ? 0 : localOffset(epochMs);
+  const name = (): string => (utc ? "GMT" : localZoneName(epochMs));
+  return new WrittenTime(epochMs + offset * 60_000, offset, "datetime", name);
+}
+
+const fieldNames = ["year", "month", "day", "hour", "minute", "second", "microsecond"];
+const isoLengths: Readonly<Record<string, number>> = { hours: 2, minutes: 5, seconds: 8, milliseconds: 12 };
 
 export class DateTime extends PyObject {
   override readonly typeName: string = "datetime";
@@ -42,7 +37,13 @@ export class DateTime extends PyObject {
     this.offset = offset;
   }
   get #date(): Date {
-    return new Date(this.wallMs);
+    return new Date(Math.floor(this.wallMs));
+  }
+  get #micro(): number {
+    return Math.round((((this.wallMs % 1000) + 1000) % 1000) * 1000);
+  }
+  protected zoneName(): string {
+    return "";
   }
   /** The number by which times are ordered. */
   get lineMs(): number {
@@ -58,9 +59,10 @@ export class DateTime extends PyObject {
       d.getUTCMinutes(),
       d.getUTCSeconds(),
     ] as const;
-    return new Date(d.getUTCFullYear(), ...parts, d.getUTCMilliseconds()).getTime();
+    return new Date(d.getUTCFullYear(), ...parts).getTime() + this.#micro / 1000;
   }
   override attribute(name: string): Value | undefined {
+    if (name === "tzinfo") return this.offset === undefined ? null : this.zoneName();
     const d = this.#date;
     const fields: Readonly<Record<string, number>> = {
       year: d.getUTCFullYear(),
@@ -69,40 +71,57 @@ export class DateTime extends PyObject {
       hour: d.getUTCHours(),
       minute: d.getUTCMinutes(),
       second: d.getUTCSeconds(),
-      microsecond: d.getUTCMilliseconds() * 1000,
+      microsecond: this.#micro,
     };
     return ownEntry(fields, name);
   }
-  #replaced(given: CallArgs["kwargs"]): DateTime {
+  #replaced({ args, kwargs }: CallArgs): DateTime {
     const field = (name: string): number => {
-      const value = given.get(name) ?? this.attribute(name) ?? 0;
+      const value = args[fieldNames.indexOf(name)] ?? kwargs.get(name) ?? this.attribute(name) ?? 0;
       if (!isNumeric(value)) throw new Fault(`replace() wants a number as ${name}`);
       return toNumber(value);
     };
     const time = ["hour", "minute", "second"].map(field);
     const wallMs = Date.UTC(field("year"), field("month") - 1, field("day"), ...time);
-    return new DateTime(wallMs + field("microsecond") / 1000, this.offset);
+    const made = this.at(wallMs + field("microsecond") / 1000);
+    const wrong = fieldNames.find((name) => made.attribute(name) !== field(name));
+    if (wrong !== undefined) throw new Fault("replace() makes a time that is in no calendar");
+    return kwargs.get("tzinfo") === null ? new DateTime(made.wallMs) : made;
+  }
+  #iso({ args, kwargs }: CallArgs): string {
+    const [mark = kwargs.get("sep") ?? "T", fineness = kwargs.get("timespec") ?? "auto"] = args;
+    const text = this.text().replace(" ", String(mark));
+    const whole = this.format("%T.%f").slice(0, ownEntry(isoLengths, String(fineness)));
+    return fineness === "auto" ? text : text.replace(/(?<=^.{11})[\d:.]+/, whole);
   }
   override method(name: string, { args, kwargs }: CallArgs): Value | undefined {
     const [first = null, second] = args;
     const weekday = (this.#date.getUTCDay() + 6) % 7;
     switch (name) {
       case "strftime":
-        return this.format(typeof args[0] === "string" ? args[0] : "");
+        return this.format(String(first ?? kwargs.get("format") ?? ""));
       case "isoformat":
-        return this.text().replace(" ", typeof args[0] === "string" ? args[0] : "T");
+        return this.#iso({ args, kwargs });
+      case "ctime":
+        return this.format("%c");
+      case "astimezone":
+        return first === null ? zonedTime(this.#epochMs, false) : undefined;
+      case "tzname":
+        return this.attribute("tzinfo");
+      case "utcoffset":
+        return this.offset === undefined ? null : new TimeDelta(this.offset * 60_000);
       case "timestamp":
-        return float(this.#epochMs / 1000);
+        return float(Math.round(this.#epochMs * 1000) / 1e6);
       case "weekday":
         return weekday;
       case "isoweekday":
         return weekday + 1;
       case "isocalendar": {
         const { year, week } = isoWeek(this.#date);
-        return tuple(year, week, weekday + 1);
+        return new CalendarWeek(year, week, weekday + 1);
       }
       case "replace":
-        return this.#replaced(kwargs);
+        return this.#replaced({ args, kwargs });
       case "toordinal":
         return Math.floor(this.wallMs / 86_400_000) + daysBefore1970;
       case "fromtimestamp":
@@ -141,9 +160,7 @@ export class DateTime extends PyObject {
     return other instanceof DateTime && other.lineMs === this.lineMs;
   }
   override text(): string {
-    const { wallMs } = this;
-    const micro = ((wallMs % 1000) + 1000) % 1000;
-    return this.format("%Y-%m-%d %H:%M:%S") + (micro === 0 ? "" : `.${pad(Math.round(micro * 1000), 6)}`);
+    return this.format(this.#micro === 0 ? "%F %T" : "%F %T.%f");
   }
   override jsonText(): string {
     return this.text().replace(" ", "T");
@@ -153,57 +170,14 @@ export class DateTime extends PyObject {
   }
 
   format(pattern: string): string {
-    const d = this.#date;
-    const hour = d.getUTCHours();
-    const yearDay = Math.floor(
-      (Date.UTC(d.getUTCFullYear(), d.getUTCMonth(), d.getUTCDate()) - Date.UTC(d.getUTCFullYear(), 0, 1)) /
-        86_400_000,
-    );
-    const values: Readonly<Record<string, () => string>> = {
-      a: () => (days[d.getUTCDay()] ?? "").slice(0, 3),
-      A: () => days[d.getUTCDay()] ?? "",
-      b: () => (months[d.getUTCMonth()] ?? "").slice(0, 3),
-      h: () => (months[d.getUTCMonth()] ?? "").slice(0, 3),
-      B: () => months[d.getUTCMonth()] ?? "",
-      c: () => this.format("%a %b %e %H:%M:%S %Y"),
-      C: () => pad(Math.floor(d.getUTCFullYear() / 100)),
-      d: () => pad(d.getUTCDate()),
-      D: () => this.format("%m/%d/%y"),
-      e: () => pad(d.getUTCDate(), 2, " "),
-      f: () => pad(d.getUTCMilliseconds() * 1000, 6),
-      F: () => this.format("%Y-%m-%d"),
-      H: () => pad(hour),
-      I: () => pad(hour % 12 || 12),
-      k: () => pad(hour, 2, " "),
-      l: () => pad(hour % 12 || 12, 2, " "),
-      j: () => pad(yearDay + 1, 3),
-      m: () => pad(d.getUTCMonth() + 1),
-      M: () => pad(d.getUTCMinutes()),
-      n: () => "\n",
-      p: () => (hour < 12 ? "AM" : "PM"),
-      R: () => this.format("%H:%M"),
-      s: () => String(Math.floor(this.#epochMs / 1000)),
-      S: () => pad(d.getUTCSeconds()),
-      t: () => "\t",
-      T: () => this.format("%H:%M:%S"),
-      u: () => String(d.getUTCDay() || 7),
-      U: () => pad(Math.floor((yearDay + 7 - d.getUTCDay()) / 7)),
-      V: () => pad(isoWeek(d).week),
-      G: () => String(isoWeek(d).year),
-      w: () => String(d.getUTCDay()),
-      W: () => pad(Math.floor((yearDay + 7 - ((d.getUTCDay() + 6) % 7)) / 7)),
-      x: () => this.format("%m/%d/%y"),
-      X: () => this.format("%H:%M:%S"),
-      y: () => pad(d.getUTCFullYear() % 100),
-      Y: () => pad(d.getUTCFullYear(), 4),
-      z: () => (this.offset === undefined ? "" : offsetText(this.offset)),
-      Z: () => (this.offset === 0 ? "UTC" : ""),
-      "%": () => "%",
-    };
-    return pattern.replace(/%-?([\s\S])/g, (whole, letter: string) => {
-      if (!Object.hasOwn(values, letter)) return whole;
-      const text = values[letter]?.() ?? "";
-      return whole.startsWith("%-") ? text.replace(/^[0 ]+(?=.)/, "") : text;
+    const { offset } = this;
+    const zoneName = (): string => this.zoneName();
+    return formatTime(pattern, {
+      wall: this.#date,
+      micro: this.#micro,
+      epochMs: this.#epochMs,
+      offset,
+      zoneName,
     });
   }
 }
@@ -214,13 +188,18 @@ export class DateTime extends PyObject {
 export class WrittenTime extends DateTime {
   override readonly typeName: "date" | "datetime";
   readonly #zone: string;
-  constructor(wallMs: number, zone: number | undefined, typeName: "date" | "datetime") {
+  readonly #name: (() => string) | undefined;
+  constructor(wallMs: number, zone: number | undefined, typeName: "date" | "datetime", name?: () => string) {
     super(wallMs, zone);
+    this.#name = name;
     this.typeName = typeName;
     this.#zone = zone === undefined ? "" : offsetText(zone).replace(/(?=..$)/, ":");
   }
   protected override at(wallMs: number): DateTime {
-    return new WrittenTime(wallMs, this.offset, this.typeName);
+    return new WrittenTime(wallMs, this.offset, this.typeName, this.#name);
+  }
+  protected override zoneName(): string {
+    return this.#name?.() ?? (this.offset === undefined ? "" : `UTC${this.offset === 0 ? "" : this.#zone}`);
   }
   /** Times of different zones are ordered by the moment that they mean. */
   override get lineMs(): number {
@@ -269,36 +248,29 @@ function eastOf(zone: string): number {
   return (Number(hours) * 60 + Number(minutes)) * (sign === "-" ? -1 : 1);
 }
 
-const offsetText = (minutes: number): string =>
-  `${minutes < 0 ? "-" : "+"}${pad(Math.floor(Math.abs(minutes) / 60))}${pad(Math.abs(minutes) % 60)}`;
-
-function isoWeek(date: Date): { readonly year: number; readonly week: number } {
-  const thursday = new Date(
-    Date.UTC(date.getUTCFullYear(), date.getUTCMonth(), date.getUTCDate() + 4 - (date.getUTCDay() || 7)),
-  );
-  const year = thursday.getUTCFullYear();
-  return { year, week: Math.ceil(((thursday.getTime() - Date.UTC(year, 0, 1)) / 86_400_000 + 1) / 7) };
-}
-
 export class TimeDelta extends PyObject {
   override readonly typeName = "timedelta";
   readonly ms: number;
   constructor(ms: number) {
     super();
-    this.ms = ms;
+    this.ms = Math.round(ms * 1000) / 1000;
   }
   override attribute(name: string): Value | undefined {
     if (name === "days") return Math.floor(this.ms / 86_400_000);
     if (name === "seconds")
       return Math.floor((this.ms - Math.floor(this.ms / 86_400_000) * 86_400_000) / 1000);
-    return name === "microseconds" ? (((this.ms % 1000) + 1000) % 1000) * 1000 : undefined;
+    return name === "microseconds" ? Math.round((((this.ms % 1000) + 1000) % 1000) * 1000) : undefined;
   }
   override method(name: string): Value | undefined {
-    return name === "total_seconds" ? float(this.ms / 1000) : undefined;
+    return name === "total_seconds" ? float(Math.round(this.ms * 1000) / 1e6) : undefined;
   }
   override binary(operator: string, other: Value): Value | undefined {
     if (other instanceof TimeDelta && operator === "+") return new TimeDelta(this.ms + other.ms);
     if (other instanceof TimeDelta && operator === "-") return new TimeDelta(this.ms - other.ms);
+    if (other instanceof TimeDelta && other.ms !== 0 && operator.startsWith("/"))
+      return operator === "/" ? float(this.ms / other.ms) : Math.floor(this.ms / other.ms);
+    if (isNumeric(other) && toNumber(other) !== 0 && operator === "/")
+      return new TimeDelta(this.ms / toNumber(other));
     if (other === 0 && operator === "r-") return new TimeDelta(-this.ms);
     return isNumeric(other) && /^r?\*$/.test(operator) ? new TimeDelta(this.ms * toNumber(other)) : undefined;
   }
@@ -325,8 +297,8 @@ export function parseDateTime(text: string, pattern: string): DateTime {
   const names: string[] = [];
   const patterns: Readonly<Record<string, string>> = {
     Y: "(\\d{4})",
-    m: "(\\d{1,2})",
-    d: "(\\d{1,2})",
+    m: "(1[0-2]|0?\\d)",
+    d: " ?(\\d{1,2})",
     e: "\\s*(\\d{1,2})",
     H: "(\\d{1,2})",
     I: "(\\d{1,2})",
@@ -360,7 +332,7 @@ export function parseDateTime(text: string, pattern: string): DateTime {
     names.push(letter);
     return found;
   });
-  const match = new RegExp(`^${source}$`).exec(text);
+  const match = new RegExp(`^${source}$`, "i").exec(text);
   if (match === null) throw new Fault(`"${text}" is no date of the form "${pattern}"`);
   const date = dateFrom(Object.fromEntries(names.map((name, index) => [name, match[index + 1] ?? ""])));
   if (date === undefined) throw new Fault(`"${text}", read as "${pattern}", is in no calendar`);

@@ -2,7 +2,7 @@
 
 import type { SourceNode } from "../../source/node.ts";
 import { binary, negate, plus } from "./arithmetic.ts";
-import type { Arguments, CompareOperator, Expression } from "./ast.ts";
+import type { Arguments, CompareOperator, Expression, Statement } from "./ast.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
 import type { Frame } from "./frame.ts";
 import { askedForClassName, isTypeName, tellingMethods, withOneNameOfText } from "./kind-questions.ts";
@@ -11,10 +11,10 @@ import { changesValues, type Locals, own, ownCopy, type TextPosition } from "./l
 import { attributeOf, itemOf, iterate, sliceOf } from "./members.ts";
 import { callMethod } from "./methods.ts";
 import type { Runtime } from "./runtime.ts";
+import { ciphertextOf, Sealed, seal } from "./sealed.ts";
 import { str } from "./text.ts";
 import {
   aTypeName,
-  blankText,
   type CallArgs,
   Dict,
   Fault,
@@ -40,6 +40,8 @@ export interface Evaluation {
   written(node: Expression, evaluation: Evaluation): SourceNode | undefined;
   /** Told what a filter has made, unless it only hands on. */
   onFiltered?(filter: string, made: Value): void;
+  /** In a string of a playbook, what a macro or a block of `set` comes to may be data, like the whole. */
+  dataOfPart?(text: string, body: readonly Statement[]): Value | undefined;
 }
 
 /** Each variable is copied when it is first named. One that is whole only in parts is still read part by part. */
@@ -74,7 +76,7 @@ export function evaluate(node: Expression, evaluation: Evaluation): Value {
       return local === undefined ? evaluation.name(node.name, node.at, evaluation.frame) : local;
     }
     case "list":
-      return own(node.items.map((item) => evaluate(item, evaluation)));
+      return evaluateList(node.items, evaluation);
     case "tuple":
       return tuple(...node.items.map((item) => evaluate(item, evaluation)));
     case "dict":
@@ -133,20 +135,38 @@ function evaluateOperator(
       return own(binary(node.operator, left, right));
     }
     case "concat": {
-      const texts = node.items.map((item) => textOfOperand(evaluate(item, evaluation)));
+      const texts = node.items.map((item) => str(evaluate(item, evaluation)));
       evaluation.position.at = node.at;
       limitText(texts.reduce((sum, text) => sum + text.length, 0));
       return texts.join("");
     }
   }
 }
-const textOfOperand = (value: Value): string => {
-  return value instanceof Undefined ? blankText(value) : str(value);
-};
 
 export function truthAt(value: Value, at: number, evaluation: Evaluation): boolean {
   evaluation.position.at = at;
   return truth(value);
+}
+
+/** The ciphertext, if the expression names a `!vault` value and nothing more. */
+function sealOf(node: Expression, value: Value, evaluation: Evaluation): string | undefined {
+  const isNamed =
+    node.type === "name" ||
+    node.type === "attribute" ||
+    (node.type === "item" && node.key.type === "constant");
+  return isNamed && typeof value === "string"
+    ? ciphertextOf(evaluation.written(node, evaluation))
+    : undefined;
+}
+
+function evaluateList(items: readonly Expression[], evaluation: Evaluation): Value {
+  const list: Value[] = [];
+  for (const item of items) {
+    const value = evaluate(item, evaluation);
+    seal(list, list.length, value, sealOf(item, value, evaluation));
+    list.push(value);
+  }
+  return own(list);
 }
 
 function evaluateDict(node: Extract<Expression, { type: "dict" }>, evaluation: Evaluation): Value {
@@ -154,7 +174,9 @@ function evaluateDict(node: Extract<Expression, { type: "dict" }>, evaluation: E
   for (const [key, value] of node.entries) {
     const name = evaluate(key, evaluation);
     evaluation.position.at = key.at;
-    dict.set(name, evaluate(value, evaluation));
+    const member = evaluate(value, evaluation);
+    dict.set(name, member);
+    seal(dict, name, member, sealOf(value, member, evaluation));
   }
   return dict;
 }
@@ -327,7 +349,9 @@ export function applyFilter(
 ): Value {
   const given = evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;
-  const made = evaluation.runtime.filter(node.name, input, given);
+  const isYaml = node.input !== undefined && /\bto_(?:nice_)?yaml$/.test(node.name);
+  const ciphertext = isYaml ? sealOf(node.input, input, evaluation) : undefined;
+  const made = evaluation.runtime.filter(node.name, ciphertext ? new Sealed(ciphertext) : input, given);
   if (!handsOn.has(node.name)) evaluation.onFiltered?.(node.name, made);
   const isRead = typeof input === "string" && (node.name === "from_json" || node.name === "from_yaml");
   // What they read from text is new at every depth, which matters only to a template that changes values.

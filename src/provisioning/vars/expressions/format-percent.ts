@@ -2,7 +2,7 @@
 import { reprFloat } from "../../python/repr.ts";
 import { exponentText, fixedText } from "./decimal-text.ts";
 import { limitText } from "./limit-size.ts";
-import { characters, repr, str } from "./text.ts";
+import { asciiRepr, characters, repr, str } from "./text.ts";
 import {
   aTypeName,
   Fault,
@@ -19,7 +19,7 @@ import {
 const directive = /%(?:\(([^)]*)\))?([-+ #0]*)(\*|\d+)?(?:\.(\*|\d*))?[hlL]?([\s\S]|$)/g;
 
 export function formatPercent(template: string, given: Value): string {
-  if (given instanceof Undefined) throw given.fault();
+  if (given instanceof Undefined && !given.isBlank) throw given.fault();
   const values = given instanceof Tuple ? [...given] : [given];
   let used = 0;
   const next = (): Value => {
@@ -36,9 +36,10 @@ export function formatPercent(template: string, given: Value): string {
       const fieldWidth = size(width);
       const digits = size(precision);
       const value = name === undefined ? next() : member(given, name);
-      limitText((fieldWidth ?? 0) + (digits ?? 0));
+      limitText(Math.abs(fieldWidth ?? 0) + (digits ?? 0));
       const body = formatOne(kind, value, flags, digits);
-      return pad(body, flags, fieldWidth ?? 0, "dioxXeEfFgG".includes(kind));
+      const side = (fieldWidth ?? 0) < 0 ? "-" : "";
+      return pad(body, flags + side, Math.abs(fieldWidth ?? 0), "diuoxXeEfFgG".includes(kind));
     },
   );
   const isSource = isMapping(given) || (isList(given) && !(given instanceof Tuple));
@@ -65,7 +66,7 @@ function formatOne(kind: string, value: Value, flags: string, precision: number 
     case "s":
     case "r":
     case "a": {
-      const text = kind === "s" ? str(value) : repr(value);
+      const text = kind === "s" ? str(value) : kind === "r" ? repr(value) : asciiRepr(value);
       return precision === undefined ? text : characters(text).slice(0, precision).join("");
     }
     case "d":

@@ -4,7 +4,7 @@ import { reprFloat } from "../../python/repr.ts";
 import { formatFloat } from "./format-percent.ts";
 import { limitText } from "./limit-size.ts";
 import { attributeOf, itemOf } from "./members.ts";
-import { repr, str, textLength } from "./text.ts";
+import { asciiRepr, repr, str, textLength } from "./text.ts";
 import {
   aTypeName,
   type CallArgs,
@@ -34,10 +34,8 @@ export function formatText(template: string, given: CallArgs): string {
       throw new Fault(`a single "${whole}" in a format`, undefined, { fix: "write it twice" });
     const value = lookup(path);
     const spec = specification.replace(/\{([^{}]*)\}/g, (_all: string, inner: string) => str(lookup(inner)));
-    return formatValue(
-      conversion === undefined ? value : conversion === "s" ? str(value) : repr(value),
-      spec,
-    );
+    const convert = conversion === "s" ? str : conversion === "r" ? repr : asciiRepr;
+    return formatValue(conversion === undefined ? value : convert(value), spec);
   });
   limitText(text.length);
   return text;
@@ -57,6 +55,7 @@ const specPattern = /^(?:([\s\S])?([<>=^]))?([-+ ])?(#)?(0)?(\d+)?([,_])?(?:\.(\
 
 function formatValue(value: Value, specification: string): string {
   if (specification === "") return str(value);
+  if (typeof value === "boolean") return formatValue(Number(value), specification);
   const time =
     value instanceof PyObject
       ? value.method("strftime", { args: [specification], kwargs: new Map() })
@@ -65,10 +64,10 @@ function formatValue(value: Value, specification: string): string {
   const match = specPattern.exec(specification);
   if (match === null) throw new Fault(`"${specification}" is no format`);
   const [, fill, align, sign, alternate, zero, width, separator, precision, type] = match;
-  const isNumber = isNumeric(value) && typeof value !== "boolean";
+  const isNumber = isNumeric(value);
   const digits = precision === undefined ? undefined : Number(precision);
   let body = isNumber ? formatNumber(value, type, digits) : formatString(value, type, digits);
-  if (isNumber && separator !== undefined) body = grouped(body, separator);
+  if (isNumber && separator !== undefined) body = grouped(body, separator, type);
   if (isNumber && alternate !== undefined && /[box]/i.test(type ?? ""))
     body = body.replace(/^-?/, `$&0${type}`);
   if (isNumber && !body.startsWith("-") && (sign === "+" || sign === " ")) body = sign + body;
@@ -78,7 +77,7 @@ function formatValue(value: Value, specification: string): string {
   return padded(body, {
     missing,
     fill: fill ?? (zero === undefined ? " " : "0"),
-    align: align ?? (zero ? "=" : isNumber ? ">" : "<"),
+    align: align ?? (isNumber ? (zero ? "=" : ">") : "<"),
   });
 }
 
@@ -112,7 +111,7 @@ function formatNumber(value: Value, type: string | undefined, precision: number 
   if (type === "d") return isFloat(value) ? bad(type, value) : str(value);
   if (type === "c") return String.fromCodePoint(number);
   if (type === "%") return `${formatFloat(number * 100, "f", precision ?? 6)}%`;
-  if (type === "n") return formatFloat(number, "g", precision ?? 6);
+  if (type === "n") return isFloat(value) ? formatFloat(number, "g", precision ?? 6) : str(value);
   if (type === undefined) return withPoint(number, precision ?? 6);
   if (/[eEfFgG]/.test(type)) return formatFloat(number, type, precision ?? 6);
   return bad(type, value);
@@ -128,7 +127,8 @@ function withPoint(number: number, precision: number): string {
 function bad(type: string, value: Value): never {
   throw new Fault(`"${type}" is no format of ${aTypeName(value)}`);
 }
-function grouped(body: string, separator: string): string {
+function grouped(body: string, separator: string, type = ""): string {
+  if (/[box]/i.test(type)) return body.replace(/\B(?=(?:\w{4})+$)/g, separator);
   return body.replace(/^(-?)(\d+)/, (_all, sign: string, whole: string) => {
     return sign + whole.replace(/\B(?=(?:\d{3})+$)/g, separator);
   });

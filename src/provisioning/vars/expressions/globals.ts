@@ -46,7 +46,7 @@ const globals: Readonly<Record<string, Global>> = {
   q: open("q", (given, renderer) => callLookup(given, renderer, "query")),
   now: fn("now", ["utc", "fmt"], ([utc, format], renderer) => {
     const time = makeDateTime(renderer.now(), flagOf(utc, false));
-    return format === undefined ? time : time.format(textOf(format, ""));
+    return flagOf(format, false) ? time.format(textOf(format, "")) : time;
   }),
   undef: fn("undef", ["hint"], ([hint]) => {
     const message = hint === undefined ? "it is marked as undefined" : str(hint);

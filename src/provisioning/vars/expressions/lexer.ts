@@ -19,6 +19,8 @@ export interface Syntax {
   readonly lineStatement?: string;
   /** The rest of a line behind this is a comment. */
   readonly lineComment?: string;
+  /** Of the files that are included. The one that is rendered keeps it anyway. */
+  readonly keepsLastNewline?: boolean;
 }
 /** What Ansible sets: the newline after a block tag goes, blanks before it stay. */
 export const ansibleSyntax: Syntax = {
@@ -238,7 +240,7 @@ class Lexer {
     const string = this.#match(stringPattern, at);
     if (string !== undefined) {
       const body = this.#withNewlines(string.slice(1, -1));
-      const value = plainBackslashes ? body.replace(/\\(['"])/g, "$1") : unescapeString(body);
+      const value = plainBackslashes ? withOwnQuotes(body, string[0]) : unescapeString(body);
       return this.#push({ type: "constant", value, isString: true, at, end: at + string.length });
     }
     const operator = this.#match(operatorPattern, at);
@@ -305,8 +307,12 @@ export function numberValue(literal: string): Value {
   return float(Number(digits));
 }
 
+/** Before the other kind of quote a backslash stays: `replace('"', '\"')` escapes them. */
+const withOwnQuotes = (body: string, quote: string | undefined): string =>
+  body.replace(/\\([\s\S])/g, (pair, char: string) => (char === quote ? char : pair));
+
 /** Python's escapes; one that means nothing keeps its backslash, so that '\d' is a regular expression. */
-function unescapeString(body: string): string {
+export function unescapeString(body: string): string {
   if (!body.includes("\\")) return body;
   return body.replace(
     /\\(?:x([\da-fA-F]{2})|u([\da-fA-F]{4})|U([\da-fA-F]{8})|([0-7]{1,3})|([\s\S]))/g,

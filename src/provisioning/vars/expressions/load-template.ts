@@ -8,7 +8,7 @@ import { Fault } from "./fault.ts";
 import type { TemplateFile, TextPosition } from "./locals.ts";
 import { locatingFaultsInFile } from "./locate-faults.ts";
 import { withoutLastNewline } from "./rendered-string.ts";
-import { fileSyntax } from "./template-syntax.ts";
+import { templateFileSyntax, withPlainNewlines } from "./template-syntax.ts";
 
 export interface LoadedTemplate {
   readonly template: Template;
@@ -16,14 +16,15 @@ export interface LoadedTemplate {
   readonly position: TextPosition;
 }
 
-/** The first of these names that leads to a file: beside the template that names it, then along the search path. */
+/** The first of these names that leads to a file: along the search path, or beside the template that is rendered. */
 export function loadTemplate(
   names: readonly string[],
   from: TemplateFile | undefined,
   searchPath: readonly string[],
 ): LoadedTemplate | undefined {
-  const folders = searchPath.flatMap((folder) => [join(folder, "templates"), folder]);
-  if (from !== undefined) folders.unshift(dirname(from.file));
+  const beside = from === undefined ? [] : [dirname(from.file)];
+  const folders = [...searchPath, ...beside].flatMap((folder) => [join(folder, "templates"), folder]);
+  if (from?.isLookedUp === true) folders.unshift(...beside);
   for (const name of names) {
     // To Jinja a leading slash means the folders of templates, too.
     const inFolders = folders.map((folder) => join(folder, name));
@@ -36,10 +37,12 @@ export function loadTemplate(
 }
 
 function parsed(file: string, given: string, from: TemplateFile | undefined): LoadedTemplate {
-  const { text, syntax, firstLine } = fileSyntax(given, from?.syntax);
+  // Only the first line of the file that is rendered may say how to read; in others such a line is text.
+  const text = withPlainNewlines(given);
+  const syntax = from?.syntax ?? templateFileSyntax;
   const position = { text, at: 0 };
-  const template = locatingFaultsInFile({ template: { file, text }, position, firstLine }, () =>
-    compileFile(withoutLastNewline(text), syntax),
+  const template = locatingFaultsInFile({ template: { file, text }, position, firstLine: 1 }, () =>
+    compileFile(syntax.keepsLastNewline === true ? text : withoutLastNewline(text), syntax),
   );
   return { template, position };
 }

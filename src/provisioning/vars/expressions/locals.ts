@@ -13,6 +13,8 @@ export interface TemplateFile {
   readonly text: string;
   /** How it is read (`#jinja2:`). Files that it includes are read in the same way. */
   readonly syntax?: Syntax;
+  /** The lookup looks beside it first, the module last. */
+  readonly isLookedUp?: boolean | undefined;
 }
 
 /**

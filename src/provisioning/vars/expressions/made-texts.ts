@@ -14,23 +14,23 @@ export class MadeTexts {
   readonly #scope: Scope;
   /** Whether the last filter that gave a text was one of those. */
   readonly #filtered = new Map<string, boolean>();
-  readonly #read = new Map<Value, string>();
+  readonly #read = new Map<Value, { readonly name: string; readonly scope: Scope }>();
 
   constructor(scope: Scope) {
     this.#scope = scope;
   }
 
+  /** A variable was read: by its name, by `hostvars` or by a lookup. */
+  note(value: Value, name: string, scope: Scope): void {
+    this.#read.set(value, { name, scope });
+  }
+
   watching(evaluation: Evaluation): Evaluation {
     return {
       ...evaluation,
-      name: (...asked) => {
-        const value = evaluation.name(...asked);
-        this.#read.set(value, asked[0]);
-        return value;
-      },
       member: (node, inner) => {
         const value = evaluation.member(node, inner);
-        if (value !== undefined) this.#read.set(value, rootOf(node));
+        if (value !== undefined) this.note(value, rootOf(node), this.#scope);
         return value;
       },
       onFiltered: (filter, made) => {
@@ -43,26 +43,38 @@ export class MadeTexts {
   has(text: string): boolean {
     return (
       this.#filtered.get(text) ??
-      [...this.#read].some(([value, name]) => this.#makes(name, text, new Set()) && holds(value, text))
+      [...this.#read].some(
+        ([value, { name, scope }]) =>
+          (value === text && isKeptText(name, scope)) ||
+          (makes(name, scope, text, new Set()) && holds(value, text)),
+      )
     );
   }
+}
 
-  /** True if such a filter has a part in the variable, and the text is not simply written there. */
-  #makes(name: string, text: string, seen: Set<string>): boolean {
-    if (seen.has(name)) return false;
-    seen.add(name);
-    const variable = this.#scope.lookup(name);
-    const source = variable?.kind === "template" ? variable.node : variable?.madeOf;
-    const written = source === undefined ? [] : textsIn(source);
-    if (written.includes(text)) return false;
-    return written
-      .filter((each) => isTemplate(each))
-      .some(
-        (each) =>
-          asksForText.test(each) ||
-          (each.match(/(?<![.\w])[a-z_]\w*/gi) ?? []).some((word) => this.#makes(word, text, seen)),
-      );
-  }
+/** A template that has come to such a text was asked for text: else it had come to data. */
+function isKeptText(name: string, scope: Scope): boolean {
+  const variable = scope.lookup(name);
+  if (variable?.origin.layer === "loop") return false;
+  const source = variable?.kind === "template" ? variable.node : variable?.madeOf;
+  return source?.kind === "scalar" && source.tag === undefined && isTemplate(String(source.value));
+}
+
+/** True if such a filter has a part in the variable, and the text is not simply written there. */
+function makes(name: string, scope: Scope, text: string, seen: Set<string>): boolean {
+  if (seen.has(name)) return false;
+  seen.add(name);
+  const variable = scope.lookup(name);
+  const source = variable?.kind === "template" ? variable.node : variable?.madeOf;
+  const written = source === undefined ? [] : textsIn(source);
+  if (written.includes(text)) return false;
+  return written
+    .filter((each) => isTemplate(each))
+    .some(
+      (each) =>
+        asksForText.test(each) ||
+        (each.match(/(?<![.\w])[a-z_]\w*/gi) ?? []).some((word) => makes(word, scope, text, seen)),
+    );
 }
 
 const asksForText = new RegExp(`[|'"]\\s*(?:${[...textFilters].join("|")})\\b|convert_data\\s*=\\s*[Ff]alse`);

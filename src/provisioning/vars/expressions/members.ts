@@ -60,17 +60,6 @@ function indexed(items: readonly Value[], object: Value, key: Value, at: number)
   return found === undefined ? missing(object, key, at) : found;
 }
 
-/**
- * Text like "['a', 'b']", from -e or a template, is a list to older Ansible. Here it stays text, and to go through it
- * letter by letter is never meant. Its length and single letters are: conditions ask them of what a command has printed.
- */
-function refuseWrittenList(text: string): void {
-  if (/^\[\s*(?:\]$|["'{[]|-?\d|[Tt]rue|[Ff]alse|None|null)/.test(text) && text.endsWith("]"))
-    throw new Fault("the text looks like a list but is text", undefined, {
-      fix: "write | from_yaml behind it",
-    });
-}
-
 /** For a member that is not there: undefined, with a sentence for errors that names the members that are. */
 function missing(object: Value, key: Value, at: number): Undefined {
   const shown = typeof key === "string" ? `"${key}"` : repr(key);
@@ -149,10 +138,7 @@ function bound(value: Value | undefined): number | undefined {
 export function iterate(value: Value): readonly Value[] {
   if (value instanceof Undefined) return [...blankText(value)];
   if (isList(value)) return value;
-  if (typeof value === "string") {
-    refuseWrittenList(value);
-    return characters(value);
-  }
+  if (typeof value === "string") return characters(value);
   if (value instanceof PyObject) {
     const items = value.iterate();
     if (items !== undefined) return [...items];

@@ -1,6 +1,5 @@
 /** The methods of Python's str, list and dict that templates use. Nothing changes its object except append and its kin. */
 
-import { domainToASCII, domainToUnicode } from "node:url";
 import { ownEntry } from "../../../base/own-entry.ts";
 import { splitLines } from "../../python/split-lines.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
@@ -8,6 +7,8 @@ import { formatText } from "./format-text.ts";
 import { limitText } from "./limit-size.ts";
 import { isOwn } from "./locals.ts";
 import { iterate, pairsOf, sliceOf } from "./members.ts";
+import { numberMethod } from "./number-methods.ts";
+import { decoded, encoded, hexOf } from "./recode-text.ts";
 import { spend } from "./render-budget.ts";
 import { choices, type Invocation, parameters, textOf, wholeOf } from "./runtime.ts";
 import { splitText, titleCase } from "./split-text.ts";
@@ -17,16 +18,14 @@ import {
   aTypeName,
   Dict,
   Fault,
-  isInt,
   isList,
   isMapping,
-  isNumeric,
+  Keys,
   type Mapping,
   mappingEntries,
   mappingGet,
   mappingKeys,
   Tuple,
-  toNumber,
   tuple,
   Undefined,
   type Value,
@@ -49,14 +48,6 @@ export function callMethod(object: Value, call: Invocation): Value {
   return found;
 }
 
-function numberMethod(object: Value, call: Invocation): Value | undefined {
-  if (!isNumeric(object)) return undefined;
-  if (call.name === "bit_length" && isInt(object))
-    return toNumber(object).toString(2).replace(/^[-0]/, "").length;
-  if (call.name === "is_integer") return Number.isInteger(toNumber(object));
-  return undefined;
-}
-
 type TextMethod = (text: string, call: Invocation) => Value;
 const simple =
   (work: (text: string) => Value): TextMethod =>
@@ -64,12 +55,6 @@ const simple =
     parameters(call, []);
     return work(text);
   };
-
-/** There are no bytes, so only the codec of domain names changes anything. */
-const recoding =
-  (ofLabel: (label: string) => string): TextMethod =>
-  (text, call) =>
-    parameters(call, ["encoding", "errors"])[0] === "idna" ? text.split(".").map(ofLabel).join(".") : text;
 
 /** str.strip and its kin: `chars` is a set of characters; without it, blanks. */
 export function strip(text: string, chars: string | undefined, sides: "both" | "left" | "right"): string {
@@ -91,9 +76,7 @@ const stripping =
 
 function startsOrEnds(text: string, call: Invocation): Value {
   const [affix, start, end] = parameters(call, ["affix", "start", "end"], 1);
-  const part = characters(text)
-    .slice(wholeOf(start, 0), end === undefined ? undefined : wholeOf(end, 0))
-    .join("");
+  const part = characters(text).slice(wholeOf(start, 0), wholeOf(end, text.length)).join("");
   const wanted = isList(affix as Value) ? (affix as readonly Value[]) : [affix as Value];
   return wanted.some((one) =>
     call.name === "startswith" ? part.startsWith(textOf(one, "")) : part.endsWith(textOf(one, "")),
@@ -104,7 +87,7 @@ function find(text: string, call: Invocation): Value {
   const [wanted, start, end] = parameters(call, ["sub", "start", "end"], 1);
   const all = characters(text);
   const from = wholeOf(start, 0) < 0 ? Math.max(0, all.length + wholeOf(start, 0)) : wholeOf(start, 0);
-  const part = all.slice(from, end === undefined ? undefined : wholeOf(end, 0)).join("");
+  const part = all.slice(from, wholeOf(end, all.length)).join("");
   const needle = textOf(wanted, "");
   const unit = call.name.startsWith("r") ? part.lastIndexOf(needle) : part.indexOf(needle);
   if (unit < 0 && call.name.endsWith("index"))
@@ -156,7 +139,7 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
     const [first = "", ...rest] = characters(text);
     return first.toUpperCase() + rest.join("").toLowerCase();
   }),
-  casefold: simple((text) => text.toLowerCase()),
+  casefold: simple((text) => text.toUpperCase().toLowerCase().replaceAll("ς", "σ")),
   center: justified,
   count(text, call) {
     const [wanted, start, end] = parameters(call, ["sub", "start", "end"], 1);
@@ -165,11 +148,8 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
     const part = isWhole ? text : sliceOf(text, { start, stop: end, step: undefined });
     return needle === "" ? textLength(str(part)) + 1 : str(part).split(needle).length - 1;
   },
-  decode: recoding((label) => (label.startsWith("xn--") ? domainToUnicode(label) : label)),
-  // Python leaves a label of ASCII as it is, `*` and capitals too, and writes ß as ss.
-  encode: recoding((label) =>
-    /^\p{ASCII}*$/u.test(label) ? label : domainToASCII(label.replaceAll("ß", "ss")),
-  ),
+  decode: decoded,
+  encode: encoded,
   endswith: startsOrEnds,
   expandtabs(text, call) {
     const size = Math.max(0, wholeOf(parameters(call, ["tabsize"])[0], 8));
@@ -186,6 +166,11 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
   },
   find,
   format: (text, call) => formatText(text, call),
+  format_map(text, call) {
+    const pairs = pairsOf(parameters(call, ["mapping"], 1)[0] ?? null, call.name);
+    return formatText(text, { args: [], kwargs: new Map(pairs.map(([key, value]) => [str(key), value])) });
+  },
+  hex: simple(hexOf),
   index: find,
   isalnum: every(/^[\p{L}\p{N}]+$/u),
   isalpha: every(/^\p{L}+$/u),
@@ -195,6 +180,7 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
   isidentifier: every(/^[\p{L}_][\p{L}\p{N}_]*$/u),
   islower: simple((text) => text === text.toLowerCase() && text !== text.toUpperCase()),
   isnumeric: every(/^\p{N}+$/u),
+  isprintable: every(/^(?:[^\p{C}\p{Z}]| )*$/u),
   isspace: every(/^\s+$/),
   istitle: simple((text) => text === titleCase(text) && text.toLowerCase() !== text.toUpperCase()),
   isupper: simple((text) => text === text.toUpperCase() && text !== text.toLowerCase()),
@@ -229,7 +215,7 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
   rstrip: stripping("right"),
   split: (text, call) => split(text, call, false),
   splitlines(text, call) {
-    return splitLines(text, parameters(call, ["keepends"])[0] === true);
+    return splitLines(text, truth(parameters(call, ["keepends"])[0] ?? false));
   },
   startswith: startsOrEnds,
   strip: stripping("both"),
@@ -293,6 +279,16 @@ const listMethods: Readonly<Record<string, ListMethod>> = {
     growable(list, call).sort((a, b) => sign * compare(a, b, "sort"));
     return null;
   },
+  clear(list, call) {
+    growable(list, call).length = 0;
+    return null;
+  },
+  __setitem__(list, call) {
+    const [index, item = null] = parameters(call, ["index", "value"], 2);
+    if (list.at(wholeOf(index, 0)) === undefined) throw new Fault("the list has no item at that place");
+    growable(list, call).splice(wholeOf(index, 0), 1, item);
+    return null;
+  },
   copy: (list) => [...list],
   count(list, call) {
     const [item] = parameters(call, ["value"], 1);
@@ -317,7 +313,7 @@ function growable(list: readonly Value[], call: Invocation): Value[] {
 type MappingMethod = (map: Mapping, call: Invocation) => Value;
 const mappingMethods: Readonly<Record<string, MappingMethod>> = {
   items: (map) => mappingEntries(map).map(([key, value]) => tuple(key, value)),
-  keys: (map) => mappingKeys(map),
+  keys: (map) => Keys.from(mappingKeys(map)),
   values: (map) => mappingEntries(map).map(([, value]) => value),
   get(map, call) {
     const [key, usual] = keyAndUsual(call);

@@ -209,13 +209,14 @@ function finishMacro(
   end: string,
 ): MacroDefinition {
   const body = parser.bodyUntil(end);
-  return { name, parameters, body, uses: specialNames(body) };
+  return { name, parameters, body, uses: specialNames(body, parameters) };
 }
 
-/** Whether a macro's body speaks of varargs, kwargs or caller. */
-function specialNames(body: readonly Statement[]): ReadonlySet<string> {
+/** Whether a macro's body speaks of varargs, kwargs or caller, and means no parameter by it. */
+function specialNames(body: readonly Statement[], parameters: readonly Parameter[]): ReadonlySet<string> {
   const text = JSON.stringify(body, (key, value: unknown) => (key === "blocks" ? undefined : plain(value)));
-  return new Set(["varargs", "kwargs", "caller"].filter((name) => text.includes(`"name":"${name}"`)));
+  const free = ["varargs", "kwargs", "caller"].filter((name) => !parameters.some((one) => one.name === name));
+  return new Set(free.filter((name) => text.includes(`"name":"${name}"`)));
 }
 const plain = (value: unknown): unknown => (typeof value === "bigint" ? String(value) : value);
 

@@ -7,8 +7,13 @@ import { parseData } from "../../../base/json.ts";
 import { parsePythonLiteral } from "../../python/literal.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { keyOf } from "../../source/to-plain.ts";
+import type { Scope } from "../variable.ts";
 import type { Arguments, Template } from "./ast.ts";
-import { Dict, Fault, float, type Value } from "./value.ts";
+import { WrittenTime } from "./date-time.ts";
+import { KeptObject } from "./kept-object.ts";
+import { isPlain } from "./member-source.ts";
+import { str } from "./text.ts";
+import { Dict, Fault, Float, float, Tuple, type Value } from "./value.ts";
 
 const lastNewlines = (text: string): number => /(?<!\n)\n*$/.exec(text)?.[0].length ?? 0;
 /** Jinja drops the last newline of a template. */
@@ -18,10 +23,17 @@ export const withLastNewlines = (text: string, template: string, newline = "\n")
   text + newline.repeat(Math.max(0, lastNewlines(template) - lastNewlines(text)));
 
 /** The name in `{{ name }}`, if nothing else is there. */
-export const nameAlone = ({ body: [first, second] }: Template): string | undefined =>
+const nameAlone = ({ body: [first, second] }: Template): string | undefined =>
   second === undefined && first?.type === "output" && first.expression.type === "name"
     ? first.expression.name
     : undefined;
+
+/** True for `{{ name }}` of a variable that is no template itself. */
+export function isPlainVariable(template: Template, scope: Scope): boolean {
+  const name = nameAlone(template);
+  const found = name === undefined ? undefined : scope.lookup(name);
+  return found !== undefined && (found.kind === "data" || isPlain(found.node));
+}
 
 export const textFilters: ReadonlySet<string> = new Set([
   "string",
@@ -35,7 +47,7 @@ export const textFilters: ReadonlySet<string> = new Set([
  * True if the template ends with a filter that makes text, or with a lookup that says `convert_data=False`. Its result
  * stays text, even if it looks like a list.
  */
-const isWrittenAsText = ({ body }: Template): boolean => {
+const isWrittenAsText = (body: Template["body"]): boolean => {
   const last = body.at(-1);
   if (last?.type !== "output") return false;
   const { expression } = last;
@@ -55,10 +67,10 @@ const anywhere: Span = { file: "", line: 1, column: 1 };
 export function renderedData(
   text: string,
   written: string,
-  template: Template,
+  body: Template["body"],
   isNative: boolean,
 ): Value | undefined {
-  if (isWrittenAsText(template)) return undefined;
+  if (isWrittenAsText(body)) return undefined;
   const read = isNative ? literalIn : dataIn;
   const mayBeCut = text.includes("#") && !written.includes("#");
   // Only a comment takes up whatever is added.
@@ -101,4 +113,17 @@ function withoutTemplates(node: SourceNode): Value {
   const dict = new Dict();
   for (const { key, value } of node.entries) dict.set(keyOf(key), withoutTemplates(value));
   return dict;
+}
+
+/** What a string comes to whose one piece is no text. */
+export function valueOfString(value: Value, text: string, keepsType: boolean): Value {
+  const isData =
+    typeof value === "object" &&
+    value !== null &&
+    !(value instanceof Float || value instanceof Tuple || value instanceof WrittenTime) &&
+    !(value instanceof KeptObject);
+  if (isData || (!(value instanceof WrittenTime) && keepsType)) return value;
+  const written = withLastNewlines(value === null ? "" : str(value), text);
+  // One newline behind it is Jinja's to drop: long conditions are written as `name: >`.
+  return typeof value === "boolean" && !text.endsWith("\n\n") ? value : written;
 }

@@ -13,12 +13,11 @@ import { dataVariable, inFrontOf, type Scope } from "../variable.ts";
 import type { Expression, Template } from "./ast.ts";
 import { callFilter, callTest, hasFilter, hasTest, isDear } from "./builtins.ts";
 import { compileExpression, compileFile, compileString, isTemplate } from "./compile.ts";
-import { WrittenTime, writtenTime } from "./date-time.ts";
+import { writtenTime } from "./date-time.ts";
 import { type Evaluation, evaluate, onCopies } from "./evaluate.ts";
 import { nameFix } from "./fault.ts";
 import { Frame, type Part, partAt } from "./frame.ts";
 import { globalNames, globalValue } from "./globals.ts";
-import { KeptObject } from "./kept-object.ts";
 import { keyValue } from "./key-value.ts";
 import { expressionLimits } from "./limits.ts";
 import { loadTemplate } from "./load-template.ts";
@@ -28,12 +27,19 @@ import { MadeTexts } from "./made-texts.ts";
 import { isPlain, memberSource } from "./member-source.ts";
 import { Output } from "./output.ts";
 import { cycleFault, shown, subjectOf } from "./render-words.ts";
-import { nameAlone, renderedData, withLastNewlines, withoutLastNewline } from "./rendered-string.ts";
+import {
+  isPlainVariable,
+  renderedData,
+  valueOfString,
+  withLastNewlines,
+  withoutLastNewline,
+} from "./rendered-string.ts";
 import { runTemplate, type TemplateHost } from "./run-template.ts";
 import type { RenderFileOptions, Runtime } from "./runtime.ts";
+import { ciphertextOf, seal, unsealed } from "./sealed.ts";
 import { fileSyntax } from "./template-syntax.ts";
 import { str } from "./text.ts";
-import { type CallArgs, Dict, Fault, Float, float, Tuple, toData, Undefined, type Value } from "./value.ts";
+import { type CallArgs, Dict, Fault, float, toData, Undefined, type Value } from "./value.ts";
 
 /** What all renderers of one call share, also those of other hosts. */
 interface Shared {
@@ -43,6 +49,8 @@ interface Shared {
   readonly hosts: Map<string, Renderer | undefined>;
   /** Lazy variables that are being rendered, outermost first. */
   readonly stack: { readonly node: SourceNode; readonly name: string }[];
+  /** Of the string that is being rendered. */
+  texts?: MadeTexts | undefined;
 }
 
 type Kept = Map<SourceNode, Value>;
@@ -122,8 +130,12 @@ export class Renderer implements Runtime {
   variable(name: string, frame?: Frame): Value | undefined {
     const found = this.context.scope.lookup(name);
     if (found === undefined) return undefined;
-    if (found.kind === "data") return found.withTimes ?? found.value;
-    return this.#lazy(name, found.node, frame && { frame, variable: name, path: "" });
+    const value =
+      found.kind === "data"
+        ? (found.withTimes ?? found.value)
+        : this.#lazy(name, found.node, frame && { frame, variable: name, path: "" });
+    this.#shared.texts?.note(value, name, this.context.scope);
+    return value;
   }
 
   /** A variable's template, or a member of one, rendered once. An undefined name in it makes it undefined itself. */
@@ -161,12 +173,15 @@ export class Renderer implements Runtime {
     }
   }
 
-  /** `subject` names what is rendered in messages. `asText`: text that looks like data stays text. */
+  /** `subject` names what is rendered in messages. `asText`: what looks like data comes as Python prints that. */
   renderNode(node: SourceNode, subject?: string, asText = false, part?: Part): Value {
-    if (node.kind === "list")
-      return node.items.map((item, index) =>
+    if (node.kind === "list") {
+      const list = node.items.map((item, index) =>
         this.renderNode(item, subject, asText, part && partAt(part, index)),
       );
+      for (const [index, item] of list.entries()) seal(list, index, item, ciphertextOf(node.items[index]));
+      return list;
+    }
     if (node.kind === "map") return this.#renderMap(node, subject, part);
     if (part === undefined) return this.#renderScalar(node, subject, asText);
     return part.frame.once(part, this.#shared, () => this.#renderScalar(node, subject, asText));
@@ -174,8 +189,12 @@ export class Renderer implements Runtime {
 
   #renderMap(node: MapNode, subject: string | undefined, part: Part | undefined): Value {
     const dict = new Dict();
-    for (const [index, { key, value }] of node.entries.entries())
-      dict.set(keyValue(key), this.renderNode(value, subject, false, part && partAt(part, index)));
+    for (const [index, { key, value }] of node.entries.entries()) {
+      const name = keyValue(key);
+      const member = this.renderNode(value, subject, false, part && partAt(part, index));
+      dict.set(name, member);
+      seal(dict, name, member, ciphertextOf(value));
+    }
     return dict;
   }
 
@@ -216,32 +235,30 @@ export class Renderer implements Runtime {
     return locatingFaults({ position, span, subject: subjectOf(text, subject) }, () => {
       const template = compileString(text);
       const texts = new MadeTexts(this.context.scope);
-      const evaluation = texts.watching(this.#evaluation(locals, position));
-      const output = runTemplate(template, evaluation, this.#host(undefined), new Output(true));
-      const value = output.value(this.#none);
       const isNative = this.context.settings?.native === true;
+      const dataOf = (made: string, body: Template["body"]): Value | undefined => {
+        const data = renderedData(made, text, body, isNative) ?? undefined;
+        return data === undefined || texts.has(made) ? undefined : data;
+      };
+      const evaluation = { ...texts.watching(this.#evaluation(locals, position)), dataOfPart: dataOf };
+      const value = this.#run(template, evaluation, texts);
       if (typeof value === "string") {
-        const data = asText ? undefined : renderedData(value, text, template, isNative);
-        return data === undefined || data === null || texts.has(value) ? withLastNewlines(value, text) : data;
+        const data = asText && !/^[[{]/.test(value) ? undefined : dataOf(value, template.body);
+        return data === undefined ? withLastNewlines(value, text) : asText ? str(data) : data;
       }
-      if (isNative) return value;
-      const isData =
-        typeof value === "object" &&
-        value !== null &&
-        !(value instanceof Float || value instanceof Tuple || value instanceof WrittenTime) &&
-        !(value instanceof KeptObject);
-      if (isData || (!(value instanceof WrittenTime) && this.#isPlainVariable(template))) return value;
-      const written = withLastNewlines(value === null ? "" : str(value), text);
-      // One newline behind it is Jinja's to drop: long conditions are written as `name: >`.
-      return typeof value === "boolean" && !text.endsWith("\n\n") ? value : written;
+      return isNative ? value : valueOfString(value, text, isPlainVariable(template, this.context.scope));
     });
   }
 
-  /** True for `{{ name }}` of a variable that is no template itself. */
-  #isPlainVariable(template: Template): boolean {
-    const name = nameAlone(template);
-    const found = name === undefined ? undefined : this.context.scope.lookup(name);
-    return found !== undefined && (found.kind === "data" || isPlain(found.node));
+  #run(template: Template, evaluation: Evaluation, texts: MadeTexts): Value {
+    const outer = this.#shared.texts;
+    this.#shared.texts = texts;
+    try {
+      const output = runTemplate(template, evaluation, this.#host(undefined), new Output(true));
+      return unsealed(output.value(this.#none));
+    } finally {
+      this.#shared.texts = outer;
+    }
   }
 
   /** `written`: what stands in the playbook, for messages. */
@@ -290,7 +307,7 @@ export class Renderer implements Runtime {
     for (const [name, value] of variables ?? []) locals.set(name, value);
     const parsed = fileSyntax(text, options.syntax);
     const position: TextPosition = { text: parsed.text, at: 0 };
-    const template = { file, text: parsed.text, syntax: parsed.syntax };
+    const template = { file, text: parsed.text, syntax: parsed.syntax, isLookedUp: options.isLookedUp };
     const rendered = locatingFaultsInFile({ template, position, firstLine: parsed.firstLine }, () =>
       runTemplate(
         compileFile(withoutLastNewline(parsed.text), parsed.syntax),

@@ -105,10 +105,11 @@ class Runner {
   #inside(body: readonly Statement[]): Runner {
     return this.#into(this.#output, this.#inner(body));
   }
-  #captured(body: readonly Statement[], evaluation = this.#inner(body)): string {
+  #captured(body: readonly Statement[], evaluation = this.#inner(body)): Value {
     const output = new Output();
     this.#into(output, evaluation).run(body);
-    return output.text();
+    const text = output.text();
+    return evaluation.dataOfPart?.(text, body) ?? text;
   }
 
   #statement(statement: Statement): Signal {
@@ -187,7 +188,7 @@ class Runner {
     }
   }
 
-  #filtered(filter: Extract<Statement, { type: "filter-block" }>["filter"] | undefined, text: string): Value {
+  #filtered(filter: Extract<Statement, { type: "filter-block" }>["filter"] | undefined, text: Value): Value {
     if (filter === undefined) return text;
     if (filter.type !== "filter") return evaluate(filter, this.#evaluation);
     const input = filter.input === undefined ? text : this.#filtered(filter.input, text);
@@ -336,8 +337,12 @@ class Runner {
     for (const { name, as } of statement.names) {
       const member = module.attribute(name);
       this.#evaluation.position.at = statement.at;
-      if (member === undefined) throw new Fault(`the template does not define "${name}"`);
-      this.#evaluation.locals.set(as, member);
+      const message = `the template does not define "${name}"`;
+      if (name.startsWith("_")) throw new Fault(message);
+      this.#evaluation.locals.set(
+        as,
+        member === undefined ? new Undefined({ of: "member", name, message, at: statement.at }) : member,
+      );
     }
   }
 

@@ -5,7 +5,16 @@ import type { RenderContext } from "../render-context.ts";
 import { truth } from "./compare.ts";
 import type { Syntax } from "./lexer.ts";
 import { str } from "./text.ts";
-import { aTypeName, type CallArgs, Fault, isNumeric, toNumber, Undefined, type Value } from "./value.ts";
+import {
+  aTypeName,
+  blankText,
+  type CallArgs,
+  Fault,
+  isNumeric,
+  toNumber,
+  Undefined,
+  type Value,
+} from "./value.ts";
 
 export interface Runtime {
   readonly context: RenderContext;
@@ -31,6 +40,7 @@ export interface Runtime {
 export interface RenderFileOptions {
   readonly variables?: ReadonlyMap<string, Value>;
   readonly syntax?: Syntax;
+  readonly isLookedUp?: boolean;
 }
 
 export interface Invocation extends CallArgs {
@@ -43,8 +53,7 @@ export type Test = (input: Value, call: Invocation) => boolean;
 /** The arguments in the order of `names`, however they were given. An unknown or surplus one is an error. */
 export function parameters(call: Invocation, names: readonly string[], required = 0): (Value | undefined)[] {
   const found = choices(call, names, required);
-  for (const value of found) if (value instanceof Undefined) throw value.fault();
-  return found;
+  return found.map((value) => (value instanceof Undefined ? blankText(value) : value));
 }
 
 /** The same for who only hands one of them on: the others may be undefined. */
@@ -85,10 +94,7 @@ export const wholeOf = (value: Value | undefined, usual: number, what = "a whole
 export const flagOf = (value: Value | undefined, usual: boolean): boolean =>
   value === undefined ? usual : truth(value);
 /** What Jinja's text filters do first: str(). */
-export const asText = (value: Value): string => {
-  if (value instanceof Undefined) throw value.fault();
-  return str(value);
-};
+export const asText = (value: Value): string => str(value);
 
 /** A filter that makes something of a text, and takes no arguments. */
 export const textFilter =

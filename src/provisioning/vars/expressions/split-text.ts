@@ -13,13 +13,26 @@ export function splitText(text: string, options: SplitOptions): string[] {
   const { separator, most } = options;
   if (separator === "") throw new Fault("split() by empty text");
   if (separator === undefined) return splitBlanks(text, options);
-  const parts = text.split(separator);
+  const parts = options.fromRight ? partsFromRight(text, separator) : text.split(separator);
   if (most < 0 || parts.length <= most + 1) return parts;
   if (options.fromRight) {
     const head = parts.slice(0, parts.length - most).join(separator);
     return [head, ...parts.slice(parts.length - most)];
   }
   return [...parts.slice(0, most), parts.slice(most).join(separator)];
+}
+
+/** Where separators overlap, the side decides: "a:::b" by "::". */
+function partsFromRight(text: string, separator: string): string[] {
+  const parts: string[] = [];
+  let end = text.length;
+  while (end >= separator.length) {
+    const at = text.lastIndexOf(separator, end - separator.length);
+    if (at < 0) break;
+    parts.push(text.slice(at + separator.length, end));
+    end = at;
+  }
+  return [text.slice(0, end), ...parts.reverse()];
 }
 
 /** Splits at runs of blanks. As in Python, the unsplit rest loses its blanks only on the side of the last cut. */

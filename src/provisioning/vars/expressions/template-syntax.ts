@@ -28,7 +28,7 @@ export function fileSyntax(given: string, base: Syntax = templateFileSyntax): Fi
 }
 
 function withSetting(syntax: Syntax, name: string, written: string): Syntax {
-  const value = written.replace(/^(['"])(.*)\1$/, "$2");
+  const value = written === "None" ? "" : written.replace(/^(['"])(.*)\1$/, "$2");
   // As Python has it, the text "False" is true.
   const flag = written === value ? /^(?:true|yes|1)$/i.test(value) : value !== "";
   switch (name) {
@@ -54,8 +54,12 @@ function withSetting(syntax: Syntax, name: string, written: string): Syntax {
       return { ...syntax, lineComment: value };
     case "newline_sequence":
       return { ...syntax, newline: value === "\\r\\n" ? "\r\n" : value === "\\r" ? "\r" : "\n" };
-    // The newlines at a file's end are kept anyway.
     case "keep_trailing_newline":
+      return { ...syntax, keepsLastNewline: flag };
+    // Ansible takes these, and nothing comes of them.
+    case "autoescape":
+    case "extensions":
+    case "optimized":
       return syntax;
     default:
       throw new Fault(`the "#jinja2:" line has no setting "${name}"`, 0);

@@ -1,11 +1,12 @@
 /** str() and repr() as Python writes them. */
-import { reprFloat, reprString } from "../../python/repr.ts";
+import { escapeCode, reprFloat, reprString } from "../../python/repr.ts";
 import { spendOn } from "./render-budget.ts";
-import { Float, isList, mappingEntries, PyObject, Tuple, Undefined, type Value } from "./value.ts";
+import { blankText, Float, isList, mappingEntries, PyObject, Tuple, Undefined, type Value } from "./value.ts";
 
 /** str(value): what `{{ value }}` prints amid text, except that None prints nothing there. */
 export function str(value: Value): string {
-  return typeof value === "string" ? value : repr(value);
+  if (typeof value === "string") return value;
+  return value instanceof Undefined ? blankText(value) : repr(value);
 }
 
 export function repr(value: Value): string {
@@ -30,6 +31,11 @@ function reprList(value: readonly Value[]): string {
   if (!(value instanceof Tuple)) return `[${items}]`;
   return value.length === 1 ? `(${items},)` : `(${items})`;
 }
+
+/** ascii(value) */
+export const asciiRepr = (value: Value): string => withoutWideCharacters(repr(value));
+export const withoutWideCharacters = (text: string): string =>
+  text.replace(/\P{ASCII}/gu, (char) => escapeCode(char.codePointAt(0) ?? 0));
 
 /** Code points: Python's idea of a character. */
 const surrogates = /[\ud800-\udfff]/;

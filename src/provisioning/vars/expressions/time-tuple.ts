@@ -8,3 +8,10 @@ export class TimeTuple extends Tuple {
     return this[names.indexOf(name)];
   }
 }
+
+/** What `isocalendar()` gives. */
+export class CalendarWeek extends Tuple {
+  override named(name: string): Value | undefined {
+    return this[["year", "week", "weekday"].indexOf(name)];
+  }
+}

@@ -54,6 +54,13 @@ export const tuple = (...items: readonly Value[]): Tuple => {
   return made;
 };
 
+/** What `keys()` gives: a list, but for `==` and `-`, to which it is a set. */
+export class Keys extends Array<Value> {
+  static override get [Symbol.species](): ArrayConstructor {
+    return Array;
+  }
+}
+
 /** Something with behaviour: loop, namespace, a macro, a date, hostvars. Reaches nothing but what it hands out. */
 export abstract class PyObject {
   abstract readonly typeName: string;

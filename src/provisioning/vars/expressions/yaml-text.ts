@@ -4,6 +4,7 @@ import { compareKeys } from "./compare.ts";
 import { WrittenTime } from "./date-time.ts";
 import { limitText } from "./limit-size.ts";
 import { spendOn } from "./render-budget.ts";
+import { Sealed, sealAt } from "./sealed.ts";
 import { str } from "./text.ts";
 import {
   aTypeName,
@@ -23,9 +24,9 @@ export function yamlText(
   { sortKeys, ...options }: YamlOptions & { readonly sortKeys: boolean },
 ): string {
   const nodeOf = (each: Value): YamlNode<Value> => {
-    if (isList(each)) return { is: "list", items: each };
+    if (isList(each)) return { is: "list", items: each.map((item, index) => closed(each, index, item)) };
     if (!isMapping(each)) return scalarOf(each);
-    const entries = [...mappingEntries(each)];
+    const entries = mappingEntries(each).map(([key, member]) => [key, closed(each, key, member)] as const);
     return {
       is: "map",
       entries: sortKeys ? entries.sort(([a], [b]) => compareKeys(a, b, str)) : entries,
@@ -34,7 +35,13 @@ export function yamlText(
   return writeYaml(value, { nodeOf, onMembers: spendOn, onText: limitText }, options);
 }
 
+function closed(holder: object, key: Value, member: Value): Value {
+  const ciphertext = sealAt(holder, key, member);
+  return ciphertext === undefined ? member : new Sealed(ciphertext);
+}
+
 function scalarOf(value: Value): YamlNode<Value> {
+  if (value instanceof Sealed) return { is: "lines", tag: "!vault", text: value.text() };
   if (value instanceof Undefined) throw value.fault();
   if (value instanceof WrittenTime) return { is: "word", text: value.text() };
   if (value instanceof PyObject) {

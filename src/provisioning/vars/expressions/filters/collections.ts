@@ -3,6 +3,7 @@ import { compare, equals } from "../compare.ts";
 import { itemOf, iterate } from "../members.ts";
 import { spend } from "../render-budget.ts";
 import { type Filter, flagOf, parameters, textOf } from "../runtime.ts";
+import { seal, sealAt } from "../sealed.ts";
 import { repr } from "../text.ts";
 import {
   aTypeName,
@@ -24,10 +25,19 @@ interface Merging {
   readonly lists: string;
 }
 
+function copyOf(map: Mapping): Dict {
+  const copy = new Dict();
+  for (const [key, value] of mappingEntries(map)) {
+    copy.set(key, value);
+    seal(copy, key, value, sealAt(map, key, value));
+  }
+  return copy;
+}
+
 function merge(low: Mapping, high: Mapping, how: Merging): Dict {
   // As in Ansible, what is combined with its equal stays as it is, also where lists are appended.
-  if (equals(low, high)) return Dict.of(mappingEntries(high));
-  const merged = Dict.of(mappingEntries(low));
+  if (equals(low, high)) return copyOf(high);
+  const merged = copyOf(low);
   spend(10 + merged.size);
   for (const [key, value] of mappingEntries(high)) {
     const known = mappingGet(low, key);
@@ -36,6 +46,7 @@ function merge(low: Mapping, high: Mapping, how: Merging): Dict {
     else if (known !== undefined && isList(known) && isList(value))
       merged.set(key, mergeLists(known, value, how));
     else merged.set(key, value);
+    seal(merged, key, value, sealAt(high, key, value));
   }
   return merged;
 }

@@ -21,28 +21,28 @@ const listsMergeby: Filter = (input, call) => {
   });
   // One list alone is neither merged nor sorted.
   if (lists.length < 2) return lists[0] ?? [];
-  const made = new Dict();
-  const keys: Value[] = [];
-  for (const item of lists.flatMap(iterate)) {
-    if (!isMapping(item)) throw new Fault(`${call.name} wants mappings, and ${aTypeName(item)} was given`);
-    const key = mappingGet(item, index);
-    if (key === undefined) continue;
-    if (!made.has(key)) keys.push(key);
-    const known = made.get(key) ?? new Dict();
-    made.set(key, collectionFilters.combine?.(known, { ...call, args: [item], kwargs: merges }) ?? item);
-  }
-  return keys.sort((a, b) => compare(a, b, "<")).map((key) => made.get(key) ?? null);
+  const both = (high: readonly Value[], low: readonly Value[]): readonly Value[] => {
+    const made = new Dict();
+    for (const item of [...low, ...high]) {
+      if (!isMapping(item)) throw new Fault(`${call.name} wants mappings, and ${aTypeName(item)} was given`);
+      const key = mappingGet(item, index);
+      if (key === undefined) continue;
+      const known = made.get(key) ?? new Dict();
+      made.set(key, collectionFilters.combine?.(known, { ...call, args: [item], kwargs: merges }) ?? item);
+    }
+    return [...made.entries()].sort(([a], [b]) => compare(a, b, "<")).map(([, item]) => item);
+  };
+  return lists.map(iterate).reduceRight(both);
 };
 
 export const communityFilters: Readonly<Record<string, Filter>> = {
   version_sort: (input, call) => {
-    const backwards = flagOf(parameters(call, ["reverse"])[0], false);
-    const sorted = [...iterate(input)].sort((a, b) => compareLoose(str(a), str(b)));
-    return backwards ? sorted.reverse() : sorted;
+    const sign = flagOf(parameters(call, ["reverse"])[0], false) ? -1 : 1;
+    return iterate(input).toSorted((a, b) => sign * compareLoose(str(a), str(b)));
   },
   dict_kv: (input, call) => Dict.of([[parameters(call, ["key"], 1)[0] ?? null, input]]),
   groupby_as_dict: (input, call) => {
-    const key = textOf(parameters(call, ["attribute"], 1)[0], "");
+    const [key = null] = parameters(call, ["attribute"], 1);
     const made = new Dict();
     if (!isList(input)) throw new Fault("Input is not a sequence");
     for (const [at, item] of input.entries()) {
@@ -76,14 +76,17 @@ export const communityFilters: Readonly<Record<string, Filter>> = {
       "strict",
     ]);
     const mark = textOf(delimiter, dialect === "excel-tab" ? "\t" : ",");
-    const text = asText(input);
-    const all = parseCsv(text, mark, skipsBlanks === true, strict === true);
+    const text = asText(input).replace(/^\ufeff/, "");
+    const all = parseCsv(text, mark, flagOf(skipsBlanks, false), flagOf(strict, false));
     const [head, ...rows] = all.filter((row) => row.length > 1 || row[0] !== "");
     if (head === undefined) return [];
     const given = names === undefined || names === null ? undefined : iterate(names).map(str);
-    return (given === undefined ? rows : [head, ...rows]).map((row) =>
-      Dict.of((given ?? head).map((name, index) => [name, row[index] ?? null] as const)),
-    );
+    const columns = given ?? head;
+    return (given === undefined ? rows : [head, ...rows]).map((row) => {
+      const made = Dict.of(columns.map((name, index) => [name, row[index] ?? null] as const));
+      if (row.length > columns.length) made.set(null, row.slice(columns.length));
+      return made;
+    });
   },
   unicode_normalize: (input, call) => {
     const form = textOf(parameters(call, ["form"])[0], "NFC");

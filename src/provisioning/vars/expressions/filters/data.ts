@@ -18,6 +18,7 @@ import {
   isList,
   isMapping,
   isNumeric,
+  mappingEntries,
   toNumber,
   Undefined,
   type Value,
@@ -85,6 +86,26 @@ function guarded<T>(what: string, work: () => T): T {
     const reason = error instanceof Error ? error.message.split("\n")[0] : String(error);
     throw new Fault(`the text is no ${what}: ${reason}`);
   }
+}
+
+const noNumbers = /"(?:[^"\\]|\\.)*"|NaN|-?Infinity/g;
+/** Unicode has set it aside for such use. */
+const noNumberMark = "\ufdd1";
+
+/** Python writes and reads NaN and Infinity, which JSON has not. */
+function jsonValue(text: string): Value {
+  try {
+    return parseData(text);
+  } catch (error) {
+    if (!(error instanceof SyntaxError && /NaN|Infinity/.test(text))) throw error;
+    const marked = text.replace(noNumbers, (word) => (word[0] === '"' ? word : `"${noNumberMark}${word}"`));
+    return withNoNumbers(parseData(marked));
+  }
+}
+function withNoNumbers(value: Value): Value {
+  if (isList(value)) return value.map(withNoNumbers);
+  if (isMapping(value)) return Dict.of(mappingEntries(value).map(([key, one]) => [key, withNoNumbers(one)]));
+  return typeof value === "string" && value.startsWith(noNumberMark) ? Number(value.slice(1)) : value;
 }
 
 /** Read as playbooks are read, so that yes is true and 010 is 8, and in any depth and size a playbook may have. */
@@ -158,7 +179,7 @@ export const dataFilters: Readonly<Record<string, Filter>> = {
     json(input, call, { indent: 4, sortKeys: true, ascii: true, separators: [",", ": "] }),
   tojson: (input, call) =>
     json(input, call, { sortKeys: true, ascii: true }).replace(/[<>&']/g, (char) => markup[char] ?? char),
-  from_json: (input) => (typeof input === "string" ? guarded("JSON", () => parseData(input)) : input),
+  from_json: (input) => (typeof input === "string" ? guarded("JSON", () => jsonValue(input)) : input),
   to_yaml: (input, call) => yaml(input, call, { indent: 2, style: "leaves" }),
   to_nice_yaml: (input, call) => yaml(input, call, { indent: 4, style: "block" }),
   from_yaml: fromYaml,

@@ -60,10 +60,7 @@ const selecting =
     const test = call.args[from];
     return items.filter((item) => {
       const value = attribute === undefined ? item : lookInto(item, attribute);
-      if (test === undefined) {
-        if (value instanceof Undefined) throw value.fault();
-        return truth(value) === keep;
-      }
+      if (test === undefined) return truth(value) === keep;
       return call.runtime.test(textOf(test, ""), value, restOf(call, from + 1)) === keep;
     });
   };
@@ -154,10 +151,8 @@ const sum: Filter = (input, call) => {
 
 const join: Filter = (input, call) => {
   const [separator, attribute] = parameters(call, ["d", "attribute"]);
-  // Who does not know whether a text or a list of texts comes, joins with nothing between.
-  if (typeof input === "string" && (separator ?? "") === "" && attribute === undefined) return input;
   const items = iterate(input).map((item) =>
-    str(defined(attribute === undefined || attribute === null ? item : lookInto(item, attribute))),
+    str(attribute === undefined || attribute === null ? item : lookInto(item, attribute)),
   );
   const between = separator === undefined ? "" : str(separator);
   limitText(items.reduce((sum, item) => sum + item.length + between.length, 0));
@@ -247,7 +242,7 @@ const at =
   (from: "first" | "last"): Filter =>
   (input, call) => {
     parameters(call, []);
-    const items = typeof input === "string" ? characters(input) : iterate(input);
+    const items = iterate(input);
     const found = from === "first" ? items[0] : items.at(-1);
     return found === undefined ? nothing(`the list is empty, so it has no ${from} item`) : found;
   };

@@ -1,4 +1,5 @@
 /** Numbers: round, log, human sizes. */
+import { TimeDelta } from "../date-time.ts";
 import { fixedText } from "../decimal-text.ts";
 import { type Filter, flagOf, numberOf, parameters, textOf, wholeOf } from "../runtime.ts";
 import { aTypeName, Fault, float, isFloat, isInt, isNumeric, toNumber, type Value } from "../value.ts";
@@ -91,6 +92,7 @@ const humanToBytes: Filter = (input, call) => {
 
 export const mathFilters: Readonly<Record<string, Filter>> = {
   abs: (input) => {
+    if (input instanceof TimeDelta) return new TimeDelta(Math.abs(input.ms));
     const value = Math.abs(numeric(input, "abs"));
     return typeof input === "bigint"
       ? input < 0n

@@ -1,12 +1,13 @@
 /** Addresses and networks: ipaddr and its kin of ansible.utils. */
-import { ownEntry } from "../../../../base/own-entry.ts";
 import { fromBigInt } from "../arithmetic.ts";
+import { truth } from "../compare.ts";
 import { IpNetwork, parseIpNetwork, parseIpv4 } from "../ip-network.ts";
 import { limitItems } from "../limit-size.ts";
 import { iterate } from "../members.ts";
 import { type Filter, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import { str } from "../text.ts";
 import { Dict, Fault, isList, type Value } from "../value.ts";
+import { grouped, hwaddr } from "./hardware-address.ts";
 
 /** What ipaddr works on: the network, and whether a prefix was written. */
 interface Given {
@@ -16,7 +17,7 @@ interface Given {
 }
 
 function given(value: Value, version: 4 | 6 | undefined): Given | undefined {
-  if (typeof value === "boolean" || value === null) return undefined;
+  if (value === true || !truth(value)) return undefined;
   const text = str(value);
   const [, digits, prefix] = /^(\d+)(?:\/(\d+))?$/.exec(text) ?? [];
   if (digits !== undefined) {
@@ -114,8 +115,16 @@ const asSix = ({ net, shown }: Given): Value =>
 const typeOf = ({ size, ip, first }: IpNetwork): string =>
   size === 1n || ip !== first ? "address" : "network";
 
+function sixToFour({ net, shown }: Given): Value {
+  if (typeOf(net) === "network") return false;
+  if (net.version === 6) return within(alone(net), ["2002::/16"]) && shown;
+  if (!isPublic(net) && !within(alone(net), privateRanges)) return false;
+  return `2002:${grouped(net.ip.toString(16).padStart(8, "0"), 4, ":")}::1/48`;
+}
+
 const queries: Readonly<Record<string, (one: Given) => Value>> = {
   "": ({ net, hasPrefix }) => (hasPrefix ? net.text : net.textOf(net.ip)),
+  "6to4": sixToFour,
   address,
   ip: address,
   "address/prefix": addressPrefix,
@@ -150,9 +159,9 @@ const queries: Readonly<Record<string, (one: Given) => Value>> = {
   "link-local": showIf((net) => within(alone(net), linkLocal)),
   loopback: showIf((net) => within(alone(net), loopback)),
   lo: showIf((net) => within(alone(net), loopback)),
-  multicast: showIf((net) => within(alone(net), multicast)),
-  unicast: showIf((net) => !within(alone(net), multicast)),
-  private: showIf((net) => within(alone(net), privateRanges)),
+  multicast: showIf((net) => within(net, multicast)),
+  unicast: showIf((net) => !within(net, multicast)),
+  private: showIf((net) => within(net, privateRanges)),
   public: showIf(isPublic),
   net: ({ net }) => (net.size > 1n && net.ip === net.first ? net.text : null),
   netmask: ({ net }) => net.textOf(net.netmask),
@@ -180,10 +189,7 @@ function nth({ net, hasPrefix }: Given, index: bigint): Value {
 }
 
 function ask(value: Value, query: string, version: 4 | 6 | undefined): Value {
-  if (isList(value))
-    return value
-      .map((item) => ask(item, query, version))
-      .filter((found) => found !== null && found !== false && found !== "");
+  if (isList(value)) return value.map((item) => ask(item, query, version)).filter(truth);
   const one = given(value, version);
   if (one === undefined || (version !== undefined && one.net.version !== version)) return false;
   if (Object.hasOwn(queries, query)) return queries[query]?.(one) ?? null;
@@ -196,8 +202,9 @@ function ask(value: Value, query: string, version: 4 | 6 | undefined): Value {
 const asking =
   (version?: 4 | 6): Filter =>
   (input, call) => {
-    const [query] = parameters(call, ["query", "version", "alias"]);
-    return ask(input, query === undefined || query === null ? "" : str(query), version);
+    const [query, asked] = parameters(call, ["query", "version", "alias"]);
+    const only = version ?? ([4, 6] as const).find((one) => one === wholeOf(asked, 0));
+    return ask(input, query === undefined || query === null ? "" : str(query), only);
   };
 
 function ipwrap(input: Value): Value {
@@ -215,6 +222,12 @@ function wanted(value: Value | undefined, call: Invocation): IpNetwork {
   throw new Fault(`${call.name} wants an address or a network, and not "${str(value ?? null)}"`);
 }
 
+/** IPv6 has more addresses than a number tells apart. */
+const exact = (value: Value | undefined): bigint =>
+  typeof value === "bigint" || (typeof value === "string" && /^-?\d+$/.test(value))
+    ? BigInt(value)
+    : BigInt(wholeOf(value, 0));
+
 const ipsubnet: Filter = (input, call) => {
   const [query, index] = parameters(call, ["query", "index"]);
   const net = given(input, undefined)?.net.network;
@@ -226,10 +239,11 @@ const ipsubnet: Filter = (input, call) => {
   if (prefix > net.bits) return false;
   const place = index === undefined || index === null ? undefined : wholeOf(index, 0);
   if (net.size === 1n) return supernet(net, prefix, place ?? 0);
+  if (prefix < net.prefix && place !== undefined) return place === 0 && net.at(prefix).text;
   if (prefix < net.prefix) throw new Fault(`a /${net.prefix} network has no subnets of the size /${prefix}`);
   const count = 1n << BigInt(prefix - net.prefix);
   if (place === undefined) return String(count);
-  const rank = place < 0 ? BigInt(place) + count : BigInt(place);
+  const rank = place < 0 ? exact(index) + count : exact(index);
   if (rank < 0n || rank >= count) return false;
   return new IpNetwork(net.version, net.first + (rank << BigInt(net.bits - prefix)), prefix).text;
 };
@@ -248,7 +262,7 @@ const nthhost: Filter = (input, call) => {
   const [query] = parameters(call, ["query"], 1);
   const net = given(input, undefined)?.net;
   if (net === undefined) return false;
-  const index = BigInt(wholeOf(query, 0));
+  const index = exact(query);
   const ip = index < 0n ? net.last + 1n + index : net.first + index;
   return ip < net.first || ip > net.last ? false : net.textOf(ip);
 };
@@ -256,8 +270,8 @@ const nthhost: Filter = (input, call) => {
 const ipmath: Filter = (input, call) => {
   const [amount] = parameters(call, ["amount"], 1);
   const net = wanted(input, call);
-  if (!/^-?\d+$/.test(str(amount ?? null))) throw new Fault("ipmath wants a whole number");
-  const ip = net.ip + BigInt(wholeOf(amount, 0));
+  if (!/^-?\d+(?:\.0)?$/.test(str(amount ?? null))) throw new Fault("ipmath wants a whole number");
+  const ip = net.ip + exact(amount);
   if (ip < 0n || ip >= 1n << BigInt(net.bits)) throw new Fault("ipmath leaves the addresses that there are");
   return net.textOf(ip);
 };
@@ -266,8 +280,9 @@ const nthUsable =
   (sign: 1n | -1n): Filter =>
   (input, call) => {
     const [offset] = parameters(call, ["offset"], 1);
-    const net = wanted(input, call);
-    return usableAt(net, net.ip + sign * BigInt(wholeOf(offset, 0)));
+    const net = given(input, undefined)?.net;
+    if (net === undefined) return false;
+    return net.size === 1n ? null : usableAt(net, net.ip + sign * exact(offset));
   };
 
 function usableRange(input: Value, call: Invocation): Value {
@@ -291,8 +306,8 @@ function merged(nets: readonly IpNetwork[]): IpNetwork[] {
   const kept: IpNetwork[] = [];
   for (const net of sorted) {
     const last = kept.at(-1);
-    if (last?.has(net) === true) continue;
-    kept.push(net);
+    if (last?.has(net) === true) kept.splice(-1, 1, last.network);
+    else kept.push(net);
     joinTail(kept);
   }
   return kept;
@@ -303,52 +318,30 @@ function joinTail(kept: IpNetwork[]): void {
     if (a === undefined || b === undefined || a.version !== b.version || a.prefix !== b.prefix) return;
     const both = a.at(a.prefix - 1);
     if (a.prefix === 0 || both.first !== a.first || both.last !== b.last) return;
-    kept.splice(-2, 2, both);
+    kept.splice(-2, 2, both.network);
   }
 }
 const cidrMerge: Filter = (input, call) => {
   const [action] = parameters(call, ["action"]);
-  const nets = iterate(input).map((item) => wanted(item, call).network);
+  // A network that is merged with none stays as it was given, with the bits of its host.
+  const nets = (typeof input === "string" ? input.split(",") : iterate(input)).map((item) =>
+    wanted(item, call),
+  );
   const how = textOf(action, "merge");
   if (how === "merge") return merged(nets).map((net) => net.text);
   if (how !== "span") throw new Fault(`cidr_merge cannot "${how}": merge, span`);
   const [first] = nets;
   if (first === undefined) return null;
-  let span = first;
+  let span = nets.length === 1 ? first : first.network;
   while (span.prefix > 0 && !nets.every((net) => span.has(net))) span = span.at(span.prefix - 1).network;
   return span.text;
 };
 
-const macForms: Readonly<Record<string, (hex: string) => Value>> = {
-  bare: (hex) => hex.toUpperCase(),
-  bool: () => true,
-  int: (hex) => Number.parseInt(hex, 16),
-  cisco: (hex) => grouped(hex, 4, "."),
-  eui48: (hex) => grouped(hex.toUpperCase(), 2, "-"),
-  win: (hex) => grouped(hex.toUpperCase(), 2, "-"),
-  linux: (hex) => grouped(hex, 2, ":"),
-  unix: (hex) => grouped(hex, 2, ":").replace(/\b0(?=[\da-f])/g, ""),
-  pgsql: (hex) => grouped(hex, 6, ":"),
-  postgresql: (hex) => grouped(hex, 6, ":"),
-  psql: (hex) => grouped(hex, 6, ":"),
-};
-const grouped = (hex: string, size: number, mark: string): string =>
-  (hex.match(new RegExp(`.{${size}}`, "g")) ?? []).join(mark);
-const hwaddr: Filter = (input, call) => {
-  const query = textOf(parameters(call, ["query", "alias"])[0], "");
-  const text = str(input);
-  const isAddress =
-    /^(?:[\da-f]{12}|[\da-f]{2}(?:[:-][\da-f]{2}){5}|[\da-f]{4}(?:\.[\da-f]{4}){2}|[\da-f]{6}[:-][\da-f]{6})$/i;
-  if (!isAddress.test(text)) {
-    if (query === "" || query === "bool") return false;
-    throw new Fault(`"${text}" is no hardware address`);
-  }
-  if (query === "") return input;
-  const form = ownEntry(macForms, query);
-  if (form === undefined)
-    throw new Fault(`${call.name} knows no form "${query}": ${Object.keys(macForms).join(", ")}`);
-  return form(text.replace(/[^\da-fA-F]/g, "").toLowerCase());
-};
+/** What is no address, like the name of a host, is in no network. */
+function holds(outer: Value, inner: Value): boolean {
+  const [net, test] = [outer, inner].map((one) => given(one, undefined)?.net);
+  return net !== undefined && test !== undefined && net.has(test);
+}
 
 export const networkFilters: Readonly<Record<string, Filter>> = {
   ipaddr: asking(),
@@ -358,18 +351,20 @@ export const networkFilters: Readonly<Record<string, Filter>> = {
   ipsubnet,
   nthhost,
   ipmath,
-  network_in_network: (input, call) =>
-    wanted(input, call).network.has(wanted(parameters(call, ["test"], 1)[0], call).network),
+  network_in_network: (input, call) => holds(input, parameters(call, ["test"], 1)[0] ?? null),
   network_in_usable: (input, call) => {
-    const [net, test] = [wanted(input, call), wanted(parameters(call, ["test"], 1)[0], call)];
+    const [net, test] = [input, parameters(call, ["test"], 1)[0] ?? null].map(
+      (one) => given(one, undefined)?.net,
+    );
+    if (net === undefined || test === undefined) return false;
     const [first, last] = net.usable;
     return net.version === test.version && test.first >= first && test.last <= last;
   },
   next_nth_usable: nthUsable(1n),
   previous_nth_usable: nthUsable(-1n),
   reduce_on_network: (input, call) => {
-    const net = wanted(parameters(call, ["network"], 1)[0], call).network;
-    return iterate(input).filter((item) => net.has(wanted(item, call).network));
+    const net = wanted(parameters(call, ["network"], 1)[0], call).text;
+    return iterate(input).filter((item) => holds(net, item));
   },
   usable_range: usableRange,
   cidr_merge: cidrMerge,

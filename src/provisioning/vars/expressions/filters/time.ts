@@ -1,5 +1,5 @@
 /** to_datetime and strftime. */
-import { makeDateTime, parseDateTime } from "../date-time.ts";
+import { parseDateTime, zonedTime } from "../date-time.ts";
 import { asText, type Filter, flagOf, numberOf, parameters, textOf } from "../runtime.ts";
 
 export const timeFilters: Readonly<Record<string, Filter>> = {
@@ -14,6 +14,6 @@ export const timeFilters: Readonly<Record<string, Filter>> = {
       second === undefined || second === null
         ? call.runtime.now()
         : numberOf(second, 0, "Invalid value for epoch value: a number") * 1000;
-    return makeDateTime(at, flagOf(utc, false)).format(asText(input));
+    return zonedTime(at, flagOf(utc, false)).format(asText(input));
   },
 };

@@ -1,7 +1,8 @@
 /** The functions of JMESPath. Each says which types it takes. */
 
+import { asWhole } from "../../../../base/json.ts";
 import { ownEntry } from "../../../../base/own-entry.ts";
-import { compareText } from "../compare.ts";
+import { compareText, equals } from "../compare.ts";
 import { nameFix } from "../fault.ts";
 import { jsonText } from "../json-text.ts";
 import { characters, textLength } from "../text.ts";
@@ -10,6 +11,7 @@ import {
   Fault,
   Float,
   float,
+  isFloat,
   isList,
   isMapping,
   isNumeric,
@@ -115,7 +117,7 @@ function toNumberValue(value: Value): Value {
   if (isNumeric(value) && typeof value !== "boolean") return value;
   if (typeof value !== "string" || !/^\s*[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?\s*$/.test(value))
     return null;
-  return /[.eE]/.test(value) ? float(Number(value)) : Number(value);
+  return /[.eE]/.test(value) ? float(Number(value)) : asWhole(BigInt(value));
 }
 const compactJson = (value: Value): string =>
   jsonText(value, { indent: undefined, sortKeys: false, ascii: true, separators: [",", ":"] });
@@ -128,9 +130,8 @@ function lengthOf(args: Arguments): Value {
 function contains(args: Arguments): Value {
   const [within, item] = args.all;
   if (typeof within === "string") return typeof item === "string" && within.includes(item);
-  return args.list(0).some((member) => kindOf(member) === kindOf(item ?? null) && same(member, item ?? null));
+  return args.list(0).some((member) => equals(member, item ?? null));
 }
-const same = (a: Value, b: Value): boolean => compactJson(a) === compactJson(b);
 const reversed = (value: Value, args: Arguments): Value =>
   typeof value === "string" ? characters(value).reverse().join("") : args.list(0).toReversed();
 const whole = (input: Value, rounded: number): Value => (input instanceof Float ? input.value : rounded);
@@ -183,7 +184,7 @@ const functions: Readonly<Record<string, Entry>> = {
 };
 function total(items: readonly Value[], numbers: readonly number[]): Value {
   const sum = numbers.reduce((so, one) => so + one, 0);
-  return items.some((item) => item instanceof Float) ? float(sum) : sum;
+  return items.some(isFloat) ? float(sum) : sum;
 }
 
 export function callFunction(name: string, given: readonly Argument[]): Value {

@@ -233,8 +233,9 @@ class Parser {
     if (name === undefined) throw this.#unexpected();
     const nodes: Node[] = [];
     while (!this.#has(")")) {
-      if (nodes.length > 0) this.#take(",");
       nodes.push(this.#expression(0));
+      // Python's reader does without this comma, and takes one too many.
+      this.#has(",");
     }
     return {
       run: (value) => {
@@ -314,7 +315,7 @@ class Parser {
   #hash(): Node {
     const members: (readonly [string, Node])[] = [];
     while (members.length === 0 || !this.#has("}")) {
-      if (members.length > 0) this.#take(",");
+      if (members.length > 0) this.#has(",");
       if (this.#type() !== "name" && this.#type() !== "quoted") throw this.#unexpected();
       const name = String(this.#next().value);
       this.#take(":");

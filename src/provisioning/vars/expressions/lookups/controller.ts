@@ -87,7 +87,11 @@ const template: Lookup = (call) =>
     if (given !== undefined && isMapping(given))
       for (const [key, value] of mappingEntries(given)) variables.set(str(key), value);
     const source = readText(path, call);
-    const text = call.renderer.renderFile(path, source, { variables, syntax: syntaxIn(call.options) });
+    const text = call.renderer.renderFile(path, source, {
+      variables,
+      syntax: syntaxIn(call.options),
+      isLookedUp: true,
+    });
     // As in Ansible, a file without any template is text.
     return (/\{[{%#]/.test(source) ? dataOfTemplate(text, call) : undefined) ?? text;
   });

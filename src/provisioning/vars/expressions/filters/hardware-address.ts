@@ -1,0 +1,47 @@
+/** hwaddr and macaddr of ansible.utils. */
+import { ownEntry } from "../../../../base/own-entry.ts";
+import { type Filter, parameters, textOf } from "../runtime.ts";
+import { str } from "../text.ts";
+import { Fault, isInt, type Value } from "../value.ts";
+
+const macForms: Readonly<Record<string, (hex: string) => Value>> = {
+  bare: (hex) => hex.toUpperCase(),
+  bool: () => true,
+  int: (hex) => Number.parseInt(hex, 16),
+  cisco: (hex) => grouped(hex, 4, "."),
+  eui48: (hex) => grouped(hex.toUpperCase(), 2, "-"),
+  win: (hex) => grouped(hex.toUpperCase(), 2, "-"),
+  linux: (hex) => grouped(hex, 2, ":"),
+  unix: (hex) => grouped(hex, 2, ":").replace(/\b0(?=[\da-f])/g, ""),
+  pgsql: (hex) => grouped(hex, 6, ":"),
+  postgresql: (hex) => grouped(hex, 6, ":"),
+  psql: (hex) => grouped(hex, 6, ":"),
+};
+export const grouped = (hex: string, size: number, mark: string): string =>
+  (hex.match(new RegExp(`.{${size}}`, "g")) ?? []).join(mark);
+
+/** Its twelve digits. A group may lack the noughts at its beginning: `0:1:a:b:c:d`. */
+function digitsOf(value: Value): string | undefined {
+  const groups = (isInt(value) ? value.toString(16).padStart(12, "0") : str(value)).split(/[:.-]/);
+  const size = 12 / groups.length;
+  const least = size === 12 ? 11 : size === 6 ? 5 : 1;
+  const fits = (group: string): boolean =>
+    /^[\da-f]+$/i.test(group) && group.length >= least && group.length <= size;
+  if (![2, 4, 6, 12].includes(size) || !groups.every(fits)) return undefined;
+  if (str(value).includes(".") && size !== 4) return undefined;
+  return groups.map((group) => group.toLowerCase().padStart(size, "0")).join("");
+}
+
+export const hwaddr: Filter = (input, call) => {
+  const query = textOf(parameters(call, ["query", "alias"])[0], "");
+  const digits = digitsOf(input);
+  if (digits === undefined) {
+    if (query === "" || query === "bool") return null;
+    throw new Fault(`"${str(input)}" is no hardware address`);
+  }
+  if (query === "") return input;
+  const form = ownEntry(macForms, query);
+  if (form === undefined)
+    throw new Fault(`${call.name} knows no form "${query}": ${Object.keys(macForms).join(", ")}`);
+  return form(digits);
+};

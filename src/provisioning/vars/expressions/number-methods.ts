@@ -1,0 +1,33 @@
+/** The methods of Python's numbers. Jinja has no operators for bits, so templates call them by name. */
+import { ownEntry } from "../../../base/own-entry.ts";
+import { fromBigInt } from "./arithmetic.ts";
+import { expressionLimits } from "./limits.ts";
+import { type Invocation, parameters } from "./runtime.ts";
+import { Fault, isInt, isNumeric, toNumber, type Value } from "./value.ts";
+
+function places(count: bigint): bigint {
+  if (count < 0n || count > expressionLimits.integerBits)
+    throw new Fault(`bits cannot move by ${count} places`);
+  return count;
+}
+
+const ofBits: Readonly<Record<string, (a: bigint, b: bigint) => bigint>> = {
+  __and__: (a, b) => a & b,
+  __or__: (a, b) => a | b,
+  __xor__: (a, b) => a ^ b,
+  __lshift__: (a, b) => a << places(b),
+  __rshift__: (a, b) => a >> places(b),
+};
+
+export function numberMethod(object: Value, call: Invocation): Value | undefined {
+  if (call.name === "is_integer" && isNumeric(object)) return Number.isInteger(toNumber(object));
+  if (!isInt(object)) return undefined;
+  const bits = object.toString(2).replace(/^[-0]/, "");
+  if (call.name === "bit_length") return bits.length;
+  if (call.name === "bit_count") return bits.replaceAll("0", "").length;
+  const work = ownEntry(ofBits, call.name);
+  if (work === undefined) return undefined;
+  const [other = null] = parameters(call, ["value"], 1);
+  if (!isInt(other)) throw new Fault(`"${call.name}" wants a whole number`);
+  return fromBigInt(work(BigInt(object), BigInt(other)));
+}

@@ -1,0 +1,66 @@
+/** `encode`, `decode` and `hex`. Bytes are no kind of their own: they are the text that a host's bytes would be. */
+import { domainToASCII, domainToUnicode } from "node:url";
+import { decodeHostText, encodeHostText } from "../../../base/host-text.ts";
+import { ownEntry } from "../../../base/own-entry.ts";
+import { pythonEscapes } from "../../python/escapes.ts";
+import { escapeCode } from "../../python/repr.ts";
+import { unescapeString } from "./lexer.ts";
+import { type Invocation, parameters, textOf } from "./runtime.ts";
+import { Fault } from "./value.ts";
+
+function codecOf(call: Invocation): { readonly codec: string; readonly errors: string } {
+  const [encoding, errors] = parameters(call, ["encoding", "errors"]);
+  const name = textOf(encoding, "utf8").toLowerCase().replace(/[-_]/g, "");
+  return { codec: name === "iso88591" ? "latin1" : name, errors: textOf(errors, "strict") };
+}
+
+const substitutes: Readonly<Record<string, (code: number) => string>> = {
+  ignore: () => "",
+  replace: () => "?",
+  xmlcharrefreplace: (code) => `&#${code};`,
+  backslashreplace: escapeCode,
+};
+
+const narrowed = (text: string, tooWide: RegExp, errors: string): string =>
+  text.replace(tooWide, (char) => {
+    const substitute = ownEntry(substitutes, errors);
+    if (substitute === undefined) throw new Fault(`the encoding has no "${char}"`);
+    return substitute(char.codePointAt(0) ?? 0);
+  });
+
+function escaped(char: string): string {
+  const letter = [..."nrt\\"].find((one) => pythonEscapes[one] === char);
+  return letter === undefined ? escapeCode(char.codePointAt(0) ?? 0) : `\\${letter}`;
+}
+
+export function encoded(text: string, call: Invocation): string {
+  const { codec, errors } = codecOf(call);
+  switch (codec) {
+    case "idna":
+      // Python leaves a label of ASCII as it is, `*` and capitals too, and writes ß as ss.
+      return text.replace(/[^.]+/g, (label) =>
+        /^\p{ASCII}*$/u.test(label) ? label : domainToASCII(label.replaceAll("ß", "ss")),
+      );
+    case "ascii":
+      return narrowed(text, /\P{ASCII}/gu, errors);
+    case "latin1":
+      return decodeHostText(Buffer.from(narrowed(text, /[\u0100-\u{10ffff}]/gu, errors), "latin1"));
+    case "utf16le":
+      return decodeHostText(Buffer.from(text, "utf16le"));
+    case "unicodeescape":
+      return text.replace(/[^ -~]|\\/gu, escaped);
+    default:
+      return text;
+  }
+}
+
+export function decoded(text: string, call: Invocation): string {
+  const { codec, errors } = codecOf(call);
+  if (codec === "idna")
+    return text.replace(/[^.]+/g, (label) => (label.startsWith("xn--") ? domainToUnicode(label) : label));
+  if (codec === "latin1" || codec === "utf16le") return encodeHostText(text).toString(codec);
+  if (codec === "unicodeescape") return unescapeString(encodeHostText(text).toString("latin1"));
+  return codec === "ascii" && errors === "ignore" ? text.replace(/\P{ASCII}/gu, "") : text;
+}
+
+export const hexOf = (text: string): string => encodeHostText(text).toString("hex");

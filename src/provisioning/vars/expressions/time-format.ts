@@ -1,0 +1,109 @@
+/** strftime, as the C library of GNU has it. */
+
+const days = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
+export const months = [
+  "January",
+  "February",
+  "March",
+  "April",
+  "May",
+  "June",
+  "July",
+  "August",
+  "September",
+  "October",
+  "November",
+  "December",
+];
+export const pad = (value: number, size = 2, fill = "0"): string => String(value).padStart(size, fill);
+
+interface Time {
+  /** Its fields, read as if they were UTC. */
+  readonly wall: Date;
+  readonly micro: number;
+  readonly epochMs: number;
+  readonly offset: number | undefined;
+  readonly zoneName: () => string;
+}
+
+export function formatTime(pattern: string, time: Time): string {
+  const d = time.wall;
+  const format = (inner: string): string => formatTime(inner, time);
+  const hour = d.getUTCHours();
+  const yearDay = Math.floor(
+    (Date.UTC(d.getUTCFullYear(), d.getUTCMonth(), d.getUTCDate()) - Date.UTC(d.getUTCFullYear(), 0, 1)) /
+      86_400_000,
+  );
+  const values: Readonly<Record<string, () => string>> = {
+    a: () => (days[d.getUTCDay()] ?? "").slice(0, 3),
+    A: () => days[d.getUTCDay()] ?? "",
+    b: () => (months[d.getUTCMonth()] ?? "").slice(0, 3),
+    h: () => (months[d.getUTCMonth()] ?? "").slice(0, 3),
+    B: () => months[d.getUTCMonth()] ?? "",
+    c: () => format("%a %b %e %H:%M:%S %Y"),
+    C: () => pad(Math.floor(d.getUTCFullYear() / 100)),
+    d: () => pad(d.getUTCDate()),
+    D: () => format("%m/%d/%y"),
+    e: () => pad(d.getUTCDate(), 2, " "),
+    f: () => pad(time.micro, 6),
+    F: () => format("%Y-%m-%d"),
+    H: () => pad(hour),
+    I: () => pad(hour % 12 || 12),
+    k: () => pad(hour, 2, " "),
+    l: () => pad(hour % 12 || 12, 2, " "),
+    j: () => pad(yearDay + 1, 3),
+    m: () => pad(d.getUTCMonth() + 1),
+    M: () => pad(d.getUTCMinutes()),
+    n: () => "\n",
+    p: () => (hour < 12 ? "AM" : "PM"),
+    P: () => (hour < 12 ? "am" : "pm"),
+    r: () => format("%I:%M:%S %p"),
+    R: () => format("%H:%M"),
+    s: () => String(Math.floor(time.epochMs / 1000)),
+    S: () => pad(d.getUTCSeconds()),
+    t: () => "\t",
+    T: () => format("%H:%M:%S"),
+    u: () => String(d.getUTCDay() || 7),
+    U: () => pad(Math.floor((yearDay + 7 - d.getUTCDay()) / 7)),
+    V: () => pad(isoWeek(d).week),
+    g: () => pad(isoWeek(d).year % 100),
+    G: () => String(isoWeek(d).year),
+    w: () => String(d.getUTCDay()),
+    W: () => pad(Math.floor((yearDay + 7 - ((d.getUTCDay() + 6) % 7)) / 7)),
+    x: () => format("%m/%d/%y"),
+    X: () => format("%H:%M:%S"),
+    y: () => pad(d.getUTCFullYear() % 100),
+    Y: () => pad(d.getUTCFullYear(), 4),
+    z: () => (time.offset === undefined ? "" : offsetText(time.offset)),
+    Z: time.zoneName,
+    "%": () => "%",
+  };
+  return pattern.replace(/%([-_0^]?)[EO]?([\s\S])/g, (whole, flag: string, letter: string) => {
+    if (!Object.hasOwn(values, letter)) return whole;
+    const text = values[letter]?.() ?? "";
+    if (flag === "" || flag === "^") return flag === "" ? text : text.toUpperCase();
+    const fill = flag === "-" ? "" : flag === "_" ? " " : "0";
+    return text.replace(/^[0 ]+(?=\d+$)/, (padding) => fill.repeat(padding.length));
+  });
+}
+
+/** "CET". Each language knows the short names of its own part of the world alone. */
+export function localZoneName(epochMs: number): string {
+  for (const language of ["en-US", "en-GB", "en-AU", "en-IN", "ja-JP"]) {
+    const parts = new Intl.DateTimeFormat(language, { timeZoneName: "short" }).formatToParts(epochMs);
+    const name = parts.find(({ type }) => type === "timeZoneName")?.value ?? "";
+    if (/^[A-Z]+$/.test(name)) return name;
+  }
+  return offsetText(-new Date(epochMs).getTimezoneOffset()).replace(/00$/, "");
+}
+
+export const offsetText = (minutes: number): string =>
+  `${minutes < 0 ? "-" : "+"}${pad(Math.floor(Math.abs(minutes) / 60))}${pad(Math.abs(minutes) % 60)}`;
+
+export function isoWeek(date: Date): { readonly year: number; readonly week: number } {
+  const thursday = new Date(
+    Date.UTC(date.getUTCFullYear(), date.getUTCMonth(), date.getUTCDate() + 4 - (date.getUTCDay() || 7)),
+  );
+  const year = thursday.getUTCFullYear();
+  return { year, week: Math.ceil(((thursday.getTime() - Date.UTC(year, 0, 1)) / 86_400_000 + 1) / 7) };
+}
