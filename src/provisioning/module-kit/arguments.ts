@@ -7,9 +7,8 @@
 import { z } from "zod";
 import { Float, isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import { nearest } from "../../base/nearest.ts";
-import { parsePythonLiteral } from "../python/literal.ts";
+import { dataOfLiteral } from "../python/literal.ts";
 import { reprData } from "../python/repr.ts";
-import { toPlain } from "../source/to-plain.ts";
 import {
   type ArgumentProblem,
   isMissing,
@@ -187,8 +186,7 @@ export function readMap(value: JsonValue): JsonObject {
         if (isJsonObject(parsed)) return parsed;
       } catch {
         // As a template prints one: {'a': True}.
-        const literal = parsePythonLiteral(text, { file: "", line: 1, column: 1 });
-        const plain = literal && toPlain(literal);
+        const plain = dataOfLiteral(text);
         if (isJsonObject(plain)) return plain;
         throw new Refused(wants("a map", value));
       }

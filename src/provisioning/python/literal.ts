@@ -1,7 +1,9 @@
 /** The values of INI files: what Python's literal_eval makes of the text; what is no literal stays a string. */
 
 import type { Span } from "../../base/errors.ts";
+import type { JsonValue } from "../../base/json.ts";
 import type { ScalarNode, SourceNode } from "../source/node.ts";
+import { toPlain } from "../source/to-plain.ts";
 import { pythonStringEscapes } from "./escapes.ts";
 
 /** Every value stands at `span`: an INI value is one line. Text that is no literal becomes a string as it is. */
@@ -243,3 +245,8 @@ const isHashable = (node: SourceNode): boolean =>
   node.kind === "scalar" || (node.kind === "list" && node.tuple === true && node.items.every(isHashable));
 
 const constants: Readonly<Record<string, boolean | null>> = { True: true, False: false, None: null };
+
+export function dataOfLiteral(text: string): JsonValue | undefined {
+  const literal = parsePythonLiteral(text, { file: "", line: 1, column: 1 });
+  return literal && toPlain(literal);
+}
