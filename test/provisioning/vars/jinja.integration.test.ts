@@ -59,8 +59,6 @@ function isMeant(template: string, python: Answer, own: Answer): boolean {
   if (/truncate/.test(template)) return true;
   // A list with an undefined item does not print "Undefined", and escaped text is text like any other.
   if (/Undefined|Markup\(/i.test(python.text ?? "")) return true;
-  // A list in text is refused where letters would be taken for items.
-  if (/the text looks like/.test(own.error ?? "")) return true;
   // A slice of what has none is an error at once, also where Jinja only notes it as undefined.
   if (/cannot be sliced/.test(own.error ?? "")) return true;
   // "is none", "is string" … of what is undefined, and an attribute that no item has, are errors.

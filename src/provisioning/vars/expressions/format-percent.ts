@@ -42,7 +42,8 @@ export function formatPercent(template: string, given: Value): string {
       return pad(body, flags + side, Math.abs(fieldWidth ?? 0), "diuoxXeEfFgG".includes(kind));
     },
   );
-  const isSource = isMapping(given) || (isList(given) && !(given instanceof Tuple));
+  const isSource =
+    given instanceof Undefined || isMapping(given) || (isList(given) && !(given instanceof Tuple));
   if (used < values.length && !isSource) throw new Fault("there are more values than % signs in the format");
   limitText(text.length);
   return text;

@@ -231,7 +231,7 @@ const textMethods: Readonly<Record<string, TextMethod>> = {
     const width = wholeOf(parameters(call, ["width"], 1)[0], 0);
     limitText(width);
     const sign = /^[-+]/.exec(text)?.[0] ?? "";
-    return sign + text.slice(sign.length).padStart(width - sign.length, "0");
+    return sign + text.slice(sign.length).padStart(width - sign.length + text.length - textLength(text), "0");
   },
 };
 
