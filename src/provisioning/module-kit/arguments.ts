@@ -3,9 +3,11 @@
  * the rest with a sentence. Values arrive rendered; `null` counts as not given,
  * unless the argument takes it.
  */
+
 import { z } from "zod";
 import { Float, isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import { nearest } from "../../base/nearest.ts";
+import { dataOfLiteral } from "../python/literal.ts";
 import { reprData } from "../python/repr.ts";
 import {
   type ArgumentProblem,
@@ -183,6 +185,9 @@ export function readMap(value: JsonValue): JsonObject {
         const parsed: unknown = JSON.parse(text);
         if (isJsonObject(parsed)) return parsed;
       } catch {
+        // As a template prints one: {'a': True}.
+        const plain = dataOfLiteral(text);
+        if (isJsonObject(plain)) return plain;
         throw new Refused(wants("a map", value));
       }
     }
