@@ -80,6 +80,7 @@ export interface AnsibleConfig {
   readonly diff: boolean;
   readonly showsStats: boolean;
   readonly galaxyServer?: string;
+  readonly galaxyIgnoresCerts?: boolean;
   /** Those of `server_list`, by name. */
   readonly galaxyServers: Readonly<Record<string, ServerSettings>>;
 }
@@ -170,6 +171,7 @@ const settings: Readonly<Record<string, string>> = {
   "ssh_connection.ssh_common_args": "ANSIBLE_SSH_COMMON_ARGS",
   "ssh_connection.ssh_extra_args": "ANSIBLE_SSH_EXTRA_ARGS",
   "diff.always": "ANSIBLE_DIFF_ALWAYS",
+  "galaxy.ignore_certs": "ANSIBLE_GALAXY_IGNORE",
   "galaxy.server": "ANSIBLE_GALAXY_SERVER",
   "galaxy.server_list": "ANSIBLE_GALAXY_SERVER_LIST",
   "tags.run": "ANSIBLE_RUN_TAGS",
@@ -348,5 +350,6 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     diff: read.flag("diff.always", false),
     showsStats: read.flag("defaults.show_custom_stats", false),
     galaxyServer: read.text("galaxy.server"),
+    galaxyIgnoresCerts: read.flag("galaxy.ignore_certs", false),
   };
 }

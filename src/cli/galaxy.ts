@@ -53,6 +53,8 @@ const specs: readonly OptionSpec[] = [
     help: "a Galaxy server of your own; its token: $ANSIBLE_GALAXY_TOKEN",
   },
   { long: "ignore-certs", short: "c", help: "believe any certificate of a server or a download" },
+  { long: "keep-scm-meta", short: "g", help: "roles from git stay clones, with their .git" },
+  { long: "no-cache", aliases: ["clear-response-cache"], help: "of ansible-galaxy; nothing is cached here" },
   { long: "verbose", short: "v", help: "of ansible-galaxy; has no effect" },
   { long: "help", short: "h", help: "show this" },
 ];
@@ -100,12 +102,16 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
     kind === "collection" ? collectionNamed(name, locate) : roleNamed(name, locate);
   const files = options.all("requirements").map((file) => resolve(io.cwd, file));
   const wanted = [
-    ...(files.length + names.length === 0 ? usualFiles(io) : files).flatMap((file) =>
-      readRequirements(file, reader),
-    ),
+    ...(files.length + names.length === 0 ? usualFiles(io) : files)
+      .flatMap((file) => readRequirements(file, reader))
+      .filter((each) => kind === undefined || each.kind === kind),
     ...names.map(named),
   ];
-  const network = { env: io.env, signal: io.signal, ignoreCerts: options.has("ignore-certs") };
+  const network = {
+    env: io.env,
+    signal: io.signal,
+    ignoreCerts: options.has("ignore-certs") || config.galaxyIgnoresCerts,
+  };
   await install(wanted, {
     rolesPath: folders(roles, installedRolesPath(io, config)),
     collectionsPath: folders(collections, installedCollectionsPath(io, config)),
@@ -114,6 +120,7 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
     upgrade: options.has("upgrade"),
     pre: options.has("pre"),
     withDependencies: !options.has("no-deps"),
+    keepsGit: options.has("keep-scm-meta"),
     ignoreErrors: options.has("ignore-errors"),
     servers: serversOf(options.value("server"), config, network),
     reader,

@@ -4,6 +4,7 @@ import { dirname, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { writeNamedFile } from "../base/named-place.ts";
+import { needsPluginKey } from "../provisioning/foreign/inventory-plugins.ts";
 import { foreignPlaces, withFolders } from "../provisioning/foreign/places.ts";
 import { PythonPlugins } from "../provisioning/foreign/python-plugins.ts";
 import { HostLayers } from "../provisioning/inventory/host-layers.ts";
@@ -88,13 +89,15 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
     ...(named === undefined ? [] : [playbookDir]),
     ...(playbook === undefined ? [] : [dirname(resolve(io.cwd, playbook))]),
   ];
+  const pluginFolders = inventoryPluginFolders(folders, sources, io.cwd);
   const inventory = await loadInventory(sources, {
     cwd: io.cwd,
     warn,
     ...config.inventoryOptions,
     ...decrypt,
     vaultSecrets: passwords,
-    pluginFolders: inventoryPluginFolders(folders, sources, io.cwd),
+    pluginFolders,
+    needsPluginKey: (name) => needsPluginKey(name, withFolders(foreignPlaces(config, io.env), pluginFolders)),
   });
   const layers = new HostLayers(inventory, {
     playbookDirs: [playbookDir],

@@ -8,6 +8,7 @@ import type { Warn } from "../base/warn.ts";
 import { limits } from "../provisioning/engine/api/run-limits.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import { ForeignModules } from "../provisioning/foreign/foreign-modules.ts";
+import { needsPluginKey } from "../provisioning/foreign/inventory-plugins.ts";
 import { type ForeignPlaces, foreignPlaces, withFolders } from "../provisioning/foreign/places.ts";
 import { PythonPlugins } from "../provisioning/foreign/python-plugins.ts";
 import { hostsByGroup } from "../provisioning/inventory/group-order.ts";
@@ -81,6 +82,8 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   const vaults = await openVaults(options, io, config);
   const warn = warnOn(io);
   const folders = fields.folders?.(sources, config) ?? configuredFolders(config);
+  const usual = foreignPlaces(config, io.env);
+  const pluginFolders = inventoryPluginFolders(folders, sources, io.cwd);
   const reload = (): Promise<Inventory> =>
     loadInventory(sources, {
       cwd: io.cwd,
@@ -88,11 +91,11 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
       ...config.inventoryOptions,
       ...vaults.decrypt,
       vaultSecrets: vaults.passwords,
-      pluginFolders: inventoryPluginFolders(folders, sources, io.cwd),
+      pluginFolders,
+      needsPluginKey: (name) => needsPluginKey(name, withFolders(usual, pluginFolders)),
     });
   const inventory = await reload();
   const given = options.all("module-path").flatMap((text) => text.split(":"));
-  const usual = foreignPlaces(config, io.env);
   const library = [...given.map((folder) => resolve(io.cwd, folder)), ...usual.library];
   const places = withFolders({ ...usual, library }, folders);
   const foreign = new ForeignModules(places);

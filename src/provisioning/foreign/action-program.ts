@@ -34,6 +34,7 @@ def adapt_actions():
 
 def connection(context, told, variables, templar):
     from ansible import constants
+    from ansible.errors import AnsibleConnectionFailure
     from ansible.plugins.connection import ConnectionBase
     from shlex import quote
     kind, given = context.connection, {'pipelining': True}
@@ -47,7 +48,8 @@ def connection(context, told, variables, templar):
         environment, job = told['environment'], {}
         def _connect(self): return self
         def close(self): pass
-        def reset(self): pass
+        def reset(self):
+            if kind != 'local': ask(resets=True)
         def set_option(self, name, value): given[name] = value
         def get_option(self, name, hostvars=None):
             if name in given: return given[name]
@@ -61,6 +63,7 @@ def connection(context, told, variables, templar):
             cmd = cmd.decode() if isinstance(cmd, bytes) else cmd
             stdin = in_data.encode() if isinstance(in_data, str) else in_data or b''
             ran = ask(runs=cmd, stdin=base64.b64encode(stdin).decode(), isJob=JOB in cmd)
+            if 'lost' in ran: raise AnsibleConnectionFailure(ran['lost'])
             self.job = as_data({k: ran[k] for k in ('ansible_job_id', 'started', 'finished', 'results_file') if k in ran})
             # A job that nobody waits for.
             if 'rc' not in ran: return 0, b'{"changed": true}', b''
@@ -87,7 +90,7 @@ def connection(context, told, variables, templar):
     made._shell.set_options(direct={'remote_tmp': folder})
     return made
 
-def task_of(told, source, variables):
+def task_of(told, source, defaults, variables):
     from ansible.playbook.block import Block
     from ansible.playbook.play import Play
     from ansible.playbook.role import Role
@@ -117,6 +120,10 @@ def task_of(told, source, variables):
     task.vars, task.loop, task.environment = source.get('vars', {}), source.get('loop'), [dict(told['environment'])]
     # Else each look at a list makes a new one, of the task's and its parents'.
     task._squashed = task._finalized = True
+    task.module_defaults = []
+    for each in defaults:
+        # They may be those of a module that is not installed.
+        with contextlib.suppress(Exception): task.module_defaults += task._load_module_defaults('module_defaults', each)
     return task
 
 # A collection may name the action of a module.
@@ -125,10 +132,11 @@ def handler_of(name):
     return getattr(found, 'action_plugin', None) or name
 
 def act(name, given, options, variables):
+    from ansible.errors import AnsibleConnectionFailure
     from ansible.playbook.play_context import PlayContext
     adapt_actions()
     told = inert(options['task'])
-    task, context = task_of(told, written(options['source']), variables), PlayContext()
+    task, context = task_of(told, written(options['source']), written(options['defaults']), variables), PlayContext()
     task.action, task.resolved_action, task.args = name, name, as_data(given)
     for key, value in inert(options['context']).items(): setattr(context, key, value)
     for key in 'check_mode', 'diff', 'no_log', 'become', 'become_user', 'become_method', 'connection':
@@ -145,6 +153,7 @@ def act(name, given, options, variables):
         play_context=context, loader=files, templar=templar, shared_loader_obj=loader)
     if action is None: return {'unknown': True}
     try: result = action.run(task_vars=variables)
+    except AnsibleConnectionFailure as error: return {'json': json.dumps({'unreachable': True, 'msg': str(error)})}
     except Exception as error:
         # Ansible's own ways to fail or to skip a task.
         result = getattr(error, 'result_contribution', None) or getattr(error, 'result', None)

@@ -2,6 +2,8 @@
  * An action plugin: the installed Ansible calls it, and its result is believed. What it does on the host comes back as
  * commands, which travel over the connection of the run, as the user of the task.
  */
+import { existsSync, readFileSync } from "node:fs";
+import { isAbsolute } from "node:path";
 import { z } from "zod";
 import { isJsonObject, type JsonObject, type JsonValue, parseData } from "../../base/json.ts";
 import { outcomeOutput } from "../module-kit/answers.ts";
@@ -23,6 +25,7 @@ export function defineAction({ name, companion, places }: FoundModule): AnyModul
     freeForm: "_raw_params",
     example: "",
     judgesItself: true,
+    isForFirstHost: saysOnce(companion ?? ""),
     run(args, { callAction }) {
       const answer = callAction?.(name, args);
       return answer === undefined ? failed(lack.refused, lack.fix) : outcomeOf(name, answer);
@@ -30,10 +33,17 @@ export function defineAction({ name, companion, places }: FoundModule): AnyModul
   });
 }
 
+/** By the look of its file, as this is asked before anything is started. */
+const saysOnce = (file: string): boolean =>
+  isAbsolute(file) &&
+  existsSync(file) &&
+  /^[ \t]+BYPASS_HOST_LOOP\s*=\s*True\b/m.test(readFileSync(file, "utf8"));
+
 function outcomeOf(name: string, answer: PluginAnswer): ControllerOutcome {
   if ("problem" in answer) return failed(answer.problem);
   if ("onHost" in answer) {
     const goOn = (output: JsonObject) => outcomeOf(name, answer.goOn(output));
+    if (answer.onHost === "reset") return { result: {}, onHost: { goOn } };
     return {
       result: {},
       onHost: { module: commandOf(name, answer.onHost), isJob: answer.onHost.isJob, goOn },
@@ -42,12 +52,13 @@ function outcomeOf(name: string, answer: PluginAnswer): ControllerOutcome {
   const said = "json" in answer ? parseData(answer.json) : undefined;
   if (!isJsonObject(said)) return failed(`the installed Ansible got no result of the action "${name}"`);
   const result = Object.fromEntries(Object.entries(said).filter(([key]) => !isInternal(key)));
-  const { changed, failed: hasFailed, ansible_facts: facts } = result;
+  const { changed, rc = 0, ansible_facts: facts } = result;
+  const hasFailed = Boolean(result["failed"] ?? (rc !== null && rc !== 0 && rc !== "0"));
   const learnt = isJsonObject(facts) ? [{ effect: "add-facts", facts } as const] : [];
-  const effects = [...learnt, ...(hasFailed === true || result["skipped"] === true ? [] : growthIn(result))];
+  const effects = [...learnt, ...(hasFailed || result["skipped"] === true ? [] : growthIn(result))];
   const hidden = said["_ansible_no_log"] === true ? { noLog: true } : {};
   const python = ("python" in answer && answer.python) || undefined;
-  return { result, changed: changed === true, failed: hasFailed === true, effects, python, ...hidden };
+  return { result, changed: Boolean(changed), failed: hasFailed, effects, python, ...hidden };
 }
 
 /** Only the plugin can have said so: Ansible takes these keys out of what a module on the host answers. */

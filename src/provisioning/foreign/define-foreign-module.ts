@@ -46,7 +46,8 @@ export function defineForeignModule(found: FoundModule): AnyModule {
     alwaysActs: true,
     judgesItself: true,
     sources: (args) => ({ src: sourceOf(found, args) }),
-    ask: (_args, context) => askPlaces(archive.name, pythonOf(style, callOf(context)).given),
+    ask: (_args, context) =>
+      askPlaces(archive.name, asCommand(pythonOf(style, callOf(context)).given, context)),
     read: readPlaces,
     plan(args, host, context): Plan {
       const call = callOf(context);
@@ -113,6 +114,13 @@ function pythonOf(style: ModuleStyle, call: TaskCall): { given: string | undefin
   const [path, language = "python"] = /^\/\S*\/(python3[\d.]*)(?!\S)/.exec(written ?? "") ?? [];
   return { given: interpreterOf(language, call) ?? path, language };
 }
+
+/** Ansible hands it to a shell, so people write `~/venv/bin/python` and `LANG=C python3`. */
+const asCommand = (python: string | undefined, { expand }: ModuleContext): string | undefined =>
+  python
+    ?.trim()
+    .replace(/^~\S*|\S*\$\S+/g, (word) => expand?.(word) ?? word)
+    .replace(/^(?=\w+=)/, "env ");
 
 const needsPython = (style: ModuleStyle): boolean =>
   style.kind === "python" || ("interpreter" in style && languageOf(style.interpreter ?? "") === "python");

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, parse } from "node:path";
 import { statPath } from "../../base/stat-path.ts";
-import type { ForeignPlaces } from "./places.ts";
+import { type ForeignPlaces, foldersIn } from "./places.ts";
 import { routeIn } from "./routing.ts";
 
 export interface ModuleSearch {
@@ -42,33 +42,58 @@ export function findModule(
   const { near, used = [], collections } = search;
   const places = withNear(usual, near);
   if (!/^[\w-]+(\.[\w-]+)*$/.test(name)) return undefined;
-  if (name.includes(".")) return findByFullName(name, places);
-  const action = [
-    ...[...near, ...used, ...rolesBeside(near, seen)].map((each) => join(each, "action_plugins")),
-    ...places.actionPlugins,
-  ]
-    .map((folder) => join(folder, `${name}.py`))
-    .find((file) => existsSync(file));
-  const beside = findBeside(name, search, usual, seen);
-  if (beside === undefined && action !== undefined)
+  // With one dot it is a file with its ending.
+  if (name.split(".").length > 2) return findByFullName(name, places);
+  const named = findInNamed(name, search, usual);
+  if (named !== undefined) return named;
+  const action = actionIn([...near, ...used, ...rolesBeside(near, seen)], name, places);
+  const own = findBeside(name, search, usual, seen) ?? findInLibrary(name, places);
+  const companion = action ?? usualAction(name, places);
+  if (own !== undefined) return { found: companion === undefined ? own : { ...own, companion } };
+  if (action !== undefined)
     return { found: { name, file: action, pythonName: "", moduleUtils: [], places, companion: action } };
-  if (beside !== undefined) return { found: beside };
-  for (const collection of collections) {
-    const found = findByFullName(`${collection}.${name}`, places);
-    if (found !== undefined) return found;
-  }
-  const found = findInLibrary(name, places);
-  const usualOne = found === undefined ? findByFullName(`ansible.builtin.${name}`, places) : { found };
+  const usualOne = firstOf(name, ["ansible.builtin", ...collections], places);
   if (usualOne !== undefined) return usualOne;
   // A file with _ before its name is a module that its author has deprecated.
   const old = findBeside(`_${name}`, search, usual, seen) ?? findInLibrary(`_${name}`, places);
   return old && { found: { ...old, name } };
 }
 
+/** `collections:` count before `library/` and what is built in, unless they name these first. */
+export function findInNamed(name: string, { near, collections }: ModuleSearch, usual: ForeignPlaces): Search {
+  const first = collections.slice(0, [...collections, "ansible.legacy"].indexOf("ansible.legacy"));
+  return firstOf(name, first, withNear(usual, near));
+}
+
+function firstOf(name: string, collections: readonly string[], places: ForeignPlaces): Search {
+  for (const collection of collections) {
+    const search = findByFullName(`${collection}.${name}`, places);
+    const isBare = search !== undefined && "found" in search && search.found.companion === undefined;
+    // An action of Ansible would be called instead, and they all name their modules in full.
+    if (search !== undefined && !(isBare && usualAction(name, places) !== undefined)) return search;
+  }
+  return undefined;
+}
+
+/** An action and its module are looked for each by itself: they need not lie side by side. */
+const actionIn = (near: readonly string[], name: string, places: ForeignPlaces): string | undefined =>
+  [...near.map((each) => join(each, "action_plugins")), ...places.actionPlugins]
+    .map((folder) => join(folder, `${name}.py`))
+    .find((file) => existsSync(file));
+
+/** That of `command` does nothing but run the module. */
+function usualAction(name: string, { ansible }: ForeignPlaces): string | undefined {
+  if (ansible === undefined || name === "command") return undefined;
+  const file = join(ansible, "plugins/action", `${name}.py`);
+  return existsSync(file) ? file : undefined;
+}
+
+const ownPythonName = (name: string): string => `ansible.modules.${parse(name).name}`;
+
 function findInLibrary(name: string, places: ForeignPlaces): FoundModule | undefined {
   const file = places.library.map((folder) => fileIn(folder, name)).find((each) => each !== undefined);
   if (file === undefined) return undefined;
-  return { name, file, pythonName: `ansible.modules.${name}`, moduleUtils: [], places };
+  return { name, file, pythonName: ownPythonName(name), moduleUtils: [], places };
 }
 
 /** Collections may lie beside the playbook. */
@@ -80,15 +105,18 @@ export const withNear = (places: ForeignPlaces, near: readonly string[]): Foreig
   ],
 });
 
-/** Whether the user has put a module before the built-in one. A role that merely lies beside the others replaces none. */
+/** Whether the user has put a module or an action before the built-in one. A role that merely lies beside the others replaces none. */
 export const isOwnModule = (
   name: string,
   { near, used = [] }: ModuleSearch,
-  { library }: ForeignPlaces,
+  places: ForeignPlaces,
 ): boolean =>
   /^[\w-]+$/.test(name) &&
   ([...near, ...used].some((folder) => fileIn(join(folder, "library"), name) !== undefined) ||
-    library.some((folder) => [`${name}.py`, name].some((file) => statPath(join(folder, file))?.isFile())));
+    places.library.some((folder) =>
+      [`${name}.py`, name].some((file) => statPath(join(folder, file))?.isFile()),
+    ) ||
+    actionIn([...near, ...used], name, places) !== undefined);
 
 function findBeside(
   name: string,
@@ -102,15 +130,7 @@ function findBeside(
     const file = fileIn(join(folder, "library"), name);
     if (file === undefined) continue;
     const moduleUtils = [folder, ...folders].map((each) => join(each, "module_utils"));
-    const found = {
-      name,
-      file,
-      pythonName: `ansible.modules.${name}`,
-      moduleUtils,
-      places: withNear(usual, near),
-    };
-    const companion = join(folder, "action_plugins", `${name}.py`);
-    return existsSync(companion) ? { ...found, companion } : found;
+    return { name, file, pythonName: ownPythonName(name), moduleUtils, places: withNear(usual, near) };
   }
   return undefined;
 }
@@ -144,26 +164,15 @@ function foldersWithCode(folder: string): string[] {
 export const hasCode = (role: string): boolean =>
   foldersIn(role).some((inner) => codeFolder.test(basename(inner)));
 
-function foldersIn(folder: string): string[] {
-  try {
-    const entries = readdirSync(folder, { withFileTypes: true });
-    return entries
-      .filter((entry) => entry.isDirectory() || entry.isSymbolicLink())
-      .map(({ name }) => join(folder, name));
-  } catch {
-    // It is not there, no folder, or not for us.
-    return [];
-  }
-}
-
-/** Folders of folders count as well, and a module needs no ending. */
-function fileIn(folder: string, name: string): string | undefined {
+/** A module needs no ending. Folders of folders count as well, but in a collection they are part of the name. */
+function fileIn(folder: string, name: string, isDeep = true): string | undefined {
   const direct = [`${name}.py`, name].map((each) => join(folder, each));
   const found = direct.find((file) => existsSync(file) && statPath(file)?.isFile());
   if (found !== undefined || !existsSync(folder)) return found;
   const entries = readdirSync(folder, { withFileTypes: true });
   const other = entries.find((entry) => !entry.isDirectory() && isModuleFile(entry.name, name));
   if (other !== undefined) return join(folder, other.name);
+  if (!isDeep) return undefined;
   return entries
     .filter((entry) => entry.isDirectory() && entry.name !== "__pycache__")
     .map((entry) => fileIn(join(folder, entry.name), name))
@@ -195,6 +204,7 @@ function findByFullName(name: string, places: ForeignPlaces, redirects = 0): Sea
     const file = fileIn(
       join(folder, isCore ? "modules" : "plugins/modules", ...rest.slice(0, -1)),
       rest.at(-1) ?? "",
+      false,
     );
     const action = join(folder, "plugins/action", `${rest.join("/")}.py`);
     const routed = isCore ? undefined : (route.action ?? routeIn(runtime, "action", rest.join(".")).redirect);

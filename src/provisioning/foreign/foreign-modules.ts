@@ -5,6 +5,7 @@ import { resolveModule } from "../modules/index.ts";
 import { isAction } from "./companions.ts";
 import {
   type FoundModule,
+  findInNamed,
   findModule,
   hasCode,
   isOwnModule,
@@ -22,6 +23,7 @@ export class ForeignModules {
   readonly #known = new Map<string, Known>();
   readonly #loaded = new Map<string, Promise<AnyModule>>();
   readonly #groups = new Map<string, readonly string[] | undefined>();
+  readonly #displaced = new Map<string, boolean>();
   readonly #roles: RolesWithCode = new Map();
   /** Those with code. */
   readonly usedRoles = new Set<string>();
@@ -34,11 +36,26 @@ export class ForeignModules {
     if (hasCode(dir)) this.usedRoles.add(dir);
   };
 
-  /** A file of `library/` counts before what is built in. */
+  /** What counts before what is built in: `library/`, `action_plugins/`, and `collections:`. */
   beside = (name: string, search: ModuleSearch): string | undefined =>
-    isOwnModule(name, { ...search, used: [...this.usedRoles] }, this.#places)
+    isOwnModule(name, { ...search, used: [...this.usedRoles] }, this.#places) ||
+    this.#isDisplaced(name, search)
       ? this.find(name, search)
       : undefined;
+
+  /** `user` of a collection is an account of its service, and none of the host. */
+  #isDisplaced(name: string, search: ModuleSearch): boolean {
+    if (search.collections.length === 0 || name.includes(".") || resolveModule(name) === undefined)
+      return false;
+    const key = JSON.stringify([name, search]);
+    if (!this.#displaced.has(key)) {
+      const first = findInNamed(name, search, this.#places);
+      const isOther =
+        first !== undefined && "found" in first && resolveModule(first.found.name) === undefined;
+      this.#displaced.set(key, isOther);
+    }
+    return this.#displaced.get(key) === true;
+  }
 
   find = (name: string, search: ModuleSearch): string | undefined => {
     const found = findModule(name, { ...search, used: [...this.usedRoles] }, this.#places, this.#roles);

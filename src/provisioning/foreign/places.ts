@@ -1,7 +1,8 @@
 /** Where a user keeps what others wrote for Ansible: the installed Ansible itself, collections, single modules. */
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { homedir } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, isAbsolute, join } from "node:path";
+import { statPath } from "../../base/stat-path.ts";
 import { installedAnsible } from "../python/installed-ansible.ts";
 import type { PluginKind } from "../vars/plugins.ts";
 
@@ -57,25 +58,55 @@ export function foreignPlaces(
   const usual = [join(homedir(), ".ansible"), "/usr/share/ansible"];
   const orUsual = (given: readonly string[], folder: string): readonly string[] =>
     given.length > 0 ? given : usual.map((each) => join(each, folder));
+  const deep = (given: readonly string[], folder: string) => orUsual(given, folder).flatMap(withInner);
   return {
     ansible,
     python,
     collections: [
       ...orUsual(collectionsPath, "collections").map(collectionsFolder),
+      ...(env["PYTHONPATH"] ?? "")
+        .split(":")
+        .filter(isAbsolute)
+        .map(collectionsFolder)
+        .filter((each) => existsSync(each)),
       // What comes with the package "ansible" lies beside it.
       ...(ansible === undefined ? [] : [join(dirname(ansible), "ansible_collections")]),
     ],
     library: orUsual(library, "plugins/modules"),
     moduleUtils: orUsual(moduleUtils, "plugins/module_utils"),
-    varsPlugins: orUsual(varsPlugins, "plugins/vars"),
+    varsPlugins: deep(varsPlugins, "plugins/vars"),
     enabledVarsPlugins: enabledVarsPlugins.filter((name) => !readsVarsFiles.test(name)),
-    actionPlugins: orUsual(actionPlugins, "plugins/action"),
+    actionPlugins: deep(actionPlugins, "plugins/action"),
     plugins: {
-      filter: orUsual(plugins.filter, "plugins/filter"),
-      test: orUsual(plugins.test, "plugins/test"),
-      lookup: orUsual(plugins.lookup, "plugins/lookup"),
+      filter: deep(plugins.filter, "plugins/filter"),
+      test: deep(plugins.test, "plugins/test"),
+      lookup: deep(plugins.lookup, "plugins/lookup"),
     },
   };
+}
+
+/** Of a folder that is configured, two levels of inner ones count too, and first. */
+const withInner = (folder: string): readonly string[] => [
+  ...foldersIn(folder),
+  ...foldersIn(folder).flatMap(foldersIn),
+  folder,
+];
+
+export function foldersIn(folder: string): string[] {
+  try {
+    const entries = readdirSync(folder, { withFileTypes: true });
+    return entries
+      .filter(
+        (entry) =>
+          entry.isDirectory() ||
+          (entry.isSymbolicLink() && statPath(join(folder, entry.name))?.isDirectory()),
+      )
+      .filter(({ name }) => name !== "__pycache__" && name !== ".git")
+      .map(({ name }) => join(folder, name));
+  } catch {
+    // It is not there, no folder, or not for us.
+    return [];
+  }
 }
 
 /** What lies beside a playbook of the command line counts in the others too, and in those that it imports. */

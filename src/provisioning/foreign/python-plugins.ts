@@ -13,7 +13,8 @@ import type { ForeignPlaces } from "./places.ts";
 import { pluginProgram as program } from "./plugin-program.ts";
 import { routeIn } from "./routing.ts";
 
-const answerTimeoutMs = 60_000;
+/** As long as `pipe` may take: a plugin may wait for a cloud, or for a person to unlock a store of passwords. */
+const answerTimeoutMs = 15 * 60_000;
 
 /** Its own filters that are not built in, or not with all their ways. */
 const leftToAnsible: readonly string[] = [
@@ -64,11 +65,14 @@ type Grant = (wish: Wish) => JsonValue | undefined;
 type Said =
   | PluginAnswer
   | ({ readonly number: number } & Wish)
-  | { readonly number: number; readonly runs: string; readonly stdin: string; readonly isJob: boolean };
+  | { readonly number: number; readonly runs: string; readonly stdin: string; readonly isJob: boolean }
+  | { readonly number: number; readonly resets: true };
 
 interface Process {
   readonly port: MessagePort;
   readonly signal: Int32Array;
+  /** An answer that comes too late would be taken for that of the next call. */
+  isGivenUp?: boolean;
 }
 
 export class PythonPlugins implements Plugins {
@@ -103,15 +107,20 @@ export class PythonPlugins implements Plugins {
     return this.#places.ansible === undefined;
   }
 
-  mayHave(kind: PluginKind, name: string, near: readonly string[]): boolean {
+  mayHave(kind: PluginKind, written: string, near: readonly string[]): boolean {
+    const name = written.replace(/^ansible\.legacy\./, "");
     const { ansible } = this.#places;
     if (ansible === undefined || !/^\w+(?:\.\w+)*$/.test(name)) return false;
     if (kind === "filter" && leftToAnsible.includes(name)) return true;
     const [namespace = "", collection = "", plugin] = name.split(".");
     if (plugin !== undefined)
-      return this.#collections(near).some((each) =>
-        existsSync(join(each, namespace, collection, "plugins", kind)),
-      );
+      return this.#collections(near)
+        .map((each) => join(each, namespace, collection))
+        .some(
+          (folder) =>
+            existsSync(join(folder, "plugins", kind)) ||
+            routeIn(join(folder, "meta/runtime.yml"), kind, plugin).redirect !== undefined,
+        );
     // Many were Ansible's own once, and are known by their short names still.
     const isAnsibles =
       existsSync(join(ansible, "plugins", kind, `${name}.py`)) ||
@@ -139,7 +148,8 @@ export class PythonPlugins implements Plugins {
   }
 
   #ask({ hostvars, inventory, ...call }: Question, near: readonly string[]): PluginAnswer {
-    const process = this.#process ?? this.#start(near);
+    const process =
+      this.#process === undefined || this.#process.isGivenUp ? this.#start(near) : this.#process;
     const grant: Grant = (wish) => {
       if (wish.asks === "hostvars") return hostvars?.(wish.path, wish.isRaw);
       if (wish.asks === "inventory") return inventory?.();
@@ -238,20 +248,26 @@ function converse(process: Process, first: JsonObject, grant: Grant, kept?: { wi
     }
     said = exchange(process, { number, reply });
   }
-  if (!("runs" in said)) return said;
-  const { number, runs, stdin, isJob } = said;
+  if (!("number" in said)) return said;
+  const { number } = said;
   const next = {};
   return {
-    onHost: { sh: runs, stdin: Buffer.from(stdin, "base64"), isJob },
+    onHost:
+      "runs" in said
+        ? { sh: said.runs, stdin: Buffer.from(said.stdin, "base64"), isJob: said.isJob }
+        : "reset",
     goOn: (output) => converse(process, { number, reply: output }, grant, next),
   };
 }
 
-function exchange({ port, signal }: Process, line: JsonObject): Said {
+function exchange(process: Process, line: JsonObject): Said {
+  const { port, signal } = process;
+  const late = { problem: `no answer after ${answerTimeoutMs / 1000} s` };
+  if (process.isGivenUp) return late;
   Atomics.store(signal, 0, 0);
   port.postMessage(pythonJson(line));
-  if (Atomics.wait(signal, 0, 0, answerTimeoutMs) === "timed-out")
-    return { problem: `no answer after ${answerTimeoutMs / 1000} s` };
+  process.isGivenUp = Atomics.wait(signal, 0, 0, answerTimeoutMs) === "timed-out";
+  if (process.isGivenUp) return late;
   // Our own program wrote it.
   return JSON.parse(receiveMessageOnPort(port)?.message as string) as Said;
 }

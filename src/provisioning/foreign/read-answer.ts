@@ -53,7 +53,8 @@ function parsed(text: string): JsonObject | undefined {
 }
 
 /** How it was called is nobody's business but the module's. */
-function completed({ invocation: _invocation, ...answer }: JsonObject, code: number): JsonObject {
+function completed({ invocation: _invocation, ...said }: JsonObject, code: number): JsonObject {
+  const answer = withoutTakenNames(said);
   const { rc, stdout, stderr } = answer;
   const failed =
     answer["failed"] ??
@@ -69,6 +70,20 @@ function completed({ invocation: _invocation, ...answer }: JsonObject, code: num
     failed: isYes(failed),
   };
 }
+
+/** `results` is the list of a loop, and `warnings` are there only if there are some. */
+const withoutTakenNames = (said: JsonObject): JsonObject =>
+  Object.fromEntries(
+    Object.entries(said)
+      .filter(([name]) => name !== "add_host" && name !== "add_group")
+      .filter(([name, value]) => !["warnings", "deprecations"].includes(name) || !isNone(value))
+      .map(([name, value]) => [
+        name === "results" && !Array.isArray(value) ? "ansible_module_results" : name,
+        value,
+      ]),
+  );
+
+const isNone = (value: JsonValue): boolean => (Array.isArray(value) ? value.length === 0 : !value);
 
 /** A mapping with a key `toString` would make `Number` throw, also within a list. */
 const isZero = (rc: JsonValue): boolean => !isJsonObject(rc) && !Array.isArray(rc) && Number(rc) === 0;
@@ -89,7 +104,7 @@ function asTexts(name: string, told: JsonValue | undefined, made: (msg: JsonValu
 }
 
 const withLines = (name: string, text: JsonValue | undefined): JsonObject =>
-  typeof text === "string" ? { [`${name}_lines`]: splitLines(text) } : {};
+  typeof text === "string" || text === null ? { [`${name}_lines`]: splitLines(text ?? "") } : {};
 
 /** Modules in sh say "yes" and "true" as text. */
 const isYes = (value: JsonValue | undefined): boolean =>

@@ -20,7 +20,7 @@ export interface Route {
 
 export function routeIn(
   file: string,
-  kind: "modules" | "module_utils" | "action" | PluginKind,
+  kind: "modules" | "module_utils" | "action" | "inventory" | PluginKind,
   name: string,
 ): Route {
   const section = sectionOf(file, kind);
@@ -62,7 +62,7 @@ function sectionOf(file: string, kind: string): string {
 }
 
 const inBraces =
-  /\b(?:plugin_routing|modules|module_utils|action|filter|test|lookup)["']?:\s*\{\s*[^\s}]|[{,]\s*tombstone:/;
+  /\b(?:plugin_routing|modules|module_utils|action|inventory|filter|test|lookup)["']?:\s*\{\s*[^\s}]|[{,]\s*tombstone:/;
 
 /** Files with tables in braces are written by hand, and short: they are read whole, and laid out as the others are. */
 function asLines(text: string, file: string, kind: string): string {

@@ -4,13 +4,14 @@
  */
 import { createHash } from "node:crypto";
 import { createWriteStream } from "node:fs";
-import { cp, lstat, mkdir, readdir, readlink, rm } from "node:fs/promises";
+import { copyFile, cp, lstat, mkdir, readdir, readlink, realpath, rm } from "node:fs/promises";
 import { dirname, join, relative, resolve } from "node:path";
 import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { ProvisionError } from "../../base/errors.ts";
 import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
 import { ProgramFailed, runProgram } from "../../base/run-program.ts";
+import { statPath } from "../../base/stat-path.ts";
 import { reasonOf } from "../../base/system-error.ts";
 import { bodyOf, get, type Network } from "./get.ts";
 import type { Origin } from "./requirements.ts";
@@ -23,6 +24,8 @@ export interface BringOptions extends Network {
   readonly sha256?: string | undefined;
   /** Hears what is left out. */
   readonly tell?: (line: string) => void;
+  /** What comes from git is a clone, with its history. */
+  readonly keepsGit?: boolean | undefined;
   /** For its download. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
@@ -43,41 +46,54 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
       throw failed(`copy ${origin.path}`, reasonOf(error));
     });
     await rm(join(tree, ".git"), { recursive: true, force: true });
-  } else {
-    const archive =
-      origin.from === "git"
-        ? await gitArchive(origin.url, options)
-        : await archiveOf(origin.address, options);
-    await unpack(archive, tree, options.signal);
-  }
+  } else if (origin.from === "git") await fromGit(origin.url, tree, options);
+  else await unpack(await archiveOf(origin.address, options), tree, options.signal);
   await keepHarmless(tree, tree, options);
   return join(tree, subfolder);
 }
 
+/**
+ * Of a role or collection within such a tree, the folder that may be moved. A link to the rest of the tree would lead
+ * anywhere afterwards: where it means a file, that takes its place.
+ */
+export async function standingAlone(folder: string, options: Pick<BringOptions, "tell">): Promise<string> {
+  const root = await realpath(folder);
+  await keepHarmless(root, root, options, true);
+  return root;
+}
+
 const goesUp = (path: string): boolean => path.split("/").includes("..");
 
-/** What a tag, branch or commit holds, without its history. */
-async function gitArchive(
+/** What a tag, branch or commit holds. */
+async function fromGit(
   url: string,
-  { workFolder, version: asked = "", signal }: BringOptions,
-): Promise<string> {
+  tree: string,
+  { workFolder, version: asked = "", signal, ignoreCerts, keepsGit }: BringOptions,
+): Promise<void> {
   const version = asked === "" || asked === "*" ? "HEAD" : asked;
   const shown = hideUrlPasswords(url);
   if (version.startsWith("-")) throw failed(`bring ${shown}`, `"${version}" is no version`);
-  const clone = join(workFolder, "clone");
+  const clone = keepsGit ? tree : join(workFolder, "clone");
   const archive = join(workFolder, "archive.tar");
   // Git runs any program for addresses such as ext::.
-  const env = { ...process.env, GIT_ALLOW_PROTOCOL: "file:git:http:https:ssh" };
+  const env = {
+    ...process.env,
+    GIT_ALLOW_PROTOCOL: "file:git:http:https:ssh",
+    ...(ignoreCerts && { GIT_SSL_NO_VERIFY: "1" }),
+  };
   const git = (...args: readonly string[]) => runProgram("git", args, { env, signal });
   // People name branches as they are called in a clone of their own, too: origin/main.
   const remotes = "remote.origin.fetch=+refs/heads/*:refs/remotes/origin/*";
-  await git("clone", "--quiet", "--bare", "--config", remotes, "--", url, clone).catch((error: unknown) => {
-    throw failed(`bring ${shown}`, said(error));
-  });
-  await git("-C", clone, "archive", `--output=${archive}`, version, "--").catch((error: unknown) => {
+  await git("clone", "--quiet", ...(keepsGit ? [] : ["--bare", "--config", remotes]), "--", url, clone).catch(
+    (error: unknown) => {
+      throw failed(`bring ${shown}`, said(error));
+    },
+  );
+  const take = keepsGit ? ["checkout", "--quiet"] : ["archive", `--output=${archive}`];
+  await git("-C", clone, ...take, version, "--").catch((error: unknown) => {
     throw failed(`bring "${version}" of ${shown}`, said(error));
   });
-  return archive;
+  if (!keepsGit) await unpack(archive, tree, signal);
 }
 
 async function archiveOf(address: string, options: BringOptions): Promise<string> {
@@ -122,7 +138,12 @@ async function unpack(archive: string, tree: string, signal: AbortSignal): Promi
 }
 
 /** Links that lead out are mostly leftovers of the author's tests: the rest is of use without them. */
-async function keepHarmless(folder: string, tree: string, options: BringOptions): Promise<void> {
+async function keepHarmless(
+  folder: string,
+  tree: string,
+  options: Pick<BringOptions, "tell">,
+  copies = false,
+): Promise<void> {
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
     const name = relative(tree, path);
@@ -131,12 +152,14 @@ async function keepHarmless(folder: string, tree: string, options: BringOptions)
       // Behind a name, ".." may be the parent of what another link leads to.
       const isUnsure = goesUp(target.replace(/^(?:\.{1,2}\/+)*(?:\.{1,2}$)?/, ""));
       if (isUnsure || goesUp(relative(tree, resolve(dirname(path), target)))) {
+        const file = copies && statPath(path)?.isFile() ? await realpath(path) : undefined;
         await rm(path);
-        options.tell?.(`"${name}" is left out: it is a link that leads out of what came`);
+        if (file !== undefined) await copyFile(file, path);
+        else options.tell?.(`"${name}" is left out: it is a link that leads out of what came`);
       }
     } else if (!entry.isFile() && !entry.isDirectory()) throw strange(name, "neither file nor folder");
     else if (((await lstat(path)).mode & 0o6000) !== 0) throw strange(name, "a program with others' rights");
-    else if (entry.isDirectory()) await keepHarmless(path, tree, options);
+    else if (entry.isDirectory()) await keepHarmless(path, tree, options, copies);
   }
 }
 

@@ -1,7 +1,7 @@
 /** What a collection says of itself, and where it lies. */
 import { existsSync, readFileSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
 import { fnmatch } from "../python/fnmatch.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
@@ -50,7 +50,7 @@ export async function collectionRoots(tree: string, name: string): Promise<strin
 }
 
 export const placeOf = (folder: string, { namespace, name }: CollectionName): string =>
-  join(folder, "ansible_collections", namespace, name);
+  join(folder, basename(folder) === "ansible_collections" ? "" : "ansible_collections", namespace, name);
 
 export function presentCollection(wanted: CollectionName, collectionsPath: readonly string[]) {
   const folder = collectionsPath.map((path) => placeOf(path, wanted)).find(isCollection);

@@ -50,12 +50,15 @@ const rolesShape = z.object({
 });
 const roleVersionsShape = z.object({
   results: z.array(z.object({ name: z.string(), download_url: addressShape.nullish() })),
+  next: z.string().nullish(),
+  next_link: z.string().nullish(),
 });
 const versions = z.array(z.object({ version: z.string() }));
 const versionsShape = z.object({
   data: versions.optional(),
   results: versions.optional(),
   links: z.object({ next: z.string().nullish() }).optional(),
+  next: z.string().nullish(),
 });
 const artifactShape = z.object({
   version: z.string(),
@@ -89,7 +92,8 @@ export class GalaxyServer {
     const [found] = (await this.#ask(`${roles}?${query}`, rolesShape)).results;
     if (found === undefined) return undefined;
     const of = `${roles}${encodeURIComponent(found.id)}/versions/?page_size=1000`;
-    const { results: known } = await this.#ask(of, roleVersionsShape);
+    const pages = await this.#pages(of, roleVersionsShape, (page) => page.next_link ?? page.next);
+    const known = pages.flatMap(({ results }) => results);
     const newest = known
       .map((each) => each.name)
       .toSorted(compareLoose)
@@ -105,7 +109,9 @@ export class GalaxyServer {
 
   /** Of a collection, the newest first; none where it does not know the name. */
   async versions(name: string): Promise<readonly string[]> {
-    const known = await this.#versions(`${await this.#versionsPath(name)}?limit=100`);
+    const first = `${await this.#versionsPath(name)}?limit=100`;
+    const pages = await this.#pages(first, versionsShape, ({ links, next }) => links?.next ?? next);
+    const known = pages.flatMap(({ data, results }) => data ?? results ?? []).map(({ version }) => version);
     return known.sort(compareSemantic).reverse();
   }
 
@@ -136,19 +142,25 @@ export class GalaxyServer {
     return `${await this.#api("v3")}collections/${name.replace(".", "/")}/versions/`;
   }
 
-  async #versions(first: string): Promise<string[]> {
-    const found: string[] = [];
+  async #pages<T>(
+    first: string,
+    shape: z.ZodType<T>,
+    after: (page: T) => string | null | undefined,
+  ): Promise<T[]> {
+    const pages: T[] = [];
     let next: string | null | undefined = first;
-    for (let page = 0; next != null && page < mostPages; page++) {
-      const { data, results, links }: z.infer<typeof versionsShape> = await this.#ask(next, versionsShape);
-      found.push(...(data ?? results ?? []).map(({ version }) => version));
-      next = links?.next;
+    while (next != null && pages.length < mostPages) {
+      const page: T = await this.#ask(next, shape);
+      pages.push(page);
+      next = after(page);
     }
-    return found;
+    return pages;
   }
 
+  /** Older servers have collections in v2, by the same paths. */
   async #api(kind: "v1" | "v3"): Promise<string> {
-    return (await this.#ask("", apiShape)).available_versions[kind] ?? `${kind}/`;
+    const { available_versions: known } = await this.#ask("", apiShape);
+    return known[kind] ?? (kind === "v3" ? known["v2"] : undefined) ?? `${kind}/`;
   }
 
   /** Each question is asked once: versions are tried in many combinations. */

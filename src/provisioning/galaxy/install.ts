@@ -3,8 +3,9 @@ import { existsSync, lstatSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
+import type { SourceNode } from "../source/node.ts";
 import { entryOf } from "../source/to-plain.ts";
-import { bringTree, failed, type KnownOrigin } from "./bring-tree.ts";
+import { bringTree, failed, type KnownOrigin, standingAlone } from "./bring-tree.ts";
 import { type Candidate, chooseVersions, suits, type Wish } from "./choose-versions.ts";
 import {
   collectionRoots,
@@ -45,6 +46,8 @@ export interface InstallOptions {
   /** Names the proxies. */
   readonly env: NodeJS.ProcessEnv;
   readonly ignoreCerts?: boolean;
+  /** Roles from git stay clones, for those who work on them. */
+  readonly keepsGit?: boolean;
   readonly tell: (line: string) => void;
   readonly tellError: (error: ProvisionError) => void;
 }
@@ -200,8 +203,8 @@ async function installRole(role: Requirement, isNamed: boolean, options: Course)
   return inWorkFolder(folder, async (workFolder) => {
     const found = await located(role, options);
     const { version } = found;
-    const tree = await bring(found, workFolder, options);
-    const root = await roleRoot(tree, name);
+    const tree = await bring(found, workFolder, options, options.keepsGit);
+    const root = await standingAlone(await roleRoot(tree, name), options);
     await mkdir(join(root, "meta"), { recursive: true });
     const info = `install_date: ${new Date().toUTCString()}\nversion: ${JSON.stringify(version ?? "")}\n`;
     await writeFile(join(root, installInfo), info);
@@ -233,14 +236,19 @@ async function installCollections(
   return inWorkFolder(folder, async (workFolder) => {
     const tree = await bring(found, workFolder, options);
     const further: Wish[] = [];
-    for (const root of await collectionRoots(tree, name)) {
+    // All of them before one is moved: they may share files.
+    const roots = new Set<string>();
+    for (const root of await collectionRoots(tree, name)) roots.add(await standingAlone(root, options));
+    for (const root of roots) {
       const collection = readCollection(root);
       const full = `${collection.namespace}.${collection.name}`;
       const needs = needsOf(full, collection.dependencies, options);
       settled.set(full, { version: collection.version, needs: needs.filter(isOfServer) });
       further.push(...needs);
       const present = presentCollection(collection, options.collectionsPath);
-      if (present?.version === collection.version && !options.replaces("collection", name)) {
+      // Branches and commits differ though their galaxy.yml says the same.
+      const isSame = present?.version === collection.version && found.origin.from !== "git";
+      if (isSame && !options.replaces("collection", name)) {
         options.tell(`${full} ${collection.version} is there already: ${present.folder}`);
         continue;
       }
@@ -261,7 +269,9 @@ const bring = (
   found: Located,
   workFolder: string,
   { signal, env, ignoreCerts, tell }: InstallOptions,
-): Promise<string> => bringTree(found.origin, { ...found, workFolder, signal, env, ignoreCerts, tell });
+  keepsGit = false,
+): Promise<string> =>
+  bringTree(found.origin, { ...found, workFolder, signal, env, ignoreCerts, tell, keepsGit });
 
 const downloaded = (artifact: Artifact): Located => ({
   ...artifact,
@@ -323,13 +333,21 @@ async function roleRoot(tree: string, name: string): Promise<string> {
   });
 }
 
+/** `common/users` and `{{ flavour }}` are roles of the playbook. */
+function mayBeElsewhere(node: SourceNode): boolean {
+  if (node.kind === "map" && entryOf(node, "src") !== undefined) return true;
+  const name = node.kind === "map" ? (entryOf(node, "role") ?? entryOf(node, "name")) : node;
+  return name?.kind !== "scalar" || /^(?!.*\{\{).*[.+]/.test(String(name.value));
+}
+
 /** Those that a Galaxy server or an address has; the others come with the playbook. */
 function roleDependencies(role: string, reader: RequirementsReader): Requirement[] {
-  const file = join(role, "meta/requirements.yml");
-  const named = existsSync(file) ? readRequirements(file, reader) : [];
+  const file = ["yml", "yaml"].map((ending) => join(role, `meta/requirements.${ending}`)).find(existsSync);
+  const named = file === undefined ? [] : readRequirements(file, reader);
   const meta = readYaml(join(role, "meta/main.yml")) ?? readYaml(join(role, "meta/main.yaml"));
   const list = meta?.kind === "map" ? entryOf(meta, "dependencies") : undefined;
-  const roles = list?.kind === "list" ? list.items.map((item) => roleOf(item, locator(reader, role))) : [];
+  const items = list?.kind === "list" ? list.items.filter(mayBeElsewhere) : [];
+  const roles = items.map((item) => roleOf(item, locator(reader, role)));
   const isElsewhere = ({ kind, origin }: Requirement): boolean =>
     kind === "collection" || origin.from !== "server" || /^[^.]+\.[^.]+$/.test(origin.name);
   return [...named, ...roles].filter(isElsewhere);

@@ -91,7 +91,7 @@ export function roleOf(node: SourceNode, locate: Locate): Requirement {
   const found = roleNamed(words, locate);
   return {
     ...found,
-    name: checkedName(texts["name"] ?? found.name, node.span),
+    name: checkedName(texts["role"] ?? texts["name"] ?? found.name, node.span),
     version: texts["version"] || found.version,
     span: node.span,
   };
@@ -120,9 +120,14 @@ function collectionOf(node: SourceNode, locate: Locate): Requirement {
     const found = collectionNamed(name ?? source ?? "", locate);
     const origin: Origin =
       found.origin.from === "server" ? { ...found.origin, server: source } : found.origin;
-    return { ...found, origin, version: version ?? found.version, span };
+    return {
+      ...found,
+      origin,
+      version: found.origin.from === "git" ? (found.version ?? version) : (version ?? found.version),
+      span,
+    };
   }
-  const address = source ?? name ?? "";
+  const [address, ofAddress] = withVersion(source ?? name ?? "", type === "git");
   const known: Readonly<Record<string, () => Origin>> = {
     git: () => gitOrigin(address),
     url: () => archiveOrigin(address, locate),
@@ -141,11 +146,11 @@ function collectionOf(node: SourceNode, locate: Locate): Requirement {
       fix: `write "type: ${nearest(type, ["galaxy", ...Object.keys(known)]) ?? "git"}"`,
     });
   }
-  return { kind: "collection", name: name ?? address, origin, version, span };
+  return { kind: "collection", name: name ?? address, origin, version: ofAddress ?? version, span };
 }
 
 export function collectionNamed(text: string, locate: Locate): Requirement {
-  const named = /^(\w+\.\w+)(?::(.+))?$/.exec(text);
+  const named = /^(\w+\.\w+)(?:(?::|(?=[<>=!]))(.+))?$/.exec(text);
   if (named !== null && !isPath(text))
     return {
       kind: "collection",
@@ -153,8 +158,14 @@ export function collectionNamed(text: string, locate: Locate): Requirement {
       origin: { from: "server", name: named[1] ?? text },
       version: named[2],
     };
-  const [src = "", version] = text.split(/,(?=[^/]*$)/);
+  const [src, version] = withVersion(text, isGit(text.replace(/,.*/, "")));
   return { kind: "collection", name: src, origin: originOf(src, locate), version };
+}
+
+/** `ADDRESS,BRANCH`. The name of a branch may have slashes. */
+function withVersion(text: string, isOfGit: boolean): readonly [string, string | undefined] {
+  const [address = "", version] = text.split(isOfGit ? /,(.*)/ : /,(?=[^/]*$)/);
+  return [address, version];
 }
 
 function originOf(src: string, locate: Locate): Origin {

@@ -31,6 +31,8 @@ export interface LoadInventoryOptions {
   readonly pluginFolders?: readonly string[];
   /** `enable_plugins`: one of them may take a file that does not name it. */
   readonly enabledPlugins?: readonly string[];
+  /** Of those, the ones that never do. */
+  readonly needsPluginKey?: (plugin: string) => boolean;
   readonly warn?: Warn | undefined;
   /** What is no letter, digit or _ in the name of a group becomes _. */
   readonly validGroupNames?: boolean;

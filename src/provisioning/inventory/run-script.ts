@@ -22,6 +22,7 @@ interface PluginSettings {
   readonly vaultSecrets?: readonly VaultSecret[];
   readonly pluginFolders?: readonly string[];
   readonly enabledPlugins?: readonly string[];
+  readonly needsPluginKey?: (plugin: string) => boolean;
 }
 
 /** We read what these read, or they want a `plugin:` key. */
@@ -35,7 +36,8 @@ export async function offerToPlugins(
   builder: InventoryBuilder,
   settings: PluginSettings,
 ): Promise<boolean> {
-  const others = settings.enabledPlugins?.filter((name) => !usualPlugin.test(name)) ?? [];
+  const { enabledPlugins = [], needsPluginKey } = settings;
+  const others = enabledPlugins.filter((name) => !usualPlugin.test(name) && !needsPluginKey?.(name));
   if (others.length === 0 || installedAnsible(process.env).ansible === undefined) return false;
   return await runInventoryPlugin(file, before, builder, settings, others);
 }

@@ -46,6 +46,8 @@ export interface HostModule<Args, Asked extends Asking, State, After extends Ask
   readonly hasOneDiff?: boolean;
   /** Its result says whether it has changed something, failed, or left its work out. */
   readonly judgesItself?: boolean;
+  /** Whether only Ansible's module of this name can do the task on such a host. */
+  isForAnsible?(args: Args, host: HostFacts["base"]): boolean;
   /** What it registers beside `msg` when its arguments are wrong. */
   readonly whenRefused?: JsonObject;
   /** What it registers in a probe, a task with a check mode of its own; with `alwaysActs`, only where it would act. */
@@ -271,6 +273,8 @@ export interface ControllerModule<Args = never> {
   readonly missing?: Refusal;
   /** An action plugin: its result says whether it was skipped, and what it has changed. */
   readonly judgesItself?: boolean;
+  /** It runs once for all hosts, and only the first gets its result. */
+  readonly isForFirstHost?: boolean;
   run(args: Args, context: ControllerContext): ControllerOutcome;
 }
 export interface ControllerContext {
@@ -300,7 +304,8 @@ export interface ControllerOutcome {
   readonly python?: string | undefined;
   /** An action plugin is not done yet: it goes on with the result of this module, which takes no arguments. */
   readonly onHost?: {
-    readonly module: AnyModule;
+    /** Absent: it waits for its connection to be closed. */
+    readonly module?: AnyModule;
     readonly isJob?: boolean | undefined;
     goOn(result: JsonObject): ControllerOutcome;
   };

@@ -1,5 +1,4 @@
 import { choice, defineArgs, flag, list, text } from "../module-kit/arguments.ts";
-import type { ModuleContext } from "../module-kit/module.ts";
 import apt from "./apt.ts";
 import dnf from "./dnf.ts";
 import { argumentsBehind, handOn } from "./parts/hand-on.ts";
@@ -19,18 +18,22 @@ const own = {
   use: text("Of Ansible: auto, apt or dnf.", { default: "auto" }),
 };
 
-const managerOf = (use: string, { facts }: ModuleContext): string =>
-  use === "auto" ? facts.base.packageManager : use.replace(/^ansible\.(?:builtin|legacy)\./, "");
+const managerOf = (use: string, host: { readonly packageManager: string }): string =>
+  use === "auto" ? host.packageManager : use.replace(/^ansible\.(?:builtin|legacy)\./, "");
+
+const moduleOf = (manager: string) =>
+  manager === "apt" ? apt : /^(dnf|yum)\d?$/.test(manager) ? dnf : undefined;
 
 export default handOn({
   name: "package",
   summary: "Installs and removes packages by the host's own package manager.",
   args: defineArgs({ ...own, ...argumentsBehind([apt, dnf], own) }),
   example: "- name: what we need everywhere\n  package: {name: [curl, rsync], state: present}\n",
-  heirOf: ({ use }, context) => managerOf(use, context),
+  heirOf: ({ use }, context) => managerOf(use, context.facts.base),
+  isForAnsible: ({ use }, host) => moduleOf(managerOf(use, host)) === undefined,
   receiverOf({ use, name, ...rest }, context) {
-    const manager = managerOf(use, context);
-    const module = manager === "apt" ? apt : /^(dnf|yum)\d?$/.test(manager) ? dnf : undefined;
+    const manager = managerOf(use, context.facts.base);
+    const module = moduleOf(manager);
     if (module === undefined)
       return { refused: `this host's package manager (${manager}) is not apt or dnf` };
     return { module, args: { ...rest, ...(name.length === 0 ? {} : { name: [...name] }) } };

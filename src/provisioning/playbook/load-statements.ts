@@ -152,6 +152,7 @@ function loadTask(map: MapNode, context: LoadContext): Task {
     action,
     module,
     findStandIn: standInFinder(module, context),
+    ...(context.collections.length === 0 ? {} : { collections: context.collections }),
     args,
     loop: loadLoop(map, context),
     ...outcome,

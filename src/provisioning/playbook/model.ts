@@ -165,6 +165,8 @@ export interface Task extends Inherited, MayFail {
   readonly module: string;
   /** Ansible's own module of that name. To find it reads many files: ask once arguments have turned out to be beyond ours. */
   readonly findStandIn?: () => string | undefined;
+  /** `collections:` around it, if any: an action plugin may name modules of these. */
+  readonly collections?: readonly string[];
   readonly args: TaskArgs;
   readonly loop: Loop | undefined;
   readonly register: string | undefined;

@@ -97,8 +97,9 @@ function readOldAction(entry: MapEntry, map: MapNode, context: LoadContext): Act
 export function moduleNamed(name: string, context: LoadContext) {
   const { catalogue } = context.options;
   const search = searchOf(context);
+  const bare = name.replace(/^ansible\.legacy\./, "");
   return (
-    catalogue.foreign?.beside(name.replace(/^ansible\.legacy\./, ""), search) ??
+    catalogue.foreign?.beside(bare, bare === name ? search : { ...search, collections: [] }) ??
     catalogue.resolve(name) ??
     // Ansible's folder of modules has pages of documentation for these.
     (Object.hasOwn(elsewhere, lastName(name)) ? undefined : catalogue.foreign?.find(name, search))

@@ -33,9 +33,14 @@ export type PluginAnswer =
   /** `python`: what an action has found when it looked for that on the host. */
   | { readonly json: string; readonly python?: string | null }
   | { readonly wants: "variables" }
-  /** An action waits for `rc`, `stdout` and `stderr` of a command. `isJob`: the `async` of the task is meant for it. */
+  /**
+   * An action waits for `rc`, `stdout` and `stderr` of a command. `isJob`: the `async` of the task is meant for it.
+   * "reset": it waits for its connection to be closed.
+   */
   | {
-      readonly onHost: { readonly sh: string; readonly stdin: Uint8Array; readonly isJob?: boolean };
+      readonly onHost:
+        | { readonly sh: string; readonly stdin: Uint8Array; readonly isJob?: boolean }
+        | "reset";
       /** If it throws as a variable is not there yet, the action waits, and it may be called again. */
       goOn(output: JsonObject): PluginAnswer;
     }

@@ -29,6 +29,7 @@ test("its result is believed, less what is Ansible's own, and its facts become t
     effects: [{ effect: "add-facts", facts: { a: 1 } }],
   });
   expect(outcomeOf(says({ failed: true }))).toMatchObject({ changed: false, failed: true, effects: [] });
+  expect(outcomeOf(says({ changed: 1, rc: 2 }))).toMatchObject({ changed: true, failed: true });
 });
 
 test("it may hide its own result", () => {

@@ -2,8 +2,10 @@
 
 import { chmodSync } from "node:fs";
 import { describe, expect, test } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
 import { runCommandLine } from "../../../src/cli/main.ts";
 import { loadInventory } from "../../../src/provisioning/inventory/load-inventory.ts";
+import { openSession } from "../../../src/provisioning/transport/open-session.ts";
 import { encryptVault } from "../../../src/provisioning/vars/vault/vault.ts";
 import { because, whyNoAnsible } from "../../support/because.ts";
 import { capturedIo } from "../../support/captured-io.ts";
@@ -94,6 +96,40 @@ describe.skipIf(because(whyNoAnsible))("plugins that others wrote", () => {
       "a: -{443: 0, 80: datetime.datetime(2020, 1, 2, 3, 4, 5)}",
       "a: 2020h",
     ]);
+  });
+
+  test("an action hears that its host is lost, and may have its connection made anew", async () => {
+    const action = `from ansible.errors import AnsibleConnectionFailure
+from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        try: return self._low_level_execute_command('true')
+        except AnsibleConnectionFailure:
+            if not self._task.args: raise
+        self._low_level_execute_command('true')
+        self._connection.reset()
+        return self._low_level_execute_command('echo back')
+`;
+    const refusals = 2;
+    let opened = 0;
+    const ran = await run(
+      [
+        "{knock: {}, ignore_unreachable: true, register: first}",
+        "{knock: {again: true}, register: r}",
+        say("first.msg ~ r.stdout_lines"),
+      ],
+      {
+        inventory: "a\n",
+        files: { "action_plugins/knock.py": action },
+        request: { askAhead: false },
+        openSession: async (plan, signal) => {
+          if (++opened <= refusals)
+            throw new ProvisionError({ code: "connection-refused", action: "connect", state: "it is down" });
+          return openSession({ ...plan, connection: "local" }, signal);
+        },
+      },
+    );
+    expect([shown(ran), opened]).toEqual([["a: Cannot connect: it is down['back']"], refusals + 2]);
   });
 
   test("what a plugin keeps in memory lasts for one task", async () => {

@@ -1,6 +1,6 @@
 /** The talk with the process that calls plugins, with a script in its place. With Ansible: plugins.integration.test.ts. */
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
 import { PythonPlugins } from "../../../src/provisioning/foreign/python-plugins.ts";
 import type { PluginAnswer, PluginCall } from "../../../src/provisioning/vars/plugins.ts";
@@ -53,6 +53,12 @@ test("one process answers all calls, and is given what it asks for", () => {
   const command = call("command");
   expect(command).toMatchObject({ onHost: { sh: "id", stdin: Buffer.from("hi") } });
   expect("goOn" in command && command.goOn({ rc: 0 })).toEqual({ heard: { number: 3, reply: { rc: 0 } } });
+
+  // An answer that comes too late is not taken for the next one.
+  const waits = vi.spyOn(Atomics, "wait").mockReturnValueOnce("timed-out");
+  expect(call("slow")).toEqual({ problem: expect.stringContaining("no answer") });
+  waits.mockRestore();
+  expect(call("next")).toMatchObject({ heard: { name: "next" } });
 
   const [one, other] = [() => "one", () => "other"];
   expect(variables("group", one)).toEqual({ heard: { number: 4, reply: { value: "one" } } });

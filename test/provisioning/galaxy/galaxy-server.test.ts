@@ -49,6 +49,21 @@ describe("a Galaxy server", () => {
     expect(heard).toEqual(["http://127.0.0.1:1/api/", expect.stringContaining("/roles/")]);
   });
 
+  test("is asked for all pages of a role's versions, and for collections in v2 where it has no v3", async () => {
+    const answers: Readonly<Record<string, unknown>> = {
+      "/api/": { available_versions: { v1: "v1/", v2: "v2/" } },
+      "/api/v1/roles/": { results: [{ id: 1, github_user: "a", github_repo: "b" }] },
+      "/api/v1/roles/1/versions/": { results: [{ name: "1.0" }], next: "/roles-2" },
+      "/roles-2": { results: [{ name: "2.0" }], next: null },
+      "/api/v2/collections/a/b/versions/": { results: [{ version: "1.0.0" }], next: "/collections-2" },
+      "/collections-2": { results: [{ version: "2.0.0" }] },
+    };
+    const url = await answering(({ url = "" }) => answers[url.replace(/\?.*/, "")] ?? {});
+    const server = new GalaxyServer({ url }, { env: {}, signal: new AbortController().signal });
+    expect(await server.role("a.b", undefined)).toMatchObject({ version: "2.0" });
+    expect(await server.versions("a.b")).toEqual(["2.0.0", "1.0.0"]);
+  });
+
   test("gets its token, and no other server does that its answers point to", async () => {
     const heard: (readonly [string, string | undefined])[] = [];
     const other = await answering(({ headers }) => {

@@ -60,6 +60,35 @@ describe("galaxy install", () => {
     expect(readFileSync(join(roles, "site/tasks/main.yml"), "utf8")).toContain("old");
   });
 
+  test("a collection from git follows its branch; a role may stay a clone; each command takes its own kind", async () => {
+    write({
+      "c/galaxy.yml": "{namespace: a, name: b, version: 1.0.0}",
+      "web/meta/main.yml": "dependencies: [common/users, {role: '{{ a.b }}'}]",
+      "web/meta/requirements.yaml": "- src: ./base",
+      "base/tasks/main.yml": "[]",
+      "requirements.yml": `{roles: ['git+file://${folder}/web'], collections: ['git+file://${folder}/c']}`,
+    });
+    sh(`for r in web c; do (cd $r; git init -q; git add .; ${commit}); done`);
+    await galaxy("collection", "install", "-p", "to/ansible_collections");
+    sh(`cd c; touch new; git add .; ${commit}`);
+    await galaxy("collection", "install", "-p", "to/ansible_collections");
+    expect(readdirSync(join(folder, "to/ansible_collections/a/b"))).toContain("new");
+    expect(existsSync(join(folder, ".ansible"))).toBe(false);
+    expect(await galaxy("role", "install", "-g")).toMatchObject({ exitCode: 0, stderr: "" });
+    expect(sh("cd .ansible; ls . roles; git -C roles/web log --format=%s")).toBe(
+      ".:\nroles\n\nroles:\nbase\nweb\nx\n",
+    );
+  });
+
+  test("a link from a role to the rest of its archive does not lead elsewhere once the role is moved", async () => {
+    write({ "t/a/b/r/tasks/main.yml": "[]\n", "t/shared": "theirs", shared: "mine", ".ssh/key": "mine" });
+    sh(
+      "cd t/a/b/r; ln -s ../../../.ssh/key key; ln -s ../../../shared shared; tar czf ../../../../r.tar.gz -C ../../.. .",
+    );
+    expect((await galaxy("install", "./r.tar.gz")).stdout).toContain('"key" is left out');
+    expect(sh("cd .ansible/roles/r; ls; cat shared")).toBe("meta\nshared\ntasks\ntheirs");
+  });
+
   test("a role may lie in a folder, but neither in another role nor behind a link", async () => {
     write({ "r/tasks/main.yml": "[]\n", "out/a": "" });
     sh("tar czf r.tar.gz r");

@@ -30,6 +30,7 @@ describe("requirements.yml", () => {
     ["- {src: 'https://x.org/a-1.tar.gz'}", "a-1", { from: "archive", address: "https://x.org/a-1.tar.gz" }],
     ["- src: roles/e.tar.gz", "e", { from: "archive", address: "/p/roles/e.tar.gz" }],
     ["- {src: 'file://host:g.tar'}", "g", { from: "archive", address: "/p/host:g.tar" }],
+    ["- {role: own, name: a title, src: a.f}", "own", { from: "server", name: "a.f" }],
     ["- {role: a.f, path: here, some: parameter}", "a.f", { from: "server", name: "a.f" }],
   ])("a role: %s", (text, name, origin) => {
     expect(read(text)).toEqual([expect.objectContaining({ kind: "role", name, origin })]);
@@ -39,6 +40,13 @@ describe("requirements.yml", () => {
   test.each([
     ["community.general", undefined, { from: "server", name: "community.general" }],
     ["'a.b:1.2'", "1.2", { from: "server", name: "a.b" }],
+    ["a.b>=1.2", ">=1.2", { from: "server", name: "a.b" }],
+    ["git+https://x.org/c.git,fix/it", "fix/it", { from: "git", url: "https://x.org/c.git" }],
+    [
+      "{name: 'https://x.org/c,fix/it', type: git, version: v1}",
+      "fix/it",
+      { from: "git", url: "https://x.org/c" },
+    ],
     ["c.tgz", undefined, { from: "archive", address: "/p/c.tgz" }],
     ["{name: a.b, version: '>=1,<2'}", ">=1,<2", { from: "server", name: "a.b" }],
     ["{name: a.b, source: 'https://hub'}", undefined, { from: "server", name: "a.b", server: "https://hub" }],

@@ -13,7 +13,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import { type Keyword, tagsOf } from "../state/statement-context.ts";
 import type { TaskJob } from "./async-jobs.ts";
 import type { HostTask } from "./host-task-types.ts";
-import type { PreparedTask } from "./prepare-task.ts";
+import { defaultsAround, type PreparedTask } from "./prepare-task.ts";
 
 export function settingOf(
   work: HostTask,
@@ -35,6 +35,7 @@ export function settingOf(
     ignore_unreachable: flag("ignoreUnreachable"),
     run_once: flag("runOnce"),
     delegate_facts: flag("delegateFacts"),
+    collections: task.collections && [...task.collections, "ansible.legacy"],
     async_val: job?.seconds,
     poll: job && Number(value(task.poll) ?? usualPollSeconds),
   });
@@ -43,6 +44,7 @@ export function settingOf(
   return compact<JsonObject>({
     task: { action: task.action, file, line, play: play.play.name, roles, keywords, environment },
     source: sourceOf(task),
+    defaults: defaultsAround(work).map(({ key, value }) => ({ [String(key.value)]: written(value) ?? {} })),
     context: contextOf(work, prepared, variables),
     delegate,
     settings: delegate === undefined ? undefined : delegateSettings(work, variables, target),
@@ -73,9 +75,10 @@ function contextOf(work: HostTask, prepared: PreparedTask, variables: TaskVariab
 }
 
 /** Not rendered. */
+const written = (node: SourceNode | undefined): JsonValue | undefined =>
+  node && nodeToPython(node, ({ value }) => ({ __ansible_unsafe: String(value) }));
+
 function sourceOf({ action, name, args, vars, loop, register }: Task): JsonObject {
-  const written = (node: SourceNode | undefined): JsonValue | undefined =>
-    node && nodeToPython(node, ({ value }) => ({ __ansible_unsafe: String(value) }));
   return compact<JsonObject>({
     name: written(name),
     [action]: written(args.map),

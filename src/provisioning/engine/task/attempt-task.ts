@@ -8,7 +8,6 @@ import type { ControllerModule, Module } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import type { Session } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
-import { withFacts } from "../facts/retry-with-facts.ts";
 import { showOwed } from "../handlers/owed-handlers.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -17,6 +16,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import type { Handler } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
+import { withItsCommands } from "./action-commands.ts";
 import { pythonOf } from "./action-python.ts";
 import { settingOf } from "./action-setting.ts";
 import {
@@ -39,6 +39,7 @@ import {
   moduleContext,
   type PreparedTask,
   prepareAtItsTurn,
+  preparedForHost,
   writtenArguments,
 } from "./prepare-task.ts";
 import { type ModuleOutcome, type ModuleRequest, runModule } from "./run-module.ts";
@@ -51,7 +52,8 @@ export async function attemptTask(
   loop?: LoopProgress,
   attempts: Attempts = { count: 1 },
 ): Promise<TaskOutcome> {
-  const prepared = attempts.prepared ?? (await prepareAtItsTurn(work, variables));
+  const own = attempts.prepared ?? (await prepareAtItsTurn(work, variables));
+  const prepared = await preparedForHost(work, own, () => machineOf(work, own, variables));
   // set_fact and its kin could only come to the same end again, so they get fresh values.
   if (prepared.module.kind !== "controller") attempts.prepared = prepared;
   const doubts = doubtsOf(prepared.module.args, prepared.given);
@@ -102,7 +104,7 @@ async function runOnController(
   const { variables, job } = attempt;
   const written = writtenArguments(module, work);
   const python = module.judgesItself === true ? pythonOf(work, prepared, variables) : undefined;
-  let ended = module.run(args, {
+  const begun = module.run(args, {
     host: host.name,
     check,
     evaluate: (expression) => variables.evaluate(expression, task.span),
@@ -114,13 +116,15 @@ async function runOnController(
         ...(python?.known === undefined ? {} : { python: python.known }),
       }),
   });
-  while (ended.onHost !== undefined) {
-    const part = { ...prepared, module: ended.onHost.module, args: {} };
-    const ran = await runOnMachine(work, part, { ...attempt, job: ended.onHost.isJob ? job : undefined });
-    if (ran.failed) return ran;
-    const { goOn } = ended.onHost;
-    ended = await withFacts(work.play, async () => goOn(ran.result));
-  }
+  const done = await withItsCommands(work, prepared, begun, (command, isJob) =>
+    runOnMachine(
+      work,
+      { ...prepared, module: command, args: {} },
+      { ...attempt, job: isJob ? job : undefined },
+    ),
+  );
+  if ("notRun" in done) return done.notRun;
+  let ended = done;
   python?.ended(ended);
   const { timeoutMs = Number.POSITIVE_INFINITY } = prepared;
   if (ended.effects?.some((each) => each.effect === "pause" && (each.seconds ?? 0) * 1000 > timeoutMs)) {

@@ -55,7 +55,7 @@ export function outcomeOfError(thrown: unknown): TaskOutcome {
   if (error === undefined) throw thrown;
   const failure = { message: error.message, error };
   const outcome = failedOutcome(failure, toldBy(error));
-  return ofLostHosts.has(error.code)
+  return isLostHost(error)
     ? { ...outcome, failed: false, unreachable: true, result: unreachableResult(outcome.result) }
     : outcome;
 }
@@ -78,6 +78,9 @@ const unreachableResult = ({ failed: _failed, ...result }: JsonObject): JsonObje
   ...result,
   unreachable: true,
 });
+
+export const isLostHost = (error: unknown): error is ProvisionError =>
+  error instanceof ProvisionError && ofLostHosts.has(error.code);
 
 /** The host was not reached, or did not let us in. Nothing is wrong with the task. */
 const ofLostHosts: ReadonlySet<ErrorCode> = new Set([

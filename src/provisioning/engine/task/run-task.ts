@@ -47,7 +47,11 @@ const metasOfPlay: ReadonlySet<string | undefined> = new Set([
   "refresh_inventory",
 ]);
 
-const isForFirstHost = (task: Task): boolean => onFirstHost.has(task.module) || metasOfPlay.has(metaOf(task));
+function isForFirstHost({ run, inStep }: PlayState, task: Task): boolean {
+  const module = run.moduleIfLoaded(task.module);
+  const saysSo = inStep !== undefined && module?.kind === "controller" && module.isForFirstHost === true;
+  return saysSo || onFirstHost.has(task.module) || metasOfPlay.has(metaOf(task));
+}
 
 /** Gives the meta actions that hosts came to. */
 export async function runTask(play: PlayState, task: Task, point: Point): Promise<readonly MetaRequest[]> {
@@ -92,7 +96,7 @@ class TaskRun {
     const once = this.#task.module !== "meta" && (await this.#asked("runOnce", first));
     if (once && this.#play.inStep === undefined)
       run.tell("run_once counts only under strategy linear: every host runs this task", this.#task.span);
-    const group = once || isForFirstHost(this.#task) ? [first] : hosts;
+    const group = once || isForFirstHost(this.#play, this.#task) ? [first] : hosts;
     if (!this.#isQuiet) this.#emitStart(group);
     const throttle = keyword(around, this.#task, "throttle");
     const most =

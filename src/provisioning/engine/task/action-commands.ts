@@ -1,0 +1,42 @@
+/** What an action plugin does on its host, until it has a result. */
+import { ProvisionError } from "../../../base/errors.ts";
+import type { JsonObject } from "../../../base/json.ts";
+import type { AnyModule, ControllerOutcome } from "../../module-kit/module.ts";
+import { withFacts } from "../facts/retry-with-facts.ts";
+import { saidText } from "./foreign-result.ts";
+import type { HostTask } from "./host-task-types.ts";
+import { isLostHost } from "./outcome-of-error.ts";
+import type { PreparedTask } from "./prepare-task.ts";
+import type { TaskOutcome } from "./task-outcome.ts";
+
+/** A plugin hears of a host that is lost: one that reboots it expects that, and tries again. */
+export async function withItsCommands(
+  { play, host }: HostTask,
+  { module: action, target }: PreparedTask,
+  begun: ControllerOutcome,
+  run: (module: AnyModule, isJob: boolean) => Promise<TaskOutcome>,
+): Promise<ControllerOutcome | { readonly notRun: TaskOutcome }> {
+  let ended = begun;
+  let lost: ProvisionError | undefined;
+  while (ended.onHost !== undefined) {
+    const { module, isJob = false, goOn } = ended.onHost;
+    let reply: JsonObject = {};
+    try {
+      if (module !== undefined) {
+        const ran = await run(module, isJob);
+        if (ran.failed) return { notRun: ran };
+        reply = ran.result;
+      }
+      // Other hosts may be at work on a delegate, over the same connection.
+      else if (target === host) await play.run.machines.reset(host.name);
+    } catch (error) {
+      if (!isLostHost(error) || play.run.isInterrupted) throw error;
+      lost = error;
+      reply = { lost: error.message };
+    }
+    ended = await withFacts(play, async () => goOn(reply));
+  }
+  if (action.judgesItself !== true || ended.result["unreachable"] !== true) return ended;
+  const state = saidText(ended.result["msg"]);
+  throw lost ?? new ProvisionError({ code: "connection-failed", action: `reach "${target.name}"`, state });
+}

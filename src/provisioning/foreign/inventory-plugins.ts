@@ -1,0 +1,22 @@
+/** What can be told of an inventory plugin without starting it. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { ForeignPlaces } from "./places.ts";
+import { routeIn } from "./routing.ts";
+
+/** Whether it reads only files that name it by `plugin:`, as those of the clouds do. Then no other file is offered to it. */
+export function needsPluginKey(
+  name: string,
+  { ansible, collections, playbookDirs = [] }: ForeignPlaces,
+): boolean {
+  const moved =
+    ansible && routeIn(join(ansible, "config/ansible_builtin_runtime.yml"), "inventory", name).redirect;
+  const [namespace = "", collection = "", ...rest] = (moved ?? name).split(".");
+  const file = [
+    ...playbookDirs.map((folder) => join(folder, "inventory_plugins", `${name}.py`)),
+    ...collections.map((folder) =>
+      join(folder, namespace, collection, "plugins/inventory", `${rest.join("/")}.py`),
+    ),
+  ].find((each) => existsSync(each));
+  return file !== undefined && readFileSync(file, "utf8").includes("._read_config_data(");
+}

@@ -1,0 +1,23 @@
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { needsPluginKey } from "../../../src/provisioning/foreign/inventory-plugins.ts";
+import { foreignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { noConfig } from "../../support/run-playbook.ts";
+import { folderWith } from "../written-files.ts";
+
+test("a plugin that reads its settings as Ansible's do wants its name in the file, by whatever name it is enabled", () => {
+  const dir = folderWith({
+    "core/config/ansible_builtin_runtime.yml":
+      "plugin_routing:\n  inventory:\n    cloud:\n      redirect: a.b.cloud\n",
+    "ansible_collections/a/b/plugins/inventory/cloud.py": "self._read_config_data(path)",
+    "ansible_collections/a/b/plugins/inventory/csv.py": "open(path)",
+    "inventory_plugins/own.py": "self._read_config_data(path)",
+  });
+  const places = {
+    ...foreignPlaces(noConfig, { PYTHONPATH: dir }),
+    ansible: join(dir, "core"),
+    playbookDirs: [dir],
+  };
+  const names = ["cloud", "a.b.cloud", "a.b.csv", "own", "unknown"];
+  expect(names.filter((name) => needsPluginKey(name, places))).toEqual(["cloud", "a.b.cloud", "own"]);
+});
