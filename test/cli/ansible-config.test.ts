@@ -182,6 +182,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ],
   ["defaults", "action_plugins", "ANSIBLE_ACTION_PLUGINS", "a", { actionPlugins: [`${work}/a`] }],
   ["galaxy", "server", "ANSIBLE_GALAXY_SERVER", "https://g.example", { galaxyServer: "https://g.example" }],
+  ["galaxy", "ignore_certs", "ANSIBLE_GALAXY_IGNORE", "y", { galaxyIgnoresCerts: true }],
   ["defaults", "show_custom_stats", "ANSIBLE_SHOW_CUSTOM_STATS", "y", { showsStats: true }],
   ["diff", "always", "ANSIBLE_DIFF_ALWAYS", "y", { diff: true }],
   ["tags", "run", "ANSIBLE_RUN_TAGS", "a,b", { tags: ["a", "b"] }],

@@ -149,6 +149,9 @@ def act(name, given, options, variables):
         variables['ansible_delegated_vars'] = {task.delegate_to: there}
     if options.get('python'): there['ansible_facts']['discovered_interpreter_python'] = as_data(options['python'])
     templar = Templar(loader=files, variables=variables)
+    # Since 2.19 those who use them expect them rendered.
+    for at, each in enumerate(task.module_defaults if is_new else ()):
+        with contextlib.suppress(Exception): task.module_defaults[at] = templar.template(each)
     action = loader.action_loader.get(handler_of(name), task=task, connection=connection(context, told, there, templar),
         play_context=context, loader=files, templar=templar, shared_loader_obj=loader)
     if action is None: return {'unknown': True}

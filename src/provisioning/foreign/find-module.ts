@@ -230,7 +230,7 @@ function inPackage({ name, file, folder, rest, isCore, places }: InPackage): Fou
   const pythonName = isCore
     ? `ansible.modules.${rest.join(".")}`
     : `ansible_collections.${namespace}.${collection}.plugins.modules.${rest.join(".")}`;
-  const companion = join(folder, "plugins/action", `${rest.at(-1)}.py`);
+  const companion = join(folder, "plugins/action", `${rest.join("/")}.py`);
   return {
     name,
     file,

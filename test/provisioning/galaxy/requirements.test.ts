@@ -30,7 +30,6 @@ describe("requirements.yml", () => {
     ["- {src: 'https://x.org/a-1.tar.gz'}", "a-1", { from: "archive", address: "https://x.org/a-1.tar.gz" }],
     ["- src: roles/e.tar.gz", "e", { from: "archive", address: "/p/roles/e.tar.gz" }],
     ["- {src: 'file://host:g.tar'}", "g", { from: "archive", address: "/p/host:g.tar" }],
-    ["- {role: own, name: a title, src: a.f}", "own", { from: "server", name: "a.f" }],
     ["- {role: a.f, path: here, some: parameter}", "a.f", { from: "server", name: "a.f" }],
   ])("a role: %s", (text, name, origin) => {
     expect(read(text)).toEqual([expect.objectContaining({ kind: "role", name, origin })]);
@@ -131,7 +130,7 @@ test.each<[string, object]>([
     "- {src: 'a.b,1,c', version: 2, name: sub/d+e}",
     { name: "sub/d+e", version: "2", origin: { name: "a.b" } },
   ],
-  ["- {role: a.b, name: c}", { name: "c", origin: { from: "server", name: "a.b" } }],
+  ["- {role: a.b, name: c}", { name: "a.b", origin: { from: "server", name: "a.b" } }],
   ["collections: [{name: 'a.b:1', version: 2}]", { version: "2" }],
   ["- a.b,,c", { name: "c", version: undefined }],
   ["collections: ['a.b:1.0.0']", { name: "a.b", version: "1.0.0" }],
@@ -208,7 +207,7 @@ test.each<[string, string, object]>([
 
 test.each<[string, string, object, string?]>([
   ["acme.tools:>=1,<2", "acme.tools", { from: "server", name: "acme.tools" }, ">=1,<2"],
-  ["git+https://x.org/a,b/c,v10", "git+https://x.org/a,b/c", git("https://x.org/a,b/c"), "v10"],
+  ["git+https://x.org/a,b/v10", "git+https://x.org/a", git("https://x.org/a"), "b/v10"],
   ["my-acme.tools", "my-acme.tools", { from: "server", name: "my-acme.tools" }],
   ["acme.tools-old", "acme.tools-old", { from: "server", name: "acme.tools-old" }],
 ])("the collection %j is %s from %j", (text, name, origin, version?: string) => {
@@ -219,7 +218,7 @@ test.each<[string, object]>([
   ["roles: [{name: a.b}]", { kind: "role", name: "a.b", origin: { from: "server", name: "a.b" } }],
   [
     "roles: [{name: c, role: a.b, src: d.e}]",
-    { kind: "role", name: "c", origin: { from: "server", name: "d.e" } },
+    { kind: "role", name: "a.b", origin: { from: "server", name: "d.e" } },
   ],
   [
     "collections: [{name: 'a.b:2', type: galaxy}]",

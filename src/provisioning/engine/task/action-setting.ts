@@ -35,7 +35,7 @@ export function settingOf(
     ignore_unreachable: flag("ignoreUnreachable"),
     run_once: flag("runOnce"),
     delegate_facts: flag("delegateFacts"),
-    collections: task.collections && [...task.collections, "ansible.legacy"],
+    collections: task.collections && searched(task.collections),
     async_val: job?.seconds,
     poll: job && Number(value(task.poll) ?? usualPollSeconds),
   });
@@ -49,6 +49,11 @@ export function settingOf(
     delegate,
     settings: delegate === undefined ? undefined : delegateSettings(work, variables, target),
   });
+}
+
+function searched(named: readonly string[]): string[] {
+  const hasCore = named.includes("ansible.builtin");
+  return [...new Set(hasCore ? named : [...named, "ansible.legacy"])];
 }
 
 const usualPollSeconds = 15;
