@@ -6,7 +6,6 @@ import { ProvisionError } from "../../base/errors.ts";
 import { isPlainName } from "../../base/is-plain-name.ts";
 import type { MapEntry, MapNode, SourceNode } from "../source/node.ts";
 import { checkModuleDefaults, unknownArguments } from "./check-arguments.ts";
-import { collectionAround } from "./find-role.ts";
 import { knowing } from "./import-names.ts";
 import { baseDirOf, type LoadContext } from "./load-context.ts";
 import { importStatement, includeStatement, isImportKeyword, isIncludeKeyword } from "./load-include.ts";
@@ -53,11 +52,9 @@ function loadStatement(node: SourceNode, outer: LoadContext): Statement | undefi
   if (node.kind === "scalar" && node.value === null) return undefined;
   if (node.kind !== "map") throw wrongShape("a task", "mapping", node);
   const collections = names(node, "collections");
-  // They replace those around them, all but the one that the playbook lies in.
-  const context =
-    collections.length === 0
-      ? outer
-      : { ...outer, collections: [collectionAround(outer.playbookDir)?.name ?? [], collections].flat() };
+  // In Ansible they replace those around them, which so displace nothing that is built in.
+  const all = [...collections, "ansible.legacy", ...outer.collections];
+  const context = collections.length === 0 ? outer : { ...outer, collections: all };
   if (entryOf(node, "block") !== undefined) return loadBlock(node, context);
   const spelt = withoutAction(node);
   if (spelt !== undefined) return loadStatement(spelt, outer);
