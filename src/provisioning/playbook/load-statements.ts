@@ -52,8 +52,9 @@ function loadStatement(node: SourceNode, outer: LoadContext): Statement | undefi
   if (node.kind === "scalar" && node.value === null) return undefined;
   if (node.kind !== "map") throw wrongShape("a task", "mapping", node);
   const collections = names(node, "collections");
-  const context =
-    collections.length === 0 ? outer : { ...outer, collections: [...collections, ...outer.collections] };
+  // In Ansible they replace those around them, which so displace nothing that is built in.
+  const all = [...collections, "ansible.legacy", ...outer.collections];
+  const context = collections.length === 0 ? outer : { ...outer, collections: all };
   if (entryOf(node, "block") !== undefined) return loadBlock(node, context);
   const spelt = withoutAction(node);
   if (spelt !== undefined) return loadStatement(spelt, outer);
@@ -152,6 +153,7 @@ function loadTask(map: MapNode, context: LoadContext): Task {
     action,
     module,
     findStandIn: standInFinder(module, context),
+    ...(context.collections.length === 0 ? {} : { collections: context.collections }),
     args,
     loop: loadLoop(map, context),
     ...outcome,

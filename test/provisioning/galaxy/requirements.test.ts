@@ -39,6 +39,13 @@ describe("requirements.yml", () => {
   test.each([
     ["community.general", undefined, { from: "server", name: "community.general" }],
     ["'a.b:1.2'", "1.2", { from: "server", name: "a.b" }],
+    ["a.b>=1.2", ">=1.2", { from: "server", name: "a.b" }],
+    ["git+https://x.org/c.git,fix/it", "fix/it", { from: "git", url: "https://x.org/c.git" }],
+    [
+      "{name: 'https://x.org/c,fix/it', type: git, version: v1}",
+      "fix/it",
+      { from: "git", url: "https://x.org/c" },
+    ],
     ["c.tgz", undefined, { from: "archive", address: "/p/c.tgz" }],
     ["{name: a.b, version: '>=1,<2'}", ">=1,<2", { from: "server", name: "a.b" }],
     ["{name: a.b, source: 'https://hub'}", undefined, { from: "server", name: "a.b", server: "https://hub" }],
@@ -123,7 +130,7 @@ test.each<[string, object]>([
     "- {src: 'a.b,1,c', version: 2, name: sub/d+e}",
     { name: "sub/d+e", version: "2", origin: { name: "a.b" } },
   ],
-  ["- {role: a.b, name: c}", { name: "c", origin: { from: "server", name: "a.b" } }],
+  ["- {role: a.b, name: c}", { name: "a.b", origin: { from: "server", name: "a.b" } }],
   ["collections: [{name: 'a.b:1', version: 2}]", { version: "2" }],
   ["- a.b,,c", { name: "c", version: undefined }],
   ["collections: ['a.b:1.0.0']", { name: "a.b", version: "1.0.0" }],
@@ -200,7 +207,7 @@ test.each<[string, string, object]>([
 
 test.each<[string, string, object, string?]>([
   ["acme.tools:>=1,<2", "acme.tools", { from: "server", name: "acme.tools" }, ">=1,<2"],
-  ["git+https://x.org/a,b/c,v10", "git+https://x.org/a,b/c", git("https://x.org/a,b/c"), "v10"],
+  ["git+https://x.org/a,b/v10", "git+https://x.org/a", git("https://x.org/a"), "b/v10"],
   ["my-acme.tools", "my-acme.tools", { from: "server", name: "my-acme.tools" }],
   ["acme.tools-old", "acme.tools-old", { from: "server", name: "acme.tools-old" }],
 ])("the collection %j is %s from %j", (text, name, origin, version?: string) => {
@@ -211,7 +218,7 @@ test.each<[string, object]>([
   ["roles: [{name: a.b}]", { kind: "role", name: "a.b", origin: { from: "server", name: "a.b" } }],
   [
     "roles: [{name: c, role: a.b, src: d.e}]",
-    { kind: "role", name: "c", origin: { from: "server", name: "d.e" } },
+    { kind: "role", name: "a.b", origin: { from: "server", name: "d.e" } },
   ],
   [
     "collections: [{name: 'a.b:2', type: galaxy}]",
