@@ -94,9 +94,12 @@ function byAnsible(projects: readonly Project[]): Promise<readonly string[]> {
     const { status, stderr } = spawnSync(python, [script, "3"], { input: JSON.stringify(runs) });
     if (status !== 0) throw new Error(`ansible-runs.py: ${String(stderr)}`);
     return runs.map(({ cwd }) => {
-      const [code = "", out = ""] = ["code", "stdout"].map((name) =>
+      const [code = "", out = "", errors = ""] = ["code", "stdout", "stderr"].map((name) =>
         readFileSync(join(dirname(cwd), name), "utf8"),
       );
+      // It would pass for a refusal of the case.
+      if (errors.includes("ansible.posix.json"))
+        throw new Error("This Ansible cannot answer in JSON: install the collection ansible.posix for it");
       return textOf(cwd, Number(code), out, outcomeOfAnsible);
     });
   });
