@@ -1,8 +1,10 @@
 /** The texts of ansible.cfg as flags, numbers, lists and paths. */
+
 import { homedir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { expandHome } from "../base/expand-home.ts";
+import { expandVariables } from "../base/expand-variables.ts";
 import { unquote } from "../provisioning/source/split-key-values.ts";
 import type { Setting } from "./ansible-config-file.ts";
 import type { CliIo } from "./io.ts";
@@ -78,9 +80,7 @@ export class Settings {
 
   /** `$NAME` of the environment, and Ansible's own name for the folder at hand. */
   #expanded(path: string): string {
-    return path
-      .replace(/\{\{\s*(?:CWD|PWD)\s*\}\}/g, this.#io.cwd)
-      .replace(/\$(?:\{(\w+)\}|(\w+))/g, (whole, braced, bare) => this.#io.env[braced ?? bare] ?? whole);
+    return expandVariables(path.replace(/\{\{\s*(?:CWD|PWD)\s*\}\}/g, this.#io.cwd), this.#io.env);
   }
 
   #bad(key: string, why: string, good = "…"): ProvisionError {

@@ -36,9 +36,13 @@ export interface AnsibleConfig {
   readonly taskTimeoutSeconds?: number;
   readonly inventoryOptions: Pick<
     LoadInventoryOptions,
-    "validGroupNames" | "mergesMaps" | "ignoredEndings" | "ignoredPatterns" | "enabledPlugins"
+    "validGroupNames" | "mergesMaps" | "ignoredEndings" | "ignoredPatterns" | "enabledPlugins" | "varsFiles"
   >;
   readonly sshArguments: NonNullable<ConnectionDefaults["sshArguments"]>;
+  readonly sshRetries?: string;
+  readonly dockerArguments?: string;
+  /** Of `provision task` without -m. */
+  readonly moduleName?: string;
   readonly askPass: boolean;
   readonly askBecomePass: boolean;
   readonly askVaultPass: boolean;
@@ -130,6 +134,10 @@ const settings: Readonly<Record<string, string>> = {
   "inventory.enable_plugins": "ANSIBLE_INVENTORY_ENABLED",
   "inventory.ignore_extensions": "ANSIBLE_INVENTORY_IGNORE",
   "inventory.ignore_patterns": "ANSIBLE_INVENTORY_IGNORE_REGEX",
+  "defaults.precedence": "ANSIBLE_PRECEDENCE",
+  "defaults.playbook_vars_root": "ANSIBLE_PLAYBOOK_VARS_ROOT",
+  "defaults.yaml_valid_extensions": "ANSIBLE_YAML_FILENAME_EXT",
+  "defaults.module_name": "",
   "defaults.strategy": "ANSIBLE_STRATEGY",
   "defaults.error_on_missing_handler": "ANSIBLE_ERROR_ON_MISSING_HANDLER",
   "defaults.show_custom_stats": "ANSIBLE_SHOW_CUSTOM_STATS",
@@ -169,6 +177,9 @@ const settings: Readonly<Record<string, string>> = {
   "ssh_connection.ssh_args": "ANSIBLE_SSH_ARGS",
   "ssh_connection.ssh_common_args": "ANSIBLE_SSH_COMMON_ARGS",
   "ssh_connection.ssh_extra_args": "ANSIBLE_SSH_EXTRA_ARGS",
+  "ssh_connection.retries": "ANSIBLE_SSH_RETRIES",
+  "connection.retries": "",
+  "docker_connection.extra_cli_args": "",
   "diff.always": "ANSIBLE_DIFF_ALWAYS",
   "galaxy.server": "ANSIBLE_GALAXY_SERVER",
   "galaxy.server_list": "ANSIBLE_GALAXY_SERVER_LIST",
@@ -242,12 +253,18 @@ function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
   const [endings = "", patterns = ""] = ["ignore_extensions", "ignore_patterns"].map((name) =>
     read.has(`inventory.${name}`) ? `inventory.${name}` : `defaults.inventory_${name}`,
   );
+  const itemsIfSaid = (key: string) => (read.text(key) === undefined ? undefined : read.items(key));
   return {
     validGroupNames: /^(?:always|silently)$/.test(read.text("defaults.force_valid_group_names") ?? ""),
     mergesMaps: read.text("defaults.hash_behaviour") === "merge",
     ignoredEndings: read.has(endings) ? read.items(endings) : undefined,
     enabledPlugins: read.items("inventory.enable_plugins"),
     ignoredPatterns: read.patterns(patterns),
+    varsFiles: {
+      precedence: itemsIfSaid("defaults.precedence"),
+      endings: itemsIfSaid("defaults.yaml_valid_extensions"),
+      root: read.text("defaults.playbook_vars_root"),
+    },
   };
 }
 
@@ -334,6 +351,9 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
       ssh_common_args: read.text("ssh_connection.ssh_common_args"),
       ssh_extra_args: read.text("ssh_connection.ssh_extra_args"),
     },
+    sshRetries: read.text("ssh_connection.retries") ?? read.text("connection.retries"),
+    dockerArguments: read.text("docker_connection.extra_cli_args"),
+    moduleName: read.text("defaults.module_name"),
     hostKeyChecking: read.flag(
       "ssh_connection.host_key_checking",
       read.flag("defaults.host_key_checking", true),

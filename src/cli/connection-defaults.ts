@@ -28,13 +28,18 @@ export async function connectionOf(
   if (named !== undefined && method === undefined) {
     throw badUsage(`--become-method is "${named}"`, `it is ${becomeMethodWords}`);
   }
-  const password = await loginPassword(options, io, config);
-  const becomePassword = await passwordOfBecome(options, io, {
-    method,
-    password,
-    isAsked: config.askBecomePass,
-    file: passwordFile(options, "become-password-file", "ask-become-pass", config.becomePasswordFile),
-  });
+  const reachesNobody = ["syntax-check", "list-hosts", "list-tasks", "list-tags"].some((name) =>
+    options.has(name),
+  );
+  const password = reachesNobody ? undefined : await loginPassword(options, io, config);
+  const becomePassword = reachesNobody
+    ? undefined
+    : await passwordOfBecome(options, io, {
+        method,
+        password,
+        isAsked: config.askBecomePass,
+        file: passwordFile(options, "become-password-file", "ask-become-pass", config.becomePasswordFile),
+      });
   const argumentsOf = (name: string): string | undefined =>
     options.has(name) ? options.all(name).join(" ") : undefined;
   const becomeUser = options.value("become-user");
@@ -60,6 +65,8 @@ export async function connectionOf(
       su: { ...su, user: becomeUser ?? su?.user },
     },
     variables: config.variables,
+    sshRetries: config.sshRetries,
+    dockerArguments: config.dockerArguments,
     becomeMethod: method,
     becomeExe: config.becomeExe,
     becomeFlags: config.becomeFlags === undefined ? undefined : becomeWords(config.becomeFlags),

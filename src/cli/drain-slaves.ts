@@ -171,7 +171,7 @@ function namesInMesos(
   { request }: Prepared,
   io: CliIo,
 ): Promise<readonly string[]> {
-  const playbooks = [asRoot(hosts.join(","), io)];
+  const playbooks = [asRoot(hosts.join(","), request, io)];
   const slaves = reachableHosts({ ...request, limit: undefined, playbooks }, io.signal);
   return Promise.all(slaves.map((slave) => nameInMesos(slave, io.signal)));
 }

@@ -13,7 +13,6 @@ import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { dataVariable } from "../provisioning/vars/variable.ts";
 import { adHocPlaybook, mapOf, scalar } from "./ad-hoc.ts";
-import { quietConfig } from "./code-folders.ts";
 import { connectingQuickly } from "./connecting-quickly.ts";
 import type { CliIo } from "./io.ts";
 import type { Patience } from "./patience.ts";
@@ -91,20 +90,23 @@ export function reachAsRoot(
   { patience, io }: Pick<GatherRequest, "patience" | "io">,
 ): Reachable {
   const quick = connectingQuickly(request, io.signal, patience);
-  const playbooks = [asRoot(groupsThere(pattern, inventory), io)];
+  const playbooks = [asRoot(groupsThere(pattern, inventory), request, io)];
   return { hosts: reachableHosts({ ...quick.request, playbooks }, io.signal), signal: quick.signal };
 }
 
 /** All of them, whatever the run is limited to. */
 export const mastersAsRoot = (request: RunRequest, io: CliIo): readonly ReachableHost[] =>
-  reachableHosts({ ...request, limit: undefined, playbooks: [asRoot("mesos_masters", io)] }, io.signal);
+  reachableHosts(
+    { ...request, limit: undefined, playbooks: [asRoot("mesos_masters", request, io)] },
+    io.signal,
+  );
 
 /** Its hosts are reached as a playbook with `become: true` would reach them. */
-export function asRoot(pattern: string, io: CliIo) {
+export function asRoot(pattern: string, { playbookDir }: RunRequest, io: CliIo) {
   const playbook = adHocPlaybook({
     pattern,
     task: { meta: scalar("noop"), vars: mapOf({}) },
-    cwd: quietConfig(io).playbookDir ?? io.cwd,
+    cwd: playbookDir ?? io.cwd,
   });
   return { ...playbook, plays: playbook.plays.map((play) => ({ ...play, become: scalar("true") })) };
 }

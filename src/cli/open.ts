@@ -158,7 +158,7 @@ const mastersFor = async (options: ParsedOptions, io: CliIo): Promise<readonly R
 
 function mastersOf(request: RunRequest, io: CliIo): readonly ReachableHost[] {
   try {
-    const playbooks = [asRoot(groupsThere("mesos_masters", request.inventory), io)];
+    const playbooks = [asRoot(groupsThere("mesos_masters", request.inventory), request, io)];
     return reachableHosts({ ...request, playbooks }, io.signal);
   } catch (error) {
     throw withoutPlace(error, "open the cluster", "its masters are the hosts of the group mesos_masters");

@@ -160,6 +160,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
       allowsUndefined: config.allowsUndefined,
     },
     configFile: config.file,
+    playbookDir: config.playbookDir,
     factCache: config.factCache && factCache(config.factCache, options.has("flush-cache"), warn),
     verbosity: options.count("verbose"),
     askAhead: !options.has("no-ask-ahead"),

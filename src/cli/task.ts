@@ -3,6 +3,7 @@
 import { exitCodes } from "../base/exit-codes.ts";
 import { parseYaml } from "../provisioning/source/parse-yaml.ts";
 import { mapOf, runAdHoc, scalar } from "./ad-hoc.ts";
+import { quietConfig } from "./code-folders.ts";
 import type { CliIo } from "./io.ts";
 import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { adHocOptions } from "./run-options.ts";
@@ -50,12 +51,15 @@ export async function taskCommand(argv: readonly string[], io: CliIo): Promise<n
       "-m names one, provision docs lists them",
       `provision task ${pattern} -m ping`,
     );
-  return runAdHoc(pattern, { [named ?? "command"]: argsOf(options), ...asyncOf(options) }, { options, io });
+  const module = named ?? quietConfig(io).moduleName ?? "command";
+  return runAdHoc(pattern, { [module]: argsOf(options), ...asyncOf(options) }, { options, io });
 }
 
 function argsOf(options: ParsedOptions): ReturnType<typeof parseYaml> {
   const text = options.value("args")?.trim() ?? "";
-  if (/^[{[]/.test(text)) return parseYaml(text, "--args");
+  // `[ -f x ] && …`, `{ a; b; }` and `{{ name }}` are text.
+  if (/^(?:\{\s*(?:\}$|["']?\w+["']?\s*:)|\[[^\s[].*\]$|\[\s+"[^"]*"\s*,)/s.test(text))
+    return parseYaml(text, "--args");
   return text === "" ? mapOf({}) : scalar(text);
 }
 

@@ -6,7 +6,7 @@ import { readAnsibleConfig } from "../../src/cli/ansible-config.ts";
 import { connectionOf } from "../../src/cli/connection-defaults.ts";
 import type { CliIo } from "../../src/cli/io.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
-import { connectionOptions } from "../../src/cli/run-options.ts";
+import { allRunOptions } from "../../src/cli/run-options.ts";
 import { capturedIo } from "../support/captured-io.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "provision-connection-"));
@@ -28,7 +28,7 @@ async function read(
   };
   const io = capturedIo({ cwd, env: { HOME: cwd, ...env }, prompt, canAsk: true });
   const options = parseOptions(
-    connectionOptions,
+    allRunOptions,
     line.split(" ").filter((word) => word !== ""),
   );
   return { asked, shown, ...(await connectionOf(options, io, readAnsibleConfig(io))) };
@@ -51,6 +51,8 @@ test.each([
     {},
     { user: "ann", connection: "ssh", timeoutMs: 3000, become: true, becomeUser: "bob" },
   ],
+  ["--syntax-check", { ANSIBLE_ASK_PASS: "1", ANSIBLE_BECOME_ASK_PASS: "1" }, { asked: [] }],
+  ["", { ANSIBLE_SSH_RETRIES: "4" }, { sshRetries: "4" }],
   ["-c paramiko", {}, { connection: "ssh" }],
   ["-K", { ANSIBLE_BECOME_PASSWORD_FILE: "secret" }, { asked: ["Password of sudo: "] }],
   ["--become-user bob", { ANSIBLE_SUDO_USER: "eve" }, { becomeByMethod: { sudo: { user: "bob" } } }],

@@ -23,6 +23,7 @@ import { noTerminal } from "../../src/cli/process-io.ts";
 import { runCommand } from "../../src/cli/run.ts";
 import { allRunOptions } from "../../src/cli/run-options.ts";
 import { vaultSources } from "../../src/cli/vault-passwords.ts";
+import type { RunRequest } from "../../src/provisioning/engine/api/run-request.ts";
 import { encryptVault } from "../../src/provisioning/vars/vault/vault.ts";
 import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
@@ -436,7 +437,8 @@ test.each([
 });
 
 test("hosts of a cluster are looked at as root, whether -b is typed or not", () => {
-  expect(asRoot("a", ioWith()).plays).toMatchObject([{ hosts: { value: "a" }, become: { value: "true" } }]);
+  const { plays } = asRoot("a", { playbookDir: "/plays" } as RunRequest, ioWith());
+  expect(plays).toMatchObject([{ hosts: { value: "a" }, become: { value: "true" }, baseDir: "/plays" }]);
 });
 
 test("the configured vault password is tried behind those that are typed", async () => {

@@ -65,6 +65,10 @@ test.each<[string[], object]>([
   [["task", "h", "-a", " ls "], { command: "ls" }],
   [["task", "h", "-m", "file", "-a", '{"path": "/a"}'], { file: { path: "/a" } }],
   [["task", "h", "-a", "ls [ab]"], { command: "ls [ab]" }],
+  ...["[ -f a ] && b", "[[ -f a ]]", "{ a; b; }", "{{ a }}"].map((text): [string[], object] => [
+    ["task", "h", "-m", "shell", "-a", text],
+    { shell: text },
+  ]),
   [["task", "h", "-a", "[a, b]"], { command: ["a", "b"] }],
   [["task", "h", "-m", "stat", "--list-hosts"], { stat: {} }],
   [["task", "h", "--list-hosts"], { ping: {} }],

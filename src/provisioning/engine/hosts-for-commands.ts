@@ -42,7 +42,9 @@ export function reachableHosts(request: RunRequest, signal: AbortSignal): readon
           name: host.name,
           variable: (name) => variables.getExplicit(name),
           become: () => becomeOf(point, variables),
-          connect: (abort) => request.environment.openSession(connectionOf(point, variables), abort),
+          // Who asks how a cluster fares wants to hear at once that a host is away.
+          connect: (abort) =>
+            request.environment.openSession({ ...connectionOf(point, variables), retries: undefined }, abort),
         };
       });
     }),

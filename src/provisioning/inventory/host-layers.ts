@@ -1,5 +1,7 @@
 /** What the inventory and the vars files say of a host or group, weakest first: Ansible's order, files included. */
+
 import { dirname } from "node:path";
+import { ownEntry } from "../../base/own-entry.ts";
 import { statPath } from "../../base/stat-path.ts";
 import type { Warn } from "../../base/warn.ts";
 import type { DecryptText } from "../source/readable-text.ts";
@@ -44,10 +46,12 @@ export class HostLayers {
     this.#playbookDirs = playbookDirs;
     const own = varsFoldersOf(inventory);
     // What stands beside the inventory alone need not be read again as the playbook's.
-    const beside = [...new Set(playbookDirs)].filter((dir) => dir !== own.at(-1));
+    const beside = [...new Set(playbookDirs)].filter(
+      (dir) => dir !== own.at(-1) || inventory.varsFiles?.precedence !== undefined,
+    );
     const home = (where: string) => (dir: string) => ({
       dir,
-      folder: new VarsFolder(dir, decrypt, warn),
+      folder: new VarsFolder(dir, decrypt, warn, inventory.varsFiles?.endings),
       where,
     });
     this.#inventoryHomes = own.map(home("beside the inventory"));
@@ -59,12 +63,17 @@ export class HostLayers {
     const groups = groupsOfHost(this.#inventory, host);
     const all = groups.filter((group) => group.name === "all");
     const others = groups.filter((group) => group.name !== "all");
+    const kinds: Readonly<Record<string, readonly Variables[]>> = {
+      all_inventory: all.map(({ vars }) => vars),
+      groups_inventory: others.map(({ vars }) => vars),
+      all_plugins_inventory: this.#groupFiles(all, this.#inventoryHomes),
+      all_plugins_play: this.#groupFiles(all, this.#playbookHomes),
+      groups_plugins_inventory: this.#groupFiles(others, this.#inventoryHomes),
+      groups_plugins_play: this.#groupFiles(others, this.#playbookHomes),
+    };
+    const order = this.#inventory.varsFiles?.precedence ?? Object.keys(kinds);
     return [
-      ...groups.map(({ vars }) => vars),
-      ...this.#groupFiles(all, this.#inventoryHomes),
-      ...this.#groupFiles(all, this.#playbookHomes),
-      ...this.#groupFiles(others, this.#inventoryHomes),
-      ...this.#groupFiles(others, this.#playbookHomes),
+      ...order.flatMap((kind) => ownEntry(kinds, kind) ?? []),
       host.vars,
       ...this.#hostFiles(host, this.#inventoryHomes),
       ...this.#hostFiles(host, this.#playbookHomes),

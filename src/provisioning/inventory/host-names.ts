@@ -1,3 +1,4 @@
+import { isIPv6 } from "node:net";
 import type { Span } from "../../base/errors.ts";
 import { expandRange } from "./expand-range.ts";
 import { parseHostAddress } from "./host-address.ts";
@@ -8,8 +9,8 @@ export interface HostNames {
   readonly port: number | undefined;
 }
 
-/** The hosts that a host pattern of an inventory (`db[1:3]:2222`) stands for. */
-export function hostNames(pattern: string, span: Span): HostNames {
+/** The hosts that a host pattern of an inventory (`db[1:3]:2222`) stands for. `variables`: the names beside it. */
+export function hostNames(pattern: string, span: Span, variables: readonly string[] = []): HostNames {
   const login = pattern.slice(0, pattern.lastIndexOf("@") + 1);
   const address = parseHostAddress(pattern.slice(login.length));
   const host = address === undefined ? pattern : login + address.host;
@@ -21,7 +22,9 @@ export function hostNames(pattern: string, span: Span): HostNames {
   }
   if (pattern === "") throw inventoryError(span.file, span, "a host has an empty name");
   if (!host.includes("[")) {
-    if (address === undefined && host.includes(":")) throw badPort(pattern, span);
+    // A host with an address of its own may be called anything.
+    const isName = isIPv6(host) || variables.some((name) => /^ansible_(?:ssh_)?host$/.test(name));
+    if (address === undefined && host.includes(":") && !isName) throw badPort(pattern, span);
     return { names: [host], port: checkedPort(address?.port, span) };
   }
   const expanded = expandRange(host);

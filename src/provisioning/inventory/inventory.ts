@@ -10,6 +10,15 @@ export interface Inventory {
   readonly groups: ReadonlyMap<string, InventoryGroup>;
   /** Files and folders given by -i, for group_vars/ and host_vars/ beside them. */
   readonly sources: readonly string[];
+  readonly varsFiles?: VarsFileSettings | undefined;
+}
+/** What ansible.cfg says of group_vars/ and host_vars/. */
+export interface VarsFileSettings {
+  /** The kinds of variables of groups, weakest first. */
+  readonly precedence?: readonly string[] | undefined;
+  readonly endings?: readonly string[] | undefined;
+  /** `playbook_vars_root`: beside which of a task's folders they are looked for. */
+  readonly root?: string | undefined;
 }
 export interface InventoryHost {
   readonly name: string;

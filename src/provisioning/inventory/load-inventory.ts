@@ -6,7 +6,7 @@ import { ProvisionError, type Span } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
 import { statPath } from "../../base/stat-path.ts";
 import type { Warn } from "../../base/warn.ts";
-import type { SourceNode } from "../source/node.ts";
+import { isNull, type SourceNode } from "../source/node.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
 import type { DecryptText } from "../source/readable-text.ts";
 import { isVaultText, readableText } from "../source/readable-text.ts";
@@ -39,6 +39,7 @@ export interface LoadInventoryOptions {
   /** Of the files in a folder that are passed over, instead of the usual ones. */
   readonly ignoredEndings?: readonly string[] | undefined;
   readonly ignoredPatterns?: readonly RegExp[];
+  readonly varsFiles?: Inventory["varsFiles"];
   /** Programs and plugins are passed over: who waits for an answer at once does not wait for a cloud. */
   readonly filesOnly?: boolean;
 }
@@ -66,7 +67,7 @@ export async function loadInventory(
     await (kind === "folder" ? readFolder(path, builder, options, 0) : readSource(path, builder, options));
     resolved.push(path);
   }
-  return builder.build(resolved, options.warn);
+  return { ...builder.build(resolved, options.warn), varsFiles: options.varsFiles };
 }
 
 type Kind = "missing" | "folder" | "file";
@@ -160,7 +161,8 @@ async function readFolder(
     const path = join(folder, name);
     const kind = kindOf(path);
     if (kind === "folder") await readFolder(path, builder, options, depth + 1);
-    else await readSource(path, builder, options);
+    else if (kind === "file") await readSource(path, builder, options);
+    else throw inventoryError(path, undefined, "it is a link that leads nowhere");
   }
 }
 
@@ -188,7 +190,8 @@ async function readSource(
     return options.filesOnly === true ? undefined : parseYamlInventory(await readToml(file), file, builder);
   if (!isYaml(text, file)) return parseIni(text, file, builder);
   const node = parseYaml(text, file, options.warn);
-  if (!isPluginSetup(node)) parseYamlInventory(node, file, builder, options.warn);
+  if (isNull(node)) builder.doubt("this inventory is empty", node.span);
+  else if (!isPluginSetup(node)) parseYamlInventory(node, file, builder, options.warn);
   else if (options.filesOnly !== true) await runInventoryPlugin(file, before, builder, options);
 }
 

@@ -119,7 +119,11 @@ class IniReader {
     if (first === undefined) return;
     const span = this.#wordSpan(line, first);
     refuseNoHost(first.text, span, this.#group);
-    const { names, port } = hostNames(first.text, span);
+    const { names, port } = hostNames(
+      first.text,
+      span,
+      rest.map(({ text }) => text.split("=")[0] ?? ""),
+    );
     const assignments = rest.map((word) => this.#assignment(line, word));
     this.#builder.addHosts({ names, port, group: this.#group, file: this.#source.file, span });
     for (const name of names) {

@@ -119,7 +119,12 @@ function readHost(group: string, { key, value }: MapEntry, { file, builder }: Re
       fix: `write "${keyText(key)}":`,
     });
   }
-  const { names, port } = hostNames(key.value, key.span);
+  const variables = value.kind === "map" ? value.entries : [];
+  const { names, port } = hostNames(
+    key.value,
+    key.span,
+    variables.map((each) => keyText(each.key)),
+  );
   if (!isEmpty(value) && value.kind !== "map") {
     throw inventoryError(
       file,
@@ -135,7 +140,6 @@ function readHost(group: string, { key, value }: MapEntry, { file, builder }: Re
   }
   builder.addHosts({ names, port, group, file, span: key.span });
   for (const name of names) {
-    const variables = value.kind === "map" ? value.entries : [];
     for (const variable of variables) builder.setHostVar(name, keyText(variable.key), variable.value);
   }
 }

@@ -15,17 +15,19 @@ import { inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
 
 export type VarsKind = "group_vars" | "host_vars";
-const endings = ["", ".yml", ".yaml", ".json"] as const;
+const usualEndings: readonly string[] = [".yml", ".yaml", ".json"];
 
 /** A folder that may hold group_vars/ and host_vars/. Looks and reads once. */
 export class VarsFolder {
   readonly #folder: string;
   readonly #decrypt: DecryptText | undefined;
   readonly #warn: Warn | undefined;
+  readonly #endings: readonly string[];
   readonly #listings = new Map<VarsKind, ReadonlySet<string>>();
   readonly #read = new Map<string, readonly VarsFile[]>();
 
-  constructor(folder: string, decrypt?: DecryptText, warn?: Warn) {
+  constructor(folder: string, decrypt?: DecryptText, warn?: Warn, endings = usualEndings) {
+    this.#endings = endings.map((ending) => (ending.includes(".") ? ending : `.${ending}`));
     this.#folder = folder;
     this.#decrypt = decrypt;
     this.#warn = warn;
@@ -34,11 +36,11 @@ export class VarsFolder {
   read(kind: VarsKind, name: string): readonly VarsFile[] {
     const [top = name] = name.split("/");
     const listing = this.#listing(kind);
-    if (!endings.some((ending) => listing.has(top + ending)) && !listing.has(top)) return none;
+    if (!this.#endings.some((ending) => listing.has(top + ending)) && !listing.has(top)) return none;
     const key = `${kind}/${name}`;
     const known = this.#read.get(key);
     if (known !== undefined) return known;
-    const files = findVarsFiles(this.#folder, kind, name, this.#warn).map((path) =>
+    const files = findVarsFiles(this.#folder, kind, name, this.#warn, this.#endings).map((path) =>
       readVarsFile(path, this.#decrypt, this.#warn),
     );
     this.#read.set(key, files);
@@ -59,26 +61,33 @@ export class VarsFolder {
 const none: readonly VarsFile[] = [];
 
 /** The files below `folder` that hold variables of one group or host, weakest first. */
-export function findVarsFiles(folder: string, kind: VarsKind, name: string, warn?: Warn): readonly string[] {
+export function findVarsFiles(
+  folder: string,
+  kind: VarsKind,
+  name: string,
+  warn?: Warn,
+  endings = usualEndings,
+): readonly string[] {
   if (name.startsWith("/") || name.split("/").includes("..")) return [];
   const base = join(folder, kind, name);
-  const [first, second] = endings.map((ending) => base + ending).filter((path) => existsSync(path));
+  const [first, second] = ["", ...endings].map((ending) => base + ending).filter((path) => existsSync(path));
   if (first === undefined) return [];
   if (second !== undefined)
     warn?.(`"${second}" is not read: "${first}" stands beside it, and one of them counts`, undefined);
-  return statSync(first).isDirectory() ? filesBelow(first, 0) : [first];
+  return statSync(first).isDirectory() ? filesBelow(first, endings, 0) : [first];
 }
 
-function filesBelow(folder: string, depth: number): readonly string[] {
+function filesBelow(folder: string, endings: readonly string[], depth: number): readonly string[] {
   if (depth > limits.folderDepth)
     throw inventoryError(folder, undefined, "its folders are nested too deeply");
   const names = readdirSync(folder).filter((name) => !name.startsWith(".") && !name.endsWith("~"));
   return names.sort(byCode).flatMap((name) => {
     const path = join(folder, name);
     const ending = extname(name);
-    const stat = statSync(path);
-    if (stat.isDirectory()) return ending === "" ? filesBelow(path, depth + 1) : [];
-    return stat.isFile() && endings.some((each) => each === ending) ? [path] : [];
+    const stat = statPath(path);
+    if (stat === undefined) return [];
+    if (stat.isDirectory()) return ending === "" ? filesBelow(path, endings, depth + 1) : [];
+    return stat.isFile() && ["", ...endings].includes(ending) ? [path] : [];
   });
 }
 

@@ -14,6 +14,9 @@ sed 's/^/hosts /' /etc/hosts 2>/dev/null; exit 0`;
 /** Debian's program refuses an underscore, which the kernel takes. */
 const tellKernelSh = 'hostname "$1" 2>/dev/null || echo "$1" >/proc/sys/kernel/hostname';
 
+/** As DNS writes a full name. hostnamectl takes the dot off too. */
+const withoutDot = (name: string): string => name.replace(/\.$/, "");
+
 export default defineModule({
   kind: "host",
   name: "hostname",
@@ -27,7 +30,9 @@ export default defineModule({
     },
     {
       check: ({ name }) =>
-        /^[A-Za-z0-9]([\w.-]{0,62}[A-Za-z0-9])?$/.test(name) ? undefined : `"${name}" is not a host's name`,
+        /^[A-Za-z0-9]([\w.-]{0,62}[A-Za-z0-9])?\.?$/.test(name)
+          ? undefined
+          : `"${name}" is not a host's name`,
     },
   ),
   example: "- name: called as in the inventory\n  hostname: {name: '{{ inventory_hostname }}'}\n",
@@ -39,11 +44,12 @@ export default defineModule({
   read({ names, file }, { name }) {
     const said = namedLines(names);
     // The kernel of a chroot is another machine's, and keeps its name.
-    const now = said.has("chroot") ? name : said.one("now");
+    const now = said.has("chroot") ? withoutDot(name) : said.one("now");
     return { now, saved: said.one("saved").trim(), hosts: said.all("hosts").join("\n"), stat: fileAt(file) };
   },
   /** Not by hostnamectl, which fails where /etc/hostname is mounted, as in containers. */
-  plan({ name }, { now, saved, stat }): Plan {
+  plan(args, { now, saved, stat }): Plan {
+    const name = withoutDot(args.name);
     if (now === name && saved === name) return nothing;
     const diffs = [{ path: "hostname", before: `${now === name ? saved : now}\n`, after: `${name}\n` }];
     const file = {
@@ -60,7 +66,7 @@ export default defineModule({
   },
   /** Of a name that was right already the facts know more: what the resolver says. */
   result({ hosts }, { changed }, { name }) {
-    const { hostname, nodename, fqdn, domain } = namesOf(name, { hosts });
+    const { hostname, nodename, fqdn, domain } = namesOf(withoutDot(name), { hosts });
     const names = { ansible_hostname: hostname, ansible_nodename: nodename };
     return {
       name,

@@ -25,7 +25,7 @@ export function findRole(name: string, span: Span, context: LoadContext): FoundR
   const dir = folders.map((folder) => join(folder, name)).find(isFolder);
   if (dir !== undefined) return roleAt(dir, name);
   const fromHere = context.options.cwd === undefined ? undefined : resolve(context.options.cwd, name);
-  if (fromHere !== undefined && name.includes("/") && isFolder(fromHere))
+  if (fromHere !== undefined && name !== "" && isFolder(fromHere))
     return roleAt(fromHere, basename(fromHere));
   throw unknownRole(name, span, context);
 }

@@ -18,7 +18,7 @@ export interface LoadOptions {
   readonly catalogue: ModuleCatalogue;
   /** Further folders with roles, after `roles/` beside the playbook. */
   readonly rolesPath: readonly string[];
-  /** The path of a role may start here too. */
+  /** The path of a role, or of a file of tasks, may start here too. */
   readonly cwd?: string;
   /** Where collections are, instead of the usual places; those beside the playbook come first always. */
   readonly collectionsPath?: readonly string[];
@@ -68,6 +68,10 @@ export interface LoadContext {
   readonly mayFail: boolean;
   /** Handlers may listen, and their imports are looked for beside handlers. */
   readonly inHandlers: boolean;
+  /** The play says `sudo` or `su`, which no Ansible since 2.9 takes. */
+  readonly isOldPlay?: boolean;
+  /** It is read for an include or import of tasks. */
+  readonly inTaskFile?: true;
   /** Variables that names of imports may hold. */
   readonly names: KnownNames;
   /** Files whose import is under way, to refuse a cycle. */

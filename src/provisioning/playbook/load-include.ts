@@ -1,5 +1,5 @@
 /** include_* (at their turn) and import_* (now), of tasks and of roles. */
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { ErrorCollector, ProvisionError } from "../../base/errors.ts";
 import { expandHome } from "../../base/expand-home.ts";
 import { fileFix } from "../../base/file-fix.ts";
@@ -333,11 +333,24 @@ function readTaskFile({ path, entry, context }: TaskFile): Statement[] {
       why: [...context.importing, file].join(" → "),
     });
   }
-  const inner = { ...context, fileDir: dirname(file), importing: [...context.importing, file] };
+  const inner: LoadContext = {
+    ...context,
+    inTaskFile: true,
+    fileDir: dirname(file),
+    importing: [...context.importing, file],
+  };
   return context.loadStatements(`the tasks of "${path}"`, readYamlFile(file, context.options), inner);
 }
 
-function taskFolders({ role, inHandlers, fileDir, playbookDir }: LoadContext): string[] {
+/** Ansible's last resort, but not for what a play names itself. */
+function belowCwd({ options: { cwd }, role, inTaskFile, fileDir, playbookDir }: LoadContext): string[] {
+  if (cwd === undefined) return [];
+  if (role !== undefined) return [join(cwd, "tasks")];
+  return inTaskFile ? [join(cwd, relative(playbookDir, fileDir))] : [];
+}
+
+function taskFolders(context: LoadContext): string[] {
+  const { role, inHandlers, fileDir, playbookDir } = context;
   const ofRole =
     role === undefined ? [] : [...(inHandlers ? [join(role.dir, "handlers")] : []), join(role.dir, "tasks")];
   return [
@@ -347,6 +360,7 @@ function taskFolders({ role, inHandlers, fileDir, playbookDir }: LoadContext): s
       ...(role === undefined ? [] : [role.dir]),
       playbookDir,
       ...(role === undefined ? [] : [join(playbookDir, "tasks")]),
+      ...belowCwd(context),
     ]),
   ];
 }

@@ -99,7 +99,7 @@ export function loadLoop(map: MapNode, context: LoadContext): Loop | undefined {
     if (value === undefined) return otherwise;
     checkTruth(name, value);
     // Whatever a template comes to: more is told of the loop than it may have asked for.
-    return value.kind === "scalar" && (isTrue(value.value) || String(value.value).includes("{{"));
+    return value.kind === "scalar" && (isTrue(value.value) || /\{[{%]/.test(String(value.value)));
   };
   return {
     form: formOf(key),

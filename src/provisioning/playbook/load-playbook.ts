@@ -74,7 +74,8 @@ export function loadPlaybook(file: string, options: LoadOptions): Playbook {
 }
 
 function loadPlays(file: string, context: LoadContext): Play[] {
-  if (!isFile(file)) {
+  // `/dev/stdin`, or `<(…)`.
+  if (!isFile(file) && statPath(file)?.isFIFO() !== true) {
     throw new ProvisionError({
       code: "missing-file",
       action: "read the playbook",
@@ -123,6 +124,7 @@ function readPlays(file: string, options: LoadOptions): SourceNode | undefined {
   try {
     return readYamlFile(file, options);
   } catch (error) {
+    if (!isFile(file)) throw error;
     // One that is indented may stand in a text that a task writes.
     const [, section] = /^(\[[\w:.-]+\])[ \t\r]*$/m.exec(readFileSync(file, "utf8")) ?? [];
     if (!(error instanceof ProvisionError) || section === undefined) throw error;
@@ -225,6 +227,7 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
         varsFiles: knownFiles(varsFiles, knowing(outer, { playVars: inherited.vars })),
       },
     ),
+    isOldPlay: ["sudo", "su"].some((key) => nodeAt(map, key) !== undefined),
     collections: [
       ...(named === undefined ? [] : readNames("collections", named)),
       ...(around === undefined ? [] : [around.name]),

@@ -1,9 +1,11 @@
 /** A role's folder → Role: defaults, vars, tasks, handlers, and the roles that it depends on. */
+
 import { readdirSync } from "node:fs";
 import { basename, extname, isAbsolute, join } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { fileFix } from "../../base/file-fix.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
+import { isTrue } from "../vars/is-true.ts";
 import { collectionAround, collectionOf, type FoundRole, findRole } from "./find-role.ts";
 import { importedName, knowing } from "./import-names.ts";
 import { validationTask } from "./load-argument-specs.ts";
@@ -219,12 +221,12 @@ const missingPart = (part: string, { name, span }: PartRequest, role: FoundRole)
 
 function flagOf(meta: SourceNode | undefined, key: string): boolean {
   const node = meta?.kind === "map" ? nodeAt(meta, key) : undefined;
-  return node?.kind === "scalar" && node.value === true;
+  return node?.kind === "scalar" && isTrue(node.value);
 }
 
 function dependenciesOf(meta: SourceNode | undefined, context: LoadContext): RoleInvocation[] {
   const node = meta?.kind === "map" ? nodeAt(meta, "dependencies") : undefined;
-  if (node === undefined) return [];
+  if (node === undefined || (node.kind === "scalar" && !node.value)) return [];
   const list = context.errors.attempt(() => readList("dependencies", node));
   return (list?.items ?? []).flatMap((item) => {
     const made = context.errors.attempt(() => loadInvocation(item, context));
@@ -243,20 +245,43 @@ export function loadInvocation(node: SourceNode, context: LoadContext): RoleInvo
   const nameNode = nodeAt(node, "role") ?? nodeAt(node, "name") ?? nameOfSource(node);
   if (nameNode === undefined)
     throw wrongShape("a role", "text", node, "a name, or a mapping with role: NAME");
-  const params = node.entries.filter(
-    (entry) => !["role", "name", "delegate_to"].includes(keyOf(entry)) && !isInherited(keyOf(entry)),
-  );
-  const own = overlay(readInherited(node, context).vars, { kind: "map", entries: params, span: node.span });
+  const isParam = (key: string): boolean =>
+    oldBecome.test(key) || !(key === "role" || key === "name" || isInherited(key));
+  const params = node.entries.filter((entry) => isParam(keyOf(entry)));
+  const own = overlay(readInherited(withoutOldBecome(node), context).vars, {
+    kind: "map",
+    entries: params,
+    span: node.span,
+  });
   const name = importedName("role", nameNode, context, own);
   const role = loadRole({ name, span: nameNode.span }, knowing(context, { taskVars: own }));
   return onceOnly(name, {
     kind: "role",
-    ...readInherited(node, context),
+    ...readInherited(
+      context.isOldPlay === true || becomesTheOldWay(node, role) ? node : withoutOldBecome(node),
+      context,
+    ),
     role,
     params: params.length === 0 ? undefined : { kind: "map", entries: params, span: node.span },
     span: node.span,
   });
 }
+
+/** Beside a role these were keywords once, and are its parameters since Ansible 2.9. */
+const oldBecome = /^su(?:do)?(?:_user)?$/;
+
+const withoutOldBecome = (map: MapNode): MapNode => ({
+  ...map,
+  entries: map.entries.filter((entry) => !oldBecome.test(keyOf(entry))),
+});
+
+/** `sudo: yes`, unless the role has a default of that name. */
+const becomesTheOldWay = (map: MapNode, { defaults }: Role): boolean =>
+  ["sudo", "su"].some((key) => {
+    const node = nodeAt(map, key);
+    const isDeclared = defaults !== undefined && nodeAt(defaults, key) !== undefined;
+    return node?.kind === "scalar" && typeof node.value === "boolean" && !isDeclared;
+  });
 
 /** A dependency may be written as Galaxy takes it, `src: git+https://…/web.git,v1,name`: it is installed by that name. */
 function nameOfSource(map: MapNode): SourceNode | undefined {

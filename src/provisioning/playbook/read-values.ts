@@ -95,7 +95,7 @@ const shapes: Readonly<Record<Shape, ShapeTexts>> = {
 export function checkTruth(what: string, node: SourceNode): void {
   if (
     node.kind === "scalar" &&
-    /^(?:yes|no|true|false|on|off|y|n|t|f|1|0|null)$|\{\{/i.test(String(node.value))
+    /^(?:yes|no|true|false|on|off|y|n|t|f|1|0|null)$|\{[{%]/i.test(String(node.value))
   )
     return;
   throw wrongShape(what, "truth", node);
@@ -145,7 +145,10 @@ function refuseBadName(entry: MapEntry): void {
 /** One of a few words, where it is written and not rendered. */
 export function checkChoice(what: string, node: SourceNode | undefined, choices: readonly string[]): void {
   if (node === undefined || node.kind !== "scalar") return;
-  const text = String(node.value).replace(/^(?:ansible\.(?:builtin|legacy)\.|mitogen_)/, "");
+  const text = String(node.value).replace(
+    /^(?:ansible\.(?:builtin|legacy)\.|(?:\w+\.mitogen\.)?mitogen_)/,
+    "",
+  );
   if (node.value === null || text.includes("{{") || choices.includes(text)) return;
   const near = nearest(text, choices);
   throw new ProvisionError({

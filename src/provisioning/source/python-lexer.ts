@@ -1,7 +1,7 @@
 /**
- * The YAML library's lexer, less two rules: PyYAML, and so Ansible, wants no indentation within quotes and brackets (many
- * a long `{{ }}` is written so), and takes the dash of `[tar, -f, -]` for a word. The library has no option for them:
- * methods of its lexer are wrapped.
+ * The YAML library's lexer, less three rules: PyYAML, and so Ansible, wants no indentation within quotes and brackets (many
+ * a long `{{ }}` is written so), takes the dash of `[tar, -f, -]` for a word, and ends the alias of `*name: 1` at
+ * its colon. The library has no option for them: methods of its lexer are wrapped.
  */
 import { Lexer } from "yaml";
 
@@ -12,6 +12,7 @@ interface Inner {
   flowLevel: number;
   charAt(ahead: number): string | undefined;
   pushIndicators(): Part;
+  pushUntil(ends: (char: string) => boolean): Part;
   parseQuotedScalar(): Part;
   parseFlowCollection(): Part;
 }
@@ -36,5 +37,8 @@ export function pythonLexer(): Lexer {
     const isWord = inner.flowLevel > 0 && inner.charAt(0) === "-" && /[,\]}]/.test(inner.charAt(1) ?? "");
     return isWord ? 0 : yield* pushIndicators();
   };
+  const pushUntil = inner.pushUntil.bind(lexer);
+  inner.pushUntil = (ends) =>
+    pushUntil(inner.charAt(0) === "*" ? (char) => char === ":" || ends(char) : ends);
   return lexer;
 }

@@ -30,7 +30,7 @@ export function splitKeyValues(text: string, only?: ReadonlySet<string>): KeyVal
     const found = pairStart.exec(token);
     const key = found?.[1];
     if (found === null || key === undefined || (only !== undefined && !only.has(key))) continue;
-    pairs.push({ key, value: unquote(decodeEscapes(token.slice(found[0].length))), start, end });
+    pairs.push({ key, value: unquote(decodeEscapes(token.slice(found[0].length)).trim()), start, end });
     rest += text.slice(restFrom, start);
     restFrom = end;
   }
@@ -78,7 +78,8 @@ function splitTokens(text: string): readonly Token[] | KeyValueSplit {
   let at = 0;
   while (at < text.length) {
     const char = text[at] as string;
-    if (/\s/.test(char)) {
+    // A wide or unbreakable blank belongs to the word that it stands in.
+    if ((start < 0 ? /\s/ : /[ \t-\r]/).test(char)) {
       if (start >= 0) tokens.push({ start, end: at });
       start = -1;
       at++;

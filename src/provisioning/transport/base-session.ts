@@ -42,6 +42,7 @@ export interface SessionParts {
   readonly key: string;
   readonly plan: ConnectionPlan;
   readonly loginUser: string;
+  readonly isRootGuessed?: boolean;
   readonly openChannel: (launch: Launch) => Promise<Channel>;
   readonly network: Network;
   readonly close: () => Promise<void>;
@@ -57,6 +58,7 @@ export class BaseSession implements Session {
   readonly #programs = new Set<Program>();
   #roundTrips = 0;
   #isClosed = false;
+  #isRoot: boolean | undefined;
 
   constructor(parts: SessionParts) {
     this.key = parts.key;
@@ -68,7 +70,7 @@ export class BaseSession implements Session {
   }
 
   async shell(become: Become | null): Promise<Shell> {
-    const user = this.#isSelf(become) ? null : become;
+    const user = this.#isSelf(become) && (await this.#isReallyRoot()) ? null : become;
     const key = JSON.stringify(user);
     const known = this.#shells.get(key);
     if (known) return known.live;
@@ -89,6 +91,17 @@ export class BaseSession implements Session {
   /** root becoming root needs no sudo; other users keep their login, whose environment differs. */
   #isSelf(become: Become | null): boolean {
     return become?.user === "root" && this.#parts.loginUser === "root";
+  }
+
+  async #isReallyRoot(): Promise<boolean> {
+    if (this.#parts.isRootGuessed !== true) return true;
+    if (this.#isRoot === undefined) {
+      const script = '[ "$(id -u)" = 0 ]';
+      const shell = await this.shell(null);
+      const [said] = await shell.exchange([{ kind: "ask", script, timeoutMs: limits.shellOpenTimeoutMs }]);
+      this.#isRoot = said?.code === 0;
+    }
+    return this.#isRoot;
   }
 
   async #connect(become: Become | null, kill: readonly string[]): Promise<ShellConnection> {
@@ -147,7 +160,7 @@ export class BaseSession implements Session {
   async #start(script: ProgramScript, become: Become | null): Promise<ChannelProgram> {
     if (this.#isClosed) throw this.#gone();
     this.#roundTrips += 1;
-    const user = this.#isSelf(become) ? null : become;
+    const user = this.#isSelf(become) && (await this.#isReallyRoot()) ? null : become;
     const launch = launchOf(user);
     const channel = await this.#parts.openChannel(launch);
     return new ChannelProgram(channel, { ...script, launch, become: user, host: this.#parts.plan.name });

@@ -85,7 +85,10 @@ function su({ user, password, flags = [], exe = "su" }: Become): Launch {
   const [program = "", ...rest] = becomeWords(exe);
   // In `sudo su` it is sudo that asks, and it has no terminal to do so.
   const asking = /(^|\/)sudo$/.test(program) ? [password === undefined ? "-n" : "-S"] : [];
-  const command = `exec ${shellWords([program, ...asking, ...rest, ...flags, user, "-s", shell, "-c", inner])}`;
+  const given = [...rest, ...flags];
+  // A login is asked for to have the start-up files of the user's own shell read, such as .bash_profile.
+  const hasShell = given.some((flag) => /^(?:-|--login|--shell(?:=.*)?|-[fmpP]*[ls].*)$/.test(flag));
+  const command = `exec ${shellWords([program, ...asking, ...given, user, ...(hasShell ? [] : ["-s", shell]), "-c", inner])}`;
   return password === undefined
     ? { command, ready }
     : { command, ready, prompt: { text: /[:：]\s*$/, password } };

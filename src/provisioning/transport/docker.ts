@@ -10,12 +10,15 @@ import type { ConnectionPlan, Session } from "./session.ts";
 export async function openDockerSession(plan: ConnectionPlan): Promise<Session> {
   checkNames(plan);
   const login = plan.user === undefined ? [] : ["--user", plan.user];
+  const before = plan.dockerArguments ?? [];
   const openChannel: SessionParts["openChannel"] = ({ command }) =>
-    spawnChannel("docker", ["exec", "-i", ...login, plan.host, "/bin/sh", "-c", command]);
+    spawnChannel("docker", [...before, "exec", "-i", ...login, plan.host, "/bin/sh", "-c", command]);
   return new BaseSession({
-    key: `docker:${plan.user ?? ""}@${plan.host}`,
+    key: [`docker:${plan.user ?? ""}@${plan.host}`, ...before].join(" "),
     plan,
     loginUser: plan.user ?? "root",
+    // The image says who it is.
+    isRootGuessed: plan.user === undefined,
     openChannel,
     network: networkOver(dialByRelay(openChannel, "docker exec carries no TCP connection"), (path) =>
       Promise.reject(new NoWayOut(`docker exec does not lead to the socket ${path}`)),

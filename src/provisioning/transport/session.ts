@@ -130,6 +130,12 @@ export interface ConnectionPlan {
   readonly user?: string;
   readonly password?: string;
   readonly privateKeyFile?: string;
+  /** Words between `docker` and `exec`: they may name another daemon. */
+  readonly dockerArguments?: readonly string[];
+  /** A program that was to run in the place of ssh. It does not. */
+  readonly sshExecutable?: string;
+  /** How often ssh tries again where it does not get in. */
+  readonly retries?: number;
   readonly connectTimeoutMs: number;
   /** Somebody asked for that timeout; otherwise ssh_config's counts before it. */
   readonly isTimeoutGiven?: boolean;

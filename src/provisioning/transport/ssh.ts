@@ -1,4 +1,5 @@
 /** `ansible_connection: ssh`: one connection, a channel for each shell and transfer. */
+
 import type { Client } from "ssh2";
 import { ProvisionError } from "../../base/errors.ts";
 import { BaseSession, type SessionParts } from "./base-session.ts";
@@ -11,11 +12,16 @@ import { EarlyInput, leave } from "./ssh-ahead.ts";
 import { SshChannel } from "./ssh-channel.ts";
 import { connectSsh, isUnsafe } from "./ssh-client.ts";
 import { forward, forwardBack, forwardSocket, noForwarding } from "./ssh-forward.ts";
+import { retrying } from "./ssh-retries.ts";
 import { sshSettings } from "./ssh-settings.ts";
 
 export async function openSshSession(plan: ConnectionPlan, signal?: AbortSignal): Promise<Session> {
   const settings = await sshSettings(plan);
-  const client = await connectSsh(settings, plan, signal);
+  if (plan.sshExecutable !== undefined)
+    plan.warn?.(
+      `"${plan.sshExecutable}" (ansible_ssh_executable) is not run: a ProxyCommand can lead the way`,
+    );
+  const client = await retrying(plan, () => connectSsh(settings, plan, signal), signal);
   const { environment: env } = settings;
   for (const forwarding of settings.remoteForwards) await forwardBack(client, forwarding, settings);
   const early = new EarlyInput(client);

@@ -30,7 +30,7 @@ test.each([
     `put: {result: {ansible_facts: {ansible_${name}: x, ansible_own: y}}}`,
     `debug: {msg: "{{ ansible_${name} | default('none') }} {{ ansible_own }}"}`,
   ]);
-  expect(shown(ran)).toEqual(["a: none y"]);
+  expect(shown(ran)).toEqual([name === "pipelining" ? "a: True y" : "a: none y"]);
 });
 
 test("a module does not say which Python was found", () => {

@@ -119,9 +119,18 @@ describe("includes", () => {
     ]);
   });
 
+  test("a handler of an import that is skipped does not stand in for that of another", async () => {
+    const files = {
+      "roles/r/tasks/main.yml": `[${notify("topic")}]`,
+      "roles/r/handlers/main.yml": "[{name: h, listen: topic, assert: {that: true}}]",
+    };
+    const tasks = "tasks: [{import_role: {name: r}, when: 1 == 1}, {import_role: {name: r}, when: 1 == 2}]";
+    expect(outcomes(await run(play(tasks, "a"), { files }))).toContain("h a ok");
+  });
+
   test("that have no end are refused", async () => {
     await expect(include("tasks: [{include_tasks: self.yml}]")).rejects.toMatchObject({
-      state: "includes stand 61 deep in each other",
+      state: "includes stand 251 deep in each other",
     });
   });
 });

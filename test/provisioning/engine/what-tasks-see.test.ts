@@ -34,14 +34,14 @@ describe("how a host is reached", () => {
   const given = { user: "u", port: 1, timeoutMs: 5000, privateKeyFile: "k", shellExecutable: "sh" };
 
   test.each([
-    ["a", "", {}, "a - - ssh 10 - - -"],
-    ["localhost", "", {}, "127.0.0.1 - - local 10 - /usr/bin/python3 -"],
+    ["a", "", {}, "a - - ssh 10 - - /bin/sh"],
+    ["localhost", "", {}, "127.0.0.1 - - local 10 - /usr/bin/python3 /bin/sh"],
     ["a", "", { ...given, pythonInterpreter: "py" }, "a u 1 ssh 5 k py sh"],
-    ["a", "", { pythonInterpreter: "auto_silent" }, "a - - ssh 10 - - -"],
-    ["localhost", "", { pythonInterpreter: "py" }, "127.0.0.1 - - local 10 - /usr/bin/python3 -"],
+    ["a", "", { pythonInterpreter: "auto_silent" }, "a - - ssh 10 - - /bin/sh"],
+    ["localhost", "", { pythonInterpreter: "py" }, "127.0.0.1 - - local 10 - /usr/bin/python3 /bin/sh"],
     ["a", "remote_user: v, port: 2, connection: docker,", given, "a v 2 docker 5 k - sh"],
-    ["a", "vars: {ansible_ssh_host: '{{ 1 }}', ansible_user: w},", {}, "1 w - ssh 10 - - -"],
-    ["a", "vars: {ansible_ssh_host: '{{ ansible_host }}.x'},", {}, "a - - ssh 10 - - -"],
+    ["a", "vars: {ansible_ssh_host: '{{ 1 }}', ansible_user: w},", {}, "1 w - ssh 10 - - /bin/sh"],
+    ["a", "vars: {ansible_ssh_host: '{{ ansible_host }}.x'},", {}, "a - - ssh 10 - - /bin/sh"],
   ])("is seen by %s {%s} with the options %j", async (host, head, options, words) => {
     const connection = { hostKeyChecking: "strict", become: false, ...options } as const;
     expect(await seen(play(`${head} tasks: [${all}]`, host), { request: { connection } })).toBe(words);

@@ -455,7 +455,7 @@ describe("where no limit is set otherwise", () => {
       interruptGraceMs: 3 * second,
       aheadLoopItems: 2000,
       bulkItems: 1000,
-      includeDepth: 60,
+      includeDepth: 250,
       checkedIncludes: 2000,
       segmentBytes: mib,
       bulkHeldBytes: 32 * mib,

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { findVarsFiles, readVarsFile, VarsFolder } from "../../../src/provisioning/inventory/vars-files.ts";
@@ -19,6 +19,12 @@ test("no name of a host leads out of the folder of its variables", () => {
   expect(found("a")).toEqual([join(folder, "host_vars/a/b.yml")]);
   for (const name of ["../outside", "a/../../outside", `${folder}/outside`, "none"])
     expect(found(name)).toEqual([]);
+});
+
+test("a link that leads nowhere is no file of variables", () => {
+  const folder = folderWith({ "group_vars/web/a": "" });
+  symlinkSync("not-checked-out", join(folder, "group_vars/web/vault.yml"));
+  expect(findVarsFiles(folder, "group_vars", "web")).toEqual([join(folder, "group_vars/web/a")]);
 });
 
 test("an editor's backups and names from the root are no files of variables", () => {

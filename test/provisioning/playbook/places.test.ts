@@ -114,7 +114,7 @@ describe("roles", () => {
     expect(once.map((each) => once.indexOf(each))).toEqual([0, 1, 2, 0]);
   });
 
-  test("a path starts at roles/, at the playbook, or else where one stands; a bare name never there", () => {
+  test("a path starts at roles/, at the playbook, or else where one stands", () => {
     const files = {
       "here/far/r/tasks/main.yml": "",
       "here/bare/tasks/main.yml": "",
@@ -125,7 +125,7 @@ describe("roles", () => {
       load(site(`roles: [${name}]`, files), (dir) => ({ cwd: join(dir, "here") })).play.roles[0]?.role.dir;
     expect(dirOf("far/r")).toMatch(/\/here\/far\/r$/);
     expect(dirOf("near/r")).toContain("/roles/");
-    expect(() => dirOf("bare")).toThrow('there is no role "bare"');
+    expect(dirOf("bare")).toMatch(/\/here\/bare$/);
   });
 
   const collection = "collections/ansible_collections/a/b";

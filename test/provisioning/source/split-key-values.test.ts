@@ -80,7 +80,7 @@ test("a pair knows where it stands, and one within a word is none", () => {
   expect(splitKeyValues("--a=1 b=\\x41\\u00e9\\a\\f\\r\\t\\v\\' c=\\n d={##} e=xax ")).toEqual({
     pairs: [
       { key: "b", value: "Aé\x07\f\r\t\v'", start: 6, end: 30 },
-      { key: "c", value: "\n", start: 31, end: 35 },
+      { key: "c", value: "", start: 31, end: 35 },
       { key: "d", value: "{##}", start: 36, end: 42 },
       { key: "e", value: "xax", start: 43, end: 48 },
     ],

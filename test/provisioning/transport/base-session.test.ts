@@ -9,6 +9,7 @@ import type { Become } from "../../../src/provisioning/transport/become-methods.
 import { type Launch, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
 import { spawnChannel } from "../../../src/provisioning/transport/local-channel.ts";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
+import type { FrameResult } from "../../../src/provisioning/transport/session.ts";
 import { folderWith } from "../written-files.ts";
 import { ScriptedHost } from "./scripted-host.ts";
 import { ask, localPlan, step } from "./sessions.ts";
@@ -69,8 +70,8 @@ describe("shells of a session", () => {
 });
 
 test.each([
-  [{ method: "su", exe: "sudo su -" }, /^exec sudo -n su - root -s /],
-  [{ method: "su", exe: "sudo su -", password: "x" }, /^exec sudo -S su - root -s /],
+  [{ method: "su", exe: "sudo su -" }, /^exec sudo -n su - root -c /],
+  [{ method: "su", exe: "sudo su -", password: "x" }, /^exec sudo -S su - root -c /],
   [{ method: "sudo", exe: "sudo -E" }, /^exec sudo -E -H -n /],
   [{ method: "sudo", exe: "/opt/'my tools'/sudo" }, /^exec '\/opt\/my tools\/sudo' -H /],
 ] as const)("a program to become somebody may be several words: %j", (become, command) => {
@@ -200,6 +201,28 @@ test.each([
   expect(spawn.mock.calls).toEqual([
     ["docker", ["exec", "-i", ...words, "box", "/bin/sh", "-c", "exec /bin/sh"]],
   ]);
+});
+
+test("docker's own options stand before exec", async () => {
+  const spawn = vi.mocked(spawnChannel).mockReset().mockResolvedValue(new ScriptedHost());
+  const session = await openSession({ ...localPlan, connection: "docker", dockerArguments: ["-H", "far"] });
+  await session.program({ script: "id" }, null);
+  expect(spawn.mock.lastCall?.[1].slice(0, 3)).toEqual(["-H", "far", "exec"]);
+});
+
+test.each([
+  [0, "exec /bin/sh"],
+  [1, "exec sudo "],
+])("a container that answers %i to whether it runs as root is entered by %j", async (code, command) => {
+  const spawn = vi
+    .mocked(spawnChannel)
+    .mockReset()
+    .mockImplementation(async () => new ScriptedHost());
+  const session = await openSession({ ...localPlan, connection: "docker", user: undefined });
+  onTestFinished(() => session.close());
+  vi.spyOn(await session.shell(null), "exchange").mockResolvedValue([{ code } as FrameResult]);
+  await session.program({ script: "id" }, sudo("root"));
+  expect(spawn.mock.lastCall?.[1].at(-1)).toContain(command);
 });
 
 test("no session is opened for a run that was interrupted", async () => {

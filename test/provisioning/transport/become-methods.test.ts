@@ -124,7 +124,7 @@ test.each([
       "--",
     ],
   ],
-  [{ method: "su", flags: ["-l"] }, ["su", "-l", "www", "-s"]],
+  [{ method: "su", flags: ["-m"] }, ["su", "-m", "www", "-s"]],
   [{ method: "su", password: "x", exe: "/bin/sudo su" }, ["/bin/sudo", "-S", "su", "www", "-s"]],
   [{ method: "su", exe: "pseudosudo" }, ["pseudosudo", "www", "-s"]],
   [{ method: "su", exe: "/sudo/su" }, ["/sudo/su", "www", "-s"]],
@@ -135,6 +135,13 @@ test.each([
     words: ["exec", ...words, "/bin/sh", "-c", `printf '%s\\n' ${ready}; exec /bin/sh`],
   });
 });
+
+test.each(["su -", "sudo su --login", "su -l", "su -s /bin/bash"])(
+  "%s keeps the shell that it means",
+  (exe) => {
+    expect(launchOf({ user: "www", method: "su", exe }).command).toContain(" www -c ");
+  },
+);
 
 test("a prompt is the last thing that was said", () => {
   const su = launchOf({ user: "www", method: "su", password: "x" }).prompt?.text ?? "";

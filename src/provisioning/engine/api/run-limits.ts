@@ -42,7 +42,8 @@ export const limits = {
   bulkStreamedBytes: 16_777_216,
   /** Content that is held for files that several items edit, until each item was told. */
   bulkHeldBytes: 33_554_432,
-  includeDepth: 60,
+  /** A file that includes itself is how several tasks are tried again, often a hundred times. */
+  includeDepth: 250,
   fetchBytes: 4 * 1024 ** 3,
   /** The most that rsync may print for one task. */
   rsyncOutputBytes: 67_108_864,

@@ -59,6 +59,8 @@ export interface RunRequest {
   readonly templates?: TemplateSettings;
   /** The ansible.cfg that was read. */
   readonly configFile?: string | undefined;
+  /** Its `playbook_dir`, for commands without a playbook. */
+  readonly playbookDir?: string | undefined;
   /** Modules that gather facts, for hosts without `ansible_facts_modules`. */
   readonly factsModules?: readonly string[];
   /** Facts of earlier runs. With it every play that gathers does so at once, for later runs. */
@@ -110,6 +112,8 @@ export interface ConnectionDefaults {
   readonly sshConfigFile?: string;
   /** By Ansible's names. A variable of the host with the same name (ansible_ssh_args) counts instead. */
   readonly sshArguments?: Readonly<Partial<Record<SshArgumentsName, string>>>;
+  readonly sshRetries?: string;
+  readonly dockerArguments?: string;
   readonly become: boolean;
   readonly becomeUser?: string;
   readonly becomeMethod?: BecomeMethod;

@@ -98,7 +98,7 @@ export function withEntries(
       all.get(key) ?? (used.has(entry.handler) ? { ...entry, handler: { ...entry.handler } } : entry);
     // Whichever of two uses has notified it, the condition of the other must not hold it back.
     const around = conditionsText(own) === conditionsText(entry) ? own.around : aroundHandlers(own.around);
-    const ranked = { ...own, around, rank: ++rank };
+    const ranked = { ...own, around, kin: own.kin ?? kinOf(entry), rank: ++rank };
     used.add(own.handler);
     keptKeys.set(ranked, key);
     all.set(key, ranked);
@@ -122,24 +122,21 @@ export function unknownAmong(
 
 const keptKeys = new WeakMap<HandlerEntry, string>();
 
+const keyOf = (entry: HandlerEntry): string =>
+  keptKeys.get(entry) ?? kinOf(entry) + (entry.isIncluded ? "[]" : conditionsText(entry));
+
 /** Tells a handler by its place in the files and the variables around it. */
-function keyOf(entry: HandlerEntry): string {
-  const known = keptKeys.get(entry);
-  if (known !== undefined) return known;
-  const { handler, around } = entry;
+function kinOf({ handler, around }: HandlerEntry): string {
   const use = around.roles.at(-1);
   const variables = [
     around.includeParams.flatMap((layer) => [...layer.keys()].map((name) => [name, layer.get(name)])),
     around.chain.slice(1).flatMap(({ vars }) => vars ?? []),
-    entry.isIncluded ? "[]" : conditionsText(entry),
     use?.params,
     use?.vars,
   ];
   const { file, line, column } = handler.span;
   const sources = [use?.role.vars?.span.file, use?.role.defaults?.span.file];
-  const key = JSON.stringify([file, line, column, sources, variables], (name, value: unknown) =>
+  return JSON.stringify([file, line, column, sources, variables], (name, value: unknown) =>
     name === "span" || name === "origin" ? undefined : value,
   );
-  keptKeys.set(entry, key);
-  return key;
 }

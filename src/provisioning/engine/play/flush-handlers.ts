@@ -8,9 +8,10 @@ import type { Block } from "../../playbook/model.ts";
 import { forgetOwed, noteKey, noteOf } from "../handlers/owed-notes.ts";
 import { aroundHandlers } from "../handlers/play-handlers.ts";
 import { forcesHandlers, wholeNumberOf } from "../scope/keyword-values.ts";
+import { MissingFacts } from "../scope/missing-facts.ts";
 import { handlerTitle } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
-import type { Handler } from "../state/handler-types.ts";
+import type { Handler, HandlerEntry } from "../state/handler-types.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { RunStatements } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -85,17 +86,30 @@ async function onePass(
   runHandler: RunHandler,
 ): Promise<Map<HostState, Handler[]>> {
   const ran = new Map<HostState, Handler[]>();
-  for (const { handler, around, isImported, isIncluded } of play.handlers) {
-    const due = hosts.filter((host) => host.isActive && host.notified.has(handler));
+  const kins = Map.groupBy(play.handlers, ({ kin }) => kin);
+  for (const { handler, around, isImported, isIncluded, kin } of play.handlers) {
+    // Of a role that is used under several conditions, the last handler that is due runs for those before it.
+    const same = kins.get(kin) ?? [];
+    const end = same.findIndex((entry) => entry.handler === handler) + 1;
+    const due = hosts.filter(
+      (host) =>
+        host.isActive &&
+        host.notified.has(handler) &&
+        !same.slice(end).some((entry) => isDue(play, host, entry)),
+    );
     const [first] = due;
     if (first === undefined || play.run.isInterrupted) continue;
     // The conditions around its role held in the run that owes it. Those of a first installation hold no longer.
     const isConditional = (isImported || isIncluded) && around.chain.some(({ when }) => when.length > 0);
     const key = isConditional ? noteKey(noteOf(play, handler)) : "";
     const owing = new Set(due.filter((host) => host.writtenNotes.get(key)?.isOfEarlierRun === true));
-    for (const host of due) {
-      host.notified.delete(handler);
-      host.owedEarlier.delete(handler);
+    const soFar = same.slice(0, end).map((entry) => entry.handler);
+    const served = new Map(due.map((host) => [host, soFar.filter((each) => host.notified.has(each))]));
+    for (const [host, handlers] of served) {
+      for (const each of handlers) {
+        host.notified.delete(each);
+        host.owedEarlier.delete(each);
+      }
     }
     const unrolled = handler.kind === "block" ? withoutRolling(handler) : handler;
     const run = async (wave: readonly HostState[]): Promise<void> => {
@@ -110,17 +124,29 @@ async function onePass(
       const title = handlerTitle(handler, variablesOf(point));
       await inWaves(play, { hosts: due, size, title, work: run });
     }
-    for (const host of due) {
+    for (const [host, handlers] of served) {
       // A handler that has notified itself does not run again.
       host.notified.delete(handler);
       // An interrupt may have come before the handler's work without failing the host: it is still owed.
       if (host.stop === undefined && !play.run.isInterrupted)
-        ran.set(host, [...(ran.get(host) ?? []), handler]);
+        ran.set(host, [...(ran.get(host) ?? []), ...handlers]);
     }
   }
   if (!play.run.request.check)
     await Promise.all([...ran].map(([host, handlers]) => forget(play, host, handlers)));
   return ran;
+}
+
+/** Notified, and sure not to be skipped for the conditions around it. */
+function isDue(play: PlayState, host: HostState, { handler, around }: HandlerEntry): boolean {
+  if (!host.notified.has(handler)) return false;
+  try {
+    const conditions = around.chain.flatMap(({ when }) => when);
+    return variablesOf({ play, host, around, task: handler }).firstUnmet(conditions) === undefined;
+  } catch (error) {
+    if (error instanceof ProvisionError || error instanceof MissingFacts) return false;
+    throw error;
+  }
 }
 
 const withoutRolling = ({ rolling: _waves, ...block }: Block): Block => block;

@@ -119,6 +119,7 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     if (request.public) play.publicRoles.push(...withAllDependencies({ ...invocation, vars: include.vars }));
     await play.run.loadModules(modulesIn(roles.flatMap(({ role }) => role.handlers)));
   }
+  const foreseen = new Set<unknown>();
   for (const [index, { request, invocation, around, roles, hosts, through }] of uses.entries()) {
     for (const host of hosts) noteRole(play, point.around, host);
     // A dependency that has run has its handlers in the play already.
@@ -131,10 +132,14 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     const later = uses
       .slice(index + 1)
       .filter(
-        (use) => use.invocation.role.dir !== invocation.role.dir && use.hosts.some((host) => own.has(host)),
-      )
-      .flatMap((use) => includedHandlers(use.roles, use.around));
-    play.handlers = withEntries(play.handlers, unknownAmong(later, play.handlers));
+        (use) =>
+          !foreseen.has(use) &&
+          use.invocation.role.dir !== invocation.role.dir &&
+          use.hosts.some((host) => own.has(host)),
+      );
+    for (const use of later) foreseen.add(use);
+    const theirs = later.flatMap((use) => includedHandlers(use.roles, use.around));
+    play.handlers = withEntries(play.handlers, unknownAmong(theirs, play.handlers));
     const takers = request.allowDuplicates ? through : withoutRole(play, invocation.once, through);
     if (takers.length > 0) await enterRoleOf(work, invocation, { ...point, hosts: takers, around });
   }

@@ -156,7 +156,7 @@ async function runByStrategy(state: PlayState, sections: readonly Section[]): Pr
       ? (run.request.strategy ?? "linear")
       : hostVariables(state, first).text(play.strategy);
   // Mitogen's strategies have the same order of tasks. They differ in how tasks are sent.
-  switch (strategy.replace(/^(?:ansible\.(?:builtin|legacy)\.|mitogen_)/, "")) {
+  switch (strategy.replace(/^(?:ansible\.(?:builtin|legacy)\.|(?:\w+\.mitogen\.)?mitogen_)/, "")) {
     case "linear":
     case "debug":
       state.inStep = batch;

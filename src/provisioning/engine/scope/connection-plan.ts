@@ -1,6 +1,6 @@
 /** How a host is reached: ansible_* variables, keywords and options make a connection plan. */
 
-import { ProvisionError } from "../../../base/errors.ts";
+import { isErrorOf, ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import { nearest } from "../../../base/nearest.ts";
 import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
@@ -66,8 +66,22 @@ export function planOf(
   return plan.connection === "local" ? { ...plan, cwd: play.baseDir } : plan;
 }
 
+/** What all hosts have in common may name what an earlier play on the controller is yet to find out. */
+const whereDefined =
+  (variable: ConnectionRequest["variable"]): ConnectionRequest["variable"] =>
+  (name) => {
+    try {
+      return variable(name);
+    } catch (error) {
+      if (isErrorOf(error, "undefined-variable")) return undefined;
+      throw error;
+    }
+  };
+
 function connectionPlan(request: ConnectionRequest): ConnectionPlan {
-  const { name, variable, keywords, defaults } = request;
+  const { name, keywords, defaults } = request;
+  const connection = connectionKind(request, orUndefined(request.variable("ansible_connection")));
+  const variable = connection === "local" ? whereDefined(request.variable) : request.variable;
   // Of two spellings the one with "ssh" counts, as in Ansible, wherever each of them is set: it is the last here.
   const text = (...names: readonly string[]): string | undefined => {
     const value = names.map(variable).findLast((each) => each !== undefined && each !== null && each !== "");
@@ -76,8 +90,11 @@ function connectionPlan(request: ConnectionRequest): ConnectionPlan {
   const port =
     text("ansible_port", "ansible_ssh_port") ?? orUndefined(keywords.port) ?? defaults.port?.toString();
   const seconds = text("ansible_timeout", "ansible_ssh_timeout");
-  const ssh = sshArgumentsOf(request);
-  const connection = connectionKind(request, text("ansible_connection"));
+  const ssh = sshArgumentsOf({
+    ...request,
+    variable: connection === "ssh" ? variable : whereDefined(variable),
+  });
+  const ofSsh = (name: string) => (connection === "ssh" ? text(`ansible_ssh_${name}`) : undefined);
   const ofDocker = (name: string) => (connection === "docker" ? text(`ansible_docker_${name}`) : undefined);
   return {
     name,
@@ -92,6 +109,12 @@ function connectionPlan(request: ConnectionRequest): ConnectionPlan {
     password: text("ansible_password", "ansible_ssh_pass", "ansible_ssh_password") ?? defaults.password,
     privateKeyFile:
       text("ansible_private_key_file", "ansible_ssh_private_key_file") ?? defaults.privateKeyFile,
+    dockerArguments:
+      connection === "docker"
+        ? ((ofDocker("extra_args") ?? defaults.dockerArguments)?.match(/\S+/g) ?? undefined)
+        : undefined,
+    sshExecutable: ofSsh("executable")?.replace(/^(?:\/usr)?(?:\/bin\/)?ssh$/, "") || undefined,
+    retries: Number(ofSsh("retries") ?? defaults.sshRetries) || undefined,
     connectTimeoutMs:
       seconds === undefined ? (defaults.timeoutMs ?? limits.connectTimeoutMs) : timeoutMs(name, seconds),
     isTimeoutGiven: seconds !== undefined || defaults.timeoutMs !== undefined,

@@ -29,6 +29,8 @@ const older: Readonly<Record<string, string>> = {
   ansible_ssh_port: "ansible_port",
   ansible_ssh_user: "ansible_user",
   ansible_ssh_pass: "ansible_password",
+  ansible_ssh_pipelining: "ansible_pipelining",
+  ansible_ssh_timeout: "ansible_timeout",
   ansible_ssh_private_key_file: "ansible_private_key_file",
 };
 const otherSpelling: ReadonlyMap<string, string> = new Map(
@@ -49,7 +51,7 @@ const isKeyword = (name: string): name is keyof typeof keywords => Object.hasOwn
 /** Of ansible.cfg. `auto_silent` and its kin name no program, and roles would write them into commands. */
 function settingOf(defaults: ConnectionDefaults, name: string): string | undefined {
   if (!isProgram(name)) return ownEntry(defaults.variables ?? {}, name);
-  const program = defaults[programs[name]];
+  const program = defaults[programs[name]] ?? (name === "ansible_shell_executable" ? "/bin/sh" : undefined);
   return /^auto(?:_|$)/.test(program ?? "") ? undefined : program;
 }
 
@@ -67,7 +69,7 @@ function byOtherSpelling(name: string, written: Written): Variable | undefined {
 /** `written` finds a variable in all other layers. */
 export function impliedVariables({ play, host, around, task }: HostPoint, written: Written): Layer {
   const { run } = play;
-  const { connection, port, user, privateKeyFile } = run.request.connection;
+  const { connection, port, user, privateKeyFile, password } = run.request.connection;
   const get = (given: string): Variable | undefined => {
     const spelt = byOtherSpelling(given, written);
     if (spelt !== undefined) return spelt;
@@ -78,6 +80,12 @@ export function impliedVariables({ play, host, around, task }: HostPoint, writte
       return dataVariable((run.request.connection.timeoutMs ?? 10_000) / 1000, origin.layer);
     if (name === "ansible_private_key_file")
       return privateKeyFile === undefined ? undefined : dataVariable(privateKeyFile, origin.layer);
+    // Whatever ansible.cfg says: all goes through one shell.
+    if (name === "ansible_pipelining") return impliedVariable(true);
+    if (name === "ansible_password" && password !== undefined) {
+      run.request.secrets?.add(password);
+      return impliedVariable(password);
+    }
     if (isController && name === "ansible_python_interpreter") return usualPython;
     const setting = settingOf(run.request.connection, name);
     if (setting !== undefined) return dataVariable(setting, origin.layer);

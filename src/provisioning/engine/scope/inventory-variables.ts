@@ -17,16 +17,16 @@ const keptOf = new WeakMap<Inventory, Map<string, Kept>>();
 export function inventoryVariables(
   run: RunState,
   name: string,
-  playbookDir: string,
+  playbookDirs: readonly string[],
 ): ReadonlyMap<string, Variable> {
   const { inventory } = run;
   const byDir = keptOf.get(inventory) ?? new Map<string, Kept>();
   keptOf.set(inventory, byDir);
   const { plugins } = run.request.environment;
-  const key = `${plugins?.rolesWithVariables().length} ${playbookDir}`;
+  const key = `${plugins?.rolesWithVariables().length} ${playbookDirs.join("\0")}`;
   const kept = byDir.get(key) ?? {
     layers: new HostLayers(inventory, {
-      playbookDirs: [playbookDir],
+      playbookDirs,
       decrypt: run.request.openVault,
       plugins,
       warn: run.tell,

@@ -5,8 +5,19 @@ import type { PlayState } from "../state/play-state.ts";
 import type { StatementContext } from "../state/statement-context.ts";
 
 /** The roles around a task, then the folders of its own file and of the playbook. */
-export function searchPath(play: PlayState, { roles }: StatementContext, task?: Located): readonly string[] {
+export const searchPath = (play: PlayState, around: StatementContext, task?: Located): readonly string[] => [
+  ...new Set([...foldersOfTask(around, task), play.play.baseDir]),
+];
+
+/** Those whose group_vars/ and host_vars/ count, besides the inventory's; the strongest last. */
+export function varsFolders(play: PlayState, around: StatementContext, task?: Located): readonly string[] {
+  const root = play.run.inventory.varsFiles?.root ?? "top";
+  if (root === "top" || task === undefined) return [play.play.baseDir];
+  return foldersOfTask(around, task).slice(0, root === "all" ? undefined : 1);
+}
+
+function foldersOfTask({ roles }: StatementContext, task: Located | undefined): readonly string[] {
   const ofRoles = roles.toReversed().map(({ role }) => role.dir);
   const ofFile = task === undefined ? [] : [dirname(task.span.file)];
-  return [...new Set([...ofRoles, ...ofFile, play.play.baseDir])];
+  return [...ofRoles, ...ofFile];
 }

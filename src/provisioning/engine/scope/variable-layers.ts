@@ -17,7 +17,7 @@ import { impliedVariables } from "./default-connection-variables.ts";
 import { inventoryVariables } from "./inventory-variables.ts";
 import { type MagicRequest, magicNames, magicVariable } from "./magic-variables.ts";
 import { isNoFact, MissingFacts } from "./missing-facts.ts";
-import { searchPath } from "./search-path.ts";
+import { searchPath, varsFolders } from "./search-path.ts";
 import { TaskVariables } from "./task-variables.ts";
 import { withoutEffects, withUnknown } from "./unknown-ahead.ts";
 
@@ -124,7 +124,7 @@ function contextOf(
     varsPrompt: play.playVars,
     playVars: [layerOf(play.play.vars, "play vars")],
     [steers ? "weakFacts" : "facts"]: factLayer(play, host),
-    inventory: [inventoryVariables(run, host.name, play.play.baseDir)],
+    inventory: [inventoryVariables(run, host.name, varsFolders(play, around, task))],
     roleDefaults: [...defaultsFirst(own, roles), ...others].map(({ role }) =>
       layerOf(role.defaults, `defaults of role ${role.name}`),
     ),
@@ -249,7 +249,7 @@ function scopeOfOther(play: PlayState, host: HostState, steers = false): Scope {
     setFacts: setLayer(host),
     includeVars: host.includeVars,
     [steers ? "weakFacts" : "facts"]: factLayer(play, host),
-    inventory: [inventoryVariables(run, host.name, play.play.baseDir)],
+    inventory: [inventoryVariables(run, host.name, [play.play.baseDir])],
   };
   return new LayeredScope(parts, missingFact(host), run.request.mergesMaps);
 }

@@ -14,6 +14,8 @@ export interface HandlerEntry {
   readonly around: StatementContext;
   /** Of one name the highest counts: a role that comes again is the last one again, though its handlers keep their turn. */
   readonly rank?: number;
+  /** The same for entries that differ in nothing but the conditions around them. */
+  readonly kin?: string;
   /** Of a role that include_role has brought: other conditions around it make no other handler. */
   readonly isIncluded?: true;
   /** Of a role that import_role has brought. */

@@ -2,6 +2,7 @@
 
 import { isErrorOf, ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import { str } from "../../vars/expressions/text.ts";
 import { itemWithTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
@@ -138,7 +139,8 @@ function labelled(work: HostTask, item: JsonValue, variables: TaskVariables, out
   if (label === undefined) return { label: labelOf(item), outcome };
   try {
     const seeing = outcome.skipped ? variables : variablesWithResult(work, variables, outcome.result);
-    return { label: String(seeing.value(label)), outcome };
+    const value = seeing.value(label);
+    return { label: typeof value === "object" ? str(value) : String(value), outcome };
   } catch (error) {
     if (!(error instanceof ProvisionError || error instanceof MissingFacts)) throw error;
     const isOpen = error instanceof MissingFacts || unsureOutcomeOf(work, error) !== undefined;

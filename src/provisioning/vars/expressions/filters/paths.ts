@@ -1,7 +1,9 @@
 /** Paths and addresses as text, and the few that look at the controller's own disk. */
+
 import { readFileSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { posix } from "node:path";
+import { expandVariables } from "../../../../base/expand-variables.ts";
 import { expandDeepGlob } from "../expand-glob.ts";
 import { asText, type Filter, parameters, textFilter, textOf } from "../runtime.ts";
 import { str } from "../text.ts";
@@ -22,9 +24,6 @@ function splitext(path: string): Value {
 /** `~` is one's own home, `~name` another's; of an unknown name it stays. */
 export const expandUser = (path: string): string =>
   path.replace(/^~([^/]*)/, (whole, name: string) => (name === "" ? homedir() : (homeOf(name) ?? whole)));
-/** `$HOME` and `${HOME}`; what is not set stays. */
-export const expandVariables = (text: string, env: NodeJS.ProcessEnv = process.env): string =>
-  text.replace(/\$(?:(\w+)|\{(\w+)\})/g, (whole, a?: string, b?: string) => env[a ?? b ?? ""] ?? whole);
 
 /** As in Python, links are followed as far as the path is there, and before a `..` behind them is taken. */
 const realPath = (path: string): string =>

@@ -3,6 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { constants, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
+import { expandVariables } from "../../../../base/expand-variables.ts";
 import { decodeHostText } from "../../../../base/host-text.ts";
 import { holdFile } from "../../../../base/named-place.ts";
 import { statPath } from "../../../../base/stat-path.ts";
@@ -14,7 +15,7 @@ import { unquote } from "../../../source/split-key-values.ts";
 import { templateVariables } from "../../template-variables.ts";
 import { expandGlob } from "../expand-glob.ts";
 import { checkedHash } from "../filters/hashes.ts";
-import { expandUser, expandVariables } from "../filters/paths.ts";
+import { expandUser } from "../filters/paths.ts";
 import type { Syntax } from "../lexer.ts";
 import { limitText } from "../limit-size.ts";
 import { expressionLimits } from "../limits.ts";
