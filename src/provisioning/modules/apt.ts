@@ -1,18 +1,18 @@
 import type { z } from "zod";
-import type { JsonObject } from "../../base/json.ts";
 import type { PackageAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { linesOf, outcomeOutput } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, path, text, whole, wholeOrNo } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import type { Diff, ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
+import type { Diff, ModuleContext, ModuleResult, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
-import { aptStep, finishStep, isUpdate, updateStep } from "./parts/apt-command.ts";
+import { aptStep, finishStep, isUpdate, rehearsalStep, updateStep } from "./parts/apt-command.ts";
 import { planDeb, wrongDeb } from "./parts/apt-deb.ts";
 import {
   goalOf,
   hasLeastVersion,
   isPlain,
+  keepsNames,
   mainCommand,
   namesOf,
   plainName,
@@ -237,6 +237,8 @@ function planFree(args: AptArgs, state: AptState, context: ModuleContext): Plan 
     const hasChanged = !hasMore && state.isRenewed;
     return { steps: [...refresh, ...marks], diffs: [], unchanged: true, ...(hasChanged && { hasChanged }) };
   }
+  // Nothing is cleaned beside a rehearsal, whose steps are taken in check mode.
+  if (rest.hasChanged === true) return rest;
   return { steps: [...refresh, ...steps, ...marks], diffs: rest.diffs };
 }
 
@@ -253,7 +255,11 @@ function planNames(args: AptArgs, state: AptState, context: ModuleContext): Plan
   }
   const command = mainCommand(needed(args, state, changes));
   if (command === undefined) return nothing;
-  return { steps: [aptStep(whyOf(args, changes), command, args)], diffs: diffOf(changes) };
+  const [why, diffs] = [whyOf(args, changes), diffOf(changes)];
+  // Playbooks read in what apt-get prints which packages a run would bring.
+  if (context.check && context.registers === true)
+    return { steps: [rehearsalStep(why, command)], diffs, unchanged: true, hasChanged: true };
+  return { steps: [aptStep(why, command, args)], diffs };
 }
 
 /** Lists that would be fetched first may know more: only check mode cannot tell. */
@@ -299,13 +305,25 @@ function cleaning(args: AptArgs, state: AptState): readonly Step[] {
   ];
 }
 
-/** What apt-get said; where it had nothing to do, what it said of that. */
-function outputOf(args: AptArgs, { summary }: AptState, outcome: Outcome): JsonObject {
+/** The lists of packages that apt-get prints before it begins, with their sum. */
+const announcementIn = (stdout: string): string | undefined =>
+  /^Reading state information\.\.\.\n(.*?^\d+ upgraded, [^\n]*)/ms.exec(stdout)?.[1];
+
+/** What apt-get said; where it had nothing to do, what it said of that, unless the packages are named and right. */
+function outputOf(
+  args: AptArgs,
+  { summary }: AptState,
+  outcome: Outcome,
+  context: ModuleContext,
+): ModuleResult {
   const ran = outcomeOutput(outcome);
-  const none = args.deb !== undefined ? "" : summary === undefined ? undefined : `${summary}\n`;
+  const isSilent = summary === undefined || (keepsNames(args) && !outcome.changed);
+  const none = args.deb !== undefined ? "" : isSilent ? undefined : `${summary}\n`;
   const stdout = outcome.steps.length === 0 ? none : ran.stdout;
   if (stdout === undefined) return {};
+  const prepared = context.diff ? announcementIn(stdout) : undefined;
   return {
+    diff: prepared === undefined ? undefined : { prepared },
     ...(upgradeOf(args) !== "no" && !outcome.failed && { msg: stdout }),
     stdout,
     stdout_lines: linesOf(stdout),
@@ -332,7 +350,7 @@ export default defineModule({
     return {
       cache_updated: updated,
       cache_update_time: state.fetchedAt,
-      ...outputOf(args, state, outcome),
+      ...outputOf(args, state, outcome, context),
     };
   },
 });

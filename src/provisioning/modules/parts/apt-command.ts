@@ -193,3 +193,11 @@ export const simulated = (argv: readonly string[]): readonly string[] => {
   const [program = "apt-get", ...rest] = argv;
   return ["env", "LC_ALL=C", program, "-s", "-o", "Debug::NoLocking=true", ...rest];
 };
+
+/** For check mode. A refusal (100) is no failure there: tasks before it have not added their sources. */
+export const rehearsalStep = (why: string, argv: readonly string[]): Step => ({
+  do: "run",
+  why,
+  argv: simulated(argv),
+  okCodes: [0, 100],
+});
