@@ -29,6 +29,7 @@ import {
   readPostgresql,
   unlessDone,
 } from "./parts/postgresql-login.ts";
+import { injectionProblem, trustInput } from "./parts/postgresql-trust.ts";
 import { postgresqlName, postgresqlText, withoutGuard } from "./parts/sql-text.ts";
 
 const args = defineArgs(
@@ -55,7 +56,7 @@ const args = defineArgs(
     target_opts: text("More arguments of pg_dump, pg_restore or psql.", { default: "" }),
     dump_extra_args: text("More arguments of pg_dump.", { default: "" }),
     maintenance_db: text("The database to connect to meanwhile.", { default: "postgres" }),
-    trust_input: flag("Of Ansible; names and values are always quoted.", { default: true }),
+    trust_input: trustInput,
     ...postgresqlLoginArgs,
   },
   {
@@ -64,7 +65,8 @@ const args = defineArgs(
       if (state === "rename" && target === "") return requires("target", `with state "${state}"`);
       if (state === "rename" && db === target) return "the new name is the old one";
       if (!/^(-1|\d*)$/.test(conn_limit)) return `conn_limit wants a number, not "${conn_limit}"`;
-      return loginProblem(given);
+      const names = ["db", "owner", "encoding", "template", "tablespace", "session_role"] as const;
+      return injectionProblem(given, names) ?? loginProblem(given);
     },
   },
 );
@@ -111,8 +113,9 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
   if ("refused" in more) return { ...more, refused: `target_opts: ${more.refused}` };
   const flags = [...(format === undefined ? [] : [`--format=${format}`]), ...more.words];
   const program = isDump ? "pg_dump -w" : format === undefined ? "psql -Xqw" : "pg_restore -w";
-  const shown = `${program} ${shellWords([...flags, "-d", given.db])} ${isDump ? ">" : "<"} ${shellWords([target])}`;
-  const client = `client() { ${program} "$@" -d "$info"; }\n`;
+  const shown = `${program} ${shellWords(["-d", given.db, ...flags])} ${isDump ? ">" : "<"} ${shellWords([target])}`;
+  // The task's options come last and win (--create -d postgres). Without -U, psql takes a stray word for the user.
+  const client = `client() { ${program} -U "$PGUSER" -d "$info" "$@"; }\n`;
   if (format === "d") {
     const place = isDump ? [`--file=${target}`] : [];
     const sh = isDump ? 'client "$@"' : 'target=$1; shift; client "$@" <&- "$target"';

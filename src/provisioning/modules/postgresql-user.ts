@@ -26,6 +26,7 @@ import {
   roleRemoval,
   roleStatements,
 } from "./parts/postgresql-role.ts";
+import { injectionProblem, trustInput } from "./parts/postgresql-trust.ts";
 import { postgresqlText } from "./parts/sql-text.ts";
 
 /** Templates that join lists leave empty items, and some twice. */
@@ -60,7 +61,7 @@ const args = defineArgs(
       default: true,
       aliases: ["fail_on_role"],
     }),
-    trust_input: flag("Of Ansible; names and values are always quoted.", { default: true }),
+    trust_input: trustInput,
     ...postgresqlLoginArgs,
   },
   {
@@ -76,7 +77,8 @@ const args = defineArgs(
         return "PUBLIC is everybody: it has neither a password nor role_attr_flags";
       const privileges = readPrivileges(priv ?? "", db);
       if ("refused" in privileges) return { message: privileges.refused, fix: privileges.fix };
-      return loginProblem(given);
+      const texts = ["user", "password", "priv", "expires", "groups", "comment", "session_role"] as const;
+      return injectionProblem(given, texts) ?? loginProblem(given);
     },
   },
 );

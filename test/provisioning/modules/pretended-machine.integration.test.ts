@@ -688,11 +688,11 @@ test("unarchive fails with its reason alone, also where what it brought is gone"
 describe("dumps of databases", () => {
   const client = "echo dumped";
   test.each<[string, string, string]>([
-    ["dump", "/srv/new.sql", "pg_dump|-w|-n|s|-d|INFO"],
-    ["dump", "/srv/new.dir", "pg_dump|-w|--format=d|-n|s|--file=/srv/new.dir|-d|INFO"],
-    ["restore", "/srv/a b.sql", "psql|-Xqw|-n|s|-d|INFO"],
-    ["restore", "/srv/a b.tar", "pg_restore|-w|--format=t|-n|s|-d|INFO"],
-    ["restore", "/srv/a b.dir", "pg_restore|-w|--format=d|-n|s|/srv/a b.dir|-d|INFO"],
+    ["dump", "/srv/new.sql", "pg_dump|-w|-U|postgres|-d|INFO|-n|s"],
+    ["dump", "/srv/new.dir", "pg_dump|-w|-U|postgres|-d|INFO|--format=d|-n|s|--file=/srv/new.dir"],
+    ["restore", "/srv/a b.sql", "psql|-Xqw|-U|postgres|-d|INFO|-n|s"],
+    ["restore", "/srv/a b.tar", "pg_restore|-w|-U|postgres|-d|INFO|--format=t|-n|s"],
+    ["restore", "/srv/a b.dir", "pg_restore|-w|-U|postgres|-d|INFO|--format=d|-n|s|/srv/a b.dir"],
   ])("postgresql_db: %s of %s calls %s", async (state, target, call) => {
     const files = { "/srv/a b.sql": "", "/srv/a b.tar": "", "/srv/a b.dir/": "" };
     const host = machine(files, { pg_dump: client, pg_restore: client, psql: client });

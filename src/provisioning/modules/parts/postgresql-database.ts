@@ -70,7 +70,7 @@ export function databaseCreation(wanted: WantedDatabase): string {
     ...valued("LC_COLLATE", wanted.lc_collate),
     ...valued("LC_CTYPE", wanted.lc_ctype),
     ...valued("ICU_LOCALE", wanted.icu_locale),
-    ...named("LOCALE_PROVIDER", wanted.locale_provider),
+    ...valued("LOCALE_PROVIDER", wanted.locale_provider),
     ...named("TABLESPACE", wanted.tablespace),
     ...(wanted.conn_limit === "" ? [] : [`CONNECTION LIMIT ${wanted.conn_limit}`]),
   ].join(" ");

@@ -372,7 +372,7 @@ describe("PostgreSQL", () => {
 
   test("a database is made, changed and removed", () => {
     expect(databaseCreation(shop)).toBe(
-      `CREATE DATABASE "shop" OWNER "ann" TEMPLATE "t" ENCODING 'UTF8' LC_COLLATE 'de_DE.UTF-8' LC_CTYPE 'C' ICU_LOCALE 'de' LOCALE_PROVIDER "icu" TABLESPACE "fast" CONNECTION LIMIT 5`,
+      `CREATE DATABASE "shop" OWNER "ann" TEMPLATE "t" ENCODING 'UTF8' LC_COLLATE 'de_DE.UTF-8' LC_CTYPE 'C' ICU_LOCALE 'de' LOCALE_PROVIDER 'icu' TABLESPACE "fast" CONNECTION LIMIT 5`,
     );
     expect([
       databaseChanges(shop, current),
