@@ -57,7 +57,7 @@ export interface HttpRequest {
   readonly timeoutMs: number;
   /** It ends sooner where nothing comes or leaves for so long. */
   readonly silenceMs?: number;
-  /** "urllib2": as "safe", and a POST that turns into a GET. */
+  /** "urllib2": as "safe", and a POST too; all turn into a GET. */
   readonly followRedirects: "all" | "safe" | "urllib2" | "none";
   /** "user:password", sent only to a server that asks for it, in the way that it asks. */
   readonly login?: string;

@@ -1,6 +1,6 @@
 /** What uri and get_url share: how a task's arguments become a request that the session sends from the host. */
 
-import { basicHeader } from "../../base/basic-header.ts";
+import { withBasicLogin } from "../../base/basic-header.ts";
 import { compact } from "../../base/compact.ts";
 import { cookieLines } from "../../base/cookie-lines.ts";
 import type { JsonObject } from "../../base/json.ts";
@@ -39,7 +39,10 @@ export const httpArgs = {
   unredirected_headers: list("Headers that are not sent on to another host.", { default: [] }),
   ciphers: refused("is not chosen here: both sides agree on the best that they have"),
   use_gssapi: refused("is not possible: give url_username and url_password, or headers", { unless: false }),
-  use_netrc: flag("Without another login, take that of ~/.netrc of the host.", { default: true }),
+  use_netrc: flag(
+    "Without a user, take the login of ~/.netrc of the host, also over an Authorization in headers.",
+    { default: true },
+  ),
   decompress: flag("Unpack a compressed answer.", { default: true }),
   unix_socket: path("A socket of the host instead of TCP, reached as the user who logs in.", {
     emptyIsNone: true,
@@ -95,13 +98,13 @@ export function requestOf(args: HttpArgs, options: RequestOptions): HttpRequest 
   const fresh = args.force === true ? { "Cache-Control": "no-cache" } : undefined;
   const login = loginOf(args);
   const isForced = login !== undefined && args.force_basic_auth === true;
-  const forced = isForced ? { Authorization: basicHeader(login) } : undefined;
-  const defaults = { "User-Agent": args.http_agent, ...forced, ...fresh, ...options.more };
+  const defaults = { "User-Agent": args.http_agent, ...fresh, ...options.more };
   const missing = Object.entries(defaults).filter(([name]) => !has(name));
+  const headers = Object.fromEntries([...missing, ...given]);
   return {
     url: args.url,
     method: options.method.toUpperCase(),
-    headers: Object.fromEntries([...missing, ...given]),
+    headers: isForced ? withBasicLogin(headers, login) : headers,
     login: isForced ? undefined : login,
     body: options.body,
     timeoutMs: options.timeoutMs,
@@ -111,7 +114,7 @@ export function requestOf(args: HttpArgs, options: RequestOptions): HttpRequest 
     spool: options.digests && { aboveBytes: spoolAboveBytes, digests: options.digests },
     tls: options.tls,
     useProxy: args.use_proxy !== false,
-    useNetrc: args.use_netrc !== false,
+    useNetrc: args.use_netrc !== false && !isForced,
     decompress: args.decompress !== false,
     unixSocket: args.unix_socket,
     unredirected: args.unredirected_headers,

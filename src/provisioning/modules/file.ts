@@ -15,6 +15,7 @@ import { pathOf, planHard, planLink, sourcePath, trimmed } from "./parts/file-li
 import {
   askTimes,
   type Current,
+  changedTimes,
   existingAttributes,
   isKnownFormat,
   modeBelowSh,
@@ -304,7 +305,8 @@ export default defineFlagged(
       const touched = statOf(current.followed)?.type === "directory" ? "directory" : "file";
       const shown = state === "touch" ? touched : state;
       const now = outcome.after && statOf(outcome.after);
-      const diff = outcome.failed ? {} : { diff: stateDiff(path, args, current, { state, now }) };
+      const times = state === "absent" ? [] : changedTimes(args, current);
+      const diff = outcome.failed ? {} : { diff: stateDiff(path, args, current, { state, now }, times) };
       if (state === "absent") return { path, state, ...(current.own.stat.exists ? diff : {}) };
       const isLink = state === "link";
       const own = isLink && statOf(current.own)?.type !== "link" ? undefined : statOf(current.own);

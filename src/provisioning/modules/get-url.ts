@@ -74,7 +74,10 @@ const args = defineArgs(
     check(given) {
       const isWrong = (given.checksum ?? "") !== "" && readChecksum(given.checksum) === undefined;
       if (isWrong)
-        return `checksum must be ALGORITHM:HEX, and ALGORITHM one of ${digestAlgorithms.join(", ")}`;
+        return {
+          message: `checksum must be ALGORITHM:HEX, and ALGORITHM one of ${digestAlgorithms.join(", ")}`,
+          isForAnsible: /^(?:sha3_\d+|sha512_\d+|blake2[bs]|ripemd160|sm3):/.test(given.checksum ?? ""),
+        };
       return pathInAddress(given.url) === undefined ? wrongUrl(given.url) : undefined;
     },
   },
@@ -182,21 +185,26 @@ function read(
   return { target, isInside, client: client ?? known?.client, answer, list };
 }
 
-/** A list of checksums has lines "HEX  NAME", or just the one HEX. */
+/** Checksums are copied from web pages, with blanks of no width and the full stop of the sentence. */
+const hexIn = (word: string): string => word.replace(/\W/g, "").toLowerCase();
+
+/** A list of checksums has lines "HEX  NAME" or "SHA256 (NAME) = HEX", or just the one HEX. */
 function listed(list: HttpAnswer, name: string): string | undefined {
   const lines = new TextDecoder()
     .decode(list.body)
     .split(/\r?\n/)
-    .map((line) => line.trim().split(/\s+/))
-    .filter(([hex = ""]) => /^[0-9a-fA-F]{32,128}$/.test(hex));
+    .map((line) => line.trim().replace(/^[\w-]+ ?\((\S+)\) ?= (\S+)$/, "$2 $1"))
+    .map((line) => line.split(/\s+/))
+    .map(([word = "", ...rest]) => [hexIn(word), ...rest])
+    .filter(([hex = ""]) => /^[0-9a-f]{32,128}$/.test(hex));
   const files = lines.map(([, file = ""]) => file.replace(/^[*./]+/, ""));
   const named = lines[files.indexOf(name)] ?? lines[files.map(baseName).indexOf(name)];
   const only = lines.length === 1 && lines[0]?.length === 1 ? lines[0] : undefined;
-  return (named ?? only)?.[0]?.toLowerCase();
+  return (named ?? only)?.[0];
 }
 
 const wantedDigest = (given: GetArgs, { list }: GetState, { value }: Checksum): string | undefined =>
-  list === undefined ? value.replace(/\W/g, "").toLowerCase() : listed(list, fileName(given));
+  list === undefined ? hexIn(value) : listed(list, fileName(given));
 
 function plan(given: GetArgs, state: GetState): Plan {
   const { target } = state;

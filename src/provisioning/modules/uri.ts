@@ -34,6 +34,8 @@ import { askFollowedGuards, guardArgs, type Needless, readGuards } from "../modu
 import { reprData } from "../python/repr.ts";
 import { filesOfForm, multipart } from "./parts/multipart.ts";
 
+const isPair = (item: JsonValue): boolean => Array.isArray(item) && item.length === 2;
+
 const args = defineArgs(
   {
     ...httpArgs,
@@ -59,7 +61,10 @@ const args = defineArgs(
   },
   {
     exclusive: [["body", "src"]],
-    check: (given) => wrongUrl(given.url),
+    check: ({ url, body, body_format }) =>
+      body_format === "form-urlencoded" && Array.isArray(body) && !body.every(isPair)
+        ? { message: "a form that is a list holds pairs", fix: "write [[name, value], …], or a map" }
+        : wrongUrl(url),
   },
 );
 type UriArgs = z.infer<typeof args>;
@@ -133,7 +138,7 @@ const bodyFile = (path: string) => ({ from: "file", path, in: "files", isBody: t
 /** As Python writes them: True, and nothing at all for None. */
 function formPairs(body: JsonValue): [string, string][] {
   const pairs: readonly (readonly JsonValue[])[] = Array.isArray(body)
-    ? body.map((pair: JsonValue) => (Array.isArray(pair) ? pair : [pair, ""]))
+    ? body.filter(Array.isArray)
     : Object.entries(isJsonObject(body) ? body : {});
   return pairs.flatMap(([name, value = ""]) =>
     (Array.isArray(value) ? value : [value])

@@ -113,13 +113,14 @@ async function fetchOver(ways: Ways, request: HttpRequest): Promise<HttpAnswer> 
       jar.take(answer.headers["set-cookie"], url);
       const target = new URL(bytesEscaped(next.location), url);
       const isSameOrigin = isSamePlace(new URL(url), target);
-      headers = passedOn(request, headers, { isSameOrigin, hasBody: next.method === method });
+      const hasBody = answer.status >= 307;
+      headers = passedOn(request, headers, { isSameOrigin, hasBody });
       if (!isSameOrigin) {
         tls = tls?.ca === undefined ? undefined : { ca: tls.ca };
         login = undefined;
       }
       url = target.href;
-      if (next.method !== method) body = undefined;
+      if (!hasBody) body = undefined;
       method = next.method;
     }
     return noAnswer(url, { failure: `more than ${limits.redirects} redirects` }, performance.now() - started);
@@ -162,7 +163,7 @@ function passedOn(
   return Object.fromEntries(kept);
 }
 
-/** "safe" follows for GET and HEAD only. 303, and by custom 301 and 302 after POST, turn into GET. */
+/** "safe" follows for GET and HEAD only. 303, and by custom 302, and 301 after POST, turn into GET. */
 function redirectOf(
   { followRedirects }: HttpRequest,
   method: string,
@@ -172,7 +173,8 @@ function redirectOf(
   const isSafe = method === "GET" || method === "HEAD";
   if (location === undefined || ![301, 302, 303, 307, 308].includes(status)) return undefined;
   if (followRedirects === "none" || (followRedirects === "safe" && !isSafe)) return undefined;
-  const keeps = isSafe || status === 307 || status === 308;
-  if (followRedirects === "urllib2" && !isSafe && (keeps || method !== "POST")) return undefined;
+  if (followRedirects === "urllib2")
+    return isSafe || (method === "POST" && status < 307) ? { location, method: "GET" } : undefined;
+  const keeps = isSafe || status >= 307 || (status === 301 && method !== "POST");
   return { location, method: keeps ? method : "GET" };
 }

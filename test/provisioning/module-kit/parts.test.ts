@@ -129,9 +129,9 @@ describe("a request", () => {
     [{ url: "http://a:b@h/", url_username: "u" }, { Authorization: `Basic ${btoa("u:b")}` }],
     [{ url_username: "u" }, { Authorization: `Basic ${btoa("u:")}` }],
     [{ url: "http://a:b%40@h/" }, { Authorization: `Basic ${btoa("a:b@")}` }],
-    [{ url_username: "u", headers: { AUTHORIZATION: "x" } }, { AUTHORIZATION: "x" }],
+    [{ url_username: "u", headers: { AUTHORIZATION: "x" } }, { Authorization: `Basic ${btoa("u:")}` }],
     [{ url_password: "p" }, {}],
-    [{ url_username: "u", headers: { authorization: 1 } }, { authorization: "1" }],
+    [{ headers: { authorization: 1 } }, { authorization: "1" }],
   ])("with %j has the headers %j", (more, wanted) => {
     expect(headersOf(more)).toEqual({ "User-Agent": "ours", ...wanted });
   });

@@ -49,6 +49,12 @@ describe("a redirect", () => {
     [301, "POST", "all", "GET"],
     [302, "HEAD", "safe", "HEAD"],
     [303, "PUT", "all", "GET"],
+    [301, "DELETE", "all", "DELETE"],
+    [302, "DELETE", "all", "GET"],
+    [302, "HEAD", "urllib2", "GET"],
+    [302, "POST", "urllib2", "GET"],
+    [307, "POST", "urllib2", undefined],
+    [301, "PUT", "urllib2", undefined],
     [307, "POST", "all", "POST"],
     [308, "PUT", "all", "PUT"],
     [302, "GET", "safe", "GET"],
@@ -58,7 +64,10 @@ describe("a redirect", () => {
   ])("%d of %s, following %s, leads to %s", async (status, method, followRedirects, wanted) => {
     const body = new Uint8Array(1);
     const { next, last } = await followed(status, { method, followRedirects, body });
-    expect([next?.method, next?.body]).toEqual([wanted, wanted === method ? body : undefined]);
+    expect([next?.method, next?.body]).toEqual([
+      wanted,
+      wanted === method && status >= 307 ? body : undefined,
+    ]);
     expect(last.url).toBe(wanted === undefined ? "https://a/" : "https://a/next");
   });
 

@@ -1,5 +1,5 @@
 /** HTTP as a program of the host would speak it: through the host's proxies, and believing whom the host believes. */
-import { basicHeader } from "../../../base/basic-header.ts";
+import { withBasicLogin } from "../../../base/basic-header.ts";
 import { loginIn } from "../../../base/netrc-login.ts";
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { HttpAnswer, HttpRequest } from "../../host/question.ts";
@@ -50,12 +50,11 @@ export class HostRequests {
 
   /** Read anew each time: the task before may have written the file. */
   async #withLogin(request: HttpRequest, actingUser: ActingUser): Promise<HttpRequest | undefined> {
-    const hasLogin = Object.keys(request.headers).some((name) => /^authorization$/i.test(name));
-    if (hasLogin) return undefined;
     const netrc = new TextDecoder().decode(await this.#ask(netrcScript(actingUser.env), actingUser));
     const login = loginIn(netrc, URL.parse(request.url)?.hostname ?? "");
     if (login === undefined) return undefined;
-    return { ...request, headers: { ...request.headers, Authorization: basicHeader(login) } };
+    // As in Ansible, it counts before the task's own header.
+    return { ...request, headers: withBasicLogin(request.headers, login) };
   }
 
   async #send(session: Session, request: HttpRequest, actingUser: ActingUser): Promise<HttpAnswer> {

@@ -4,7 +4,7 @@ import type { JsonObject } from "../../../base/json.ts";
 import type { PathStat } from "../../host/question.ts";
 import { statOf, wantedMode } from "../../module-kit/attributes.ts";
 import { type Mode, shownMode } from "../../module-kit/file-mode.ts";
-import type { Current } from "./file-steps.ts";
+import type { ChangedTime, Current } from "./file-steps.ts";
 
 /** What goes with a folder: folders with "d" before them, all else with "f". */
 export const contentSh = `[ -d "$1" ] && [ ! -L "$1" ] || exit 0
@@ -44,6 +44,7 @@ export function stateDiff(
   { mode, src }: { readonly mode?: Mode | undefined; readonly src?: string | undefined },
   { own, content }: Current,
   { state, now }: { readonly state: string; readonly now: PathStat | undefined },
+  times: readonly ChangedTime[] = [],
 ): JsonObject {
   const stat = statOf(own);
   const was = stat?.type ?? "absent";
@@ -56,6 +57,7 @@ export function stateDiff(
       path,
       state: isSame ? undefined : was,
       ...before,
+      ...Object.fromEntries(times.map((time) => [time.name, time.before])),
       src: isOther ? (target ?? null) : undefined,
       path_content: content,
     }),
@@ -63,6 +65,7 @@ export function stateDiff(
       path,
       state: isSame ? undefined : state,
       ...after,
+      ...Object.fromEntries(times.map((time) => [time.name, time.after])),
       src: isOther ? (src ?? null) : undefined,
     }),
   };

@@ -191,6 +191,27 @@ export function askTimes(args: TouchArgs): ScriptQuestion | undefined {
   return times.length === 0 ? undefined : { of: "script", sh: timesSh, args: times };
 }
 
+/** In seconds. */
+export interface ChangedTime {
+  readonly name: "mtime" | "atime";
+  readonly before: number;
+  readonly after: number;
+}
+
+/** The times that the task names and the path has not. */
+export function changedTimes(args: TouchArgs, { followed, times }: Current): readonly ChangedTime[] {
+  const stat = statOf(followed);
+  const named = [
+    ["mtime", parseTime(args.modification_time ?? "", args.modification_time_format)],
+    ["atime", parseTime(args.access_time ?? "", args.access_time_format)],
+  ] as const;
+  return named.flatMap(([name, time]) => {
+    const after = Number(times.find((line) => line.startsWith(`${time} `))?.split(" ")[1]);
+    const isOther = stat !== undefined && !Number.isNaN(after) && Math.floor(stat[name]) !== after;
+    return isOther ? [{ name, before: stat[name], after }] : [];
+  });
+}
+
 function hasTime([which, , time]: readonly string[], { followed, times }: Current): boolean {
   const stat = statOf(followed);
   return (

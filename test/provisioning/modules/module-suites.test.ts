@@ -1,0 +1,99 @@
+/** What the integration suites of Ansible's modules, and of its collections, have shown. */
+import { describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
+import { HostRequests } from "../../../src/provisioning/engine/machine/http-from-host.ts";
+import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
+import { areForAnsible } from "../../../src/provisioning/module-kit/argument-problem.ts";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
+import type { Session } from "../../../src/provisioning/transport/session.ts";
+import { isTaken, planned, requestsIn, says } from "./tried.ts";
+
+describe("get_url", () => {
+  const [url, list, sum] = ["https://files.test/tool", "https://files.test/sums", "a".repeat(64)];
+  const there = { "path /x": {}, ...says(`dest ${sum}`) };
+
+  test.each([`${sum}.  tool`, `\u200b${sum.toUpperCase()} *./tool`, `SHA256 (tool) = ${sum}`, `${sum}.`])(
+    "finds its checksum in the line %j",
+    async (body) => {
+      const rounds = [there, { ...there, [`http ${list}`]: { body } }];
+      const { plan } = await planned("get_url", { url, dest: "/x", checksum: `sha256:${list}` }, rounds);
+      expect(plan).toEqual({ steps: [], diffs: [] });
+    },
+  );
+
+  test.each([
+    ["sha3_256", true],
+    ["blake2b", true],
+    ["sha265", false],
+  ])("leaves %s to Ansible's module: %s", async (algorithm, isLeft) => {
+    const { args } = await loadModule("get_url");
+    const { error } = args.safeParse({ url, dest: "/x", checksum: `${algorithm}:${sum}` });
+    expect(areForAnsible(error?.issues ?? [])).toBe(isLeft);
+  });
+});
+
+describe("uri", () => {
+  const url = "https://a/";
+
+  test.each<[JsonObject, string]>([
+    [{}, `Basic ${btoa("me:pw")}`],
+    [{ use_netrc: false }, "Bearer t"],
+    [{ user: "u", password: "p", force_basic_auth: true }, `Basic ${btoa("u:p")}`],
+  ])("with a header of its own, a netrc and %j logs in by %s", async (more, sent) => {
+    const { questions } = await planned("uri", { url, headers: { Authorization: "Bearer t" }, ...more });
+    const requests = new HostRequests(async () => Buffer.from("machine a login me password pw"));
+    const session = { http: async ({ headers }: HttpRequest) => ({ headers }) } as unknown as Session;
+    const answer = await requests.send(session, requestsIn(questions)[0] as HttpRequest, actingAsLogin);
+    expect(answer.headers["Authorization"]).toBe(sent);
+  });
+
+  test("sends no form of a list that holds something else than pairs", async () => {
+    const form = { url, body_format: "form-urlencoded" };
+    expect(await isTaken("uri", { ...form, body: [["a", 1]] })).toBe(true);
+    expect(await isTaken("uri", { ...form, body: [{ name: "a" }] })).toBe(false);
+  });
+});
+
+describe("apt", () => {
+  const host = { "script 0": { stdout: "lists 1\n" } };
+  const announced = "The following NEW packages will be installed:\n  tool\n0 upgraded, 1 newly installed.";
+  const printed = `Reading state information...\n${announced}\nInst tool (1.0 stable [all])\n`;
+
+  test("registers in check mode what apt-get would do, and takes no step that changes", async () => {
+    const more = { check: true, context: { registers: true } };
+    const { plan, commands, result } = await planned("apt", { name: "tool", clean: true }, host, more);
+    expect(plan).toMatchObject({ unchanged: true, hasChanged: true });
+    expect(commands).toEqual([expect.stringMatching(/^env LC_ALL=C apt-get -s .* install tool$/)]);
+    expect(result({ printed })?.["stdout_lines"]).toContain("Inst tool (1.0 stable [all])");
+  });
+
+  test("registers as its diff what apt-get announces", async () => {
+    const { result } = await planned("apt", { name: "tool" }, host, { context: { diff: true } });
+    expect(result({ printed })?.["diff"]).toEqual({ prepared: announced });
+  });
+});
+
+describe("PostgreSQL", () => {
+  test.each<[string, JsonObject, boolean]>([
+    ["postgresql_db", { name: 'a"; --' }, false],
+    ["postgresql_db", { name: "a", owner: "x; drop table y" }, false],
+    ["postgresql_db", { name: "a.b-c", owner: "selector" }, true],
+    ["postgresql_user", { name: "a", groups: ["b", "c union select 1"] }, false],
+  ])("%s takes %j that it does not trust: %s", async (module, args, taken) => {
+    expect(await isTaken(module, args)).toBe(true);
+    expect(await isTaken(module, { ...args, trust_input: false })).toBe(taken);
+  });
+});
+
+test("file registers the times that it changes", async () => {
+  const args = { path: "/x", modification_time: "197001020000.00" };
+  const { result } = await planned("file", args, {
+    "path /x": { mtime: 5 },
+    ...says("197001020000.00 86400"),
+  });
+  expect(result()?.["diff"]).toEqual({
+    before: { path: "/x", mtime: 5 },
+    after: { path: "/x", mtime: 86_400 },
+  });
+});
