@@ -114,7 +114,12 @@ describe(`${runs} mutated files`, () => {
       writeFileSync(file, text);
       const isFine = await survives("playbooks", seed, async () => {
         const playbook = loadPlaybook(file, { catalogue, rolesPath: [join(cases, "playbooks/roles")] });
-        await checkPlaybooks({ playbooks: [playbook], environment: { loadModule } } as unknown as RunRequest);
+        const request = {
+          playbooks: [playbook],
+          inventory: { hosts: new Map() },
+          environment: { loadModule },
+        };
+        await checkPlaybooks(request as unknown as RunRequest);
       });
       if (isFine) fine++;
     }

@@ -32,7 +32,7 @@ import { limits } from "./api/run-limits.ts";
 import type { RunRequest } from "./api/run-request.ts";
 import type { TagChoice } from "./api/tag-choice.ts";
 import { modulesIn, modulesOf } from "./play/modules-in-use.ts";
-import { reachedIn, surelyReached } from "./play/refuse-sure-mistakes.ts";
+import { hasHosts, reachedIn, surelyReached } from "./play/refuse-sure-mistakes.ts";
 import type { StatementContext } from "./state/statement-context.ts";
 import type { UpcomingStatement } from "./state/upcoming-statements.ts";
 import { badArguments } from "./task/prepare-task.ts";
@@ -53,13 +53,14 @@ export async function checkPlaybooks(request: RunRequest): Promise<readonly Prov
     for (const play of plays) {
       for (const name of modulesOf(play))
         checker.modules.set(name, await request.environment.loadModule(name));
-      checker.play(play);
+      // Without an inventory, every play is taken for one that has hosts.
+      checker.play(play, request.inventory.hosts.size === 0 || hasHosts(request, play));
     }
   }
   for (let found = checker.included.shift(); found !== undefined; found = checker.included.shift()) {
-    for (const name of modulesIn(found))
+    for (const name of modulesIn(found.statements))
       checker.modules.set(name, await request.environment.loadModule(name));
-    checker.statements(found);
+    checker.statements(found.statements, found.way);
   }
   checker.errors.throwIfAny();
   return checker.doubtful;
@@ -79,6 +80,16 @@ function unlessNamedByItem(load: () => readonly Statement[]): readonly Statement
 
 const allTags: TagChoice = { only: [], skip: [] };
 
+/** How a run comes to a statement. */
+interface Way {
+  /** No condition stands before it, and no failure or change has to come first. */
+  readonly isOpen: boolean;
+  /** `module_defaults` may give it further arguments. */
+  readonly hasDefaults: boolean;
+}
+
+const closed = (way: Way): Way => ({ ...way, isOpen: false });
+
 class Checker {
   /** Folders of the playbooks: tasks of roles may name files as seen from there. */
   readonly #playbookDirs: readonly string[];
@@ -94,7 +105,7 @@ class Checker {
    * Statements that includes with a plain name lead to. Each file and role is looked at once, however they include
    * each other.
    */
-  readonly included: (readonly Statement[])[] = [];
+  readonly included: { readonly statements: readonly Statement[]; readonly way: Way }[] = [];
   readonly #seen = new Set<object>();
   readonly #includes = new Set<string>();
 
@@ -103,47 +114,51 @@ class Checker {
     this.#mayHave = mayHave;
   }
 
-  play(play: Play): void {
-    this.#noteSure(surelyReached(play, allTags));
-    this.#inherited(play);
+  play(play: Play, isRun: boolean): void {
+    if (isRun) this.#noteSure(surelyReached(play, allTags));
+    const way = this.#inherited(play, { isOpen: isRun, hasDefaults: false });
     this.#nodes([play.hosts, ...play.varsFiles, play.serial, play.strategy]);
     for (const invocation of play.roles) {
-      this.#inherited(invocation);
+      const hasDefaults = invocation.within?.some((each) => each.moduleDefaults !== undefined) === true;
+      const inner = this.#inherited(invocation, hasDefaults ? { ...way, hasDefaults } : way);
       this.#variables([invocation.params]);
-      this.#role(invocation.role);
+      this.#role(invocation.role, inner);
     }
-    this.statements([...play.preTasks, ...play.tasks, ...play.postTasks, ...play.handlers]);
+    this.statements([...play.preTasks, ...play.tasks, ...play.postTasks], way);
+    this.statements(play.handlers, closed(way));
   }
 
   /** A role is looked at once, however often it is used. */
-  #role(role: Role): void {
+  #role(role: Role, way: Way): void {
     if (this.#seen.has(role)) return;
     this.#seen.add(role);
     this.roleDirs.add(role.dir);
     this.#variables([role.defaults, role.vars]);
-    this.statements([...role.tasks, ...role.handlers]);
+    this.statements(role.tasks, way);
+    this.statements(role.handlers, closed(way));
   }
 
-  statements(statements: readonly Statement[]): void {
+  statements(statements: readonly Statement[], outer: Way): void {
     for (const statement of statements) {
       if (this.#seen.has(statement)) continue;
       this.#seen.add(statement);
       if (statement.role !== undefined) this.roleDirs.add(statement.role.dir);
-      this.#inherited(statement);
+      const way = this.#inherited(statement, outer);
       if (statement.kind === "block") {
         this.#variables([statement.invocation?.params, statement.invocation?.vars]);
-        this.statements([...statement.block, ...statement.rescue, ...statement.always]);
-        this.statements(handlersOfImport(statement));
+        this.statements([...statement.block, ...statement.always], way);
+        this.statements([...statement.rescue, ...handlersOfImport(statement)], closed(way));
         continue;
       }
-      this.#nodes([statement.name, statement.loop?.over, statement.loop?.label]);
-      if (statement.kind === "task") this.#task(statement);
-      else this.#include(statement);
-      if (statement.kind === "include-role") this.#nodes([statement.public, statement.allowDuplicates]);
+      this.#tellOn(outer, this.#errorsIn([statement.name, statement.loop?.over, statement.loop?.label]));
+      if (statement.kind === "task") this.#task(statement, way);
+      else this.#include(statement, way);
+      if (statement.kind === "include-role")
+        this.#tellOn(way, this.#errorsIn([statement.public, statement.allowDuplicates]));
     }
   }
 
-  #include(include: IncludeTasks | IncludeRole): void {
+  #include(include: IncludeTasks | IncludeRole, way: Way): void {
     if (include.mayFail === true) return;
     const named = include.kind === "include-tasks" ? include.file : include.roleName;
     const name = staticValue(named);
@@ -152,40 +167,51 @@ class Checker {
     const key = [include.kind, include.baseDir, include.role?.dir, name, from].join("\0");
     if (this.#includes.has(key) || this.#includes.size >= limits.checkedIncludes) return;
     this.#includes.add(key);
+    const applies = (name: string) => include.apply?.entries.some(({ key }) => key.value === name) === true;
+    const inner = {
+      isOpen: way.isOpen && !applies("when"),
+      hasDefaults: way.hasDefaults || applies("module_defaults"),
+    };
     const load = (): readonly Statement[] => {
       if (include.kind === "include-tasks") return include.load(name);
       const { role } = include.load({ role: name, ...(from === "" ? {} : { tasksFrom: from }) });
-      return [...role.tasks, ...role.handlers];
+      this.included.push({ statements: role.handlers, way: closed(inner) });
+      return role.tasks;
     };
-    const found = this.#attempt(() => (include.loop === undefined ? load() : unlessNamedByItem(load)));
+    const found = this.#attempt(way, () => (include.loop === undefined ? load() : unlessNamedByItem(load)));
     if (found === undefined) return;
-    this.included.push(found);
+    this.included.push({ statements: found, way: inner });
     const around = this.#sure.get(include);
     if (around !== undefined && include.apply === undefined)
       this.#noteSure(reachedIn([{ statements: found, around }], allTags));
   }
 
   /** What an include or a template needs may come before the run, or during it: as with Ansible, it is no error yet. */
-  #attempt<T>(work: () => T): T | undefined {
-    return this.errors.attempt(() => {
-      try {
-        return work();
-      } catch (error) {
-        if (!(error instanceof ProvisionError) || !mayCome.has(error.code)) throw error;
-        this.doubtful.push(error);
-        return undefined;
-      }
-    });
+  #attempt<T>(way: Way, work: () => T): T | undefined {
+    try {
+      return work();
+    } catch (error) {
+      if (!(error instanceof ProvisionError)) throw error;
+      this.#tellOn(mayCome.has(error.code) ? closed(way) : way, [error]);
+      return undefined;
+    }
   }
 
   #noteSure(reached: readonly UpcomingStatement[]): void {
     for (const { statement, around } of reached) this.#sure.set(statement, around);
   }
 
-  #inherited(inherited: Inherited): void {
-    this.#conditions(inherited.when);
+  /** Gives the way behind it. Of its conditions only the first is sure to be evaluated. */
+  #inherited(inherited: Inherited, outer: Way): Way {
+    const way = {
+      isOpen: outer.isOpen && inherited.when.length === 0,
+      hasDefaults: outer.hasDefaults || inherited.moduleDefaults !== undefined,
+    };
+    this.#conditions(inherited.when.slice(0, 1), outer);
+    this.#conditions(inherited.when.slice(1), way);
     this.#variables([inherited.vars]);
-    this.#nodes([
+    this.#nodes(inherited.tags.filter((tag) => typeof tag !== "string"));
+    const keywords = [
       ...(inherited.environment ?? []),
       inherited.become,
       inherited.becomeUser,
@@ -193,27 +219,29 @@ class Checker {
       inherited.noLog,
       inherited.ignoreErrors,
       inherited.moduleDefaults,
-      ...inherited.tags.filter((tag) => typeof tag !== "string"),
-    ]);
+    ];
+    this.#tellOn(way, this.#errorsIn(keywords));
+    return way;
   }
 
-  #task(task: Task): void {
+  #task(task: Task, way: Way): void {
     for (const conditions of [task.changedWhen, task.failedWhen, task.until])
-      this.#conditions(conditions ?? []);
+      this.#conditions(conditions ?? [], way);
     const { map, freeForm, variable } = task.args;
     for (const error of this.#errorsIn([map, freeForm, variable, ...task.notify, task.retries, task.delay]))
       this.#tell(task, error);
-    this.#arguments(task);
-    if (task.module === "template" && task.mayFail !== true) this.#template(task);
+    this.#arguments(task, way);
+    if (task.module === "template" && task.mayFail !== true) this.#template(task, way);
   }
 
   /** Arguments are checked if none of them has to be rendered first. */
-  #arguments(task: Task): void {
+  #arguments(task: Task, way: Way): void {
     const module = this.modules.get(task.module);
     if (module?.kind === "controller" && module.missing !== undefined)
       this.#tell(task, task.unknownArguments[0] ?? unavailable(task, module.missing));
     if (module === undefined || task.mayFail === true) return;
-    if (task.args.variable !== undefined || task.moduleDefaults !== undefined) return;
+    if (task.args.slip !== undefined) this.#tell(task, task.args.slip);
+    if (task.args.variable !== undefined || task.args.slip !== undefined || way.hasDefaults) return;
     const given = staticValue(task.args.map);
     const free = task.args.freeForm === undefined ? undefined : staticValue(task.args.freeForm);
     if (given === undefined || (task.args.freeForm !== undefined && free === undefined)) return;
@@ -234,7 +262,14 @@ class Checker {
     else this.doubtful.push(error, ...error.also);
   }
 
-  #template(task: Task): void {
+  #tellOn({ isOpen }: Way, errors: readonly ProvisionError[]): void {
+    for (const error of errors) {
+      if (isOpen) this.errors.add(error);
+      else this.doubtful.push(error, ...error.also);
+    }
+  }
+
+  #template(task: Task, way: Way): void {
     const source = task.args.map.entries.find(({ key }) => key.value === "src")?.value;
     const path = source === undefined ? undefined : staticValue(source);
     if (typeof path !== "string") return;
@@ -246,15 +281,15 @@ class Checker {
     const file = places.find((place) => statPath(place)?.isFile() === true);
     if (file === undefined) {
       this.doubtful.push(missing(path, places, source));
-    } else if (/\.(j2|hbs)$/.test(file)) {
+    } else if (/\.(j2|hbs)$/.test(file) && !way.hasDefaults && hasUsualMarks(task)) {
       for (const error of checkTemplateFile(file, readFileSync(file, "utf8"), this.#mayHave))
         this.#tell(task, error);
     }
   }
 
-  #conditions(conditions: readonly Condition[]): void {
+  #conditions(conditions: readonly Condition[], way: Way): void {
     for (const { expression, span } of conditions)
-      for (const error of checkCondition(expression, span, this.#mayHave)) this.errors.add(error);
+      this.#tellOn(way, checkCondition(expression, span, this.#mayHave));
   }
 
   #nodes(nodes: readonly (SourceNode | undefined)[]): void {
@@ -270,6 +305,10 @@ class Checker {
     return nodes.flatMap((node) => (node === undefined ? [] : checkNode(node, this.#mayHave)));
   }
 }
+
+/** With `variable_start_string` and its kin, braces in the template are mere text. */
+const hasUsualMarks = ({ args }: Task): boolean =>
+  args.variable === undefined && !args.map.entries.some(({ key }) => String(key.value).endsWith("_string"));
 
 const doubted = (task: Task, state: string): ProvisionError =>
   new ProvisionError({

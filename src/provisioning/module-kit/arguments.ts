@@ -6,6 +6,7 @@
 import { z } from "zod";
 import { Float, isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import { nearest } from "../../base/nearest.ts";
+import { ownEntry } from "../../base/own-entry.ts";
 import { reprData } from "../python/repr.ts";
 import {
   type ArgumentProblem,
@@ -248,13 +249,16 @@ export const directoryMode = (about: string): z.ZodType<Mode | undefined> =>
     doubt: (value) => (isFlag(value) ? 'has no effect: it wants a mode like "0755"' : doubtOfMode(value)),
   });
 
-/** One of a few words. YAML's yes/no/true/false stand for such words too. */
-export const choice = <const C extends readonly string[]>(choices: C): MakeField<C[number]> =>
+/** One of a few words. YAML's yes/no/true/false stand for such words too. `old`: words of old playbooks. */
+export const choice = <const C extends readonly string[]>(
+  choices: C,
+  old: Readonly<Record<string, C[number]>> = {},
+): MakeField<C[number]> =>
   field<C[number]>(
     "choice",
     (value) => {
       const word = typeof value === "boolean" ? booleanWord(value, choices) : readPlainText(value);
-      const found = choices.find((candidate) => candidate === word);
+      const found = choices.find((candidate) => candidate === word) ?? ownEntry(old, word);
       if (found === undefined) {
         throw new Refused(wantsOneOf(choices, value));
       }

@@ -62,6 +62,7 @@ const args = defineArgs(
     ),
     dest: path("A file, or folder, of the host.", { required: true }),
     checksum: text("ALGORITHM:HEX, or ALGORITHM:ADDRESS of a list of checksums, that the file must have."),
+    sha256sum: text("Of old playbooks: the HEX of checksum: sha256:HEX.", { emptyIsNone: true }),
     force: flag("Fetch the file also when dest exists and the server says it is no newer.", {
       default: false,
     }),
@@ -80,6 +81,9 @@ const args = defineArgs(
   },
 );
 type GetArgs = z.infer<typeof args>;
+
+const checksumOf = ({ checksum, sha256sum }: GetArgs): Checksum | undefined =>
+  readChecksum(checksum || (sha256sum && `sha256:${sha256sum}`));
 
 interface Target {
   readonly path: string;
@@ -116,7 +120,7 @@ function ask(given: GetArgs, context: ModuleContext, known: GetState | undefined
   if (renamed !== undefined)
     return { renamed: destQuestion(renamed, maxFileBytes, { diff: false, follow: true }) };
   const [dest = "", inside = ""] = placesOf(given, context);
-  const checksum = readChecksum(given.checksum);
+  const checksum = checksumOf(given);
   const program = `${checksum?.algorithm ?? "sha1"}sum`;
   const local = {
     dest: destQuestion(dest, maxFileBytes, { diff: false, follow: true }),
@@ -156,7 +160,7 @@ const isFolder = (given: GetArgs, { stat }: PathAnswer): boolean =>
 
 /** A file that dest names, and of which nothing else is known, is sent again only when the server has a newer one. */
 function sinceOf(given: GetArgs, known: GetState | undefined): Readonly<Record<string, string>> {
-  if (given.force || given.checksum || known?.isInside) return {};
+  if (given.force || checksumOf(given) || known?.isInside) return {};
   const stat = known && statOf(known.target.answer);
   return stat?.type === "file" ? { "If-Modified-Since": new Date(stat.mtime * 1000).toUTCString() } : {};
 }
@@ -201,7 +205,7 @@ const wantedDigest = (given: GetArgs, { list }: GetState, { value }: Checksum): 
 function plan(given: GetArgs, state: GetState): Plan {
   const { target } = state;
   const stat = statOf(target.answer);
-  const checksum = readChecksum(given.checksum);
+  const checksum = checksumOf(given);
   const isRight =
     checksum !== undefined && target.digest !== "" && target.digest === wantedDigest(given, state, checksum);
   if (isRight && !given.force && stat !== undefined) return keep(given, target);

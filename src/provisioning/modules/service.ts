@@ -10,7 +10,9 @@ import systemd from "./systemd.ts";
 
 const own = {
   name: text("The service.", { required: true }),
-  state: choice(states)("started and stopped act when needed; restarted and reloaded always."),
+  state: choice(states, { running: "started" })(
+    "started and stopped act when needed; restarted and reloaded always.",
+  ),
   enabled: flag("Shall it start with the host?"),
   sleep: whole("Init scripts: seconds between stop and start of a restart.", { emptyIsNone: true }),
   pattern: text("Init scripts without a status: what its line in ps contains."),

@@ -1,12 +1,12 @@
 /** `loop:` and every `with_…:`, with loop_control. */
 import { ProvisionError } from "../../base/errors.ts";
 import { isPlainName } from "../../base/is-plain-name.ts";
-import { nearest } from "../../base/nearest.ts";
 import { isNull, type MapEntry, type MapNode } from "../source/node.ts";
 import { lookups, shortLookup } from "../vars/expressions/run-lookup.ts";
 import { isTrue } from "../vars/is-true.ts";
 import type { LoadContext } from "./load-context.ts";
 import type { Loop } from "./model.ts";
+import { isNearOurs } from "./near-names.ts";
 import {
   checkTruth,
   keyOf,
@@ -42,7 +42,7 @@ function refuseUnknownForm(entry: MapEntry, { options }: LoadContext): void {
   const form = formOf(keyOf(entry));
   if (form === "loop" || Object.hasOwn(lookups, form)) return;
   // A lookup of others, unless it is a slip of the pen.
-  if (options.catalogue.foreign !== undefined && nearest(form, Object.keys(lookups)) === undefined) return;
+  if (options.catalogue.foreign !== undefined && !isNearOurs(form, Object.keys(lookups))) return;
   throw unknownKeyword("a task", entry, ["loop", ...Object.keys(lookups).map((each) => `with_${each}`)]);
 }
 

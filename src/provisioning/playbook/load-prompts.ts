@@ -1,5 +1,6 @@
 /** `vars_prompt:` of a play. */
-import type { SourceNode } from "../source/node.ts";
+import { isNull, type SourceNode } from "../source/node.ts";
+import { isTrue } from "../vars/is-true.ts";
 import type { LoadContext } from "./load-context.ts";
 import type { VarsPrompt } from "./model.ts";
 import {
@@ -42,13 +43,13 @@ function promptOf(item: SourceNode, context: LoadContext): VarsPrompt {
   const fallback = nodeAt(map, "default");
   const text = (key: string): string | undefined => {
     const value = nodeAt(map, key);
-    return value === undefined ? undefined : readText(key, value);
+    return value === undefined || isNull(value) ? undefined : readText(key, value);
   };
   const flag = (key: string, otherwise: boolean): boolean => {
     const value = nodeAt(map, key);
     if (value === undefined) return otherwise;
     const word = value.kind === "scalar" ? String(value.value) : "";
-    if (/^(?:yes|no|true|false)$/i.test(word)) return /^[yt]/i.test(word);
+    if (/^(?:yes|no|true|false|on|off|1|0)$/i.test(word)) return isTrue(word);
     throw wrongShape(key, "truth", value);
   };
   checkChoice("encrypt", nodeAt(map, "encrypt"), schemes);

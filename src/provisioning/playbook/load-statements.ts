@@ -138,7 +138,8 @@ function loadTask(map: MapNode, context: LoadContext): Task {
   const inherited = readInherited(map, context);
   const outcome = readOutcome(map, context);
   const mayFail = context.mayFail || inherited.ignoreErrors !== undefined || outcome.failedWhen !== undefined;
-  const unknown = slip === undefined ? unknownArguments(shown, module, args, context) : [slip];
+  const mistake = slip ?? args.slip;
+  const unknown = mistake === undefined ? unknownArguments(shown, module, args, context) : [mistake];
   if (!mayFail) for (const error of unknown) context.errors.note(error);
   checkModuleDefaults(inherited.moduleDefaults, context);
   return {

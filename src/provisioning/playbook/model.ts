@@ -199,6 +199,8 @@ export interface TaskArgs {
   readonly freeForm: SourceNode | undefined;
   /** `args: "{{ dict }}"` or `module: "{{ dict }}"`. */
   readonly variable: SourceNode | undefined;
+  /** Text that is no key=value: with a template in it, only the task that is reached fails. */
+  readonly slip?: ProvisionError;
 }
 
 export interface Loop {

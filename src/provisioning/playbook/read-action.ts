@@ -97,11 +97,14 @@ function readOldAction(entry: MapEntry, map: MapNode, context: LoadContext): Act
 export function moduleNamed(name: string, context: LoadContext) {
   const { catalogue } = context.options;
   const search = searchOf(context);
+  const own = name.replace(/^ansible\.legacy\./, "");
   return (
-    catalogue.foreign?.beside(name.replace(/^ansible\.legacy\./, ""), search) ??
+    catalogue.foreign?.beside(own, search) ??
     catalogue.resolve(name) ??
     // Ansible's folder of modules has pages of documentation for these.
-    (Object.hasOwn(elsewhere, lastName(name)) ? undefined : catalogue.foreign?.find(name, search))
+    (Object.hasOwn(elsewhere, lastName(name))
+      ? undefined
+      : catalogue.foreign?.find(own, own === name ? search : { ...search, collections: [] }))
   );
 }
 
@@ -166,22 +169,26 @@ function readArgs(loaded: string, value: SourceNode, context: LoadContext): Task
 }
 
 /** The pieces of `!unsafe docker ps --format {{.Names}}` are no templates either. */
-function asUnsafe({ map, freeForm, variable }: TaskArgs): TaskArgs {
+function asUnsafe({ map, freeForm, ...others }: TaskArgs): TaskArgs {
   const marked = (node: SourceNode): SourceNode =>
     node.kind === "scalar" ? { ...node, tag: "!unsafe" } : node;
   const entries = map.entries.map(({ key, value }) => ({ key, value: marked(value) }));
-  return { map: { ...map, entries }, freeForm: freeForm && marked(freeForm), variable };
+  return { ...others, map: { ...map, entries }, freeForm: freeForm && marked(freeForm) };
 }
 
 /** Never taken out of a command's text: `cmd=$1; …` is sh. */
 const commandItself: ReadonlySet<string> = new Set(["cmd", "argv", "free_form", "_raw_params"]);
+
+/** Ansible takes them out of the text of `raw` too, where they have no effect. */
+const ofCommands = ["creates", "removes", "chdir", "warn", "stdin", "stdin_add_newline", "strip_empty_ends"];
 
 function splitText(module: string, written: string, value: ScalarNode, context: LoadContext): TaskArgs {
   const text = withoutContinuations(written);
   const { catalogue } = context.options;
   const takesText = catalogue.takesFreeForm(module);
   const names = catalogue.argumentNames(module);
-  const keys = takesText ? names?.filter((name) => !commandItself.has(name)) : undefined;
+  const own = names?.filter((name) => !commandItself.has(name));
+  const keys = takesText ? own && [...own, ...(module === "raw" ? ofCommands : [])] : undefined;
   const split = splitKeyValues(text, keys === undefined ? undefined : new Set(keys));
   if ("problem" in split) {
     if (takesText)
@@ -209,10 +216,16 @@ function splitText(module: string, written: string, value: ScalarNode, context: 
       return { map: { kind: "map", entries, span: value.span }, freeForm: undefined, variable };
     }
     const error = looseText(module, split.rest, value);
+    const args: TaskArgs = {
+      map: { kind: "map", entries, span: value.span },
+      freeForm: undefined,
+      variable: undefined,
+    };
+    if (!isLenient && /\{[{%]/.test(split.rest)) return { ...args, slip: error };
     if (!isLenient) throw error;
     // Ansible lets these two pass: `a= 1` sets a to an empty text.
     warnOf(error, context);
-    return { map: { kind: "map", entries, span: value.span }, freeForm: undefined, variable: undefined };
+    return args;
   }
   // As registered in `cmd`: a block of text ends with its newline.
   const rest = takesText && text.endsWith("\n") && split.rest !== "" ? `${split.rest}\n` : split.rest;

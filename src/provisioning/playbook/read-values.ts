@@ -95,7 +95,7 @@ const shapes: Readonly<Record<Shape, ShapeTexts>> = {
 export function checkTruth(what: string, node: SourceNode): void {
   if (
     node.kind === "scalar" &&
-    /^(?:yes|no|true|false|on|off|y|n|t|f|1|0|null)$|\{\{/i.test(String(node.value))
+    /^\s*(?:yes|no|true|false|on|off|y|n|t|f|1|0|null)\s*$|\{[{%]/i.test(String(node.value))
   )
     return;
   throw wrongShape(what, "truth", node);
@@ -106,9 +106,11 @@ export function readText(what: string, node: SourceNode): string {
   return String(node.value);
 }
 
-/** Nothing, `[]` or `{}`: who has nothing to say takes either for the other. */
+/** Nothing, `""`, `[]` or `{}`: who has nothing to say takes any for the others. */
 const isEmpty = (node: SourceNode): boolean =>
-  node.kind === "scalar" ? isNull(node) : (node.kind === "list" ? node.items : node.entries).length === 0;
+  node.kind === "scalar"
+    ? (node.value ?? "") === ""
+    : (node.kind === "list" ? node.items : node.entries).length === 0;
 
 export function readMap(what: string, node: SourceNode): MapNode {
   if (isEmpty(node)) return { kind: "map", entries: [], span: node.span };
@@ -207,6 +209,7 @@ export function readTags(node: SourceNode): Tag[] {
   return readSeveral(node).flatMap((item) => {
     // An alias of YAML puts one list of tags into another.
     if (item.kind === "list") return readTags(item);
+    if (isNull(item)) return [];
     return (readText("tags", item).match(partOfTags) ?? [])
       .map((tag) => tag.trim())
       .filter((tag) => tag !== "")

@@ -69,7 +69,15 @@ export function checkCondition(
 ): ProvisionError[] {
   if (typeof expression === "boolean" || expression === "") return [];
   const text = withoutBraces(expression);
-  const body = (): readonly Statement[] => [{ type: "output", expression: compileExpression(text), at: 0 }];
+  const body = (): readonly Statement[] => {
+    try {
+      return [{ type: "output", expression: compileExpression(text), at: 0 }];
+    } catch (error) {
+      // `{{ item }}_enabled`, and what has statements, is an expression only once it is rendered.
+      if (error instanceof Fault && isTemplate(expression)) return compileString(expression).body;
+      throw error;
+    }
+  };
   return checked(body, (fault) => locate(span, expression, fault.at), shown(expression), mayHave);
 }
 /** Checks a .j2 or .hbs file. */

@@ -33,7 +33,7 @@ export function holds(renderer: Renderer, expression: string, span: Span): boole
 function holdsAt(renderer: Renderer, expression: string, span: Span, depth: number): boolean {
   const text = expression.trim();
   if (!isTemplate(text)) return truth(renderer.expression(expression, span));
-  if (!isAllInBraces(text) && !/\{%[\s\S]*%\}/.test(text))
+  if (!isAllInBraces(text) && !/\{%[\s\S]*%\}|\{#\s[\s\S]*#\}/.test(text))
     return truth(renderer.expression(filledIn(renderer, text, span, depth), span, text));
   const value = renderer.renderString(text, span);
   if (typeof value !== "string") return truth(value);

@@ -105,6 +105,20 @@ describe("--syntax-check", () => {
     [`tasks: [{debug: {}, name: ${bad}}]`, "error"],
     ["tasks: [{debug: {}, when: 1 +}]", "error"],
     ["tasks: [{debug: {}, until: 1 +}]", "error"],
+    ["tasks: [{debug: {}, with_template_src: a}, {debug: {}, with_onepassword: a}]", ""],
+    ["vars_prompt: [{name: a, prompt: null, encrypt: null, private: 0}]", ""],
+    ["tasks: [{debug: {}, when: [x, 1 +], until: 1 +}]", "doubt doubt"],
+    [
+      `tasks: [{when: x, block: [{debug: {}, when: 1 +, loop: ${bad}, become: ${bad}}]}]`,
+      "doubt doubt doubt",
+    ],
+    ["tasks: [{block: [{debug: {}}], rescue: [{debug: {}, when: 1 +}]}]", "doubt"],
+    ["tasks: [{debug: {}, when: '{% if x %}True{% endif %}'}, {debug: {}, when: '{{ x }}_on'}]", ""],
+    ["tasks: [{debug: {}, when: '{% if x %}True'}]", "error"],
+    ["module_defaults: {file: {path: /x}}, tasks: [{block: [{file: {state: directory}}]}]", ""],
+    ["tasks: [{file: 'path=/x {% if x %}mode=0600{% endif %}'}]", "error"],
+    ["tasks: [{file: 'path=/x {% if x %}mode=0600{% endif %}', when: x}]", "doubt"],
+    ["tasks: [{service: name=x state=running}, {get_url: 'url=http://x/ dest=/x sha256sum=0a'}]", ""],
     [`tasks: [{debug: {msg: ${bad}}}]`, "error"],
     [`tasks: [{debug: {msg: ${bad}}, when: x}]`, "doubt"],
     [`tasks: [{block: [${wrong}], rescue: [${wrong}]}]`, "doubt"],
@@ -143,7 +157,22 @@ describe("--syntax-check", () => {
     expect(await found(rest)).toBe(all);
   });
 
+  test("only doubts a play that the inventory has no hosts for", async () => {
+    const request = await requestOf(play(`tasks: [${wrong}, {debug: {}, when: 1 +}]`, "nobody"));
+    expect(await checkPlaybooks(request)).toHaveLength(2);
+    const withoutHosts = { ...request, inventory: await loadInventory([], { cwd: folder }) };
+    await expect(checkPlaybooks(withoutHosts)).rejects.toThrow(ProvisionError);
+  });
+
   test.each<[string, Record<string, string>, string]>([
+    ["tasks: [{include_tasks: t.yml}]", { "t.yml": "[{debug: {}, always_run: true}]" }, "error"],
+    [
+      "tasks: [{include_tasks: {file: t.yml, apply: {module_defaults: {file: {path: /x}}}}}]",
+      { "t.yml": "[{file: {state: directory}}]" },
+      "",
+    ],
+    ["tasks: [{template: {src: t.j2, dest: /x, variable_start_string: '<%'}}]", { "t.j2": "{{ .Go" }, ""],
+    ["roles: [r]", { "roles/r/meta/main.yml": 'dependencies: ""', "roles/r/vars/main.yml": '""' }, ""],
     ["roles: [{role: r, when: 1 +}]", { "roles/r/tasks/main.yml": "[]" }, "error"],
     [`roles: [{role: r, x: ${bad}}]`, { "roles/r/tasks/main.yml": "[]" }, "doubt"],
     [
@@ -169,7 +198,7 @@ describe("--syntax-check", () => {
     ["tasks: [{include_tasks: t.yml}]", { "t.yml": `[${wrong}, {include_tasks: t.yml}]` }, "error"],
     ["tasks: [{include_tasks: t.yml, when: x}]", { "t.yml": `[${wrong}]` }, "doubt"],
     ["tasks: [{include_tasks: {file: t.yml, apply: {when: x}}}]", { "t.yml": `[${wrong}]` }, "doubt"],
-    ["tasks: [{include_tasks: t.yml, when: x}]", { "t.yml": "{" }, "error"],
+    ["tasks: [{include_tasks: t.yml, when: x}]", { "t.yml": "{" }, "doubt"],
     ["tasks: [{include_tasks: t.yml, loop: [1]}]", { "t.yml": "{" }, "error"],
     ["tasks: [{include_tasks: t.yml, loop: [1]}]", { "t.yml": "[{import_tasks: '{{ item }}.yml'}]" }, ""],
   ])("of {%s} with %j finds %j", async (rest, files, all) => {

@@ -77,3 +77,18 @@ test("a file that has the checksum of the server's list is not fetched again; on
   expect((await runText({ folder, playbook })).summary.exitCode).toBe(0);
   expect(asked).toEqual(["/sums"]);
 });
+
+test("sha256sum of old playbooks is a checksum", async () => {
+  const fetches = async (content: string): Promise<number> => {
+    const sum = createHash("sha256").update(content).digest("hex");
+    const playbook = `
+- hosts: all
+  gather_facts: false
+  tasks:
+    - copy: {content: right, dest: ${folder}/source}
+    - get_url: url=file://${folder}/source dest=${folder}/${content} sha256sum=${sum}
+`;
+    return (await runText({ folder, playbook })).summary.exitCode;
+  };
+  expect([await fetches("right"), await fetches("wrong")]).toEqual([0, 2]);
+});

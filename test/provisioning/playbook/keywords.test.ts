@@ -227,7 +227,7 @@ test.each<[string, object]>([
   ["vars: the port=8080", { fix: 'write "name: value", a line each' }],
   ["vars: {a-b-c: 1}", { fix: 'write "a_b_c" instead of "a-b-c"' }],
   ["tasks: {pre-task: 1}", { fix: 'begin each with "- "' }],
-  ["name: ~, tasks: [{ping: , tags: [~]}]", { state: "it is nothing", why: '"tags" takes a text' }],
+  ["name: ~, tasks: [{ping: , tags: [{a: 1}]}]", { state: "it is a mapping", why: '"tags" takes a text' }],
   ["vars_prompt: [{prompt: p}]", { fix: undefined }],
   ["vars_prompt: [{name: a, private: nope}]", { action: 'read "private"' }],
   ["vars_prompt: [{name: a, confirm: casino}]", { action: 'read "confirm"' }],
@@ -294,7 +294,7 @@ test.each<[string, object]>([
   ["tasks: [apt: 'vim name:git']", { fix: "name=vim or the like: provision docs apt" }],
   ["tasks: [apt: 'state= vim']", { fix: "name=vim or the like: provision docs apt" }],
   ["tasks: [apt: 'state=x name=\"a\" vim']", { fix: "name=vim or the like: provision docs apt" }],
-  ["tasks: [apt: 'vim {{ x }}']", { state: '"vim {{ x }}" is no key=value' }],
+  ["tasks: [apt: 'vim { x }']", { state: '"vim { x }" is no key=value' }],
 ])("a play with %s is refused", (keywords, said) => {
   const files = {
     ...role,

@@ -36,7 +36,7 @@ export function refuseSureMistakes(request: RunRequest): void {
 }
 
 /** Hosts that nobody can name yet may turn out to be none. */
-function hasHosts(request: RunRequest, play: Play): boolean {
+export function hasHosts(request: RunRequest, play: Play): boolean {
   const run = createRunState(request, () => undefined, new AbortController().signal);
   return new ErrorCollector().attempt(() => targetsOf(run, play).length > 0) === true;
 }

@@ -117,6 +117,7 @@ function argsOf(
   const given: Record<string, JsonValue> = {};
   for (const node of moduleDefaults(module, point))
     Object.assign(given, objectOf(variables.value(node), task));
+  if (task.args.slip !== undefined) throw task.args.slip;
   if (task.args.variable !== undefined)
     Object.assign(given, objectOf(variables.value(task.args.variable), task));
   const texts = textNames(module.args);
