@@ -87,8 +87,12 @@ export const isOwnModule = (
   { library }: ForeignPlaces,
 ): boolean =>
   /^[\w-]+$/.test(name) &&
-  ([...near, ...used].some((folder) => fileIn(join(folder, "library"), name) !== undefined) ||
+  ([...near, ...used].some((folder) => bringsModule(folder, name)) ||
     library.some((folder) => [`${name}.py`, name].some((file) => statPath(join(folder, file))?.isFile())));
+
+const bringsModule = (folder: string, name: string): boolean =>
+  fileIn(join(folder, "library"), name) !== undefined ||
+  existsSync(join(folder, "action_plugins", `${name}.py`));
 
 function findBeside(
   name: string,

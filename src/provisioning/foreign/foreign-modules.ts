@@ -34,7 +34,7 @@ export class ForeignModules {
     if (hasCode(dir)) this.usedRoles.add(dir);
   };
 
-  /** A file of `library/` counts before what is built in. */
+  /** A file of `library/` or `action_plugins/` counts before what is built in. */
   beside = (name: string, search: ModuleSearch): string | undefined =>
     isOwnModule(name, { ...search, used: [...this.usedRoles] }, this.#places)
       ? this.find(name, search)
@@ -62,7 +62,11 @@ export class ForeignModules {
     const key = `${playbookDir} ${group}`;
     if (!this.#groups.has(key))
       this.#groups.set(key, modulesOfGroup(group, withNear(this.#places, [playbookDir])));
-    return isInGroup(module, group, this.#groups.get(key));
+    const loadedAs = (member: string): string | undefined => {
+      const name = member.replace(/^ansible\.legacy\./, "");
+      return resolveModule(name) ?? this.find(name, { near: [playbookDir], collections: [] }) ?? name;
+    };
+    return isInGroup(module, group, this.#groups.get(key), loadedAs);
   };
 
   /** Its task is refused when it is reached. */

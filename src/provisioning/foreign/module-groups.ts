@@ -4,7 +4,7 @@ import { lastName } from "../source/full-names.ts";
 import type { ForeignPlaces } from "./places.ts";
 import { groupIn } from "./routing.ts";
 
-/** By their last names. Undefined: no installed collection has this group. */
+/** By their full names. Undefined: no installed collection has this group. */
 export function modulesOfGroup(
   group: string,
   places: ForeignPlaces,
@@ -19,14 +19,24 @@ export function modulesOfGroup(
     : places.collections.map((folder) => join(folder, namespace, collection, "meta/runtime.yml"));
   const found = files.map((file) => groupIn(file, lastName(full))).find((each) => each !== undefined);
   if (found === undefined) return undefined;
-  const others = found.groups.flatMap(
-    (name) =>
-      modulesOfGroup(name.includes(".") ? name : `${namespace}.${collection}.${name}`, places, seen) ?? [],
-  );
-  const all = [...found.modules.map(lastName), ...others];
+  const inFull = (name: string): string =>
+    name.split(".").length > 2 ? name : `${namespace}.${collection}.${name}`;
+  const others = found.groups.flatMap((name) => modulesOfGroup(inFull(name), places, seen) ?? []);
+  const all = [...found.modules.map(inFull), ...others];
   return all.length === 0 ? undefined : all;
 }
 
-/** What is built in needs no collection: then `docker`, `community.docker.docker` and `community.mysql.all` go by names. */
-export const isInGroup = (module: string, group: string, members: readonly string[] | undefined): boolean =>
-  members?.includes(lastName(module)) ?? module.startsWith(`${group.split(".")[1] ?? group}_`);
+/**
+ * The `user` of a collection is not the one that is built in. `loadedAs`: the name under which a member is run here.
+ * What is built in needs no collection: then `docker`, `community.docker.docker` and `community.mysql.all` go by names.
+ */
+export function isInGroup(
+  module: string,
+  group: string,
+  members: readonly string[] | undefined,
+  loadedAs: (member: string) => string | undefined,
+): boolean {
+  if (members === undefined) return module.startsWith(`${group.split(".")[1] ?? group}_`);
+  const namesakes = members.filter((member) => lastName(member) === lastName(module));
+  return namesakes.some((member) => member === module || loadedAs(member) === module);
+}

@@ -2,8 +2,54 @@
 export type FactKind = "network" | "hardware" | "virtual" | "local";
 export const factKinds: readonly FactKind[] = ["network", "hardware", "virtual", "local"];
 
-const minimum =
-  "all min apparmor architecture caps chroot cmdline date_time distribution distribution_major_version distribution_release distribution_version dns effective_group_ids effective_user_id env fips is_chroot kernel kernel_version loadavg lsb machine machine_id os_family pkg_mgr platform python python_version real_user_id selinux service_mgr ssh_host_key_dsa_public ssh_host_key_ecdsa_public ssh_host_key_ed25519_public ssh_host_key_rsa_public ssh_host_pub_keys ssh_pub_keys system system_capabilities system_capabilities_enforced user user_dir user_gecos user_gid user_id user_shell user_uid facter ohai";
+/** Parts of the minimum, each with the further names that ask for it, and the facts that it gives. */
+const parts: Readonly<Record<string, { readonly names?: string; readonly facts: RegExp }>> = {
+  apparmor: { facts: /^apparmor$/ },
+  caps: { names: "system_capabilities system_capabilities_enforced", facts: /^system_capabilities/ },
+  chroot: { names: "is_chroot", facts: /^is_chroot$/ },
+  cmdline: { facts: /^(proc_)?cmdline$/ },
+  date_time: { facts: /^date_time$/ },
+  distribution: {
+    names: "distribution_major_version distribution_release distribution_version os_family",
+    facts: /^(distribution|os_family$)/,
+  },
+  dns: { facts: /^dns$/ },
+  env: { facts: /^env$/ },
+  fips: { facts: /^fips$/ },
+  loadavg: { facts: /^loadavg$/ },
+  lsb: { facts: /^lsb$/ },
+  pkg_mgr: { facts: /^pkg_mgr$/ },
+  platform: {
+    names: "architecture kernel kernel_version machine machine_id python_version system",
+    facts:
+      /^(architecture|kernel(_version)?|machine(_id)?|python_version|system|fqdn|hostname|nodename|domain|userspace_\w+)$/,
+  },
+  selinux: { facts: /^selinux/ },
+  service_mgr: { facts: /^service_mgr$/ },
+  ssh_pub_keys: {
+    names:
+      "ssh_host_key_dsa_public ssh_host_key_ecdsa_public ssh_host_key_ed25519_public ssh_host_key_rsa_public ssh_host_pub_keys",
+    facts: /^ssh_host_key_/,
+  },
+  user: {
+    names:
+      "effective_group_ids effective_user_id real_user_id user_dir user_gecos user_gid user_id user_shell user_uid",
+    facts: /^(user_\w+|(real|effective)_(user|group)_id)$/,
+  },
+};
+const namesOf = (part: string): readonly string[] => [part, ...(parts[part]?.names?.split(" ") ?? [])];
+
+/** `python` is no part that can be left out: discovered_interpreter_python is made of it. */
+const minimum = ["all", "min", "python", "facter", "ohai", ...Object.keys(parts).flatMap(namesOf)];
+
+/** What comes along with these, even where it is ruled out. */
+const needs: Readonly<Record<string, readonly string[]>> = {
+  hardware: ["platform"],
+  network: ["platform", "distribution"],
+  pkg_mgr: ["distribution"],
+  service_mgr: ["platform", "distribution"],
+};
+
 const within: Readonly<Record<FactKind, string>> = {
   network:
     "all_ipv4_addresses all_ipv6_addresses default_ipv4 default_ipv6 interfaces fibre_channel_wwn iscsi nvme",
@@ -12,9 +58,9 @@ const within: Readonly<Record<FactKind, string>> = {
   local: "",
 };
 
-/** Undefined: part of the minimum, which always comes. */
+/** Undefined: part of the minimum. */
 const kindOf = new Map<string, FactKind | undefined>([
-  ...minimum.split(" ").map((name) => [name, undefined] as const),
+  ...minimum.map((name) => [name, undefined] as const),
   ...factKinds.flatMap((kind) => [kind, ...within[kind].split(" ")].map((name) => [name, kind] as const)),
 ]);
 
@@ -27,7 +73,7 @@ export const unknownSubsets = (subset: readonly string[]): readonly string[] =>
 /**
  * Ansible's rule: all where nothing is said; else the minimum and what is named. So "!hardware" alone leaves only the
  * minimum, whatever its documentation says. What is named stays, also beside its "!name". A host's own facts are
- * part of the minimum, and the one part that "!min" leaves out here: they may be programs.
+ * part of the minimum.
  */
 export function kindsWanted(subset: readonly string[]): ReadonlySet<FactKind> {
   const named = new Set(subset.map((name) => kindOf.get(name)));
@@ -36,4 +82,20 @@ export function kindsWanted(subset: readonly string[]): ReadonlySet<FactKind> {
   return new Set(
     factKinds.filter((kind) => named.has(kind) || (comesUnnamed(kind) && !subset.includes(`!${kind}`))),
   );
+}
+
+/** The kinds and the parts of the minimum that a subset gives. */
+export function allWanted(subset: readonly string[]): ReadonlySet<string> {
+  const hasMinimum = !subset.includes("!min") || (subset.includes("all") && !subset.includes("!all"));
+  const comes = (part: string): boolean =>
+    namesOf(part).some((name) => subset.includes(name)) || (hasMinimum && !subset.includes(`!${part}`));
+  const wanted = [...kindsWanted(subset), ...Object.keys(parts).filter(comes)];
+  return new Set([...wanted, ...wanted.flatMap((each) => needs[each] ?? [])]);
+}
+
+/** Tells the facts of the minimum that a subset does not give. The script reads them all the same: they cost nothing. */
+export function leftOutBy(subset: readonly string[]): (fact: string) => boolean {
+  const wanted = allWanted(subset);
+  const others = Object.entries(parts).filter(([part]) => !wanted.has(part));
+  return (fact) => others.some(([, { facts }]) => facts.test(fact));
 }

@@ -6,7 +6,7 @@ import { decodeHostText } from "../../base/host-text.ts";
 import type { JsonObject } from "../../base/json.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { type HostScript, newNonce } from "./compile-questions.ts";
-import { type FactKind, factKinds, kindsWanted } from "./fact-subsets.ts";
+import { type FactKind, kindsWanted } from "./fact-subsets.ts";
 import { hardwareFacts } from "./facts-hardware.ts";
 import { localFacts } from "./facts-local.ts";
 import { networkFacts } from "./facts-network.ts";
@@ -206,10 +206,6 @@ export function readGatheredFacts(output: HostOutput, _nowMs: number): JsonObjec
     ...(wanted.has("virtual") ? virtualFacts(raw) : {}),
     ...(wanted.has("network") ? networkFacts(raw) : {}),
     ...(wanted.has("local") ? { local: localFacts(raw) } : {}),
-    gather_subset:
-      [...wanted].length === factKinds.length
-        ? ["all"]
-        : ["min", ...wanted].filter((name) => name !== "" && name !== "local"),
     module_setup: true,
   };
 }

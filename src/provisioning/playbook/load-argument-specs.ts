@@ -1,6 +1,7 @@
 /** meta/argument_specs.yml of a role → a task before its own that holds its variables against what is said there. */
 import type { ProvisionError } from "../../base/errors.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
+import { shortRoleName } from "./find-role.ts";
 import { type LoadContext, warnOf } from "./load-context.ts";
 import type { Role, Task } from "./model.ts";
 import { checkChoice, keyOf, nodeAt, readMap, textNode, unknownKeyword } from "./read-values.ts";
@@ -56,7 +57,7 @@ function argumentsOf(role: Role, entryPoint: string, { entries, span }: MapNode)
   const options = entries.find((each) => keyOf(each) === "options")?.value ?? map([]);
   const place = [
     ["type", "role"],
-    ["name", role.name],
+    ["name", shortRoleName(role)],
     ["path", role.dir],
     ["argument_spec_name", entryPoint],
   ] as const;

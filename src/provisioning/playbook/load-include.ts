@@ -219,10 +219,17 @@ export function importStatement(request: IncludeRequest): Statement {
   const isOldInclude = withoutBuiltin(keyOf(entry)) === "include";
   const hangsOnVariables =
     entry.value.kind === "scalar" && String(entry.value.value).split("=")[0]?.includes("{{");
-  if (isOldInclude && (hangsOnVariables || loadLoop(map, context) !== undefined))
+  if (isOldInclude && (hangsOnVariables || loadLoop(map, context) !== undefined || mayLackFile(request)))
     return includeTasks(request);
   if (loadLoop(map, context) !== undefined) throw loopedImport(entry);
   return withoutBuiltin(keyOf(entry)) === "import_role" ? importRole(request) : importTasks(request);
+}
+
+/** Within an included file Ansible reads an `include` at its turn, so one that is skipped needs no file. */
+function mayLackFile({ map, entry, context }: IncludeRequest): boolean {
+  if (nodeAt(map, "when") === undefined || entry.value.kind !== "scalar") return false;
+  const file = nodeAt(writtenArguments(entry, "file"), "file");
+  return file !== undefined && findTaskFile(readText("include", file), context) === undefined;
 }
 
 function importTasks(request: IncludeRequest): Block {

@@ -60,14 +60,11 @@ function loopsTwice(first: MapEntry, second: MapEntry): ProvisionError {
   });
 }
 
-/** Where `with_first_found` looks hangs on the task: for files of variables, templates or others. */
+/** Where `with_first_found` looks hangs on words in the module's name: `win_template` wants a template. */
 const folderOf = (map: MapNode): Loop["folder"] => {
-  const keys = map.entries.map(keyOf);
-  return keys.some((key) => /(^|\.)include_vars$/.test(key))
-    ? "vars"
-    : keys.some((key) => /(^|\.)template$/.test(key))
-      ? "templates"
-      : "files";
+  const named = map.entries.map(keyOf).filter((key) => key !== "vars" && !isLoopKeyword(key));
+  const has = (word: string): boolean => named.some((key) => key.includes(word));
+  return has("template") ? "templates" : has("var") ? "vars" : "files";
 };
 
 export function loadLoop(map: MapNode, context: LoadContext): Loop | undefined {

@@ -66,3 +66,9 @@ test("a question that nobody can be asked is warned of, and answered with nothin
   expect(shown(ran)).toEqual(["a: <>"]);
   expect(ran.events.filter(({ type }) => type === "warning")).toHaveLength(1);
 });
+
+test("ansible_delegated_vars are those of the delegate that was drawn", async () => {
+  const drawn = "{{ lookup('password', '/dev/null chars=bc length=1') }}";
+  const task = `{assert: {that: "ansible_delegated_vars[ansible_host] is defined"}, delegate_to: "${drawn}", loop: "{{ range(30) }}", when: inventory_hostname == 'a'}`;
+  expect(await said([task, say("{{ inventory_hostname }}")], { inventory: "a\nb\nc\n" })).toContain("a: a");
+});

@@ -169,7 +169,7 @@ describe("facts are gathered", () => {
     const actingUser = actingUserOf(null, { A: "play" });
     learnFacts(run, host, { subset: [], actingUser }, { both: 2, env: { A: "shell", B: "shell" } });
     expect([host.facts, host.factsOf]).toEqual([
-      { old: 1, both: 2, env: { A: "play", B: "shell" } },
+      { old: 1, both: 2, env: { A: "play", B: "shell" }, gather_subset: ["all"] },
       { epoch: 3, atMs: 7 },
     ]);
   });

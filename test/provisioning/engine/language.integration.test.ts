@@ -44,7 +44,7 @@ describe("what a play says of its facts", () => {
     ["gather_subset: [min, mounts]", "False True True 0"],
     ["gather_subset: '!all,local'\n  fact_path: '{{ d }}/own'", "False False True 7"],
     ["gather_subset: min\n  fact_path: '{{ d }}/own'", "False False True 7"],
-    ["gather_subset: '!all,!min'\n  fact_path: '{{ d }}/own'", "False False True 0"],
+    ["gather_subset: '!all,!min'\n  fact_path: '{{ d }}/own'", "False False False 0"],
   ])("%s", async (head, facts) => {
     const playbook = play(look, `  ${head}\n`);
     expect(await said({ playbook, extraVars: [`d=${dir}`] })).toEqual([facts]);

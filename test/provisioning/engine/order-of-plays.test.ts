@@ -95,13 +95,13 @@ describe("hosts that fail", () => {
     expect((await run(text, { inventory: "a\nb\nc\n", request })).summary.stopped).toBe(stopped);
   });
 
-  test("at an include tell the rescue why, and of no task", async () => {
+  test("at an include tell the rescue why, and of no task if its file is missing", async () => {
     const what = say(
       "{{ 'none.yml' in ansible_failed_result.msg }}{{ 'nope' in ansible_failed_result.msg }}<{{ ansible_failed_task.name }}{{ ansible_failed_task.action }}>",
     );
     const block = (more: string) => `{block: [{include_tasks: none.yml, ${more}}], rescue: [${what}]}`;
     expect(said(await run(play(`tasks: [${block("")}, ${block("when: nope")}]`, "a")))).toBe(
-      "aTrueFalse<> aFalseTrue<>",
+      "aTrueFalse<> aFalseTrue<include_tasks>",
     );
   });
 

@@ -37,6 +37,12 @@ test.each([
   expect((await run(rest, hosts)).summary.exitCode).toBe(0);
 });
 
+test("loose words before a template are refused before the run", async () => {
+  await expect(run("  tasks: [apt: 'vim {{ x }}']")).rejects.toMatchObject({
+    state: '"vim {{ x }}" is no key=value',
+  });
+});
+
 test("a task that is reached after all fails with the same error", async () => {
   const ran = await run(`  tasks: [{name: first, debug: {}}, {name: then, ${wrong}, when: true}]`);
   expect(outcomes(ran)).toEqual(["first a ok", "then a failed"]);

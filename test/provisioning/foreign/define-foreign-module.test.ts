@@ -96,21 +96,23 @@ test("a group has its own modules and those of the groups that it takes in, also
   const groups = ["n.c.a", "n.c.b", "n.c.none", "n.c.x", "docker"].map((group) =>
     modulesOfGroup(group, places),
   );
-  expect(groups).toEqual([["one", "two", "three"], ["three"], undefined, undefined, undefined]);
+  expect(groups).toEqual([
+    ["n.c.one", "x.y.two", "n.c.three"],
+    ["n.c.three"],
+    undefined,
+    undefined,
+    undefined,
+  ]);
   const asked = [
-    ["x.y.two", "g", ["two"]],
+    ["x.y.two", "g", ["x.y.two"]],
     ["g_a", "g", []],
     ["mysql_db", "community.mysql.all"],
     ["docker_image", "docker"],
     ["dockers", "docker"],
   ] as const;
-  expect(asked.map(([module, group, members]) => isInGroup(module, group, members))).toEqual([
-    true,
-    false,
-    true,
-    true,
-    false,
-  ]);
+  expect(asked.map(([module, group, members]) => isInGroup(module, group, members, () => undefined))).toEqual(
+    [true, false, true, true, false],
+  );
 });
 
 test("a module of Ansible's kind is told its arguments by the Python that stays, and may find nothing to do", () => {

@@ -126,7 +126,7 @@ test("each playbook has its own groups, which may take in those of other collect
     "shared/c/d/meta/runtime.yml": "action_groups:\n  h: [m]\n  i: [n]\n",
   });
   const modules = new ForeignModules(places);
-  const has = (group: string, play: string) => modules.isInGroup("m", group, join(dir, play));
+  const has = (group: string, play: string) => modules.isInGroup("c.d.m", group, join(dir, play));
   expect([has("a.b.g", "one"), has("a.b.g", "two"), has("c.d.i", "one")]).toEqual([true, false, false]);
 });
 
@@ -203,11 +203,11 @@ describe("the modules of a run", () => {
       "ansible/config/ansible_builtin_runtime.yml": groups,
     });
     const modules = new ForeignModules(places);
-    expect(["m", "b_other"].map((name) => modules.isInGroup(name, "a.b.g", join(dir, "play")))).toEqual([
+    expect(["a.b.m", "b_other"].map((name) => modules.isInGroup(name, "a.b.g", join(dir, "play")))).toEqual([
       true,
       false,
     ]);
-    expect(modulesOfGroup("g", places)).toEqual(["m"]);
+    expect(modulesOfGroup("g", places)).toEqual(["ansible.builtin.m"]);
   });
 });
 

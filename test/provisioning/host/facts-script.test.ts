@@ -61,17 +61,17 @@ describe("gathered facts", () => {
   const [hostname, hostKey] = ["/proc/sys/kernel/hostname", "/etc/ssh/ssh_host_rsa_key.pub"];
 
   test.each([
-    ["", [], ["min"]],
-    ["local", ["local"], ["min"]],
-    ["network", ["interfaces"], ["min", "network"]],
-    ["hardware virtual", ["mounts", "virtualization_type"], ["min", "hardware", "virtual"]],
-    ["network hardware virtual local", ["interfaces", "mounts", "virtualization_type", "local"], ["all"]],
-  ])("of the kinds %j hold %j", (kinds, names, gather_subset) => {
+    ["", []],
+    ["local", ["local"]],
+    ["network", ["interfaces"]],
+    ["hardware virtual", ["mounts", "virtualization_type"]],
+    ["network hardware virtual local", ["interfaces", "mounts", "virtualization_type", "local"]],
+  ])("of the kinds %j hold %j", (kinds, names) => {
     const facts = read({ kinds: `${kinds}\n` });
     expect(["interfaces", "mounts", "virtualization_type", "local"].filter((name) => name in facts)).toEqual(
       names,
     );
-    expect(facts).toMatchObject({ gather_subset, module_setup: true });
+    expect(facts).toMatchObject({ module_setup: true });
   });
 
   test.each<[string, Bodies]>([

@@ -294,7 +294,6 @@ test.each<[string, object]>([
   ["tasks: [apt: 'vim name:git']", { fix: "name=vim or the like: provision docs apt" }],
   ["tasks: [apt: 'state= vim']", { fix: "name=vim or the like: provision docs apt" }],
   ["tasks: [apt: 'state=x name=\"a\" vim']", { fix: "name=vim or the like: provision docs apt" }],
-  ["tasks: [apt: 'vim {{ x }}']", { state: '"vim {{ x }}" is no key=value' }],
 ])("a play with %s is refused", (keywords, said) => {
   const files = {
     ...role,

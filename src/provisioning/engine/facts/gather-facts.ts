@@ -2,7 +2,7 @@
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { nearest } from "../../../base/nearest.ts";
-import { type FactKind, factSubsets, kindsWanted, unknownSubsets } from "../../host/fact-subsets.ts";
+import { allWanted, factSubsets, leftOutBy, unknownSubsets } from "../../host/fact-subsets.ts";
 import { type FactRequest, gatherFactsScript, readGatheredFacts } from "../../host/facts-script.ts";
 import type { Env } from "../../host/step.ts";
 import type { Effect } from "../../module-kit/module.ts";
@@ -25,12 +25,12 @@ export function factsFrames({ subset, factPath, timeoutMs }: FactRequest): reado
   return [{ kind: "ask", script, timeoutMs: timeoutMs ?? limits.questionTimeoutMs }];
 }
 
-export const covers = (known: ReadonlySet<FactKind> | undefined, subset: readonly string[]): boolean =>
-  known !== undefined && [...kindsWanted(subset)].every((kind) => known.has(kind));
+export const covers = (known: ReadonlySet<string> | undefined, subset: readonly string[]): boolean =>
+  known !== undefined && [...allWanted(subset)].every((kind) => known.has(kind));
 
 /** Where the play wants more than was gathered, the rest is gathered when it is touched. */
 export function noteGathered(host: HostState, subset: readonly string[]): void {
-  const kinds = new Set([...(host.factKinds ?? []), ...kindsWanted(subset)]);
+  const kinds = new Set([...(host.factKinds ?? []), ...allWanted(subset)]);
   host.factsBy = undefined;
   const { subset: wanted } = host.playFacts ?? allFacts;
   if (!host.gathersOnDemand || covers(kinds, wanted)) host.factKinds = kinds;
@@ -93,9 +93,9 @@ export function learnFacts(
   facts: JsonObject,
 ): void {
   host.factsOf = { epoch: run.machines.epochOf(host.name), atMs: run.clock.monotonic() };
-  host.facts = { ...(host.facts ?? {}), ...withEnvironment(facts, actingUser.env) };
+  host.facts = { ...(host.facts ?? {}), ...asAsked(facts, subset, actingUser.env) };
   host.factsBy = actingUser.key;
-  host.factKinds = new Set([...(host.factKinds ?? []), ...kindsWanted(subset)]);
+  host.factKinds = new Set([...(host.factKinds ?? []), ...allWanted(subset)]);
 }
 
 type GatherEffect = Extract<Effect, { effect: "gather-facts" }>;
@@ -114,7 +114,14 @@ export async function gatherForTask(
   refuseUnknown(effect.subset, point.task.span);
   const results = await machine.run(actingUser, factsFrames(effect));
   const facts = readFactsFrames(results, run.clock.now());
-  return filtered(withEnvironment(facts, environment), effect.filter);
+  return filtered(asAsked(facts, effect.subset, environment), effect.filter);
+}
+
+/** What was not asked for must not take the place of older facts: with `become`, `user_dir` would be root's. */
+function asAsked(facts: JsonObject, subset: readonly string[], env: Env): JsonObject {
+  const isLeftOut = leftOutBy(subset);
+  const kept = Object.entries(withEnvironment(facts, env)).filter(([name]) => !isLeftOut(name));
+  return { ...Object.fromEntries(kept), gather_subset: subset.length === 0 ? ["all"] : subset };
 }
 
 /** The fact `env` is what a process of the task would see: the shell's environment, with the task's own on top. */

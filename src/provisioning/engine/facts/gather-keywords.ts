@@ -1,6 +1,7 @@
 /** gather_subset, gather_timeout and fact_path of a play, and the user who gathers, for facts that no task gathers. */
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import { allWanted, leftOutBy } from "../../host/fact-subsets.ts";
 import type { Play } from "../../playbook/model.ts";
 import { nodeAt } from "../../playbook/read-values.ts";
 import type { SourceNode } from "../../source/node.ts";
@@ -27,8 +28,9 @@ export function readGatherKeywords(state: PlayState): void {
   const usual = needsAllFacts?.(state) === true ? { ...gatherDefaults, subset: "" } : gatherDefaults;
   for (const host of batch) {
     const variables = hostVariables(state, host);
-    const subset = namesIn(gatherSubset === undefined ? (usual.subset ?? "") : variables.value(gatherSubset));
-    refuseUnknown(subset, gatherSubset?.span);
+    const named = namesIn(gatherSubset === undefined ? (usual.subset ?? "") : variables.value(gatherSubset));
+    refuseUnknown(named, gatherSubset?.span);
+    const subset = withEarlier(named, host);
     const hasGathered = host.playFacts !== undefined && covers(host.factKinds, subset);
     if (run.request.gathersOnce === true && hasGathered) continue;
     const seconds = Number(gatherTimeout === undefined ? usual.timeout : variables.value(gatherTimeout));
@@ -38,17 +40,27 @@ export function readGatherKeywords(state: PlayState): void {
       timeoutMs: seconds > 0 ? seconds * 1000 : undefined,
       factPath: factPath === undefined ? usual.factPath : variables.text(factPath),
     };
+    const isElsewhere = host.playFacts?.factPath !== request.factPath;
     host.playFacts = request;
     const isByAnother = host.factsBy !== request.actingUser.key;
-    if (isByAnother) host.facts = withoutUser(host.facts);
+    if (isByAnother) host.facts = withoutUser(host.facts, subset);
     // Facts that an earlier play did not ask for, or asked as another user, are gathered when they are touched.
     // So are those that may have changed since.
     const { epoch, atMs } = host.factsOf;
     const isOld =
       run.machines.epochOf(host.name) !== epoch || run.clock.monotonic() - atMs > limits.steadyAnswerAgeMs;
     const hasLearnt = host.yieldLearntFacts();
-    if (isByAnother || isOld || hasLearnt || !covers(host.factKinds, subset)) host.factKinds = undefined;
+    if (isByAnother || isElsewhere || isOld || hasLearnt || !covers(host.factKinds, subset))
+      host.factKinds = undefined;
   }
+}
+
+/** Facts that an earlier play wanted and never touched would be there in Ansible, also for a play that wants fewer. */
+function withEarlier(subset: readonly string[], host: HostState): readonly string[] {
+  const earlier = host.gathersOnDemand ? host.playFacts?.subset : undefined;
+  const own = allWanted(subset);
+  if (earlier === undefined || covers(host.factKinds, earlier) || covers(own, earlier)) return subset;
+  return covers(allWanted(earlier), subset) ? earlier : ["!min", ...new Set([...allWanted(earlier), ...own])];
 }
 
 /** The play's module_defaults for setup count for the facts that it gathers by itself, too. */
@@ -60,8 +72,12 @@ const setupDefault = ({ moduleDefaults }: Play, argument: string): SourceNode | 
 
 const ofUser = /^(user_\w+|(real|effective)_(user|group)_id|env)$/;
 
-const withoutUser = (facts: JsonObject | undefined): JsonObject | undefined =>
-  facts && Object.fromEntries(Object.entries(facts).filter(([name]) => !ofUser.test(name)));
+function withoutUser(facts: JsonObject | undefined, subset: readonly string[]): JsonObject | undefined {
+  const stays = leftOutBy(subset);
+  return (
+    facts && Object.fromEntries(Object.entries(facts).filter(([name]) => !ofUser.test(name) || stays(name)))
+  );
+}
 
 function gathererOf(play: PlayState, host: HostState, variables: TaskVariables): ActingUser {
   const point = { play, host, around: play.around, task: undefined };

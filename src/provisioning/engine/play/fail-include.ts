@@ -34,7 +34,11 @@ export function failTask(work: FailedInclude, { host, around }: WhereItFailed, e
     tellFailure(work, { host, around }, outcome, "ignored");
   } else if (around.rescuable) {
     host.count("rescued");
-    host.stop = { why: "failed", task: undefined, result: outcome.result, isCaught: true };
+    const task = () => ({
+      name: include.name === undefined ? "" : titleOf(work, host),
+      action: actionOf(include),
+    });
+    host.stop = { why: "failed", task, result: outcome.result, isCaught: true };
     tellFailure(work, { host, around }, outcome, "rescued");
   } else failInclude(work, { host, around }, error);
 }
@@ -48,6 +52,12 @@ export function failInclude(work: FailedInclude, { host, around }: WhereItFailed
   tellFailure(work, { host, around }, outcome, status);
 }
 
+const actionOf = ({ kind }: FailedInclude["include"]): string =>
+  kind === "include-role" ? "include_role" : "include_tasks";
+
+const titleOf = ({ play, include }: FailedInclude, host: HostState): string =>
+  taskTitle({ name: include.name, action: actionOf(include) }, hostVariables(play, host));
+
 function tellFailure(
   { play, include }: FailedInclude,
   { host, around }: WhereItFailed,
@@ -59,8 +69,8 @@ function tellFailure(
     ? censored(outcome)
     : outcome;
   const id = run.nextTaskId();
-  const module = include.kind === "include-role" ? "include_role" : "include_tasks";
-  const task = taskTitle({ name: include.name, action: module }, hostVariables(play, host));
+  const module = actionOf(include);
+  const task = titleOf({ play, include }, host);
   const place = `${include.span.file}:${include.span.line}`;
   run.emit({ type: "task-start", id, task, module, handler: false, hosts: [host.name], place });
   const shown = { host: host.name, status, elapsedMs: 0, steps: [], diffs: [], result, failure };

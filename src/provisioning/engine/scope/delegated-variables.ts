@@ -1,11 +1,12 @@
 /** As in Ansible, a delegated task sees the address, user and port of its delegate, where its own host has no such variable. */
 import { ProvisionError } from "../../../base/errors.ts";
 import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
-import type { Variable } from "../../vars/variable.ts";
+import { dataVariable, type Variable } from "../../vars/variable.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import { keyword } from "../state/statement-context.ts";
 import { impliedVariable, isImplied } from "./default-connection-variables.ts";
 import { keywordValue } from "./keyword-values.ts";
+import { delegateName } from "./magic-variables.ts";
 import { TaskVariables } from "./task-variables.ts";
 import { variablesOfTarget } from "./variable-layers.ts";
 
@@ -40,9 +41,10 @@ export function seeingDelegate(point: HostPoint, ofHost: TaskVariables): TaskVar
   };
   const lookup = (name: string): Variable | undefined => {
     const own = scope.lookup(name);
-    if (!ofTheWay.has(name) || (own !== undefined && !isImplied(own))) return own;
+    const isOpen = ofTheWay.has(name) && (own === undefined || isImplied(own));
+    if (!isOpen && name !== delegateName) return own;
     try {
-      return ofDelegate(name, own);
+      return isOpen ? ofDelegate(name, own) : dataVariable(delegate() ?? point.host.name, "magic");
     } catch (error) {
       // A condition may yet skip the task. If it does not, the task fails of this when it turns to the delegate.
       if (error instanceof ProvisionError) return own;

@@ -5,7 +5,6 @@ import type { JsonValue } from "../../../base/json.ts";
 import { groupNamesOf, hostsByGroup } from "../../inventory/group-order.ts";
 import { shortRoleName } from "../../playbook/find-role.ts";
 import type { Play, Role } from "../../playbook/model.ts";
-import type { SourceNode } from "../../source/node.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { Located } from "../state/hosts-at-statement.ts";
@@ -135,21 +134,14 @@ function parentRoles(around: StatementContext | undefined): readonly Role[] | un
   return parents.length === 0 ? undefined : parents.map(({ role }) => role);
 }
 
-/** Names that stand for a template: of a task with `delegate_to` only, which may be a template itself. */
-const ofDelegate: Readonly<Record<string, (delegate: SourceNode) => SourceNode>> = {
-  ansible_delegated_host: (delegate) => delegate,
-  ansible_delegated_vars: ({ span }) => ({
-    kind: "scalar",
-    value: "{{ {ansible_delegated_host: hostvars[ansible_delegated_host]} }}",
-    span,
-  }),
-};
+/** Of a task with `delegate_to` only, which may be a template. */
+export const delegateName = "ansible_delegated_host";
 
-const allNames: readonly string[] = Object.keys({ ...ofPlay, ...makers, ...ofDelegate });
+const allNames: readonly string[] = [...Object.keys({ ...ofPlay, ...makers }), delegateName];
 /** Only these are made in order to list them: others cost as much as there are hosts. */
 const mayLack: ReadonlySet<string> = new Set([
-  ...Object.keys({ ...ofRole, ...ofDelegate }),
-  ...["ansible_limit", "inventory_dir", "inventory_file"],
+  ...Object.keys(ofRole),
+  ...[delegateName, "ansible_limit", "inventory_dir", "inventory_file"],
 ]);
 
 export const magicNames = (request: MagicRequest): readonly string[] =>
@@ -159,9 +151,8 @@ export const magicVariable = (request: MagicRequest, name: string): Variable | u
   magicOfPlay(request.play, name) ?? made(makers, request, name) ?? variableOfDelegate(request, name);
 
 function variableOfDelegate({ around, task }: MagicRequest, name: string): Variable | undefined {
-  const make = Object.hasOwn(ofDelegate, name) ? ofDelegate[name] : undefined;
-  const delegate = make && around && keyword(around, task, "delegateTo");
-  return delegate && { kind: "template", node: make(delegate), origin: { layer: "magic" } };
+  const delegate = name === delegateName ? around && keyword(around, task, "delegateTo") : undefined;
+  return delegate && { kind: "template", node: delegate, origin: { layer: "magic" } };
 }
 
 /** Variables that need no host. */

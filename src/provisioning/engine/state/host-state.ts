@@ -1,6 +1,5 @@
 /** A host of the inventory during a run: what it said, what was set for it, how it fares. */
 import type { JsonObject } from "../../../base/json.ts";
-import type { FactKind } from "../../host/fact-subsets.ts";
 import type { FactRequest } from "../../host/facts-script.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import type { Variable } from "../../vars/variable.ts";
@@ -53,8 +52,8 @@ export class HostState {
   readonly name: string;
   /** `ansible_facts` as gathered or set; undefined until then. */
   facts: JsonObject | undefined;
-  /** Kinds of facts that were gathered whole. Undefined: those that the play wants are still missing. */
-  factKinds: ReadonlySet<FactKind> | undefined;
+  /** Kinds of facts, and parts of the minimum, that were gathered whole. Undefined: those that the play wants are still missing. */
+  factKinds: ReadonlySet<string> | undefined;
   /** The key of the acting user that gathered them. Undefined after a `setup`, which anybody may have run. */
   factsBy: string | undefined;
   /** What had been done to the host when they were gathered, and when that was: see gather-keywords.ts. */

@@ -193,9 +193,11 @@ function moduleDefaults(module: AnyModule, point: TaskPoint): readonly SourceNod
     )
     .map(([, value]) => value);
   const isTwin = module.kind === "host" && module.twin === lastName(task.action);
-  const names = isTwin ? [task.action] : [task.module, task.action];
-  const own = entries.findLast(({ key }) => namesModule(String(key.value), names));
-  return own === undefined ? ofGroups : [...ofGroups, own.value];
+  const of = (...names: string[]) =>
+    entries.findLast(({ key }) => namesModule(String(key.value), names))?.value ?? [];
+  // In Ansible gather_facts calls setup, and so has its defaults below its own.
+  if (lastName(task.action) === "gather_facts") return [ofGroups, of(task.module), of(task.action)].flat();
+  return [ofGroups, isTwin ? of(task.action) : of(task.module, task.action)].flat();
 }
 
 const defaultsAround = ({ around, task }: TaskPoint) =>

@@ -149,12 +149,16 @@ export function truthAt(value: Value, at: number, evaluation: Evaluation): boole
   return truth(value);
 }
 
-function evaluateDict(node: Extract<Expression, { type: "dict" }>, evaluation: Evaluation): Value {
+function evaluateDict(
+  node: Extract<Expression, { type: "dict" }>,
+  evaluation: Evaluation,
+  evaluateValue = evaluate,
+): Value {
   const dict = new Dict();
   for (const [key, value] of node.entries) {
     const name = evaluate(key, evaluation);
     evaluation.position.at = key.at;
-    dict.set(name, evaluate(value, evaluation));
+    dict.set(name, evaluateValue(value, evaluation));
   }
   return dict;
 }
@@ -279,8 +283,13 @@ function evaluateCall(node: Extract<Expression, { type: "call" }>, evaluation: E
 
 const lookupNames = new Set(["lookup", "query", "q"]);
 
-/** As in Ansible, a text that is written into a lookup may be a template itself: `lookup('file', '{{ folder }}/x')`. */
+/**
+ * As in Ansible, a text that is written into a lookup may be a template itself: `lookup('file', '{{ folder }}/x')`. It
+ * may stand in a list or a mapping that is written there.
+ */
 function evaluateTerm(node: Expression, evaluation: Evaluation): Value {
+  if (node.type === "list") return own(node.items.map((item) => evaluateTerm(item, evaluation)));
+  if (node.type === "dict") return evaluateDict(node, evaluation, evaluateTerm);
   const value = evaluate(node, evaluation);
   if (node.type !== "constant" || typeof value !== "string" || !value.includes("{{")) return value;
   evaluation.position.at = node.at;

@@ -1,9 +1,8 @@
 /** Names that every expression knows: functions, `omit`, `vars` and `hostvars`. A variable of the same name wins. */
 
-import type { SourceNode } from "../../source/node.ts";
-import { AllVariables, beingListed } from "./all-variables.ts";
+import { AllVariables } from "./all-variables.ts";
 import { makeDateTime } from "./date-time.ts";
-import { keyValue } from "./key-value.ts";
+import { delegatedVariablesOf, hostVariablesOf } from "./host-variables.ts";
 import { limitItems } from "./limit-size.ts";
 import { Cycler, Joiner, Namespace, NativeFunction } from "./loop.ts";
 import { pairsOf } from "./members.ts";
@@ -11,9 +10,9 @@ import { omitPlaceholder } from "./omit-placeholder.ts";
 import { callLookup } from "./run-lookup.ts";
 import { flagOf, type Runtime, textOf, wholeOf } from "./runtime.ts";
 import { str } from "./text.ts";
-import { type CallArgs, Dict, Fault, PyObject, Undefined, type Value } from "./value.ts";
+import { type CallArgs, Dict, Fault, Undefined, type Value } from "./value.ts";
 
-type Global = (renderer: Runtime) => Value;
+type Global = (renderer: Runtime) => Value | undefined;
 const fn =
   (
     name: string,
@@ -54,13 +53,13 @@ const globals: Readonly<Record<string, Global>> = {
   }),
   omit: () => omitPlaceholder,
   vars: (renderer) => new OwnVariables(renderer),
-  hostvars: (renderer) => new HostVariables(renderer),
+  hostvars: hostVariablesOf,
+  ansible_delegated_vars: delegatedVariablesOf,
 };
 export const globalNames: readonly string[] = Object.keys(globals);
 
 export function globalValue(name: string, renderer: Runtime): Value | undefined {
   if (!Object.hasOwn(globals, name)) return undefined;
-  if (name === "hostvars" && renderer.context.hosts === undefined) return undefined;
   return globals[name]?.(renderer);
 }
 
@@ -71,7 +70,7 @@ function range(start: number, stop: number, step: number): number[] {
   return Array.from({ length: count }, (_, index) => start + index * step);
 }
 
-/** `vars` also reaches `hostvars` and `omit`, which are not among another host's variables. */
+/** `vars` also reaches `hostvars` and its kin, which are not among another host's variables. */
 class OwnVariables extends AllVariables {
   readonly #renderer: Runtime;
   constructor(renderer: Runtime) {
@@ -79,61 +78,7 @@ class OwnVariables extends AllVariables {
     this.#renderer = renderer;
   }
   override attribute(name: string): Value | undefined {
-    return name === "hostvars" || name === "omit" ? globalValue(name, this.#renderer) : super.attribute(name);
-  }
-}
-
-/** A member of a list or mapping may name what only a play has. It is undefined then, and the others are still there. */
-class VariablesOfHost extends AllVariables {
-  readonly #renderer: Runtime;
-  constructor(renderer: Runtime) {
-    super(renderer);
-    this.#renderer = renderer;
-  }
-  override attribute(name: string): Value | undefined {
-    const value = super.attribute(name);
-    const found = value instanceof Undefined ? this.#renderer.context.scope.lookup(name) : undefined;
-    if (found?.kind !== "template" || found.node.kind === "scalar" || beingListed.has(found.node))
-      return value;
-    beingListed.add(found.node);
-    try {
-      return this.#byMembers(found.node, name);
-    } finally {
-      beingListed.delete(found.node);
-    }
-  }
-  #byMembers(node: SourceNode, name: string): Value {
-    if (node.kind === "list") return node.items.map((item) => this.#byMembers(item, name));
-    if (node.kind === "map")
-      return Dict.of(
-        node.entries.map(({ key, value }) => [keyValue(key), this.#byMembers(value, name)] as const),
-      );
-    try {
-      return this.#renderer.renderNode(node);
-    } catch (error) {
-      if (!(error instanceof Fault) || error.missing === undefined) throw error;
-      return new Undefined({ of: error.missing.of, name, message: error.message, at: 0, cause: error });
-    }
-  }
-}
-
-/** `hostvars[name]`: another host's variables, rendered in that host's own scope. */
-class HostVariables extends PyObject {
-  override readonly typeName = "HostVars";
-  readonly #renderer: Runtime;
-  constructor(renderer: Runtime) {
-    super();
-    this.#renderer = renderer;
-  }
-  override attribute(name: string): Value | undefined {
-    const other = this.#renderer.host(name);
-    return other === undefined ? undefined : new VariablesOfHost(other);
-  }
-  override readonly hasKeys = true;
-  override keys(): readonly string[] {
-    return [...(this.#renderer.context.hosts?.names() ?? [])];
-  }
-  override lacks(name: string) {
-    return { of: "host", message: `the inventory has no host ${name}` } as const;
+    const isGlobal = ["hostvars", "ansible_delegated_vars", "omit"].includes(name);
+    return isGlobal ? globalValue(name, this.#renderer) : super.attribute(name);
   }
 }

@@ -18,6 +18,7 @@ import {
   isNumeric,
   mappingEntries,
   mappingGet,
+  Tuple,
   toNumber,
   tuple,
   typeName,
@@ -138,7 +139,12 @@ export const valueFilters: Readonly<Record<string, Filter>> = {
   attr: (input, call) => {
     const [name] = parameters(call, ["name"], 1);
     const key = textOf(name, "");
-    const own = input instanceof KeptObject ? input.attribute(key) : undefined;
+    const own =
+      input instanceof KeptObject
+        ? input.attribute(key)
+        : input instanceof Tuple
+          ? input.named(key)
+          : undefined;
     const found = isMapping(input) ? mappingGet(input, key) : own;
     return found ?? new Undefined({ of: "member", name: key, message: `there is no attribute "${key}"` });
   },

@@ -1,5 +1,6 @@
 /** Lookups of variables by name. */
 import { pythonRegExp } from "../../../python/regexp.ts";
+import { hostVariablesOf } from "../host-variables.ts";
 import type { Lookup } from "../lookup-types.ts";
 import { str } from "../text.ts";
 import { Fault, isList, isNumeric, Undefined, type Value } from "../value.ts";
@@ -19,7 +20,7 @@ const names = (terms: readonly Value[]): string[] =>
 export const variableLookups: Readonly<Record<string, Lookup>> = {
   vars: ({ terms, options, renderer }) =>
     names(terms).map((name) => {
-      const value = renderer.variable(name);
+      const value = name === "hostvars" ? hostVariablesOf(renderer) : renderer.variable(name);
       if (value !== undefined && !(value instanceof Undefined)) return value;
       const usual = options.get("default");
       if (usual !== undefined) return usual;

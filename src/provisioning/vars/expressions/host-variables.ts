@@ -1,0 +1,88 @@
+/** Variables of other hosts: `hostvars` and `ansible_delegated_vars`. */
+
+import type { SourceNode } from "../../source/node.ts";
+import { AllVariables, beingListed } from "./all-variables.ts";
+import { keyValue } from "./key-value.ts";
+import type { Runtime } from "./runtime.ts";
+import { Dict, Fault, PyObject, Undefined, type Value } from "./value.ts";
+
+/** Undefined where there is no inventory. */
+export const hostVariablesOf = (renderer: Runtime): Value | undefined =>
+  renderer.context.hosts === undefined ? undefined : new HostVariables(renderer);
+
+/** Undefined for a task without a delegate. */
+export function delegatedVariablesOf(renderer: Runtime): Value | undefined {
+  const name = renderer.variable("ansible_delegated_host");
+  if (typeof name !== "string") return undefined;
+  const other = renderer.host(name);
+  return other && Dict.of([[name, new VariablesOfDelegate(other, name)]]);
+}
+
+/** A member of a list or mapping may name what only a play has. It is undefined then, and the others are still there. */
+class VariablesOfHost extends AllVariables {
+  readonly #renderer: Runtime;
+  constructor(renderer: Runtime) {
+    super(renderer);
+    this.#renderer = renderer;
+  }
+  override attribute(name: string): Value | undefined {
+    const value = super.attribute(name);
+    const found = value instanceof Undefined ? this.#renderer.context.scope.lookup(name) : undefined;
+    if (found?.kind !== "template" || found.node.kind === "scalar" || beingListed.has(found.node))
+      return value;
+    beingListed.add(found.node);
+    try {
+      return this.#byMembers(found.node, name);
+    } finally {
+      beingListed.delete(found.node);
+    }
+  }
+  #byMembers(node: SourceNode, name: string): Value {
+    if (node.kind === "list") return node.items.map((item) => this.#byMembers(item, name));
+    if (node.kind === "map")
+      return Dict.of(
+        node.entries.map(({ key, value }) => [keyValue(key), this.#byMembers(value, name)] as const),
+      );
+    try {
+      return this.#renderer.renderNode(node);
+    } catch (error) {
+      if (!(error instanceof Fault) || error.missing === undefined) throw error;
+      return new Undefined({ of: error.missing.of, name, message: error.message, at: 0, cause: error });
+    }
+  }
+}
+
+/** Unlike `hostvars`, these always say where the host is reached. */
+class VariablesOfDelegate extends VariablesOfHost {
+  readonly #host: string;
+  constructor(renderer: Runtime, host: string) {
+    super(renderer);
+    this.#host = host;
+  }
+  override attribute(name: string): Value | undefined {
+    const value = super.attribute(name);
+    if (value !== undefined || name !== "ansible_host") return value;
+    return super.attribute("ansible_ssh_host") ?? this.#host;
+  }
+}
+
+/** `hostvars[name]`: another host's variables, rendered in that host's own scope. */
+class HostVariables extends PyObject {
+  override readonly typeName = "HostVars";
+  readonly #renderer: Runtime;
+  constructor(renderer: Runtime) {
+    super();
+    this.#renderer = renderer;
+  }
+  override attribute(name: string): Value | undefined {
+    const other = this.#renderer.host(name);
+    return other === undefined ? undefined : new VariablesOfHost(other);
+  }
+  override readonly hasKeys = true;
+  override keys(): readonly string[] {
+    return [...(this.#renderer.context.hosts?.names() ?? [])];
+  }
+  override lacks(name: string) {
+    return { of: "host", message: `the inventory has no host ${name}` } as const;
+  }
+}
