@@ -79,7 +79,11 @@ export class ForeignModules {
     const key = `${playbookDir} ${group}`;
     if (!this.#groups.has(key))
       this.#groups.set(key, modulesOfGroup(group, withNear(this.#places, [playbookDir])));
-    return isInGroup(module, group, this.#groups.get(key));
+    const loadedAs = (member: string): string | undefined => {
+      const name = member.replace(/^ansible\.legacy\./, "");
+      return resolveModule(name) ?? this.find(name, { near: [playbookDir], collections: [] }) ?? name;
+    };
+    return isInGroup(module, group, this.#groups.get(key), loadedAs);
   };
 
   /** Its task is refused when it is reached. */

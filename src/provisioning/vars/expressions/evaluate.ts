@@ -169,12 +169,16 @@ function evaluateList(items: readonly Expression[], evaluation: Evaluation): Val
   return own(list);
 }
 
-function evaluateDict(node: Extract<Expression, { type: "dict" }>, evaluation: Evaluation): Value {
+function evaluateDict(
+  node: Extract<Expression, { type: "dict" }>,
+  evaluation: Evaluation,
+  evaluateValue = evaluate,
+): Value {
   const dict = new Dict();
   for (const [key, value] of node.entries) {
     const name = evaluate(key, evaluation);
     evaluation.position.at = key.at;
-    const member = evaluate(value, evaluation);
+    const member = evaluateValue(value, evaluation);
     dict.set(name, member);
     seal(dict, name, member, sealOf(value, member, evaluation));
   }
@@ -301,8 +305,13 @@ function evaluateCall(node: Extract<Expression, { type: "call" }>, evaluation: E
 
 const lookupNames = new Set(["lookup", "query", "q"]);
 
-/** As in Ansible, a text that is written into a lookup may be a template itself: `lookup('file', '{{ folder }}/x')`. */
+/**
+ * As in Ansible, a text that is written into a lookup may be a template itself: `lookup('file', '{{ folder }}/x')`. It
+ * may stand in a list or a mapping that is written there.
+ */
 function evaluateTerm(node: Expression, evaluation: Evaluation): Value {
+  if (node.type === "list") return own(node.items.map((item) => evaluateTerm(item, evaluation)));
+  if (node.type === "dict") return evaluateDict(node, evaluation, evaluateTerm);
   const value = evaluate(node, evaluation);
   if (node.type !== "constant" || typeof value !== "string" || !value.includes("{{")) return value;
   evaluation.position.at = node.at;
