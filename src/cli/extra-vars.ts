@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import { ProvisionError, type Span } from "../base/errors.ts";
 import { expandHome } from "../base/expand-home.ts";
 import { fileFix } from "../base/file-fix.ts";
+import type { Warn } from "../base/warn.ts";
 import { readVarsFile } from "../provisioning/inventory/vars-files.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
 import { parseYaml } from "../provisioning/source/parse-yaml.ts";
@@ -21,17 +22,23 @@ export function readExtraVars(
   texts: readonly string[],
   cwd: string,
   decrypt?: DecryptText,
+  warn?: Warn,
 ): ReadonlyMap<string, Variable> {
   const vars = new Map<string, Variable>();
   for (const text of texts) {
-    for (const [name, node] of readOne(text.trim(), cwd, decrypt)) {
+    for (const [name, node] of readOne(text.trim(), cwd, decrypt, warn)) {
       vars.set(name, { kind: "template", node, origin: { layer: extraVarsLayer, span: node.span } });
     }
   }
   return vars;
 }
 
-function readOne(text: string, cwd: string, decrypt?: DecryptText): Iterable<[string, SourceNode]> {
+function readOne(
+  text: string,
+  cwd: string,
+  decrypt?: DecryptText,
+  warn?: Warn,
+): Iterable<[string, SourceNode]> {
   if (text === "") return [];
   if (text.startsWith("@")) {
     const file = resolve(cwd, expandHome(text.slice(1)));
@@ -39,24 +46,20 @@ function readOne(text: string, cwd: string, decrypt?: DecryptText): Iterable<[st
     return readVarsFile(file, decrypt).vars;
   }
   if (/^[{[]/.test(text)) return membersOf(parseYaml(text, place.file), text);
-  return pairsOf(text);
+  return pairsOf(text, warn);
 }
 
 /** As Ansible cuts `key=value` words: quotes around a whole value come off, braces hold together. */
-function pairsOf(text: string): [string, SourceNode][] {
+function pairsOf(text: string, warn?: Warn): [string, SourceNode][] {
   const split = splitKeyValues(text);
   if ("problem" in split) {
     const what = split.problem === "open-quote" ? "a quote" : "a pair of braces";
     throw badUsage(`-e "${text}" has ${what} that does not end`);
   }
   const [word] = split.rest.split(/\s+/);
-  if (word !== undefined && word !== "") {
-    throw badUsage(
-      `-e "${text}": "${word}" is no name=value`,
-      '-e takes name=value, {"name": …} or @file; a value with blanks is quoted',
-      meant(text, word),
-    );
-  }
+  // Ansible passes them over. The pairs beside them are not shown: one may be a password.
+  if (word !== undefined && word !== "")
+    warn?.(`"${word}" after -e is no name=value, and has no effect (${meant(text, word)}?)`, undefined);
   return split.pairs.map(({ key, value }) => [key, { kind: "scalar", value, span: place }]);
 }
 
@@ -64,6 +67,7 @@ function meant(text: string, word: string): string {
   if (/\.(?:ya?ml|json)$/.test(word)) return `-e @${word}`;
   const [, name, value] = /^(\w+): *(\S.*)$/.exec(text) ?? [];
   if (name !== undefined) return `-e '${name}=${value}'`;
+  if (text.includes("=")) return `-e 'name="two words"'`;
   return `-e '${/^\w+$/.test(word) ? `${word}=…` : '{"name": "value"}'}'`;
 }
 

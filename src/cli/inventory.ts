@@ -108,7 +108,7 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
       (folder) => folders.includes(folder) || isOwnFolder(folder),
     ),
   });
-  const extraVars = readExtraVars(given.all("extra-vars"), io.cwd, decrypt.decrypt);
+  const extraVars = readExtraVars(given.all("extra-vars"), io.cwd, decrypt.decrypt, warn);
   const view = new InventoryView({
     inventory,
     layers,

@@ -99,7 +99,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   const library = [...given.map((folder) => resolve(io.cwd, folder)), ...usual.library];
   const places = withFolders({ ...usual, library }, folders);
   const foreign = new ForeignModules(places);
-  const extraVars = readExtraVars(options.all("extra-vars"), io.cwd, vaults.decrypt.decrypt);
+  const extraVars = readExtraVars(options.all("extra-vars"), io.cwd, vaults.decrypt.decrypt, warn);
   let hereCounts = folders.includes(io.cwd) || isOwnFolder(io.cwd);
   const counts = (folder: string): boolean => hereCounts || folder !== io.cwd;
   const loading: LoadOptions = {

@@ -58,7 +58,7 @@ export async function taskCommand(argv: readonly string[], io: CliIo): Promise<n
 function argsOf(options: ParsedOptions): ReturnType<typeof parseYaml> {
   const text = options.value("args")?.trim() ?? "";
   // `[ -f x ] && …`, `{ a; b; }` and `{{ name }}` are text.
-  if (/^(?:\{\s*(?:\}$|["']?\w+["']?\s*:)|\[[^\s[].*\]$|\[\s+"[^"]*"\s*,)/s.test(text))
+  if (/^(?:\{\s*(?:\}$|(?:"[^"]*"|'[^']*'|[\w.-]+)\s*:)|\[[^\s[].*\]$|\[\s+"[^"]*"\s*,)/s.test(text))
     return parseYaml(text, "--args");
   return text === "" ? mapOf({}) : scalar(text);
 }

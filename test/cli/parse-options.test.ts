@@ -114,9 +114,7 @@ describe("extra vars", () => {
     expect(readExtraVars(["n=1"], "/").get("n")).toMatchObject({ node: { value: "1" } });
   });
 
-  test("a word that is no name=value is refused", () => {
-    expect(() => readExtraVars(["x"], "/")).toThrow(expect.objectContaining({ fix: "-e 'x=…'" }));
-    expect(() => readExtraVars(["a=[1, 2]"], "/")).toThrow(/"2\]" is no name=value/);
+  test("an open quote is refused", () => {
     expect(() => readExtraVars(["a='x"], "/")).toThrow(/a quote that does not end/);
   });
 });

@@ -64,6 +64,7 @@ test.each<[string[], object]>([
   [["exec", "h", "--list-hosts"], { shell: { cmd: "true" } }],
   [["task", "h", "-a", " ls "], { command: "ls" }],
   [["task", "h", "-m", "file", "-a", '{"path": "/a"}'], { file: { path: "/a" } }],
+  [["task", "h", "-m", "apt", "-a", '{"update-cache": true}'], { apt: { "update-cache": true } }],
   [["task", "h", "-a", "ls [ab]"], { command: "ls [ab]" }],
   ...["[ -f a ] && b", "[[ -f a ]]", "{ a; b; }", "{{ a }}"].map((text): [string[], object] => [
     ["task", "h", "-m", "shell", "-a", text],

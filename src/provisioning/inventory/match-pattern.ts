@@ -61,10 +61,7 @@ export function matchPattern(
   inventory: Inventory,
   options: MatchOptions = {},
 ): readonly string[] {
-  const given = typeof pattern === "string" ? [pattern] : pattern;
-  const terms = given
-    .flatMap((each) => splitPattern(each, inventory, options))
-    .flatMap((term) => fromFile(term, options));
+  const terms = termsOf(pattern, inventory, options);
   const unions = terms.filter((term) => !/^[!&]/.test(term));
   const matcher = new Matcher(inventory, options, terms.join(","));
   const hosts = new Set<string>();
@@ -81,6 +78,17 @@ export function matchPattern(
   }
   return kept;
 }
+
+/** Its parts, with those of the files that it names. */
+export const termsOf = (
+  pattern: string | readonly string[],
+  inventory: Inventory,
+  options: MatchOptions,
+): readonly string[] =>
+  [pattern]
+    .flat()
+    .flatMap((each) => splitPattern(each, inventory, options))
+    .flatMap((term) => fromFile(term, options));
 
 /** By commas; what is neither a host nor an address is parted by colons too (outside brackets). */
 function splitPattern(pattern: string, inventory: Inventory, options: MatchOptions): readonly string[] {

@@ -3,15 +3,14 @@ import { ProvisionError } from "../../base/errors.ts";
 import { isPlainName } from "../../base/is-plain-name.ts";
 import { isNull, type MapEntry, type MapNode } from "../source/node.ts";
 import { lookups, shortLookup } from "../vars/expressions/run-lookup.ts";
-import { isTrue } from "../vars/is-true.ts";
 import type { LoadContext } from "./load-context.ts";
 import type { Loop } from "./model.ts";
 import { isNearOurs } from "./near-names.ts";
 import {
-  checkTruth,
   keyOf,
   nodeAt,
   readConditions,
+  readFlag,
   readMap,
   readText,
   unknownKeyword,
@@ -91,13 +90,6 @@ export function loadLoop(map: MapNode, context: LoadContext): Loop | undefined {
     if (isPlainName(written) || written.includes("{{")) return written;
     throw wrongShape(name, "text", value, "the name of a variable");
   };
-  const flag = (name: string, otherwise: boolean): boolean => {
-    const value = at(name);
-    if (value === undefined) return otherwise;
-    checkTruth(name, value);
-    // Whatever a template comes to: more is told of the loop than it may have asked for.
-    return value.kind === "scalar" && (isTrue(value.value) || /\{[{%]/.test(String(value.value)));
-  };
   return {
     form: formOf(key),
     over: entry.value,
@@ -106,8 +98,8 @@ export function loadLoop(map: MapNode, context: LoadContext): Loop | undefined {
     indexVar: text("index_var"),
     label: at("label"),
     pause: at("pause"),
-    extended: flag("extended", false),
-    extendedAllItems: flag("extended_allitems", true),
+    extended: readFlag("extended", at("extended"), false),
+    extendedAllItems: readFlag("extended_allitems", at("extended_allitems"), true),
     breakWhen: breakNode === undefined ? [] : readConditions("break_when", breakNode, context.options.warn),
     span: entry.key.span,
   };

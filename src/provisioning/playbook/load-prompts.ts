@@ -1,15 +1,14 @@
 /** `vars_prompt:` of a play. */
 
 import { isNull, type SourceNode } from "../source/node.ts";
-import { isTrue } from "../vars/is-true.ts";
 import type { LoadContext } from "./load-context.ts";
 import type { VarsPrompt } from "./model.ts";
 import {
   checkChoice,
-  checkTruth,
   entryOf,
   keyOf,
   nodeAt,
+  readFlag,
   readMap,
   readSeveral,
   readText,
@@ -47,22 +46,15 @@ function promptOf(item: SourceNode, context: LoadContext): VarsPrompt {
     const value = nodeAt(map, key);
     return value === undefined || isNull(value) ? undefined : readText(key, value);
   };
-  const flag = (key: string, otherwise: boolean): boolean => {
-    const value = nodeAt(map, key);
-    if (value === undefined) return otherwise;
-    checkTruth(key, value);
-    // Whatever a template comes to: an answer that is hidden, or asked for twice, is the same answer.
-    return value.kind === "scalar" && (isTrue(value.value) || /\{[{%]/.test(String(value.value)));
-  };
   checkChoice("encrypt", nodeAt(map, "encrypt"), schemes);
   const scheme = text("encrypt");
   const saltSize = text("salt_size");
   return {
     name,
     prompt: text("prompt") ?? `input for ${name}`,
-    private: flag("private", true),
+    private: readFlag("private", nodeAt(map, "private"), true),
     default: fallback,
-    confirm: flag("confirm", false),
+    confirm: readFlag("confirm", nodeAt(map, "confirm"), false),
     encrypt:
       scheme === undefined
         ? undefined

@@ -2,11 +2,10 @@
  * A list of tasks → statements. import_tasks and import_role become blocks here, so that tags, `when` and vars reach what
  * they import; include_tasks and include_role stay, and load at their turn.
  */
-import { ProvisionError } from "../../base/errors.ts";
-import { isPlainName } from "../../base/is-plain-name.ts";
 import type { MapEntry, MapNode, SourceNode } from "../source/node.ts";
 import { checkModuleDefaults, unknownArguments } from "./check-arguments.ts";
 import { knowing } from "./import-names.ts";
+import { withoutSlips } from "./keyword-slips.ts";
 import { baseDirOf, type LoadContext } from "./load-context.ts";
 import { importStatement, includeStatement, isImportKeyword, isIncludeKeyword } from "./load-include.ts";
 import { isLoopKeyword, loadLoop } from "./load-loop.ts";
@@ -123,7 +122,8 @@ const names = (map: MapNode, key: string): readonly string[] => {
   return node === undefined ? [] : readNames(key, node);
 };
 
-function loadTask(map: MapNode, context: LoadContext): Task {
+function loadTask(written: MapNode, context: LoadContext): Task {
+  const { map, slips } = withoutSlips(written);
   const candidates = map.entries.filter((entry) => !isTaskKeyword(entry));
   const { action, module: named, args, isLocal, slip } = readAction(map, candidates, context);
   const module = newerModule(named, args, context) ?? named;
@@ -140,7 +140,10 @@ function loadTask(map: MapNode, context: LoadContext): Task {
   const outcome = readOutcome(map, context);
   const mayFail = context.mayFail || inherited.ignoreErrors !== undefined || outcome.failedWhen !== undefined;
   const mistake = slip ?? args.slip;
-  const unknown = mistake === undefined ? unknownArguments(shown, module, args, context) : [mistake];
+  const unknown = [
+    ...(mistake === undefined ? unknownArguments(shown, module, args, context) : [mistake]),
+    ...slips,
+  ];
   if (!mayFail) for (const error of unknown) context.errors.note(error);
   checkModuleDefaults(inherited.moduleDefaults, context);
   return {
@@ -155,7 +158,7 @@ function loadTask(map: MapNode, context: LoadContext): Task {
     module,
     findStandIn: standInFinder(module, context),
     ...(context.collections.length === 0 ? {} : { collections: context.collections }),
-    args,
+    args: slips[0] === undefined ? args : { slip: slips[0], ...args },
     loop: loadLoop(map, context),
     ...outcome,
     ...(mayFail ? { mayFail } : {}),
@@ -208,13 +211,5 @@ function readOutcome(
 function readRegister(map: MapNode): string | undefined {
   const node = nodeAt(map, "register");
   if (node === undefined || (node.kind === "scalar" && (node.value ?? "") === "")) return undefined;
-  const name = readText("register", node);
-  if (isPlainName(name)) return name;
-  throw new ProvisionError({
-    code: "bad-keyword",
-    action: 'read "register"',
-    state: `"${name}" is no name of a variable`,
-    span: node.span,
-    why: "a variable's name has letters, digits and _, and starts with a letter",
-  });
+  return readText("register", node);
 }

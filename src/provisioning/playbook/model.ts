@@ -80,12 +80,15 @@ export interface Play extends Inherited {
   readonly baseDir: string;
 }
 
+/** True or false, or the template that will say which. */
+export type Flag = boolean | SourceNode;
+
 export interface VarsPrompt {
   readonly name: string;
   readonly prompt: string;
-  readonly private: boolean;
+  readonly private: Flag;
   readonly default?: SourceNode;
-  readonly confirm: boolean;
+  readonly confirm: Flag;
   /** The answer's hash is kept, as for /etc/shadow. */
   readonly encrypt?: {
     readonly scheme: string;
@@ -201,7 +204,7 @@ export interface TaskArgs {
   readonly freeForm: SourceNode | undefined;
   /** `args: "{{ dict }}"` or `module: "{{ dict }}"`. */
   readonly variable: SourceNode | undefined;
-  /** Text that is no key=value: with a template in it, only the task that is reached fails. */
+  /** A mistake of which Ansible takes notice only when it runs the task, so only then the task fails. */
   readonly slip?: ProvisionError;
 }
 
@@ -215,9 +218,9 @@ export interface Loop {
   readonly indexVar: string | undefined;
   readonly label: SourceNode | undefined;
   readonly pause: SourceNode | undefined;
-  readonly extended: boolean;
+  readonly extended: Flag;
   /** Whether `ansible_loop` holds all items, which each item's result repeats. */
-  readonly extendedAllItems: boolean;
+  readonly extendedAllItems: Flag;
   /** After an item these end the loop, if they all hold. */
   readonly breakWhen: readonly Condition[];
   readonly span: Span;

@@ -5,6 +5,7 @@ import type { LoadContext } from "./load-context.ts";
 import type { Inherited } from "./model.ts";
 import {
   checkTruth,
+  isTruth,
   keyOf,
   readConditions,
   readMaps,
@@ -63,6 +64,11 @@ export const inheritedKeywords: readonly string[] = [...Object.keys(nodeKeywords
 const known: ReadonlySet<string> = new Set(inheritedKeywords);
 
 export const isInherited = (key: string): boolean => known.has(key);
+
+export function isWrongTruth(entry: MapEntry): boolean {
+  const plain = ownEntry(nodeKeywords, keyOf(entry));
+  return plain !== undefined && truths.has(plain) && !isTruth(entry.value);
+}
 
 export function readInherited(map: MapNode, context?: LoadContext): Inherited {
   const found: Mutable<Inherited> = { tags: [], when: [] };

@@ -6,7 +6,8 @@ import type { Warn } from "../../base/warn.ts";
 import type { ListNode, MapEntry, MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { isNull } from "../source/node.ts";
 import type { KeyValue } from "../source/split-key-values.ts";
-import type { Condition, Tag } from "./model.ts";
+import { isTrue } from "../vars/is-true.ts";
+import type { Condition, Flag, Tag } from "./model.ts";
 
 export const keyOf = (entry: MapEntry): string => String(entry.key.value);
 
@@ -93,12 +94,17 @@ const shapes: Readonly<Record<Shape, ShapeTexts>> = {
 
 /** true and false as Ansible reads them, or an expression. */
 export function checkTruth(what: string, node: SourceNode): void {
-  if (
-    node.kind === "scalar" &&
-    /^\s*(?:yes|no|true|false|on|off|y|n|t|f|1|0|null)\s*$|\{[{%]/i.test(String(node.value))
-  )
-    return;
-  throw wrongShape(what, "truth", node);
+  if (!isTruth(node)) throw wrongShape(what, "truth", node);
+}
+
+export const isTruth = (node: SourceNode): boolean =>
+  node.kind === "scalar" &&
+  /^\s*(?:yes|no|true|false|on|off|y|n|t|f|1|0|null)\s*$|\{[{%]/i.test(String(node.value));
+
+export function readFlag(what: string, node: SourceNode | undefined, otherwise: boolean): Flag {
+  if (node === undefined) return otherwise;
+  checkTruth(what, node);
+  return node.kind === "scalar" && !/\{[{%]/.test(String(node.value)) ? isTrue(node.value) : node;
 }
 
 export function readText(what: string, node: SourceNode): string {

@@ -7,10 +7,18 @@ import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { variablesOfPlay } from "../scope/play-scope.ts";
 import type { PlayState } from "../state/play-state.ts";
 
+type Question = VarsPrompt & { readonly private: boolean; readonly confirm: boolean };
+
 export async function askVarsPrompt(state: PlayState): Promise<ReadonlyMap<string, Variable>> {
   const answers = new Map<string, Variable>();
-  for (const prompt of state.play.varsPrompt) {
-    if (state.run.request.extraVars.has(prompt.name)) continue;
+  for (const written of state.play.varsPrompt) {
+    if (state.run.request.extraVars.has(written.name)) continue;
+    const variables = variablesOfPlay(state);
+    const prompt = {
+      ...written,
+      private: variables.flag(written.private),
+      confirm: variables.flag(written.confirm),
+    };
     const answer = await answerTo(prompt, state);
     // A default that nobody was asked for stands in the playbook, for all to read.
     const isTyped = state.run.request.prompt !== undefined;
@@ -36,7 +44,7 @@ function encrypted({ encrypt, name, span }: VarsPrompt, password: string): strin
 
 const confirmTries = 3;
 
-async function answerTo(prompt: VarsPrompt, state: PlayState): Promise<string> {
+async function answerTo(prompt: Question, state: PlayState): Promise<string> {
   const { run } = state;
   const variables = variablesOfPlay(state);
   const fallback = prompt.default === undefined ? undefined : variables.text(prompt.default);
@@ -57,7 +65,7 @@ async function answerTo(prompt: VarsPrompt, state: PlayState): Promise<string> {
 }
 
 /** Without a default Ansible goes on with the word "None", which must not become somebody's password. */
-function unasked(prompt: VarsPrompt, fallback: string | undefined, { run }: PlayState): string {
+function unasked(prompt: Question, fallback: string | undefined, { run }: PlayState): string {
   const { name, span } = prompt;
   if (fallback === undefined && !prompt.private && prompt.encrypt === undefined) {
     run.tell(`no terminal to ask for "${name}" on: it is the word "None" (-e ${name}=… gives it)`, span);

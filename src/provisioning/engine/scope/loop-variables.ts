@@ -7,6 +7,11 @@ import { dataVariable, type Variable } from "../../vars/variable.ts";
 /** Others make their items of files and commands. */
 const rearranging = /^(?:loop|list|items|dict|nested|together|subelements|flattened|indexed_items)$/;
 
+/** Whether it is known without rendering which variables it sets. */
+export const hasPlainControl = ({ loopVar, indexVar = "", extended, extendedAllItems }: Loop): boolean =>
+  !`${loopVar} ${indexVar}`.includes("{{") &&
+  [extended, extendedAllItems].every((flag) => typeof flag === "boolean");
+
 export function loopVariables(
   loop: Loop,
   items: readonly JsonValue[],
@@ -25,7 +30,7 @@ export function loopVariables(
     set(loop.indexVar, index);
     set("ansible_index_var", loop.indexVar);
   }
-  if (loop.extended) set("ansible_loop", extendedLoop(items, index, loop.extendedAllItems));
+  if (loop.extended === true) set("ansible_loop", extendedLoop(items, index, loop.extendedAllItems === true));
   return variables;
 }
 

@@ -4,7 +4,7 @@
  */
 import type { Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
-import type { Condition, Loop } from "../../playbook/model.ts";
+import type { Condition, Flag, Loop } from "../../playbook/model.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
 import { variablesFor } from "../../vars/expressions/foreign.ts";
 import { toPython } from "../../vars/expressions/python-kinds.ts";
@@ -69,8 +69,8 @@ export class TaskVariables {
     return renderToString(node, this.context);
   }
 
-  flag(node: SourceNode): boolean {
-    return isTrue(this.value(node));
+  flag(flag: Flag): boolean {
+    return typeof flag === "boolean" ? flag : isTrue(this.value(flag));
   }
 
   /** Members that come to `omit` are left out, at every depth. */
@@ -109,11 +109,17 @@ export class TaskVariables {
     });
   }
 
-  /** The same loop, with the names of its variables rendered. */
+  /** The same loop, with the names of its variables rendered, and whether `ansible_loop` is among them. */
   named(loop: Loop): Loop {
     const text = (name: string): string =>
       name.includes("{{") ? this.text({ kind: "scalar", value: name, span: loop.span }) : name;
-    return { ...loop, loopVar: text(loop.loopVar), indexVar: loop.indexVar && text(loop.indexVar) };
+    return {
+      ...loop,
+      loopVar: text(loop.loopVar),
+      indexVar: loop.indexVar && text(loop.indexVar),
+      extended: this.flag(loop.extended),
+      extendedAllItems: this.flag(loop.extendedAllItems),
+    };
   }
 
   loopItems(loop: Loop): readonly JsonValue[] {

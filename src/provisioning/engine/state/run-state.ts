@@ -5,7 +5,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { Warn } from "../../../base/warn.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
-import { isImplicitLocalhost, matchPattern, type Unmatched } from "../../inventory/match-pattern.ts";
+import { isImplicitLocalhost, matchPattern, termsOf, type Unmatched } from "../../inventory/match-pattern.ts";
 import type { AnyModule } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import type { EmitEvent, EngineEvent } from "../api/events.ts";
@@ -196,10 +196,10 @@ export class RunState {
     if (limit === undefined || limit.length === 0) return names;
     const missed: Unmatched[] = [];
     const onUnmatched = (each: Unmatched): void => void missed.push(each);
-    const kept = new Set(
-      matchPattern(limit, this.inventory, { action: "limit the run", cwd: environment.cwd, onUnmatched }),
-    );
-    const spares = limit.some((each) => each.includes("!"));
+    const options = { action: "limit the run", cwd: environment.cwd, onUnmatched };
+    const kept = new Set(matchPattern(limit, this.inventory, options));
+    const spares =
+      missed.length > 0 && termsOf(limit, this.inventory, options).some((term) => term.startsWith("!"));
     for (const each of missed) {
       // A misspelt `!db` would let the run reach the very hosts that it was to spare.
       if (kept.size === 0 || (spares && each.near !== undefined)) throw each.error;

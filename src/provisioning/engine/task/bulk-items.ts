@@ -14,7 +14,7 @@ import { accountChange } from "../machine/account-changes.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Bulk, BulkItem, Delivery } from "../machine/bulk-steps.ts";
 import type { Machine } from "../machine/machine.ts";
-import { loopVariables } from "../scope/loop-variables.ts";
+import { hasPlainControl, loopVariables } from "../scope/loop-variables.ts";
 import { isUnknownAhead, withoutEffects, withUnknown } from "../scope/unknown-ahead.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { Handler } from "../state/handler-types.ts";
@@ -90,7 +90,7 @@ function take(changed: ChangedPaths, { steps, questions, answers }: Taken): bool
 
 function itemAt({ work, machine, actingUser, loop }: BulkRequest, index: number, changed: ChangedPaths) {
   const { task, host, around } = work;
-  if (task.loop === undefined) return undefined;
+  if (task.loop === undefined || !hasPlainControl(task.loop)) return undefined;
   try {
     const vars = loopVariables(task.loop, loop.items, index);
     // Values that may differ at the item's turn are left to it (rule: unknown until set).

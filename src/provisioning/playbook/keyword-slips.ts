@@ -1,0 +1,36 @@
+/** Wrong values of a task's keywords that Ansible does not look at until it comes to the task. */
+import { ProvisionError } from "../../base/errors.ts";
+import { isPlainName } from "../../base/is-plain-name.ts";
+import type { MapEntry, MapNode } from "../source/node.ts";
+import { isWrongTruth } from "./read-inherited.ts";
+import { keyOf, textNode, wrongShape } from "./read-values.ts";
+
+/** The task without them, and their errors. */
+export function withoutSlips(task: MapNode): {
+  readonly map: MapNode;
+  readonly slips: readonly ProvisionError[];
+} {
+  const slips: ProvisionError[] = [];
+  const entries = task.entries.flatMap((entry) => {
+    const slip = slipIn(entry);
+    if (slip === undefined) return [entry];
+    slips.push(slip);
+    // The items of its loop are shown though it does not run.
+    return keyOf(entry) === "no_log" ? [{ ...entry, value: textNode("true", entry.value.span) }] : [];
+  });
+  return { map: { ...task, entries }, slips };
+}
+
+function slipIn(entry: MapEntry): ProvisionError | undefined {
+  const { value } = entry;
+  if (isWrongTruth(entry)) return wrongShape(keyOf(entry), "truth", value);
+  const name = keyOf(entry) === "register" && value.kind === "scalar" ? String(value.value ?? "") : "";
+  if (name === "" || isPlainName(name)) return undefined;
+  return new ProvisionError({
+    code: "bad-keyword",
+    action: 'read "register"',
+    state: `"${name}" is no name of a variable`,
+    span: value.span,
+    why: "a variable's name has letters, digits and _, and starts with a letter",
+  });
+}

@@ -1,0 +1,12 @@
+import { expect, test } from "vitest";
+import { runWithoutHosts } from "../../support/run-playbook.ts";
+
+test("a misspelt host that a file of --limit was to spare stops the run", async () => {
+  const run = runWithoutHosts({
+    playbook: "- {hosts: all, gather_facts: false, tasks: [{debug: {msg: reached}}]}\n",
+    inventory: "web\ndatabase\n",
+    files: { limit: "all\n!databse\n" },
+    request: { limit: ["@limit"] },
+  });
+  await expect(run).rejects.toThrow("databse");
+});
