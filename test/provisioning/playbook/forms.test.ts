@@ -94,7 +94,7 @@ describe("a task", () => {
           indexVar: "i",
           label: "l",
           pause: 2,
-          extended: true,
+          extended: "{{ e }}",
           extendedAllItems: false,
           breakWhen: ["b"],
         },

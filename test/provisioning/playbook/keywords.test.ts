@@ -96,10 +96,11 @@ test.each(
     "become check_mode diff no_log ignore_errors ignore_unreachable any_errors_fatal run_once delegate_facts",
   ),
 )("%s is true or false", (key) => {
-  expect(refusalFrom(() => first(`ping: , ${key}: casino`))).toMatchObject({
+  expect(refusalFrom(() => first(`block: [], ${key}: casino`))).toMatchObject({
     why: `"${key}" takes true or false`,
     fix: "write false",
   });
+  expect(first(`ping: , ${key}: casino`)).toMatchObject({ args: { slip: { fix: "write false" } } });
 });
 
 test.each([
