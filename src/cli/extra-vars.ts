@@ -56,18 +56,21 @@ function pairsOf(text: string, warn?: Warn): [string, SourceNode][] {
     const what = split.problem === "open-quote" ? "a quote" : "a pair of braces";
     throw badUsage(`-e "${text}" has ${what} that does not end`);
   }
-  const [word] = split.rest.split(/\s+/);
-  // Ansible passes them over. The pairs beside them are not shown: one may be a password.
-  if (word !== undefined && word !== "")
-    warn?.(`"${word}" after -e is no name=value, and has no effect (${meant(text, word)}?)`, undefined);
+  if (split.rest !== "" && split.pairs.length > 0) {
+    // Nothing of it is shown: it may be the second half of a password.
+    warn?.(`words after -e that are no name=value have no effect (-e 'name="two words"'?)`, undefined);
+  } else if (split.rest !== "") {
+    // Ansible passes it over, and runs without the values that were meant.
+    throw badUsage(`-e "${text}" is no name=value`, '-e takes name=value, {"name": …} or @file', meant(text));
+  }
   return split.pairs.map(({ key, value }) => [key, { kind: "scalar", value, span: place }]);
 }
 
-function meant(text: string, word: string): string {
+function meant(text: string): string {
+  const [word = ""] = text.split(/\s+/);
   if (/\.(?:ya?ml|json)$/.test(word)) return `-e @${word}`;
   const [, name, value] = /^(\w+): *(\S.*)$/.exec(text) ?? [];
   if (name !== undefined) return `-e '${name}=${value}'`;
-  if (text.includes("=")) return `-e 'name="two words"'`;
   return `-e '${/^\w+$/.test(word) ? `${word}=…` : '{"name": "value"}'}'`;
 }
 

@@ -32,19 +32,15 @@ test("blanks around a mapping do not count, and an @ within a value names no fil
 
 test.each([
   ["vars.yaml", "-e @vars.yaml"],
-  ["a=1 vars.json", "-e @vars.json"],
   ["port: 80 or so", "-e 'port=80 or so'"],
   ["x", "-e 'x=…'"],
-  ["a=[1, 2]", `-e 'name="two words"'`],
   ["my-port: 80", `-e '{"name": "value"}'`],
 ])("who types -e %j is told %s", (text, fix) => {
-  const warn = vi.fn();
-  readExtraVars([text], "/", undefined, warn);
-  expect(warn.mock.calls).toEqual([[expect.stringContaining(`(${fix}?)`), undefined]]);
+  expect(() => readExtraVars([text], "/")).toThrow(expect.objectContaining({ fix }));
 });
 
-test("the pairs beside loose words count, and the warning does not show them", () => {
+test("the pairs beside loose words count, and the warning shows neither", () => {
   const warn = vi.fn();
-  expect([...readExtraVars(["key=s3cret and b=2"], "/", undefined, warn).keys()]).toEqual(["key", "b"]);
+  expect([...readExtraVars(["key=s3cret s3cret b=2"], "/", undefined, warn).keys()]).toEqual(["key", "b"]);
   expect(warn.mock.calls).toEqual([[expect.not.stringContaining("s3cret"), undefined]]);
 });

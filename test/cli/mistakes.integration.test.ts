@@ -21,9 +21,6 @@ const warnedOf = new Set([
   "a password with a hash sign",
   "--tags that match nothing",
   "hosts typo",
-  "extra vars bad",
-  "-e with a file but no @",
-  "-e with a colon",
   "--start-at-task that is not there",
   "a group of the playbook that the inventory misses",
 ]);

@@ -173,6 +173,10 @@ hosts.ini site.yml --key-fiel x
 hosts.ini site.yml --versoin
 hosts.ini site.yml -bZC
 hosts.ini site.yml -e @site.yaml
+hosts.ini site.yml -e vars.yml
+hosts.ini site.yml -e vars.yml.old
+hosts.ini site.yml -e port:80
+hosts.ini site.yml -e port
 hosts.ini site.yml -e [1]
 hosts.ini wrong.yml none.yml
 `;

@@ -319,6 +319,7 @@ export default defineFlagged(
     summary: "Sends an HTTP request from the host and looks at the answer.",
     differences: [
       "The request goes over the session's connection, from the host's network and through its proxies, and believes the well-known authorities and the host's. Long bodies pass through a file of the controller.",
+      "A PUT or PATCH that follows a 301 keeps its body. There it arrives empty.",
     ],
     args,
     example:

@@ -66,7 +66,7 @@ describe("a redirect", () => {
     const { next, last } = await followed(status, { method, followRedirects, body });
     expect([next?.method, next?.body]).toEqual([
       wanted,
-      wanted === method && status >= 307 ? body : undefined,
+      wanted === method ? body : undefined,
     ]);
     expect(last.url).toBe(wanted === undefined ? "https://a/" : "https://a/next");
   });
