@@ -18,6 +18,10 @@ def adapt_actions():
         return self._connection._shell.env_prefix(**{k: v for k, v in whole.items() if there.get(k) != v})
     def execute_module(self, *args, wrap_async=False, **named):
         if not wrap_async: return usual_module(self, *args, **named)
+        # It asks after its job itself, to take back rules that lock us out: so the job must be one of Ansible.
+        if self._task.action.endswith('.iptables_state'):
+            self._connection.always_pipeline_modules = False
+            return usual_module(self, *args, wrap_async=True, **named)
         shell = self._connection._shell
         def as_job(*args, **named):
             folder, shell.tmpdir = shell.tmpdir, None
@@ -30,7 +34,7 @@ def adapt_actions():
     # Files are brought by the user who reads them.
     ActionBase._is_become_unprivileged = lambda self: False
     # Under su Ansible would put a module, with its arguments, into a file.
-    ActionBase._is_pipelining_enabled = lambda self, module_style, wrap_async=False: module_style == 'new'
+    ActionBase._is_pipelining_enabled = lambda self, module_style, wrap_async=False: module_style == 'new' and not wrap_async
 
 def connection(context, told, variables, templar):
     from ansible import constants

@@ -7,7 +7,7 @@ import { basename } from "node:path";
 import type { JsonObject } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import type { Step } from "../host/step.ts";
-import type { ModuleContext, SourceRequest, TaskCall } from "../module-kit/module.ts";
+import type { ModuleContext, SourceRequest } from "../module-kit/module.ts";
 import { isTrue } from "../vars/is-true.ts";
 import type { FoundModule } from "./find-module.ts";
 
@@ -17,13 +17,9 @@ const bringing: ReadonlySet<string> = new Set([
   "ansible_collections.ansible.posix.plugins.modules.patch",
 ]);
 
-/** The companion of iptables_state takes back rules that lock us out, and only in a task with async. */
-export const doesWithout = ({ pythonName }: FoundModule, { isJob }: TaskCall): boolean =>
-  bringing.has(pythonName) || (pythonName.endsWith(".general.plugins.modules.iptables_state") && !isJob);
-
 /** Its companion is called, which runs the module if it wants to. */
 export const isAction = ({ companion, pythonName }: FoundModule): boolean =>
-  companion !== undefined && !bringing.has(pythonName) && !pythonName.endsWith(".iptables_state");
+  companion !== undefined && !bringing.has(pythonName);
 
 export function sourceOf({ pythonName }: FoundModule, args: JsonObject): SourceRequest | undefined {
   const { src, remote_src: isThere = false, copy = true } = args;

@@ -17,7 +17,7 @@ import { refuse } from "../module-kit/plan.ts";
 import { reprData } from "../python/repr.ts";
 import { isTrue } from "../vars/is-true.ts";
 import { type Archive, programArchive, pythonArchive } from "./archive.ts";
-import { broughtSource, doesWithout, sourceOf } from "./companions.ts";
+import { broughtSource, sourceOf } from "./companions.ts";
 import { ansibleVersion, type FoundModule } from "./find-module.ts";
 import { askPlaces, bringArchive, type HostPlaces, readPlaces } from "./host-places.ts";
 import { livePythonArgv, programArgv, pythonArgv } from "./host-program.ts";
@@ -51,8 +51,6 @@ export function defineForeignModule(found: FoundModule): AnyModule {
     read: readPlaces,
     plan(args, host, context): Plan {
       const call = callOf(context);
-      if (found.companion !== undefined && !doesWithout(found, call))
-        return withoutCompanion(found.name, found.companion);
       if (style.kind === "powershell") return refuse("it is written for Windows");
       if (host.python === undefined && needsPython(style)) return withoutPython(style, call);
       const bring = host.hasArchive ? [] : bringArchive(host.folder, archive.name, archive.bytes());
@@ -193,12 +191,6 @@ function internals(
     _ansible_remote_tmp: variable("ansible_remote_tmp") ?? folder,
   };
 }
-
-const withoutCompanion = (name: string, companion: string): Plan =>
-  refuse(
-    `a part of "${name}" runs inside Ansible on the controller (${companion}), which is not there`,
-    "ansible-playbook runs such a task; or do its work with other modules",
-  );
 
 function withoutPython(style: ModuleStyle, call: TaskCall): Plan {
   const { given, language } = pythonOf(style, call);

@@ -197,17 +197,22 @@ function findByFullName(name: string, places: ForeignPlaces, redirects = 0): Sea
     const runtime = join(folder, isCore ? "config/ansible_builtin_runtime.yml" : "meta/runtime.yml");
     const route = routeIn(runtime, "modules", rest.join("."));
     if (route.tombstone !== undefined) return { gone: route.tombstone };
+    const action = join(folder, "plugins/action", `${rest.join("/")}.py`);
+    const routed = isCore ? undefined : (route.action ?? routeIn(runtime, "action", rest.join(".")).redirect);
     if (route.redirect !== undefined && route.redirect !== name && redirects < mostRedirects) {
       const target = route.redirect.includes(".") ? route.redirect : `ansible.builtin.${route.redirect}`;
-      return findByFullName(target, places, redirects + 1);
+      // An action does not move with its module: the old name may keep one, or have it elsewhere.
+      const own = !isCore && existsSync(action) ? action : undefined;
+      const companion = routed === undefined ? own : routed === target ? undefined : routed;
+      const moved = findByFullName(target, places, redirects + 1);
+      if (companion === undefined || moved === undefined || "gone" in moved) return moved;
+      return { found: { ...moved.found, name, file: own ?? runtime, pythonName: "", companion } };
     }
     const file = fileIn(
       join(folder, isCore ? "modules" : "plugins/modules", ...rest.slice(0, -1)),
       rest.at(-1) ?? "",
       false,
     );
-    const action = join(folder, "plugins/action", `${rest.join("/")}.py`);
-    const routed = isCore ? undefined : (route.action ?? routeIn(runtime, "action", rest.join(".")).redirect);
     const either = file ?? (!isCore && existsSync(action) ? action : routed && runtime);
     if (either === undefined) continue;
     const found = inPackage({ name, file: either, folder, rest, isCore, places });

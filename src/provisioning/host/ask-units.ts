@@ -21,7 +21,7 @@ case $said in *stop*|*'not '*run*|*'is dead'*|*'dead but'*|*'could not access pi
  * init script, of which systemd makes one, and `own NAME` where the host has a unit file of its own, in /etc.
  * `systemctl show` stops at a name that it does not take: then US asks for each unit by itself, and UT whether that one,
  * which may be a template (`getty@.service`), is enabled. UT needs no running systemd, so it also finds the units of an
- * image that is being made.
+ * image that is being made. UA prints `also NAME` for a unit that is enabled through others (`Also=`), if those are.
  */
 const functions = `${initStatusSh}
 R() { m rc; for u do for f in /etc/rc[2345S].d/S[0-9][0-9]"\${u%.service}" /etc/runlevels/default/"\${u%.service}"; do
@@ -35,7 +35,9 @@ UP() { systemctl show -- "$@" 2>/dev/null; }
 US() { if shown=$(UP "$@"); then printf '%s\\n' "$shown"; else for u do UP "$u" || UT "$u"; echo; done; fi; }
 UT() { printf 'Id=%s\\n' "$1"; shown=$(systemctl is-enabled -- "$1" 2>/dev/null)
 case $shown in ''|not-found) ;; *) printf 'LoadState=loaded\\nUnitFileState=%s\\n' "$shown";; esac; }
-U() { if [ -d /run/systemd/system ]; then m systemd; US "$@"; F "$@"
+UA() { case $shown in *UnitFileState=indirect*) for u do
+case $(systemctl is-enabled -l -- "$u" 2>/dev/null) in indirect*/etc/*) printf 'also %s\\n' "$u";; esac; done;; esac; }
+U() { if [ -d /run/systemd/system ]; then m systemd; US "$@"; F "$@"; UA "$@"
 else m sysv; for u do i=/etc/init.d/"\${u%.service}"; [ -x "$i" ] || continue
 IS "\${u%.service}" "$i"; printf '%s %s\\n' "$?" "$u"; done
 m unbooted; for u do [ -x /etc/init.d/"\${u%.service}" ] || { UT "$u"; echo; }; done; fi; R "$@"; }
@@ -56,7 +58,8 @@ export function readUnits(
     const blocks = blocksOf(decodeHostText(systemd));
     const onDisk = new Set(decodeHostText(sections.get("files") ?? Buffer.alloc(0)).split("\n"));
     return ({ name }) => {
-      const unit = systemdUnit(blockFor(blocks, names, name), started.has(name));
+      const shown = systemdUnit(blockFor(blocks, names, name), started.has(name));
+      const unit: UnitAnswer = onDisk.has(`also ${name}`) ? { ...shown, enabled: "enabled" } : shown;
       const { NeedDaemonReload, FragmentPath = "" } = unit.properties;
       // systemd looks only at the file that it has read, and not at a new one that hides it.
       const isHidden = onDisk.has(`own ${name}`) && /^(\/usr)?\/lib\//.test(FragmentPath);

@@ -35,7 +35,7 @@ export const unitName = (name: string): string =>
 const running = new Set<UnitAnswer["active"]>(["active", "activating", "reloading"]);
 const isRunning = ({ active }: UnitAnswer): boolean => running.has(active);
 
-/** Not "indirect", whose `Also=` may be off, nor what is enabled only until the host starts anew. */
+/** Not "indirect", whose `Also=` is off, nor what is enabled only until the host starts anew. */
 const isEnabled = ({ enabled, properties }: UnitAnswer): boolean =>
   ["enabled", "static", "alias"].includes(enabled) && properties.UnitFileState !== "enabled-runtime";
 

@@ -38,8 +38,7 @@ const args = defineArgs(
       if (args.state === "absent" && (args.id ?? source) === undefined)
         return requires("id", 'with state "absent"');
       if (args.keyserver !== undefined && args.id === undefined) return requires("id", "with keyserver");
-      if (args.state === "present" && source === undefined)
-        return "one of data, file, url, keyserver is required";
+      if ((args.id ?? source) === undefined) return "one of data, file, url, keyserver is required";
       if (args.id !== undefined && !/^(0x)?[0-9a-fA-F]{8,40}$/.test(args.id))
         return `"${args.id}" is not a key's number`;
       return args.url === undefined ? undefined : wrongUrl(args.url);
@@ -93,7 +92,7 @@ function ask(given: KeyArgs, context: ModuleContext, known: KeyState | undefined
     follow: false,
   });
   const { url } = given;
-  const id = idToRemove(given, known) ?? idOf(given);
+  const id = idToSeek(given, known) ?? idOf(given);
   return {
     holders: {
       of: "script",
@@ -116,7 +115,7 @@ const read = (
   _context: ModuleContext,
   known: KeyState | undefined,
 ): KeyState => ({
-  sought: idToRemove(given, known),
+  sought: idToSeek(given, known),
   holders: linesSaid(holders).filter((line) => !line.startsWith("expired ")),
   expired: namedLines(holders)
     .all("expired")
@@ -130,6 +129,8 @@ function plan(given: KeyArgs, state: KeyState): Plan {
   if (given.state === "absent" && given.id !== undefined) return planAbsent(given, state, idOf(given));
   if (given.id !== undefined && state.holders.length > 0 && planExpired(state, idOf(given)) === undefined)
     return nothing;
+  if ((given.data ?? given.file ?? given.url ?? given.keyserver) === undefined)
+    return planOnlyId(given, state);
   if (given.keyserver !== undefined) return planExpired(state, idOf(given)) ?? planKeyserver(given, state);
   if (given.url !== undefined && state.fetched === undefined) return { ...nothing, again: true };
   if (state.fetched !== undefined && (state.fetched.failure !== undefined || state.fetched.status !== 200)) {
@@ -139,15 +140,24 @@ function plan(given: KeyArgs, state: KeyState): Plan {
   const bytes = given.data !== undefined ? bytesOf(given.data) : (state.fetched?.body ?? state.file?.content);
   if (bytes === undefined) return refuse(`"${given.file}" cannot be read`);
   if (given.state === "present") return planBytes(given, bytes, state);
-  const id = idToRemove(given, state);
+  const id = idToSeek(given, state);
   if (id === undefined) return refuse(noKey);
   // Who holds the key can be asked only when the key itself has been read.
   return id === state.sought ? planAbsent(given, state, id) : { ...nothing, again: true };
 }
 
+/** Without gpg only the key's own files tell of it. */
+const planOnlyId = (given: KeyArgs, state: KeyState): Plan =>
+  state.holders.length === 0 && (hasKey(given, state.armoured) || hasKey(given, state.binary))
+    ? nothing
+    : refuse(
+        `apt has no valid key ${given.id}, and the task does not say where to get it`,
+        "add one of data, file, url, keyserver",
+      );
+
 /** Of a key that is named by no id. */
-function idToRemove(given: KeyArgs, state: KeyState | undefined): string | undefined {
-  if (given.state !== "absent" || given.id !== undefined) return undefined;
+function idToSeek(given: KeyArgs, state: KeyState | undefined): string | undefined {
+  if (given.id !== undefined) return undefined;
   const bytes =
     given.data === undefined ? (state?.fetched?.body ?? state?.file?.content) : bytesOf(given.data);
   return bytes && keyFingerprint(bytes);
@@ -167,6 +177,11 @@ function planBytes(given: KeyArgs, bytes: Uint8Array, state: KeyState): Plan {
   const renewal = planExpired(state, idOf(given) || keyFingerprint(bytes));
   if (renewal !== undefined) return renewal;
   const current = isArmoured ? state.armoured : state.binary;
+  // apt-key or a package may have put it into another file.
+  if (given.id === undefined && given.keyring === undefined && !current.stat.exists) {
+    if (state.sought !== keyFingerprint(bytes)) return { ...nothing, again: true };
+    if (state.holders.length > 0) return nothing;
+  }
   const wanted = given.keyring === undefined ? bytes : keyringWith(bytes, given.keyring, current);
   if ("refused" in wanted) return refuse(wanted);
   return planFile({

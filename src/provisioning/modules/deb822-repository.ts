@@ -38,16 +38,23 @@ const args = defineArgs(
     install_python_debian: flag("Of Ansible; no Python is needed.", { default: false }),
   },
   {
-    check: (args) =>
-      args.state === "present" && (args.uris === undefined || args.suites === undefined)
-        ? 'uris and suites are required with state "present"'
-        : undefined,
+    check({ state, uris, suites, signed_by = "" }) {
+      if (state === "absent") return undefined;
+      if (uris === undefined || suites === undefined)
+        return 'uris and suites are required with state "present"';
+      // In the stanza such an address would spoil every apt-get update.
+      if (!/^(?:file|ftp):/i.test(signed_by)) return undefined;
+      return {
+        message: "signed_by wants an address with http or https, or a plain path",
+        isForAnsible: true,
+      };
+    },
   },
 );
 type SourceArgs = z.infer<typeof args>;
 
 const isArmour = (value: string): boolean => value.includes("-----BEGIN PGP");
-const isAddress = (value: string): boolean => /^https?:\/\//.test(value);
+const isAddress = (value: string): boolean => /^https?:\/\//i.test(value);
 /** As Ansible names it: under another name the source would be there twice, or could not be removed. */
 const fileName = (name: string): string =>
   name

@@ -61,6 +61,8 @@ interface MountState {
   /** Of ephemeral, which no table tells of: something else is mounted there, and with which options. */
   readonly isOtherSource: boolean;
   readonly options: readonly string[];
+  /** The host's memory, of which a size may be a share. */
+  readonly memoryKb: number;
   readonly folderExists: boolean;
   /** Why its paths cannot be trusted. */
   readonly distrust: string | undefined;
@@ -118,15 +120,32 @@ function remountWords(given: MountArgs, { table }: MountState): readonly string[
   return ["sh", "-c", sh, "sh", path, ...(given.fstab === "/etc/fstab" ? [] : ["-T", given.fstab])];
 }
 
+/** Sizes are rounded to pages. */
+const largestPageKb = 64;
+
 /** The kernel shows neither what only mount reads, nor what is usual, and writes sizes and modes in its own way. */
-function lacksOption(given: MountArgs, { options }: MountState): boolean {
+function lacksOption(given: MountArgs, { options, memoryKb }: MountState): boolean {
+  const usual = given.fstype === "tmpfs" ? ["mode=1777", "uid=0", "gid=0", `size=${memoryKb / 2}k`] : [];
+  const shownValue = (name: string) =>
+    [...options, ...usual].find((option) => option.startsWith(`${name}=`))?.slice(name.length + 1);
+  const unitsKb: Readonly<Record<string, number>> = {
+    "": 1 / 1024,
+    k: 1,
+    m: 1024,
+    g: 1024 ** 2,
+    "%": memoryKb / 100,
+  };
   const isShown = (option: string): boolean => {
     if (/^(defaults|r?bind|loop|(no)?auto|nofail|_netdev|x-.*|)$/.test(option)) return true;
     if (/^(exec|suid|dev)$/.test(option)) return !options.includes(`no${option}`);
-    const [, count, unit = ""] = /^size=(\d+)([mg])$/i.exec(option) ?? [];
-    if (count !== undefined)
-      return options.includes(`size=${Number(count) * (/g/i.test(unit) ? 1024 ** 2 : 1024)}k`);
-    return options.includes(option) || options.includes(option.replace(/^mode=0/, "mode="));
+    if (options.includes(option)) return true;
+    const [, count, unit = ""] = /^size=(\d+)([kmg%]?)$/.exec(option.toLowerCase()) ?? [];
+    if (count !== undefined) {
+      const wantedKb = Number(count) * (unitsKb[unit] ?? 1);
+      return Math.abs(Number.parseFloat(shownValue("size") ?? "") - wantedKb) < largestPageKb;
+    }
+    const [, name, number] = /^(mode|uid|gid)=(\d+)$/.exec(option) ?? [];
+    return name !== undefined && Number(shownValue(name)) === Number(number);
   };
   return !optionsOf(given).split(",").every(isShown);
 }
@@ -173,8 +192,9 @@ function plan(given: MountArgs, state: MountState): Plan {
   return { steps, diffs: isWritten ? [{ path: given.fstab, before: state.table, after }] : [] };
 }
 
-/** Prints "other" when what is mounted at $2 is not $1, be that a device, a folder that is bound, or an image. */
-const sourceSh = `[ "$1" -ef "$2" ] || findmnt -S "$1" -M "$2" >/dev/null && exit
+/** Prints the host's memory, and "other" when what is mounted at $2 is not $1, be that a device, a folder that is bound, or an image. */
+const sourceSh = `grep MemTotal /proc/meminfo
+[ "$1" -ef "$2" ] || findmnt -S "$1" -M "$2" >/dev/null && exit
 now=$(findmnt -no SOURCE -M "$2" | tail -n 1)
 case $now in ''|"\${1%/}") ;; *) [ "$1" -ef "$(cat "/sys/block/\${now#/dev/}/loop/backing_file")" ] || echo other;; esac 2>/dev/null`;
 
@@ -201,6 +221,7 @@ const read = (
   distrust: mounts.code === 7 ? textOf(mounts.stdout).trim() : table.distrust,
   isMounted: [pathOf(given), ...linesSaid(real)].some((path) => isMountedAt(textOf(mounts.stdout), path)),
   isOtherSource: source !== undefined && linesSaid(source).includes("other"),
+  memoryKb: Number(/MemTotal:\s*(\d+)/.exec(source === undefined ? "" : textOf(source.stdout))?.[1]),
   options: optionsAt(textOf(mounts.stdout), linesSaid(real)[0] ?? pathOf(given)),
 });
 

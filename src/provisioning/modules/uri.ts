@@ -41,9 +41,12 @@ const args = defineArgs(
     ...httpArgs,
     method: text("GET, POST, PUT, PATCH, DELETE, HEAD, …", { default: "GET" }),
     body: raw("What is sent. With body_format json or form-urlencoded it may be a map or a list."),
-    body_format: choice(["raw", "json", "form-urlencoded", "form-multipart"])("How body is written.", {
-      default: "raw",
-    }),
+    body_format: choice(["raw", "json", "form-urlencoded", "form-multipart"])(
+      "How body is written. A file of form-multipart goes as base64, unless it has `multipart_encoding: 7or8bit`.",
+      {
+        default: "raw",
+      },
+    ),
     src: path("A file of the controller that is sent as body.", { emptyIsNone: true }),
     remote_src: flag("src, and the files of a form, are paths of the host.", { default: false }),
     status_code: wholes("Codes that are fine.", { default: [200] }),

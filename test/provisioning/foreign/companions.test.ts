@@ -1,19 +1,10 @@
 import { expect, test } from "vitest";
-import { broughtSource, doesWithout, sourceOf } from "../../../src/provisioning/foreign/companions.ts";
-import type { ModuleContext, TaskCall } from "../../../src/provisioning/module-kit/module.ts";
+import { broughtSource, sourceOf } from "../../../src/provisioning/foreign/companions.ts";
+import type { ModuleContext } from "../../../src/provisioning/module-kit/module.ts";
 
 const named = (pythonName: string) => ({ pythonName }) as Parameters<typeof sourceOf>[0];
 const patch = named("ansible_collections.ansible.posix.plugins.modules.patch");
 const rules = named("ansible_collections.community.general.plugins.modules.iptables_state");
-
-test.each([
-  [patch, true, true],
-  [rules, false, true],
-  [rules, true, false],
-  [named("ansible.modules.other"), false, false],
-])("%j, as a job: %s, does without its part on the controller: %s", (module, isJob, does) => {
-  expect(doesWithout(module, { isJob } as TaskCall)).toBe(does);
-});
 
 test.each([
   [patch, { src: "a" }, { from: "file", path: "a", in: "files" }],

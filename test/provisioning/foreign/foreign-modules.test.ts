@@ -215,7 +215,7 @@ test.each([
   ["ansible.modules.m", "m.py", true],
   ["ansible.modules.m", undefined, false],
   ["ansible.modules.uri", "uri.py", false],
-  ["ansible_collections.community.general.plugins.modules.iptables_state", "iptables_state.py", false],
+  ["ansible_collections.community.general.plugins.modules.iptables_state", "iptables_state.py", true],
 ])("%s with the companion %s is an action: %s", (pythonName, companion, is) => {
   expect(isAction({ pythonName, companion } as FoundModule)).toBe(is);
 });

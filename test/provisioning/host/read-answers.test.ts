@@ -416,6 +416,12 @@ test.each([
   ]);
 });
 
+test("a unit is enabled when those that its Also= names are", () => {
+  const systemd = "Id=a.service\nLoadState=loaded\nUnitFileState=indirect\n";
+  const [unit] = values({ systemd, files: "also a\n" }, [{ of: "unit" as const, name: "a" }]);
+  expect(unit?.enabled).toBe("enabled");
+});
+
 test("a unit that systemd has from /usr/local is not hidden, as far as can be told", () => {
   const systemd = "Id=a.service\nLoadState=loaded\nFragmentPath=/usr/local/lib/systemd/system/a.service\n";
   expect(

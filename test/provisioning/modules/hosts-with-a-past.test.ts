@@ -44,6 +44,14 @@ test.each<[string, JsonObject, Answers, string[]]>([
     {},
     ["iptables -w 5 -t filter -I C -j DROP"],
   ],
+  ["mount", { ...ephemeral, opts: "mode=1777,uid=0,size=50%" }, mounted("rw", "MemTotal: 8000 kB\n"), []],
+  ["mount", { ...ephemeral, opts: "size=33%" }, mounted("rw,size=2644k", "MemTotal: 8004 kB\n"), []],
+  [
+    "mount",
+    { ...ephemeral, opts: "mode=1777" },
+    mounted("rw,mode=755"),
+    ["mount -t tmpfs -o remount,mode=1777 tmpfs /m"],
+  ],
   ["mount", { ...ephemeral, opts: "size=1m,exec" }, mounted("rw,size=1024k"), []],
   [
     "mount",

@@ -216,8 +216,8 @@ describe("apt_key", () => {
   test.each<[JsonObject, string]>([
     [{ state: "absent" }, fingerprint],
     [{ state: "absent", id: "0123abcd" }, "0123ABCD"],
-    [{ state: "present" }, ""],
-  ])("is sought by its fingerprint only to remove it without an id: %j", async (args, sought) => {
+    [{ state: "present" }, fingerprint],
+  ])("is sought by its fingerprint where no id is given: %j", async (args, sought) => {
     const { questions } = await planned("apt_key", { data, ...args });
     expect(scriptsIn(questions).map((each) => each.args)).toEqual([[sought, ""]]);
     expect(pathsIn(questions).map(({ follow }) => follow)).toEqual([false, false]);

@@ -112,7 +112,11 @@ describe("apt_key", () => {
     "a key by %s has a file that is named after that, and is registered by its own number",
     async (name, value) => {
       const answers = { "path /k": { content: armour }, "http https://h/k": { body: armour } };
-      const task = await planned("apt_key", { [name]: value, validate_certs: false }, [answers, answers]);
+      const task = await planned("apt_key", { [name]: value, validate_certs: false }, [
+        answers,
+        answers,
+        answers,
+      ]);
       const digest = createHash("sha256").update(value).digest("hex").slice(0, 16).toUpperCase();
       const id = fingerprint.slice(-16);
       expect([task.whys, task.result()]).toEqual([
@@ -121,6 +125,25 @@ describe("apt_key", () => {
       ]);
     },
   );
+
+  test("a key that another file holds is there, be it named by itself or by its id alone", async () => {
+    const held = { "script 0": { stdout: "/etc/apt/trusted.gpg\n" } };
+    const tasks = [
+      await planned("apt_key", { data: armour }, held),
+      await planned("apt_key", { id: fingerprint }, held),
+    ];
+    expect(tasks.map(({ plan }) => [plan.fail, plan.steps])).toEqual([
+      [undefined, []],
+      [undefined, []],
+    ]);
+    expect((await tried("apt_key", { id: fingerprint })).fail).toContain("where to get it");
+  });
+
+  test("deb822_repository does not write the address of a file as its key", async () => {
+    const source = { name: "a", uris: "u", suites: "s" };
+    expect(await isTaken("deb822_repository", { ...source, signed_by: "/k" })).toBe(true);
+    expect(await isTaken("deb822_repository", { ...source, signed_by: "file:///k" })).toBe(false);
+  });
 
   test("a key of a file is taken out of a keyring by its fingerprint", async () => {
     const answers = { "path /k": { content: armour }, "path /r": { content: armour } };

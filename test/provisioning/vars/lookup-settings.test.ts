@@ -42,7 +42,7 @@ test.each([
   ["query('filetree', 'tree//') | map(attribute='path')", "['near']"],
   [
     "query('ini', ' a ', 'bare', 'empty', 'b', 'c', 'gone default=x=y')",
-    "['x[1]', '', '', '%(gone)s', '1=2', 'x=y']",
+    "['x[1]', '', '%(gone)s', '1=2', 'x=y']",
   ],
   ["query('ini', 'bare|empty', re=true)", "['', '']"],
   ["query('csvfile', 'a col=2 encoding=utf-8', '1 keycol=1 col=0', 'a delimiter=t')", "['2', 'a', '1']"],

@@ -1,4 +1,4 @@
-/** multipart/form-data: a map of names to text or {content, filename, mime_type}. */
+/** multipart/form-data: a map of names to text or {content, filename, mime_type, multipart_encoding}. */
 import { posix } from "node:path";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
@@ -14,8 +14,22 @@ export interface MultipartBody {
 const fileOf = (value: JsonValue): string | undefined =>
   isJsonObject(value) && value.filename && !value.content ? readText(value.filename) : undefined;
 
+/** By their names, as Ansible sends them: some servers want certain fields before the file. */
+const inOrder = (fields: JsonObject) => Object.entries(fields).sort(([a], [b]) => (a < b ? -1 : 1));
+
 export const filesOfForm = (fields: JsonObject): readonly string[] =>
-  Object.values(fields).flatMap((value) => fileOf(value) ?? []);
+  inOrder(fields).flatMap(([, value]) => fileOf(value) ?? []);
+
+const isEncoded = (value: JsonValue): boolean =>
+  fileOf(value) !== undefined && isJsonObject(value) && value.multipart_encoding !== "7or8bit";
+
+/** In lines of 76 characters (RFC 2045). */
+const base64Of = (bytes: Uint8Array): Buffer =>
+  Buffer.from(
+    Buffer.from(bytes)
+      .toString("base64")
+      .replace(/.{1,76}/g, "$&\r\n"),
+  );
 
 /** `files`: what is in those of `filesOfForm`. */
 export function multipart(fields: JsonObject, files: readonly Uint8Array[] = []): MultipartBody {
@@ -23,9 +37,10 @@ export function multipart(fields: JsonObject, files: readonly Uint8Array[] = [])
   const sums = files.map((bytes) => digestOf(bytes, "sha256")).join("");
   const boundary = `provision-${digestOf(JSON.stringify(fields) + sums, "sha256").slice(0, 40)}`;
   const left = files.values();
-  const parts = Object.entries(fields).flatMap(([name, value]) => {
+  const parts = inOrder(fields).flatMap(([name, value]) => {
     const file = fileOf(value) === undefined ? undefined : left.next().value;
-    const content = file ?? Buffer.from(readText(isJsonObject(value) ? (value.content ?? "") : value));
+    const sent = file !== undefined && isEncoded(value) ? base64Of(file) : file;
+    const content = sent ?? Buffer.from(readText(isJsonObject(value) ? (value.content ?? "") : value));
     return [Buffer.from(`--${boundary}\r\n${head(name, value)}\r\n\r\n`), content, Buffer.from("\r\n")];
   });
   return {
@@ -56,5 +71,6 @@ function head(name: string, value: JsonValue): string {
   const file = value.filename ? posix.basename(readText(value.filename)) : "";
   const guessed = ownEntry(types, posix.extname(file).toLowerCase()) ?? "application/octet-stream";
   const type = value.mime_type ? readText(value.mime_type) : guessed;
-  return `${named}${file && `; filename=${quoted(file)}`}\r\nContent-Type: ${type}`;
+  const encoding = isEncoded(value) ? "\r\nContent-Transfer-Encoding: base64" : "";
+  return `${named}${file && `; filename=${quoted(file)}`}\r\nContent-Type: ${type}${encoding}`;
 }

@@ -397,6 +397,12 @@ test("a form's parts stand between the boundary that its type names", () => {
   ]);
 });
 
+test("a form's fields go by their names, and files as base64 unless they say otherwise", () => {
+  const fields = { z: { filename: "z" }, a: { filename: "a", multipart_encoding: "7or8bit" } };
+  const sent = new TextDecoder().decode(multipart(fields, [Buffer.from("raw"), Buffer.alloc(60)]).bytes);
+  expect(sent).toMatch(/"a"\r\n[^\n]*\n\r\nraw\r\n.*"z".*Encoding: base64\r\n\r\nA{76}\r\nA{4}\r\n/s);
+});
+
 test("a form is UTF-8, and its boundary follows from its contents", () => {
   const [one, same, other] = ["ä", "ä", "ö"].map((a) => multipart({ a }));
   expect([one?.type === same?.type, one?.type === other?.type]).toEqual([true, false]);

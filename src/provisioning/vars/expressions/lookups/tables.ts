@@ -55,6 +55,7 @@ const iniSettings = [
   "default",
   "case_sensitive",
   "allow_no_value",
+  "allow_none",
 ];
 
 export function readIni(term: Value, call: LookupCall, read: ReadFile): readonly Value[] {
@@ -90,8 +91,11 @@ export function readIni(term: Value, call: LookupCall, read: ReadFile): readonly
       : text.replace(/%%|%\(([^)]+)\)s/g, (all, name?: string) =>
           name === undefined ? "%" : filled(entries.get(fold(name)) ?? all, depth + 1),
         );
-  const values = [...entries].filter(([name]) => isWanted(name)).map(([, value]) => filled(value));
-  return pattern !== undefined || values.length > 0 ? values : [settings.get("default") ?? ""];
+  const values = [...entries].filter(([name]) => isWanted(name)).map(([, value]) => value);
+  if (pattern !== undefined) return values.map((value) => filled(value ?? ""));
+  const [value] = values;
+  // A name that stands alone gives nothing, not even the default.
+  return value === undefined ? [settings.get("default") ?? ""] : value === null ? [] : [filled(value)];
 }
 
 /** Values may name others, `%(name)s`, so deep. */
@@ -102,28 +106,31 @@ function sectionsOf(
   file: string,
   text: string,
   fold: (name: string) => string,
-): ReadonlyMap<string, Map<string, string>> {
-  let entries = new Map<string, string>();
+): ReadonlyMap<string, Map<string, string | null>> {
+  let entries = new Map<string, string | null>();
   const sections = new Map([["", entries]]);
   let last: { readonly name: string; readonly indent: number } | undefined;
+  let gap = "";
   for (const whole of text.split(/\r?\n/)) {
     const line = whole.trim();
     const indent = whole.search(/\S/);
+    if (line === "") gap += "\n";
     if (/^(?:[#;]|$)/.test(line)) continue;
     const header = /^\[([^\]]*)\]/.exec(line)?.[1];
     if (last !== undefined && indent > last.indent)
-      entries.set(last.name, `${entries.get(last.name)}\n${line}`);
+      entries.set(last.name, `${entries.get(last.name) ?? ""}${gap}\n${line}`);
     else if (header !== undefined) {
       entries = sections.get(header) ?? new Map();
       sections.set(header, entries);
       last = undefined;
     } else {
-      const [, name = "", value = ""] = /^([^=:]*)[=:]?(.*)$/s.exec(line) ?? [];
+      const [, name = "", value] = /^([^=:]*)(?:[=:](.*))?$/s.exec(line) ?? [];
       last = { name: fold(name.trim()), indent };
       if (entries.has(last.name))
         throw new Fault(`Duplicate option in '${file}': ${last.name} stands twice in a section`);
-      entries.set(last.name, value.trim());
+      entries.set(last.name, value?.trim() ?? null);
     }
+    gap = "";
   }
   return sections;
 }
