@@ -24,11 +24,12 @@ import { nothing, refuse } from "../module-kit/plan.ts";
 import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { askDocker, dockerStep, dockerWords, engineArgs, readInspected } from "./parts/docker-engine.ts";
 import { isImageId, tagOf, withTag } from "./parts/docker-image-name.ts";
+import { size } from "./parts/docker-units.ts";
 import { writeDumpSh } from "./parts/dump-file.ts";
 
 const limits = defineArgs({
-  memory: whole("Bytes of memory."),
-  memswap: whole("Bytes of memory and swap together."),
+  memory: size("The most memory: 512M."),
+  memswap: size("Memory and swap together; unlimited."),
   cpushares: whole("The weight among others."),
   cpusetcpus: text("Which processors."),
 });

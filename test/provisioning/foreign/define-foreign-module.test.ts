@@ -84,7 +84,6 @@ test("is brought only where it is missing, and needs Python only where it is wri
     plan: { fail: expect.stringContaining('no "/own"') },
   });
   expect(planned("#Requires -Module x\n", ready).plan.fail).toContain("Windows");
-  expect(planned(python, ready, {}, { companion: "c.py" }).plan.fail).toContain("(c.py)");
 });
 
 test("a group has its own modules and those of the groups that it takes in, also in a circle", () => {

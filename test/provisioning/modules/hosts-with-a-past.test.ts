@@ -1,7 +1,7 @@
 import { createHmac } from "node:crypto";
 import { expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
-import { type Answers, planned, says } from "./tried.ts";
+import { type Answers, isTaken, planned, says } from "./tried.ts";
 
 const mounted = (options: string, source = ""): Answers => ({
   "path /m": { type: "directory" },
@@ -66,6 +66,11 @@ test.each<[string, JsonObject, Answers, string[]]>([
 
 test("an ephemeral mount does not take another for its own", async () => {
   expect((await planned("mount", ephemeral, mounted("rw", "other\n"))).plan.fail).toBeDefined();
+});
+
+test("the limits of a build may have units", async () => {
+  const build = { path: "/b", container_limits: { memory: "7MB", memswap: "unlimited" } };
+  expect(await isTaken("docker_image", { name: "a", source: "build", build })).toBe(true);
 });
 
 test("a mount may lie in the home", async () => {
