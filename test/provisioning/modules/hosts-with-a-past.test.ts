@@ -1,7 +1,7 @@
 import { createHmac } from "node:crypto";
 import { expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
-import { type Answers, planned, says } from "./tried.ts";
+import { type Answers, isTaken, planned, says } from "./tried.ts";
 
 const mounted = (options: string, source = ""): Answers => ({
   "path /m": { type: "directory" },
@@ -44,6 +44,14 @@ test.each<[string, JsonObject, Answers, string[]]>([
     {},
     ["iptables -w 5 -t filter -I C -j DROP"],
   ],
+  ["mount", { ...ephemeral, opts: "mode=1777,uid=0,size=50%" }, mounted("rw", "MemTotal: 8000 kB\n"), []],
+  ["mount", { ...ephemeral, opts: "size=33%" }, mounted("rw,size=2644k", "MemTotal: 8004 kB\n"), []],
+  [
+    "mount",
+    { ...ephemeral, opts: "mode=1777" },
+    mounted("rw,mode=755"),
+    ["mount -t tmpfs -o remount,mode=1777 tmpfs /m"],
+  ],
   ["mount", { ...ephemeral, opts: "size=1m,exec" }, mounted("rw,size=1024k"), []],
   [
     "mount",
@@ -58,6 +66,11 @@ test.each<[string, JsonObject, Answers, string[]]>([
 
 test("an ephemeral mount does not take another for its own", async () => {
   expect((await planned("mount", ephemeral, mounted("rw", "other\n"))).plan.fail).toBeDefined();
+});
+
+test("the limits of a build may have units", async () => {
+  const build = { path: "/b", container_limits: { memory: "7MB", memswap: "unlimited" } };
+  expect(await isTaken("docker_image", { name: "a", source: "build", build })).toBe(true);
 });
 
 test("a mount may lie in the home", async () => {
