@@ -9,7 +9,7 @@ import type { HttpAnswer, HttpRequest, TcpAnswer, TcpRequest } from "../host/que
 import { safeReadsSh } from "../host/safe-paths.ts";
 import type { Env } from "../host/step.ts";
 import type { Become } from "./become-methods.ts";
-import { type Launch, launchOf } from "./become-methods.ts";
+import { type Launch, launchOf, logsIn } from "./become-methods.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial } from "./dial.ts";
 import { limits } from "./limits.ts";
@@ -24,6 +24,7 @@ import {
   type ProgramScript,
   type Session,
   type Shell,
+  type WhoseShells,
 } from "./session.ts";
 import { ShellConnection } from "./shell-connection.ts";
 import { endOfShell } from "./shell-text.ts";
@@ -111,9 +112,9 @@ export class BaseSession implements Session {
     return new ShellConnection(channel, { host: this.#parts.plan.name, become, launch, kill });
   }
 
-  async retireShells(whose: "all" | "non-root"): Promise<void> {
+  async retireShells(whose: WhoseShells): Promise<void> {
     for (const { become, live } of this.#shells.values())
-      if (whose === "all" || becomesNonRoot(become)) live.retire();
+      if (whose === "all" || (whose === "logins" ? logsIn : becomesNonRoot)(become)) live.retire();
   }
 
   async download(

@@ -26,6 +26,12 @@ export interface Become {
   readonly exe?: string;
 }
 
+/** `sudo -i`, `su -` and their spellings: the user's profile is run. */
+export const logsIn = (become: Become | null): boolean =>
+  [...(become?.exe?.split(/\s+/) ?? []), ...(become?.flags ?? [])].some((flag) =>
+    /^(?:-|--login|-[A-Za-z]*[il][A-Za-z]*)$/.test(flag),
+  );
+
 export interface Launch {
   readonly command: string;
   /** The password goes out only after exactly this was read on stderr, and only once. */

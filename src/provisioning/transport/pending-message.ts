@@ -24,6 +24,7 @@ interface FrameState {
   readonly stderr: SideState;
   code: number;
   skipped: boolean;
+  isOutdated?: boolean;
   /** What the controller has to say to it. */
   note?: Buffer;
   /** When the last piece of its stream left. */
@@ -58,6 +59,7 @@ export function resultOf(pending: Pending, timedOut: boolean): FrameResult {
   return {
     skipped: state.skipped,
     timedOut,
+    isOutdated: state.isOutdated,
     code: timedOut ? -1 : state.code,
     stdout: joined(state.stdout.chunks),
     stderr: joined([...state.stderr.chunks, ...(state.note === undefined ? [] : [state.note])]),

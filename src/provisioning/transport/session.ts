@@ -21,6 +21,8 @@ export interface Frame {
   readonly okCodes?: readonly number[];
   /** Its sender can do without: too much output ends it as if its time were over, and is no error. */
   readonly isOptional?: boolean;
+  /** After it the shell looks whether it `isOutdated`. */
+  readonly isWatched?: boolean;
 }
 /**
  * A connection that ends, an interrupt, a file that cannot be read: the script sees the end too early. It must count,
@@ -40,6 +42,8 @@ export interface FrameResult {
   readonly elapsedMs: number;
   /** As much of it as its stream took to leave. */
   readonly sendingMs?: number;
+  /** A file that is read when a shell is opened has changed since this one was. */
+  readonly isOutdated?: boolean;
 }
 
 export interface Shell {
@@ -51,6 +55,9 @@ export interface Shell {
 /** Becomes a user like postgres or www-data, who has no say in who users are and what they may do. */
 export const becomesNonRoot = (become: Become | null): boolean => become !== null && become.user !== "root";
 
+/** "non-root": those that became another user than root. "logins": those that became somebody by a login. */
+export type WhoseShells = "all" | "non-root" | "logins";
+
 export interface Session {
   /** The same string for two inventory names of one machine and login. */
   readonly key: string;
@@ -59,8 +66,8 @@ export interface Session {
    * is waited for by the first exchange: ask for the shells that will be needed before the first message.
    */
   shell(become: Become | null): Promise<Shell>;
-  /** The next use opens these shells anew (rule: fresh shells). "non-root": only those that became another user than root. */
-  retireShells(whose: "all" | "non-root"): Promise<void>;
+  /** The next use opens these shells anew (rule: fresh shells). */
+  retireShells(whose: WhoseShells): Promise<void>;
   download(remotePath: string, localFile: string, options: DownloadOptions): Promise<void>;
   /** Starts one as that user, on a channel of its own. */
   program(script: ProgramScript, become: Become | null): Promise<Program>;

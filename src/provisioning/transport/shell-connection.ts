@@ -258,7 +258,8 @@ export class ShellConnection {
     if (!pending || Number(first) !== pending.firstId + pending.at[side]) return;
     const state = pending.states[pending.at[side]];
     if (!state) return;
-    if (word === "clean") state[side].clean = true;
+    if (word === "outdated") state.isOutdated = true;
+    else if (word === "clean") state[side].clean = true;
     else {
       state[side].ended = true;
       state.code = Number(second);

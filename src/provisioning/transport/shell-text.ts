@@ -6,6 +6,16 @@ import { printfFormat } from "../host/printf-format.ts";
 import type { Frame, ShellProcess, StreamedInput } from "./session.ts";
 
 /**
+ * What sshd, sudo, su, PAM and a shell that is no login read on the way to ours. The lists of users and groups are left
+ * out: every other package adds to them.
+ */
+const openingFiles = [
+  "/etc/environment /etc/default/locale /etc/locale.conf /etc/login.defs /etc/sudoers /etc/sudoers.d /etc/sudoers.d/*",
+  "/etc/security/limits.conf /etc/security/limits.d/* /etc/security/pam_env.conf /etc/pam.d/su* /etc/pam.d/common-session*",
+  '/etc/bash.bashrc /etc/bashrc ~/.bashrc ~/.zshenv ~/.pam_environment ~/.ssh/environment "/home/$SUDO_USER/.bashrc"',
+].join(" ");
+
+/**
  * Marks are lines `<newline><nonce> word …`. _a asks: a subshell, then the mark on both streams. _s does a step, and
  * says "begin" first: its stdout and stderr each run through a cat of their own; the end mark goes the same way, so it comes
  * after the output, and "clean" after the last writer. 5 and 6 are the shell's own streams, 3 carries the exit code to the shell itself.
@@ -16,6 +26,8 @@ import type { Frame, ShellProcess, StreamedInput } from "./session.ts";
  * one block: whoever reads from it, and however that ends, exactly the piece is gone. If anything else stands where a
  * piece should begin, the shell is killed before it could take a byte of a file for a command. "enough" (8 is where a
  * frame's stdout goes) says that nobody reads any more.
+ *
+ * _w follows a script that is watched, and says "outdated" if the opening files are no longer as _O found them at first.
  */
 const functions = `
 _e() { printf '\\n%s end %s %s\\n' "$_n" "$1" "$2"; }
@@ -24,15 +36,17 @@ _k() { printf '\\n%s skip %s 0\\n' "$_n" "$1"; printf '\\n%s skip %s 0\\n' "$_n"
 _q() { _t=$2; set --; eval "$_t"; }
 _B() { printf '\\n%s begin %s 0\\n' "$_n" "$1"; }
 _l() { printf '\\n%s clean %s 0\\n' "$_n" "$1"; }
-_a() { ( _q "$@" ) </dev/null 5>&- 6>&-; _r=$?; _e $1 $_r; _e $1 $_r >&2; _c $1 $_r "$3"; }
+_O() { stat -L -c '%i %s %z' ${openingFiles} </dev/null 2>/dev/null; }
+_w() { [ -z "$4" ] || [ "$(_O)" = "$_O" ] || printf '\\n%s outdated %s 0\\n' "$_n" "$1"; }
+_a() { ( _q "$@" ) </dev/null 5>&- 6>&-; _r=$?; _w "$@"; _e $1 $_r; _e $1 $_r >&2; _c $1 $_r "$3"; }
 _y() { [ -n "$_z" ] || { printf "$_i" 2>/dev/null 8>&-; return; }
 while IFS= read -r _h; do case $_h in "$_n "*) ;; *[!" "]*) kill -KILL $$; exit 1;; *) continue;; esac
 _h=\${_h#* }; [ "$_h" != 0 ] || return 0
 dd bs=$_h count=1 iflag=fullblock 2>/dev/null 8>&- || [ -z "$_z" ] || { printf '\\n%s enough %s 0\\n' "$_n" "$_z" >&8; _z=; }; done; }
-_A() { { _y 5>&- 6>&- | ( _i= _z=; _q "$@" ) 5>&- 6>&- 8>&-; _r=$?; } 8>&1; _e $1 $_r; _e $1 $_r >&2; _c $1 $_r "$3"; _i= _z=; }
-_s() { _B $1; _r=$( { { { ( _q "$@" ) </dev/null 2>&7 3>&- 5>&- 6>&- 7>&-; _x=$?; _e $1 $_x; _e $1 $_x >&7; printf %s $_x >&3; } |
+_A() { { _y 5>&- 6>&- | ( _i= _z=; _q "$@" ) 5>&- 6>&- 8>&-; _r=$?; } 8>&1; _w "$@"; _e $1 $_r; _e $1 $_r >&2; _c $1 $_r "$3"; _i= _z=; }
+_s() { _B $1; _r=$( { { { ( _q "$@" ) </dev/null 2>&7 3>&- 5>&- 6>&- 7>&-; _x=$?; _w "$@"; _e $1 $_x; _e $1 $_x >&7; printf %s $_x >&3; } |
 { cat; _l $1; } >&5 3>&- 7>&-; } 7>&1 | { cat; _l $1; } >&6 3>&-; } 3>&1 ); _c $1 $_r "$3"; }
-_S() { _B $1; _r=$( { { { { _y 3>&- 5>&- 6>&- 7>&- | ( _i= _z=; _q "$@" ) 2>&7 3>&- 5>&- 6>&- 7>&- 8>&-; _x=$?; } 8>&1; _e $1 $_x; _e $1 $_x >&7; printf %s $_x >&3; } |
+_S() { _B $1; _r=$( { { { { _y 3>&- 5>&- 6>&- 7>&- | ( _i= _z=; _q "$@" ) 2>&7 3>&- 5>&- 6>&- 7>&- 8>&-; _x=$?; } 8>&1; _w "$@"; _e $1 $_x; _e $1 $_x >&7; printf %s $_x >&3; } |
 { cat; _l $1; } >&5 3>&- 7>&-; } 7>&1 | { cat; _l $1; } >&6 3>&-; } 3>&1 ); _c $1 $_r "$3"; _i= _z=; }
 `.trim();
 
@@ -46,6 +60,7 @@ export function preamble(nonce: string, kill: readonly string[] = []): string {
 ${functions}
 case :$PATH: in *:/usr/sbin:*) ;; *) PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin;; esac
 [ -x "$PWD" ] || cd /
+_O=$(_O)
 _g=$$ _b=; [ -r /proc/$$/stat ] && read -r _a1 _a2 _a3 _a4 _g _a5 </proc/$$/stat && set -- "$1" $_a5 && _b=\${18}
 case $(command -v printf) in printf) _p=builtin;; *) _p=program;; esac
 printf '\\n%s hello %s %s %s %s %s\\n' $_n $$ $_g $_p "$1" $_b; printf '\\n%s hello %s %s %s %s %s\\n' $_n $$ $_g $_p "$1" $_b >&2
@@ -94,7 +109,7 @@ function encodeFrame(frame: Frame, id: number): Buffer {
   const { kind, script, stdin, stream, okCodes = [0], onlyAfterSuccess } = frame;
   const given = stream !== undefined || (stdin !== undefined && stdin.length > 0);
   const verb = kind === "ask" ? (given ? "_A" : "_a") : given ? "_S" : "_s";
-  const line = `${verb} ${id} ${quoteText(script)} '${okCodes.join(" ")}'`;
+  const line = `${verb} ${id} ${quoteText(script)} '${okCodes.join(" ")}'${frame.isWatched === true ? " w" : ""}`;
   const input =
     stream !== undefined
       ? [Buffer.from(`_z=${id}\n`)]

@@ -85,13 +85,17 @@ test("at its time limit it is ended, and what it has printed so far is kept", as
 
 const serverWords = "--server\0-r\0.\0.\0";
 
-function fromDelegate(asked: string, asLogin?: boolean) {
+function fromDelegate(asked: string, asLogin?: boolean, near = end([asked])) {
   const far = end([serverWords]);
   const message = {
     steps: [{ ...step, asLogin }],
     actingUser: actingUserOf({ user: "www", method: "sudo" }, {}),
     stepTimeoutMs: 600_000,
-    rsyncFrom: async () => end([asked]).session,
+    rsyncFrom: async () => ({
+      session: near.session,
+      become: { user: "root", method: "sudo" },
+      ended: () => near.told.push("ended"),
+    }),
   };
   const running = runSteps({ session: far.session, message } as unknown as StepsRequest);
   return running.then(({ results }) => [results[0]?.code, far.told[0]]);
@@ -100,6 +104,12 @@ function fromDelegate(asked: string, asLogin?: boolean) {
 test("the far end runs as the task's user unless the step says otherwise", async () => {
   expect(await fromDelegate(planned)).toEqual([0, "as www"]);
   expect(await fromDelegate(planned, true)).toEqual([0, "as login"]);
+});
+
+test("on a delegate rsync is started by the user whom the task becomes there, whoever acts at the far end", async () => {
+  const near = end([planned]);
+  await fromDelegate(planned, true, near);
+  expect([near.told[0], near.told.at(-1)]).toEqual(["as root", "ended"]);
 });
 
 test("another host's command is never run, and a far host that cannot work out its own is quoted", async () => {

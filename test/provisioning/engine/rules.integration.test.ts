@@ -324,7 +324,7 @@ describe("answers that were asked ahead are not believed", () => {
             const session = await openSession(plan, signal);
             const retire = session.retireShells.bind(session);
             return Object.assign(session, {
-              retireShells: (whose: "all" | "non-root") => {
+              retireShells: (whose: Parameters<typeof retire>[0]) => {
                 retired.push(at);
                 return retire(whose);
               },

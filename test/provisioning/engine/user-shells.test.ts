@@ -56,6 +56,41 @@ test("root's shell is renewed only after what surely changes accounts, and nobod
   expect(done).toEqual(["end non-root", "end all"]);
 });
 
+const writing = (path: string): readonly Step[] => [
+  { do: "write", why: "", path, from: { bytes: new Uint8Array() } },
+];
+
+test.each<[Partial<Become>, boolean]>([
+  [{ flags: ["-i"] }, true],
+  [{ flags: ["-Hi"] }, true],
+  [{ flags: ["--login"] }, true],
+  [{ method: "su", flags: ["-l"] }, true],
+  [{ method: "su", exe: "sudo su -" }, true],
+  [{ flags: ["-H", "-S", "-n", "--preserve-env=LANG"] }, false],
+  [{ method: "su", exe: "/usr/local/bin/su" }, false],
+])("a shell of %j is a login, and ends after any step of anybody: %s", async (how, isLogin) => {
+  const { shells, done } = await usedBy();
+  const ann = { ...as("ann"), become: { ...as("ann").become, ...how } };
+  for (const actor of [ann, as("root")]) {
+    await shells.of(ann);
+    expect(await shells.renewAfter(writing("/opt/tool/env"), actor)).toBe(isLogin && actor === ann);
+  }
+  expect(done).toEqual(isLogin ? ["end logins", "end logins"] : []);
+});
+
+test.each<[readonly Step[], boolean, string[]]>([
+  [running("script"), true, ["end all"]],
+  [writing("/home/ann/.bashrc"), false, ["end all"]],
+  [writing("/etc/default/locale"), false, ["end all"]],
+  [running("usermod", "-aG", "adm", "root"), false, ["end all"]],
+  [running("usermod", "-d", "/srv/root", "root-ca"), false, []],
+  [writing("/home/ann/.vimrc"), false, []],
+])("the login user's own shell ends when it would begin otherwise (%#)", async (steps, isOutdated, ended) => {
+  const { shells, done } = await usedBy();
+  await shells.renewAfter(steps, actingAsLogin, isOutdated);
+  expect(done).toEqual(ended);
+});
+
 test("accounts are surely changed by a write to the files of logins, and to no others", () => {
   const names =
     `passwd group shadow gshadow sudoers sudoers.d/x pam.d/su environment security/limits.conf login.defs

@@ -32,7 +32,7 @@ describe("priv", () => {
 
   test("takes columns one by one", () => {
     expect(plain(wanted("shop.orders:SELECT (b, `A`),UPDATE(b)"))).toEqual({
-      "`shop`.`orders`": ["SELECT (`a`)", "SELECT (`b`)", "UPDATE (`b`)"],
+      "`shop`.`orders`": ["SELECT (`A`)", "SELECT (`B`)", "UPDATE (`B`)"],
     });
   });
 
@@ -64,7 +64,7 @@ test("SHOW GRANTS is read: names in backticks, options behind the account, no ro
   ];
   expect(plain(readGrants(lines))).toEqual({
     "*.*": ["REPLICATION CLIENT"],
-    "`x ON ``y`.`z TO`": ["GRANT", "INSERT (`a, b`)", "INSERT (`c`)", "SELECT"],
+    "`x ON ``y`.`z TO`": ["GRANT", "INSERT (`A, B`)", "INSERT (`C`)", "SELECT"],
     "`shop`.*": ["ALL"],
     "PROCEDURE `shop`.`p`": ["EXECUTE"],
   });

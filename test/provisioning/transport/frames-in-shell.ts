@@ -205,6 +205,27 @@ export function testFrames({ argv }: TestShell): void {
     },
   );
 
+  test("a watched script tells that a start-up file has changed since the shell was opened", async () => {
+    const home = mkdtempSync(join(folder, "home-"));
+    const own = shellSession(["env", `HOME=${home}`, ...argv]);
+    const stdin = Buffer.from("x");
+    const watched = [
+      step("printf a"),
+      step("printf b; : >~/.bashrc"),
+      ask("printf c; exit 3"),
+      { ...step("cat"), stdin },
+      { ...ask("cat"), stdin },
+    ];
+    const results = await (await own.shell(null)).exchange([
+      ...watched.map((frame) => ({ ...frame, isWatched: true })),
+      ask(":"),
+    ]);
+    await own.close();
+    expect(
+      results.map(({ stdout, code, isOutdated }) => `${Buffer.from(stdout)} ${code} ${isOutdated === true}`),
+    ).toEqual(["a 0 false", "b 0 true", "c 3 true", "x 0 true", "x 0 true", " 0 false"]);
+  });
+
   test("retired shells are opened anew", async () => {
     const [first] = brief(await shell.exchange([ask("echo $$")]));
     await session.retireShells("all");

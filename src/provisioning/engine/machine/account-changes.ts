@@ -3,7 +3,7 @@ import { shellQuote } from "../../../base/shell-quote.ts";
 import type { Step } from "../../host/step.ts";
 
 const accountPaths =
-  /^\/etc\/(passwd|group|shadow|gshadow|sudoers|pam\.|environment|security\/|login\.defs|profile|nsswitch)/;
+  /^\/etc\/(passwd|group|shadow|gshadow|sudoers|pam\.|environment|security\/|login\.defs|profile|nsswitch|default\/locale|locale\.conf|(bash\.)?bashrc)/;
 /** "possible": a command was run, and may have done anything. */
 export type AccountChange = "none" | "possible" | "certain";
 
@@ -11,6 +11,17 @@ export function accountChange(steps: readonly Step[]): AccountChange {
   if (steps.some((step) => step.do === "write" && accountPaths.test(step.path))) return "certain";
   return steps.some((step) => step.do === "run") ? "possible" : "none";
 }
+
+/** The login user's own shell reads these even for a single command, and what it sets may be kept by sudo. */
+const startUpPaths = /\/\.(?:bashrc|zshenv|pam_environment|ssh\/environment)$/;
+
+/** Whether root's shell or the login user's would begin otherwise now, though no file of accounts was written. */
+export const changesOwnStart = (steps: readonly Step[]): boolean =>
+  steps.some((step) =>
+    step.do === "run"
+      ? /\b(?:usermod|gpasswd|adduser|chsh)\b.*[\s'"]root(?![\w-])/.test(step.argv.join(" "))
+      : step.do === "write" && startUpPaths.test(step.path),
+  );
 
 /** These programs refuse a user who has a process, and our shell that waits for the user's next task is one. */
 export const wantsUsersAway = (steps: readonly Step[]): boolean =>

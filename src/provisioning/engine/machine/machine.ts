@@ -9,7 +9,7 @@ import type { Answer, Answers, Question } from "../../host/question.ts";
 import { namedLines } from "../../module-kit/answers.ts";
 import type { Frame, FrameResult, Session, Shell } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
-import { accountChange } from "./account-changes.ts";
+import { wantsUsersAway } from "./account-changes.ts";
 import { type ActingUser, actingAsLogin } from "./acting-user.ts";
 import { AheadBounds } from "./ahead-bounds.ts";
 import { AnswerStore, type MachineState, questionKey } from "./answer-store.ts";
@@ -142,6 +142,10 @@ export class Machine {
   jobEnds(): void {
     const { machine } = this.answers;
     machine.jobs = Math.max(0, machine.jobs - 1);
+    this.wasChanged();
+  }
+  /** By something else than a step that left here. */
+  wasChanged(): void {
     this.answers.bump(this.#options.now());
   }
 
@@ -207,7 +211,7 @@ export class Machine {
 
   /**
    * The epoch changes when the steps leave and when they have ended. Answers that came with them hold unless somebody
-   * else acted meanwhile.
+   * else acted meanwhile, or the shell that gave them is renewed.
    */
   async #act(message: Message): Promise<Reply> {
     this.#options.onStep();
@@ -226,15 +230,16 @@ export class Machine {
       const isUndisturbed = alone && this.#acting === 1 && this.answers.epoch === epoch;
       const after = this.answers.bump(this.#options.now());
       const acted = [...message.steps, ...ran.doneItems.flatMap(({ steps }) => steps)];
-      await this.shells.renewAfter(acted, message.actingUser);
-      if (accountChange(acted) === "certain") this.#requests.shellsEnd();
+      const isRenewed = await this.shells.renewAfter(acted, message.actingUser, ran.isOutdated);
+      if (isRenewed) this.#requests.shellsEnd();
+      if (isRenewed || wantsUsersAway(acted)) this.paths.outdate();
       if (mayHaveMounted(acted)) await this.#lookAtMounts();
       const own = await this.#answered(
         message,
         {
           asked: questions,
           answers: ran.answers,
-          epoch: isUndisturbed ? after : -1,
+          epoch: isUndisturbed && !isRenewed ? after : -1,
           atMs: this.#options.now(),
           isWhole: ran.isWhole,
         },

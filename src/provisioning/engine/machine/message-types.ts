@@ -1,10 +1,12 @@
 /** What leaves for a machine in one go, and what comes back. */
+
 import type { Answers, Question } from "../../host/question.ts";
 import type { Step, StepResult } from "../../host/step.ts";
-import type { Frame, Session } from "../../transport/session.ts";
+import type { Frame } from "../../transport/session.ts";
 import type { ActingUser } from "./acting-user.ts";
 import type { Bulk, DoneItem } from "./bulk-steps.ts";
 import { isFramed } from "./question-frames.ts";
+import type { RsyncDelegate } from "./relay-rsync.ts";
 import type { Found } from "./steps-to-scripts.ts";
 
 export interface QuestionBy {
@@ -27,7 +29,7 @@ export interface Message {
   /** By when its own questions must be answered. */
   readonly deadline?: number | undefined;
   /** Where rsync is started. Absent: on the controller. */
-  readonly rsyncFrom?: (() => Promise<Session>) | undefined;
+  readonly rsyncFrom?: (() => Promise<RsyncDelegate>) | undefined;
   /** Loop items whose steps run behind these. */
   readonly bulk?: Bulk;
 }

@@ -17,9 +17,19 @@ import type { Program, Session } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
 import { farCommand, noFarEnd, serverWordsSh, withOpenArguments } from "./far-rsync-command.ts";
 
+/** The machine that `delegate_to` names, and the user who starts rsync there. */
+export interface RsyncDelegate {
+  readonly session: Session;
+  readonly become: Become | null;
+  /** What was known of that machine may be true no more (rule: stale after a step). */
+  ended(): void;
+}
+
 export interface RsyncRequest {
-  /** The machine that rsync is started on, as the login user. */
+  /** The machine that rsync is started on. */
   readonly from: Session;
+  /** Who acts on `from`. Absent: the login user. */
+  readonly starter?: Become | null;
   /**
    * Whether all that `from` asks for may be run on `to`. True for the controller; another host could ask for anything.
    */
@@ -59,7 +69,8 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
   const pulledTo = { path: step.argv.at(-1) ?? "", sends: false };
   const vetting = step.far.sends ? `(${vetRsyncSh(step.argv, pulledTo)}) || exit\n` : "";
   const script = vetting + startSh(isTrusted ? step.argv : withOpenArguments(step.argv), mark);
-  const near = await request.from.program({ script, stderrBytes: limits.rsyncOutputBytes }, null);
+  const { starter = null } = request;
+  const near = await request.from.program({ script, stderrBytes: limits.rsyncOutputBytes }, starter);
   const programs = [near];
   let timedOut = false;
   const timer = later(request.timeoutMs, () => {

@@ -12,6 +12,7 @@ import type { Answers, Question } from "../../host/question.ts";
 import type { Step, StepResult } from "../../host/step.ts";
 import type { Frame, FrameResult, Session, Shell } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
+import { accountChange } from "./account-changes.ts";
 import { type Bulk, bulkFrames, type DoneItem } from "./bulk-steps.ts";
 import type { Message, Timing } from "./message-types.ts";
 import { answersOf, questionFrame, withEnvironment } from "./question-frames.ts";
@@ -49,6 +50,8 @@ export interface StepsRan {
   readonly isWhole: boolean;
   readonly exchanges: number;
   readonly doneItems: readonly DoneItem[];
+  /** The shell found a file changed that was read when it was opened. */
+  readonly isOutdated: boolean;
 }
 
 /** Runs steps in order, in as few messages as their kinds allow. Nothing runs after a failed one. */
@@ -57,6 +60,7 @@ export async function runSteps(request: StepsRequest): Promise<StepsRan> {
   const results: StepResult[] = [];
   let doneItems: readonly DoneItem[] = [];
   let exchanges = 0;
+  let isOutdated = false;
   let before = message.before ?? [];
   const segments = segmentsOf(message.steps, message.found ?? (() => undefined));
   for (const [index, segment] of segments.entries()) {
@@ -69,19 +73,21 @@ export async function runSteps(request: StepsRequest): Promise<StepsRan> {
       }
       results.push(await special(request, session, segment.step));
       if (results.at(-1)?.ok !== true)
-        return { results, answers: undefined, isWhole: false, exchanges, doneItems };
-      if (isLast) return { results, answers: undefined, isWhole: true, exchanges, doneItems };
+        return { results, answers: undefined, isWhole: false, exchanges, doneItems, isOutdated };
+      if (isLast) return { results, answers: undefined, isWhole: true, exchanges, doneItems, isOutdated };
       continue;
     }
     const ran = await runSegment(request, segment, before, isLast);
     before = [];
     doneItems = ran.doneItems;
+    isOutdated ||= ran.isOutdated;
     exchanges++;
     results.push(...ran.results);
     const isWhole = ran.results.length === segment.count && ran.results.every(({ ok }) => ok);
-    if (!isWhole || isLast) return { results, answers: ran.answers, isWhole, exchanges, doneItems };
+    if (!isWhole || isLast)
+      return { results, answers: ran.answers, isWhole, exchanges, doneItems, isOutdated };
   }
-  return { results, answers: undefined, isWhole: true, exchanges, doneItems };
+  return { results, answers: undefined, isWhole: true, exchanges, doneItems, isOutdated };
 }
 
 async function runSegment(
@@ -89,7 +95,7 @@ async function runSegment(
   { groups, count }: FramedSegment,
   before: readonly Frame[],
   isLast: boolean,
-): Promise<Pick<StepsRan, "answers" | "doneItems"> & { results: StepResult[] }> {
+): Promise<Pick<StepsRan, "answers" | "doneItems" | "isOutdated"> & { results: StepResult[] }> {
   const { env } = message.actingUser;
   const compiled = await Promise.all(groups.map(compileGroup));
   const asks = isLast && questions.length > 0;
@@ -99,10 +105,15 @@ async function runSegment(
     stepTimeoutMs,
     withEnvironment: (script) => withEnvironment(script, env),
   });
-  const frames: Frame[] = [
-    ...before,
+  const acting = [
     ...compiled.map((each, index) => stepFrame(each, message, index > 0 || before.length > 0)),
     ...ofItems.frames,
+  ];
+  // Where a write goes is known here, but not what a command touches.
+  const isWatched = accountChange(message.steps) === "possible";
+  const frames: Frame[] = [
+    ...before,
+    ...acting.map((frame) => (isWatched ? { ...frame, isWatched } : frame)),
   ];
   if (asks)
     frames.push(
@@ -113,7 +124,8 @@ async function runSegment(
   const own = outcomes.slice(before.length, before.length + groups.length);
   const results = resultsOf(groups, compiled, own, count);
   const doneItems = ofItems.read(outcomes.slice(before.length + groups.length));
-  return { results, answers: asks ? answersOf(questions, outcomes.at(-1), true) : [], doneItems };
+  const isOutdated = outcomes.some((outcome) => outcome.isOutdated === true);
+  return { results, answers: asks ? answersOf(questions, outcomes.at(-1), true) : [], doneItems, isOutdated };
 }
 
 const noBulk: Bulk = { items: [], guarded: { folders: [], noLinks: [] } };
@@ -207,9 +219,10 @@ async function rsync(
 ): Promise<StepResult> {
   const become = step.asLogin === true ? null : message.actingUser.become;
   const { rsyncFrom, stepTimeoutMs: timeoutMs } = message;
-  const from = await (rsyncFrom ?? openController)();
-  const isTrusted = rsyncFrom === undefined;
-  const result = await relayRsync({ from, isTrusted, to, become, step, timeoutMs });
+  const delegate = await rsyncFrom?.();
+  const from = delegate?.session ?? (await openController());
+  const near = { from, starter: delegate?.become, isTrusted: delegate === undefined };
+  const result = await relayRsync({ ...near, to, become, step, timeoutMs }).finally(() => delegate?.ended());
   return withTimeNote(result, result);
 }
 

@@ -1,4 +1,4 @@
-/** What paths with ~ or $NAME in them mean to the users who act on a machine: each user's own shell is asked, once. */
+/** What paths with ~ or $NAME in them mean to the users who act on a machine: each user's own shell is asked, and not again until it may say otherwise. */
 import { decodeHostText } from "../../../base/host-text.ts";
 import { expandingWord } from "../../module-kit/expanding-word.ts";
 import { joinPath } from "../../module-kit/host-path.ts";
@@ -31,6 +31,7 @@ export class ShellExpansion {
   readonly #known = new Map<string, string>();
   /** Nothing is forgotten under a work, which would run again. */
   #working = 0;
+  #isOutdated = false;
 
   constructor(shell: ShellOfUser) {
     this.#shell = shell;
@@ -67,12 +68,20 @@ export class ShellExpansion {
         }
       }
     } finally {
-      if (--this.#working === 0) this.#forgetUnknownUsers();
+      if (--this.#working === 0) this.#forget();
     }
   }
 
+  /** A home or a variable may have changed. */
+  outdate(): void {
+    this.#isOutdated = true;
+    if (this.#working === 0) this.#forget();
+  }
+
   /** `~name` stays as it is where there is no such user, and a later task may make him. */
-  #forgetUnknownUsers(): void {
+  #forget(): void {
+    if (this.#isOutdated) this.#known.clear();
+    this.#isOutdated = false;
     for (const [key, expansion] of this.#known) if (expansion.startsWith("~")) this.#known.delete(key);
   }
 

@@ -1,18 +1,19 @@
 /**
- * The shells on one machine, one for each user who acts. Those of users that tasks become are opened anew after a step
- * that may have changed users, groups or sudo (rule: fresh shells).
+ * The shells on one machine, one for each user who acts. They are opened anew after a step that may have changed what
+ * a new one would begin with (rule: fresh shells).
  */
 import type { Step } from "../../host/step.ts";
-import type { Become } from "../../transport/become-methods.ts";
+import { type Become, logsIn } from "../../transport/become-methods.ts";
 import {
   becomesNonRoot,
   type Frame,
   type FrameResult,
   type Session,
   type Shell,
+  type WhoseShells,
 } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
-import { type AccountChange, accountChange, untilAway, wantsUsersAway } from "./account-changes.ts";
+import { accountChange, changesOwnStart, untilAway, wantsUsersAway } from "./account-changes.ts";
 import { type ActingUser, actingAsLogin } from "./acting-user.ts";
 
 export interface ShellsOwner {
@@ -24,46 +25,52 @@ export class UserShells {
   readonly #machine: ShellsOwner;
   /** Users whose shells are open, beside the login user. */
   readonly #users = new Set<string>();
+  #hasLogins = false;
 
   constructor(machine: ShellsOwner) {
     this.#machine = machine;
   }
 
-  async of({ become }: ActingUser): Promise<Shell> {
+  async of({ become }: Pick<ActingUser, "become">): Promise<Shell> {
     const session = await this.#machine.session();
     if (become !== null) this.#users.add(become.user);
+    this.#hasLogins ||= logsIn(become);
     return session.shell(become);
   }
 
   /** Opens a shell that will be needed. An error is told by the first message that needs it. */
   openEarly(become: Become | undefined): void {
-    if (become === undefined) return;
-    this.#machine
-      .session()
-      .then((session) => session.shell(become))
-      .catch(() => undefined);
+    if (become !== undefined) this.of({ become }).catch(() => undefined);
   }
 
   /** Ends the shells of users whom these steps could not change or remove while a process of theirs runs. */
   async makeWayFor(steps: readonly Step[]): Promise<void> {
     const users = [...this.#users].filter((user) => user !== "root");
     if (users.length === 0 || !wantsUsersAway(steps)) return;
-    await this.#retire("possible");
+    await this.#retire("non-root");
     await this.#machine.run(actingAsLogin, [
       { kind: "ask", script: untilAway(users), timeoutMs: limits.questionTimeoutMs },
     ]);
   }
 
-  async renewAfter(steps: readonly Step[], { become }: ActingUser): Promise<void> {
-    if (!becomesNonRoot(become)) await this.#retire(accountChange(steps));
+  /** True if a shell of the user who acted may say other things from now on. `isOutdated`: his shell has said so. */
+  async renewAfter(steps: readonly Step[], { become }: ActingUser, isOutdated = false): Promise<boolean> {
+    const change = accountChange(steps);
+    if (isOutdated || change === "certain" || changesOwnStart(steps)) {
+      await this.#retire("all");
+      return true;
+    }
+    // A command may have changed which groups a user is in, but hardly who root is.
+    const hasOthers = [...this.#users].some((user) => user !== "root");
+    if (change === "possible" && hasOthers && !becomesNonRoot(become)) await this.#retire("non-root");
+    // A profile is a program, and may look at anything: Debian's asks whether there is a ~/bin.
+    if (this.#hasLogins) await this.#retire("logins");
+    return logsIn(become);
   }
 
-  /** A command may have changed which groups a user is in, but hardly who root is. */
-  async #retire(change: AccountChange): Promise<void> {
-    const old = [...this.#users].filter((user) => change === "certain" || user !== "root");
-    if (change === "none" || old.length === 0) return;
-    for (const user of old) this.#users.delete(user);
-    const session = await this.#machine.session();
-    await session.retireShells(change === "certain" ? "all" : "non-root");
+  async #retire(whose: WhoseShells): Promise<void> {
+    if (whose !== "non-root") this.#hasLogins = false;
+    if (whose !== "logins") for (const user of this.#users) if (user !== "root") this.#users.delete(user);
+    await (await this.#machine.session()).retireShells(whose);
   }
 }

@@ -6,11 +6,14 @@ import { doubtsOf } from "../../module-kit/argument-doubts.ts";
 import { invocationOf } from "../../module-kit/argument-words.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
-import type { Session } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
 import { showOwed } from "../handlers/owed-handlers.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
+import { actingUserOf } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
+import type { RsyncDelegate } from "../machine/relay-rsync.ts";
+import { actualUser } from "../machine/user-identity.ts";
+import { becomeOf } from "../scope/become.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { Handler } from "../state/handler-types.ts";
@@ -182,7 +185,7 @@ async function runOnMachine(
     deadline: job === undefined && timeoutMs !== undefined ? performance.now() + timeoutMs : undefined,
     loop,
     job,
-    rsyncFrom: startsOn && (() => sessionOf(work, startsOn, variables)),
+    rsyncFrom: startsOn && (() => rsyncDelegate(work, startsOn, variables)),
   });
   // From the message that starts the job, nothing is asked ahead (rule: not beside a job).
   if (isDetached) machine.jobStarts();
@@ -230,9 +233,19 @@ async function runOnMachine(
   return { ...outcome, result: { ...outcome.result, ...invocation }, networkMs, hostMs };
 }
 
-async function sessionOf(point: TaskPoint, host: HostState, variables: TaskVariables): Promise<Session> {
+async function rsyncDelegate(
+  point: TaskPoint,
+  host: HostState,
+  variables: TaskVariables,
+): Promise<RsyncDelegate> {
   const plan = connectionOf(point, variables, host);
-  return (await point.play.run.machines.connected(host.name, plan)).session();
+  const machine = await point.play.run.machines.connected(host.name, plan);
+  const wanted = actingUserOf(becomeOf(point, variables, host), {});
+  return {
+    session: await machine.session(),
+    become: actualUser(wanted, machine.base.user).become,
+    ended: () => machine.wasChanged(),
+  };
 }
 
 /**

@@ -2,14 +2,15 @@
  * Messages of one attempt at a task, and what travels with them: notes of the handlers that it owes, steps of the loop
  * items behind this one, and questions of the tasks that follow.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Answers, Question } from "../../host/question.ts";
 import type { Step } from "../../host/step.ts";
-import type { Session } from "../../transport/session.ts";
 import { OwedNotes } from "../handlers/owed-notes.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { Reply } from "../machine/message-types.ts";
+import type { RsyncDelegate } from "../machine/relay-rsync.ts";
 import { isLostConnection } from "../machine/steps-after-lost-reply.ts";
 import { DeadlinePassed, msUntil } from "../machine/task-deadline.ts";
 import type { Handler } from "../state/handler-types.ts";
@@ -34,7 +35,7 @@ export interface TaskAttempt {
   readonly loop: LoopProgress | undefined;
   readonly job: TaskJob | undefined;
   /** Where rsync is started, if not on the controller. */
-  readonly rsyncFrom: (() => Promise<Session>) | undefined;
+  readonly rsyncFrom: (() => Promise<RsyncDelegate>) | undefined;
 }
 
 export class HostMessages implements ModuleHost {

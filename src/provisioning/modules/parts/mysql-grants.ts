@@ -32,7 +32,7 @@ function privilegesIn(text: string): readonly string[] {
     const name = synonyms[given] ?? given;
     if (name === "" || name === "USAGE") return [];
     const each = columns?.match(/(?:`(?:[^`]|``)*`|[^,`])+/g);
-    return each?.map((column) => `${name} (${mysqlName(bare(column).toLowerCase())})`) ?? [name];
+    return each?.map((column) => `${name} (${mysqlName(bare(column).toUpperCase())})`) ?? [name];
   });
 }
 
