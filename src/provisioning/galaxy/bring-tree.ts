@@ -42,6 +42,8 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
   const tree = join(options.workFolder, "tree");
   await mkdir(tree);
   if (origin.from === "folder") {
+    if (statPath(origin.path)?.isDirectory() === false)
+      throw failed(`copy ${origin.path}`, "it is no folder");
     await cp(origin.path, tree, { recursive: true, verbatimSymlinks: true }).catch((error: unknown) => {
       throw failed(`copy ${origin.path}`, reasonOf(error));
     });

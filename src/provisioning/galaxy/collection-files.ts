@@ -82,6 +82,12 @@ export function readCollection(folder: string): Collection {
   };
 }
 
+/** What a server sends says itself where it goes: it must not take the place of another. */
+export function refuseOtherThan(name: string, version: string | undefined, came: Collection): void {
+  const [asked, said] = [`${name} ${version}`, `${came.namespace}.${came.name} ${came.version}`];
+  if (said !== asked) throw failed(`install ${asked}`, `what the server sent is ${said}`);
+}
+
 function textAt(map: MapNode, key: string): string | undefined {
   const node = entryOf(map, key);
   return node?.kind === "scalar" && node.value !== null ? String(node.value) : undefined;

@@ -3,6 +3,7 @@ import { existsSync, lstatSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
+import { statPath } from "../../base/stat-path.ts";
 import type { SourceNode } from "../source/node.ts";
 import { entryOf } from "../source/to-plain.ts";
 import { bringTree, failed, type KnownOrigin, standingAlone } from "./bring-tree.ts";
@@ -13,6 +14,7 @@ import {
   presentCollection,
   readCollection,
   readYaml,
+  refuseOtherThan,
   removeIgnored,
 } from "./collection-files.ts";
 import { type Artifact, fits, type GalaxyServer, unknownAt } from "./galaxy-server.ts";
@@ -86,16 +88,32 @@ export async function install(wanted: readonly Requirement[], given: InstallOpti
     if (done.has(key) || isOfServer(requirement)) continue;
     done.add(key);
     await attempt(options, async () => {
+      const isNamed = wanted.includes(requirement);
+      if (!isNamed) await refuseOtherFolders(requirement);
       const further =
         kind === "role"
-          ? await installRole(requirement, wanted.includes(requirement), options)
-          : await installCollections(name, await located(requirement, options), settled, options);
+          ? await installRole(requirement, isNamed, options)
+          : await installCollections(
+              name,
+              { ...(await located(requirement, options)), isNamed },
+              settled,
+              options,
+            );
       if (options.withDependencies) queue.push(...further);
     });
   }
   await installChosen(queue.filter(isOfServer), settled, options);
 }
 
+/** A stranger says what is depended on: no folder of ours is copied but one that is such a thing itself. */
+async function refuseOtherFolders({ kind, name, origin }: Requirement): Promise<void> {
+  if (origin.from !== "folder" || !statPath(origin.path)?.isDirectory()) return;
+  if (kind === "collection") await collectionRoots(origin.path, name);
+  else if (!isRole(origin.path)) throw failed(`install ${name}`, `${origin.path} is no role`);
+}
+
+const isRole = (path: string): boolean =>
+  ["tasks", "meta", "defaults"].some((part) => existsSync(join(path, part)));
 const isOfServer = ({ kind, origin }: Requirement): boolean =>
   kind === "collection" && origin.from === "server";
 const tooMany = (): ProvisionError => failed("install all of it", `it is over ${mostRequirements} things`);
@@ -128,7 +146,10 @@ async function installChosen(wishes: readonly Wish[], settled: Settled, options:
         settled.set(name, choice);
         const { artifact, version, folder } = choice;
         if (artifact === undefined) options.tell(`${name} ${version} is there already: ${folder}`);
-        else await attempt(options, () => installCollections(name, downloaded(artifact), settled, options));
+        else
+          await attempt(options, () =>
+            installCollections(name, { ...downloaded(artifact), isChosen: true }, settled, options),
+          );
       }
     });
   }
@@ -219,16 +240,15 @@ async function installRole(role: Requirement, isNamed: boolean, options: Course)
 function refuseWithinOthers(folder: string, name: string): void {
   for (let above = dirname(name); above !== "."; above = dirname(above)) {
     const path = join(folder, above);
-    const isRole = ["tasks", "meta", "defaults"].some((part) => existsSync(join(path, part)));
-    if (isRole || lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === false)
-      throw failed(`install ${name}`, `${path} is ${isRole ? "another role" : "a link or a file"}`);
+    if (isRole(path) || lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === false)
+      throw failed(`install ${name}`, `${path} is ${isRole(path) ? "another role" : "a link or a file"}`);
   }
 }
 
 /** All that lie at this place. */
 async function installCollections(
   name: string,
-  found: Located,
+  found: Located & { readonly isNamed?: boolean; readonly isChosen?: boolean },
   settled: Settled,
   options: Course,
 ): Promise<readonly Wish[]> {
@@ -239,17 +259,28 @@ async function installCollections(
     // All of them before one is moved: they may share files.
     const roots = new Set<string>();
     for (const root of await collectionRoots(tree, name)) roots.add(await standingAlone(root, options));
+    if (found.isChosen) for (const root of roots) refuseOtherThan(name, found.version, readCollection(root));
     for (const root of roots) {
       const collection = readCollection(root);
       const full = `${collection.namespace}.${collection.name}`;
-      const needs = needsOf(full, collection.dependencies, options);
-      settled.set(full, { version: collection.version, needs: needs.filter(isOfServer) });
-      further.push(...needs);
+      if (collection.version.includes("/"))
+        throw failed(`install ${full}`, `"${collection.version}" is no version`);
       const present = presentCollection(collection, options.collectionsPath);
       // Branches and commits differ though their galaxy.yml says the same.
       const isSame = present?.version === collection.version && found.origin.from !== "git";
-      if (isSame && !options.replaces("collection", name)) {
-        options.tell(`${full} ${collection.version} is there already: ${present.folder}`);
+      // What a stranger names by its address could call itself anything.
+      const mayReplace = (found.isNamed || found.isChosen) && !isSame;
+      const kept = mayReplace || options.replaces("collection", name) ? undefined : present;
+      const { version, dependencies } = kept ?? collection;
+      const needs = needsOf(full, dependencies, options);
+      settled.set(full, { version, needs: needs.filter(isOfServer) });
+      further.push(...needs);
+      if (kept !== undefined) {
+        const hint =
+          version === collection.version
+            ? ""
+            : `; ${collection.version} is wanted: --force-with-deps replaces it`;
+        options.tell(`${full} ${version} is there already: ${kept.folder}${hint}`);
         continue;
       }
       const target = placeOf(folder, collection);

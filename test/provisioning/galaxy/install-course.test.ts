@@ -37,12 +37,18 @@ const trees: Readonly<Record<string, Record<string, string>>> = {
   "acme.base 1": { "tasks/main.yml": "" },
   "http://x/db.tgz": { "tasks/main.yml": "" },
   "a.renaming 1": { "meta/main.yml": "dependencies: [{src: acme.base, name: base}]" },
+  "a.swap 1.0.0": { "galaxy.yml": collection("lib", "3.0.0") },
+  "a.old 1.0.0": { "galaxy.yml": collection("old", "0.1.0") },
+  "a.both 1.0.0": { "a/galaxy.yml": collection("both", "1.0.0"), "b/galaxy.yml": collection("lib", "3.0.0") },
+  "a.sly 1": { "tasks/main.yml": "", "meta/requirements.yml": "collections: ['http://x/lib.tgz']" },
+  "http://x/lib.tgz": { "galaxy.yml": collection("lib", "3.0.0") },
+  "a.greedy 1": { "meta/main.yml": "dependencies: [{src: /etc, name: loot}]" },
   "a.empty 1": { README: "" },
   "a.tools 1.0.0": { "MANIFEST.json": `{collection_info: ${collection("tools", "1.0.0", "{a.lib: '*'}")}}` },
   "a.tools 2.0.0": { "galaxy.yml": collection("tools", "2.0.0") },
   "a.lib 1.0.0": { "one/galaxy.yml": collection("lib", "1.0.0"), "docs/README": "" },
   "a.tidy 1.0.0": {
-    "galaxy.yml": "{namespace: a, name: tidy, build_ignore: [tests, '*.yml', '*.key']}",
+    "galaxy.yml": "{namespace: a, name: tidy, version: 1.0.0, build_ignore: [tests, '*.yml', '*.key']}",
     "tests/one": "",
     "roles/tests": "",
     "roles/my.key": "",
@@ -364,4 +370,26 @@ test.each([
     servers: () => [server],
   });
   expect(course[0]).toBe(`bring a.lib ${version}`);
+});
+
+test.each([
+  ["a.swap", "a.lib 3.0.0"],
+  ["a.old", "a.old 0.1.0"],
+  ["a.both", "a.lib 3.0.0"],
+])("what a server sends for %s is refused, as it is %s", async (name, said) => {
+  const course = await courseOf([want("collection", name)], { ignoreErrors: true });
+  expect(course).toEqual([`bring ${name} 1.0.0`, `error: what the server sent is ${said}`]);
+});
+
+test("a dependency by address replaces a collection only if that is asked for", async () => {
+  await courseOf([want("collection", "a.lib")]);
+  const last = async (more = {}) => (await courseOf([want("role", "a.sly")], more)).at(-1);
+  expect(await last()).toBe(
+    "a.lib 1.0.0 is there already: a/lib; 3.0.0 is wanted: --force-with-deps replaces it",
+  );
+  expect(await last({ forceWithDependencies: true })).toBe("a.lib 3.0.0 is installed: a/lib");
+});
+
+test("a folder that a role depends on is not copied unless it is a role", async () => {
+  await expect(courseOf([want("role", "a.greedy")])).rejects.toThrow("/etc is no role");
 });
