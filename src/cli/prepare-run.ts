@@ -35,7 +35,7 @@ import { beginsOnController, usualInventory } from "./inventory-source.ts";
 import { type CliIo, warnOn } from "./io.ts";
 import { isOfCommand, ownPlays } from "./own-role.ts";
 import type { ParsedOptions } from "./parse-options.ts";
-import { refusePlanted } from "./refuse-planted.ts";
+import { refusePlanted, refusePlantedBeside } from "./refuse-planted.ts";
 import { openVaults, type Vaults } from "./vault-passwords.ts";
 
 export interface Prepared {
@@ -115,6 +115,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
   const load = (file: string): Playbook => {
     // A playbook comes to this folder only if it lies here, or imports one that does.
     hereCounts = true;
+    refusePlantedBeside(resolve(io.cwd, file));
     return loadPlaybook(file, loading);
   };
   const playbooks =

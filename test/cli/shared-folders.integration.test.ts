@@ -75,6 +75,26 @@ describe.skipIf(because(whyNotRoot))("in a folder that is open to all", () => {
     expect(names.filter((name) => isRefused(name, beside))).toEqual(["group_vars", "host_vars"]);
   });
 
+  test.each([
+    ["roles: [r1]", "mine/p.yml", ".", "r1 belongs to the user 4321"],
+    ["tasks: [include_role: {name: r1}]", "mine/p.yml", ".", "r1 belongs to the user 4321"],
+    ["roles: [r1]", "../p.yml", "mine", "r1 belongs to the user 4321"],
+    ["roles: [../r1]", "p.yml", "mine", "r1 belongs to the user 4321"],
+    ["roles: [own]", "mine/p.yml", ".", "main2.yml"],
+  ])("another user's tasks are not run for `%s` of %s in %s", async (play, playbook, cwd, said) => {
+    sh(`mkdir -p r1/tasks tasks mine/roles/own/tasks; echo '- debug: {msg: planted}' | tee tasks/main2.yml >r1/tasks/main.yml
+echo '- import_tasks: main2.yml' >mine/roles/own/tasks/main.yml; chown -R 4321 r1 tasks
+echo '- {hosts: all, gather_facts: false, ${play}}' | tee p.yml >mine/p.yml`);
+    const { code, text, errors } = await run(`run -i hosts ${playbook}`, join(dir, cwd));
+    expect([code === 0, text + errors]).toEqual([false, expect.stringContaining(said)]);
+  });
+
+  test("another user's plugins beside a playbook are refused, wherever one stands", async () => {
+    sh("mkdir filter_plugins; chown 4321 filter_plugins; echo '- {hosts: all, gather_facts: false}' >p.yml");
+    const { errors } = await run("run -i hosts ../p.yml", join(dir, "mine"));
+    expect(errors).toContain("filter_plugins belongs to the user 4321");
+  });
+
   test("what belongs to the folder's owner counts, as on a mount without modes", async () => {
     sh("cp hosts inventory.ini; chown 4321 . inventory.ini");
     expect(await run("inventory --list")).toMatchObject({ code: 0 });

@@ -1,10 +1,11 @@
 /** A role's name → its folder: beside the playbook, on the roles path, or in a collection (`namespace.collection.role`). */
 import { readdirSync, readFileSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
-import { basename, join, relative, resolve, sep } from "node:path";
+import { basename, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { expandHome } from "../../base/expand-home.ts";
 import { nearest } from "../../base/nearest.ts";
+import { refusePlantedAt } from "../../base/refuse-planted-at.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import { findYaml, isFolder, type LoadContext } from "./load-context.ts";
 
@@ -17,16 +18,23 @@ export interface FoundRole {
 export function findRole(name: string, span: Span, context: LoadContext): FoundRole {
   const inCollection = collectionRole(name, context);
   if (inCollection !== undefined) return inCollection;
-  const folders = roleFolders(context);
-  const inRoles = join(context.playbookDir, "roles", name);
-  if (/^\w/.test(name) && isFolder(inRoles)) return roleAt(inRoles, name);
-  const direct = resolve(context.playbookDir, expandHome(name));
-  if (/\/|^\.\.?$/.test(name) && isFolder(direct)) return roleAt(direct, name);
-  const dir = folders.map((folder) => join(folder, name)).find(isFolder);
-  if (dir !== undefined) return roleAt(dir, name);
-  const fromHere = context.options.cwd === undefined ? undefined : resolve(context.options.cwd, name);
-  if (fromHere !== undefined && name !== "" && isFolder(fromHere))
+  const { playbookDir, options } = context;
+  const isIn = (folder: string, path = name): boolean => {
+    if (!isFolder(join(folder, path))) return false;
+    refusePlantedAt(folder, path, span);
+    return true;
+  };
+  if (/^\w/.test(name) && isIn(playbookDir, join("roles", name)))
+    return roleAt(join(playbookDir, "roles", name), name);
+  const path = expandHome(name);
+  if (isAbsolute(path) ? isFolder(path) : /\/|^\.\.?$/.test(name) && isIn(playbookDir))
+    return roleAt(resolve(playbookDir, path), name);
+  const folder = roleFolders(context).find((each) => isIn(each));
+  if (folder !== undefined) return roleAt(join(folder, name), name);
+  if (options.cwd !== undefined && name !== "" && !isAbsolute(name) && isIn(options.cwd)) {
+    const fromHere = resolve(options.cwd, name);
     return roleAt(fromHere, basename(fromHere));
+  }
   throw unknownRole(name, span, context);
 }
 

@@ -3,6 +3,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { ErrorCollector, ProvisionError } from "../../base/errors.ts";
 import { expandHome } from "../../base/expand-home.ts";
 import { fileFix } from "../../base/file-fix.ts";
+import { isOpenToAll } from "../../base/refuse-planted-at.ts";
 import { withoutBuiltin } from "../source/full-names.ts";
 import type { MapEntry, MapNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
@@ -349,9 +350,9 @@ function readTaskFile({ path, entry, context }: TaskFile): Statement[] {
   return context.loadStatements(`the tasks of "${path}"`, readYamlFile(file, context.options), inner);
 }
 
-/** Ansible's last resort, but not for what a play names itself. */
+/** Ansible's last resort, but not for what a play names itself, nor where anybody may have left a file. */
 function belowCwd({ options: { cwd }, role, inTaskFile, fileDir, playbookDir }: LoadContext): string[] {
-  if (cwd === undefined) return [];
+  if (cwd === undefined || isOpenToAll(cwd)) return [];
   if (role !== undefined) return [join(cwd, "tasks")];
   return inTaskFile ? [join(cwd, relative(playbookDir, fileDir))] : [];
 }

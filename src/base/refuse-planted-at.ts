@@ -1,0 +1,30 @@
+/** In a folder like /tmp anybody can leave a file under a name that we look for. */
+import { lstatSync } from "node:fs";
+import { join } from "node:path";
+import { ProvisionError, type Span } from "./errors.ts";
+import { isOurs } from "./named-place.ts";
+import { statPath } from "./stat-path.ts";
+
+export function isOpenToAll(folder: string): boolean {
+  const found = statPath(folder);
+  return found?.isDirectory() === true && (found.mode & 0o002) !== 0;
+}
+
+/** Throws where the way from `folder` along `path` comes, in a folder that is open to all, to what is not ours or its owner's. */
+export function refusePlantedAt(folder: string, path: string, span?: Span): void {
+  let above = folder;
+  for (const name of path.split("/")) {
+    const here = join(above, name);
+    const uid = isOpenToAll(above) ? lstatSync(here, { throwIfNoEntry: false })?.uid : undefined;
+    if (uid !== undefined && name !== ".." && !isOurs(uid) && uid !== statPath(above)?.uid)
+      throw new ProvisionError({
+        code: "bad-usage",
+        action: `work in ${above}`,
+        state: `everybody may write there, and ${here} belongs to the user ${uid}`,
+        span,
+        why: "it would count by its name alone, and can run commands as you, here and on the hosts",
+        fix: `work in a folder of your own; or, if you trust it: chmod o-w ${above}`,
+      });
+    above = here;
+  }
+}
