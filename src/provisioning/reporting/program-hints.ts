@@ -14,6 +14,11 @@ const hints: readonly Hint[] = [
     fix: (program) => `its mode forbids it, or a mount with noexec: ls -lL ${program}; findmnt -T ${program}`,
   },
   {
+    when: /mkdir: .*\/(?:nonexistent|\.ansible_async)\b.*: Permission denied/,
+    fix: () =>
+      "this user has no home to write to; for async, name a folder: vars: {ansible_async_dir: FOLDER}",
+  },
+  {
     when: /permission denied|operation not permitted|are you root|must be (?:superuser|root)|only root can/i,
     fix: () => "if this takes root: become: true on the task, or -b",
   },

@@ -66,6 +66,14 @@ describe.skipIf(because(whyNoAnsible))("Python modules", () => {
     expect(ran.events).toContainEqual(expect.objectContaining({ type: "warning", message: "careful" }));
   });
 
+  test("a module that says unreachable ends its host, unless that is ignored", async () => {
+    const files = { "library/gone": `#!/bin/sh\n# WANT_JSON\necho '{"unreachable": true, "msg": "x"}'\n` };
+    const ran = await run("    - {gone: {}, ignore_unreachable: true}\n    - gone: {}\n    - debug: {}\n", {
+      files,
+    });
+    expect([outcomes(ran), ran.summary.exitCode]).toEqual([["gone a ignored", "gone a unreachable"], 4]);
+  });
+
   test("check mode is told to the module, and its difference is shown", async () => {
     const ran = await run("    - {echo: {name: you}, register: r}\n    - {debug: {var: r.check}}\n", {
       files,

@@ -3,6 +3,7 @@ import { hintOf } from "../../../src/provisioning/reporting/program-hints.ts";
 
 test.each([
   ["mkdir: cannot create directory '/a': Permission denied", "become: true on the task"],
+  ["mkdir: cannot create directory '/nonexistent': Permission denied", "ansible_async_dir"],
   ["a.service: Failed at step EXEC spawning /opt/a: Permission denied", "findmnt -T /opt/a"],
   ["missing required arguments: name", "give the module its name"],
   ["Failed to import the required Python library (docker)", "installs the library"],

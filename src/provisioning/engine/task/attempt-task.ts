@@ -31,7 +31,7 @@ import {
   withCommand,
   withJob,
 } from "./async-jobs.ts";
-import { asActionSays, asItSays, saidText } from "./foreign-result.ts";
+import { asActionSays, asItSays, saidText, withLostHost } from "./foreign-result.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import {
   actingUserOfTask,
@@ -72,7 +72,7 @@ export async function attemptTask(
   const ended =
     prepared.module.kind === "controller"
       ? await runOnController(work, prepared, prepared.module, { variables, loop: undefined, notified, job })
-      : await runOnMachine(work, prepared, { variables, loop, notified, job });
+      : withLostHost(await runOnMachine(work, prepared, { variables, loop, notified, job }), prepared);
   for (const { message, fix, span } of unknown)
     work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
   const marked = { ...ended, isProbe: prepared.isProbe, noLog: prepared.noLog || ended.noLog };

@@ -26,6 +26,13 @@ export function asItSays(outcome: ModuleOutcome, check: boolean): ModuleOutcome 
   };
 }
 
+/** A module that talks to a further machine, as those for network devices do, may say that this is not there. */
+export function withLostHost(outcome: TaskOutcome, { module }: PreparedTask): TaskOutcome {
+  if (module.judgesItself !== true || outcome.result["unreachable"] !== true) return outcome;
+  const message = saidText(outcome.result["msg"]).trim() || "the module says that the host cannot be reached";
+  return { ...outcome, failed: false, unreachable: true, failure: { message } };
+}
+
 /** What the result of an action plugin says besides whether it changed or failed. */
 export const asActionSays = (
   result: JsonObject,
