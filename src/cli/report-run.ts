@@ -1,11 +1,12 @@
 /** A run with its reporter: exit code out, failed hosts remembered. */
 import { ProvisionError } from "../base/errors.ts";
+import { SecretMask } from "../base/secret-mask.ts";
 import type { EmitEvent } from "../provisioning/engine/api/events.ts";
 import type { RunSummary } from "../provisioning/engine/api/run-request.ts";
 import { runPlaybooks } from "../provisioning/engine/run-playbooks.ts";
 import { createReporter } from "../provisioning/reporting/create-reporter.ts";
 import { customStats } from "../provisioning/reporting/custom-stats.ts";
-import { maskSecrets, stripControls } from "../provisioning/reporting/mask-secrets.ts";
+import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
 import type { ReporterOptions } from "../provisioning/reporting/reporter.ts";
 import { rememberFailed } from "./failed-hosts.ts";
 import { beginsOnController } from "./inventory-source.ts";
@@ -31,6 +32,7 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
   const { request, sources } = prepared;
   if (request.inventory.hosts.size === 0 && !beginsOnController(prepared.request.playbooks))
     throw noHosts(sources);
+  const mask = maskOf(prepared);
   const reporter = await createReporter({
     kind: kindOf(run),
     oneLine: options.has("one-line"),
@@ -42,7 +44,7 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
     verbosity: options.count("verbose"),
     profile: options.has("profile"),
     cwd: io.cwd,
-    mask: maskOf(prepared),
+    mask: mask.hide,
   });
   const stats = prepared.config.showsStats && kindOf(run) !== "json" ? customStats() : undefined;
   let hasPlayed = false;
@@ -51,7 +53,7 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
   prepared.screen.hold = reporter.hold?.bind(reporter);
   try {
     const summary = await runPlaybooks(
-      request,
+      { ...request, mask },
       (event) => {
         watch?.(event);
         stats?.note(event);
@@ -69,24 +71,15 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
     return summary;
   } finally {
     await reporter.close();
-    for (const line of stats?.lines() ?? []) io.stdout(`${stripControls(maskOf(prepared)(line))}\n`);
+    for (const line of stats?.lines() ?? []) io.stdout(`${stripControls(mask.hide(line))}\n`);
   }
 }
 
 /** Passwords of options are known from the start; vault values as they are opened, those of tasks as they are read. */
-function maskOf({ request, vaults }: Prepared): (text: string) => string {
+function maskOf({ request, vaults }: Prepared): SecretMask {
   const { password, becomePassword } = request.connection;
   const fixed = [password, becomePassword].filter((each) => each !== undefined);
-  let known = -1;
-  let mask = maskSecrets(fixed);
-  return (text) => {
-    const size = vaults.secrets.size + (request.secrets?.size ?? 0);
-    if (size !== known) {
-      known = size;
-      mask = maskSecrets([...fixed, ...vaults.secrets, ...(request.secrets ?? [])]);
-    }
-    return mask(text);
-  };
+  return new SecretMask(new Set(fixed), vaults.secrets, request.secrets ?? new Set());
 }
 
 function kindOf({ options, io, showsOutputs }: ReportedRun): ReporterOptions["kind"] {

@@ -89,7 +89,7 @@ function wantedKeys(text: string, given: KeyArgs): readonly Key[] | string {
   for (const line of text.split("\n")) {
     if (/^\s*(#|$)/.test(line)) continue;
     const key = readKey(line);
-    if (key === undefined) return `"${line.trim().slice(0, 60)}" is not a public key`;
+    if (key === undefined) return `"${line.trim().replace(/^(.{60}).+/s, "$1…")}" is not a public key`;
     keys.push({
       ...key,
       // A loop in a template leaves a comma at an end, with which sshd would refuse the key.

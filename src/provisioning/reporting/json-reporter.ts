@@ -1,15 +1,32 @@
 /** Newline-delimited JSON: one object an event, errors as their fields. */
 import { ProvisionError } from "../../base/errors.ts";
+import { isJsonObject, type JsonValue } from "../../base/json.ts";
+import type { EngineEvent } from "../engine/api/events.ts";
 import { isDecrypted } from "./format-error.ts";
 import { hideInQuotedLine } from "./hide-in-quoted-line.ts";
-import { maskSecrets, stripControls } from "./mask-secrets.ts";
+import { type Masker, maskSecrets, stripControls } from "./mask-secrets.ts";
 import type { Reporter, ReporterOptions } from "./reporter.ts";
 
 export function jsonReporter({ write, mask }: Pick<ReporterOptions, "write" | "mask">): Reporter {
   return {
-    report: (event) => write(`${JSON.stringify(event, plainValue(mask))}\n`),
+    report: (event) => write(`${JSON.stringify(withMaskedResult(event, mask), plainValue(mask))}\n`),
     close: async () => {},
   };
+}
+
+/** Keys may be secrets, too. Those of the result itself stay: programs go by them. */
+function withMaskedResult(event: EngineEvent, mask: Masker): object {
+  if (event.type !== "task-host") return event;
+  const fields = Object.entries(event.result).map(([name, each]) => [name, withMaskedKeys(each, mask)]);
+  return { ...event, result: Object.fromEntries(fields) };
+}
+
+function withMaskedKeys(value: JsonValue, mask: Masker): JsonValue {
+  if (Array.isArray(value)) return value.map((each: JsonValue) => withMaskedKeys(each, mask));
+  if (!isJsonObject(value)) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, each]) => [mask(key), withMaskedKeys(each, mask)]),
+  );
 }
 
 const plainValue =

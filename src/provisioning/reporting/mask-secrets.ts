@@ -1,8 +1,6 @@
 /** Text from hosts and files as it may reach a terminal or a log: no control characters, no secrets. */
 
-const mask = "********";
-/** Shorter values would blank out half of every line, and protect nothing. */
-const shortestSecret = 4;
+import { SecretMask } from "../../base/secret-mask.ts";
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what is taken out.
 const escapes = /\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)?|[@-_])/g;
@@ -19,17 +17,5 @@ export const jsonLine = (value: unknown): string =>
 
 export type Masker = (text: string) => string;
 
-/** Replaces every known secret, the longest first, also where it stands JSON-escaped. */
-export function maskSecrets(secrets: Iterable<string>): Masker {
-  const forms = new Set<string>();
-  for (const secret of secrets) {
-    if (secret.length < shortestSecret) continue;
-    forms.add(secret);
-    forms.add(JSON.stringify(secret).slice(1, -1));
-    for (const line of secret.split("\n"))
-      if (line.trim().length >= shortestSecret * 2) forms.add(line.trim());
-  }
-  const ordered = [...forms].sort((a, b) => b.length - a.length);
-  if (ordered.length === 0) return (text) => text;
-  return (text) => ordered.reduce((masked, form) => masked.replaceAll(form, mask), text);
-}
+/** For secrets that are all known beforehand. */
+export const maskSecrets = (secrets: Iterable<string>): Masker => new SecretMask(new Set(secrets)).hide;

@@ -1,5 +1,6 @@
 /** What a rendering may see of the world around it. Made by the engine, one for each host and task. */
 import type { Span } from "../../base/errors.ts";
+import type { SecretMask } from "../../base/secret-mask.ts";
 import type { Plugins } from "./plugins.ts";
 import type { Scope } from "./variable.ts";
 
@@ -12,6 +13,8 @@ export interface RenderContext {
   readonly hosts?: HostDirectory | undefined;
   /** Opens `!vault` values and vaulted files. Absent: such a value is an error. */
   readonly openVault?: OpenVault | undefined;
+  /** Is told what is made of secrets. */
+  readonly mask?: SecretMask | undefined;
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   /** Milliseconds since the epoch. Default: the system's clock. */
   readonly now?: (() => number) | undefined;

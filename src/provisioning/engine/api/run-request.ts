@@ -3,6 +3,7 @@
 import type { Clock } from "../../../base/clock.ts";
 import type { Span } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import type { SecretMask } from "../../../base/secret-mask.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
 import type { AnyModule } from "../../module-kit/module.ts";
 import type { Play, Playbook, Role } from "../../playbook/model.ts";
@@ -76,6 +77,8 @@ export interface RunRequest {
   readonly openVaultFile?: OpenVaultFile;
   /** Grows while the run goes: passwords in arguments and variables, to be masked wherever text leaves the program. */
   readonly secrets?: Set<string>;
+  /** Of who reports: it is told what expressions make of secrets. */
+  readonly mask?: SecretMask;
   readonly reloadInventory?: () => Promise<Inventory>;
   /**
    * The first message to a host changes nothing, and all others wait for this. If it rejects, the run ends with its

@@ -8,9 +8,9 @@ import { render } from "../../vars/render.ts";
 import type { RunState } from "../state/run-state.ts";
 
 export function renderWithoutHost({ request }: RunState, play: Play, node: SourceNode): JsonValue {
-  const { extraVars, openVault } = request;
+  const { extraVars, openVault, mask } = request;
   const scope = new LayeredScope({ extraVars, playVars: [layerOf(play.vars, "play vars")] });
-  return render(node, { scope, searchPath: [play.baseDir], openVault });
+  return render(node, { scope, searchPath: [play.baseDir], openVault, mask });
 }
 
 /** `ansible_play_name`. What cannot be rendered with these stays as written. */

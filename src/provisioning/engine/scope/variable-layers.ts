@@ -280,6 +280,7 @@ const renderContext = (
 ): RenderContext => ({
   ...seen,
   openVault: run.request.openVault,
+  mask: run.request.mask,
   plugins: run.request.environment.plugins,
   settings: run.request.templates,
   env: run.request.environment.env,

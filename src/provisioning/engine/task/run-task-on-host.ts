@@ -136,7 +136,7 @@ const valuesOf = (vars: ReadonlyMap<string, Variable>): JsonObject =>
 /** As in Ansible, an item whose label cannot be rendered has failed, whatever it did. */
 function labelled(work: HostTask, item: JsonValue, variables: TaskVariables, outcome: TaskOutcome) {
   const { label } = work.task.loop ?? {};
-  if (label === undefined) return { label: labelOf(item), outcome };
+  if (label === undefined) return { label: labelOf(work, item), outcome };
   try {
     const seeing = outcome.skipped ? variables : variablesWithResult(work, variables, outcome.result);
     const value = seeing.value(label);
@@ -144,20 +144,23 @@ function labelled(work: HostTask, item: JsonValue, variables: TaskVariables, out
   } catch (error) {
     if (!(error instanceof ProvisionError || error instanceof MissingFacts)) throw error;
     const isOpen = error instanceof MissingFacts || unsureOutcomeOf(work, error) !== undefined;
-    if (isOpen || outcome.failed) return { label: labelOf(item), outcome };
+    if (isOpen || outcome.failed) return { label: labelOf(work, item), outcome };
     const msg = `Failed to template loop_control.label: ${wordsOf(error) ?? error.message}`;
     const failure = { message: error.message, error };
     const result = { ...outcome.result, failed: true, msg };
-    return { label: labelOf(item), outcome: { ...outcome, failed: true, failure, result } };
+    return { label: labelOf(work, item), outcome: { ...outcome, failed: true, failure, result } };
   }
 }
 
 /** Text is shown as it is, an object by a member that names it, or in short. */
-function labelOf(item: JsonValue): string {
+function labelOf({ play }: HostTask, item: JsonValue): string {
   if (typeof item === "string") return item;
   if (!isJsonObject(item)) return JSON.stringify(item);
   const named = ["name", "key", "path", "dest", "src"]
     .map((key) => item[key])
     .find((each) => typeof each === "string");
-  return typeof named === "string" ? named : JSON.stringify(item).slice(0, 60);
+  if (typeof named === "string") return named;
+  const whole = JSON.stringify(item);
+  // A secret that is cut would not be known afterwards.
+  return (play.run.request.mask?.hide(whole) ?? whole).slice(0, 60);
 }

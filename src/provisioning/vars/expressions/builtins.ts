@@ -16,6 +16,7 @@ import { setFilters } from "./filters/sets.ts";
 import { textFilters } from "./filters/text.ts";
 import { timeFilters } from "./filters/time.ts";
 import { valueFilters } from "./filters/values.ts";
+import { followSecrets } from "./follow-secrets.ts";
 import { callForeign, isProjectsOwn, lacksAnsible } from "./foreign.ts";
 import { limitText } from "./limit-size.ts";
 import type { Filter, Invocation, Test } from "./runtime.ts";
@@ -80,6 +81,9 @@ export function isDear(name: string, input: Value): boolean {
   return Array.isArray(input) && input.length > dearFrom.items;
 }
 
+/** What they give holds a secret as it was, or not at all. */
+const recodeNothing = new Set(["default", "d", "ternary", "extract", "type_debug"]);
+
 export function callFilter(input: Value, call: Invocation): Value {
   const name = shortName(call.name);
   const filter = isProjectsOwn("filter", call.name, call.runtime) ? undefined : ownEntry(filters, name);
@@ -88,12 +92,12 @@ export function callFilter(input: Value, call: Invocation): Value {
     const made = callForeign("filter", call.name, withInput(input, call), call.runtime);
     if (made === undefined)
       throw unknownPlugin("filter", name, Object.keys(filters), lacksAnsible(call.runtime));
-    return made;
+    return followSecrets(input, made, call.runtime, call);
   }
   const given = input instanceof Undefined && !takesUndefined.has(name) ? blankText(input) : input;
   const made = filter(given, { ...call, name });
   if (typeof made === "string") limitText(made.length);
-  return made;
+  return recodeNothing.has(name) ? made : followSecrets(input, made, call.runtime, call);
 }
 
 export function callTest(input: Value, call: Invocation): boolean {

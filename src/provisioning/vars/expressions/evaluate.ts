@@ -4,6 +4,7 @@ import type { SourceNode } from "../../source/node.ts";
 import { binary, negate, plus } from "./arithmetic.ts";
 import type { Arguments, CompareOperator, Expression, Statement } from "./ast.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
+import { followSecrets } from "./follow-secrets.ts";
 import type { Frame } from "./frame.ts";
 import { askedForClassName, isTypeName, tellingMethods, withOneNameOfText } from "./kind-questions.ts";
 import { limitText } from "./limit-size.ts";
@@ -210,7 +211,7 @@ function evaluateSlice(node: Extract<Expression, { type: "slice" }>, evaluation:
   const object = evaluate(node.object, evaluation);
   const bounds = { start: part(node.start), stop: part(node.stop), step: part(node.step) };
   evaluation.position.at = node.at;
-  return own(sliceOf(object, bounds));
+  return own(followSecrets(object, sliceOf(object, bounds), evaluation.runtime));
 }
 
 function evaluateConditional(
@@ -333,6 +334,7 @@ function callMember(object: Value, name: string, given: CallArgs, evaluation: Ev
     if (!object.hasKeys) throw new Fault(`a ${object.typeName} has no method "${name}"`);
   }
   const made = callMethod(object, { name, ...given, runtime: evaluation.runtime });
+  if (typeof object === "string") followSecrets(object, made, evaluation.runtime, given);
   return methodsThatHandOn.has(name) ? made : own(made);
 }
 

@@ -78,15 +78,22 @@ function widthOf(given: Value | undefined): number {
   return wholeOf(given, usualWidth);
 }
 
-function guarded<T>(what: string, work: () => T): T {
+/** The reason may quote a few characters of the text, in which no mask would know a secret. */
+function guarded<T>(what: string, work: () => T, isSecret = (): boolean => false): T {
   try {
     return work();
   } catch (error) {
     if (error instanceof Fault) throw error;
     const reason = error instanceof Error ? error.message.split("\n")[0] : String(error);
-    throw new Fault(`the text is no ${what}: ${reason}`);
+    throw new Fault(`the text is no ${what}${isSecret() ? " (it holds a secret)" : `: ${reason}`}`);
   }
 }
+
+const fromJson: Filter = (input, { runtime }) => {
+  if (typeof input !== "string") return input;
+  const isSecret = (): boolean => (runtime.context.mask?.foundIn(input).length ?? 0) > 0;
+  return guarded("JSON", () => jsonValue(input), isSecret);
+};
 
 const noNumbers = /"(?:[^"\\]|\\.)*"|NaN|-?Infinity/g;
 /** Unicode has set it aside for such use. */
@@ -179,7 +186,7 @@ export const dataFilters: Readonly<Record<string, Filter>> = {
     json(input, call, { indent: 4, sortKeys: true, ascii: true, separators: [",", ": "] }),
   tojson: (input, call) =>
     json(input, call, { sortKeys: true, ascii: true }).replace(/[<>&']/g, (char) => markup[char] ?? char),
-  from_json: (input) => (typeof input === "string" ? guarded("JSON", () => jsonValue(input)) : input),
+  from_json: fromJson,
   to_yaml: (input, call) => yaml(input, call, { indent: 2, style: "leaves" }),
   to_nice_yaml: (input, call) => yaml(input, call, { indent: 4, style: "block" }),
   from_yaml: fromYaml,

@@ -1,0 +1,40 @@
+/** How a secret looks where a text quotes it. One of letters and digits looks the same everywhere. */
+
+const inJson = (text: string): string => JSON.stringify(text).slice(1, -1);
+const hex = (code: number, digits: number): string => code.toString(16).padStart(digits, "0");
+const percents = (char: string): string =>
+  Buffer.from(char).toString("hex").toUpperCase().replace(/../g, "%$&");
+
+function yamlEscape(char: string): string {
+  const code = char.codePointAt(0) ?? 0;
+  const [letter, digits] = code < 0x100 ? ["x", 2] : code < 0x10000 ? ["u", 4] : ["U", 8];
+  return `\\${letter}${hex(code, digits).toUpperCase()}`;
+}
+
+const quotings: readonly ((text: string) => string)[] = [
+  (text) => text,
+  // JSON, also as Python writes it and as `tojson` does.
+  inJson,
+  (text) => inJson(text).replace(/[^ -~]/g, (char) => `\\u${hex(char.charCodeAt(0), 4)}`),
+  (text) => inJson(text).replace(/[^ -~]|[<>&']/g, (char) => `\\u${hex(char.charCodeAt(0), 4)}`),
+  // YAML in double and in single quotes.
+  (text) => inJson(text).replace(/[^ -~]/gu, yamlEscape),
+  (text) => text.replaceAll("'", "''"),
+  // Python's repr, in either quotes.
+  (text) => inJson(text).replaceAll('\\"', '"'),
+  (text) => inJson(text).replaceAll('\\"', '"').replaceAll("'", "\\'"),
+  // The shell.
+  (text) => text.replaceAll("'", `'"'"'`),
+  (text) => text.replaceAll("'", "'\\''"),
+  // The path of an address, a part of one, a query.
+  (text) => text.replace(/[^\w.~/-]/gu, percents),
+  (text) => text.replace(/[^\w.~-]/gu, percents),
+  (text) => text.replace(/[^\w.~ -]/gu, percents).replaceAll(" ", "+"),
+];
+
+/** Each also within JSON, as which results are shown. */
+export function formsOf(secret: string): readonly string[] {
+  if (/^[\w.-]*$/.test(secret)) return [secret];
+  const quoted = quotings.map((quote) => quote(secret));
+  return [...new Set([...quoted, ...quoted.map(inJson)])];
+}
