@@ -28,7 +28,7 @@ export interface Action {
   readonly module: string;
   readonly args: TaskArgs;
   readonly isLocal: boolean;
-  /** A mistake that is none where the task is not reached, like a missing module whose name is nearly that of another. */
+  /** The module is missing, and its name nearly that of another: a slip, unless the task is meant for other hosts. */
   readonly slip?: ProvisionError | undefined;
 }
 
@@ -52,21 +52,13 @@ export function readAction(map: MapNode, candidates: readonly MapEntry[], contex
   // Nobody knows what arguments it takes.
   const value =
     modules.length === 0 && entry.value.kind !== "map" ? textNode("", entry.value.span) : entry.value;
-  const args = readArgs(module, value, context);
   return {
     action: written,
     module,
     isLocal: false,
-    slip: slip ?? looseSlip(module, args, value),
-    args: withArgs(args, map),
+    slip,
+    args: withArgs(readArgs(module, value, context), map),
   };
-}
-
-/** `msg=two words {{ x }}` can come to no mapping. Ansible finds that out only if the task is reached. */
-function looseSlip(module: string, { variable }: TaskArgs, value: SourceNode): ProvisionError | undefined {
-  if (variable?.kind !== "scalar" || value.kind !== "scalar") return undefined;
-  const rest = String(variable.value);
-  return rest.trimStart().startsWith("{") ? undefined : looseText(module, rest, value);
 }
 
 /** `action: module args`, `action: {module: copy, src: a}`, and `local_action:` which also delegates. */
@@ -223,8 +215,8 @@ function splitText(module: string, written: string, value: ScalarNode, context: 
   if (split.rest !== "" && !takesText) {
     const isLenient = module === "set_fact" || module === "add_host";
     // It may come to a mapping of further arguments.
-    if (split.rest.includes("{{") && !isLenient) {
-      const fix = split.rest.startsWith("{") ? unquotedFix(split.rest, value) : undefined;
+    if (split.rest.startsWith("{") && split.rest.includes("{{") && !isLenient) {
+      const fix = unquotedFix(split.rest, value);
       if (fix !== undefined)
         context.options.warn?.(
           `"${split.rest}" must come to a mapping of arguments (else ${fix})`,
