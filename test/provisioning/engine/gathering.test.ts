@@ -466,10 +466,10 @@ test("files beside the file of a task are found, and a template is told of itsel
       "[{include_vars: v.yml}, {template: {src: deep/t.j2, dest: /x, variable_start_string: '<<', variable_end_string: '>>'}}]",
     "sub/v.yml": "v: read",
     "sub/templates/deep/t.j2":
-      "<< v >> << template_path >> << template_destpath >> {% include 'near' %} {% include 'far' %}",
+      "<< v >> << template_path >> << template_destpath >> {% include 'near' %} {% include 'both' %}",
     "sub/templates/deep/near": "1",
-    near: "of the playbook",
-    far: "2",
+    "sub/templates/deep/both": "behind the playbook's",
+    both: "2",
   };
   const ran = await runTasks(["import_tasks: sub/tasks.yml"], {
     files,
