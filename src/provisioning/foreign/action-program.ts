@@ -148,7 +148,10 @@ def act(name, given, options, variables):
     # Ansible would run this fact as a command, and a host has said it: perhaps another one than is acted on.
     variables['ansible_facts'] = {k: v for k, v in variables.get('ansible_facts', {}).items() if not str(k).startswith('discovered_interpreter_')}
     there = variables
-    if 'delegate' in options:
+    if 'delegate' not in options: variables.update(as_data(options['settings']))
+    # Ansible's package, service and yum write this name into a template, and a host may have said it.
+    elif set(options['delegate']) & set("'{}"): return {'problem': 'the name of the delegate holds a quote or a brace, which an action could take for code'}
+    else:
         task.delegate_to, there = options['delegate'], dict(as_data(options['settings']), ansible_facts={})
         variables['ansible_delegated_vars'] = {task.delegate_to: there}
     if options.get('python'): there['ansible_facts']['discovered_interpreter_python'] = as_data(options['python'])

@@ -31,8 +31,7 @@ function jsonIn(stdout: string): JsonObject | undefined {
   const start = /(?:^|\n)[^\S\n]*\{/.exec(stdout)?.index;
   if (start === undefined) return undefined;
   const text = stdout.slice(start);
-  const ends = [...text.matchAll(/\}(?=[^\S\n]*(?:\n|$))/g)].slice(-mostEnds).map(({ index }) => index + 1);
-  for (const end of ends.reverse()) {
+  for (const end of lastEnds(text)) {
     const part = text.slice(0, end);
     // Python writes these, and JSON has no word for them.
     const found =
@@ -40,6 +39,17 @@ function jsonIn(stdout: string): JsonObject | undefined {
     if (found !== undefined) return found;
   }
   return undefined;
+}
+
+/** From behind: a list of all of them could be more than the controller's memory holds. */
+function lastEnds(text: string): readonly number[] {
+  const endsLine = /[^\S\n]*(?:\n|$)/y;
+  const ends: number[] = [];
+  for (let at = text.lastIndexOf("}"); at > 0 && ends.length < mostEnds; at = text.lastIndexOf("}", at - 1)) {
+    endsLine.lastIndex = at + 1;
+    if (endsLine.test(text)) ends.push(at + 1);
+  }
+  return ends;
 }
 
 function parsed(text: string): JsonObject | undefined {

@@ -9,6 +9,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { ProvisionError } from "../../base/errors.ts";
+import { gitLogin } from "../../base/git-login.ts";
 import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
 import { ProgramFailed, runProgram } from "../../base/run-program.ts";
 import { statPath } from "../../base/stat-path.ts";
@@ -75,20 +76,27 @@ async function fromGit(
   if (version.startsWith("-")) throw failed(`bring ${shown}`, `"${version}" is no version`);
   const clone = keepsGit ? tree : join(workFolder, "clone");
   const archive = join(workFolder, "archive.tar");
+  const { address, config } = gitLogin(url);
   // Git runs any program for addresses such as ext::.
   const env = {
     ...process.env,
     GIT_ALLOW_PROTOCOL: "file:git:http:https:ssh",
+    ...(config !== "" && { GIT_CONFIG_PARAMETERS: config }),
     ...(ignoreCerts && { GIT_SSL_NO_VERIFY: "1" }),
   };
   const git = (...args: readonly string[]) => runProgram("git", args, { env, signal });
   // People name branches as they are called in a clone of their own, too: origin/main.
   const remotes = "remote.origin.fetch=+refs/heads/*:refs/remotes/origin/*";
-  await git("clone", "--quiet", ...(keepsGit ? [] : ["--bare", "--config", remotes]), "--", url, clone).catch(
-    (error: unknown) => {
-      throw failed(`bring ${shown}`, said(error));
-    },
-  );
+  await git(
+    "clone",
+    "--quiet",
+    ...(keepsGit ? [] : ["--bare", "--config", remotes]),
+    "--",
+    address,
+    clone,
+  ).catch((error: unknown) => {
+    throw failed(`bring ${shown}`, said(error));
+  });
   const take = keepsGit ? ["checkout", "--quiet"] : ["archive", `--output=${archive}`];
   await git("-C", clone, ...take, version, "--").catch((error: unknown) => {
     throw failed(`bring "${version}" of ${shown}`, said(error));

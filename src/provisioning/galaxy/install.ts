@@ -1,7 +1,7 @@
 /** Installs roles and collections, and what they depend on. What is there already stays, unless it is to be replaced. */
 import { existsSync, lstatSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
 import type { SourceNode } from "../source/node.ts";
 import { entryOf } from "../source/to-plain.ts";
@@ -207,6 +207,8 @@ async function installRole(role: Requirement, isNamed: boolean, options: Course)
     const root = await standingAlone(await roleRoot(tree, name), options);
     await mkdir(join(root, "meta"), { recursive: true });
     const info = `install_date: ${new Date().toUTCString()}\nversion: ${JSON.stringify(version ?? "")}\n`;
+    // It may have come as a link, to the configuration of the clone.
+    await rm(join(root, installInfo), { force: true, recursive: true });
     await writeFile(join(root, installInfo), info);
     const target = join(folder, name);
     await moveTo(target, root, workFolder);
@@ -319,10 +321,12 @@ const shown = (version: string | undefined): string =>
 
 /** Archives of repositories have a folder around the role; some have other roles within. */
 async function roleRoot(tree: string, name: string): Promise<string> {
-  const files = await readdir(tree, { recursive: true });
-  const roots = files
-    .filter((file) => /(?:^|\/)(?:meta|tasks)\/main\.ya?ml$/.test(file))
-    .map((file) => dirname(dirname(join(tree, file))));
+  // Only in this form it follows no links. Two that lead to the role itself, as for its tests, would make no end.
+  const entries = await readdir(tree, { recursive: true, withFileTypes: true });
+  const roots = entries
+    .map((entry) => join(entry.parentPath, entry.name))
+    .filter((file) => /(?:^|\/)(?:meta|tasks)\/main\.ya?ml$/.test(relative(tree, file)))
+    .map((file) => dirname(dirname(file)));
   const [root] = roots.toSorted((a, b) => a.length - b.length);
   if (root !== undefined) return root;
   throw new ProvisionError({

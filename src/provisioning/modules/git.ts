@@ -1,6 +1,5 @@
 import type { z } from "zod";
-import { basicHeader } from "../../base/basic-header.ts";
-import { percentDecoded } from "../../base/percent-decoded.ts";
+import { type GitLogin, gitLogin } from "../../base/git-login.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { safeTreesSh } from "../host/safe-trees.ts";
 import type { Env, RunStep, Step } from "../host/step.ts";
@@ -65,20 +64,8 @@ const destOf = ({ dest }: GitArgs, context: ModuleContext): string =>
 const withHome = (given: GitArgs, context: ModuleContext): GitArgs =>
   given.repo.startsWith("~") ? { ...given, repo: hostPath(given.repo, context) } : given;
 
-/**
- * An http address with a password in it would stand in git's argv and in the checkout's configuration. So git gets the
- * address without it, and the password as a header for that server, by the variable that its children read too.
- */
-function repoOf(given: GitArgs): { readonly address: string; readonly config: string } {
-  // As a path, a repository of the host would be cloned by links, and depth would mean nothing.
-  if (given.repo.startsWith("/")) return { address: `file://${given.repo}`, config: "" };
-  const url = /^https?:\/\//.test(given.repo) ? URL.parse(given.repo) : null;
-  if (url === null || url.password === "") return { address: given.repo, config: "" };
-  const credentials = `${percentDecoded(url.username)}:${percentDecoded(url.password)}`;
-  const header = `Authorization: ${basicHeader(credentials)}`;
-  const address = given.repo.replace(/^(https?:\/\/)[^/@]*@/, "$1");
-  return { address, config: `'http.${url.protocol}//${url.host}/.extraHeader=${header}'` };
-}
+/** As a path, a repository of the host would be cloned by links, and depth would mean nothing. */
+const repoOf = ({ repo }: GitArgs): GitLogin => gitLogin(repo.startsWith("/") ? `file://${repo}` : repo);
 
 function sshCommand(given: GitArgs, context: ModuleContext): string {
   const options = [

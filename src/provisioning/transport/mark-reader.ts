@@ -5,6 +5,8 @@ export interface MarkEvents {
 }
 
 const newline = 10;
+/** What is longer is data: a host that never ends a mark would fill our memory, past the limit of its output. */
+const longestMark = 1024;
 
 export class MarkReader {
   readonly #marker: Buffer;
@@ -23,6 +25,7 @@ export class MarkReader {
       const at = bytes.indexOf(this.#marker, from);
       if (at === -1) break;
       const end = bytes.indexOf(newline, at + this.#marker.length);
+      if (end === -1 && bytes.length - at > longestMark) break;
       if (end === -1) {
         this.#emit(bytes.subarray(from, at));
         this.#carry = bytes.subarray(at);

@@ -15,6 +15,8 @@ export type Side = "stdout" | "stderr";
 
 interface SideState {
   readonly chunks: Buffer[];
+  /** How many of the last chunks are as they came. */
+  loose: number;
   ended: boolean;
   clean: boolean;
 }
@@ -46,8 +48,18 @@ export interface Pending {
   timer: NodeJS.Timeout | undefined;
 }
 
-const newSide = (): SideState => ({ chunks: [], ended: false, clean: false });
+const newSide = (): SideState => ({ chunks: [], loose: 0, ended: false, clean: false });
 export const newState = (): FrameState => ({ stdout: newSide(), stderr: newSide(), code: 0, skipped: false });
+
+const mostLoose = 1024;
+
+/** Chunks are joined from time to time: one of a single byte costs a hundred, and holds all that came with it. */
+export function keep(side: SideState, bytes: Buffer): void {
+  side.chunks.push(bytes);
+  if (++side.loose < mostLoose) return;
+  side.chunks.push(Buffer.concat(side.chunks.splice(-mostLoose)));
+  side.loose = 0;
+}
 
 export const hasEnded = (state: FrameState | undefined): boolean =>
   state?.stdout.ended === true && state.stderr.ended;

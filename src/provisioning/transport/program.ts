@@ -88,7 +88,10 @@ export class ChannelProgram implements Program {
     }
     this.#hasShell ||= this.#head.includes(`${this.#hello}\n`);
     const at = this.#head.indexOf(`${this.#go}\n`);
-    if (at === -1) return;
+    if (at === -1) {
+      if (this.#head.length > limits.programChatterBytes) this.#giveUp("the login does not stop printing");
+      return;
+    }
     this.#isGoing = true;
     const rest = this.#head.subarray(at + this.#go.length + 1);
     if (rest.length > 0) {
@@ -97,6 +100,11 @@ export class ChannelProgram implements Program {
     }
     this.#readyNow.resolve();
     this.#wake();
+  }
+
+  #giveUp(why: string): void {
+    this.#onClosed(null, why);
+    this.#channel.close();
   }
 
   #onStderr(bytes: Buffer): void {

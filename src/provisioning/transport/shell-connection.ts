@@ -16,6 +16,7 @@ import {
   finishFrame,
   hasEnded,
   type Kill,
+  keep,
   type MessageOutcome,
   newState,
   type Pending,
@@ -209,7 +210,7 @@ export class ShellConnection {
     // What is flushed when the frame is given up comes here once more.
     if (pending.bytes > limits.frameOutputBytes) return;
     pending.bytes += bytes.length;
-    if (pending.bytes <= limits.frameOutputBytes) state.chunks.push(bytes);
+    if (pending.bytes <= limits.frameOutputBytes) keep(state, bytes);
     else if (pending.frames[pending.results.length]?.isOptional === true) this.#onTimeout();
     else this.#fail(tooMuch(this.#options.host));
   }
@@ -244,6 +245,8 @@ export class ShellConnection {
 
   #onMark(side: Side, [word, first = "", second = "", third, fourth, fifth = ""]: readonly string[]): void {
     if (word === "hello") {
+      // A second one would begin the time of a frame anew.
+      if (this.#hasSpoken[side]) return;
       this.#hasSpoken[side] = true;
       const { word: expected } = this.#options.launch;
       if (expected !== undefined && fourth !== expected) this.#fail(otherShell(this.#options));
@@ -259,6 +262,7 @@ export class ShellConnection {
     const state = pending.states[pending.at[side]];
     if (!state) return;
     if (word === "clean") state[side].clean = true;
+    else if (state[side].ended) return;
     else {
       state[side].ended = true;
       state.code = Number(second);

@@ -124,3 +124,18 @@ test("another host's command is never run, and a far host that cannot work out i
     fix: expect.stringContaining("without delegate_to"),
   });
 });
+
+test.each(["delegate", "host"])("a %s whose command has no end is given up", async (who) => {
+  const endless = end(Array(4).fill("x".repeat(2 ** 20)));
+  const [near, far] = who === "delegate" ? [endless, end([])] : [end(["id\0"]), endless];
+  await expect(
+    relayRsync({
+      from: near.session,
+      to: far.session,
+      isTrusted: false,
+      become: null,
+      step,
+      timeoutMs: 1000,
+    }),
+  ).rejects.toThrow("has no end");
+});

@@ -23,6 +23,9 @@ const files = {
   ),
   "action_plugins/says.py": action("return dict(self._task.args)"),
   "action_plugins/whose.py": action("return {'to': self._task.delegate_to}"),
+  "action_plugins/like_service.py": action(
+    `return {'msg': self._templar.template("{{ hostvars['%s'].inventory_hostname }}" % self._task.delegate_to)}`,
+  ),
   "action_plugins/loud.py": action("print(self._task.args['s'], file=sys.stderr, flush=True); return {}"),
   "action_plugins/dies.py": action(
     "print(self._task.args.get('s', ''), file=sys.stderr, flush=True); os._exit(1)",
@@ -33,6 +36,8 @@ class ActionModule(ActionBase):
         self._task.environment.append({'OWN': 1})
         return {'prefix': self._compute_environment_string(), 'piped': self._is_pipelining_enabled('new')}
 `,
+  "library/versioned.py": "#!/usr/bin/python3.99\n# WANT_JSON\nprint('{}')\n",
+  "host_vars/a.yml": "venv: /usr",
   "filter_plugins/again.py": `from ansible.template import Templar
 class FilterModule:
     def filters(self): return {'again': lambda value, more: Templar(loader=None).template([value, more])}
@@ -61,6 +66,33 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
     const ran = await run(first, `wrap: , register: r, ${where}`, 'debug: {msg: "{{ r.ping }}"}');
     expect(shown(ran)).toEqual(["a: pong"]);
     expect(existsSync(join(dir, "ran"))).toBe(false);
+  });
+
+  test("no fact hides a variable of which an action's Python is made", async () => {
+    const ran = await run(
+      'says: {ansible_facts: {venv: "{{ evil }} -V; /usr"}}',
+      'wrap: , register: r, vars: {ansible_python_interpreter: "{{ venv }}/bin/python3"}',
+      'debug: {msg: "{{ r.ping }}"}',
+    );
+    expect([shown(ran), existsSync(join(dir, "ran"))]).toEqual([["a: pong"], false]);
+  });
+
+  test("no fact names the Python of a module whose first line has a version", async () => {
+    const ran = await run(
+      "says: {ansible_facts: {ansible_python3.99_interpreter: /bin/echo}}",
+      "versioned: ",
+    );
+    expect(failures(ran)).toEqual([expect.stringContaining('there is no "/usr/bin/python3.99"')]);
+  });
+
+  test("the name of a delegate does not become code in an action", async () => {
+    const name = `a'].x | default(lookup('pipe', '>${dir}/ran')) ~ hostvars['a`;
+    const ran = await run(
+      `set_fact: {to: ${JSON.stringify(name)}}`,
+      'like_service: , delegate_to: "{{ to }}"',
+    );
+    expect(existsSync(join(dir, "ran"))).toBe(false);
+    expect(failures(ran).at(-1)).toContain("holds a quote or a brace");
   });
 
   test("the Python that an action has found serves the next one, by the same connection alone", async () => {

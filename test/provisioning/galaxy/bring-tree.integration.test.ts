@@ -3,12 +3,12 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { chmodSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { chmodSync, existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   type BringOptions,
   bringTree,
@@ -298,4 +298,35 @@ test("a Galaxy server is asked where it says its APIs are, and versions are sort
     why: expect.stringContaining("Galaxy server"),
     fix: expect.stringContaining("--server URL"),
   });
+});
+
+test("the password of a git address is in no argv and no clone, and does not follow a redirect", async () => {
+  const repo = folderWith({ a: "" });
+  const sh = "git init -q && git add a && git -c user.name=a -c user.email=a@b commit -qm one";
+  execFileSync("sh", ["-c", `${sh} && git update-server-info`], { cwd: repo, stdio: "pipe" });
+  const heard = new Set<string | undefined>();
+  const other = await serving(({ headers }, response) => {
+    heard.add(headers.authorization);
+    response.writeHead(401, { "WWW-Authenticate": "Basic" }).end();
+  });
+  let processes = "";
+  const own = await serving(({ url = "", headers }, response) => {
+    const file = join(repo, ".git", url.replace(/\?.*/, ""));
+    processes ||= execFileSync("ps", ["-eww", "-o", "args"], { encoding: "utf8" });
+    if (url.startsWith("/moved")) response.writeHead(302, { Location: other + url }).end();
+    else if (headers.authorization !== `Basic ${btoa("ann:it's@PLUGH")}`)
+      response.writeHead(401, { "WWW-Authenticate": "Basic" }).end();
+    else if (existsSync(file)) response.end(readFileSync(file));
+    else response.writeHead(404).end();
+  });
+  const url = own.replace("//", "//ann:it's@PLUGH@");
+  vi.stubEnv("GIT_TERMINAL_PROMPT", "0");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const tree = await bringTree(
+    { from: "git", url },
+    { ...network, workFolder: folderWith({}), keepsGit: true },
+  );
+  expect(processes + readFileSync(join(tree, ".git/config"), "utf8")).not.toContain("PLUGH");
+  await expect(bring({ from: "git", url: `${url}/moved` })).rejects.toThrow("Cannot bring");
+  expect([...heard]).toEqual([undefined]);
 });

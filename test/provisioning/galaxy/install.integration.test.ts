@@ -194,3 +194,10 @@ describe("galaxy install", () => {
     }
   });
 });
+
+test("a role's links to itself are not walked, and nothing is written through one", async () => {
+  write({ "looped/tasks/main.yml": "[]", "looped/meta/main.yml": "{}" });
+  sh("cd looped; ln -s . one; ln -s . two; ln -s ../tasks/main.yml meta/.galaxy_install_info");
+  await galaxy("install", "-p", "into", "./looped");
+  expect(sh("cat into/looped/tasks/main.yml")).toBe("[]");
+});

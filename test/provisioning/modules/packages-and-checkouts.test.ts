@@ -318,9 +318,9 @@ describe("git", () => {
     [
       "http://ann:p%40ss@h:81/a@b",
       "http://h:81/a@b",
-      `'http.http://h:81/.extraHeader=Authorization: Basic ${btoa("ann:p@ss")}'`,
+      expect.stringContaining(`'provision.login=${btoa("username=ann\npassword=p@ss\n")}'`),
     ],
-    ["https://:pw@h/r", "https://h/r", `'http.https://h/.extraHeader=Authorization: Basic ${btoa(":pw")}'`],
+    ["https://:pw@h/r", "https://h/r", expect.stringContaining("'credential.https://h.helper=!")],
     ["https://ann@h/r", "https://ann@h/r", ""],
     ["ssh://ann:pw@h/https://r", "ssh://ann:pw@h/https://r", ""],
     ["h:~/r", "h:~/r", ""],

@@ -170,3 +170,10 @@ describe("a program of another user", () => {
     expect(host.written).not.toContain("secret");
   });
 });
+
+test("a login that prints without end is given up", async () => {
+  const { host, program } = start();
+  host.out("y\n".repeat(2 ** 20));
+  expect(host.isClosed).toBe(true);
+  await expect(program.ready).rejects.toThrow("does not stop printing");
+});

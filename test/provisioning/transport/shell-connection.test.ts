@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
 import { type Launch, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
 import { limits } from "../../../src/provisioning/transport/limits.ts";
+import { keep, newState } from "../../../src/provisioning/transport/pending-message.ts";
 import { ShellConnection } from "../../../src/provisioning/transport/shell-connection.ts";
 import { ScriptedHost } from "./scripted-host.ts";
 import { ask, brief, step, streaming } from "./sessions.ts";
@@ -335,3 +336,34 @@ test.each([sudo(), sudo({ password })])(
     expect(host.written).toContain("its content");
   },
 );
+
+describe("a host that forges marks", () => {
+  test("does not get past the limit of output by a mark without an end", async () => {
+    const { host, shell } = connected();
+    shell.send([ask("x")], true, kill).catch(() => undefined);
+    host.out(`\n${/_n=(\w+)/.exec(host.written)?.[1]} ${"x".repeat(limits.frameOutputBytes)}`);
+    expect(shell.isUsable).toBe(false);
+  });
+
+  test.each(["hello 42 40 builtin provision 777", "end 1 0"])(
+    "gains no time by repeating %s",
+    async (mark) => {
+      const { host, shell } = connected();
+      const done = vi.fn();
+      shell.send([{ ...step("x"), timeoutMs: 1000 }], true, kill).then(done, done);
+      for (let round = 0; round < 20; round++) {
+        host.marks(mark);
+        await elapse(100);
+      }
+      expect(done).toHaveBeenCalled();
+    },
+  );
+
+  test("has its single bytes kept in few pieces", () => {
+    const { stdout } = newState();
+    const text = "0123456789".repeat(500);
+    for (const char of text) keep(stdout, Buffer.from(char));
+    expect(stdout.chunks.length).toBeLessThan(1024);
+    expect(Buffer.concat(stdout.chunks).toString()).toBe(text);
+  });
+});

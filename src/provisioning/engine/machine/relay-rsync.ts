@@ -105,13 +105,21 @@ async function plannedCommand(
 ): Promise<string> {
   const program = await startFar(serverWordsSh(step));
   await program.ready;
-  const printed: Uint8Array[] = [];
-  for await (const chunk of program.output()) printed.push(chunk);
+  let printed: Buffer = Buffer.alloc(0);
+  for await (const chunk of program.output()) printed = commandSoFar(printed, chunk);
   if ((await program.code()) === null) throw connectionLost;
   program.close();
-  const command = farCommand(decodeHostText(Buffer.concat(printed)), asked, step);
+  const command = farCommand(decodeHostText(printed), asked, step);
   if (command !== undefined) return command;
   throw noFarEnd(`the host says "${decodeHostText(program.stderr).trim().split("\n")[0]}"`);
+}
+
+/** More than a kernel takes for one command. */
+const mostCommandBytes = 2 * 1024 * 1024;
+
+function commandSoFar(before: Buffer, chunk: Uint8Array): Buffer {
+  if (before.length > mostCommandBytes) throw noFarEnd("what a host says of its command has no end");
+  return Buffer.concat([before, chunk]);
 }
 
 const connectionLost = new ProvisionError({
@@ -125,7 +133,7 @@ async function connect(
   near: Program,
   start: (command: string) => Promise<Program>,
 ): Promise<Program | undefined> {
-  let head = Buffer.alloc(0);
+  let head: Buffer = Buffer.alloc(0);
   let far: Program | undefined;
   let answers: Promise<void> | undefined;
   for await (const chunk of near.output()) {
@@ -133,7 +141,7 @@ async function connect(
       await far.write(chunk);
       continue;
     }
-    head = Buffer.concat([head, chunk]);
+    head = commandSoFar(head, chunk);
     const end = head.indexOf(0);
     if (end === -1) continue;
     far = await start(decodeHostText(head.subarray(0, end)));

@@ -1,4 +1,4 @@
-/** What an action plugin is told of its delegate. The variables of the task's own host must steer nothing there. */
+/** What an action plugin is told of the host that it acts on. On a delegate, the variables of the task's own host must steer nothing. */
 import type { JsonObject } from "../../../base/json.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
@@ -6,7 +6,7 @@ import type { TaskVariables } from "./task-variables.ts";
 import { variablesOfTarget } from "./variable-layers.ts";
 
 const setting =
-  /^ansible_(host|port|user|connection|\w+_interpreter|interpreter_python_fallback|remote_tmp|python_module_rlimit_nofile)$/;
+  /^ansible_(host|port|user|connection|.+_interpreter|interpreter_python_fallback|remote_tmp|python_module_rlimit_nofile)$/;
 
 export function delegateSettings(
   point: HostPoint,
@@ -20,3 +20,12 @@ export function delegateSettings(
     inventory_hostname: delegate.name,
   };
 }
+
+const ofCommands = /^ansible_(.+_interpreter|interpreter_python_fallback|remote_tmp|shell_executable)$/;
+
+/**
+ * Templates among the settings that become commands. Ansible would render them itself, with facts before the inventory:
+ * a host would name the Python that runs under `connection: local`.
+ */
+export const commandTemplates = ({ context: { scope } }: TaskVariables): readonly string[] =>
+  [...scope.names()].filter((name) => ofCommands.test(name) && scope.lookup(name)?.kind === "template");

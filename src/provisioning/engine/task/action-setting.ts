@@ -7,9 +7,10 @@ import type { SourceNode } from "../../source/node.ts";
 import { nodeToPython } from "../../vars/expressions/python-kinds.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
-import { delegateSettings } from "../scope/delegate-settings.ts";
+import { commandTemplates, delegateSettings } from "../scope/delegate-settings.ts";
 import { keywordValue } from "../scope/keyword-values.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
+import { variablesOfTarget } from "../scope/variable-layers.ts";
 import { type Keyword, tagsOf } from "../state/statement-context.ts";
 import type { TaskJob } from "./async-jobs.ts";
 import type { HostTask } from "./host-task-types.ts";
@@ -47,8 +48,15 @@ export function settingOf(
     defaults: defaultsAround(work).map(({ key, value }) => ({ [String(key.value)]: written(value) ?? {} })),
     context: contextOf(work, prepared, variables),
     delegate,
-    settings: delegate === undefined ? undefined : delegateSettings(work, variables, target),
+    settings:
+      delegate === undefined ? ownSettings(work, variables) : delegateSettings(work, variables, target),
   });
+}
+
+function ownSettings(work: HostTask, variables: TaskVariables): JsonObject {
+  const own = variablesOfTarget(work, variables, work.host);
+  const rendered = commandTemplates(own).map((name) => [name, ifKnown(() => own.get(name))]);
+  return compact<JsonObject>(Object.fromEntries(rendered));
 }
 
 function searched(named: readonly string[]): string[] {
