@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
+import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
 import { fnmatch } from "../python/fnmatch.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
@@ -43,7 +44,7 @@ export async function collectionRoots(tree: string, name: string): Promise<strin
   if (roots.length > 0) return roots;
   throw new ProvisionError({
     code: "bad-role",
-    action: `install ${name}`,
+    action: `install ${hideUrlPasswords(name)}`,
     state: `what came has neither ${manifests.join(" nor ")}`,
     why: "one of them makes a folder a collection",
   });

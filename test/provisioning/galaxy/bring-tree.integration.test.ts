@@ -15,6 +15,7 @@ import {
   type KnownOrigin,
   networkReason,
 } from "../../../src/provisioning/galaxy/bring-tree.ts";
+import { collectionRoots } from "../../../src/provisioning/galaxy/collection-files.ts";
 import { GalaxyServer } from "../../../src/provisioning/galaxy/galaxy-server.ts";
 import { get } from "../../../src/provisioning/galaxy/get.ts";
 import { folderWith } from "../written-files.ts";
@@ -329,4 +330,10 @@ test("the password of a git address is in no argv and no clone, and does not fol
   expect(processes + readFileSync(join(tree, ".git/config"), "utf8")).not.toContain("PLUGH");
   await expect(bring({ from: "git", url: `${url}/moved` })).rejects.toThrow("Cannot bring");
   expect([...heard]).toEqual([undefined]);
+});
+
+test("an address that brings no collection is named without its password", async () => {
+  await expect(collectionRoots(folderWith({}), "https://ann:pw@h/x.tgz")).rejects.toThrow(
+    "install https://…@h/x.tgz",
+  );
 });
