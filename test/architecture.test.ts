@@ -367,7 +367,7 @@ describe("the rules of the engine", () => {
 
   test("each has a test that cites it by name", () => {
     const tested = citedBelow(join(import.meta.dirname, "provisioning/engine"));
-    expect(rules).toHaveLength(16);
+    expect(rules).toHaveLength(17);
     expect(rules.filter((rule) => !tested.includes(rule ?? ""))).toEqual([]);
   });
 

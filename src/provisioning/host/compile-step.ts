@@ -50,6 +50,7 @@ function compileRun(step: RunStep, nonce: string): CompiledStep {
     okCodes: step.okCodes ?? [0],
     runsForeignCode,
     stdin: step.inShell ? undefined : step.stdin,
+    stream: step.stream,
   };
 }
 

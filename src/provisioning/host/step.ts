@@ -23,6 +23,8 @@ export type Step =
        */
       readonly inShell?: boolean;
       readonly stdin?: Uint8Array;
+      /** A file of the controller as stdin. It may end too early, so the program must count. */
+      readonly stream?: { readonly from: string; readonly sizeBytes: number };
       readonly env?: Env;
       readonly cwd?: string;
       /** Octal digits, "022". Default: the shell's. */

@@ -20,7 +20,8 @@ import { splitWords } from "../python/split-words.ts";
  * by the shell, as with Ansible: variables, patterns, pipes. The script arrives on stdin, lives in a file only while it
  * runs, and its own stdin is empty. Where /tmp runs no programs (noexec), it lives elsewhere. Root takes no
  * folder of another user, who could put his own script in its place. It lies in a folder of its own, as Python and others
- * import what stands beside a script, and keeps its name $4, by which some programs tell its language.
+ * import what stands beside a script, and keeps its name $4, by which some programs tell its language. $5: the size
+ * of a large one, which comes in pieces.
  */
 const runSh = `t=$1 own=
 ${cleanUpSh('[ -z "$own" ] || rm -rf -- "$own"')}
@@ -32,6 +33,7 @@ for d in "$t" "\${TMPDIR:-/tmp}" /var/tmp "$HOME"; do
 done
 [ -n "$own" ] || { echo 'no folder of the host takes programs: set ansible_remote_tmp to one that does' >&2; exit 1; }
 cat >"$f" || exit 1
+[ -z "$5" ] || [ "$(wc -c <"$f")" -eq "$5" ] || { echo 'the script has not arrived whole' >&2; exit 1; }
 sh -c "$2 \\"\\$0\\" $3" "$f" </dev/null`;
 
 const behindFirstWord = (cmd: string): string =>
@@ -73,8 +75,8 @@ export default defineModule({
     const split = splitWords(args.cmd);
     if ("refused" in split) return refuse(`cannot read the arguments: ${split.refused}`, split.fix);
     const source = context.sources.src;
-    if (source?.kind !== "file") {
-      return refuse(`"${firstWord(args.cmd)}" is not a script: too large, or a folder`);
+    if (source?.kind !== "file" && source?.kind !== "large") {
+      return refuse(`"${firstWord(args.cmd)}" is not a script, but a folder`);
     }
     const folder = hostPath(String(context.call?.variable("ansible_remote_tmp") ?? ""), context);
     const cwd = args.chdir && hostPath(args.chdir, context);
@@ -92,8 +94,11 @@ export default defineModule({
             args.executable ?? "",
             behindFirstWord(args.cmd),
             basename(firstWord(args.cmd)),
+            ...(source.kind === "large" ? [String(source.sizeBytes)] : []),
           ],
-          stdin: source.bytes,
+          ...(source.kind === "large"
+            ? { stream: { from: source.file, sizeBytes: source.sizeBytes } }
+            : { stdin: source.bytes }),
           cwd,
           // Unlike a command, a script knows its folder by the name that the task gave, links and all.
           env: cwd?.startsWith("/") ? { PWD: cwd } : undefined,

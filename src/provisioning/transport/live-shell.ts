@@ -46,6 +46,12 @@ export class LiveShell implements Shell {
     return result;
   }
 
+  async ensureOpen(): Promise<void> {
+    const opened = this.#last.then(() => this.#connected());
+    this.#last = opened.catch(() => undefined);
+    await opened;
+  }
+
   /** The next message goes to a new shell; those that were given before it are let finish. */
   retire(): void {
     this.#last = this.#last.then(() => this.#leave());

@@ -46,6 +46,8 @@ export interface Shell {
   readonly user: string;
   /** One message: every frame in order. Rejects with code connection-lost when the connection ends in between. */
   exchange(frames: readonly Frame[]): Promise<readonly FrameResult[]>;
+  /** Sends nothing. Rejects with code connection-lost if the connection is known to have ended. */
+  ensureOpen?(): Promise<void>;
 }
 
 /** Becomes a user like postgres or www-data, who has no say in who users are and what they may do. */

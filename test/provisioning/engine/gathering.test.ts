@@ -93,6 +93,37 @@ describe("facts are gathered", () => {
       "",
       { files: { "group_vars/all/ansible_x.yml": "x: 1" } },
     ],
+    [
+      "at once if a file that it includes does",
+      "at once",
+      [],
+      roles,
+      role({ "tasks/main.yml": "[{include_tasks: x.yml}]", "tasks/x.yml": `[{${arch}}]` }),
+    ],
+    [
+      "at once if the play includes a file",
+      "at once",
+      ["include_tasks: x.yml"],
+      "",
+      { files: { "x.yml": "[]" } },
+    ],
+    [
+      "at once if it has files of variables",
+      "at once",
+      [],
+      "vars_files: [x.yml]",
+      { files: { "x.yml": "x: 1" } },
+    ],
+    [
+      "at once if a template beside it names one",
+      "at once",
+      ["template: {src: a, dest: /a}, when: false"],
+      "",
+      { files: { "templates/a": "ansible_fqdn" } },
+    ],
+    ["not again by another login", "at once", [arch, "act: , remote_user: other"], ""],
+    ["not of the controller", "at once", ["act: , connection: local", arch], "gather_facts: true"],
+    ["not again over a new connection", "at once", [arch, "meta: reset_connection", "act: "], ""],
     ["not for a role that names none", "", [], roles, role({ "templates/a": "x" })],
   ])("%s", async (_what, expected, tasks, keywords, world = {}) => {
     expect(when(await onTableHosts(gatheringPlay(tasks, keywords), world))).toBe(expected);
@@ -116,6 +147,11 @@ describe("facts are gathered", () => {
   ])("%s", async (_what, expected, tasks, one = "", other = "") => {
     const ran = await onTableHosts(gatheringPlay([arch, ...tasks], one) + gatheringPlay([arch], other));
     expect([when(ran), ...shown(ran)]).toEqual([expected, "a: of-a", "a: of-a"]);
+  });
+
+  test("by a later play before its first task, not when it touches one", async () => {
+    const ran = await onTableHosts(gatheringPlay([arch, "act: "]) + gatheringPlay([`${arch}, when: false`]));
+    expect(when(ran)).toBe("at once, later");
   });
 
   test("by the user whom the play becomes, with its environment", async () => {

@@ -204,3 +204,11 @@ test("a full disk is told as that", async () => {
   });
   expect(failures(ran)).toEqual([expect.stringContaining(`Cannot write ${dir}/to/f: the disk is full`)]);
 });
+
+test("a script may be large, as installers are that hold their archive", async () => {
+  writeFileSync(source, `#!/bin/sh\ntail -c 3 "$0"; exit\n${"large".repeat(200_000)}end`);
+  const ran = await runText({
+    playbook: play(`    - {script: ${source}, register: r}\n    - debug: {msg: "{{ r.stdout }}"}\n`),
+  });
+  expect(shown(ran)).toEqual(["a: end"]);
+});

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
-import type { FrameResult, OpenSession } from "../../../src/provisioning/transport/session.ts";
+import type { FrameResult, OpenSession, Session } from "../../../src/provisioning/transport/session.ts";
 import { because } from "../../support/because.ts";
 import { losing as losingMessages, lostConnection } from "../../support/lost-connections.ts";
 import { failures, inNewFolders, outcomes, runText, shown } from "../../support/run-playbook.ts";
@@ -46,6 +46,25 @@ describe("a connection that ends in the middle (rule: lost message)", () => {
     expect(readFileSync(join(dir, "f"), "utf8")).toBe("hello");
     expect(outcomes(ran)).toEqual(["write a changed", "next a changed"]);
     expect(opened.count).toBe(2);
+  });
+
+  test("one that ended before a command was sent is opened anew", async () => {
+    const sessions: Session[] = [];
+    const ran = await runText({
+      playbook: play(
+        `    - {name: one, command: "true"}\n    - pause: {seconds: 1}\n    - {name: two, command: "true"}\n`,
+      ),
+      openSession: async (plan, signal) => {
+        const session = await openSession(plan, signal);
+        sessions.push(session);
+        return session;
+      },
+      onEvent: (event) => {
+        if (event.type === "task-start" && event.module === "pause")
+          sessions[0]?.close().catch(() => undefined);
+      },
+    });
+    expect([outcomes(ran).at(-1), sessions.length]).toEqual(["two a changed", 2]);
   });
 
   test("what opening warns of is told once, however often it is opened", async () => {

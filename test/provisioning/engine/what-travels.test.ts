@@ -210,7 +210,7 @@ describe("later messages", () => {
   ])("after a step of %s, another machine is asked %j", async (kind, trips) => {
     const steps = `[{do: run, why: x, argv: []}, {do: ${kind}, why: y, argv: []}]`;
     const ran = await runTasks(
-      [look(1), `act: {plan: {steps: ${steps}}}, delegate_to: b`, look(1)],
+      [look(1), `put: {plan: {steps: ${steps}}}, delegate_to: b`, look(1)],
       oneByOne,
     );
     expect(ran.trips).toEqual(trips);
@@ -480,5 +480,34 @@ describe("where no limit is set otherwise", () => {
   ])("a message takes %s behind its own", async (_what, from, size) => {
     const items = [1, size, 1].map((bytes, index) => ({ path: `/${index}`, step: { from: from(bytes) } }));
     expect(count((await runTasks([each(items)])).acts[0])).toBe(2);
+  });
+});
+
+test.each([
+  ['delegate_to: "{{ item }}"', ["b", "a"]],
+  ['remote_user: "{{ item }}"', ["ann", "bob"]],
+  ['vars: {ansible_host: "{{ item }}"}', ["one", "two"]],
+])("items with %s do not travel together", async (keyword, items) => {
+  const { acts } = await runTasks([`put: {path: "/{{ item }}"}, ${keyword}, loop: [${items}]`]);
+  expect(acts).toEqual(items.map((item) => `write /${item}`));
+});
+
+describe("what a host has answered is old (rule: reaches further)", () => {
+  const world = { ...oneByOne, inventory: "a\nb\n" };
+  const ofB = `${look(1)}, when: "inventory_hostname == 'b'"`;
+  const onA = `when: "inventory_hostname == 'a'"`;
+
+  test.each([
+    [`act: , ${onA}`, "", 2],
+    [`put: {path: /x}, ${onA}`, "", 1],
+    ["act: , when: false", "", 1],
+    [`act: , delegate_to: c, when: "inventory_hostname == 'b'"`, "strategy: free", 2],
+    ["uri: {url: 'http://x'}", "", 2],
+    ["wait_for: ", "", 2],
+  ])("after {%s} %s it is asked %i times", async (task, keywords, times) => {
+    const far = madeUp({ reads: "world", plan: () => ({ steps: [], diffs: [] }) });
+    const modules = { uri: far, wait_for: far };
+    const { trips } = await runTasks([ofB, task, ofB], { ...world, modules }, keywords);
+    expect(trips.filter((trip) => trip === "ask /1")).toHaveLength(times);
   });
 });

@@ -279,7 +279,7 @@ describe("script", () => {
     expect([
       await failure(fileSource(Buffer.from(":"))),
       await failure({ kind: "tree", entries: [] }),
-    ]).toEqual([undefined, '"s" is not a script: too large, or a folder']);
+    ]).toEqual([undefined, '"s" is not a script, but a folder']);
   });
 });
 

@@ -62,11 +62,23 @@ export function readFactsFrames(results: readonly (FrameResult | undefined)[], n
   return readGatheredFacts(result, nowMs);
 }
 
-/** For an expression that touched a fact of this host. */
+/**
+ * If `connect` makes a first contact, the facts come with it. With no other: a task's own `remote_user` or
+ * `connection: local` would put the facts of another user or machine in their place.
+ */
+export async function bringingFacts<T>(host: HostState, connect: () => Promise<T>): Promise<T> {
+  host.firstContact.wantsFacts = host.factKinds === undefined;
+  try {
+    return await connect();
+  } finally {
+    host.firstContact.wantsFacts = false;
+  }
+}
+
+/** For an expression that touched a fact of this host, or a play that will. */
 export async function gatherOnDemand(play: PlayState, host: HostState): Promise<void> {
   const { run } = play;
-  host.firstContact.wantsFacts = true;
-  const machine = await run.machines.connected(host.name, planAtPlay(play, host));
+  const machine = await bringingFacts(host, () => run.machines.connected(host.name, planAtPlay(play, host)));
   if (host.factKinds !== undefined) return;
   const request = host.playFacts ?? allFacts;
   const results = await machine.run(request.actingUser, factsFrames(request));

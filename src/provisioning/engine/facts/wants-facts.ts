@@ -1,6 +1,6 @@
 /**
- * Whether anything in a play mentions facts. Then they are asked for with the first message. A mention that is
- * overlooked (in a file that is included later) is no harm: the fact is gathered when it is touched.
+ * Whether anything in a play may mention facts. Then they are asked for at its start. Where a mention is overlooked,
+ * the fact is gathered when it is touched, and shows what the play has changed until then.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,6 +11,10 @@ import { readGatherKeywords } from "./gather-keywords.ts";
 
 const mentions = (text: string): boolean =>
   [...text.matchAll(/\bansible_\w+/g)].some(([name]) => !isNoFact(name));
+
+/** In the text of a play or a role: what these bring is read only at their turn. */
+const includesRole = /"kind":"include-role"/;
+const includesFile = /"kind":"include-tasks"|"module":"include_vars"/;
 
 export function gathersFacts(state: PlayState): boolean {
   const { play, run, batch, around } = state;
@@ -28,8 +32,13 @@ export function wantsFacts(state: PlayState): boolean {
   for (const host of batch) host.gathersOnDemand = true;
   if (run.request.factCache !== undefined) return true;
   const { roles, ...own } = play;
+  const text = textOf(own);
   if (
-    mentions(textOf(own)) ||
+    mentions(text) ||
+    includesRole.test(text) ||
+    includesFile.test(text) ||
+    play.varsFiles.length > 0 ||
+    (text.includes('"module":"template"') && textsIn(play.baseDir, "templates").some(mentions)) ||
     roles.some(({ role, ...invocation }) => mentions(textOf(invocation)) || roleWants(role))
   ) {
     return true;
@@ -53,7 +62,12 @@ function roleWants(role: RoleLike): boolean {
   const known = kept.get(role);
   if (known !== undefined) return known;
   const { tasks, handlers, defaults, vars } = role;
-  const wants = mentions(textOf({ tasks, handlers, defaults, vars })) || templatesIn(role.dir).some(mentions);
+  const text = textOf({ tasks, handlers, defaults, vars });
+  const folders = ["templates", ...(includesFile.test(text) ? ["tasks", "vars"] : [])];
+  const wants =
+    mentions(text) ||
+    includesRole.test(text) ||
+    folders.some((name) => textsIn(role.dir, name).some(mentions));
   kept.set(role, wants);
   return wants;
 }
@@ -68,14 +82,14 @@ function textOf(value: unknown): string {
 
 const templateLimitBytes = 1 << 20;
 
-function templatesIn(dir: string): string[] {
-  const folder = join(dir, "templates");
+function textsIn(dir: string, name: string): string[] {
+  const folder = join(dir, name);
   try {
     return readdirSync(folder, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map((entry) => readFileSync(join(entry.parentPath, entry.name), "utf8").slice(0, templateLimitBytes));
   } catch {
-    // The role has no templates.
+    // There is no such folder.
     return [];
   }
 }

@@ -79,7 +79,7 @@ export class AnswerStore {
 
   /** Time has passed in which anybody may have done anything. */
   expire(nowMs: number): void {
-    this.#sinceMs = nowMs;
+    this.#sinceMs = Math.max(this.#sinceMs, nowMs);
   }
 
   /** An answer that a step has overtaken is thrown away. */

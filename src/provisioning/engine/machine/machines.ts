@@ -142,9 +142,10 @@ export class Machines {
     }
   }
 
-  /** See `MachineState.epoch`. */
+  /** See `MachineState.epoch`. A host's tasks may reach several machines: `connection: local`. */
   epochOf(host: string): number {
-    return Math.max(0, ...this.#of(host).map(({ machine }) => machine.answers.epoch));
+    const states = new Set(this.#of(host).map(({ machine }) => machine.answers.machine));
+    return [...states].reduce((sum, { epoch }) => sum + epoch, 0);
   }
 
   roundTripsOf(host: string): number {
@@ -160,6 +161,11 @@ export class Machines {
     this.#happened++;
     const now = this.#options.clock.monotonic();
     for (const { machine } of this.#entries.values()) machine.answers.expire(now);
+  }
+
+  /** What was learnt of any machine before that time is old. */
+  expireBefore(atMs: number): void {
+    for (const { machine } of this.#entries.values()) machine.answers.expire(atMs);
   }
 
   /** The controller may be a host as well, and something was done to it. */

@@ -9,7 +9,14 @@ import { namedLines } from "../../module-kit/answers.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import type { Frame, FrameResult } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
-import { allFacts, factsFrames, learnFacts, readFactsFrames } from "../facts/gather-facts.ts";
+import {
+  allFacts,
+  bringingFacts,
+  factsFrames,
+  gatherOnDemand,
+  learnFacts,
+  readFactsFrames,
+} from "../facts/gather-facts.ts";
 import { showOwed } from "../handlers/owed-handlers.ts";
 import { owedListScript, readOwed } from "../handlers/owed-notes.ts";
 import { actingAsLogin } from "../machine/acting-user.ts";
@@ -117,8 +124,7 @@ export interface Start {
  */
 export async function contactAll(play: PlayState, start: Start): Promise<void> {
   const { run, batch } = play;
-  if (start.wantsFacts) for (const host of batch) host.firstContact.wantsFacts = true;
-  if (startsElsewhere(play)) return;
+  if (!start.wantsFacts && startsElsewhere(play)) return;
   await forEachAtMost(run.request.forks, batch, async (host) => {
     try {
       await contact(play, host, start);
@@ -130,7 +136,8 @@ export async function contactAll(play: PlayState, start: Start): Promise<void> {
   applyLimits(play, undefined, { hosts: batch, around: play.around });
 }
 
-async function contact(play: PlayState, host: HostState, { upcoming, hasModules }: Start): Promise<void> {
+async function contact(play: PlayState, host: HostState, start: Start): Promise<void> {
+  const { upcoming, hasModules, wantsFacts } = start;
   const point = { play, host, around: play.around, task: undefined };
   const variables = variablesOf(point);
   host.firstContact.become = becomeAtFirst(point, variables);
@@ -143,7 +150,14 @@ async function contact(play: PlayState, host: HostState, { upcoming, hasModules 
     asker === "ahead"
       ? connectionOf(point, variables)
       : told(play, host, () => connectionOf(point, variables));
-  showOwed(play, host, await play.run.machines.connected(host.name, plan, asker));
+  const connect = () => play.run.machines.connected(host.name, plan, asker);
+  showOwed(play, host, await (wantsFacts ? bringingFacts(host, connect) : connect()));
+  if (!wantsFacts || host.factKinds !== undefined) return;
+  // Facts tell how the host was before the play changed it, also where no first message has brought them.
+  await gatherOnDemand(play, host).catch((error: unknown) => {
+    // The task that needs them tells what is wrong.
+    if (!(error instanceof ProvisionError)) throw error;
+  });
 }
 
 /**

@@ -24,6 +24,7 @@ import type { HostPoint, TaskPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { conditionsOf, keyword } from "../state/statement-context.ts";
 import { type SingleStatement, type Upcoming, upcomingStatements } from "../state/upcoming-statements.ts";
+import { meetsServers } from "./far-reaching-tasks.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { actingUserOfTask, moduleContext, prepareTask } from "./prepare-task.ts";
 
@@ -40,7 +41,7 @@ export interface LookAhead {
 export function questionsAhead(request: LookAhead): readonly QuestionBy[] {
   const { work, machine } = request;
   const { run } = work.play;
-  if (!run.request.askAhead || machine.hasJobs) return [];
+  if (!run.request.askAhead || machine.hasJobs || meetsServers(work.task)) return [];
   return new Search({ play: work.play, host: work.host, machine, acts: request.acts }).behind(request);
 }
 

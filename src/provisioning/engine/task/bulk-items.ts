@@ -14,6 +14,7 @@ import { accountChange } from "../machine/account-changes.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Bulk, BulkItem, Delivery } from "../machine/bulk-steps.ts";
 import type { Machine } from "../machine/machine.ts";
+import { connectionOf } from "../scope/connection-plan.ts";
 import { hasPlainControl, loopVariables } from "../scope/loop-variables.ts";
 import { isUnknownAhead, withoutEffects, withUnknown } from "../scope/unknown-ahead.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
@@ -99,6 +100,8 @@ function itemAt({ work, machine, actingUser, loop }: BulkRequest, index: number,
     if (variables.firstUnmet(conditionsOf(around, task)) !== undefined) return undefined;
     const prepared = prepareTask(work, variables);
     if (prepared.module.kind !== "host" || prepared.target !== host || prepared.check) return undefined;
+    // The item at hand may be delegated, and each may have its own login or address.
+    if (work.play.run.machines.ifEntered(connectionOf(work, variables)) !== machine) return undefined;
     if (actingUserOfTask(prepared).key !== actingUser.key) return undefined;
     const module = prepared.module as Module<unknown, unknown>;
     if (module.reads !== "host" || module.alwaysActs === true || module.readOnly === true) return undefined;

@@ -25,6 +25,7 @@ import type { PlayState } from "../state/play-state.ts";
 import { noteRole } from "../state/roles-done.ts";
 import { keyword, settingsOf } from "../state/statement-context.ts";
 import { failedTaskOf } from "./failed-task-variable.ts";
+import { expireAfter, hasRun } from "./far-reaching-tasks.ts";
 import { censored, hasNoLog, mayHaveNoLog } from "./no-log.ts";
 import { runTaskOnHost } from "./run-task-on-host.ts";
 import type { ItemOutcome, TaskOutcome } from "./task-outcome.ts";
@@ -78,6 +79,7 @@ class TaskRun {
   /** A meta action is shown and counted only for hosts on which it fails. */
   readonly #isQuiet: boolean;
   #isShown = false;
+  #hasRun = false;
 
   constructor(play: PlayState, task: Task, point: Point, title: string) {
     this.#play = play;
@@ -115,6 +117,7 @@ class TaskRun {
     await forEachAtMost(run.request.forks, group, (host) =>
       throttled === undefined ? work(host) : throttled(() => work(host)),
     );
+    if (this.#hasRun) expireAfter(this.#play, this.#task, around, startedAt);
     if (this.#isShown)
       run.emit({ type: "task-end", id: this.#id, elapsedMs: run.clock.monotonic() - startedAt });
     return this.#metas;
@@ -174,6 +177,7 @@ class TaskRun {
       },
     });
     noLog ||= outcome.noLog === true;
+    this.#hasRun ||= hasRun(this.#task, outcome);
     const elapsedMs = run.clock.monotonic() - startedAt;
     host.elapsedMs += elapsedMs;
     const isIgnored = await this.#ignores(host, outcome, items, noLog);
