@@ -181,16 +181,12 @@ export class Machine {
     const actingUser = this.#actual(message.actingUser);
     const ahead = message.ahead.map((asked) => ({ ...asked, actingUser: this.#actual(asked.actingUser) }));
     const actual = { ...message, actingUser, ahead };
-    if (message.steps.length > 0) await this.#dropIfEnded(actingUser);
-    return this.#onSession(() => (message.steps.length > 0 ? this.#act(actual) : this.#ask(actual)));
-  }
-
-  /** A connection that ended while it was idle has lost no step: the next one takes them. */
-  async #dropIfEnded(actingUser: ActingUser): Promise<void> {
-    const open = async () => (await this.shells.of(actingUser)).ensureOpen?.();
-    await this.#onSession(open).catch((error: unknown) => {
+    if (message.steps.length === 0) return this.#onSession(() => this.#ask(actual));
+    // A connection that ended while it was idle has lost no step: the next one takes them.
+    await this.#onSession(async () => (await this.shells.of(actingUser)).ensureOpen?.()).catch((error) => {
       if (!isLostConnection(error)) throw error;
     });
+    return this.#onSession(() => this.#act(actual));
   }
 
   /**
