@@ -301,36 +301,39 @@ test("a Galaxy server is asked where it says its APIs are, and versions are sort
   });
 });
 
-test("the password of a git address is in no argv and no clone, and does not follow a redirect", async () => {
-  const repo = folderWith({ a: "" });
-  const sh = "git init -q && git add a && git -c user.name=a -c user.email=a@b commit -qm one";
-  execFileSync("sh", ["-c", `${sh} && git update-server-info`], { cwd: repo, stdio: "pipe" });
-  const heard = new Set<string | undefined>();
-  const other = await serving(({ headers }, response) => {
-    heard.add(headers.authorization);
-    response.writeHead(401, { "WWW-Authenticate": "Basic" }).end();
-  });
-  let processes = "";
-  const own = await serving(({ url = "", headers }, response) => {
-    const file = join(repo, ".git", url.replace(/\?.*/, ""));
-    processes ||= execFileSync("ps", ["-eww", "-o", "args"], { encoding: "utf8" });
-    if (url.startsWith("/moved")) response.writeHead(302, { Location: other + url }).end();
-    else if (headers.authorization !== `Basic ${btoa("ann:it's@PLUGH")}`)
+test.each(["ann", ""])(
+  "the password of %j in a git address is in no argv and no clone, and follows no redirect",
+  async (user) => {
+    const repo = folderWith({ a: "" });
+    const sh = "git init -q && git add a && git -c user.name=a -c user.email=a@b commit -qm one";
+    execFileSync("sh", ["-c", `${sh} && git update-server-info`], { cwd: repo, stdio: "pipe" });
+    const heard = new Set<string | undefined>();
+    const other = await serving(({ headers }, response) => {
+      heard.add(headers.authorization);
       response.writeHead(401, { "WWW-Authenticate": "Basic" }).end();
-    else if (existsSync(file)) response.end(readFileSync(file));
-    else response.writeHead(404).end();
-  });
-  const url = own.replace("//", "//ann:it's@PLUGH@");
-  vi.stubEnv("GIT_TERMINAL_PROMPT", "0");
-  onTestFinished(() => void vi.unstubAllEnvs());
-  const tree = await bringTree(
-    { from: "git", url },
-    { ...network, workFolder: folderWith({}), keepsGit: true },
-  );
-  expect(processes + readFileSync(join(tree, ".git/config"), "utf8")).not.toContain("PLUGH");
-  await expect(bring({ from: "git", url: `${url}/moved` })).rejects.toThrow("Cannot bring");
-  expect([...heard]).toEqual([undefined]);
-});
+    });
+    let processes = "";
+    const own = await serving(({ url = "", headers }, response) => {
+      const file = join(repo, ".git", url.replace(/\?.*/, ""));
+      processes ||= execFileSync("ps", ["-eww", "-o", "args"], { encoding: "utf8" });
+      if (url.startsWith("/moved")) response.writeHead(302, { Location: other + url }).end();
+      else if (headers.authorization !== `Basic ${btoa(`${user}:it's@PLUGH`)}`)
+        response.writeHead(401, { "WWW-Authenticate": "Basic" }).end();
+      else if (existsSync(file)) response.end(readFileSync(file));
+      else response.writeHead(404).end();
+    });
+    const url = own.replace("//", `//${user}:it's@PLUGH@`);
+    vi.stubEnv("GIT_TERMINAL_PROMPT", "0");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const tree = await bringTree(
+      { from: "git", url },
+      { ...network, workFolder: folderWith({}), keepsGit: true },
+    );
+    expect(processes + readFileSync(join(tree, ".git/config"), "utf8")).not.toContain("PLUGH");
+    await expect(bring({ from: "git", url: `${url}/moved` })).rejects.toThrow("Cannot bring");
+    expect([...heard]).toEqual(user === "" ? [] : [undefined]);
+  },
+);
 
 test("an address that brings no collection is named without its password", async () => {
   await expect(collectionRoots(folderWith({}), "https://ann:pw@h/x.tgz")).rejects.toThrow(

@@ -320,7 +320,7 @@ describe("git", () => {
       "http://h:81/a@b",
       expect.stringContaining(`'provision.login=${btoa("username=ann\npassword=p@ss\n")}'`),
     ],
-    ["https://:pw@h/r", "https://h/r", expect.stringContaining("'credential.https://h.helper=!")],
+    ["https://:pw@h/r", "https://h/r", expect.stringContaining("'http.https://h.followRedirects=false'")],
     ["https://ann@h/r", "https://ann@h/r", ""],
     ["ssh://ann:pw@h/https://r", "ssh://ann:pw@h/https://r", ""],
     ["h:~/r", "h:~/r", ""],
