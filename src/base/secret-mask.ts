@@ -1,5 +1,6 @@
 /** Finds secrets in text by their values, and learns what is made of them. */
 import { formsOf } from "./secret-forms.ts";
+import { presentIn, TextTree } from "./text-tree.ts";
 
 const stars = "********";
 /** Shorter values would blank out half of every line, and protect nothing. */
@@ -7,20 +8,13 @@ const shortestSecret = 4;
 /** A line of a secret, or a piece that was cut out of one, is more often an everyday word. */
 const shortestPart = 8;
 
-/** Of the first characters, so that a text is read once however many secrets there are. */
-const keyAt = (text: string, at: number): number =>
-  (text.charCodeAt(at) << 21) ^
-  (text.charCodeAt(at + 1) << 14) ^
-  (text.charCodeAt(at + 2) << 7) ^
-  text.charCodeAt(at + 3);
-
 const linesOf = (text: string): string[] => text.split("\n").map((line) => line.trim());
 
 export class SecretMask {
   readonly #sources: readonly ReadonlySet<string>[];
   #taken = 0;
   readonly #known = new Set<string>();
-  readonly #forms = new Map<number, Set<string>>();
+  readonly #forms = new TextTree();
 
   /** The sets may grow. */
   constructor(...sources: readonly ReadonlySet<string>[]) {
@@ -30,7 +24,7 @@ export class SecretMask {
   get isEmpty(): boolean {
     const size = this.#sources.reduce((sum, source) => sum + source.size, 0);
     if (size !== this.#taken)
-      for (const source of this.#sources) for (const secret of source) this.#add(secret);
+      for (const source of this.#sources) for (const secret of source) this.add(secret);
     this.#taken = size;
     return this.#known.size === 0;
   }
@@ -57,18 +51,20 @@ export class SecretMask {
    * new: such lines are secrets now. `given`: all that went in.
    */
   noteMade(found: readonly string[], given: string, made: readonly string[]): void {
-    const lost = lostIn(made.join("\n"), found);
+    const lost = this.#lostIn(made.join("\n"), found);
     if (lost.length === 0) return;
     const open = this.hide(given);
     const least = lost.reduce((shortest, { length }) => Math.min(shortest, length), shortestPart);
     const lines = new Set(made.flatMap(linesOf).filter(({ length }) => length >= least));
-    for (const line of [...lines].filter((each) => !open.includes(this.hide(each)))) this.#add(line);
+    const shown = new Map([...lines].map((line) => [line, this.hide(line)]));
+    const old = presentIn(open, [...shown.values()]);
+    for (const [line, hidden] of shown) if (!old.has(hidden)) this.add(line);
   }
 
   /** Data with the secrets `found` was written out. Of one that was folded or escaped on the way, the pieces are secrets now. */
   noteWritten(found: readonly string[], written: string): void {
     const starts = new Set<string>();
-    for (const secret of lostIn(written, found))
+    for (const secret of this.#lostIn(written, found))
       for (let at = 0; at + shortestSecret <= secret.length; at++)
         starts.add(secret.slice(at, at + shortestSecret));
     if (starts.size === 0) return;
@@ -76,18 +72,25 @@ export class SecretMask {
     for (let at = 0; at < open.length; at++) {
       const start = at;
       while (starts.has(open.slice(at, at + shortestSecret))) at++;
-      if (at > start) this.#add(open.slice(start, at + shortestSecret - 1).trim());
+      if (at > start) this.add(open.slice(start, at + shortestSecret - 1).trim());
     }
   }
 
-  #add(secret: string): void {
+  add(secret: string): void {
     if (secret.length < shortestSecret || this.#known.has(secret)) return;
     this.#known.add(secret);
     const parts = linesOf(secret).filter((line) => line !== secret && line.length >= shortestPart);
-    for (const form of [secret, ...parts].flatMap(formsOf)) {
-      const key = keyAt(form, 0);
-      this.#forms.set(key, (this.#forms.get(key) ?? new Set()).add(form));
-    }
+    for (const form of [secret, ...parts].flatMap(formsOf)) this.#forms.add(form);
+  }
+
+  /** Those that the text has in no form. The forms that it has are secrets now: what was quoted may be quoted again. */
+  #lostIn(text: string, secrets: readonly string[]): string[] {
+    const plain = presentIn(text, secrets);
+    const others = [...new Set(secrets)].filter((secret) => !plain.has(secret));
+    const forms = others.map(formsOf);
+    const quoted = presentIn(text, forms.flat());
+    for (const form of quoted) this.add(form);
+    return others.filter((_, index) => !forms[index]?.some((form) => quoted.has(form)));
   }
 
   /** Secrets that overlap have one place. */
@@ -96,25 +99,14 @@ export class SecretMask {
     if (this.isEmpty) return places;
     let cut = text.indexOf("…");
     for (let at = 0; at + shortestSecret <= text.length; at++) {
-      const forms = this.#forms.get(keyAt(text, at));
-      if (forms === undefined) continue;
       if (cut >= 0 && cut < at) cut = text.indexOf("…", at);
       // A message may quote only the beginning of a value.
-      const begun = cut - at >= shortestSecret ? text.slice(at, cut) : undefined;
-      let end = at;
-      for (const form of forms) {
-        if (text.startsWith(form, at)) end = Math.max(end, at + form.length);
-        else if (begun !== undefined && form.startsWith(begun)) end = Math.max(end, cut);
-      }
+      const end = this.#forms.endAt(text, at, cut - at >= shortestSecret ? cut : -1);
+      if (end === at) continue;
       const last = places.at(-1);
       if (last !== undefined && at < last[1]) last[1] = Math.max(last[1], end);
-      else if (end > at) places.push([at, end]);
+      else places.push([at, end]);
     }
     return places;
   }
 }
-
-const lostIn = (text: string, secrets: readonly string[]): string[] =>
-  [...new Set(secrets)].filter(
-    (secret) => !text.includes(secret) && !formsOf(secret).some((form) => text.includes(form)),
-  );

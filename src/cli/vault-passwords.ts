@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import type { Span } from "../base/errors.ts";
 import type { OpenVaultFile } from "../provisioning/engine/api/run-request.ts";
+import type { SourceNode } from "../provisioning/source/node.ts";
 import type { DecryptText } from "../provisioning/source/readable-text.ts";
 import type { OpenVault } from "../provisioning/vars/render-context.ts";
 import { defaultVaultId } from "../provisioning/vars/vault/envelope.ts";
@@ -14,7 +15,7 @@ import type { ParsedOptions } from "./parse-options.ts";
 export interface Vaults {
   readonly open: OpenVault;
   readonly openFile: OpenVaultFile;
-  readonly decrypt: { readonly decrypt: DecryptText };
+  readonly decrypt: { readonly decrypt: DecryptText; readonly noteSecret: (value: SourceNode) => void };
   /** For plugins in Python, which open vaults themselves. */
   readonly passwords: readonly VaultSecret[];
   /** Plaintexts opened so far: masked in all output. */
@@ -30,7 +31,8 @@ export async function openVaults(options: ParsedOptions, io: CliIo, config: Ansi
   const vault = await readVault(isMore ? [...given, { id: defaultVaultId, source: file }] : given, io);
   const open = (text: string, span?: Span): string => vault.openText(text, span);
   const openFile = (text: string, span: Span): Uint8Array => vault.openFile(text, span);
-  return { open, openFile, decrypt: { decrypt: open }, passwords: vault.secrets, secrets: vault.plaintexts };
+  const decrypt = { decrypt: open, noteSecret: (value: SourceNode) => vault.noteValue(value) };
+  return { open, openFile, decrypt, passwords: vault.secrets, secrets: vault.plaintexts };
 }
 
 /** In the order in which they are tried: ids, files, a prompt, then the environment's or the configuration's ids or file. */

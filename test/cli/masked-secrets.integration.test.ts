@@ -44,6 +44,7 @@ test.each(["-vv", "--json"])("no piece of a secret shows with %s", async (option
       ),
       ...["token | from_json", "(token ~ ': [*' ~ token) | from_yaml", "key | replace('1', '-')"].map(say),
       { shell: "false {{ odd | quote }}", check_mode: false },
+      { shell: "false {{ ('-p' ~ odd | quote) | quote | quote }}", check_mode: false },
       { command: { argv: ["false", "{{ odd }}"] }, check_mode: false },
       { debug: {}, loop: [{ a: "{{ pair }}", b: "{{ key }}" }, { a: "{{ phrase }}" }] },
       { authorized_key: { user: "root", path: "keys", key: "{{ phrase }}" } },
@@ -66,4 +67,50 @@ test("encodings of a secret are masked, and what stood beside it is not", async 
   expect(text).not.toContain(btoa(`user:${secrets.token}`).slice(8, 20));
   for (const open of ["db.example.com", "annabella", "it-is-there", "listen: everywhere"])
     expect(text).toContain(open);
+});
+
+/** All files but the playbook are encrypted. */
+async function runWith(vaults: Record<string, string>, play: object, ...options: string[]) {
+  const playbook = JSON.stringify([{ hosts: "all", gather_facts: false, ...play }]);
+  for (const [name, text] of Object.entries({ ...vaults, "p.yml": playbook, pass: "word" }))
+    writeFileSync(join(dir, name), text);
+  const env = { PATH: process.env["PATH"], XDG_STATE_HOME: dir, ANSIBLE_VAULT_PASSWORD_FILE: "pass" };
+  await runHere(dir, ["vault", "encrypt", ...Object.keys(vaults)], env);
+  return runHere(dir, ["run", "-c", "local", "p.yml", ...options], env);
+}
+
+test("values of INI, of tables and those that only look like templates are masked", async () => {
+  const vaults = {
+    "hosts.ini": `a one=QZ11 two="QZ 22"\n[all:vars]\nthree = "QZ33"\nfour=['QZ44']\n`,
+    "v.yml": `five: !unsafe "QZ{{55"\nsix: "#QZ66"\nseven: "QZ77:"\n`,
+    "e.env": "A=QZ88\n",
+    "c.csv": "bob,QZ99\n",
+  };
+  const tasks = [
+    "[one, two, three, four, five, six, seven]",
+    "lookup('ini', 'A', type='properties', file='e.env')",
+    "lookup('csvfile', 'bob file=c.csv delimiter=,')",
+    "lookup('csvfile', 'ann file=c.csv delimiter=, default=nobody')",
+  ].map(say);
+  const { code, text } = await runWith(vaults, { vars_files: ["v.yml"], tasks }, "-i", "hosts.ini");
+  expect([code, text.match(/QZ.*/g), text.includes("nobody")]).toEqual([0, null, true]);
+});
+
+test.each([
+  [{ "v.yml": "a: !QZ11\n" }, "a,", "there is no tag"],
+  [{ "v.yml": "a: *QZ11\n" }, "a,", "has no anchor"],
+  [{ "v.yml": "{}", "hosts.ini": "a word=QZ11 QZ22\n" }, "hosts.ini", "is no key=value"],
+])("an error in %j does not tell the value", async (vaults, hosts, said) => {
+  const text = JSON.stringify(await runWith(vaults, { vars_files: ["v.yml"] }, "-i", hosts));
+  expect([text.includes(said), text.match(/QZ.*/g)]).toEqual([true, null]);
+});
+
+test("the words that programs go by stay in --json, whatever a vault holds", async () => {
+  const play = { vars_files: ["v.yml"], tasks: [{ ...say("{'status': a}"), changed_when: true }] };
+  const { text } = await runWith({ "v.yml": "a: changed\nb: host\n" }, play, "-i", "a,", "--json");
+  const event = text.split("\n").find((line) => line.includes('"type":"task-host"'));
+  expect(JSON.parse(event ?? "{}")).toMatchObject({
+    status: "changed",
+    result: { msg: { status: "********" } },
+  });
 });

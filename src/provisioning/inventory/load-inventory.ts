@@ -25,6 +25,8 @@ export interface LoadInventoryOptions {
   /** Relative sources start here. Default: the process' folder. */
   readonly cwd?: string;
   readonly decrypt?: DecryptText;
+  /** Is told the values of an encrypted INI file. Those of YAML are found when the vault is opened. */
+  readonly noteSecret?: (value: SourceNode) => void;
   /** For inventory plugins, which open vaults themselves. */
   readonly vaultSecrets?: readonly VaultSecret[];
   /** Inventory plugins may lie in `inventory_plugins/` and `collections/` of these. */
@@ -187,10 +189,12 @@ async function readSource(
   const before = [...builder.sources];
   builder.sources.push(file);
   if (options.filesOnly !== true && (await offerToPlugins(file, before, builder, options))) return;
-  const text = clearText(readableText(withReadableComments(bytes), file), file, options.decrypt);
+  const written = readableText(withReadableComments(bytes), file);
+  const text = clearText(written, file, options.decrypt);
   if (extname(file) === ".toml")
     return options.filesOnly === true ? undefined : parseYamlInventory(await readToml(file), file, builder);
-  if (!isYaml(text, file)) return parseIni(text, file, builder);
+  if (!isYaml(text, file))
+    return parseIni(text, file, builder, isVaultText(written) ? options.noteSecret : undefined);
   const node = parseYaml(text, file, options.warn);
   if (isNull(node)) builder.doubt("this inventory is empty", node.span);
   else if (!isPluginSetup(node)) parseYamlInventory(node, file, builder, options.warn);

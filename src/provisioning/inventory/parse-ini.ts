@@ -1,6 +1,7 @@
 import { ErrorCollector, type Span } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
 import { pythonValue } from "../python/literal.ts";
+import type { SourceNode } from "../source/node.ts";
 import { SourceText } from "../source/source-text.ts";
 import { type ShellWord, splitShellWords } from "../source/split-shell-words.ts";
 import { hostNames } from "./host-names.ts";
@@ -9,9 +10,11 @@ import type { InventoryBuilder } from "./inventory-builder.ts";
 import { type Complaint, inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
 
-/** Tells the builder what an INI inventory says. */
-export function parseIni(text: string, file: string, builder: InventoryBuilder): void {
-  new IniReader(new SourceText(text, file), builder).read();
+type OnValue = (value: SourceNode) => void;
+
+/** Tells the builder what an INI inventory says, and `onValue` the value of each variable. */
+export function parseIni(text: string, file: string, builder: InventoryBuilder, onValue?: OnValue): void {
+  new IniReader(new SourceText(text, file), builder, onValue).read();
 }
 
 /** `[::1]:22`, and `[1:9].example.com`: a range with more than a comment behind it. */
@@ -37,15 +40,17 @@ const groupLine = /^([^:\]\s]+)\s*(?:#.*)?$/;
 class IniReader {
   readonly #source: SourceText;
   readonly #builder: InventoryBuilder;
+  readonly #onValue: OnValue | undefined;
   readonly #pending = new Map<string, Pending>();
   #group = "ungrouped";
   /** Undefined after a header that could not be read: the lines below it say nothing then. */
   #kind: Kind | undefined = "hosts";
   readonly #errors = new ErrorCollector();
 
-  constructor(source: SourceText, builder: InventoryBuilder) {
+  constructor(source: SourceText, builder: InventoryBuilder, onValue?: OnValue) {
     this.#source = source;
     this.#builder = builder;
+    this.#onValue = onValue;
   }
 
   read(): void {
@@ -143,7 +148,13 @@ class IniReader {
       });
     }
     const text = word.text.slice(equals + 1);
-    return { key: word.text.slice(0, equals), node: pythonValue(text, span) };
+    return { key: word.text.slice(0, equals), node: this.#value(text, span) };
+  }
+
+  #value(text: string, span: Span): SourceNode {
+    const node = pythonValue(text, span);
+    this.#onValue?.(node);
+    return node;
   }
 
   #words(line: Line): readonly ShellWord[] {
@@ -180,7 +191,7 @@ class IniReader {
     const rest = line.text.slice(equals + 1);
     const value = rest.trim();
     const start = line.offset + equals + 1 + (rest.length - rest.trimStart().length);
-    this.#builder.setGroupVar(this.#group, key, pythonValue(value, this.#source.span(start, value.length)));
+    this.#builder.setGroupVar(this.#group, key, this.#value(value, this.#source.span(start, value.length)));
   }
 
   #child(line: Line): void {

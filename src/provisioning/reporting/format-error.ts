@@ -4,7 +4,7 @@ import { isAbsolute, relative } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { systemProblem } from "../../base/system-error.ts";
 import { type Palette, palette } from "./colour.ts";
-import { hideInQuotedLine } from "./hide-in-quoted-line.ts";
+import { hideInQuotedLine, wordsOfValues } from "./hide-in-quoted-line.ts";
 import { type Masker, maskSecrets, stripControls } from "./mask-secrets.ts";
 
 export interface FormatErrorOptions {
@@ -42,7 +42,7 @@ const same: Masker = (text) => text;
 function formatOne(error: ProvisionError, options: FormatErrorOptions): string {
   const colours = palette(options.colour ?? false);
   const raw = error.span === undefined ? undefined : sourceLineOf(error.span);
-  const hideHere = maskSecrets(raw === undefined ? [] : hideInQuotedLine(raw).found);
+  const hideHere = error.span === undefined || raw === undefined ? same : maskOfLine(raw, error.span);
   const clean = (text: string): string => hideHere((options.mask ?? same)(stripControls(text)));
   const tag = colours.red(`error[${error.code}]`);
   const lines = [
@@ -90,6 +90,10 @@ function windowOf(text: string, span: Span): { text: string; column: number; len
 }
 
 const sourceLineOf = (span: Span): string | undefined => span.sourceLine ?? readLine(span.file, span.line);
+
+/** For the sentences about a line. An error may come before there is a run, and with it a mask. */
+export const maskOfLine = (line: string, span: Span): Masker =>
+  maskSecrets([...hideInQuotedLine(line).found, ...(isDecrypted(span) ? wordsOfValues(line) : [])]);
 
 const vaultMark = "$ANSIBLE_VAULT;";
 

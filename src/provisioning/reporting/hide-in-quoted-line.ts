@@ -1,7 +1,7 @@
 /** A line of a user's file as an error may show it: what stands behind a key that names a password is starred out. */
 
 const keys =
-  /!vault(\s)\s*(?=["'\w])|(?<![A-Za-z])(?:password|passwd|passphrase|passwort|pass|secret|token|api_?key)["']?\s*([:=])\s*/gi;
+  /!vault(\s)\s*(?=["'\w])|(?<![A-Za-z])(?:password|passwd|passphrase|passwort|pass|secret|token|api_?key)["']?(?!\s+==|==[\s"'])\s*([:=])\s*/gi;
 /** `=` ends at a blank, `:` at the end of its map; templates and vault values hide themselves. */
 const values: Readonly<Record<string, RegExp>> = {
   "=": /"[^"]*"?|'[^']*'?|\S+/y,
@@ -17,6 +17,10 @@ export interface HiddenLine {
   /** The values, to be hidden in the sentences about them. */
   readonly found: readonly string[];
 }
+
+/** Of a line from a vault, where every word but keys and expressions may be a secret, or a piece of one. */
+export const wordsOfValues = (line: string): readonly string[] =>
+  line.replace(/\{\{.*?\}\}|(?<![^\s{,])[\w.-]+(?::(?!\S)|=(?=[^\s=]))/g, " ").split(/[\s"',[\]{}]+/);
 
 export function hideInQuotedLine(line: string): HiddenLine {
   const found: string[] = [];

@@ -2,14 +2,14 @@
 import { ProvisionError } from "../../base/errors.ts";
 import { isJsonObject, type JsonValue } from "../../base/json.ts";
 import type { EngineEvent } from "../engine/api/events.ts";
-import { isDecrypted } from "./format-error.ts";
+import { isDecrypted, maskOfLine } from "./format-error.ts";
 import { hideInQuotedLine } from "./hide-in-quoted-line.ts";
-import { type Masker, maskSecrets, stripControls } from "./mask-secrets.ts";
+import { type Masker, stripControls } from "./mask-secrets.ts";
 import type { Reporter, ReporterOptions } from "./reporter.ts";
 
 export function jsonReporter({ write, mask }: Pick<ReporterOptions, "write" | "mask">): Reporter {
   return {
-    report: (event) => write(`${JSON.stringify(withMaskedResult(event, mask), plainValue(mask))}\n`),
+    report: (event) => write(`${lineOf(withMaskedResult(event, mask), mask)}\n`),
     close: async () => {},
   };
 }
@@ -29,21 +29,32 @@ function withMaskedKeys(value: JsonValue, mask: Masker): JsonValue {
   );
 }
 
-const plainValue =
-  (mask: (text: string) => string) =>
-  (_key: string, value: unknown): unknown => {
-    if (typeof value === "string") return mask(stripControls(value));
+/** In events and errors these hold words of ours, which programs go by. A vault may hold the same word. */
+const fixedWords = new Set(["type", "status", "state", "code"]);
+
+function lineOf(event: object, mask: Masker): string {
+  const ours = new Set<unknown>([event]);
+  return JSON.stringify(event, function (this: unknown, key: string, value: unknown): unknown {
+    if (typeof value === "string")
+      return fixedWords.has(key) && ours.has(this) ? value : mask(stripControls(value));
     if (!(value instanceof ProvisionError)) return value;
-    const { code, message, span, why, fix, also } = value;
-    if (span?.sourceLine === undefined) return { code, message, span, why, fix, also };
-    const { line, found } = hideInQuotedLine(span.sourceLine);
-    const hide = maskSecrets(found);
-    return {
-      code,
-      message: hide(message),
-      span: { ...span, sourceLine: isDecrypted(span) ? undefined : line },
-      why: why && hide(why),
-      fix: fix && hide(fix),
-      also,
-    };
+    const fields = fieldsOf(value);
+    ours.add(fields);
+    return fields;
+  });
+}
+
+function fieldsOf(error: ProvisionError): object {
+  const { code, message, span, why, fix, also } = error;
+  if (span?.sourceLine === undefined) return { code, message, span, why, fix, also };
+  const { line } = hideInQuotedLine(span.sourceLine);
+  const hide = maskOfLine(span.sourceLine, span);
+  return {
+    code,
+    message: hide(message),
+    span: { ...span, sourceLine: isDecrypted(span) ? undefined : line },
+    why: why && hide(why),
+    fix: fix && hide(fix),
+    also,
   };
+}

@@ -25,6 +25,7 @@ describe("a line that an error quotes", () => {
     [`pass="" a="b" token='' c='d'`, `pass=** a="b" token=** c='d'`],
     [`{pass: "", a: "b", token: '', c: 'd'}`, `{pass: **, a: "b", token: **, c: 'd'}`],
     ["{ pass : ab }", "{ pass : ** }"],
+    ["pass==abc", "pass=****"],
     ["pass: wow!", "pass: ****"],
     ["pass: >abc", "pass: ****"],
     ["pass: nobody", "pass: ******"],
@@ -47,6 +48,8 @@ describe("a line that an error quotes", () => {
     "ask_pass: true",
     "vault_password_file: ~/.pw",
     "bypass: everything",
+    "when: token == 'x'",
+    "when: token=='x'",
     "msg: the password is asked for",
   ])("%s is shown as it is", (line) => {
     expect(hideInQuotedLine(line)).toEqual({ line, found: [] });

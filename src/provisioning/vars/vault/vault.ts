@@ -119,6 +119,11 @@ export class Vault {
     return found;
   }
 
+  /** A value that was read from an opened text which is no YAML. */
+  noteValue(node: SourceNode): void {
+    for (const secret of scalarsOf(node).filter(isWorthHiding)) this.#plaintexts.add(secret);
+  }
+
   /** A file that is sent, of whatever bytes: short text is remembered for masking, as a whole and by its long lines. */
   openFile(text: string, span?: Span): Buffer {
     const { plaintext } = this.open(text, span);
@@ -147,33 +152,34 @@ const maskedFileBytes = 65_536;
 /** Shorter words would mask half of the output. */
 const leastSecretLength = 4;
 
-/**
- * The texts to mask: the whole value, what stands on each line, and every scalar if it is YAML or JSON. Words like true
- * are no secrets, templates are not values yet.
- */
+const isWorthHiding = (value: string): boolean =>
+  value.length >= leastSecretLength && !/^(?:true|false|null|none)$/i.test(value);
+
+/** It is no value yet. */
+const isTemplateLine = (text: string): boolean => text.includes("{{") && !text.includes("\n");
+
+/** The texts to mask: the whole value, what stands on each line, and every scalar if it is YAML or JSON. */
 function secretsIn(plaintext: string): string[] {
   const lines = plaintext.split("\n").map((line) => line.replace(/^\s*(?:- )?(?:[\w."'-]+:\s+)?/, "").trim());
-  const values = lines.map((line) => line.replace(/^(['"])(.*)\1$/, "$2"));
-  return [plaintext.trim(), ...values, ...scalarsIn(plaintext)].filter(
-    (value) =>
-      value.length >= leastSecretLength && !/^(?:true|false|null|none|---|#.*|.*:|.*\{\{.*)$/i.test(value),
-  );
+  const values = lines
+    .map((line) => line.replace(/^(['"])(.*)\1$/, "$2"))
+    .filter((value) => !/^#|:$/.test(value) && !isTemplateLine(value));
+  return [plaintext.trim(), ...values, ...scalarsIn(plaintext)].filter(isWorthHiding);
+}
+
+function scalarsOf(node: SourceNode): readonly string[] {
+  if (node.kind === "map") return node.entries.flatMap(({ value }) => scalarsOf(value));
+  if (node.kind === "list") return node.items.flatMap(scalarsOf);
+  const text = String(node.value).trim();
+  return node.tag !== "!unsafe" && isTemplateLine(text) ? [] : [text];
 }
 
 /** Lines do not tell those within brackets, before a comment or with escapes. */
 function scalarsIn(text: string): readonly string[] {
-  const within = (node: SourceNode): readonly string[] =>
-    node.kind === "map"
-      ? node.entries.flatMap(({ value }) => within(value))
-      : node.kind === "list"
-        ? node.items.flatMap(within)
-        : node.kind === "scalar"
-          ? [String(node.value).trim()]
-          : [];
   try {
     const node = parseYaml(text, "vault");
     // A single value is not read as YAML by anybody.
-    return node.kind === "scalar" ? [] : within(node);
+    return node.kind === "scalar" ? [] : scalarsOf(node);
   } catch (error) {
     if (error instanceof ProvisionError) return [];
     throw error;

@@ -25,7 +25,7 @@ import { flagOf, textOf, wholeOf } from "../runtime.ts";
 import { templateFileSyntax } from "../template-syntax.ts";
 import { str } from "../text.ts";
 import { Fault, isInt, isList, isMapping, mappingEntries, mappingGet, type Value } from "../value.ts";
-import { readCsv, readIni } from "./tables.ts";
+import { type ReadFile, readCsv, readIni } from "./tables.ts";
 import { url } from "./url.ts";
 
 /** In a path that begins with / or ~, variables of the environment count too: `/home/$USER/.ssh`. */
@@ -62,15 +62,28 @@ function wanted(call: LookupCall, term: Value, kind: "files" | "templates"): str
   return found;
 }
 
-function readText(file: string, call: LookupCall): string {
+function readWritten(file: string): string {
   const stats = statSync(file);
   if (!stats.isFile() && file !== "/dev/null") throw new Fault(`"${file}" is no file`);
   if (stats.size > expressionLimits.lookupBytes)
     throw new Fault(`"${file}" has more than ${expressionLimits.lookupBytes} bytes`);
-  const text = decodeHostText(readFileSync(file));
-  if (!isVaultText(text)) return text;
-  return call.renderer.openVault(text, { file, line: 1, column: 1 });
+  return decodeHostText(readFileSync(file));
 }
+
+const readText = (file: string, call: LookupCall, text = readWritten(file)): string =>
+  isVaultText(text) ? call.renderer.openVault(text, { file, line: 1, column: 1 }) : text;
+
+const tablesOf =
+  (call: LookupCall): ReadFile =>
+  (name) => {
+    const file = wanted(call, name, "files");
+    const written = readWritten(file);
+    const taken = (value: string): string => {
+      if (isVaultText(written)) call.renderer.context.mask?.add(value);
+      return value;
+    };
+    return { text: readText(file, call, written), taken };
+  };
 
 const file: Lookup = (call) =>
   call.terms.map((term) => {
@@ -300,9 +313,7 @@ export const controllerLookups: Readonly<Record<string, Lookup>> = {
     }),
   first_found: firstFound,
   password,
-  ini: (call) =>
-    call.terms.flatMap((term) => readIni(term, call, (name) => readText(wanted(call, name, "files"), call))),
-  csvfile: (call) =>
-    call.terms.flatMap((term) => readCsv(term, call, (name) => readText(wanted(call, name, "files"), call))),
+  ini: (call) => call.terms.flatMap((term) => readIni(term, call, tablesOf(call))),
+  csvfile: (call) => call.terms.flatMap((term) => readCsv(term, call, tablesOf(call))),
   url,
 };

@@ -10,7 +10,8 @@ import { flagOf, textOf, wholeOf } from "../runtime.ts";
 import { str } from "../text.ts";
 import { Fault, type Value } from "../value.ts";
 
-type ReadFile = (name: string) => string;
+/** What is taken out of the text goes through `taken`: that of a vault is a secret. */
+export type ReadFile = (name: string) => { readonly text: string; readonly taken: (value: string) => string };
 
 /** A file is read as UTF-8 without a loss of bytes, so it can be read once more as what it is. */
 function recoded(text: string, given: Value | undefined): string {
@@ -78,7 +79,8 @@ export function readIni(term: Value, call: LookupCall, read: ReadFile): readonly
     return exec(pattern, name) !== null;
   };
   const file = textOf(settings.get("file"), "ansible.ini");
-  const sections = sectionsOf(file, recoded(read(file), settings.get("encoding")), fold);
+  const { text, taken } = read(file);
+  const sections = sectionsOf(file, recoded(text, settings.get("encoding")), fold);
   const own = sections.get(section);
   if (own === undefined)
     throw new Fault(`"${file}" has no section [${section}]`, undefined, {
@@ -92,10 +94,10 @@ export function readIni(term: Value, call: LookupCall, read: ReadFile): readonly
           name === undefined ? "%" : filled(entries.get(fold(name)) ?? all, depth + 1),
         );
   const values = [...entries].filter(([name]) => isWanted(name)).map(([, value]) => value);
-  if (pattern !== undefined) return values.map((value) => filled(value ?? ""));
+  if (pattern !== undefined) return values.map((value) => taken(filled(value ?? "")));
   const [value] = values;
   // A name that stands alone gives nothing, not even the default.
-  return value === undefined ? [settings.get("default") ?? ""] : value === null ? [] : [filled(value)];
+  return value === undefined ? [settings.get("default") ?? ""] : value === null ? [] : [taken(filled(value))];
 }
 
 /** Values may name others, `%(name)s`, so deep. */
@@ -151,13 +153,14 @@ export function readCsv(term: Value, call: LookupCall, read: ReadFile): Value {
   const given = textOf(settings.get("delimiter"), "TAB");
   const delimiter = given === "TAB" || given === "\\t" || given === "t" ? "\t" : given;
   if (delimiter.length !== 1) throw new Fault("csvfile wants one character as its delimiter");
-  const table = recoded(read(textOf(settings.get("file"), "ansible.csv")), settings.get("encoding"));
+  const { text, taken } = read(textOf(settings.get("file"), "ansible.csv"));
+  const table = recoded(text, settings.get("encoding"));
   for (const row of parseCsv(table, delimiter))
     if (row[wholeOf(settings.get("keycol"), 0)] === key) {
       const column = wholeOf(settings.get("col"), 1);
       const value = row.at(column);
       if (value === undefined) throw new Fault(`the row "${key}" has no column ${column}`);
-      return value;
+      return taken(value);
     }
   return settings.get("default") ?? [];
 }

@@ -1,0 +1,24 @@
+import { expect, onTestFinished, test, vi } from "vitest";
+import { SecretMask } from "../../src/base/secret-mask.ts";
+import { presentIn } from "../../src/base/text-tree.ts";
+
+test("texts that begin alike or stand in each other are all found, in whatever order they come", () => {
+  const wanted = ["abcd", "ab", "abce", "abcdef", "bc", "b", "abd", "efg"];
+  for (const order of [wanted, wanted.toReversed()])
+    expect([...presentIn("xabcdef", order)].sort()).toEqual(["ab", "abcd", "abcdef", "b", "bc"]);
+});
+
+test("twice as many secrets in one text are about twice the work", () => {
+  const searches = [vi.spyOn(String.prototype, "startsWith"), vi.spyOn(String.prototype, "includes")];
+  onTestFinished(() => void vi.restoreAllMocks());
+  const workFor = (length: number): number => {
+    const secrets = Array.from({ length }, (_, index) => `user${1000 + index}`);
+    const [mask, text] = [new SecretMask(new Set(secrets)), secrets.join("\n")];
+    for (const search of searches) search.mockClear();
+    mask.noteMade(mask.foundIn(text), text, [text.toUpperCase()]);
+    const work = searches.reduce((sum, { mock }) => sum + mock.calls.length, 0);
+    expect(mask.hide("a USER1007")).toBe("a ********");
+    return work;
+  };
+  expect(workFor(400) / workFor(200)).toBeLessThan(2.5);
+});
