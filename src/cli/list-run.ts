@@ -15,11 +15,7 @@ export type Listing = "list-hosts" | "list-tasks" | "list-tags" | "syntax-check"
 
 export async function listRun(prepared: Prepared, wanted: readonly Listing[], io: CliIo): Promise<number> {
   const { request } = prepared;
-  if (wanted.includes("syntax-check"))
-    for (const { span, message, fix } of await checkAll(prepared)) {
-      const place = span === undefined ? "" : `${formatPlace(span, io.cwd)}: `;
-      io.stderr(`${place}${message}${fix === undefined ? "" : ` (${fix})`}\n`);
-    }
+  if (wanted.includes("syntax-check")) await checkAll(prepared, io);
   for (const { file, plays } of listPlays(request)) {
     io.stdout(`\nplaybook: ${asTyped(file, request.environment.cwd)}\n`);
     if (!wanted.some((kind) => kind !== "syntax-check")) continue;
@@ -37,11 +33,11 @@ const asTyped = (file: string, cwd: string): string => {
 };
 
 /** Playbooks, and the files of variables of all hosts; those that need a password which was not given are passed over. */
-async function checkAll({ request, inventory, vaults }: Prepared): Promise<readonly ProvisionError[]> {
+async function checkAll({ request, inventory, vaults }: Prepared, io: CliIo): Promise<void> {
   const errors = new ErrorCollector();
-  let told: readonly ProvisionError[] = [];
+  const doubtful: ProvisionError[] = [];
   try {
-    told = await checkPlaybooks(request);
+    await checkPlaybooks(request, doubtful);
   } catch (error) {
     if (!(error instanceof ProvisionError)) throw error;
     errors.add(error);
@@ -64,8 +60,11 @@ async function checkAll({ request, inventory, vaults }: Prepared): Promise<reado
     }
   };
   for (const host of inventory.hosts.values()) once(() => layers.ofHost(host));
+  for (const { span, message, fix } of doubtful) {
+    const place = span === undefined ? "" : `${formatPlace(span, io.cwd)}: `;
+    io.stderr(`${place}${message}${fix === undefined ? "" : ` (${fix})`}\n`);
+  }
   errors.throwIfAny();
-  return told;
 }
 
 function playLines(play: ListedPlay, wanted: readonly Listing[], choice: TagChoice): string {

@@ -5,6 +5,7 @@ import { runHere } from "../support/run-here.ts";
 const files = {
   "web.yml": "- hosts: web:!db\n  tasks:\n    - {name: greet, debug: , tags: hello}\n",
   "first.yml": "- hosts: \"{{ groups['web'][0] }}\"\n  tasks: []\n",
+  "both.yml": "- hosts: web\n  tasks:\n    - {acme.tools.thing: {}, when: false}\n    - frobnicate: {}\n",
   "wrong.yml": "- hosts: web\n  taks: []\n",
 };
 
@@ -15,6 +16,7 @@ test.each([
   ["web.yml --list-tags", 0, "TASK TAGS: [hello]"],
   ["-i not-made-yet web.yml --syntax-check", 0, "localhost is the only host"],
   ["wrong.yml --syntax-check", 1, "taks"],
+  ["both.yml --syntax-check", 1, "both.yml:3"],
   ["wbe.yml --syntax-check", 1, "wbe.yml"],
   ["web.yml --list-tasks --list-hosts", 1, "Cannot find the inventory"],
 ])("without an inventory, %s ends with %i and says %j", async (words, code, said) => {

@@ -39,12 +39,15 @@ import { badArguments } from "./task/prepare-task.ts";
 
 /**
  * Throws all errors at once. What it returns is no error yet: tasks that cannot work, but may never be reached, as they
- * are meant for other hosts, and files and roles that are not there.
+ * are meant for other hosts, and files and roles that are not there. Who gives `doubtful` has them beside errors too.
  */
-export async function checkPlaybooks(request: RunRequest): Promise<readonly ProvisionError[]> {
+export async function checkPlaybooks(
+  request: RunRequest,
+  doubtful: ProvisionError[] = [],
+): Promise<readonly ProvisionError[]> {
   const near = request.playbooks.flatMap(({ plays }) => plays.map(({ baseDir }) => baseDir));
   const { plugins } = request.environment;
-  const checker: Checker = new Checker(near, (kind, name) =>
+  const checker: Checker = new Checker(near, doubtful, (kind, name) =>
     plugins?.lacksAnsible === true
       ? "no Ansible"
       : plugins?.mayHave(kind, name, [...checker.roleDirs, ...near]) === true,
@@ -63,7 +66,7 @@ export async function checkPlaybooks(request: RunRequest): Promise<readonly Prov
     checker.statements(found.statements, found.way);
   }
   checker.errors.throwIfAny();
-  return checker.doubtful;
+  return doubtful;
 }
 
 const mayCome: ReadonlySet<ErrorCode> = new Set(["missing-file", "unknown-role"]);
@@ -96,7 +99,7 @@ class Checker {
   readonly #mayHave: MayHave;
   readonly errors = new ErrorCollector();
   readonly modules = new Map<string, AnyModule>();
-  readonly doubtful: ProvisionError[] = [];
+  readonly doubtful: ProvisionError[];
   /** Roles bring filters and lookups, wherever they lie. */
   readonly roleDirs = new Set<string>();
   /** Statements that a run comes to whatever its hosts say. */
@@ -109,7 +112,8 @@ class Checker {
   readonly #seen = new Set<object>();
   readonly #includes = new Set<string>();
 
-  constructor(playbookDirs: readonly string[], mayHave: MayHave) {
+  constructor(playbookDirs: readonly string[], doubtful: ProvisionError[], mayHave: MayHave) {
+    this.doubtful = doubtful;
     this.#playbookDirs = playbookDirs;
     this.#mayHave = mayHave;
   }

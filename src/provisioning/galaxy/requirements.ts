@@ -217,6 +217,7 @@ function checkedName(name: string, span?: Span): string {
     state: `"${name}" is no name of a role`,
     span,
     why: "it has letters, digits, dots and dashes: the role's folder gets that name",
+    fix: /[:@]/.test(name) ? 'write an address behind "src:"' : undefined,
   });
 }
 

@@ -51,8 +51,11 @@ interface Change {
 function changeOf(step: RunStep): Change {
   const operands = operandsOf(step);
   const at = step.argv[0] === "ln" ? 1 : 0;
+  const words = step.argv.slice(0, step.argv.indexOf("--"));
+  // With POSIXLY_CORRECT, a "--" behind the owner or the mode is the name of a file.
+  const end = /^ch(own|grp|mod)$/.test(words[0] ?? "") ? -1 : words.length;
   return {
-    before: [...step.argv.slice(0, step.argv.indexOf("--") + 1), ...operands.slice(0, at)],
+    before: [...words.toSpliced(end, 0, "--"), ...operands.slice(0, at)],
     paths: operands.slice(at),
   };
 }

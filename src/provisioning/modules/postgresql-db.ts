@@ -98,6 +98,12 @@ function statementsFor(given: Given, { current, version }: DatabaseState): reado
 
 const formats: Readonly<Record<string, string>> = { tar: "t", pgc: "c", dir: "d" };
 
+/**
+ * By its name, or `\ir` has no folder to start from, and -c or -f among the task's options would take its place. Who could
+ * swap the file meanwhile could as well write `\!` into it. A pipe cannot be opened twice.
+ */
+const loadScriptSh = 'load() { [ ! -f "$target" ] || set -- --file="$target" "$@"; client "$@"; }';
+
 interface FileCommand {
   readonly sh: string;
   readonly words: readonly string[];
@@ -112,8 +118,11 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
   const more = splitWords(`${isDump ? given.dump_extra_args : ""} ${given.target_opts}`);
   if ("refused" in more) return { ...more, refused: `target_opts: ${more.refused}` };
   const flags = [...(format === undefined ? [] : [`--format=${format}`]), ...more.words];
-  const program = isDump ? "pg_dump -w" : format === undefined ? "psql -Xqw" : "pg_restore -w";
-  const shown = `${program} ${shellWords(["-d", given.db, ...flags])} ${isDump ? ">" : "<"} ${shellWords([target])}`;
+  const psql = packerOf(target) === "cat" ? "psql -w" : "psql -qw";
+  const program = isDump ? "pg_dump -w" : format === undefined ? psql : "pg_restore -w";
+  const isScript = !isDump && target.endsWith(".sql");
+  const told = ["-d", given.db, ...(isScript ? [`--file=${target}`] : []), ...flags];
+  const shown = `${program} ${shellWords(told)} ${isDump ? ">" : "<"} ${shellWords([target])}`;
   // The task's options come last and win (--create -d postgres). Without -U, psql takes a stray word for the user.
   const client = `client() { ${program} -U "$PGUSER" -d "$info" "$@"; }\n`;
   if (format === "d") {
@@ -122,7 +131,8 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
     const vetting = vetFirstSh(isDump ? { used: [target] } : { read: [target] });
     return { sh: vetting + client + sh, words: [...(isDump ? [] : [target]), ...flags, ...place], shown };
   }
-  const sh = isDump ? `dump() { client "$@"; }\n${writeDumpSh}` : `load() { client "$@"; }\n${readDumpSh}`;
+  const load = isScript ? loadScriptSh : 'load() { client "$@"; }';
+  const sh = isDump ? `dump() { client "$@"; }\n${writeDumpSh}` : `${load}\n${readDumpSh}`;
   return { sh: client + sh, words: [target, packerOf(target), ...flags], shown };
 }
 

@@ -1,15 +1,15 @@
 /** A role's folder → Role: defaults, vars, tasks, handlers, and the roles that it depends on. */
 
-import { readdirSync } from "node:fs";
 import { basename, extname, isAbsolute, join } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { fileFix } from "../../base/file-fix.ts";
+import { filesBelow } from "../../base/files-below.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { isTrue } from "../vars/is-true.ts";
 import { collectionAround, collectionOf, type FoundRole, findRole } from "./find-role.ts";
 import { importedName, knowing } from "./import-names.ts";
 import { validationTask } from "./load-argument-specs.ts";
-import { findYaml, isFile, isFolder, type LoadContext, readYamlFile } from "./load-context.ts";
+import { findYaml, isFolder, type LoadContext, readYamlFile } from "./load-context.ts";
 import { loadHandlers } from "./load-handlers.ts";
 import type { Block, Inherited, Role, RoleInvocation } from "./model.ts";
 import { isInherited, readInherited } from "./read-inherited.ts";
@@ -155,7 +155,7 @@ function partMap(
   return context.errors.attempt(() => {
     // As in Ansible, main.yml counts before a folder main/.
     const isFileFirst = from === undefined && findYaml(join(dir, part), name) !== undefined;
-    const files = !isFileFirst && isFolder(join(dir, part, name)) ? filesBelow(join(dir, part, name)) : [];
+    const files = !isFileFirst && isFolder(join(dir, part, name)) ? varsFilesIn(join(dir, part, name)) : [];
     const isMissing = files.length === 0 && findYaml(join(dir, part), name) === undefined;
     // Ansible passes over it in a role without that folder.
     if (from !== undefined && isMissing && isFolder(join(dir, part)))
@@ -170,11 +170,9 @@ function partMap(
 }
 
 /** `vars/main/` may be a folder: all its files, by name, but for hidden ones and an editor's backups. */
-const filesBelow = (folder: string): string[] =>
-  readdirSync(folder, { recursive: true, encoding: "utf8" })
-    .filter((name) => !/(?:^|\/)\.|~$/.test(name))
-    .map((name) => join(folder, name))
-    .filter((file) => ["", ".yml", ".yaml", ".json"].includes(extname(file)) && isFile(file))
+const varsFilesIn = (folder: string): string[] =>
+  filesBelow(folder, { except: /^\.|~$/ })
+    .filter((file) => ["", ".yml", ".yaml", ".json"].includes(extname(file)))
     .sort();
 
 /** `tasks_from` and where it is written. */

@@ -102,6 +102,11 @@ describe("requirements.yml", () => {
   ])("%s is refused", (text, error) => {
     expect(() => read(text)).toThrow(error);
   });
+
+  test("an address as a name is sent to src", () => {
+    const fix = expect.stringContaining("src:");
+    expect(() => read("- name: git+https://example.org/r.git")).toThrow(expect.objectContaining({ fix }));
+  });
 });
 
 test.each([

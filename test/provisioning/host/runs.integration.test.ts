@@ -46,6 +46,15 @@ describe.each(shells)("steps of many things in $name", ({ argv }) => {
   };
   const names = ["a", "-n", "it's", "$x", "näme", " b ", "*"];
 
+  test("owner, group and mode are set with POSIXLY_CORRECT too", () => {
+    writeFileSync(at("a"), "");
+    const { uid, gid } = statSync(at("a"));
+    const steps = [`chown -h ${uid}`, `chgrp ${gid}`, "chmod 0604"].map((words) =>
+      step([...words.split(" "), "--", at("a")], { env: { POSIXLY_CORRECT: "1" } }),
+    );
+    expect(run([steps])).toEqual([0]);
+  });
+
   test("are all done, in the order that each thing needs", () => {
     const made = names.map((name) => [
       step(["mkdir", "-p", "--", at(name)]),

@@ -204,7 +204,7 @@ describe("PostgreSQL", () => {
 
   test.each<[string, string, string, string[]]>([
     ["dump", "/d.sql", 'dump() { client "$@"; }', []],
-    ["restore", "/d.sql", 'load() { client "$@"; }', []],
+    ["restore", "/d.sql.gz", 'load() { client "$@"; }', []],
     ["dump", "/d.dir", '}\nclient "$@"', ["use /d.dir"]],
     ["restore", "/d.dir", 'client "$@" <&- "$target"', ["read /d.dir"]],
   ])("%s with %s goes in that direction", async (state, target, words, vetted) => {

@@ -131,7 +131,7 @@ describe("postgresql_db", () => {
   test.each([
     ["dump", "/d.sql.gz", "dump d into /d.sql.gz", "pg_dump -w"],
     ["dump", "/d.dir", "dump d into /d.dir", "pg_dump -w"],
-    ["restore", "/d.sql", "restore d from /d.sql", "psql -Xqw"],
+    ["restore", "/d.sql", "restore d from /d.sql", "psql -w"],
     ["restore", "/d.dir", "restore d from /d.dir", "pg_restore -w"],
   ])("%s with %s", async (state, target, why, program) => {
     const { plan } = await planned("postgresql_db", { name: "d", state, target }, { [`path ${target}`]: {} });

@@ -690,7 +690,7 @@ describe("dumps of databases", () => {
   test.each<[string, string, string]>([
     ["dump", "/srv/new.sql", "pg_dump|-w|-U|postgres|-d|INFO|-n|s"],
     ["dump", "/srv/new.dir", "pg_dump|-w|-U|postgres|-d|INFO|--format=d|-n|s|--file=/srv/new.dir"],
-    ["restore", "/srv/a b.sql", "psql|-Xqw|-U|postgres|-d|INFO|-n|s"],
+    ["restore", "/srv/a b.sql", "psql|-w|-U|postgres|-d|INFO|--file=/srv/a b.sql|-n|s"],
     ["restore", "/srv/a b.tar", "pg_restore|-w|-U|postgres|-d|INFO|--format=t|-n|s"],
     ["restore", "/srv/a b.dir", "pg_restore|-w|-U|postgres|-d|INFO|--format=d|-n|s|/srv/a b.dir"],
   ])("postgresql_db: %s of %s calls %s", async (state, target, call) => {

@@ -2,8 +2,9 @@
  * Whether anything in a play may mention facts. Then they are asked for at its start. Where a mention is overlooked,
  * the fact is gathered when it is touched, and shows what the play has changed until then.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { filesBelow } from "../../../base/files-below.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { isNoFact } from "../scope/missing-facts.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -85,9 +86,7 @@ const templateLimitBytes = 1 << 20;
 function textsIn(dir: string, name: string): string[] {
   const folder = join(dir, name);
   try {
-    return readdirSync(folder, { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile())
-      .map((entry) => readFileSync(join(entry.parentPath, entry.name), "utf8").slice(0, templateLimitBytes));
+    return filesBelow(folder).map((file) => readFileSync(file, "utf8").slice(0, templateLimitBytes));
   } catch {
     // There is no such folder.
     return [];

@@ -1,7 +1,8 @@
 /** Variables that include_vars reads while a play runs. */
-import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
-import { basename, dirname, extname, join, resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { basename, dirname, extname, resolve } from "node:path";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
+import { filesBelow } from "../../../base/files-below.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { pythonRegExp } from "../../python/regexp.ts";
@@ -130,22 +131,5 @@ function filesOf(
     });
     throw new ToldError(error, `${path} does not have a valid extension: ${from.extensions.join(", ")}`);
   };
-  return filesBelow(root, from.depth === 0 ? Number.POSITIVE_INFINITY : from.depth).filter(isRead);
-}
-
-/** A folder's files come before those of the folders in it. Links are followed, and no folder is read twice. */
-function filesBelow(dir: string, depth: number, seen = new Set<string>()): readonly string[] {
-  const real = realpathSync(dir);
-  if (seen.has(real)) return [];
-  seen.add(real);
-  const paths = readdirSync(dir)
-    .sort()
-    .map((name) => join(dir, name))
-    .filter((path) => existsSync(path));
-  const isFolder = (path: string) => statSync(path).isDirectory();
-  const inner = depth === 1 ? [] : paths.filter(isFolder);
-  return [
-    ...paths.filter((path) => statSync(path).isFile()),
-    ...inner.flatMap((path) => filesBelow(path, depth - 1, seen)),
-  ];
+  return filesBelow(root, { depth: from.depth }).filter(isRead);
 }

@@ -25,9 +25,12 @@ write "$@" || exit 1
 [ ! -f "../$n" ] || { chown -- "$(stat -c %u:%g "../$n")" "./$n" 2>/dev/null; chmod -- "$(stat -c %a "../$n")" "./$n"; }
 publish "./$n"`;
 
-/** $1 the file, $2 the packer, then what `load` gets, which reads stdin. Either may fail. */
+/**
+ * $1 the file, $2 the packer, then what `load` gets, which reads stdin. Either may fail. What is not packed goes through no
+ * pipe: a client may jump about in it, or stop before its end.
+ */
 export const readDumpSh = `${safeReadsSh}
 target=$1 packer=$2; shift 2; exec 4>&1
 if [ -f "$target" ]; then take "$target"; else (reach "$target" use; ${ownPipeSh}) || exit; exec 5<"$target"; fi
-unpack() { case $packer in cat) cat;; *) "$packer" -dc;; esac; }
-code=$({ { unpack <&5 3>&- 4>&-; echo $? >&3; } | load "$@" >&4 3>&-; } 3>&1) && [ "$code" = 0 ]`;
+[ "$packer" != cat ] || { load "$@" <&5; exit; }
+code=$({ { "$packer" -dc <&5 3>&- 4>&-; echo $? >&3; } | load "$@" >&4 3>&-; } 3>&1) && [ "$code" = 0 ]`;
