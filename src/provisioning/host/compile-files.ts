@@ -29,6 +29,7 @@ export function fileKind(step: Step, before: PathStat | "nothing"): string | und
     before === "nothing",
     ownerOf(step, before),
     step.owner === undefined,
+    step.inherits,
     modeOf(step, before),
   ]);
 }
@@ -65,7 +66,7 @@ export function compileFiles(files: readonly NewContent[]): string {
     `reach ${shellQuote(step.path)}`,
     `for f in ${words}; do if ${isOther}; then fail "$f is not as it was found"; fi; done`,
     ...(owners.length === 0 ? [] : [`ours || { ${owners.join("\n")}; }`]),
-    "private; m=$(umask); umask 077; set -C",
+    step.inherits ? "private; m=$(umask); set -C" : "private; m=$(umask); umask 077; set -C",
     ...files.map(
       ({ bytes }, at) =>
         `printf ${decodeHostText(printfFormat(bytes))} >${shellQuote(names[at] ?? "")} || exit`,
@@ -73,7 +74,9 @@ export function compileFiles(files: readonly NewContent[]): string {
     'umask "$m"; if [ -z "$q" ]; then',
     ...(who === "" ? [] : [`chown -- ${shellQuote(who)} ${words} || exit`]),
     ...(before === "nothing" ? [] : [keepAclSh(words, step)]),
-    `chmod ${mode === undefined ? "=rw" : shellQuote(mode)} ${words} || exit; fi`,
+    step.inherits && mode === undefined
+      ? ":; fi"
+      : `chmod ${mode === undefined ? "=rw" : shellQuote(mode)} ${words} || exit; fi`,
     "sync -f . 2>/dev/null || sync",
     `publish ${words} && exit 0`,
     `i=0; for f in ${words}; do [ -e "$f" ] || printf 'done %s\\n' $i; i=$((i+1)); done; exit 1`,

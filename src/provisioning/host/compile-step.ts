@@ -99,7 +99,7 @@ function compileWrite(step: WriteStep, nonce: string): CompiledStep {
       ? []
       : [sameOwnerSh('"./$n"', step.replaces.uid)]),
     `begin ${step.intoOld ? "into-old" : ""}`,
-    "fill",
+    step.inherits ? "fill inheriting" : "fill",
     ...(input.stream === undefined ? [] : [`whole ${input.stream.sizeBytes}`]),
     `[ -n "$q" ] || { ${attributes(step).join("; ")}; }`,
     ...(step.validate === undefined ? [] : [validation(step.validate)]),
@@ -131,7 +131,7 @@ function inputOf({ from }: WriteStep): Pick<CompiledStep, "stdin" | "stream"> {
 const writeFunctions = `
 begin() { [ ! -d "./$n" ] || fail "$path is a directory"
 [ -z "$1" ] || [ -w . ] || [ ! -f "./$n" ] || { cat >"./$n"; exit; }; private; }
-fill() { said=$(umask 077; set -C; dd bs=65536 conv=fsync 2>&1 >"./$n") || fail "$(printf '%s\\n' "$said" | grep -v '^[0-9]*+[0-9]* records ')"; }
+fill() { said=$([ -n "$1" ] || umask 077; set -C; dd bs=65536 conv=fsync 2>&1 >"./$n") || fail "$(printf '%s\\n' "$said" | grep -v '^[0-9]*+[0-9]* records ')"; }
 whole() { bytes=$(($(wc -c <"./$n"))); [ $bytes = $1 ] || fail "only $bytes of $1 bytes arrived"; }
 keep() { chown -- "$1" "./$n" 2>/dev/null || [ "$(id -u)" != 0 ] || fail 'the owner could not be kept'; }
 backup() { [ -e "../$n" ] || return 0; second=$(PATH=$PATH:/usr/bin:/bin date +%Y-%m-%d@%H:%M:%S) number=$$
@@ -153,7 +153,9 @@ function attributes(step: WriteStep): string[] {
     ...(isKept ? [`keep ${replaces.uid}:${replaces.gid}`] : []),
     ...(who === "" ? [] : [`chown -- ${shellQuote(who)} "./$n" || exit`]),
     ...(replaces === undefined ? [] : [keepAclSh('"./$n"', step)]),
-    `chmod ${digits === undefined ? "=rw" : shellQuote(digits)} "./$n" || exit`,
+    step.inherits && digits === undefined
+      ? ":"
+      : `chmod ${digits === undefined ? "=rw" : shellQuote(digits)} "./$n" || exit`,
   ];
 }
 

@@ -6,9 +6,10 @@ import { safePathsSh } from "./safe-paths.ts";
 
 /**
  * stage FOLDER [always]: into it, or into a folder t in a private one; its mode is one that no archive gives to its own top.
+ * No default ACL narrows that mode: mkdir would mend it by a chmod, which takes setgid off for a user outside of the group.
  */
 const stage = `
-stage() { reach "$1/."; w=; { [ -z "$2" ] && ours; } || { private; mkdir -m 1711 t && cd -P t && k=3; }; }`;
+stage() { reach "$1/."; w=; { [ -z "$2" ] && ours; } || { private; mkdir -m 1700 t && cd -P t && k=3; }; }`;
 
 /**
  * inherit READ [direct]: what is new gets its group (setgid) and default ACL from the folder that it is made in. So where one
@@ -32,7 +33,7 @@ mkdir -p t "\${name%/*}" && mv t "$name") 2>/dev/null; done; : )`;
  */
 const settle = `
 settle() { [ -n "$w" ] || return 0; cd -P .. && k=2 && exec 6<t 7<.. || exit
-case $(stat -c %a t) in [13]711) ;; *) (cd -P /proc/self/fd/7/. && eval "$1") || exit;; esac
+case $(stat -c %a t) in [13]700) ;; *) (cd -P /proc/self/fd/7/. && eval "$1") || exit;; esac
 (merge "$@") && clean; }
 merge() { attributes=$1 replace=$2; cd -P /proc/self/fd/6/. && set -- ./* ./.[!.]* ./..?* || return
 for x do shift; old=/proc/self/fd/7/$x; [ -e "$x" ] || [ -L "$x" ] || continue

@@ -50,6 +50,8 @@ export type Step =
       readonly group?: string;
       /** As chmod takes it: "0644", "=rw,u+x". */
       readonly mode?: string;
+      /** A new file starts as open(2) makes it: in a folder with a default ACL by that, not by the umask. */
+      readonly inherits?: boolean;
       /**
        * The file that stands there, as it was found: its owner and mode stay unless others are given. They are not asked
        * for anew, as whoever owns the folder may have put another file there since. Absent: 0666 less the umask.

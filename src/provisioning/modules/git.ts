@@ -185,6 +185,8 @@ function runner(given: GitArgs, context: ModuleContext) {
 /**
  * $1 the folder, then the command that clones into it. git goes by the whole path, at each turn: where others can change
  * names on the way, they could have it run a hook of theirs. So it clones elsewhere, and the checkout is moved.
+ * What is moved inherits nothing. Where the folder hands down a group or an ACL, all is made anew in it, with the bits that
+ * git asks for: folders by mkdir, as cp would give them the umask's. A file with more names is also another repository's.
  */
 const cloneSh = `${safeTreesSh}
 to=$1 start=$PWD; shift; if [ -d "$to" ]; then reach "$to/."; else reach "$to"; fi
@@ -193,7 +195,9 @@ new=$(mktemp -d /var/tmp/provision-XXXXXXXX) || exit
 ${cleanUpSh('rm -rf -- "$new"')}
 for word do shift; [ "$word" != "$to" ] || word=$new/it; set -- "$@" "$word"; done; "$@" || exit
 grow "$to" "$start" && cd -P -- "$start" && reach "$to/."; private; trap 'clean; rm -rf -- "$new"' EXIT
-mv -- "$new/it" t && cd -P t && k=3 && settle :`;
+bequest .; if [ -z "$l" ]; then mv -- "$new/it" t && cd -P t && k=3; else mkdir t && cd -P t && k=3 &&
+(exec 8<.; cd -P "$new/it" && find . -type f -links 1 -exec chmod go=u {} + &&
+find . -type d ! -name . -exec sh -c 'cd -P /proc/self/fd/8/. && mkdir -- "$@"' sh {} +) && cp -RP -- "$new/it/." .; fi && settle :`;
 
 function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): readonly Step[] {
   const run = runner(given, context);

@@ -87,7 +87,7 @@ describe.skipIf(because(whyNotRoot))("root's sh", () => {
     [
       "a tree is made in place only in a folder of ours",
       `(stage etc; echo "$PWD"; settle false && echo done); (stage etc always; stat -c %a . ..); stage his; echo \${PWD##*/}`,
-      "/etc, done, 1711, 700, t",
+      "/etc, done, 1700, 700, t",
     ],
     [
       "what is staged joins what is there, whose folders get the command",

@@ -1,4 +1,5 @@
 /** Dumps of databases, packed as their names say: .gz, .bz2, .xz. */
+import { keepAclSh } from "../../host/keep-acl.ts";
 import { safePathsSh, safeReadsSh } from "../../host/safe-paths.ts";
 
 const packers: Readonly<Record<string, string>> = { gz: "gzip", bz2: "bzip2", xz: "xz" };
@@ -11,7 +12,7 @@ const ownPipeSh = `[ ! -e "./$n" ] || [ -f "./$n" ] || [ -O "./$n" ] || ours || 
 
 /**
  * $1 the file, $2 the packer, then what `dump` gets, which writes to stdout. The file is written whole or not at all, and
- * an old one's owner and mode stay. A device or a pipe is written into, unless another user may have laid it there.
+ * an old one's owner, mode and ACL stay. A device or a pipe is written into, unless another user may have laid it there.
  * `own` is a file that goes with the script.
  */
 export const writeDumpSh = `${safePathsSh}
@@ -22,7 +23,8 @@ ${ownPipeSh}
 if [ -e "./$n" ] && { [ ! -f "./$n" ] || [ ! -w . ]; }; then write "$@"; exit; fi
 private; trap 'clean; rm -f -- "$own"' EXIT
 write "$@" || exit 1
-[ ! -f "../$n" ] || { chown -- "$(stat -c %u:%g "../$n")" "./$n" 2>/dev/null; chmod -- "$(stat -c %a "../$n")" "./$n"; }
+[ ! -f "../$n" ] || { chown -- "$(stat -c %u:%g "../$n")" "./$n" 2>/dev/null
+${keepAclSh('"./$n"', {})}; chmod -- "$(stat -c %a "../$n")" "./$n"; }
 publish "./$n"`;
 
 /** $1 the file, $2 the packer, then what `load` gets, which reads stdin. Either may fail. */

@@ -107,7 +107,8 @@ export function planTouch(args: TouchArgs, path: string, current: Current): Plan
     const attributes = existingAttributes(args, path, current);
     return { steps: [...steps, ...attributes.steps], diffs: attributes.diffs };
   }
-  const mode = newMode(args.mode);
+  // Letters start from what the folder's default ACL has left, not from the umask.
+  const mode = newMode(args.mode)?.replace(/^=rw,/, "");
   const set = (what: string, argv: readonly string[]): Step => ({
     do: "run",
     why: `set the ${what} of ${path}`,
@@ -123,7 +124,7 @@ export function planTouch(args: TouchArgs, path: string, current: Current): Plan
         { do: "run", why, argv: ["touch", "--", path], touches: [path] },
         ...(mode === undefined ? [] : [set("mode", ["chmod", mode])]),
       ]
-    : [{ do: "write", why, path, from: { bytes: new Uint8Array() }, owner, group, mode }];
+    : [{ do: "write", why, path, from: { bytes: new Uint8Array() }, owner, group, mode, inherits: true }];
   return {
     steps: [...made, ...steps.filter((step) => step.do === "run" && step.argv.includes("-t"))],
     diffs: [{ path, before: "state: absent\n", after: "state: file\n" }],
