@@ -10,7 +10,7 @@ import type { Frame, ShellProcess, StreamedInput } from "./session.ts";
  * out: every other package adds to them.
  */
 const openingFiles = [
-  "/etc/environment /etc/default/locale /etc/locale.conf /etc/login.defs /etc/sudoers /etc/sudoers.d /etc/sudoers.d/*",
+  "/etc/environment /etc/default/locale /etc/locale.conf /etc/login.defs /etc/sudoers /etc/sudoers.d/*",
   "/etc/security/limits.conf /etc/security/limits.d/* /etc/security/pam_env.conf /etc/pam.d/su* /etc/pam.d/common-session*",
   '/etc/bash.bashrc /etc/bashrc ~/.bashrc ~/.zshenv ~/.pam_environment ~/.ssh/environment "/home/$SUDO_USER/.bashrc"',
 ].join(" ");
@@ -28,6 +28,7 @@ const openingFiles = [
  * frame's stdout goes) says that nobody reads any more.
  *
  * _w follows a script that is watched, and says "outdated" if the opening files are no longer as _O found them at first.
+ * It goes by their content: pam_limits and its kin write a file anew though nothing in it changes.
  */
 const functions = `
 _e() { printf '\\n%s end %s %s\\n' "$_n" "$1" "$2"; }
@@ -36,7 +37,7 @@ _k() { printf '\\n%s skip %s 0\\n' "$_n" "$1"; printf '\\n%s skip %s 0\\n' "$_n"
 _q() { _t=$2; set --; eval "$_t"; }
 _B() { printf '\\n%s begin %s 0\\n' "$_n" "$1"; }
 _l() { printf '\\n%s clean %s 0\\n' "$_n" "$1"; }
-_O() { stat -L -c '%i %s %z' ${openingFiles} </dev/null 2>/dev/null; }
+_O() { set --; for _F in ${openingFiles}; do [ ! -f "$_F" ] || set -- "$@" "$_F"; done; cksum "$@" </dev/null 2>/dev/null; }
 _w() { [ -z "$4" ] || [ "$(_O)" = "$_O" ] || printf '\\n%s outdated %s 0\\n' "$_n" "$1"; }
 _a() { ( _q "$@" ) </dev/null 5>&- 6>&-; _r=$?; _w "$@"; _e $1 $_r; _e $1 $_r >&2; _c $1 $_r "$3"; }
 _y() { [ -n "$_z" ] || { printf "$_i" 2>/dev/null 8>&-; return; }

@@ -205,12 +205,13 @@ export function testFrames({ argv }: TestShell): void {
     },
   );
 
-  test("a watched script tells that a start-up file has changed since the shell was opened", async () => {
+  test("a watched script tells that a start-up file has changed since the shell was opened, and not that it was written anew", async () => {
     const home = mkdtempSync(join(folder, "home-"));
+    writeFileSync(join(home, ".bashrc"), "# as it was\n");
     const own = shellSession(["env", `HOME=${home}`, ...argv]);
     const stdin = Buffer.from("x");
     const watched = [
-      step("printf a"),
+      step("printf a; cp ~/.bashrc ~/new; mv ~/new ~/.bashrc"),
       step("printf b; : >~/.bashrc"),
       ask("printf c; exit 3"),
       { ...step("cat"), stdin },
