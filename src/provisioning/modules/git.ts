@@ -12,7 +12,7 @@ import { folderOf, hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { vetFirstSh } from "../module-kit/vet-paths.ts";
-import { type GitState, lookSh, noAnswer, readGit } from "./parts/git-state.ts";
+import { foreignCheckout, type GitState, lookSh, noAnswer, readGit } from "./parts/git-state.ts";
 import { plainName, type Target, targetOf, wrongVersion } from "./parts/git-version.ts";
 
 const args = defineArgs(
@@ -127,6 +127,8 @@ function plan(given: GitArgs, state: GitState, context: ModuleContext): Plan {
     );
   if (state.isThere && !given.update) return nothing;
   if (state.refs === undefined) return refuse(noAnswer(state, repoOf(given).address));
+  // In a check, the task that makes git trust it may have been left out.
+  if (state.isForeign && !context.check) return refuse(foreignCheckout(dest));
   const target = targetOf(given, state.refs, state);
   if (target === undefined)
     return refuse(
@@ -185,15 +187,22 @@ function runner(given: GitArgs, context: ModuleContext) {
 /**
  * $1 the folder, then the command that clones into it. git goes by the whole path, at each turn: where others can change
  * names on the way, they could have it run a hook of theirs. So it clones elsewhere, and the checkout is moved.
+ * That is /var/tmp, which may be small: where it is another file system, rather the nearest folder above, on that of the
+ * checkout, that is ours and hands nothing down.
  * What is moved inherits nothing. Where the folder hands down a group or an ACL, all is made anew in it, with the bits that
  * git asks for: folders by mkdir, as cp would give them the umask's. A file with more names is also another repository's.
  */
 const cloneSh = `${safeTreesSh}
 to=$1 start=$PWD; shift; if [ -d "$to" ]; then reach "$to/."; else reach "$to"; fi
-if ours; then cd -P -- "$start" && exec "$@"; fi; cd -P -- "$start"
-new=$(mktemp -d /var/tmp/provision-XXXXXXXX) || exit
+if ours; then cd -P -- "$start" && exec "$@"; fi
+near() { disk=$(stat -c %d .); [ "$disk" != "$(stat -c %d /var/tmp/.)" ] || return
+until ours; do [ "$PWD" != / ] && cd -P .. || return; done
+bequest .; [ -z "$l" ] && [ "$disk" = "$(stat -c %d .)" ] && mktemp -d "\${PWD%/}/.provision-XXXXXXXX"; }
+new=$(near 2>/dev/null || mktemp -d /var/tmp/provision-XXXXXXXX) || exit; cd -P -- "$start"
 ${cleanUpSh('rm -rf -- "$new"')}
-for word do shift; [ "$word" != "$to" ] || word=$new/it; set -- "$@" "$word"; done; "$@" || exit
+for word do shift; [ "$word" != "$to" ] || word=$new/it; set -- "$@" "$word"; done
+"$@" || { code=$?; tell "the clone was made in \${new%/*}/, as others can change the way to $to" \\
+"fix: if space ran out, make room there; or clone into a folder that only root and who acts (become_user) can change"; exit $code; }
 grow "$to" "$start" && cd -P -- "$start" && reach "$to/."; private; trap 'clean; rm -rf -- "$new"' EXIT
 bequest .; if [ -z "$l" ]; then mv -- "$new/it" t && cd -P t && k=3; else mkdir t && cd -P t && k=3 &&
 (exec 8<.; cd -P "$new/it" && find . -type f -links 1 -exec chmod go=u {} + &&
@@ -332,7 +341,11 @@ export default defineModule({
   kind: "host",
   name: "git",
   summary: "Checks out a repository, and keeps it at a version.",
-  differences: ["A checkout that is right is not fetched into.", "A tag that has moved needs no `force`."],
+  differences: [
+    "A checkout that is right is not fetched into.",
+    "A tag that has moved needs no `force`.",
+    "Where others can change the way to `dest`, a new clone is made in /var/tmp, or in a folder above `dest` on its file system, and then moved: that place needs the room, and a `post-checkout` hook runs there.",
+  ],
   args,
   example:
     "- name: our own tools\n  git: {repo: 'https://git.example.com/tools.git', dest: /opt/tools, version: v1.4}\n",

@@ -24,7 +24,7 @@ import {
   type Side,
 } from "./pending-message.ts";
 import type { Frame, ShellProcess } from "./session.ts";
-import { lost, neverSpoke, noPrintf, noShell, otherShell, tooMuch } from "./shell-problems.ts";
+import { lost, neverSilent, neverSpoke, noPrintf, noShell, otherShell, tooMuch } from "./shell-problems.ts";
 import { encodeMessage, preamble } from "./shell-text.ts";
 
 export interface ShellOptions {
@@ -75,7 +75,7 @@ export class ShellConnection {
     });
     this.#outgoing.push([Buffer.from(preamble(this.#nonce, options.kill))]);
     this.#isReady = options.launch.ready === undefined;
-    this.#openTimer = setTimeout(() => this.#fail(neverSpoke(options.host)), limits.shellOpenTimeoutMs);
+    this.#openTimer = setTimeout(() => this.#onNeverOpen(), limits.shellOpenTimeoutMs);
     const reader = (side: Side): MarkReader =>
       new MarkReader(this.#nonce, {
         data: (bytes) => this.#onData(side, bytes),
@@ -178,6 +178,11 @@ export class ShellConnection {
 
   #isOpen(): boolean {
     return this.#hasSpoken.stdout && this.#hasSpoken.stderr;
+  }
+
+  #onNeverOpen(): void {
+    const isFlooded = Object.values(this.#chatter).some(({ length }) => length >= limits.chatterBytes);
+    this.#fail((isFlooded ? neverSilent : neverSpoke)(this.#options.host));
   }
 
   #onTimeout(): void {

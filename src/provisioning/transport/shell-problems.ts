@@ -42,6 +42,15 @@ export const neverSpoke = (host: string): ProvisionError =>
     fix: `ssh -v ${shellQuote(host)} true  # logs in by hand, and shows how far it gets`,
   });
 
+export const neverSilent = (host: string): ProvisionError =>
+  new ProvisionError({
+    code: "connection-timeout",
+    action: `open a shell on "${host}"`,
+    state: `it printed a flood of text, and began no shell within ${limits.shellOpenTimeoutMs / 1000} s`,
+    why: "a start-up file (.bashrc, .profile) of the login, or of the user to become, does not end",
+    fix: "let it print on a terminal only: [ -t 0 ] && …",
+  });
+
 interface Asked {
   readonly host: string;
   readonly become: Become | null;

@@ -1,8 +1,8 @@
 /** The scripts with which modules look at folders and files, on real ones with a blank in their path. */
 import { createHash } from "node:crypto";
-import { existsSync, mkdtempSync, readFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
 import { madeUpHost } from "../../support/made-up-host.ts";
@@ -208,5 +208,32 @@ test.skipIf(because(whyNotRoot)).each([
       code === 0,
       false,
     ]);
+  },
+);
+
+test.skipIf(because(whyNotRoot)).each([
+  ["above the user's folder", ":", "/var/tmp/.", true],
+  ["in /var/tmp if that folder hands down a group", "chmod g+s .", "/var/tmp/.", false],
+  ["in /var/tmp if the user's folder is a disk of its own", ":", "*/user", false],
+])(
+  "where /var/tmp is another disk root clones %s, and a failure says so",
+  async (_, setup, apart, isNear) => {
+    const git = `#!/bin/sh\nfor to do :; done; mkdir "$to"; exit 3`;
+    const dir = await folder(
+      `cat >git <<'END'\n${git}\nEND\nchmod +x git; mkdir user; chown 4321 user; ${setup}`,
+    );
+    const args = { repo: "r", dest: `${dir}/user/new`, executable: `${dir}/git` };
+    const { runs } = await planned("git", args, {
+      "script 0": { stdout: `refs\n${"a".repeat(40)}\tHEAD\n` },
+    });
+    const disks = `[ "$2" = %d ] || { real stat "$@"; exit; }; [ "$3" != . ] || set -- "" "" "$PWD"`;
+    made.standIn("stat", `${disks}; case $3 in ${apart}) echo 2;; *) echo 1;; esac`);
+    onTestFinished(() => rmSync(made.at("bin/stat")));
+    const { code, stderr } = made.act(runs[1]);
+    expect([code, stderr]).toEqual([
+      3,
+      expect.stringContaining(`the clone was made in ${isNear ? made.outside(dir) : "/var/tmp"}/, `),
+    ]);
+    expect([readdirSync(dir).sort(), made.list("/var/tmp")]).toEqual([["git", "user"], []]);
   },
 );

@@ -308,6 +308,15 @@ describe("git", () => {
     expect(await told(args, answers)).toEqual(commands);
   });
 
+  test("another user's checkout is named as that, but not in a check", async () => {
+    const stdout = ["exists", "head ", "url ", ...refs, ""].join("\n");
+    const answers = { "script 0": { stdout, stderr: "git config --global --add safe.directory /d" } };
+    const said = async (check: boolean) =>
+      JSON.stringify((await planned("git", task, answers, { check })).plan);
+    expect(await said(false)).toContain("another user's checkout");
+    expect(await said(true)).not.toContain("another user's checkout");
+  });
+
   test("a plan does not fetch for a signature alone", async () => {
     expect(
       (await planned("git", { ...task, verify_commit: true }, there(a, "branch main"), { check: true })).whys,

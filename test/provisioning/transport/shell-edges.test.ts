@@ -112,6 +112,14 @@ describe("a frame's time", () => {
     expect(await sent).toMatchObject({ code: "connection-timeout", state: "it said nothing for 30 s" });
   });
 
+  test("never begins behind a start-up file that prints without end, which is not called silent", async () => {
+    const { host, refusal } = connect();
+    const sent = refusal();
+    host.out("y".repeat(2 * limits.chatterBytes));
+    await elapse(limits.shellOpenTimeoutMs);
+    expect(await sent).toMatchObject({ state: expect.stringContaining("a flood of text") });
+  });
+
   test("is no longer than Node's timers hold", async () => {
     const { shell, send } = connected();
     void send(step("a", { timeoutMs: Number.POSITIVE_INFINITY }));

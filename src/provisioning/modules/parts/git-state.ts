@@ -30,6 +30,8 @@ export interface GitState {
   readonly hasGit: boolean;
   readonly isThere: boolean;
   readonly isOccupied: boolean;
+  /** git does not work in it, as it is another user's. */
+  readonly isForeign: boolean;
   readonly head: string;
   readonly url: string;
   /** Empty where HEAD is detached. */
@@ -61,6 +63,9 @@ export function readGit(answer: ScriptAnswer): GitState {
     hasGit: answer.code !== 7,
     isThere: own.includes("exists"),
     isOccupied: own.includes("occupied"),
+    // The name of the setting is the same in each of git's languages.
+    isForeign:
+      own.includes("exists") && value("head") === "" && textOf(answer.stderr).includes("safe.directory"),
     head: value("head"),
     url: value("url"),
     branch: value("branch"),
@@ -83,4 +88,9 @@ export const noAnswer = ({ problem, code }: GitState, address: string): Refusal 
   told(`"${address}" does not answer: ${problem}`, problem, {
     fix: `try it from there: provision exec HOST -- git ls-remote ${address}`,
     registers: { rc: code, stdout: "", stdout_lines: [], stderr: problem, cmd: `git ls-remote ${address}` },
+  });
+
+export const foreignCheckout = (dest: string): Refusal =>
+  told(`"${dest}" is another user's checkout, in which git does not work`, `dubious ownership of ${dest}`, {
+    fix: "run the task as its owner: become: true, become_user: OWNER",
   });
