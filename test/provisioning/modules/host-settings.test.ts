@@ -306,7 +306,7 @@ describe("authorized_key", () => {
 
   test.each([
     ["xssh-rsa A", '"xssh-rsa A" is not a public key'],
-    [`ssh-rsa A\n ${"x".repeat(61)}`, `"${"x".repeat(60)}" is not a public key`],
+    [`ssh-rsa A\n ${"x".repeat(61)}`, `"${"x".repeat(60)}…" is not a public key`],
     ["https://h a", '"https://h a" is not a public key'],
     [" http://h\n", "no keys from http://h: it answered 404"],
     [" file:///k\n", '"/k" is no file that can be read'],
