@@ -81,13 +81,17 @@ elif ours; then eval "$1"' "./$n"'
 else private; ln -- "../$n" . && [ ! -L "./$n" ] && eval "$1"' "./$n"'; set -- $?; clean; return $1; fi;; esac; }
 `.trim();
 
+const sparing: readonly string[] = ["chown", "chgrp", "touch"];
+
+const followsLink = ({ before: [program = "", ...flags] }: Change): boolean =>
+  (sparing.includes(program) || program === "chmod") && !flags.includes("-h");
+
 /** Programs that can leave a link alone do. What else names one that it leads to means that. */
 function changeCall(step: RunStep): string {
   const { before, paths } = changeOf(step);
   const [program = "", ...flags] = before;
-  const canSpare = ["chown", "chgrp", "touch"].includes(program);
-  const follows = (canSpare || program === "chmod") && !flags.includes("-h");
-  const command = [program, ...(canSpare && follows ? ["-h"] : []), ...flags];
+  const follows = followsLink({ before, paths });
+  const command = [program, ...(sparing.includes(program) && follows ? ["-h"] : []), ...flags];
   const words = [program, follows ? "follow" : "", assignments(step) + shellWords(command)];
   return `change ${shellWords([...words, ...paths.map(withoutSlash)])}`;
 }
@@ -116,25 +120,31 @@ export function compileRuns(things: readonly (readonly RunStep[])[]): string {
   const alone = things.map(
     (steps, index) => `(${steps.map(changeCall).join(" && ")}) && printf 'done %s\\n' ${index}`,
   );
-  const paths = things.flatMap((steps) => steps.flatMap((step) => changeOf(step).paths));
+  const changes = things.flat().map(changeOf);
   return [
     "exec 2>/dev/null",
     safePathsSh,
     changeSh,
-    `if ${areOurs(paths)}; then ${together.join(" &&\n")}; else false; fi && exit 0`,
+    `if ${areOurs(changes)}; then ${together.join(" &&\n")}; else false; fi && exit 0`,
     ...alone,
     "exit 1",
   ].join("\n");
 }
 
-/** Whether nobody else can change what these paths mean: then their folders need not be entered one by one. */
-function areOurs(paths: readonly string[]): string {
+/**
+ * Whether nobody else can change what these paths mean, and no link is followed, which may be another user's: then their
+ * folders need not be entered one by one.
+ */
+function areOurs(changes: readonly Change[]): string {
+  const paths = changes.flatMap((change) => change.paths);
+  const followed = new Set(changes.filter(followsLink).flatMap((change) => change.paths.map(withoutSlash)));
   if (!paths.every((path) => path.startsWith("/"))) return "false";
   const folders = new Set(paths.map(folderOf));
   const above = new Set(folders);
   for (const folder of above) above.add(folderOf(folder));
   return `(for d in ${shellWords([...folders])}; do while [ ! -d "$d" ]; do d=\${d%/*}; d=\${d:-/}; done
-cd -P -- "$d" && [ "$PWD" = "$d" ] && [ ! -k . ] || exit 1; done; firm ${shellWords([...above])})`;
+cd -P -- "$d" && [ "$PWD" = "$d" ] && [ ! -k . ] || exit 1; done
+for f in ${shellWords([...followed])}; do [ ! -L "$f" ] || exit 1; done; firm ${shellWords([...above])})`;
 }
 
 const folderOf = (path: string): string => path.slice(0, Math.max(path.lastIndexOf("/"), 1));

@@ -50,17 +50,24 @@ if [ "$PWD" != "$d" ] || { [ -n "$2" ] && [ -L "./$n" ]; }; then case $1 in /*) 
 /**
  * The same where links are on the way: step by step, b being the first folder in which others could have put one, and o its
  * user. The link of a third user (a web server's, among the uploads) does not get o's rights: `narrow` makes b the topmost
- * folder on the way that is that user's, or else the one that holds his link.
+ * folder on the way that is that user's, or else the one that holds his link. A link that is another user's
+ * counts as his in root's folder too (`foreign`): it was copied there.
+ *
+ * R is the end of the path that no link has spelled. H says that it began in a folder of o's: from there on the task has
+ * chosen the way, through folders that root has made too. A folder of his that a last link leads to is entered, and n is ".".
  */
 const walk = `
 narrow() { j=$(stat -c %u "./$n"); case $j in 0|"$o"|"$y") return;; esac; o=- x=$PWD c=
 while case $x in "\${b%/}"/?*) ;; *) false;; esac; do [ -n "$c" ] && [ "$(stat -c %u "$x")" != "$j" ] || c=$x; x=\${x%/*}; done; b=\${c:-$b}; }
-walk() { r=$1 i=0 b=; case $r in /*) cd /;; esac
+foreign() { j=$(stat -c %u "./$n" 2>/dev/null); case $j in ''|0|"\${y:=$(id -u)}") ;; *) b=$PWD o=$j;; esac; }
+his() { case \${PWD%/}/ in "\${b%/}"/*) ;; *) [ "$o" = "$(stat -c %u .)" ];; esac; }
+walk() { r=$1 R=$1 H= i=0 b=; case $r in /*) cd /;; esac
 while :; do while case $r in /*|./*) ;; *) false;; esac; do r=\${r#*/}; done
 n=\${r%%/*}; m=\${r#"$n"}
+if [ "$n" = .. ]; then H=; elif [ -n "$b" ] && [ -z "$H" ] && [ \${#r} -lt \${#R} ] && [ "$o" = "$(stat -c %u .)" ]; then H=1; fi
 if [ -L "./$n" ] && [ -n "$m$2" ]; then i=$((i+1)); [ $i -le 40 ] || fail "the symbolic link $1 leads in a circle"
-[ -n "$m" ] || d=
-if [ "$2" = read ] || [ "$2" = use ]; then aim "$1"; else [ -n "$b" ] || ours || { b=$T o=$u; }
+[ -n "$m" ] || d=; H=; [ \${#R} -le \${#m} ] || R=$m
+if [ "$2" = read ] || [ "$2" = use ]; then aim "$1"; else [ -n "$b" ] || { ours && foreign; } || { b=$T o=$u; }
 l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"; fi
 [ -z "$b" ] || [ "$o" = - ] || narrow
 r=\${l%?x}$m; case $r in /*) cd /;; esac
@@ -68,8 +75,9 @@ elif [ -z "$m" ]; then break
 else h=\${PWD%/}/$n r=$m; [ -d "./$n" ] || gone "$h"
 cd -P -- "./$n" 2>/dev/null || fail "this user may not enter $h"
 [ "$PWD" = "$h" ] || [ "$n" = .. ] || fail "$1 was changed meanwhile"; fi; done; d=\${d:-$PWD}
-[ -z "$b" ] || case \${PWD%/}/ in "\${b%/}"/*) ;; *) [ "$o" = "$(stat -c %u .)" ] || { [ "$2" = read ] && public; } ||
-fail "$1 leads to $PWD by a link that others can put into $b: name the place itself";; esac; }`;
+[ -z "$b" ] || [ -n "$H" ] || his || { [ "$2" = read ] && public; } ||
+{ [ -n "$2" ] && h=\${PWD%/}/$n && cd -P -- "./$n" 2>/dev/null && [ "$PWD" = "$h" ] && d=$h n=. && his; } ||
+fail "$1 leads to $PWD by a link that others can put into $b: name the place itself"; }`;
 
 /** grow PATH FROM: makes that folder and those that lead to it; a relative path begins at FROM. */
 const grow = `
@@ -120,7 +128,7 @@ export const safePathsSh = [fail, firm, ours, reach, walk, grow, sweep, makePriv
 const take = `
 aim() { if [ "$PWD/$n" = /proc/self ]; then read -r l x </proc/self/stat; l="$l x"; return; fi
 j=$(stat -c '%u %i %z' "./$n" 2>/dev/null); l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"
-[ -n "$b" ] || ours || { [ "\${j%% *}" = 0 ] && [ "$j" = "$(stat -c '%u %i %z' "./$n")" ]; } || b=$T o=$u; }
+[ -n "$b" ] || { ours && foreign; } || { [ "\${j%% *}" = 0 ] && [ "$j" = "$(stat -c '%u %i %z' "./$n")" ]; } || b=$T o=$u; }
 public() { case $(stat -c %a "./$n") in *[4567]) x=$PWD;; *) return 1;; esac
 while [ -n "$x" ]; do case $(stat -c %a "$x") in *[1357]) x=\${x%/*};; *) return 1;; esac; done; }
 take() { case $1 in /proc/*) exec 5<"$1"; return;; esac

@@ -101,6 +101,40 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
     expect(read("srv", "f")).toBe("new\n");
   });
 
+  test("behind his link to a folder of his, that folder and those that root makes in it can be changed", () => {
+    mkdirSync(at("srv"));
+    own(at("srv"));
+    symlinkSync(at("srv"), at("home", "www"));
+    expect(change("mkdir", "-p", "--", at("home", "www"))).toBe(0);
+    expect(change("chmod", "0750", "--", at("home", "www"))).toBe(0);
+    expect(change("mkdir", "-p", "--", at("home", "www", "a", "b"))).toBe(0);
+    expect(write(at("home", "www", "a", "b", "f")).code).toBe(0);
+    expect([modeOf("srv"), read("srv", "a", "b", "f")]).toEqual(["750", "new\n"]);
+  });
+
+  test("a folder of his on the way opens nothing that a link of his names", () => {
+    mkdirSync(at("srv", "roots"), { recursive: true });
+    own(at("srv"));
+    symlinkSync(at("srv"), at("home", "www"));
+    symlinkSync("www/roots", at("home", "below"));
+    symlinkSync("../etc", at("srv", "out"));
+    for (const way of ["below", "www/out", "www/../etc"]) {
+      expect(write(`${home}/${way}/f`).stderr).toContain("by a link that others can put into");
+    }
+    expect(change("chmod", "0777", "--", at("home", "www", "out"))).toBe(1);
+  });
+
+  test("his link in root's folder is his all the same, also among many things", () => {
+    mkdirSync(at("srv"));
+    const link = at("srv", "log");
+    symlinkSync(at("etc", "secret"), link);
+    lchownSync(link, user, user);
+    expect(write(link).stderr).toContain("by a link that others can put into");
+    const step: RunStep = { do: "run", why: "test", argv: ["chmod", "0644", "--", link], touches: [link] };
+    expect(runScript(argv, { script: compileRuns([[step]]) }).code).toBe(1);
+    expect(modeOf("etc", "secret")).toBe("600");
+  });
+
   test("a link that leads out of what is the user's is refused, and what to do is said", () => {
     symlinkSync(at("etc"), at("home", "etc"));
     symlinkSync(at("etc", "secret"), at("home", "secret"));

@@ -93,6 +93,30 @@ ln -s ../../closed/file opt/app; chown -hR 4321 opt/app`);
     expect(fail).toContain("by a link that others can put into");
   });
 
+  test.each<JsonObject>([{}, { owner: "root" }])(
+    "root's copy with %j leaves him his links that lead out",
+    async (more) => {
+      sh(`rm -rf build rel; mkdir -p build/d; touch build/f; cd build; ln -s ${root}/etc/secret whole
+ln -s ../../etc/secret d/up; ln -s .. d/top; ln -s d/top/../etc/secret round; ln -s ../f d/in; chown -hR 4321 .; ln -s /etc roots`);
+      const args = { src: `${root}/build/`, dest: `${root}/rel`, remote_src: true, ...more };
+      expect((await host.run("copy", args)).fail).toBeUndefined();
+      expect(sh("cd rel; find . -user 4321 | sort")).toBe("./d/up\n./round\n./whole\n");
+      expect((await host.run("copy", args)).changed).toBe(false);
+      for (const name of ["whole", "d/up", "round"]) {
+        const path = `${root}/rel/${name}`;
+        expect((await host.run("file", { path, owner: "4321" })).fail).toContain("by a link that others");
+        expect((await host.run("slurp", { src: path })).fail).toContain("by a link that others");
+      }
+    },
+  );
+
+  test("unarchive that is told to write through links does not through his", async () => {
+    sh("mkdir -p one; echo new >one/secret; tar -cf one.tar -C one secret");
+    const args = { src: `${root}/one.tar`, dest: home, remote_src: true, extra_opts: ["--overwrite", "-h"] };
+    expect((await host.run("unarchive", args)).fail).toContain("by a link that others can put into");
+    expect(sh("cat etc/secret")).toBe("secret\n");
+  });
+
   // No account can have this name: whatever goes wrong, no real home is touched.
   test.each<JsonObject>([
     { state: "absent", remove: true, force: true },

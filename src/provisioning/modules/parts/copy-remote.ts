@@ -54,7 +54,7 @@ export interface RemoteState {
 
 /**
  * Prints "differs" when something of folder $1 is missing in $2, is not the same, or is not owned by $3 and group $4.
- * $5 is -L where links stand for what they lead to.
+ * $5 is -L where links stand for what they lead to. A link need not be root's: see `linkOwnersSh`.
  */
 const compareSh = `[ -d "$1" ] || exit 0
 case $2 in /*) ;; *) set -- "$1" "$PWD/$2" "$3" "$4" "$5";; esac
@@ -74,7 +74,8 @@ find $5 . ! -type d ! -type f -exec sh -c '
 find $5 . -type d -exec sh -c 'to=$1; shift; for f do [ -d "$to/$f" ] || echo differs; done' sh "$2" {} + | head -n 1
 [ -z "$3$4" ] || find $5 . -exec sh -c '
   to=$1 o=$2 g=$3; shift 3; cd -- "$to" 2>/dev/null || exit 0
-  stat -c "%U %u %G %g" -- "$@" 2>/dev/null | while read -r user uid group gid; do
+  stat -c "%A %U %u %G %g" -- "$@" 2>/dev/null | while read -r letters user uid group gid; do
+    case $o:$letters in root:l*|0:l*) user=$o;; esac
     [ -z "$o" ] || [ "$user" = "$o" ] || [ "$uid" = "$o" ] || echo differs
     [ -z "$g" ] || [ "$group" = "$g" ] || [ "$gid" = "$g" ] || echo differs
   done' sh "$2" "$3" "$4" {} + | head -n 1`;
@@ -203,6 +204,16 @@ elif [ -f "$f" ]; then whose=$(stat -c %u:%g "$f") && rm -f "$f" && cp -P -p "/p
 { [ "$(stat -c %u:%g "$f")" = "$whose" ] || chown -h "$whose" "$f"; } || exit; fi; done`;
 
 /**
+ * In root's staged copy: a link that may lead out of the tree keeps its owner, as one of root's would be followed anywhere.
+ * It stays inside if it goes up only at its start, and no further than to the top.
+ */
+const linkOwnersSh = `for f do to=$(readlink -- "$f") folder=\${f%/*}
+while [ "$folder" != . ]; do case $to/ in ../*) to=\${to#..}; to=\${to#/} folder=\${folder%/*};; *) break;; esac; done
+case /$to/ in //?*|*/../*) ;; *) continue;; esac
+whose=$(stat -c %u:%A "/proc/self/fd/5/$f"); case $whose in 0:l*) ;; *:l*) chown -h "\${whose%:*}" "$f" || exit;;
+*) printf '%s was changed meanwhile\\n' "$f" >&2; exit 1;; esac; done`;
+
+/**
  * For settle, in each folder that is there: a file that is the same stays as it is. One that differs gets the new mode and
  * keeps its owner; it is written into where nobody else can change names, and else left to be replaced. A sum counts
  * only beside its name: busybox prints a newline in a name as it is.
@@ -243,6 +254,7 @@ stage . always || exit
 (umask 0; cp -R \${4:--P} -- "$from/." .) && chmod 700 . && exec 8<. || exit
 [ "$(id -u)" = 0 ] || find . -type d ! -perm -200 -exec chmod u+w {} + || exit
 [ -z "$who" ] || chown -R -h -- "$who" . || exit
+[ "$(id -u)" != 0 ] || find . -type l -user 0 -exec sh -c ${shellQuote(linkOwnersSh)} sh {} + || exit
 case $who in :*) others='! -group %g';; *:*) others='! -user %u -o ! -group %g';; *) others='! -user %u';; esac; others=$(stat -c "$others" .)
 (cd -P "$from/." && find . \\( -perm -2000 -o -type f -perm -4000 \\) -exec sh -c ${shellQuote(specialBitsSh)} sh {} +) || exit
 settle meet`;

@@ -141,7 +141,7 @@ done; } && echo verdict same || echo verdict differs`;
 
 /**
  * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 "ours" when the archive is to be taken away, $7 "in place" when
- * the command looks at what is there or "at once" when half a tree must never be seen, $8 more words for GNU tar, $9 which members, then the command that unpacks; these members then get the attributes. An archive of
+ * the command looks at what is there ("through" if it also writes through a link at a file's name) or "at once" when half a tree must never be seen, $8 more words for GNU tar, $9 which members, then the command that unpacks; these members then get the attributes. An archive of
  * ours is still the one that we brought if it belongs to us.
  */
 const unpackSh = `${safeTreesSh}
@@ -180,6 +180,7 @@ if [ -z "$place$staged" ] && [ -w . ] && ours; then spool; folders | alone membe
 # In place the command, and chown after it, go through the links that stand there.
 [ -z "$place" ] || names | { while member; do
   case $n in */*) direct "./\${n%/*}" . || vet "./\${n%/*}" || exit 1;; esac
+  [ "$place" != through ] || [ ! -L "./$n" ] || vet "./$n" || exit 1
 done; } || exit 1
 [ -z "$w" ] || { spool; exec 4<.. && : >../began && folders | inherit member "$replaces"; } || exit
 "$@" || exit 1
@@ -214,8 +215,10 @@ const heedsOld = ({ keep_newer, extra_opts }: ExtractArgs): boolean =>
   );
 
 /** With `creates` the next run would take for whole what an interrupted one has begun, or a killed one still unpacks. */
-const placeOf = (given: ExtractArgs): string =>
-  heedsOld(given) ? "in place" : given.creates === undefined ? "" : "at once";
+function placeOf(given: ExtractArgs): string {
+  if (!heedsOld(given)) return given.creates === undefined ? "" : "at once";
+  return given.extra_opts.some((word) => /^(-\w*h\w*|--der.*)$/.test(word)) ? "through" : "in place";
+}
 
 interface Extraction {
   readonly given: ExtractArgs;
