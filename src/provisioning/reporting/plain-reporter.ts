@@ -45,8 +45,8 @@ class PlainLines {
   readonly #tally = new TaskTally();
   readonly #plan: PlanEvents;
   #hostWidth = 0;
-  /** Task and host whose items were told. */
-  readonly #items = new Set<string>();
+  /** By task and host: what its items that were told have failed of, if anything. */
+  readonly #items = new Map<string, Set<string | undefined>>();
   /** Tasks at work by their ids: when each began, and which hosts have not ended it. */
   readonly #running = new Map<number, { readonly since: number; readonly hosts: Set<string> }>();
 
@@ -153,9 +153,12 @@ class PlainLines {
 
   #taskHost(event: TaskHostEvent): string[] {
     const key = `${event.id} ${event.host}`;
-    if (event.item !== undefined) this.#items.add(key);
-    // Its items have told it all.
-    else if (this.#items.delete(key) && event.status !== "unreachable") return [];
+    const [ofItems, failure] = [this.#items.get(key), event.failure?.message];
+    if (event.item !== undefined) this.#items.set(key, (ofItems ?? new Set()).add(failure));
+    else if (this.#items.delete(key) && event.status !== "unreachable") {
+      // Its items have told it all, unless the loop itself broke off.
+      if (failure === undefined || ofItems?.has(failure)) return [];
+    }
     if (!isWorthTelling(event, this.#style.verbosity)) return [];
     const title = this.#tally.title(event.id);
     const item = event.item === undefined ? "" : ` [${event.item}]`;

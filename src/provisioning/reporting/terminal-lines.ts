@@ -35,6 +35,7 @@ interface Group extends Told {
 
 interface Told {
   readonly item: string | undefined;
+  readonly failure?: string | undefined;
   readonly status: TaskStatus;
   readonly steps: string;
   readonly lines: readonly string[];
@@ -163,9 +164,11 @@ export class TerminalLines {
     if (task === undefined) return;
     const { host, item, status } = event;
     if (item === undefined) task.ended.set(status, [...(task.ended.get(status) ?? []), host]);
-    // Its items have told it all.
-    const hasTold =
-      item === undefined && task.details.some((told) => told.host === host && told.item !== undefined);
+    // Its items have told it all, unless the loop itself broke off.
+    const failure = event.failure?.message;
+    const tellsIt = (told: Detail): boolean =>
+      told.host === host && told.item !== undefined && (failure === undefined || told.failure === failure);
+    const hasTold = item === undefined && task.details.some(tellsIt);
     if (hasTold || !isWorthTelling(event, this.#style.verbosity)) return;
     const { message: _shown, ...rest } = event;
     // What debug says has been shown.
@@ -173,7 +176,7 @@ export class TerminalLines {
     const lines = taskHostDetails(told, this.#style, task.place);
     const tellsSteps = this.#style.verbosity === 0 && event.failure === undefined;
     const steps = tellsSteps ? cleanText(this.#style, event.steps.join(", ")) : "";
-    if (lines.length > 0 || steps !== "") task.details.push({ host, item, status, steps, lines });
+    if (lines.length > 0 || steps !== "") task.details.push({ host, item, status, steps, lines, failure });
   }
 
   #taskEnd(event: Extract<EngineEvent, { type: "task-end" }>): string[] {

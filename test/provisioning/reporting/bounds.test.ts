@@ -90,6 +90,17 @@ describe.each(["plain", "terminal"] as const)("the reporter %s", (kind) => {
     expect(text.includes("said")).toBe(isTold);
   });
 
+  test("tells why a loop broke off, and an item's failure once", async () => {
+    const events = [
+      heard("a", "changed", { item: "i", steps: ["one"] }),
+      heard("a", "failed", { failure: { message: "no such member" } }),
+      heard("b", "failed", { item: "i", failure: { message: "disk full" } }),
+      heard("b", "failed", { failure: { message: "disk full" } }),
+    ];
+    const text = await shown(kind, task("a", events));
+    expect(text.match(/no such member|disk full/g)).toEqual(["no such member", "disk full"]);
+  });
+
   test("does not repeat for a host what its items have told, and tells of another host all the same", async () => {
     const events = [
       heard("a", "changed", { item: "i", steps: ["one"] }),
