@@ -12,7 +12,7 @@ export const obstacleCodes: Readonly<Record<NonNullable<StepResult["obstacle"]>,
  * The sh that every change of a path goes through. Whoever may write to a folder can put a link, a FIFO or another file
  * at any name in it, at any moment, while root works there. So a script first goes into the folder, where a name is one
  * step away; it makes what is new in a private folder beside it, sets owner and mode there, and renames it at last; and
- * it follows a link only where nobody else could have put it, or where it stays within what that user owns anyway.
+ * it follows a link only by the rule that stands at `aim`.
  *
  * The variables of these functions have names of one letter; whoever uses them has longer ones. Each cd has -P: without it
  * a shell goes by the whole path again, also for "..".
@@ -48,36 +48,55 @@ cd -P -- "$d" 2>/dev/null || fail "this user may not enter $d"
 if [ "$PWD" != "$d" ] || { [ -n "$2" ] && [ -L "./$n" ]; }; then case $1 in /*) ;; *) cd -P -- "$s";; esac && walk "$1" "$2"; fi; }`;
 
 /**
- * The same where links are on the way: step by step, b being the first folder in which others could have put one, and o its
- * user. The link of a third user (a web server's, among the uploads) does not get o's rights: `narrow` makes b the topmost
- * folder on the way that is that user's, or else the one that holds his link. A link that is another user's
- * counts as his in root's folder too (`foreign`): it was copied there.
+ * The rule for links, as docs/security.md tells it. Each link is judged by itself, for up to two who may have chosen it:
  *
- * R is the end of the path that no link has spelled. H says that it began in a folder of o's: from there on the task has
- * chosen the way, through folders that root has made too. A folder of his that a last link leads to is entered, and n is ".".
+ * - Who wrote it: its owner, unless that is root or this user. It may lead within the topmost folder of his that it lies
+ *   in. Where it lies in none: within its folder if only root can have put it there, else nowhere but to what is his.
+ * - Who could have moved it there: the user of the topmost folder on its way that others can change. It may lead within
+ *   that folder. A link of root's that is only read through is not judged so.
+ *
+ * For either it may also lead to what is his. aim PATH HOW reads the link n into l, and notes each as a doubt in R: how much of
+ * the path is left behind the link, the user ("-" for many), and the variable that has the folder ("-" before it: not within).
+ * /proc/self is another link for each who looks: /etc/mtab leads there.
  */
-const walk = `
-narrow() { j=$(stat -c %u "./$n"); case $j in 0|"$o"|"$y") return;; esac; o=- x=$PWD c=
-while case $x in "\${b%/}"/?*) ;; *) false;; esac; do [ -n "$c" ] && [ "$(stat -c %u "$x")" != "$j" ] || c=$x; x=\${x%/*}; done; b=\${c:-$b}; }
-foreign() { j=$(stat -c %u "./$n" 2>/dev/null); case $j in ''|0|"\${y:=$(id -u)}") ;; *) b=$PWD o=$j;; esac; }
-his() { case \${PWD%/}/ in "\${b%/}"/*) ;; *) [ "$o" = "$(stat -c %u .)" ];; esac; }
-walk() { r=$1 R=$1 H= i=0 b=; case $r in /*) cd /;; esac
+const aim = `
+doubt() { R="$R \${#m}:$2:$1$i"; eval "_$1$i=\\$3"; }
+aim() { case $2:$PWD/$n in read:/proc/self|use:/proc/self) read -r l x </proc/self/stat; l="$l x"; return;; esac
+j=$(stat -c '%u %i %z' "./$n" 2>/dev/null); l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"
+[ -n "$j" ] || stat -c %u / >/dev/null 2>&1 || return 0
+if ours; then b=$PWD u=; else b=-$PWD; [ -n "$j" ] && [ "$j" = "$(stat -c '%u %i %z' "./$n" 2>/dev/null)" ] || fail "$1 was changed meanwhile"; fi
+j=\${j%% *}; case $j:$2 in 0:read|0:use) return;; esac
+[ -z "$u" ] || doubt moved "$u" "$T"
+case $j in 0|"$u"|"\${y:=$(id -u)}") return;; esac
+x=$PWD; while [ -n "$u" ] && [ -n "$x" ]; do [ "$(stat -c %u "$x")" != "$j" ] || b=$x; x=\${x%/*}; done; doubt wrote "$j" "$b"; }`;
+
+/**
+ * judge LEFT NAME: drops the doubts that this folder, or the owner of NAME, answers, of links that are followed to their end
+ * when so much of the path is left. From there on the task has chosen the way. j is the folder of one that stays.
+ */
+const judge = `
+judge() { c=; for x in $R; do o=\${x#*:}; eval "b=\\$_\${o#*:}"
+[ \${x%%:*} -gt $1 ] && case \${PWD%/}/ in "\${b%/}"/*) ;; *) [ "\${o%:*}" = "$(stat -c %u "$2")" ];; esac || c="$c $x" j=\${b#-}; done
+R=$c; [ -z "$R" ]; }`;
+
+/**
+ * What reach does where links are on the way: step by step, r being what is left. No doubt is dropped while a ".." is to come.
+ * A folder that a last link leads to is entered to see whose it is, and then n is ".".
+ */
+const walk = `${aim}${judge}
+walk() { r=$1 R= i=0; case $r in /*) cd /;; esac
 while :; do while case $r in /*|./*) ;; *) false;; esac; do r=\${r#*/}; done
-n=\${r%%/*}; m=\${r#"$n"}
-if [ "$n" = .. ]; then H=; elif [ -n "$b" ] && [ -z "$H" ] && [ \${#r} -lt \${#R} ] && [ "$o" = "$(stat -c %u .)" ]; then H=1; fi
+[ "$r" != .. ] || r=../.; n=\${r%%/*}; m=\${r#"$n"}
+case /$r/ in */../*) ;; *) judge \${#r} .;; esac
 if [ -L "./$n" ] && [ -n "$m$2" ]; then i=$((i+1)); [ $i -le 40 ] || fail "the symbolic link $1 leads in a circle"
-[ -n "$m" ] || d=; H=; [ \${#R} -le \${#m} ] || R=$m
-if [ "$2" = read ] || [ "$2" = use ]; then aim "$1"; else [ -n "$b" ] || { ours && foreign; } || { b=$T o=$u; }
-l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"; fi
-[ -z "$b" ] || [ "$o" = - ] || narrow
-r=\${l%?x}$m; case $r in /*) cd /;; esac
+[ -n "$m" ] || d=; aim "$1" "$2"; r=\${l%?x}$m; case $r in /*) cd /;; esac
 elif [ -z "$m" ]; then break
 else h=\${PWD%/}/$n r=$m; [ -d "./$n" ] || gone "$h"
 cd -P -- "./$n" 2>/dev/null || fail "this user may not enter $h"
-[ "$PWD" = "$h" ] || [ "$n" = .. ] || fail "$1 was changed meanwhile"; fi; done; d=\${d:-$PWD}
-[ -z "$b" ] || [ -n "$H" ] || his || { [ "$2" = read ] && public; } ||
-{ [ -n "$2" ] && h=\${PWD%/}/$n && cd -P -- "./$n" 2>/dev/null && [ "$PWD" = "$h" ] && d=$h n=. && his; } ||
-fail "$1 leads to $PWD by a link that others can put into $b: name the place itself"; }`;
+[ "$PWD" = "$h" ] || [ "$n" = .. ] || fail "$1 was changed meanwhile"; fi; done; d=\${d:-$PWD} h=\${PWD%/}/$n
+judge -1 . || { [ "$2" = read ] && public; } || { [ -n "$2" ] && if [ -f "./$n" ]; then judge -1 "./$n"
+else cd -P -- "./$n" 2>/dev/null && [ "$PWD" = "$h" ] && d=$h n=. && judge -1 .; fi; } ||
+fail "$1 leads to $PWD by a link that others can put into $j: name the place itself if you mean it, \${h%/.} for \${1%/.}"; }`;
 
 /** grow PATH FROM: makes that folder and those that lead to it; a relative path begins at FROM. */
 const grow = `
@@ -122,13 +141,9 @@ export const safePathsSh = [fail, firm, ours, reach, walk, grow, sweep, makePriv
 
 /**
  * take FILE: opens it as fd 5, for a content that is written elsewhere, where the user who put a link might read it. His
- * link is followed as for a change, and also to a file that everybody may read. A link of root's is followed wherever it
- * lies, if it was the same before and after it was read. /proc/self is another link for each who looks: /etc/mtab leads there.
+ * link is followed as for a change, and also to a file that everybody may read.
  */
 const take = `
-aim() { if [ "$PWD/$n" = /proc/self ]; then read -r l x </proc/self/stat; l="$l x"; return; fi
-j=$(stat -c '%u %i %z' "./$n" 2>/dev/null); l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"
-[ -n "$b" ] || { ours && foreign; } || { [ "\${j%% *}" = 0 ] && [ "$j" = "$(stat -c '%u %i %z' "./$n")" ]; } || b=$T o=$u; }
 public() { case $(stat -c %a "./$n") in *[4567]) x=$PWD;; *) return 1;; esac
 while [ -n "$x" ]; do case $(stat -c %a "$x") in *[1357]) x=\${x%/*};; *) return 1;; esac; done; }
 take() { case $1 in /proc/*) exec 5<"$1"; return;; esac

@@ -29,14 +29,16 @@ mkdir -p t "\${name%/*}" && mv t "$name") 2>/dev/null; done; : )`;
  * staged one as fd 6; where the command REPLACES holds of a staged folder x, it takes the place of a link, as with tar. Else
  * the link is followed as for any change, and x is staged again there: to another file system mv would copy, by names that
  * others can change. The top has setgid too if the folder has. With REPLACES, as with tar again, such a folder takes the place
- * of a file too, and a file that of an empty folder.
+ * of a file too, and a file that of an empty folder. Where `spare` is set, only a link takes the place of a link.
  */
 const settle = `
+spare=
 settle() { [ -n "$w" ] || return 0; cd -P .. && k=2 && exec 6<t 7<.. || exit
 case $(stat -c %a t) in [13]700) ;; *) (cd -P /proc/self/fd/7/. && eval "$1") || exit;; esac
 (merge "$@") && clean; }
 merge() { attributes=$1 replace=$2; cd -P /proc/self/fd/6/. && set -- ./* ./.[!.]* ./..?* || return
 for x do shift; old=/proc/self/fd/7/$x; [ -e "$x" ] || [ -L "$x" ] || continue
+[ -z "$spare" ] || [ ! -L "$old" ] || [ -L "$x" ] || continue
 if [ -d "$x" ] && [ ! -L "$x" ]; then
 if [ -L "$old" ] && [ -d "$old" ] && ! eval "\${replace:-false}"; then (name=\${x#./}; exec 8<.; cd -P /proc/self/fd/7/. &&
 reach "\${PWD%/}/$name/." && private && mv -- "/proc/self/fd/8/$name" t && cd -P t && k=3 && settle "$attributes" "$replace") || return; continue; fi

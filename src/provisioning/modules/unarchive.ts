@@ -271,7 +271,7 @@ function planCompared(given: UnarchiveArgs, state: State, context: ModuleContext
     return isOurs ? { steps: [remove], diffs: [], unchanged: true } : nothing;
   const dest = hostPath(given.dest, context);
   const kind = said.one("kind") === "zip" ? "zip" : "tar";
-  const steps = extractSteps({ given, dest, kind, from: { file, isOurs } });
+  const steps = extractSteps({ given, dest, kind, from: { file, isOurs }, sparesLinks: said.has("linked") });
   return { steps, diffs: [{ path: dest, before: "", after: `(unpacked ${given.src})\n` }] };
 }
 

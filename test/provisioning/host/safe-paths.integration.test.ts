@@ -135,6 +135,38 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
     expect(modeOf("etc", "secret")).toBe("600");
   });
 
+  const plant = (to: string, ...names: string[]): string => {
+    symlinkSync(to, at(...names));
+    lchownSync(at(...names), user, user);
+    return at(...names);
+  };
+
+  test("his link in root's folder opens that folder to no other link of his", () => {
+    plant(home, "etc", "app");
+    plant(at("etc", "secret"), "home", "a");
+    expect(write(at("etc", "app", "a")).stderr).toContain(`others can put into ${home}:`);
+    expect(write(at("etc", "app", "f")).code).toBe(0);
+  });
+
+  test.each(["1777", "775"])("in root's folder of mode %s his link leads only to what is his", (mode) => {
+    mkdirSync(at("log", "audit"), { recursive: true });
+    mkdirSync(at("log", "his"));
+    for (const name of ["audit/a", "mine"]) writeFileSync(at("log", name), "");
+    for (const name of ["his", "mine"]) own(at("log", name));
+    chownSync(at("log"), 0, user);
+    chmodSync(at("log"), mode);
+    const give = (to: string, index: number) =>
+      change("chown", String(user), "--", plant(to, "log", `${index}`));
+    expect(["audit/a", "audit", ".", "his/..", "his", "mine"].map(give)).toEqual([1, 1, 1, 1, 0, 0]);
+  });
+
+  test("his link leads to a file of his anywhere, but not to the folder above his", () => {
+    own(at("etc", "secret"));
+    expect(write(plant("../etc/secret", "home", "env")).code).toBe(0);
+    expect(change("chown", String(user), "--", plant("..", "home", "up"))).toBe(1);
+    expect(statSync(root).uid).toBe(0);
+  });
+
   test("a link that leads out of what is the user's is refused, and what to do is said", () => {
     symlinkSync(at("etc"), at("home", "etc"));
     symlinkSync(at("etc", "secret"), at("home", "secret"));
@@ -142,7 +174,7 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
       const { code, stderr } = write(path);
       expect(code).toBe(1);
       expect(stderr).toContain(`leads to ${at("etc")} by a link that others can put into ${home}`);
-      expect(stderr).toContain("name the place itself");
+      expect(stderr).toContain(`name the place itself if you mean it, ${at("etc", "secret")} for ${path}`);
     }
     expect(change("chmod", "0644", "--", at("home", "secret"))).toBe(1);
     expect([read("etc", "secret"), modeOf("etc", "secret")]).toEqual(["secret\n", "600"]);

@@ -66,6 +66,26 @@ cd new; touch a/f a/storage/f a/storage/plain/f a/storage/fresh/f; tar -cf ../ne
     expect(await changes()).toBe(true);
   });
 
+  test("keeps the links in the place of a folder and a file when only owners differ", async () => {
+    sh(`mkdir new/logs disk; touch new/bin new/conf conf; tar -cf new.tar -C new bin conf logs
+touch app/bin; ln -s ../disk app/logs; ln -s ../conf app/conf`);
+    const changes = async () => (await deploy("unarchive", "new.tar", { owner: "4321" })).changed;
+    expect([await changes(), await changes()]).toEqual([true, false]);
+    expect(sh("readlink app/logs app/conf; stat -c %u app/bin disk conf; ls -A app")).toBe(
+      "../disk\n../conf\n4321\n0\n0\nbin\nconf\nlogs\n",
+    );
+  });
+
+  test("gets a link whose owner and mode go to what the task names as src", async () => {
+    sh("mkdir disk");
+    const link = (mode: string) =>
+      host.run("file", { path: `${root}/app/big`, src: `${root}/disk`, state: "link", owner: "4321", mode });
+    for (const mode of ["750", "700"]) {
+      expect((await link(`0${mode}`)).fail).toBeUndefined();
+      expect(sh("stat -c %u:%a disk")).toBe(`4321:${mode}\n`);
+    }
+  });
+
   test("gets its modes with a few processes for each folder", async () => {
     sh(`touch outside; chmod 600 outside; for n in $(seq 20); do mkdir app/$n; touch app/$n/same app/$n/.$n; done; ln -s ../outside app/same
 for name in stat chmod find ln mkdir rm rmdir; do

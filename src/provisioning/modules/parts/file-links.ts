@@ -28,8 +28,11 @@ export function planLink(args: LinkArgs, path: string, current: Current, context
   if (args.src === undefined && stat?.type !== "link") return withoutSource("symlinks");
   const target = args.src === undefined ? current.own.linkTarget : hostPath(args.src, context);
   // The attributes are meant for what it leads to, which may not be there yet.
-  if (target === undefined || current.own.linkTarget === target)
-    return args.follow && !current.followed.stat.exists ? nothing : existingAttributes(args, path, current);
+  const source = args.src === undefined ? path : sourcePath(args, context);
+  if (target === undefined || current.own.linkTarget === target) {
+    if (!args.follow) return existingAttributes(args, path, current);
+    return linkedAttributes(args, path, current.followed, source);
+  }
   if (!args.force && current.src?.stat.exists === false) {
     const msg = `src file does not exist, use "force=yes" if you really want to create the link: ${sourcePath(args, context)}`;
     return refuse(told(`"${target}" does not exist (force: true makes the link all the same)`, msg));
@@ -55,7 +58,9 @@ export function planLink(args: LinkArgs, path: string, current: Current, context
       ? [{ do: "run", why: `remove the empty folder ${path}`, argv: ["rmdir", "--", path], touches: [path] }]
       : [];
   const before = current.own.linkTarget ?? (stat === undefined ? "" : `(${stat.type})`);
-  const attributes = args.follow ? linkedAttributes(args, path, current) : ownersOfLink(args, path);
+  const attributes = args.follow
+    ? linkedAttributes(args, path, current.src, source)
+    : ownersOfLink(args, path);
   return {
     steps: [
       ...away,
@@ -81,11 +86,11 @@ export function ownersOfLink({ owner, group }: Pick<LinkArgs, "owner" | "group">
   return { steps: [...set("owner", "chown", owner), ...set("group", "chgrp", group)], diffs: [] };
 }
 
-/** A new link is followed to what it leads to, as one that is there is. */
-function linkedAttributes(args: LinkArgs, path: string, current: Current): Plan {
-  const stat = current.src && statOf(current.src);
+/** What a link leads to is changed by the name that the task gives it: others may be able to swap the link. */
+function linkedAttributes(args: LinkArgs, path: string, found: Current["src"], source: string): Plan {
+  const stat = found && statOf(found);
   if (stat === undefined) return nothing;
-  const attributes = planAttributes(path, stat, args);
+  const attributes = planAttributes(source, stat, args);
   return { steps: attributes.steps, diffs: attributeDiffs(path, attributes) };
 }
 
@@ -109,7 +114,7 @@ export function planHard(args: LinkArgs, path: string, current: Current, source:
       ),
     );
   }
-  const attributes = linkedAttributes(args, path, current);
+  const attributes = linkedAttributes(args, path, current.src, path);
   return {
     steps: [
       { do: "run", why: `link ${path}`, argv: ["ln", "-f", "--", source, path], touches: [path] },

@@ -83,10 +83,12 @@ sum=$(each cat | sha256sum) && [ "$sum" = "$(eval "unzip -p \\"\\$f\\" $z" | sha
  * the archive's kind, each member that is listed, each mode that is there if $5 is in letters, and the verdict: same, differs,
  * missing, no-file, no-tar, no-unzip or unreadable. GNU tar compares by itself; what it says of owners and modes
  * that the task sets, or that only root can set, does not count. Other tars (busybox) are asked for the members, which
- * are unpacked to a pipe and compared one by one, as zip's are.
+ * are unpacked to a pipe and compared one by one, as zip's are. "linked" says that all is there, but with links in the place
+ * of some members: the attributes of what is behind those do not count.
  */
 export const compareSh = `${memberSh}
 ${wholeSh}
+${directSh}
 ${safeReadsSh}
 [ -e "$1" ] || { echo verdict missing; exit 0; }
 [ -f "$1" ] || { echo verdict no-file; exit 0; }
@@ -104,7 +106,7 @@ else
   [ -z "$x" ] || { ${isGnuSh} && l=$(eval "tar --show-transformed-names $x"' -tf "$f" "$@"' 2>/dev/null); } || x=
   [ -n "$x" ] || l=$(tar -tf "$f" "$@") || { echo verdict unreadable; exit 0; }
 fi
-escapes=; [ $k = tar ] && ${isGnuSh} && escapes=1
+linked= escapes=; [ $k = tar ] && ${isGnuSh} && escapes=1
 [ -z "$w" ] || printf '%s\\n' "$l" | while member; do printf '\\0member %s\\n\\0' "$n"; done
 if [ -n "$escapes" ]; then
   s='Mod time differs'
@@ -114,8 +116,9 @@ if [ -n "$escapes" ]; then
   { [ -z "$g" ] && [ "$(id -u)" = 0 ]; } || s="$s|Gid differs"
   { [ -z "$m" ] && [ "$(id -u)" = 0 ]; } || s="$s|Mode differs"
   # A link in the place of a file or folder is no reason to unpack.
-  unkept() { while member; do [ -L "$d/\${n%: File type differs}" ] && [ "\${n%: File type differs}" != "$n" ] || echo differs; done; }
-  (cd -- "$d" && eval "LC_ALL=C tar $x"' -df "$f" "$@"') 2>&1 | grep -Ev "$s" | unkept | grep -q . && { echo verdict differs; exit 0; }
+  unkept() { while member; do [ -L "$d/\${n%: File type differs}" ] && [ "\${n%: File type differs}" != "$n" ] || { echo differs; break; }; echo link; done; }
+  case $( (cd -- "$d" && eval "LC_ALL=C tar $x"' -df "$f" "$@"') 2>&1 | grep -Ev "$s" | unkept) in *differs) echo verdict differs; exit 0;;
+  *link) case $x in *--keep-dir*) ;; *) linked=yes;; esac;; esac
 else
   { [ $k = zip ] && (whole) 2>/dev/null; } || printf '%s\\n' "$l" | { while IFS= read -r n; do case $n in
     */) [ -d "$d/$n" ] || exit 1;;
@@ -131,8 +134,10 @@ else
     xargs -0 stat -c '%A %n' | sed 's/^\\(d.....\\)s/\\1x/')" ] || { echo verdict differs; exit 0; }
 fi
 [ -n "$o$g$m" ] || { echo verdict same; exit 0; }
-{ printf '%s\\n' "$l"; printf '%s\\n' "$l" | ${topFoldersSh}; } | while member; do printf '%s\\0' "$d/$n"; done |
-{ xargs -0 stat -c %A:%a:%u:%U:%g:%G -- || echo missing; } | sort -u | { while IFS=: read -r letters bits uid user gid group; do
+[ -z "$linked" ] || echo linked yes
+{ printf '%s\\n' "$l"; printf '%s\\n' "$l" | ${topFoldersSh}; } | while member; do
+  [ -z "$linked" ] || direct "$d/\${n%/}" "$d" || continue; printf '%s\\0' "$d/$n"; done |
+{ xargs -0 -r stat -c %A:%a:%u:%U:%g:%G -- || echo missing; } | sort -u | { while IFS=: read -r letters bits uid user gid group; do
   case $letters in missing) exit 1;; l*) continue;; esac
   case $o in ""|"$uid"|"$user") ;; *) exit 1;; esac
   case $g in ""|"$gid"|"$group") ;; *) exit 1;; esac
@@ -141,7 +146,8 @@ done; } && echo verdict same || echo verdict differs`;
 
 /**
  * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 "ours" when the archive is to be taken away, $7 "in place" when
- * the command looks at what is there ("through" if it also writes through a link at a file's name) or "at once" when half a tree must never be seen, $8 more words for GNU tar, $9 which members, then the command that unpacks; these members then get the attributes. An archive of
+ * the command looks at what is there ("through" if it also writes through a link at a file's name) or "at once" when half a tree must never be seen or
+ * "beside links" when links in the place of members stay, $8 more words for GNU tar, $9 which members, then the command that unpacks; these members then get the attributes. An archive of
  * ours is still the one that we brought if it belongs to us.
  */
 const unpackSh = `${safeTreesSh}
@@ -173,6 +179,7 @@ folders() { names 2>/dev/null </dev/null | LC_ALL=C sed -n -e :a -e 's|/[^/]*$||
 spool() { [ "$file" != - ] || { file=$(mktemp ./.provision-archive-XXXXXXXX) && exec 5<"$file" 6>"$file" && rm -- "$file" &&
   cat >&6 && exec 6>&- </proc/self/fd/5 && file=/proc/self/fd/5; } || exit 1; }
 reach "$to/."; w= staged=
+[ "$place" != "beside links" ] || place= staged=yes spare=yes
 # Only root can move a folder that may not be written to.
 [ "$place" != "at once" ] || { place=; [ "$(id -u)" != 0 ] || staged=yes; }
 if [ -z "$place$staged" ] && [ -w . ] && ours; then spool; folders | alone member || staged=yes; fi
@@ -224,6 +231,8 @@ interface Extraction {
   readonly given: ExtractArgs;
   readonly dest: string;
   readonly kind: ArchiveKind;
+  /** Only attributes differ: that is no reason to take away a link that stands in the place of a member. */
+  readonly sparesLinks?: boolean;
   readonly from:
     | { readonly bytes: Uint8Array; readonly uploadTo: string }
     | { readonly file: string; readonly isOurs: boolean };
@@ -271,14 +280,15 @@ export const membersWords = ({ exclude, include }: ExtractArgs, kind: ArchiveKin
     : shellWords([...tarExcludes(exclude), ...(include.length === 0 ? [] : ["--", ...include])]);
 
 /** A tar goes through a pipe and leaves nothing behind; what needs a file gets one, and takes it away. */
-export function extractSteps({ given, dest, kind, from }: Extraction): readonly Step[] {
+export function extractSteps({ given, dest, kind, from, sparesLinks }: Extraction): readonly Step[] {
   const { owner = "", group = "" } = given;
   const mode = modeWord(given.mode);
   const why = `unpack ${given.src}`;
   const unpack = (file: string, isOurs: boolean, command: readonly string[]) => {
     const extra = kind === "zip" ? "" : extraWords(given.extra_opts);
     const which = membersWords(given, kind);
-    const how = [owner, group, mode, isOurs ? "ours" : "", placeOf(given), extra, which];
+    const place = sparesLinks ? "beside links" : placeOf(given);
+    const how = [owner, group, mode, isOurs ? "ours" : "", place, extra, which];
     return { do: "run" as const, why, argv: ["sh", "-c", unpackSh, "sh", file, dest, ...how, ...command] };
   };
   if ("bytes" in from && kind !== "zip" && `${owner}${group}${mode}` === "") {
