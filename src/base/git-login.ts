@@ -1,3 +1,4 @@
+import { basicHeader } from "./basic-header.ts";
 import { percentDecoded } from "./percent-decoded.ts";
 
 export interface GitLogin {
@@ -42,7 +43,7 @@ export function gitLogin(repo: string): GitLogin {
   const settings =
     user === ""
       ? [
-          `http.${server}.extraHeader=Authorization: Basic ${base64(`:${percentDecoded(password)}`)}`,
+          `http.${server}.extraHeader=Authorization: ${basicHeader(`:${percentDecoded(password)}`)}`,
           `http.${server}.followRedirects=false`,
         ]
       : [

@@ -153,10 +153,7 @@ function refuseBadName(entry: MapEntry): void {
 /** One of a few words, where it is written and not rendered. */
 export function checkChoice(what: string, node: SourceNode | undefined, choices: readonly string[]): void {
   if (node === undefined || node.kind !== "scalar") return;
-  const text = String(node.value).replace(
-    /^(?:ansible\.(?:builtin|legacy)\.|(?:\w+\.mitogen\.)?mitogen_)/,
-    "",
-  );
+  const text = bareChoice(String(node.value));
   if (node.value === null || text.includes("{{") || choices.includes(text)) return;
   const near = nearest(text, choices);
   throw new ProvisionError({
@@ -228,22 +225,15 @@ export function readTags(node: SourceNode): Tag[] {
 
 export function readConditions(what: string, node: SourceNode, warn: Warn | undefined): Condition[] {
   return readSeveral(node).map((item) => {
-    // An alias of YAML puts one list of conditions into another, and Ansible does not look into it.
-    if (item.kind === "list") {
-      const isTrue = item.items.length > 0;
-      warn?.(
-        `a condition of "${what}" is a list, which is always ${isTrue} (write its conditions beside the others)`,
-        item.span,
-      );
-      return { expression: isTrue, span: item.span };
-    }
-    // A colon and a space in a condition without quotes make a mapping of it, which Ansible takes for true.
-    if (item.kind === "map") {
-      const isTrue = item.entries.length > 0;
-      warn?.(
-        `a condition of "${what}" is a mapping, which is always ${isTrue} (put the whole condition in quotes)`,
-        item.span,
-      );
+    // An alias of YAML puts one list of conditions into another, and a colon and a space without quotes make a
+    // mapping of one. Ansible looks into neither.
+    if (item.kind !== "scalar") {
+      const isTrue = !isEmpty(item);
+      const [kind, fix] =
+        item.kind === "list"
+          ? ["list", "write its conditions beside the others"]
+          : ["mapping", "put the whole condition in quotes"];
+      warn?.(`a condition of "${what}" is a ${kind}, which is always ${isTrue} (${fix})`, item.span);
       return { expression: isTrue, span: item.span };
     }
     if (item.value === null) return { expression: true, span: item.span };
@@ -326,3 +316,7 @@ function whereItBelongs(key: string, known: ReadonlySet<string>): string | undef
   if (ofPlays.has(key)) return `"${key}" belongs to a play, beside "hosts"`;
   return ofBlocks.has(key) ? `"${key}" belongs beside "block"` : undefined;
 }
+
+/** A keyword's choice without the name of its collection. Mitogen's strategies are those of the same name here. */
+export const bareChoice = (name: string): string =>
+  name.replace(/^(?:ansible\.(?:builtin|legacy)\.|(?:\w+\.mitogen\.)?mitogen_)/, "");

@@ -1,8 +1,10 @@
 /** A play: its hosts in batches, and each batch through pre_tasks, roles, tasks and post_tasks. */
+
 import { ErrorCollector, ProvisionError } from "../../../base/errors.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import { matchPattern } from "../../inventory/match-pattern.ts";
 import type { Play } from "../../playbook/model.ts";
+import { bareChoice } from "../../playbook/read-values.ts";
 import { toPlain } from "../../source/to-plain.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { gathersFacts, wantsFacts } from "../facts/wants-facts.ts";
@@ -155,7 +157,7 @@ async function runByStrategy(state: PlayState, sections: readonly Section[]): Pr
       ? (run.request.strategy ?? "linear")
       : hostVariables(state, first).text(play.strategy);
   // Mitogen's strategies have the same order of tasks. They differ in how tasks are sent.
-  switch (strategy.replace(/^(?:ansible\.(?:builtin|legacy)\.|(?:\w+\.mitogen\.)?mitogen_)/, "")) {
+  switch (bareChoice(strategy)) {
     case "linear":
     case "debug":
       state.inStep = batch;
