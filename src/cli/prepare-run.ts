@@ -179,6 +179,7 @@ export async function prepareRun(fields: PrepareFields): Promise<Prepared> {
       openSession,
       loadModule: (name) => foreign.load(name) ?? loadModule(name),
       isInGroup: foreign.isInGroup,
+      hasDefaultsOf: foreign.hasDefaultsOf,
       plugins: pluginsWhere(new PythonPlugins(places, foreign.usedRoles, vaults.passwords), counts),
       random: Math.random,
       env: io.env,

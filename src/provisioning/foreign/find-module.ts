@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, parse } from "node:path";
 import { statPath } from "../../base/stat-path.ts";
-import { type ForeignPlaces, foldersIn } from "./places.ts";
+import { collectionIn, type ForeignPlaces, foldersIn } from "./places.ts";
 import { routeIn } from "./routing.ts";
 
 export interface ModuleSearch {
@@ -47,15 +47,17 @@ export function findModule(
   const named = findInNamed(name, search, usual);
   if (named !== undefined) return named;
   const action = actionIn([...near, ...used, ...rolesBeside(near, seen)], name, places);
-  const own = findBeside(name, search, usual, seen) ?? findInLibrary(name, places);
+  const usualOne = firstOf(name, ["ansible.builtin", ...collections], places);
+  // Ansible does not look into the folders of a library/, so what lies there replaces nothing.
+  const isDeep = usualOne === undefined;
+  const own = findOwn(name, search, usual, { seen, isDeep });
   const companion = action ?? usualAction(name, places);
   if (own !== undefined) return { found: companion === undefined ? own : { ...own, companion } };
   if (action !== undefined)
     return { found: { name, file: action, pythonName: "", moduleUtils: [], places, companion: action } };
-  const usualOne = firstOf(name, ["ansible.builtin", ...collections], places);
   if (usualOne !== undefined) return usualOne;
   // A file with _ before its name is a module that its author has deprecated.
-  const old = findBeside(`_${name}`, search, usual, seen) ?? findInLibrary(`_${name}`, places);
+  const old = findOwn(`_${name}`, search, usual, { seen, isDeep });
   return old && { found: { ...old, name } };
 }
 
@@ -90,12 +92,6 @@ function usualAction(name: string, { ansible }: ForeignPlaces): string | undefin
 
 const ownPythonName = (name: string): string => `ansible.modules.${parse(name).name}`;
 
-function findInLibrary(name: string, places: ForeignPlaces): FoundModule | undefined {
-  const file = places.library.map((folder) => fileIn(folder, name)).find((each) => each !== undefined);
-  if (file === undefined) return undefined;
-  return { name, file, pythonName: ownPythonName(name), moduleUtils: [], places };
-}
-
 /** Collections may lie beside the playbook. */
 export const withNear = (places: ForeignPlaces, near: readonly string[]): ForeignPlaces => ({
   ...places,
@@ -112,24 +108,28 @@ export const isOwnModule = (
   places: ForeignPlaces,
 ): boolean =>
   /^[\w-]+$/.test(name) &&
-  ([...near, ...used].some((folder) => fileIn(join(folder, "library"), name) !== undefined) ||
+  ([...near, ...used].some((folder) => fileIn(join(folder, "library"), name, false) !== undefined) ||
     places.library.some((folder) =>
       [`${name}.py`, name].some((file) => statPath(join(folder, file))?.isFile()),
     ) ||
     actionIn([...near, ...used], name, places) !== undefined);
 
-function findBeside(
+function findOwn(
   name: string,
   { near, used = [] }: ModuleSearch,
   usual: ForeignPlaces,
-  seen: RolesWithCode,
+  { seen, isDeep }: { readonly seen: RolesWithCode; readonly isDeep: boolean },
 ): FoundModule | undefined {
   // As in Ansible, the playbook's module replaces a role's, and that of the first role those of later ones.
   const folders = [...new Set([...near.slice(-1), ...used, ...near, ...rolesBeside(near, seen)])];
-  for (const folder of folders) {
-    const file = fileIn(join(folder, "library"), name);
+  const libraries = [
+    ...folders.map((folder) => ({ library: join(folder, "library"), owners: [folder, ...folders] })),
+    ...usual.library.map((library) => ({ library, owners: folders })),
+  ];
+  for (const { library, owners } of libraries) {
+    const file = fileIn(library, name, isDeep);
     if (file === undefined) continue;
-    const moduleUtils = [folder, ...folders].map((each) => join(each, "module_utils"));
+    const moduleUtils = owners.map((each) => join(each, "module_utils"));
     return { name, file, pythonName: ownPythonName(name), moduleUtils, places: withNear(usual, near) };
   }
   return undefined;
@@ -165,7 +165,7 @@ export const hasCode = (role: string): boolean =>
   foldersIn(role).some((inner) => codeFolder.test(basename(inner)));
 
 /** A module needs no ending. Folders of folders count as well, but in a collection they are part of the name. */
-function fileIn(folder: string, name: string, isDeep = true): string | undefined {
+function fileIn(folder: string, name: string, isDeep: boolean): string | undefined {
   const direct = [`${name}.py`, name].map((each) => join(folder, each));
   const found = direct.find((file) => existsSync(file) && statPath(file)?.isFile());
   if (found !== undefined || !existsSync(folder)) return found;
@@ -175,7 +175,7 @@ function fileIn(folder: string, name: string, isDeep = true): string | undefined
   if (!isDeep) return undefined;
   return entries
     .filter((entry) => entry.isDirectory() && entry.name !== "__pycache__")
-    .map((entry) => fileIn(join(folder, entry.name), name))
+    .map((entry) => fileIn(join(folder, entry.name), name, true))
     .find((each) => each !== undefined);
 }
 
@@ -188,37 +188,31 @@ function findByFullName(name: string, places: ForeignPlaces, redirects = 0): Sea
   const [namespace = "", collection = "", ...rest] = name.split(".");
   if (rest.length === 0) return undefined;
   const isCore = namespace === "ansible" && ["builtin", "legacy"].includes(collection);
-  const folders = isCore
-    ? places.ansible === undefined
-      ? []
-      : [places.ansible]
-    : places.collections.map((each) => join(each, namespace, collection)).filter((each) => existsSync(each));
-  for (const folder of folders) {
-    const runtime = join(folder, isCore ? "config/ansible_builtin_runtime.yml" : "meta/runtime.yml");
-    const route = routeIn(runtime, "modules", rest.join("."));
-    if (route.tombstone !== undefined) return { gone: route.tombstone };
-    const action = join(folder, "plugins/action", `${rest.join("/")}.py`);
-    const routed = isCore ? undefined : (route.action ?? routeIn(runtime, "action", rest.join(".")).redirect);
-    if (route.redirect !== undefined && route.redirect !== name && redirects < mostRedirects) {
-      const target = route.redirect.includes(".") ? route.redirect : `ansible.builtin.${route.redirect}`;
-      // An action does not move with its module: the old name may keep one, or have it elsewhere.
-      const own = !isCore && existsSync(action) ? action : undefined;
-      const companion = routed === undefined ? own : routed === target ? undefined : routed;
-      const moved = findByFullName(target, places, redirects + 1);
-      if (companion === undefined || moved === undefined || "gone" in moved) return moved;
-      return { found: { ...moved.found, name, file: own ?? runtime, pythonName: "", companion } };
-    }
-    const file = fileIn(
-      join(folder, isCore ? "modules" : "plugins/modules", ...rest.slice(0, -1)),
-      rest.at(-1) ?? "",
-      false,
-    );
-    const either = file ?? (!isCore && existsSync(action) ? action : routed && runtime);
-    if (either === undefined) continue;
-    const found = inPackage({ name, file: either, folder, rest, isCore, places });
-    return { found: routed === undefined ? found : { companion: routed, ...found } };
+  const folder = isCore ? places.ansible : collectionIn(places, namespace, collection);
+  if (folder === undefined) return undefined;
+  const runtime = join(folder, isCore ? "config/ansible_builtin_runtime.yml" : "meta/runtime.yml");
+  const route = routeIn(runtime, "modules", rest.join("."));
+  if (route.tombstone !== undefined) return { gone: route.tombstone };
+  const action = join(folder, "plugins/action", `${rest.join("/")}.py`);
+  const routed = isCore ? undefined : (route.action ?? routeIn(runtime, "action", rest.join(".")).redirect);
+  if (route.redirect !== undefined && route.redirect !== name && redirects < mostRedirects) {
+    const target = route.redirect.includes(".") ? route.redirect : `ansible.builtin.${route.redirect}`;
+    // An action does not move with its module: the old name may keep one, or have it elsewhere.
+    const own = !isCore && existsSync(action) ? action : undefined;
+    const companion = routed === undefined ? own : routed === target ? undefined : routed;
+    const moved = findByFullName(target, places, redirects + 1);
+    if (companion === undefined || moved === undefined || "gone" in moved) return moved;
+    return { found: { ...moved.found, name, file: own ?? runtime, pythonName: "", companion } };
   }
-  return undefined;
+  const file = fileIn(
+    join(folder, isCore ? "modules" : "plugins/modules", ...rest.slice(0, -1)),
+    rest.at(-1) ?? "",
+    false,
+  );
+  const either = file ?? (!isCore && existsSync(action) ? action : routed && runtime);
+  if (either === undefined) return undefined;
+  const found = inPackage({ name, file: either, folder, rest, isCore, places });
+  return { found: routed === undefined ? found : { companion: routed, ...found } };
 }
 
 interface InPackage {

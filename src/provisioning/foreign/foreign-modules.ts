@@ -18,12 +18,16 @@ import type { ForeignPlaces } from "./places.ts";
 
 type Known = { readonly found: FoundModule } | { readonly missing: string; readonly why?: string };
 
+/** Or in the place of one that is. Behind a name may stand its file. */
+const isBuiltIn = (name: string): boolean => resolveModule(name.replace(/ .*/s, "")) !== undefined;
+
 export class ForeignModules {
   readonly #places: ForeignPlaces;
   readonly #known = new Map<string, Known>();
   readonly #loaded = new Map<string, Promise<AnyModule>>();
   readonly #groups = new Map<string, readonly string[] | undefined>();
-  readonly #displaced = new Map<string, boolean>();
+  readonly #named = new Map<string, string | undefined>();
+  readonly #loadedNames = new Map<string, string>();
   readonly #roles: RolesWithCode = new Map();
   /** Those with code. */
   readonly usedRoles = new Set<string>();
@@ -37,24 +41,24 @@ export class ForeignModules {
   };
 
   /** What counts before what is built in: `library/`, `action_plugins/`, and `collections:`. */
-  beside = (name: string, search: ModuleSearch): string | undefined =>
-    isOwnModule(name, { ...search, used: [...this.usedRoles] }, this.#places) ||
-    this.#isDisplaced(name, search)
-      ? this.find(name, search)
-      : undefined;
+  beside = (name: string, search: ModuleSearch): string | undefined => {
+    const named = this.#inNamed(name, search);
+    const isOther =
+      named === undefined
+        ? isOwnModule(name, { ...search, used: [...this.usedRoles] }, this.#places)
+        : !isBuiltIn(named);
+    return isOther ? this.find(name, search) : undefined;
+  };
 
-  /** `user` of a collection is an account of its service, and none of the host. */
-  #isDisplaced(name: string, search: ModuleSearch): boolean {
-    if (search.collections.length === 0 || name.includes(".") || resolveModule(name) === undefined)
-      return false;
+  /** What `collections:` make of a built-in name: `user` of a collection is an account of its service, and none of the host. */
+  #inNamed(name: string, search: ModuleSearch): string | undefined {
+    if (search.collections.length === 0 || name.includes(".") || !isBuiltIn(name)) return undefined;
     const key = JSON.stringify([name, search]);
-    if (!this.#displaced.has(key)) {
+    if (!this.#named.has(key)) {
       const first = findInNamed(name, search, this.#places);
-      const isOther =
-        first !== undefined && "found" in first && resolveModule(first.found.name) === undefined;
-      this.#displaced.set(key, isOther);
+      this.#named.set(key, first !== undefined && "found" in first ? first.found.name : undefined);
     }
-    return this.#displaced.get(key) === true;
+    return this.#named.get(key);
   }
 
   find = (name: string, search: ModuleSearch): string | undefined => {
@@ -75,16 +79,32 @@ export class ForeignModules {
     return names.every((each) => declared.includes(each));
   };
 
-  isInGroup = (module: string, group: string, playbookDir: string): boolean => {
+  isInGroup = (module: string, group: string, playbookDir: string, written?: string): boolean => {
     const key = `${playbookDir} ${group}`;
     if (!this.#groups.has(key))
       this.#groups.set(key, modulesOfGroup(group, withNear(this.#places, [playbookDir])));
-    const loadedAs = (member: string): string | undefined => {
-      const name = member.replace(/^ansible\.legacy\./, "");
-      return resolveModule(name) ?? this.find(name, { near: [playbookDir], collections: [] }) ?? name;
-    };
-    return isInGroup(module, group, this.#groups.get(key), loadedAs);
+    const loadedAs = (member: string): string => this.#loadedAs(member, playbookDir);
+    return isInGroup(module, group, this.#groups.get(key), loadedAs, written);
   };
+
+  /** See RunEnvironment.hasDefaultsOf. */
+  hasDefaultsOf = (module: string, name: string, playbookDir: string): boolean | undefined => {
+    const meant = this.#loadedAs(name, playbookDir);
+    if (meant === module && !isBuiltIn(name)) return true;
+    return isBuiltIn(meant) === isBuiltIn(module) ? undefined : false;
+  };
+
+  #loadedAs(written: string, playbookDir: string): string {
+    const key = `${playbookDir} ${written}`;
+    const name = written.replace(/^ansible\.legacy\./, "");
+    const loaded =
+      this.#loadedNames.get(key) ??
+      resolveModule(name) ??
+      this.find(name, { near: [playbookDir], collections: [] }) ??
+      name;
+    this.#loadedNames.set(key, loaded);
+    return loaded;
+  }
 
   /** Its task is refused when it is reached. */
   miss = (name: string, why?: string): string => {

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pythonSource } from "../python/python-source.ts";
-import type { ForeignPlaces } from "./places.ts";
+import { collectionIn, type ForeignPlaces } from "./places.ts";
 import { importsOf } from "./python-imports.ts";
 import { routeIn } from "./routing.ts";
 
@@ -71,7 +71,7 @@ class Search {
     const key = actual.join(".");
     if (this.#looked.has(key)) return this.#has(actual);
     this.#looked.add(key);
-    const found = this.#find(actual) ?? this.#moved(actual);
+    const found = this.#located(actual);
     if (found === undefined) return false;
     this.add(found);
     return true;
@@ -84,8 +84,19 @@ class Search {
 
   #package(name: readonly string[]): void {
     if (this.#has(name)) return;
-    const found = name[0] === "ansible" && name.length < 3 ? undefined : this.#find(name);
+    const found = name[0] === "ansible" && name.length < 3 ? undefined : this.#located(name);
     this.add({ name, isPackage: true, source: found?.source ?? emptyPackage(name) });
+  }
+
+  /** A user's file counts before Ansible's redirects. In a collection the redirect does. */
+  #located(name: readonly string[]): Found | undefined {
+    return name[0] === "ansible"
+      ? (this.#find(name) ?? this.#moved(name))
+      : (this.#moved(name) ?? this.#find(name));
+  }
+
+  #collectionOf([, namespace = "", name = ""]: readonly string[]): string | undefined {
+    return collectionIn(this.#places, namespace, name);
   }
 
   #find(name: readonly string[]): Found | undefined {
@@ -106,22 +117,19 @@ class Search {
     }
     // Packages above module_utils are empty ones, as the rest of a collection does not travel.
     if (name.length < 6 || name[4] !== "module_utils") return [];
-    return this.#places.collections.map((folder) => join(folder, ...name.slice(1)));
+    const collection = this.#collectionOf(name);
+    return collection === undefined ? [] : [join(collection, ...name.slice(3))];
   }
 
   /** A part that lives elsewhere now: its old name leads there. */
   #moved(name: readonly string[]): Found | undefined {
     const isCore = name[0] === "ansible";
     const own = name.slice(isCore ? 2 : 5).join(".");
-    const files = isCore
-      ? this.#places.ansible === undefined
-        ? []
-        : [join(this.#places.ansible, "config/ansible_builtin_runtime.yml")]
-      : this.#places.collections.map((folder) => join(folder, ...name.slice(1, 3), "meta/runtime.yml"));
-    const to = files
-      .map((file) => routeIn(file, "module_utils", own).redirect)
-      .find((each) => each !== undefined);
-    if (to === undefined || own === "") return undefined;
+    const folder = isCore ? this.#places.ansible : this.#collectionOf(name);
+    if (folder === undefined || own === "") return undefined;
+    const runtime = join(folder, isCore ? "config/ansible_builtin_runtime.yml" : "meta/runtime.yml");
+    const to = routeIn(runtime, "module_utils", own).redirect;
+    if (to === undefined) return undefined;
     const [namespace, collection, ...rest] = to.split(".");
     const target = to.startsWith("ansible_collections.")
       ? to

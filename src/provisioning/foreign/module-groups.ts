@@ -1,7 +1,7 @@
 /** `module_defaults: {group/docker: …}`: which modules a group has, as its collection says. */
 import { join } from "node:path";
 import { lastName } from "../source/full-names.ts";
-import type { ForeignPlaces } from "./places.ts";
+import { collectionIn, type ForeignPlaces } from "./places.ts";
 import { groupIn } from "./routing.ts";
 
 /** By their full names. Undefined: no installed collection has this group. */
@@ -14,10 +14,11 @@ export function modulesOfGroup(
   if (seen.has(full)) return undefined;
   seen.add(full);
   const [namespace = "", collection = ""] = full.split(".");
-  const files = full.startsWith("ansible.builtin.")
-    ? [join(places.ansible ?? "", "config/ansible_builtin_runtime.yml")]
-    : places.collections.map((folder) => join(folder, namespace, collection, "meta/runtime.yml"));
-  const found = files.map((file) => groupIn(file, lastName(full))).find((each) => each !== undefined);
+  const isCore = full.startsWith("ansible.builtin.");
+  const folder = isCore ? places.ansible : collectionIn(places, namespace, collection);
+  if (folder === undefined) return undefined;
+  const file = join(folder, isCore ? "config/ansible_builtin_runtime.yml" : "meta/runtime.yml");
+  const found = groupIn(file, full) ?? groupIn(file, lastName(full));
   if (found === undefined) return undefined;
   const inFull = (name: string): string =>
     name.split(".").length > 2 ? name : `${namespace}.${collection}.${name}`;
@@ -35,8 +36,9 @@ export function isInGroup(
   group: string,
   members: readonly string[] | undefined,
   loadedAs: (member: string) => string | undefined,
+  written = module,
 ): boolean {
   if (members === undefined) return module.startsWith(`${group.split(".")[1] ?? group}_`);
-  const namesakes = members.filter((member) => lastName(member) === lastName(module));
+  const namesakes = members.filter((member) => [module, written].map(lastName).includes(lastName(member)));
   return namesakes.some((member) => member === module || loadedAs(member) === module);
 }

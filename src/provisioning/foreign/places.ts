@@ -72,7 +72,7 @@ export function foreignPlaces(
       // What comes with the package "ansible" lies beside it.
       ...(ansible === undefined ? [] : [join(dirname(ansible), "ansible_collections")]),
     ],
-    library: orUsual(library, "plugins/modules"),
+    library: deep(library, "plugins/modules"),
     moduleUtils: orUsual(moduleUtils, "plugins/module_utils"),
     varsPlugins: deep(varsPlugins, "plugins/vars"),
     enabledVarsPlugins: enabledVarsPlugins.filter((name) => !readsVarsFiles.test(name)),
@@ -108,6 +108,14 @@ export function foldersIn(folder: string): string[] {
     return [];
   }
 }
+
+/** The first copy of a collection hides all others, also in what it does not have. */
+export const collectionIn = (
+  { collections }: ForeignPlaces,
+  namespace: string,
+  name: string,
+): string | undefined =>
+  collections.map((folder) => join(folder, namespace, name)).find((folder) => existsSync(folder));
 
 /** What lies beside a playbook of the command line counts in the others too, and in those that it imports. */
 export function withFolders(places: ForeignPlaces, folders: readonly string[]): ForeignPlaces {

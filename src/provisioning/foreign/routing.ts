@@ -37,7 +37,7 @@ export function groupIn(
   file: string,
   name: string,
 ): { readonly modules: readonly string[]; readonly groups: readonly string[] } | undefined {
-  const text = existsSync(file) ? readFileSync(file, "utf8") : "";
+  const text = textOf(file);
   const lines = /^action_groups:.*\n?(?:[ \t#\n].*\n?)*/m.exec(text)?.[0];
   const { action_groups: all } = (lines === undefined ? {} : toPlain(parseYaml(lines, file))) as JsonObject;
   const members = isJsonObject(all) ? all[name] : undefined;
@@ -52,11 +52,15 @@ export function groupIn(
   };
 }
 
+const textOf = (file: string): string =>
+  existsSync(file) ? readFileSync(file, "utf8").replaceAll("\r\n", "\n") : "";
+
 function sectionOf(file: string, kind: string): string {
   const known = sections.get(`${file} ${kind}`);
   if (known !== undefined) return known;
-  const text = existsSync(file) ? readFileSync(file, "utf8") : "";
-  const section = inBraces.test(text) ? asLines(text, file, kind) : (below(text, kind) ?? "");
+  const text = textOf(file);
+  const section =
+    inBraces.test(text) || hasAlias.test(text) ? asLines(text, file, kind) : (below(text, kind) ?? "");
   sections.set(`${file} ${kind}`, section);
   return section;
 }
@@ -64,7 +68,9 @@ function sectionOf(file: string, kind: string): string {
 const inBraces =
   /\b(?:plugin_routing|modules|module_utils|action|inventory|filter|test|lookup)["']?:\s*\{\s*[^\s}]|[{,]\s*tombstone:/;
 
-/** Files with tables in braces are written by hand, and short: they are read whole, and laid out as the others are. */
+const hasAlias = /: +\*[\w-]+ *$/m;
+
+/** Files with aliases, or with tables in braces, are written by hand, and short: they are read whole, and laid out as the others are. */
 function asLines(text: string, file: string, kind: string): string {
   const lines = (value: JsonValue | undefined, indent: string): string =>
     isJsonObject(value)

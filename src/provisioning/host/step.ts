@@ -85,6 +85,8 @@ export type Step =
       };
       /** The login user acts: rsync's own command sees to the rest. */
       readonly asLogin?: boolean;
+      /** Where it starts, if it does so on the controller. */
+      readonly cwd?: string | undefined;
     }
   /** The connection is closed and opened anew until `test` succeeds (reboot, wait_for_connection, reset_connection). */
   | {

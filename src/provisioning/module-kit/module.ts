@@ -217,6 +217,10 @@ export interface TaskCall {
   loginHome(): string;
   /** Of the user who runs us. */
   controllerHome(): string;
+  /** With `~`, `$HOME` and `$USER` of the user who runs us. */
+  onController?(word: string): string;
+  /** Whom the task becomes, if it does so by sudo. */
+  readonly sudoUser?: string | undefined;
   variable(name: string): JsonValue | undefined;
   /** The task's arguments over the `module_defaults` of the module that it is handed on to. Undefined: that has none. */
   overDefaultsOf?(module: string): JsonObject | undefined;

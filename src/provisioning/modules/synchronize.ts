@@ -6,6 +6,7 @@ import type { Step } from "../host/step.ts";
 import { linesOf, outcomeOutput } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
+import { hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan, SourceAnswer, TaskCall } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 import { splitWords } from "../python/split-words.ts";
@@ -82,8 +83,33 @@ const linkedFolders = ({ link_dest = [], mode }: SyncArgs, context: ModuleContex
     return folder.replace(/^~(?=\/|$)/, isHere ? call.controllerHome : call.loginHome);
   });
 
-function optionsOf(args: SyncArgs, context: ModuleContext): readonly string[] {
-  const split = splitWords((args.rsync_opts ?? []).join(" "));
+function ownOptions({ rsync_opts = [] }: SyncArgs): readonly string[] {
+  const split = splitWords(rsync_opts.join(" "));
+  return "words" in split ? split.words : [];
+}
+
+/** The task's own command for the far end, which the login user runs. */
+function ownFarRsync(args: SyncArgs): string | undefined {
+  const words = ownOptions(args);
+  const at = words.findLastIndex((word) => /^--rsync-path(=|$)/.test(word));
+  return at === -1 ? args.rsync_path : (/=(.*)/s.exec(words[at] ?? "")?.[1] ?? words[at + 1]);
+}
+
+/** A remote shell of the task's logs in by itself, so only the far command can become somebody. */
+function farRsyncOption(args: SyncArgs, { sudoUser, startsOn }: TaskCall): string | undefined {
+  const logsIn = startsOn() !== "host" && ownOptions(args).some((word) => /^(-e|--rsh)/.test(word));
+  const bySudo = logsIn && sudoUser !== undefined ? shellWords(["sudo", "-u", sudoUser, "rsync"]) : undefined;
+  return args.rsync_path ?? bySudo;
+}
+
+const expanded = (word: string, call: TaskCall): string =>
+  call.startsOn() === "controller" ? (call.onController?.(word) ?? word) : word;
+
+/** Those of the task come behind `rsh`, so that they count. */
+function optionsOf(args: SyncArgs, context: ModuleContext, rsh: readonly string[]): readonly string[] {
+  const call = callOf(context);
+  const farRsync = farRsyncOption(args, call);
+  const linked = linkedFolders(args, context);
   return [
     ...given(args.delay_updates, "--delay-updates", "-F"),
     ...given(args.compress, "--compress"),
@@ -98,12 +124,13 @@ function optionsOf(args: SyncArgs, context: ModuleContext): readonly string[] {
       .filter((part) => args[part] === !args.archive)
       .map((part) => (args.archive ? `--no-${part}` : `--${part}`)),
     ...given(args.dirs, "--dirs"),
-    ...given(args.rsync_path !== undefined, `--rsync-path=${args.rsync_path}`),
-    ...("words" in split ? split.words : []),
+    ...rsh,
+    ...given(farRsync !== undefined, `--rsync-path=${farRsync}`),
+    ...ownOptions(args).map((word) => expanded(word, call)),
     ...given(args.partial, "--partial"),
     // Without -vv a link is no change to rsync.
-    ...given(args.link_dest !== undefined, "-H", "-vv"),
-    ...linkedFolders(args, context).map((folder) => `--link-dest=${folder}`),
+    ...given(linked.length > 0, "-H", "-vv"),
+    ...linked.map((folder) => `--link-dest=${folder}`),
     `--out-format=${mark}%i %n%L`,
   ];
 }
@@ -115,7 +142,8 @@ const callOf = ({ call }: ModuleContext): TaskCall => {
 
 const isAddress = (place: string): boolean => place.startsWith("rsync://");
 
-const pathOnHost = (place: string, { loginHome }: TaskCall): string => place.replace(/^~(?=\/|$)/, loginHome);
+const pathOnHost = (place: string, call: TaskCall): string =>
+  place.startsWith("~") ? place.replace(/^~(?=\/|$)/, call.loginHome) : expanded(place, call);
 
 /** As rsync writes a path of another machine. Only a --rsh in rsync_opts makes use of the names. */
 function onHost(place: string, { set_remote_user }: SyncArgs, context: ModuleContext): string {
@@ -130,8 +158,15 @@ function onHost(place: string, { set_remote_user }: SyncArgs, context: ModuleCon
 }
 
 /** Beside the role or the playbook, unless it names a place elsewhere. */
-const ownPath = (written: string, source: SourceAnswer | undefined): string =>
-  source?.kind === "place" && !written.includes(":") ? source.path : written;
+function ownPath(written: string, source: SourceAnswer | undefined, context: ModuleContext): string {
+  if (source?.kind !== "place" || written.includes(":")) return written;
+  const startsOn = callOf(context).startsOn();
+  if (startsOn === "controller" || !/^(\/.*)?\$/s.test(written)) return source.path;
+  // On a host the controller's variables mean nothing.
+  return startsOn === "other"
+    ? written
+    : hostPath(written, context).replace(/\/?$/, /\/\.?$/.exec(written)?.[0] ?? "");
+}
 
 /** Where a path names yet another host, rsync logs in there by itself. */
 function sshOf({ dest_port, private_key, verify_host }: SyncArgs): string {
@@ -151,7 +186,10 @@ function argvOf(args: SyncArgs, context: ModuleContext): readonly string[] {
   const call = callOf(context);
   const own = call.variable("ansible_rsync_path");
   const rsync = typeof own === "string" && own !== "" ? own : "rsync";
-  const [src, dest] = [ownPath(args.src, context.sources.src), ownPath(args.dest, context.sources.dest)];
+  const [src, dest] = [
+    ownPath(args.src, context.sources.src, context),
+    ownPath(args.dest, context.sources.dest, context),
+  ];
   const isOneMachine = call.startsOn() === "host";
   const isPull = args.mode === "pull";
   const from = isOneMachine || !isPull ? src : onHost(args.src, args, context);
@@ -159,28 +197,41 @@ function argvOf(args: SyncArgs, context: ModuleContext): readonly string[] {
   const namesOther = isOneMachine && [from, to].some((place) => /^[^/]*:/.test(place) && !isAddress(place));
   // A path that a host has said must not be read as an option.
   const places = [from, to].map((place) => place.replace(/^-/, "./-"));
-  return [rsync, ...optionsOf(args, context), ...given(namesOther, `--rsh=${sshOf(args)}`), ...places];
+  return [rsync, ...optionsOf(args, context, given(namesOther, `--rsh=${sshOf(args)}`)), ...places];
 }
 
 function farEnd(args: SyncArgs, context: ModuleContext) {
   const sends = args.mode === "pull";
   const path = pathOnHost(sends ? args.src : args.dest, callOf(context));
-  return { rsync: args.rsync_path ?? "rsync", path, sends };
+  return { rsync: ownFarRsync(args) ?? "rsync", path, sends };
 }
 
 function plan(args: SyncArgs, context: ModuleContext): Plan {
   const startsOn = callOf(context).startsOn();
   const source = context.sources.src;
-  const isMissing = source?.kind === "place" && !source.exists && ownPath(args.src, source) === source.path;
-  if (startsOn === "controller" && args.mode === "push" && isMissing)
-    return refuse(`there is no "${args.src}" on the controller: it would be ${source.path}`);
+  const isMissing =
+    source?.kind === "place" && !source.exists && ownPath(args.src, source, context) === source.path;
+  const mayMiss = ownOptions(args).some((word) => word.endsWith("-missing-args"));
+  if (startsOn === "controller" && args.mode === "push" && isMissing && !mayMiss)
+    return refuse({
+      refused: `there is no "${args.src}" on the controller: it would be ${source.path}`,
+      // As rsync would end.
+      registers: { rc: 23 },
+    });
   const why = `synchronize ${args.src} to ${args.dest}`;
   const argv = argvOf(args, context);
   const ends = argv.slice(-2).map((path, at) => ({ path, sends: at === 0 }));
   const step: Step =
     startsOn === "host"
       ? { do: "run", why, argv: ["sh", "-c", `${vetRsyncSh(argv, ...ends)}\n${withRsyncSh}`, "sh", ...argv] }
-      : { do: "rsync", why, argv, far: farEnd(args, context), asLogin: args.rsync_path !== undefined };
+      : {
+          do: "rsync",
+          why,
+          argv,
+          far: farEnd(args, context),
+          asLogin: ownFarRsync(args) !== undefined,
+          cwd: context.beside?.("."),
+        };
   // In check mode it looks only.
   return { steps: [step], diffs: [], unchanged: true };
 }

@@ -102,15 +102,21 @@ function zipMembers(given: UnarchiveArgs, bytes: Uint8Array): readonly ArchiveEn
 }
 
 /** Where the archive lies on the host while it is compared and unpacked. */
-function archivePath(given: UnarchiveArgs, context: ModuleContext): string {
+function archivePath(given: UnarchiveArgs, state: State | undefined, context: ModuleContext): string {
   if (isRemote(given) && !isAddress(given)) return pathInAddress(given.src) ?? hostPath(given.src, context);
   const source = context.sources.src;
   const isLocal = source?.kind === "file" || source?.kind === "large";
   const key = isLocal ? source.sha256 : digestOf(given.src, "sha256");
-  return uploadName(hostPath(given.dest, context), key);
+  const dest = hostPath(given.dest, context);
+  const owner = state && statOf(state.dest)?.uid;
+  const uid = owner === undefined ? 0 : context.facts.base.uid;
+  // The user of an app unpacks into root's /opt, where only the app's folder is his.
+  return uid === 0 || uid === owner
+    ? uploadName(dest, key)
+    : uploadName("/var/tmp", digestOf(`${uid} ${key} ${dest}`, "sha256"));
 }
 
-function ask(given: UnarchiveArgs, context: ModuleContext) {
+function ask(given: UnarchiveArgs, context: ModuleContext, known: State | undefined) {
   const dest = hostPath(given.dest, context);
   const { creates } = given;
   const members = membersOf(given, context);
@@ -124,14 +130,20 @@ function ask(given: UnarchiveArgs, context: ModuleContext) {
     ),
     fetched: isAddress(given) && context.round === 1 ? archiveAt(given.src, given) : undefined,
     compared:
-      members === undefined && context.round >= comparesAt ? compareQuestion(given, context) : undefined,
+      members === undefined && context.round >= comparesAt
+        ? compareQuestion(given, known, context)
+        : undefined,
   };
 }
 
 const archiveAt = (url: string, { validate_certs }: UnarchiveArgs) =>
   download(url, { validate_certs, timeoutMs: 600_000, digests: ["sha256"] });
 
-function compareQuestion(given: UnarchiveArgs, context: ModuleContext): ScriptQuestion {
+function compareQuestion(
+  given: UnarchiveArgs,
+  known: State | undefined,
+  context: ModuleContext,
+): ScriptQuestion {
   const wanted = [
     given.owner ?? "",
     given.group ?? "",
@@ -141,7 +153,7 @@ function compareQuestion(given: UnarchiveArgs, context: ModuleContext): ScriptQu
   ];
   const listing = given.list_files ? ["--list"] : [];
   const options = [...listing, ...tarExcludes(given.exclude), "--", ...given.include];
-  const words = [archivePath(given, context), hostPath(given.dest, context), ...wanted, ...options];
+  const words = [archivePath(given, known, context), hostPath(given.dest, context), ...wanted, ...options];
   return { of: "script", sh: compareSh, args: words };
 }
 
@@ -170,7 +182,7 @@ function planMembers(
   const differs = members.filter((member, index) => !isThere(member, state.places[index], given, isRoot));
   const bytes = bytesFor(given, context);
   if (differs.length > 0 && bytes !== undefined) {
-    const from = { bytes, uploadTo: archivePath(given, context) };
+    const from = { bytes, uploadTo: archivePath(given, state, context) };
     const steps = extractSteps({ given, dest, kind: kindOfArchive(bytes), from });
     const shown = differs.map(({ path }) => `${path}\n`).join("");
     return { steps, diffs: [{ path: dest, before: "", after: shown }] };
@@ -218,7 +230,7 @@ function planCarried(given: UnarchiveArgs, state: State, context: ModuleContext)
           ? { file: source.file, sha256: source.sha256, sizeBytes: source.sizeBytes }
           : undefined;
   if (from === undefined) return refuse(`"${given.src}" is not a file`);
-  const path = archivePath(given, context);
+  const path = archivePath(given, state, context);
   return {
     steps: [bringStep({ src: given.src, path, from })],
     diffs: [],
@@ -249,7 +261,7 @@ const removeAndFail = ({ src }: UnarchiveArgs, file: string, problem: string) =>
 });
 
 function planCompared(given: UnarchiveArgs, state: State, context: ModuleContext, isOurs: boolean): Plan {
-  const file = archivePath(given, context);
+  const file = archivePath(given, state, context);
   const said = saidBy(state);
   const verdict = said.one("verdict") || "unreadable";
   const remove = { do: "run" as const, why: "take the archive away", argv: ["rm", "-f", "--", file] };

@@ -136,7 +136,9 @@ function bodyOf(given: UriArgs, context: ModuleContext, known: UriState | undefi
 const formFiles = ({ body, body_format }: UriArgs): readonly string[] =>
   body_format === "form-multipart" && isJsonObject(body) ? filesOfForm(body) : [];
 
-const bodyFile = (path: string) => ({ from: "file", path, in: "files", isBody: true }) as const;
+/** A vault is sent closed. */
+const bodyFile = (path: string) =>
+  ({ from: "file", path, in: "files", isBody: true, keepVault: true }) as const;
 
 /** As Python writes them: True, and nothing at all for None. */
 function formPairs(body: JsonValue): [string, string][] {

@@ -91,7 +91,8 @@ function collectionRole(name: string, context: LoadContext): FoundRole | undefin
     const dir = collectionFolders(context)
       .map((folder) => join(folder, namespace, collection, "roles", ...folders))
       .find(isFolder);
-    if (dir !== undefined && fullRoleName.test(full)) return { dir, name: full };
+    if (dir !== undefined && fullRoleName.test(full.replaceAll("-", "_")))
+      return { dir, name: fullName(dir) ?? full };
   }
   return undefined;
 }
@@ -115,7 +116,7 @@ export const shortRoleName = ({ dir, name }: FoundRole): string =>
 
 /** "namespace.collection" of a role that lies in one. */
 export function collectionOf(dir: string): string | undefined {
-  const found = /\/ansible_collections\/(\w+)\/(\w+)\/roles\/\w+$/.exec(dir);
+  const found = /\/ansible_collections\/(\w+)\/(\w+)\/roles(?:\/[\w-]+)+$/.exec(dir);
   return found === null ? undefined : `${found[1]}.${found[2]}`;
 }
 const fullName = (dir: string): string | undefined => {

@@ -216,6 +216,7 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
   const inherited = readInherited(map, outer);
   checkModuleDefaults(inherited.moduleDefaults, outer);
   const named = nodeAt(map, "collections");
+  const collections = named === undefined ? [] : readNames("collections", named);
   const around = collectionAround(outer.playbookDir);
   const varsFiles = severalAt(map, "vars_files");
   const rolesOfPlay = new Set<Role>();
@@ -228,10 +229,8 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
       },
     ),
     isOldPlay: ["sudo", "su"].some((key) => nodeAt(map, key) !== undefined),
-    collections: [
-      ...(named === undefined ? [] : readNames("collections", named)),
-      ...(around === undefined ? [] : [around.name]),
-    ],
+    collections:
+      around === undefined || collections.includes(around.name) ? collections : [around.name, ...collections],
   };
   const statements = (key: string) => loadStatements(key, nodeAt(map, key), context);
   const name = nameAt(map);

@@ -201,10 +201,10 @@ function loadPart(part: "tasks" | "handlers", { name: from, span }: PartRequest,
 function collectionsOf(dir: string, meta: SourceNode | undefined): readonly string[] {
   const own = collectionOf(dir);
   const named = meta?.kind === "map" ? nodeAt(meta, "collections") : undefined;
-  return [
-    ...(own === undefined ? [] : [own]),
-    ...(named === undefined ? [] : readNames("collections", named)),
-  ];
+  const others = named === undefined ? [] : readNames("collections", named);
+  if (own === undefined) return others;
+  // In the role of a collection, library/ replaces nothing of Ansible, unless the role says so.
+  return [own, ...others, ...(others.includes("ansible.legacy") ? [] : ["ansible.builtin"])];
 }
 
 const missingPart = (part: string, { name, span }: PartRequest, role: FoundRole): ProvisionError =>

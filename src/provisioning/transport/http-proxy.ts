@@ -16,12 +16,14 @@ export function proxyFor(url: URL, env: Env): HttpProxy | undefined {
   if (isExempt(url, named("no_proxy") ?? "")) return undefined;
   const given = named(url.protocol === "https:" ? "https_proxy" : "http_proxy");
   if (given === undefined || given === "") return undefined;
-  const proxy = URL.parse(given.includes("://") ? given : `http://${given}`);
+  // DOMAIN\user and passwords are written as they are, with characters that would end the host of an address.
+  const [, scheme = "http://", login = "", place] = /^(\w+:\/\/)?(?:(.*)@)?(.*)$/s.exec(given.trim()) ?? [];
+  const proxy = URL.parse(`${scheme}${place}`);
   // Many write https_proxy=https://… of a proxy that speaks no TLS, and Python asks it for a tunnel all the same.
-  const isTunnel = url.protocol === "https:" && proxy?.protocol === "https:" && proxy.username === "";
+  const isTunnel = url.protocol === "https:" && proxy?.protocol === "https:" && login === "";
   if (proxy === null || (proxy.protocol !== "http:" && !isTunnel))
     throw new Error("the environment names a proxy that is not http://HOST:PORT");
-  const credentials = `${percentDecoded(proxy.username)}:${percentDecoded(proxy.password)}`;
+  const credentials = percentDecoded(login.includes(":") ? login : `${login}:`);
   return {
     host: proxy.hostname.replace(/^\[|\]$/g, ""),
     port: Number(proxy.port || (isTunnel ? 443 : 80)),

@@ -43,6 +43,7 @@ inNewFolders((made) => {
 
 const search = (opens = "opened"): FileSearch => ({
   folders: [at("role"), folder],
+  role: at("role"),
   span: { file: "site.yml", line: 1, column: 1 },
   openVaultFile: () => Buffer.from(opens),
 });
@@ -50,13 +51,14 @@ const read = (request: object, how = search()) =>
   readSources({ src: request as SourceRequest }, how, {} as TaskVariables).src;
 const sum = (text: string, algorithm = "sha256"): string => createHash(algorithm).update(text).digest("hex");
 const file = (text: string) => ({ kind: "file", bytes: Buffer.from(text), sha256: sum(text), mode: 0o2641 });
+const secret = (text: string) => ({ ...file(text), mode: 0o600 });
 const ofFiles = (path: string, more: object = {}) => ({ from: "files", in: "files", path, ...more });
 
 test("a role's file comes before the playbook's; a vault is opened by this run's password, unless it is to stay", () => {
   expect(read(ofFiles("f"))).toEqual(file("role"));
   expect([read(ofFiles("d/v")), read(ofFiles("d/v"), search("otherwise"))]).toEqual([
-    file("opened"),
-    file("otherwise"),
+    secret("opened"),
+    secret("otherwise"),
   ]);
   expect(read(ofFiles("d/v", { keepVault: true }))).toEqual(file(vault));
 });
@@ -122,7 +124,7 @@ test("in a tree links are followed, but for those that lead nowhere or in a circ
     plain("a", "a"),
     plain("l", "a"),
     ...same,
-    plain("v", "opened", { bytes: Buffer.from("opened") }),
+    { ...plain("v", "opened", { bytes: Buffer.from("opened") }), mode: 0o600 },
   ];
   for (const request of [ofFiles("d"), { from: "tree", path: "d" }])
     expect(read(request)).toEqual({ kind: "tree", entries: followed });
@@ -221,7 +223,7 @@ test("what is no file may have no end and is refused, but /dev/null is an empty 
 
 test("a vault is opened however large it is, and only with a password", () => {
   put("large", vault + "0".repeat(262_144));
-  expect(read(ofFiles("large"))).toEqual(file("opened"));
+  expect(read(ofFiles("large"))).toEqual(secret("opened"));
   expect(read(ofFiles("large"), { ...search(), openVaultFile: undefined })).toMatchObject({ kind: "large" });
 });
 

@@ -318,6 +318,12 @@ test.each<[string, object]>([
   );
 });
 
+test("lines of routes and groups may end in CR LF", () => {
+  const text = "action_groups:\n  g:\n  - a\nplugin_routing:\n  modules:\n    a:\n      redirect: n.c.b\n";
+  const file = join(folderWith({ r: text.replaceAll("\n", "\r\n") }), "r");
+  expect([groupIn(file, "g")?.modules, routeIn(file, "modules", "a").redirect]).toEqual([["a"], "n.c.b"]);
+});
+
 test("groups may stand anywhere in their file", () => {
   const text = "old_action_groups: {g: [x]}\naction_groups: {g: [a, null]}";
   expect(groupIn(join(folderWith({ r: text }), "r"), "g")).toEqual({ modules: ["a"], groups: [] });

@@ -1,13 +1,15 @@
 /** What the second reading of Ansible's modules of files and downloads has shown; see also side-by-side/audited-transfers.txt. */
 import { expect, test } from "vitest";
 import { loginIn } from "../../../src/base/netrc-login.ts";
-import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
+import { actingAsLogin, actingUserOf } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { HostRequests } from "../../../src/provisioning/engine/machine/http-from-host.ts";
 import type { HttpRequest } from "../../../src/provisioning/host/question.ts";
 import type { TaskCall } from "../../../src/provisioning/module-kit/module.ts";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
 import { planTree } from "../../../src/provisioning/modules/parts/copy-tree.ts";
 import { CookieJar } from "../../../src/provisioning/transport/http-cookies.ts";
 import type { Session } from "../../../src/provisioning/transport/session.ts";
+import { contextOf } from "./answering-host.ts";
 import { absent, there } from "./parts/given.ts";
 import { planned } from "./tried.ts";
 
@@ -58,4 +60,68 @@ test("a link in a copied folder gets the owner, new or old", () => {
     const { steps } = planTree(goal, { root: there({ type: "directory" }), above: [], entries: [link] });
     expect(steps.at(-1)).toMatchObject({ argv: ["chown", "-h", "somebody", "--", "/d/l"] });
   }
+});
+
+test("the host's no_proxy exempts its loopback from the task's proxy", async () => {
+  const requests = new HostRequests(async () => Buffer.from("no_proxy=localhost\n"));
+  const http = async (_: HttpRequest, env: object) => ({ headers: env });
+  const request = { url: "http://localhost/", useProxy: true } as HttpRequest;
+  const user = actingUserOf(null, { http_proxy: "p" });
+  const { headers } = await requests.send({ http } as unknown as Session, request, user);
+  expect(headers).toEqual({ http_proxy: "p", no_proxy: "localhost" });
+});
+
+const plain = contextOf({ claim: "", args: {} });
+
+test("uri sends a vault closed", async () => {
+  const uri = await loadModule("uri");
+  const args: unknown = uri.args.parse({ url: "http://a/", src: "v" });
+  expect(uri.kind === "host" && uri.sources?.(args, plain).src).toMatchObject({ keepVault: true });
+});
+
+test.each([
+  [0, 7, "/opt"],
+  [7, 7, "/opt"],
+  [7, 0, "/var/tmp"],
+])("user %i who unpacks into a folder of user %i has the archive in %s", async (uid, owner, folder) => {
+  const context = { facts: { base: { ...plain.facts.base, uid } } };
+  const dest = { "path /opt": { type: "directory", uid: owner } };
+  const args = { src: "http://a/a.tgz", dest: "/opt", remote_src: true };
+  const [brought] = (await planned("unarchive", args, [dest, dest], { context })).plan.steps;
+  const path = brought?.do === "write" ? brought.path : "";
+  expect(path).toContain(`${folder}/.provision-archive-`);
+  const { scripts } = await planned("unarchive", args, [dest, dest, dest], { context });
+  expect(scripts[0]?.args?.[0]).toBe(path);
+});
+
+const synchronized = async (args: object, src = "/a") => {
+  const onController = (word: string) => word.replace("$USER", "me");
+  const context = {
+    call: { ...plain.call, sudoUser: "www", onController } as TaskCall,
+    beside: () => "/play",
+  };
+  return (await planned("synchronize", { src, dest: "/b", ...args }, {}, { context, places: { src } })).plan;
+};
+
+test.each<[object, object]>([
+  [{}, { cwd: "/play", asLogin: false, argv: expect.not.arrayContaining([expect.stringContaining("sudo")]) }],
+  [{ rsync_opts: ["-e ssh"] }, { argv: expect.arrayContaining(["--rsync-path=sudo -u www rsync"]) }],
+  [{ rsync_opts: ["--rsync-path='nice rsync'"] }, { asLogin: true, far: { rsync: "nice rsync" } }],
+  [{ rsync_opts: ["--rsync-path /r"] }, { asLogin: true, far: { rsync: "/r" } }],
+  [{ rsync_opts: ["--chown=$USER"] }, { argv: expect.arrayContaining(["--chown=me"]) }],
+  [{ dest: "/home/$USER" }, { far: { path: "/home/me" } }],
+])("synchronize with %j, by sudo, is %j", async (args, step) => {
+  expect((await synchronized(args)).steps).toMatchObject([step]);
+});
+
+test("synchronize of what is missing ends as rsync would, unless that is told to go on", async () => {
+  expect((await synchronized({}, "/none")).registers).toEqual({ rc: 23 });
+  expect((await synchronized({ rsync_opts: ["--ignore-missing-args"] }, "/none")).fail).toBeUndefined();
+});
+
+test("synchronize on a host alone takes that host's variables", async () => {
+  const context = { expand: () => "/home/there" };
+  const more = { context, startsOn: "host", places: { src: "/home/here/" } } as const;
+  const { runs } = await planned("synchronize", { src: "/home/$USER/", dest: "/b" }, {}, more);
+  expect(runs[0]?.argv.slice(-2)).toEqual(["/home/there/", "/b"]);
 });

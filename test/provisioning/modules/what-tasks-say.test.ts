@@ -1245,7 +1245,7 @@ describe("synchronize", () => {
       [format, "/s", "web1:/d"],
     ],
     [{ dest: "/rsync://d" }, {}, [format, "/s", "web1:/rsync://d"]],
-    [{ dest: "o:/d", verify_host: true }, onHost, [format, "--rsh=ssh", "/s", "o:/d"]],
+    [{ dest: "o:/d", verify_host: true }, onHost, ["--rsh=ssh", format, "/s", "o:/d"]],
     [{ src: "/a:b", dest: "rsync://o/d" }, onHost, [format, "/a:b", "rsync://o/d"]],
     [{ mode: "pull" }, onHost, [format, "/s", "/d"]],
   ])("with %j and %j gives rsync %j", async (args, more, words) => {

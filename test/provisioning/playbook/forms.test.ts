@@ -195,7 +195,7 @@ describe("a role", () => {
     ["r", ["r"], "r"],
     ["./x/r", ["x/r"], "./x/r"],
     ["n.c.r", [`${near}/r`, `${far}/r`], "n.c.r"],
-    ["n.c.sub.r", [`${far}/sub/r`], "n.c.sub.r"],
+    ["n.c.sub.r", [`${far}/sub/r`], "n.c.r"],
     [`${far}/r`, [`${far}/r`], "n.c.r"],
     ['{src: "git+https://h/a/web.git,v1"}', ["roles/web"], "web"],
     ['{src: "git@h:a/web.git"}', ["roles/web"], "web"],

@@ -40,6 +40,7 @@ test("a proxy hears a password only where there is one, and has to speak HTTP", 
   expect(of("p")).toEqual({});
   expect(of("me:a%40b@p")).toEqual({ "Proxy-Authorization": `Basic ${btoa("me:a@b")}` });
   expect(of("lan%5Cme@p")).toEqual({ "Proxy-Authorization": `Basic ${btoa("lan\\me:")}` });
+  expect(of("lan\\me:a#b/c@d@p")).toEqual({ "Proxy-Authorization": `Basic ${btoa("lan\\me:a#b/c@d")}` });
   expect(() => of("https://p")).toThrow("not http://HOST:PORT");
   expect(() => of("socks5://p")).toThrow("not http://HOST:PORT");
 });

@@ -145,7 +145,12 @@ interface RunEnvironment {
   readonly openSession: OpenSession;
   readonly loadModule: (name: string) => Promise<AnyModule>;
   /** Of `module_defaults`. Absent: there are no groups. */
-  readonly isInGroup?: (module: string, group: string, playbookDir: string) => boolean;
+  readonly isInGroup?: (module: string, group: string, playbookDir: string, written: string) => boolean;
+  /**
+   * Whether a name in `module_defaults` means this module: it may have moved there, or be a namesake in a collection.
+   * Undefined: the names tell.
+   */
+  readonly hasDefaultsOf?: (module: string, name: string, playbookDir: string) => boolean | undefined;
   /** Filters, tests and lookups that are not built in. */
   readonly plugins?: Plugins;
   readonly random: () => number;

@@ -24,7 +24,7 @@ const variablesIn = (lines: Uint8Array): Env => {
   return Object.fromEntries([...found].map(([, name = "", value = ""]) => [name, value] as const));
 };
 
-/** A loopback address is never asked through a proxy, which would reach its own loopback. */
+/** A loopback address is not asked through a proxy of the host, which would reach its own loopback. */
 const isLoopback = (url: string): boolean =>
   /^(localhost|127\..*|\[::1\])$/.test(URL.parse(url)?.hostname ?? "");
 
@@ -58,7 +58,9 @@ export class HostRequests {
   }
 
   async #send(session: Session, request: HttpRequest, actingUser: ActingUser): Promise<HttpAnswer> {
-    const goesOut = request.useProxy === true && !isLoopback(request.url);
+    // What the task names a proxy for, the host's no_proxy may exempt.
+    const namesProxy = Object.keys(actingUser.env).some((name) => /^https?_proxy$/i.test(name));
+    const goesOut = request.useProxy === true && (namesProxy || !isLoopback(request.url));
     const env = { ...(goesOut ? await this.#proxiesOf(actingUser) : {}), ...actingUser.env };
     const answer = await session.http(request, env);
     if (answer.failedBy !== "trust" || request.tls?.ca !== undefined) return answer;

@@ -38,6 +38,8 @@ export interface RsyncRequest {
   /** Who acts on `to`. */
   readonly become: Become | null;
   readonly step: Extract<Step, { do: "rsync" }>;
+  /** For an rsync:// address. The rest of the task's environment stays out: hosts may have said it. */
+  readonly password?: string | undefined;
   readonly timeoutMs: number;
 }
 
@@ -68,7 +70,9 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
   const { step, isTrusted } = request;
   const pulledTo = { path: step.argv.at(-1) ?? "", sends: false };
   const vetting = step.far.sends ? `(${vetRsyncSh(step.argv, pulledTo)}) || exit\n` : "";
-  const script = vetting + startSh(isTrusted ? step.argv : withOpenArguments(step.argv), mark);
+  const login =
+    request.password === undefined ? "" : `export RSYNC_PASSWORD=${shellQuote(request.password)}\n`;
+  const script = login + vetting + startSh(isTrusted ? step.argv : withOpenArguments(step.argv), mark);
   const { starter = null } = request;
   const near = await request.from.program({ script, stderrBytes: limits.rsyncOutputBytes }, starter);
   const programs = [near];

@@ -220,14 +220,19 @@ async function rsync(
   const become = step.asLogin === true ? null : message.actingUser.become;
   const { rsyncFrom, stepTimeoutMs: timeoutMs } = message;
   const delegate = await rsyncFrom?.();
-  const from = delegate?.session ?? (await openController());
-  const near = { from, starter: delegate?.become, isTrusted: delegate === undefined };
+  const from = delegate?.session ?? (await openController(step.cwd));
+  const near = {
+    from,
+    starter: delegate?.become,
+    isTrusted: delegate === undefined,
+    password: message.actingUser.env["RSYNC_PASSWORD"],
+  };
   const result = await relayRsync({ ...near, to, become, step, timeoutMs }).finally(() => delegate?.ended());
   return withTimeNote(result, result);
 }
 
 /** A session on the controller holds nothing that must be closed. */
-async function openController(): Promise<Session> {
+async function openController(cwd: string | undefined): Promise<Session> {
   const { openLocalSession } = await import("../../transport/local.ts");
   return openLocalSession({
     name: "localhost",
@@ -235,6 +240,7 @@ async function openController(): Promise<Session> {
     host: "localhost",
     connectTimeoutMs: limits.connectTimeoutMs,
     hostKeyChecking: "strict",
+    cwd,
   });
 }
 

@@ -103,13 +103,12 @@ async function runOnController(
   attempt: Attempt,
 ): Promise<TaskOutcome> {
   const { task, host } = work;
-  const { args, check } = prepared;
   const { variables, job } = attempt;
   const written = writtenArguments(module, work);
   const python = module.judgesItself === true ? pythonOf(work, prepared, variables) : undefined;
-  const begun = module.run(args, {
+  const begun = module.run(prepared.args, {
     host: host.name,
-    check,
+    check: prepared.check,
     evaluate: (expression) => variables.evaluate(expression, task.span),
     evaluateArgument: (text) => variables.argumentValue(text, written),
     holds: (text) => variables.argumentHolds(text, written),
@@ -169,7 +168,8 @@ async function runOnMachine(
   const endedJob = endedJobOf(work.play, prepared);
   if (endedJob !== undefined) return endedJob;
   const machine = await machineOf(work, prepared, variables);
-  const context = moduleContext(work, prepared, machine, variables);
+  const expanding = <T>(use: () => Promise<T>) => machine.paths.expanding(actingUserOfTask(prepared), use);
+  const context = await expanding(async () => moduleContext(work, prepared, machine, variables));
   const module = prepared.module as Module<unknown, unknown>;
   const isDetached = job?.isDetached === true;
   const { startsOn, timeoutMs } = prepared;
@@ -206,8 +206,8 @@ async function runOnMachine(
   const home =
     job === undefined || job.isForgotten || work.task.register === undefined
       ? "~"
-      : await machine.paths.expanding(actingUserOfTask(prepared), async () => context.facts.base.home);
-  const run = () => machine.paths.expanding(actingUserOfTask(prepared), () => runModule(request, messages));
+      : await expanding(async () => context.facts.base.home);
+  const run = () => expanding(() => runModule(request, messages));
   const changed = changedThing(module, prepared.args);
   const ran = await (changed === undefined ? run() : machine.answers.machine.fileMutex.run(changed, run));
   const ended = isDetached
@@ -222,7 +222,6 @@ async function runOnMachine(
   for (const warning of warnings) work.play.run.warn(warning, placeOf(work.task));
   if (isDetached && !ended.acted) machine.jobEnds();
   if (module.name === "async_status" && ended.result["finished"] === 1) machine.jobEnds();
-  const { networkMs, hostMs } = messages;
   const whole = outcomeOf(work, prepared, machine, job === undefined ? ended : withJob(ended, job, home));
   const isForgotten = job?.isForgotten === true && !prepared.check;
   const { cmd } = whole.result;
@@ -230,6 +229,7 @@ async function runOnMachine(
   const outcome = isForgotten ? forgotten(work.play, whole, job, isDetached && ended.acted) : whole;
   const tellsHow = loop !== undefined && work.task.register !== undefined && !outcome.skipped;
   const invocation: JsonObject = tellsHow ? { invocation: invocationOf(module.args, prepared.given) } : {};
+  const { networkMs, hostMs } = messages;
   return { ...outcome, result: { ...outcome.result, ...invocation }, networkMs, hostMs };
 }
 

@@ -16,7 +16,7 @@ import {
   type Stats,
   statSync,
 } from "node:fs";
-import { extname, isAbsolute, join } from "node:path";
+import { extname, isAbsolute, join, resolve } from "node:path";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { fileFix } from "../../../base/file-fix.ts";
 import { decodeHostText, encodeHostText } from "../../../base/host-text.ts";
@@ -36,6 +36,9 @@ import { readingSource, ToldError } from "./registered-msg.ts";
 /** Where relative paths of a task are looked for. */
 export interface FileSearch {
   readonly folders: readonly string[];
+  /** That of the task's own role. */
+  readonly role?: string | undefined;
+  readonly cwd?: string;
   readonly span: Span;
   readonly openVaultFile?: OpenVaultFile | undefined;
 }
@@ -43,6 +46,8 @@ export interface FileSearch {
 /** The roles around the task come first, then the folders of its own file and of the playbook. */
 export const fileSearchOf = ({ play, task, around }: TaskPoint): FileSearch => ({
   folders: searchPath(play, around, task),
+  role: around.roles.at(-1)?.role.dir,
+  cwd: play.run.request.environment.cwd,
   span: task.span,
   openVaultFile: play.run.request.openVaultFile,
 });
@@ -94,7 +99,9 @@ function readFragments(
 function readLocal(path: string, search: FileSearch): SourceAnswer {
   const stat = statPath(path);
   if (stat?.isDirectory() === true) return { kind: "tree", entries: [] };
-  return stat?.isFile() === true ? readFile(path, search) : { kind: "missing" };
+  if (stat?.isFile() !== true) return { kind: "missing" };
+  // It is compared with a file of the host as it lies here.
+  return isOpenedVault(path, search) ? readAnew(path, stat, {}) : readFile(path, search);
 }
 
 /** Resolves a path that need not exist yet against the playbook's folder. A slash at the end stays. */
@@ -104,11 +111,18 @@ export function besidePlaybook(path: string, { folders }: FileSearch): string {
 }
 
 /**
- * Where a path leads. What does not exist yet would lie beside the playbook. A slash at the end is kept: rsync heeds
- * it.
+ * Where a path of synchronize leads, which Ansible looks for in other folders than those of copy. What does not exist
+ * yet would lie beside the playbook. rsync heeds a slash at the end, and a `.` on the way: in files/ that stays too.
  */
-function placeOf(path: string, { folders }: FileSearch): SourceAnswer {
-  const places = placesOf(path, "files", folders);
+function placeOf(path: string, { folders, role, cwd = "." }: FileSearch): SourceAnswer {
+  const given = onController(path);
+  const playbook = folders.at(-1) ?? ".";
+  const own = role ?? playbook;
+  const tasks = role === undefined ? [] : [join(role, "tasks")];
+  const searched = [join(own, "files"), ...tasks, join(cwd, "files"), own, join(playbook, "files"), playbook];
+  const places = isAbsolute(given)
+    ? [given]
+    : [`${own}/files/${given}`, ...searched.map((folder) => resolve(folder, given))];
   const found = places.find((place) => statPath(place) !== undefined);
   const place = found ?? places.at(-1) ?? path;
   const end = path.endsWith("/") && !place.endsWith("/") ? "/" : "";
@@ -152,10 +166,17 @@ const noFile = (path: string, { span }: FileSearch): ProvisionError =>
     span,
   });
 
+/** No other variables: a host may have said the word, and get to see what comes of it. */
+export const onController = (word: string): string =>
+  expandUser(word).replace(
+    /\$(?:(HOME|USER)\b|\{(HOME|USER)\})/g,
+    (whole, bare?: string, inBraces?: string) => process.env[bare ?? inBraces ?? ""] ?? whole,
+  );
+
 type Folder = "files" | "templates" | "tasks";
 
 function placesOf(path: string, folder: Folder, folders: readonly string[]): readonly string[] {
-  const given = expandUser(path);
+  const given = onController(path);
   return isAbsolute(given)
     ? [given]
     : folders.flatMap((base) => [join(base, folder, given), join(base, given)]);
@@ -215,8 +236,12 @@ function readAnew(path: string, stat: Stats, opening: Opening): SourceAnswer {
   refuseEndless(path, stat);
   if (stat.size > limits.inlineBytes && !isOpenedVault(path, opening)) return readLarge(path, stat);
   const bytes = opened(path, opening);
-  return { kind: "file", bytes, sha256: sha256(bytes), mode: stat.mode & 0o7777 };
+  return { kind: "file", bytes, sha256: sha256(bytes), mode: modeOf(path, stat, opening) };
 }
+
+/** For `mode: preserve`. Anybody may read a vault, but not what it holds. */
+const modeOf = (path: string, stat: Stats, opening: Opening): number =>
+  stat.isFile() && isOpenedVault(path, opening) ? 0o600 : stat.mode & 0o7777;
 
 /** To open a FIFO is to wait, and a device may have no end: both deaf to Ctrl-C. /dev/null stands for an empty file. */
 function refuseEndless(path: string, stat: Stats): void {
@@ -281,7 +306,7 @@ function readTree(root: string, keepLinks: boolean, opening: Opening): TreeEntry
       const followed = keepLinks ? undefined : statPath(full);
       const isCircle = followed?.isDirectory() === true && above.has(realpathSync(full));
       const stat = followed === undefined || isCircle ? lstatSync(full) : followed;
-      const mode = stat.mode & 0o7777;
+      const mode = modeOf(full, stat, opening);
       if (stat.isSymbolicLink())
         entries.push({ path, mode, entry: { type: "link", target: readlinkSync(full) } });
       else if (stat.isDirectory()) {

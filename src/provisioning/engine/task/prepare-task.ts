@@ -33,7 +33,7 @@ import { variablesOfTarget } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import { keyword } from "../state/statement-context.ts";
-import { besidePlaybook, fileSearchOf, readSources } from "./controller-files.ts";
+import { besidePlaybook, fileSearchOf, onController, readSources } from "./controller-files.ts";
 import { noLogWith } from "./no-log.ts";
 import { ToldError } from "./registered-msg.ts";
 
@@ -206,12 +206,13 @@ function moduleDefaults(module: AnyModule, point: TaskPoint): readonly SourceNod
   const ofGroups = [...innermost]
     .filter(
       ([name]) =>
-        name.startsWith("group/") && isInGroup?.(task.module, name.slice("group/".length), play.play.baseDir),
+        name.startsWith("group/") &&
+        isInGroup?.(task.module, name.slice("group/".length), play.play.baseDir, task.action),
     )
     .map(([, value]) => value);
   const isTwin = module.kind === "host" && module.twin === lastName(task.action);
   const of = (...names: string[]) =>
-    entries.findLast(({ key }) => namesModule(String(key.value), names))?.value ?? [];
+    entries.findLast(({ key }) => namesModule(String(key.value), names, task.module, point))?.value ?? [];
   // In Ansible gather_facts calls setup, and so has its defaults below its own.
   if (lastName(task.action) === "gather_facts") return [ofGroups, of(task.module), of(task.action)].flat();
   return [ofGroups, isTwin ? of(task.action) : of(task.module, task.action)].flat();
@@ -221,14 +222,17 @@ export const defaultsAround = ({ around, task }: TaskPoint) =>
   [...around.chain, task].flatMap(({ moduleDefaults: node }) => node?.entries ?? []);
 
 function defaultsOf(name: string, point: TaskPoint, variables: TaskVariables): JsonObject | undefined {
-  const own = defaultsAround(point).findLast(({ key }) => namesModule(String(key.value), [name]));
+  const own = defaultsAround(point).findLast(({ key }) =>
+    namesModule(String(key.value), [name], name, point),
+  );
   if (own === undefined) return undefined;
   const entries = Object.entries(objectOf(variables.value(own.value), point.task));
   return Object.fromEntries(entries.filter(([, value]) => value !== omitPlaceholder));
 }
 
 /** A module may be named in full here and by its last name there. */
-const namesModule = (name: string, names: readonly string[]): boolean =>
+const namesModule = (name: string, names: readonly string[], module: string, { play }: TaskPoint): boolean =>
+  play.run.request.environment.hasDefaultsOf?.(module, name, play.play.baseDir) ??
   names.some((own) => own === name || own === lastName(name) || lastName(own) === name);
 
 function objectOf(value: JsonValue, task: Task): JsonObject {
@@ -342,6 +346,8 @@ export function moduleContext(
         (prepared.become === null || prepared.become.user === machine.base.user),
       loginHome: () => machine.base.home,
       controllerHome: () => homedir(),
+      onController,
+      sudoUser: prepared.become?.method === "sudo" ? prepared.become.user : undefined,
       overDefaultsOf: (name) => {
         const defaults = defaultsOf(name, point, variables);
         return defaults && { ...defaults, ...prepared.given };

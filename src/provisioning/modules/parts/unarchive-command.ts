@@ -25,7 +25,7 @@ export const uploadName = (dest: string, key: string): string =>
   joinPath(dest, `.provision-archive-${key.slice(0, 32)}`);
 
 /**
- * The archive lies in the folder that it is unpacked into: it may be written there, and has room. It never goes through
+ * As a rule the archive lies in the folder that it is unpacked into, where it has room. It never goes through
  * a link, and belongs to whoever unpacks it, who is perhaps not the login user.
  */
 export const bringStep = (archive: {
