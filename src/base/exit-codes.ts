@@ -4,5 +4,7 @@ export const exitCodes = {
   nothingRun: 1,
   hostFailed: 2,
   hostUnreachable: 4,
+  /** A playbook or a role cannot be parsed. It is Ansible's number for that too. */
+  notParsed: 4,
   interrupted: 130,
 } as const;

@@ -83,6 +83,7 @@ export interface AnsibleConfig {
   readonly allowsUndefined: boolean;
   readonly diff: boolean;
   readonly showsStats: boolean;
+  readonly logPath?: string;
   readonly galaxyServer?: string;
   readonly galaxyIgnoresCerts?: boolean;
   /** Those of `server_list`, by name. */
@@ -142,6 +143,7 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.strategy": "ANSIBLE_STRATEGY",
   "defaults.error_on_missing_handler": "ANSIBLE_ERROR_ON_MISSING_HANDLER",
   "defaults.show_custom_stats": "ANSIBLE_SHOW_CUSTOM_STATS",
+  "defaults.log_path": "ANSIBLE_LOG_PATH",
   "defaults.remote_user": "ANSIBLE_REMOTE_USER",
   "defaults.private_key_file": "ANSIBLE_PRIVATE_KEY_FILE",
   "defaults.vault_password_file": "ANSIBLE_VAULT_PASSWORD_FILE",
@@ -369,6 +371,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     forceHandlers: read.flag("defaults.force_handlers", false),
     diff: read.flag("diff.always", false),
     showsStats: read.flag("defaults.show_custom_stats", false),
+    logPath: read.path("defaults.log_path"),
     galaxyServer: read.text("galaxy.server"),
     galaxyIgnoresCerts: read.flag("galaxy.ignore_certs", false),
   };

@@ -68,8 +68,8 @@ async function checkAll({ request, inventory, vaults }: Prepared, io: CliIo): Pr
 }
 
 function playLines(play: ListedPlay, wanted: readonly Listing[], choice: TagChoice): string {
-  const { pattern } = play;
-  const lines = [`(${pattern}): ${play.name}\t${inBrackets("TAGS", play.tags)}`];
+  const { pattern, writtenTags } = play;
+  const lines = [`(${pattern}): ${play.name}\t${inBrackets("TAGS", writtenTags)}`];
   if (wanted.includes("list-hosts")) {
     const { hosts } = play;
     lines.push(
@@ -79,19 +79,19 @@ function playLines(play: ListedPlay, wanted: readonly Listing[], choice: TagChoi
     );
   }
   if (!wanted.includes("list-tasks") && !wanted.includes("list-tags")) return lines.join("\n");
-  const tasks = play.tasks.filter(({ tags }) => isChosen(tags, choice));
+  const tasks = play.tasks.filter(({ tags, isAside }) => !isAside && isChosen(tags, choice));
   if (wanted.includes("list-tasks")) {
     lines.push(
       "    tasks:",
-      ...tasks.map(({ title, tags }) => `      ${title}\t${inBrackets("TAGS", tags)}`),
+      ...tasks.map(({ title, tags }) => `      ${title}\t${inBrackets("TAGS", [...writtenTags, ...tags])}`),
     );
   }
   if (wanted.includes("list-tags")) {
-    const tags = new Set(tasks.flatMap((task) => task.tags));
-    lines.push(`      ${inBrackets("TASK TAGS", [...tags])}`);
+    const tags = [...writtenTags, ...tasks.flatMap((task) => task.tags)];
+    lines.push(`      ${inBrackets("TASK TAGS", tags)}`);
   }
   return lines.join("\n");
 }
 
 const inBrackets = (title: string, names: readonly string[]): string =>
-  `${title}: [${[...names].sort().join(", ")}]`;
+  `${title}: [${[...new Set(names)].sort().join(", ")}]`;

@@ -5,6 +5,7 @@ import { foldLines } from "../base/fold-lines.ts";
 import { nearest } from "../base/nearest.ts";
 import { ownEntry } from "../base/own-entry.ts";
 import type { CliIo, Command } from "./io.ts";
+import { NotParsed } from "./not-parsed.ts";
 import { processIo } from "./process-io.ts";
 
 interface Verb {
@@ -163,7 +164,7 @@ export async function runCommandLine(argv: readonly string[], given?: CliIo): Pr
     const text = `${formatAnyError(error, { colour: io?.colour, cwd: io?.cwd })}\n`;
     if (io === undefined) process.stderr.write(text);
     else io.stderr(text);
-    return exitCodes.nothingRun;
+    return error instanceof NotParsed ? exitCodes.notParsed : exitCodes.nothingRun;
   }
 }
 
@@ -256,7 +257,7 @@ function overview(columns: number): string {
     "",
     "As with ansible-playbook: provision [-i INVENTORY] PLAYBOOK…",
     "Without -i: $PROVISION_INVENTORY, else that of ansible.cfg, else inventory.ini, else inventory/.",
-    "Exit codes: 0 fine, 1 nothing was run, 2 a host failed, 4 a host could not be reached, 130 interrupted.",
+    "Exit codes: 0 fine, 1 nothing was run, 2 a host failed, 4 a host could not be reached or a playbook not be parsed, 130 interrupted.",
     "provision VERB --help lists the options of a command.",
   ];
   return `${foldLines(text.join("\n"), columns)}\n`;

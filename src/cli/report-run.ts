@@ -33,6 +33,12 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
   if (request.inventory.hosts.size === 0 && !beginsOnController(prepared.request.playbooks))
     throw noHosts(sources);
   const mask = maskOf(prepared);
+  const shown = {
+    verbosity: options.count("verbose"),
+    profile: options.has("profile"),
+    cwd: io.cwd,
+    mask: mask.hide,
+  };
   const reporter = await createReporter({
     kind: kindOf(run),
     oneLine: options.has("one-line"),
@@ -41,11 +47,11 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
     get columns() {
       return io.columns;
     },
-    verbosity: options.count("verbose"),
-    profile: options.has("profile"),
-    cwd: io.cwd,
-    mask: mask.hide,
+    ...shown,
   });
+  const { logPath } = prepared.config;
+  const log =
+    logPath === undefined ? undefined : (await import("./run-log.ts")).openRunLog(logPath, shown, io);
   const stats = prepared.config.showsStats && kindOf(run) !== "json" ? customStats() : undefined;
   let hasPlayed = false;
   /** No play had a host that --limit left in it. */
@@ -60,7 +66,7 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
         // A connection that we gave up ourselves is no news.
         const isOurs = io.signal.aborted && event.type === "connect" && event.state === "failed";
         if (event.type === "play-start" && event.hosts.length > 0) hasPlayed = true;
-        if (!isOurs) reporter.report(event);
+        if (!isOurs) for (const each of [reporter, log]) each?.report(event);
       },
       io.signal,
     );
@@ -69,7 +75,11 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
     if (summary.exitCode === 0 && isNothing()) io.stderr(noneLeft(request.limit ?? []));
     rememberFailed(io, { playbooks, sources }, { failed: summary.failedHosts, tookPart });
     return summary;
+  } catch (error) {
+    log?.tellError(error);
+    throw error;
   } finally {
+    await log?.close();
     await reporter.close();
     for (const line of stats?.lines() ?? []) io.stdout(`${stripControls(mask.hide(line))}\n`);
   }

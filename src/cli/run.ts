@@ -10,6 +10,7 @@ import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import type { Playbook } from "../provisioning/playbook/model.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
 import type { CliIo } from "./io.ts";
+import { throwAsParsed } from "./not-parsed.ts";
 import { badUsage, helpText, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
 import { reportRun } from "./report-run.ts";
@@ -24,11 +25,10 @@ export interface RunKind {
   readonly plan?: boolean;
 }
 
-export async function runPlaybooksCommand(
-  argv: readonly string[],
-  io: CliIo,
-  kind: RunKind,
-): Promise<number> {
+export const runPlaybooksCommand = (argv: readonly string[], io: CliIo, kind: RunKind): Promise<number> =>
+  loadAndRun(argv, io, kind).catch(throwAsParsed);
+
+async function loadAndRun(argv: readonly string[], io: CliIo, kind: RunKind): Promise<number> {
   const options = parseOptions(allRunOptions, argv);
   if (options.has("help")) {
     io.stdout(help(io, kind));

@@ -183,6 +183,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ["defaults", "action_plugins", "ANSIBLE_ACTION_PLUGINS", "a", { actionPlugins: [`${work}/a`] }],
   ["galaxy", "server", "ANSIBLE_GALAXY_SERVER", "https://g.example", { galaxyServer: "https://g.example" }],
   ["galaxy", "ignore_certs", "ANSIBLE_GALAXY_IGNORE", "y", { galaxyIgnoresCerts: true }],
+  ["defaults", "log_path", "ANSIBLE_LOG_PATH", "/var/a.log", { logPath: "/var/a.log" }],
   ["defaults", "show_custom_stats", "ANSIBLE_SHOW_CUSTOM_STATS", "y", { showsStats: true }],
   ["defaults", "module_name", "", "shell", { moduleName: "shell" }],
   ["ssh_connection", "retries", "ANSIBLE_SSH_RETRIES", "3", { sshRetries: "3" }],
@@ -306,8 +307,8 @@ describe("ansible.cfg", () => {
   });
 
   test("asks only within a section whether another key is meant", () => {
-    const { io } = read({ cfg: "[defaults]\nlog_path = x\nrole_path = y\n" });
-    expect(io.errors()).toContain("defaults.log_path, defaults.role_path (is defaults.roles_path meant?)");
+    const { io } = read({ cfg: "[defaults]\nnocows = x\nrole_path = y\n" });
+    expect(io.errors()).toContain("defaults.nocows, defaults.role_path (is defaults.roles_path meant?)");
   });
 });
 

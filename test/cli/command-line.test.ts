@@ -78,7 +78,7 @@ describe("exit codes", () => {
   test.each([
     [["hosts.ini", "good.yml"], 0],
     [["hosts.ini", "fails.yml"], 2],
-    [["hosts.ini", "bad.yml"], 1],
+    [["hosts.ini", "bad.yml"], 4],
     [["hosts.ini", "nowhere.yml"], 1],
     [["empty.ini", "good.yml"], 1],
     [["hosts.ini", "good.yml", "--limit", "nobody"], 1],
@@ -423,7 +423,7 @@ describe("in a folder of its own", () => {
   test("--syntax-check tells a mistake in the variables of all hosts once", async () => {
     const files = { "group_vars/all.yml": "a: [" };
     const { code, err } = await among(files, "hosts --syntax-check");
-    expect([code, err.match(/error\[/g)?.length]).toEqual([1, 1]);
+    expect([code, err.match(/error\[/g)?.length]).toEqual([4, 1]);
   });
 
   test("--syntax-check passes over variables whose password is not given", async () => {

@@ -15,8 +15,8 @@ test.each([
   ["web.yml --list-tasks", 0, "greet"],
   ["web.yml --list-tags", 0, "TASK TAGS: [hello]"],
   ["-i not-made-yet web.yml --syntax-check", 0, "localhost is the only host"],
-  ["wrong.yml --syntax-check", 1, "taks"],
-  ["both.yml --syntax-check", 1, "both.yml:3"],
+  ["wrong.yml --syntax-check", 4, "taks"],
+  ["both.yml --syntax-check", 4, "both.yml:3"],
   ["wbe.yml --syntax-check", 1, "wbe.yml"],
   ["web.yml --list-tasks --list-hosts", 1, "Cannot find the inventory"],
 ])("without an inventory, %s ends with %i and says %j", async (words, code, said) => {

@@ -20,27 +20,22 @@ interface AnsibleRun {
 /** `text`: what ansible-playbook prints with ANSIBLE_STDOUT_CALLBACK=json. */
 export function outcomeOfAnsible(text: string): Outcome {
   const { plays, stats }: AnsibleRun = JSON.parse(text.slice(text.indexOf("{\n")));
-  // We gather them where something uses them.
-  const gathered = new Map<string, number>();
-  const noteGathered = (host: string, { failed, unreachable }: JsonObject) =>
-    gathered.set(host, (gathered.get(host) ?? 0) + (failed === true || unreachable === true ? 0 : 1));
   const tasks = plays.flatMap((play) =>
     play.tasks.flatMap(({ task, hosts }) =>
       Object.entries(hosts)
-        .filter(
-          ([host, result]) => !isInclude(result) && !(isGathering(task.name) && noteGathered(host, result)),
-        )
+        .filter(([, result]) => !isInclude(result) && !isGathering(task.name))
         .sort(([a], [b]) => (a < b ? -1 : 1))
         .map(([host, result]) => line(task.name, host, statusOfResult(result), result)),
     ),
   );
   const recap = Object.entries(stats).map(
     ([host, { ok, changed, failures, skipped, rescued, ignored }]) =>
-      `${host} ok=${Number(ok) - (gathered.get(host) ?? 0)} changed=${changed} failed=${failures} skipped=${skipped} rescued=${rescued} ignored=${ignored}`,
+      `${host} ok=${ok} changed=${changed} failed=${failures} skipped=${skipped} rescued=${rescued} ignored=${ignored}`,
   );
   return { tasks, recap: recap.sort() };
 }
 
+/** We count it, and show no task for it. */
 const isGathering = (task: string): boolean => task === "Gathering Facts";
 
 const isInclude = ({ action }: JsonObject): boolean =>

@@ -17,6 +17,8 @@ export interface ListedTask {
   readonly tags: readonly string[];
   /** What an include brings is not known before the run. */
   readonly isInclude: boolean;
+  /** It stands in a `rescue` or an `always`, which listings leave out, as Ansible's do. */
+  readonly isAside: boolean;
   readonly role: Role | undefined;
 }
 
@@ -63,6 +65,11 @@ export class ListedPlay {
     return tagNames(this.#beforeHosts(), this.#around, { tags: [], when: [] });
   }
 
+  /** With templates as they stand. */
+  get writtenTags(): readonly string[] {
+    return this.#play.tags.map((tag) => (typeof tag === "string" ? tag : textOf(tag)));
+  }
+
   get tasks(): readonly ListedTask[] {
     const { preTasks, roles, tasks, postTasks } = this.#play;
     return [
@@ -85,13 +92,18 @@ export class ListedPlay {
   #listed(statements: readonly Statement[], around: StatementContext): ListedTask[] {
     return statements.flatMap((statement) => {
       if (statement.kind === "block") {
-        const inner = [...statement.block, ...statement.rescue, ...statement.always];
-        return this.#listed(inner, enterBlock(around, statement));
+        const inner = enterBlock(around, statement);
+        const aside = this.#listed([...statement.rescue, ...statement.always], inner);
+        return [
+          ...this.#listed(statement.block, inner),
+          ...aside.map((task) => ({ ...task, isAside: true })),
+        ];
       }
       return {
         title: titleOf(statement),
         tags: tagNames(this.#beforeHosts(), around, statement),
         isInclude: statement.kind !== "task",
+        isAside: false,
         role: statement.role,
       };
     });

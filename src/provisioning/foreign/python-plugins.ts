@@ -9,6 +9,7 @@ import { type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts"
 import type { PluginAnswer, PluginCall, PluginKind, Plugins, VariablesWanted } from "../vars/plugins.ts";
 import type { VaultSecret } from "../vars/vault/vault.ts";
 import { type RolesWithCode, rolesBeside } from "./find-module.ts";
+import { killWithChildren } from "./kill-with-children.ts";
 import type { ForeignPlaces } from "./places.ts";
 import { pluginProgram as program } from "./plugin-program.ts";
 import { routeIn } from "./routing.ts";
@@ -30,6 +31,7 @@ const relay = `
 const { workerData: { port, signal, python, program, env, firstLine } } = require("node:worker_threads");
 const { spawn } = require("node:child_process");
 const child = spawn(python, ["-c", program], { stdio: ["pipe", "pipe", "pipe"], env: { ...process.env, ...env } });
+Atomics.store(signal, 1, child.pid ?? 0);
 let text = "", said = "", ended;
 const answer = (line) => { port.postMessage(line); Atomics.store(signal, 0, 1); Atomics.notify(signal, 0); };
 const end = (why) => { ended = JSON.stringify({ problem: why }); answer(JSON.stringify({ problem: why + (said.trim() === "" ? "" : ": " + said.trim().split("\\n").at(-1)) })); };
@@ -70,6 +72,7 @@ type Said =
 
 interface Process {
   readonly port: MessagePort;
+  /** Whether an answer has come, and the id of the process. */
   readonly signal: Int32Array;
   /** An answer that comes too late would be taken for that of the next call. */
   isGivenUp?: boolean;
@@ -195,7 +198,7 @@ export class PythonPlugins implements Plugins {
 
   #start(near: readonly string[]): Process {
     const { port1: port, port2 } = new MessageChannel();
-    const signal = new Int32Array(new SharedArrayBuffer(4));
+    const signal = new Int32Array(new SharedArrayBuffer(8));
     const { enabledVarsPlugins, plugins } = this.#places;
     const env = {
       ANSIBLE_COLLECTIONS_PATH: this.#collections(near).join(":"),
@@ -267,7 +270,10 @@ function exchange(process: Process, line: JsonObject): Said {
   Atomics.store(signal, 0, 0);
   port.postMessage(pythonJson(line));
   process.isGivenUp = Atomics.wait(signal, 0, 0, answerTimeoutMs) === "timed-out";
-  if (process.isGivenUp) return late;
+  if (process.isGivenUp) {
+    killWithChildren(Atomics.load(signal, 1));
+    return late;
+  }
   // Our own program wrote it.
   return JSON.parse(receiveMessageOnPort(port)?.message as string) as Said;
 }

@@ -24,6 +24,7 @@ const parts: Readonly<Record<string, { readonly names?: string; readonly facts: 
     facts:
       /^(architecture|kernel(_version)?|machine(_id)?|python_version|system|fqdn|hostname|nodename|domain|userspace_\w+)$/,
   },
+  python: { facts: /^python$/ },
   selinux: { facts: /^selinux/ },
   service_mgr: { facts: /^service_mgr$/ },
   ssh_pub_keys: {
@@ -39,8 +40,7 @@ const parts: Readonly<Record<string, { readonly names?: string; readonly facts: 
 };
 const namesOf = (part: string): readonly string[] => [part, ...(parts[part]?.names?.split(" ") ?? [])];
 
-/** `python` is no part that can be left out: discovered_interpreter_python is made of it. */
-const minimum = ["all", "min", "python", "facter", "ohai", ...Object.keys(parts).flatMap(namesOf)];
+const minimum = ["all", "min", "facter", "ohai", ...Object.keys(parts).flatMap(namesOf)];
 
 /** What comes along with these, even where it is ruled out. */
 const needs: Readonly<Record<string, readonly string[]>> = {

@@ -90,13 +90,14 @@ export const termsOf = (
     .flatMap((each) => splitPattern(each, inventory, options))
     .flatMap((term) => fromFile(term, options));
 
-/** By commas; what is neither a host nor an address is parted by colons too (outside brackets). */
+/** By commas. Where there is none, what is neither a host nor an address is parted by colons (outside brackets). */
 function splitPattern(pattern: string, inventory: Inventory, options: MatchOptions): readonly string[] {
   return pattern
     .split(",")
     .map((part) => part.trim())
     .filter((part) => part !== "")
     .flatMap((part) => {
+      if (pattern.includes(",")) return [part];
       const name = part.replace(/^[!&]/, "");
       const hasGroups = name.startsWith("~") && name.includes("(?");
       if (part.startsWith("@") && statPath(fileOf(part, options)) !== undefined) return [part];
@@ -186,6 +187,10 @@ class Matcher {
 
   #near(name: string): string | undefined {
     const { groups, hosts } = this.#inventory;
+    // Beside a comma, a colon parts nothing.
+    const parts = name.split(":");
+    const isNamed = (part: string) => [groups, hosts].some((names) => names.has(part.replace(/^[!&]/, "")));
+    if (parts.length > 1 && parts.some(isNamed)) return parts.join(",");
     return nearest(name, [...groups.keys(), ...hosts.keys()]);
   }
 

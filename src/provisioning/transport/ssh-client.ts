@@ -252,6 +252,7 @@ function handshake({ client, settings, sock, abort, types, deadline, ...planned 
             (trust) => {
               if (trust === "unsafe") {
                 unsafe.add(client);
+                keepAgentHere(client);
                 login = withoutPassword(login);
                 waiting = [...login.attempts];
               }
@@ -281,6 +282,11 @@ function handshake({ client, settings, sock, abort, types, deadline, ...planned 
 /** Clients of hosts that show another key than the known one. */
 const unsafe = new WeakSet<Client>();
 export const isUnsafe = (client: Client): boolean => unsafe.has(client);
+
+/** Whoever answers in the host's place could log in elsewhere with it. ssh2 has no other way to take that back. */
+function keepAgentHere({ config }: Client & { readonly config?: { allowAgentFwd?: boolean } }): void {
+  if (config !== undefined) config.allowAgentFwd = false;
+}
 
 /** Before the first answer it is not known what the server offers. */
 function isOffered(type: string, left: readonly string[] | null): boolean {

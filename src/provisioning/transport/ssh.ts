@@ -23,7 +23,12 @@ export async function openSshSession(plan: ConnectionPlan, signal?: AbortSignal)
     );
   const client = await retrying(plan, () => connectSsh(settings, plan, signal), signal);
   const { environment: env } = settings;
-  for (const forwarding of settings.remoteForwards) await forwardBack(client, forwarding, settings);
+  for (const forwarding of settings.remoteForwards) {
+    // Whoever answers in the host's place would reach what only the controller can.
+    if (isUnsafe(client))
+      plan.warn?.(`${plan.name}: RemoteForward ${forwarding}: left out, as the host's key has changed`);
+    else await forwardBack(client, forwarding, settings);
+  }
   const early = new EarlyInput(client);
   const channels = new Set<SshChannel>();
   const further = new Set<Client>();

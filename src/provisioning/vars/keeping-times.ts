@@ -17,9 +17,16 @@ export function keepingTimes(value: JsonValue, name: string, written: MapNode): 
 const memberOf = (node: SourceNode | undefined, name: string): SourceNode | undefined =>
   node?.kind === "map" ? node.entries.findLast(({ key }) => String(key.value) === name)?.value : undefined;
 
+const timeKeyOf = (node: SourceNode | undefined, name: JsonValue): ScalarNode | undefined =>
+  node?.kind === "map"
+    ? node.entries.find(({ key }) => key.time === true && key.value === name)?.key
+    : undefined;
+
 function hasTime(node: SourceNode): boolean {
   if (node.kind === "scalar") return node.time === true;
-  return (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).some(hasTime);
+  return (node.kind === "list" ? node.items : node.entries.flatMap(({ key, value }) => [key, value])).some(
+    hasTime,
+  );
 }
 
 /** The value as a node of which nothing is rendered again, with the times that stand in `node`. */
@@ -31,7 +38,7 @@ function settled(value: JsonValue, node: SourceNode | undefined, span: Span): So
   }
   if (isJsonObject(value)) {
     const entries = pairsIn(value).map(([key, member]) => ({
-      key: settledScalar(key, span),
+      key: timeKeyOf(node, key) ?? settledScalar(key, span),
       value: settled(member, memberOf(node, String(key instanceof Float ? key.value : key)), span),
     }));
     return { kind: "map", entries, span };

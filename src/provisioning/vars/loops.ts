@@ -104,6 +104,13 @@ function itemsOf(value: Value, form: string, span: Span): readonly JsonValue[] {
  * where settings go by it.
  */
 function bareVariable({ form, over }: LoopSource, renderer: Renderer): Value | undefined {
+  const [first, ...others] = form === "subelements" && over.kind === "list" ? over.items : [];
+  if (first !== undefined) {
+    const named =
+      bareVariable({ form: "items", over: first }, renderer) ??
+      bareVariable({ form: "dict", over: first }, renderer);
+    return named === undefined ? undefined : [named, ...others.map((node) => renderer.renderNode(node))];
+  }
   if (over.kind !== "scalar" || typeof over.value !== "string" || !isPlainName(over.value)) return undefined;
   const value = renderer.variable(over.value);
   return value !== undefined && (form === "dict" ? isMapping(value) : isList(value)) ? value : undefined;

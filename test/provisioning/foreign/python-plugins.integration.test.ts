@@ -1,4 +1,5 @@
 /** The talk with the process that calls plugins, with a script in its place. With Ansible: plugins.integration.test.ts. */
+import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
@@ -16,13 +17,14 @@ while read -r line; do
     *'"name": "password"'*) echo '{"number": 2, "asks": "password", "at": 0}';;
     *'"name": "command"'*) echo '{"number": 3, "runs": "id", "stdin": "aGk="}';;
     *'"name": "group"'*) echo '{"number": 4, "asks": "inventory"}';;
+    *'"name": "child"'*) sleep 600 & echo "{\\"value\\": [$$, $!]}";;
     *'"name": "last"'*) echo "$last"; exit;;
     *) last="{\\"heard\\": $line}"; echo "$last";;
   esac
 done
 `;
 
-test("one process answers all calls, and is given what it asks for", () => {
+test("one process answers all calls, and is given what it asks for", async () => {
   const dir = folderWith({ python: script, "play/vars_plugins/v.py": "" });
   const places: ForeignPlaces = {
     ansible: dir,
@@ -54,10 +56,16 @@ test("one process answers all calls, and is given what it asks for", () => {
   expect(command).toMatchObject({ onHost: { sh: "id", stdin: Buffer.from("hi") } });
   expect("goOn" in command && command.goOn({ rc: 0 })).toEqual({ heard: { number: 3, reply: { rc: 0 } } });
 
+  const { value: pids } = call("child") as unknown as { value: number[] };
+  const living = () =>
+    spawnSync("ps", ["-o", "stat=", "-p", pids.join()], { encoding: "utf8" }).stdout.match(/^[^Z\n]/gm) ?? [];
+  expect(living()).toHaveLength(2);
+
   // An answer that comes too late is not taken for the next one.
   const waits = vi.spyOn(Atomics, "wait").mockReturnValueOnce("timed-out");
   expect(call("slow")).toEqual({ problem: expect.stringContaining("no answer") });
   waits.mockRestore();
+  await expect.poll(living).toEqual([]);
   expect(call("next")).toMatchObject({ heard: { name: "next" } });
 
   const [one, other] = [() => "one", () => "other"];

@@ -30,8 +30,8 @@ const chosen: readonly (readonly [string, string])[] = [
   ["web", "w1 w2 w3"],
   ["db,web", "d1 d2 w1 w2 w3"],
   ["web:db", "w1 w2 w3 d1 d2"],
-  ["web:db,&staging", "w3 d2"],
-  ["web:db,&staging,!db", "w3"],
+  ["web:db:&staging", "w3 d2"],
+  ["web,db,&staging,!db", "w3"],
   ["!staging:web", "w1 w2"],
   ["!web", "d1 d2 fe80::1 w.example.com"],
   ["&staging", "w3 d2"],
@@ -210,4 +210,10 @@ test("who lets a subscript of no group pass is told the group that is near", () 
 
 test("only the controller's own names need no inventory", () => {
   expect(["::1", "other"].map((name) => isImplicitLocalhost(name, inventory))).toEqual([true, false]);
+});
+
+test("beside a comma a colon parts nothing, and what to write is told", () => {
+  expect(() => matchPattern("web:!db,&staging", inventory)).toThrow(
+    expect.objectContaining({ fix: 'write "web,!db"' }),
+  );
 });

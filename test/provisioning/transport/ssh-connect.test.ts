@@ -288,6 +288,19 @@ test("the agent is lent only where that is asked for, and the user's keep-alive 
   expect(configs[0]).toMatchObject({ keepaliveInterval: 7, keepaliveCountMax: 8 });
 });
 
+test("the agent is not lent to a host whose key has changed", async () => {
+  vi.mocked(acceptHostKey).mockResolvedValue("unsafe");
+  const lent = { allowAgentFwd: true };
+  const server: Server = (client, config) => {
+    Object.assign(client, { config: lent });
+    (config.hostVerifier as (key: Buffer, verify: () => void) => void)(Buffer.of(), () =>
+      client.emit("ready"),
+    );
+  };
+  await connected(server, { forwardsAgent: true, agent: "/a" });
+  expect(lent.allowAgentFwd).toBe(false);
+});
+
 describe("a ProxyCommand", () => {
   /** Its process begins with this event. */
   function starting(event: string, error?: Error) {

@@ -83,6 +83,12 @@ test("a program runs in the session's connection, with what ssh's options set up
   expect([await program.code(), session.key]).toEqual([3, "ssh:ann@localhost:22>j"]);
 });
 
+test("a host whose key has changed gets no way to here", async () => {
+  const client = new PlayedClient({ isUnsafe: true });
+  await opened([client], "RemoteForward 80 here:81");
+  expect(client.forwardIn).not.toHaveBeenCalled();
+});
+
 test("a program's line leaves with the request to start it, and is paid for from the channel's window", async () => {
   const stream = Object.assign(new PlayedStream(), {
     incoming: { id: 0 },

@@ -106,6 +106,7 @@ export function learnFacts(
 ): void {
   host.factsOf = { epoch: run.machines.epochOf(host.name), atMs: run.clock.monotonic() };
   host.facts = { ...(host.facts ?? {}), ...asAsked(facts, subset, actingUser.env) };
+  host.python = facts["python"];
   host.factsBy = actingUser.key;
   host.factKinds = new Set([...(host.factKinds ?? []), ...allWanted(subset)]);
 }
@@ -126,6 +127,7 @@ export async function gatherForTask(
   refuseUnknown(effect.subset, point.task.span);
   const results = await machine.run(actingUser, factsFrames(effect));
   const facts = readFactsFrames(results, run.clock.now());
+  host.python = facts["python"];
   return filtered(asAsked(facts, effect.subset, environment), effect.filter);
 }
 

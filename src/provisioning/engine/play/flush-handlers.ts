@@ -7,6 +7,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { Block } from "../../playbook/model.ts";
 import { forgetOwed, noteKey, noteOf } from "../handlers/owed-notes.ts";
 import { aroundHandlers } from "../handlers/play-handlers.ts";
+import { twinsAmong, workOf } from "../handlers/same-handlers.ts";
 import { forcesHandlers, wholeNumberOf } from "../scope/keyword-values.ts";
 import { MissingFacts } from "../scope/missing-facts.ts";
 import { handlerTitle } from "../scope/task-titles.ts";
@@ -87,7 +88,7 @@ async function onePass(
 ): Promise<Map<HostState, Handler[]>> {
   const ran = new Map<HostState, Handler[]>();
   const kins = Map.groupBy(play.handlers, ({ kin }) => kin);
-  for (const { handler, around, isImported, isIncluded, kin } of play.handlers) {
+  for (const { handler, around, isImported, isIncluded, kin } of inTurn(play, hosts)) {
     // Of a role that is used under several conditions, the last handler that is due runs for those before it.
     const same = kins.get(kin) ?? [];
     const end = same.findIndex((entry) => entry.handler === handler) + 1;
@@ -135,6 +136,29 @@ async function onePass(
   if (!play.run.request.check)
     await Promise.all([...ran].map(([host, handlers]) => forget(play, host, handlers)));
   return ran;
+}
+
+/** What twins would do is looked at when their turn has come: a handler before them may have set variables. */
+function* inTurn(play: PlayState, hosts: readonly HostState[]): Generator<HandlerEntry> {
+  for (const twins of twinsAmong(play.handlers)) {
+    if (twins.length > 1) for (const host of hosts) dropRepeated(play, host, twins);
+    yield* twins;
+  }
+}
+
+/** Of those that would do the same, the last that is due runs for all. */
+function dropRepeated(play: PlayState, host: HostState, twins: readonly HandlerEntry[]): void {
+  const notified = twins.filter(({ handler }) => host.notified.has(handler));
+  if (!host.isActive || notified.length < 2) return;
+  const coming = new Set<string>();
+  for (const entry of notified.reverse()) {
+    const work = workOf(play, host, entry);
+    if (work === undefined) continue;
+    if (coming.has(work)) {
+      host.notified.delete(entry.handler);
+      host.owedEarlier.delete(entry.handler);
+    } else if (isDue(play, host, entry)) coming.add(work);
+  }
 }
 
 /** Notified, and sure not to be skipped for the conditions around it. */

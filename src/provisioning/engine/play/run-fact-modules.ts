@@ -6,7 +6,9 @@ import type { PlayState } from "../state/play-state.ts";
 import { modulesIn } from "./modules-in-use.ts";
 import { runStatements } from "./run-statements.ts";
 
-export async function runFactModules(state: PlayState): Promise<void> {
+/** Gives the hosts that have some. */
+export async function runFactModules(state: PlayState): Promise<readonly HostState[]> {
+  const served: HostState[] = [];
   const { run, play, batch, around } = state;
   const modulesOf = (host: HostState): string =>
     namesIn(hostVariables(state, host).get("ansible_facts_modules") ?? run.request.factsModules ?? []).join();
@@ -15,5 +17,7 @@ export async function runFactModules(state: PlayState): Promise<void> {
     if (tasks.length === 0) continue;
     await run.loadModules(modulesIn(tasks));
     await runStatements(state, tasks, { hosts, around, upcoming: undefined });
+    served.push(...hosts);
   }
+  return served;
 }

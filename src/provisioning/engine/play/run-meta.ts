@@ -50,6 +50,7 @@ async function applyOne(
         host.facts = undefined;
         host.moduleFacts = {};
         host.factKinds = undefined;
+        host.python = undefined;
         host.gathersOnDemand = false;
       }
       return;

@@ -6,6 +6,7 @@ import { matchPattern } from "../../inventory/match-pattern.ts";
 import type { Play } from "../../playbook/model.ts";
 import { bareChoice } from "../../playbook/read-values.ts";
 import { toPlain } from "../../source/to-plain.ts";
+import { gatheringCounts } from "../facts/count-gathering.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { gathersFacts, wantsFacts } from "../facts/wants-facts.ts";
 import { handlersOf } from "../handlers/play-handlers.ts";
@@ -120,18 +121,23 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
   // Modules are read from disk while the hosts are connected to.
   const hasModules = state.run.loadModules(modulesOf(play));
   const gathers = gathersFacts(state);
+  const counts = gathers ? [...gatheringCounts(state)] : [];
   const start = { wantsFacts: gathers && wantsFacts(state), upcoming: upcomingFrom(sections), hasModules };
   if (state.run.request.check) {
     await hasModules;
     tellMissing(state.run, play);
   }
   await Promise.all([contactAll(state, start), hasModules, state.run.request.admission]);
-  if (gathers) await runFactModules(state);
+  const reached = counts.filter(([host]) => host.isActive && host.gathersOnDemand);
+  // Where modules gather, it is they that count.
+  const byModules = gathers ? await runFactModules(state) : [];
   for (const host of [...state.lackVarsFiles]) {
     if (host.isActive && host.gathersOnDemand)
       await withFacts(state, async () => readPlayVarsFiles(state, host, false));
   }
   await runByStrategy(state, sections);
+  if (!state.run.startAtAndStep.waitsForStart)
+    for (const [host, status] of reached) if (!byModules.includes(host)) host.count(status);
   return endOfBatch(state, batches);
 }
 

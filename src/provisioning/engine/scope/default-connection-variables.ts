@@ -2,7 +2,9 @@
  * Variables that say how a host is reached (ansible_user, ansible_host), implied by keywords and options where nobody
  * sets them. As in Ansible, only a task on the host sees them, and `hostvars` does not.
  */
+
 import type { JsonValue } from "../../../base/json.ts";
+import { isJsonObject } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
 import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
 import type { Layer } from "../../vars/precedence.ts";
@@ -91,6 +93,8 @@ export function impliedVariables({ play, host, around, task }: HostPoint, writte
     if (setting !== undefined) return dataVariable(setting, origin.layer);
     if (name === "discovered_interpreter_python" && task !== undefined) {
       const chosen = written("ansible_python_interpreter") ?? get("ansible_python_interpreter");
+      const found = isJsonObject(host.python) ? host.python["executable"] : undefined;
+      if (chosen === undefined && found !== undefined) return dataVariable(found, origin.layer);
       const node = {
         kind: "scalar",
         value: "{{ ansible_facts.python.executable }}",

@@ -1,5 +1,5 @@
 /** A host of the inventory during a run: what it said, what was set for it, how it fares. */
-import type { JsonObject } from "../../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { FactRequest } from "../../host/facts-script.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import type { Variable } from "../../vars/variable.ts";
@@ -56,6 +56,8 @@ export class HostState {
   factKinds: ReadonlySet<string> | undefined;
   /** The key of the acting user that gathered them. Undefined after a `setup`, which anybody may have run. */
   factsBy: string | undefined;
+  /** The fact `python` as it was gathered last, asked for or not: discovered_interpreter_python is made of it. */
+  python: JsonValue | undefined;
   /** What had been done to the host when they were gathered, and when that was: see gather-keywords.ts. */
   factsOf = { epoch: 0, atMs: 0 };
   /**
@@ -97,6 +99,8 @@ export class HostState {
   readonly unmadeResults = new Set<string>();
   /** Those of these names whose tasks never count as changed (changed_when: false). */
   readonly unchangedResults = new Set<string>();
+  /** Those of these names that are registered as skipped, as Ansible's check mode does. */
+  readonly skippedResults = new Set<string>();
   elapsedMs = 0;
   readonly #counts: Record<Count, number> = {
     ok: 0,

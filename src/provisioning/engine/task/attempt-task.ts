@@ -363,6 +363,7 @@ function outcomeOf(
     wouldAct: wouldAct || (changed && !failed && isPretending(prepared) && !onlyLooks),
     isForetold: prepared.module.kind === "host" && prepared.module.foretellsResult,
     unsure,
+    ...(isUnanswered || isSkippedByAnsible(prepared, ended) ? { isLeftOut: true } : {}),
     result: prepared.diff && diff.length > 0 && !("diff" in base) ? { ...base, diff: registered } : base,
     steps,
     writes,
@@ -371,6 +372,12 @@ function outcomeOf(
     message,
     failure,
   };
+}
+
+function isSkippedByAnsible(prepared: PreparedTask, ended: ModuleOutcome): boolean {
+  const { module, args } = prepared;
+  if (!isPretending(prepared) || ended.failed || module.kind !== "host") return false;
+  return ended.isLeftOut === true || module.leftOut?.(args)["skipped"] === true;
 }
 
 const placeOf = ({ span }: Task): string => `${span.file}:${span.line}`;

@@ -41,12 +41,13 @@ export async function runItem(
   try {
     const unmet = await withFacts(play, async () => makeNoting().firstUnmet(conditions));
     // The condition depends on a result that check mode did not make, so it cannot say that there is nothing to do.
-    if (unmet !== undefined && seen.size > 0 && !isCertain(unmet, seen, host.unchangedResults))
+    const isUnsure =
+      seen.size > 0 && !asksIfSkipped(unmet === undefined ? conditions : [unmet], seen, host.skippedResults);
+    if (unmet !== undefined && isUnsure && !isCertain(unmet, seen, host.unchangedResults))
       return unsureOutcome(seen);
-    const isUnsure = seen.size > 0;
     if (unmet !== undefined) return skippedOutcome(unmetCondition);
     const isRetried = task.until !== undefined || task.retries !== undefined;
-    const outcome = await (isRetried ? retried : attempted)(work, makeNoting, loop);
+    const outcome = asRegistered(await (isRetried ? retried : attempted)(work, makeNoting, loop));
     return isUnsure && outcome.wouldAct
       ? { ...outcome, changed: false, wouldAct: false, unsure: true }
       : outcome;
@@ -56,6 +57,21 @@ export async function runItem(
     return unsure;
   }
 }
+
+/** What only running it would tell (`rc`, `stdout`) stays unknown. */
+const asRegistered = (outcome: TaskOutcome): TaskOutcome =>
+  outcome.isLeftOut === true
+    ? { ...outcome, result: { ...outcome.result, changed: false, skipped: true } }
+    : outcome;
+
+/** Who asks whether a result is skipped has thought of check mode, and gets the answer that he counts on. */
+const asksIfSkipped = (
+  conditions: readonly Condition[],
+  seen: ReadonlySet<string>,
+  skipped: ReadonlySet<string>,
+): boolean =>
+  [...seen].every((name) => skipped.has(name)) &&
+  conditions.some(({ expression }) => /\bskip(ped)?\b/.test(String(expression)));
 
 /**
  * Whether a condition on results that check mode did not make can be trusted: it may only ask whether tasks have

@@ -75,6 +75,8 @@ export interface ModuleOutcome {
   readonly skipped: string | undefined;
   /** Steps were planned and, in check mode, not taken. */
   readonly wouldAct: boolean;
+  /** A module of others has said that it knows no check mode. */
+  readonly isLeftOut?: true;
   readonly acted: boolean;
   /** It, or its last step, was ended because its time was over. */
   readonly timedOut: boolean;

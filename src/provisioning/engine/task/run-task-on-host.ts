@@ -18,7 +18,7 @@ import { targetsOf } from "./apply-effects.ts";
 import { type CurrentVariables, runItem, variablesWithResult } from "./conditions-and-retries.ts";
 import type { HostTask } from "./host-task-types.ts";
 import { outcomeOfError, unsureOutcomeOf } from "./outcome-of-error.ts";
-import { wordsOf } from "./registered-msg.ts";
+import { BadSource, wordsOf } from "./registered-msg.ts";
 import {
   type ItemOutcome,
   loopOutcome,
@@ -93,8 +93,9 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
       (error: unknown) => {
         if (play.run.isInterrupted) return skippedOutcome("interrupted");
         const unsure = unsureOutcomeOf(work, error);
-        // As in Ansible: what an item's templates or conditions refer to in vain ends the loop.
-        if (unsure === undefined && isErrorOf(error, "undefined-variable")) throw error;
+        // As in Ansible: what an item's arguments or conditions refer to in vain ends the loop; a template file does not.
+        const isOfFile = error instanceof BadSource;
+        if (unsure === undefined && !isOfFile && isErrorOf(error, "undefined-variable")) throw error;
         return unsure ?? outcomeOfError(error);
       },
     );

@@ -290,6 +290,8 @@ class TaskRun {
     else host.unmadeResults.delete(register);
     if (outcome.unsure && isNeverChanged(this.#task)) host.unchangedResults.add(register);
     else host.unchangedResults.delete(register);
+    if (outcome.isLeftOut === true) host.skippedResults.add(register);
+    else host.skippedResults.delete(register);
   }
 
   /** Notes the handlers that are due. Of a loop that changed, all items notify: the names may hold the item. */

@@ -13,6 +13,8 @@ export interface TaskOutcome {
   readonly wouldAct: boolean;
   /** The module knows its whole result in check mode, without taking those steps. */
   readonly isForetold?: boolean;
+  /** Check mode has left out what Ansible's skips, and so it is registered as skipped. */
+  readonly isLeftOut?: boolean;
   /** The task has a check mode of its own: what it calls a change was not made. */
   readonly isProbe?: boolean;
   /** Check mode left out a change before it: the answer may be wrong (rule: unsure in check mode). */
@@ -79,6 +81,7 @@ export function loopOutcome(items: readonly ItemOutcome[]): TaskOutcome {
   const failed = outcomes.some((outcome) => outcome.failed);
   const skipped = outcomes.length === 0 || outcomes.every((outcome) => outcome.skipped);
   const changed = outcomes.some((outcome) => outcome.changed);
+  const isLeftOut = !skipped && outcomes.every((outcome) => outcome.skipped || outcome.isLeftOut === true);
   const unreachable = outcomes.some((outcome) => outcome.unreachable);
   const sum = (pick: (outcome: TaskOutcome) => number): number =>
     outcomes.reduce((total, outcome) => total + pick(outcome), 0);
@@ -92,10 +95,11 @@ export function loopOutcome(items: readonly ItemOutcome[]): TaskOutcome {
     wouldAct: outcomes.some((outcome) => outcome.wouldAct),
     isProbe: outcomes.every((outcome) => outcome.isProbe === true || !outcome.changed),
     unsure: outcomes.some((outcome) => outcome.unsure),
+    ...(isLeftOut ? { isLeftOut } : {}),
     result: {
-      changed,
+      changed: outcomes.some((outcome) => outcome.changed && outcome.isLeftOut !== true),
       ...(failed ? { failed } : {}),
-      skipped,
+      skipped: skipped || isLeftOut,
       ...(unreachable ? { unreachable } : {}),
       ...(items.length === 0
         ? { skipped_reason: "No items in the list" }

@@ -52,7 +52,15 @@ const isOldTest = (name: string): boolean =>
   testsOnceFilters.has(name) && ownEntry(tests, name) !== undefined;
 
 /** Filters and tests that may be applied to an undefined value. */
-const takesUndefined = new Set(["default", "d", "mandatory", "type_debug", "from_yaml", "items"]);
+const takesUndefined = new Set([
+  "default",
+  "d",
+  "mandatory",
+  "type_debug",
+  "from_yaml",
+  "items",
+  "json_query",
+]);
 /** Tests that only ask what a value is: what is undefined is none of it, and no error. */
 const testsUndefined = new Set(
   "defined undefined in none boolean true false string number integer float mapping sequence sameas".split(

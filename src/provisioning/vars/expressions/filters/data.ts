@@ -12,6 +12,7 @@ import { jsonText } from "../json-text.ts";
 import { keyValue } from "../key-value.ts";
 import { asText, type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import {
+  blankText,
   Dict,
   Fault,
   float,
@@ -193,7 +194,10 @@ export const dataFilters: Readonly<Record<string, Filter>> = {
   from_yaml_all: fromYamlAll,
   json_query: (input, call) => {
     const [query] = parameters(call, ["expr"], 1);
-    return compileQuery(textOf(query, "", "a JMESPath expression"))(input);
+    const text = textOf(query, "", "a JMESPath expression");
+    if (!(input instanceof Undefined)) return compileQuery(text)(input);
+    // A query that begins by asking for a list only sees that it is none. Any other touches it.
+    return compileQuery(text)(/^\s*\[\s*(?:\*\s*\]|[\]?:\d-])/.test(text) ? null : blankText(input));
   },
   b64encode: (input, call) => {
     const [encoding, urlsafe] = parameters(call, ["encoding", "urlsafe"]);

@@ -1,0 +1,21 @@
+/** Scripts tell by the exit code that a playbook cannot be parsed. A file or a role that is missing is another matter. */
+import type { ErrorCode } from "../base/error-codes.ts";
+import { ProvisionError } from "../base/errors.ts";
+
+export class NotParsed extends ProvisionError {}
+
+const ofParsing: ReadonlySet<ErrorCode> = new Set([
+  "bad-keyword",
+  "bad-play",
+  "bad-role",
+  "bad-task",
+  "bad-yaml",
+  "unknown-keyword",
+  "unknown-module",
+]);
+
+export function throwAsParsed(error: unknown): never {
+  throw error instanceof ProvisionError && ofParsing.has(error.code)
+    ? new NotParsed(error, error.also)
+    : error;
+}

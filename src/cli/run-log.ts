@@ -1,0 +1,58 @@
+/** `log_path`: the lines of `--plain` are added to a file, whatever the screen shows. */
+import { appendFileSync, constants, lstatSync } from "node:fs";
+import { basename, dirname } from "node:path";
+import { ProvisionError } from "../base/errors.ts";
+import { holdFile } from "../base/named-place.ts";
+import { refusePlantedAt } from "../base/refuse-planted-at.ts";
+import { systemProblem } from "../base/system-error.ts";
+import { formatAnyError } from "../provisioning/reporting/format-error.ts";
+import { stripControls } from "../provisioning/reporting/mask-secrets.ts";
+import { plainReporter } from "../provisioning/reporting/plain-reporter.ts";
+import type { Reporter, ReporterOptions } from "../provisioning/reporting/reporter.ts";
+import type { CliIo } from "./io.ts";
+
+export interface RunLog extends Reporter {
+  /** What has ended the run. */
+  tellError(error: unknown): void;
+}
+
+type Shown = Pick<ReporterOptions, "verbosity" | "profile" | "cwd" | "mask">;
+
+/** A log that cannot be written is warned of once, and fails no run. */
+export function openRunLog(path: string, shown: Shown, io: CliIo): RunLog | undefined {
+  if (path === "/dev/null") return undefined;
+  let file: ReturnType<typeof holdFile> | undefined;
+  const close = (): void => {
+    file?.[Symbol.dispose]();
+    file = undefined;
+  };
+  const orGiveUp = (work: () => void): void => {
+    try {
+      work();
+    } catch (error) {
+      const problem = error instanceof ProvisionError ? error : systemProblem(error);
+      if (problem === undefined) throw error;
+      io.stderr(`warning: log_path: ${path} is not written: ${problem.state}\n`);
+      close();
+    }
+  };
+  const write = (text: string): void => orGiveUp(() => file && appendFileSync(file.fd, text));
+  orGiveUp(() => {
+    file = open(path);
+  });
+  // The lines tell the time of day alone.
+  write(`# ${new Date().toISOString()}, process ${process.pid}\n`);
+  const lines = plainReporter({ ...shown, kind: "plain", write, colour: false, columns: 80 });
+  return {
+    report: lines.report,
+    tellError: (error) => write(`${stripControls(shown.mask(formatAnyError(error, { cwd: shown.cwd })))}\n`),
+    close: () => lines.close().finally(close),
+  };
+}
+
+function open(path: string): ReturnType<typeof holdFile> {
+  refusePlantedAt(dirname(path), basename(path));
+  if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true)
+    throw new ProvisionError({ code: "bad-config", action: "write the log", state: "it is a link" });
+  return holdFile(path, constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND);
+}

@@ -1,0 +1,28 @@
+/** Gathering is a task to Ansible. The recap counts it as that one's does, also where no fact is asked for. */
+import { ProvisionError } from "../../../base/errors.ts";
+import { isChosen } from "../api/tag-choice.ts";
+import { MissingFacts } from "../scope/missing-facts.ts";
+import { tagNames } from "../scope/render-and-choose-tags.ts";
+import { hostVariables } from "../scope/variable-layers.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { PlayState } from "../state/play-state.ts";
+
+/** Of a play that gathers, before it has read its keywords for that. */
+export function gatheringCounts(state: PlayState): ReadonlyMap<HostState, "ok" | "skipped"> {
+  const { gathersOnce, tags } = state.run.request;
+  const own = tagNames(state, state.around, { tags: [], when: [] });
+  const hosts = isChosen(own.length === 0 ? ["always"] : own, tags) ? state.batch : [];
+  const due = hosts.filter((host) => gathersOnce !== true || !host.gathersOnDemand);
+  return new Map(due.map((host) => [host, isSkipped(state, host) ? "skipped" : "ok"]));
+}
+
+/** By the `when` of an import_playbook. What is wrong with that is told by the first task. */
+function isSkipped(state: PlayState, host: HostState): boolean {
+  const { when } = state.play;
+  try {
+    return when.length > 0 && hostVariables(state, host).firstUnmet(when) !== undefined;
+  } catch (error) {
+    if (error instanceof ProvisionError || error instanceof MissingFacts) return false;
+    throw error;
+  }
+}

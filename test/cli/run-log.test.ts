@@ -1,0 +1,75 @@
+/** log_path, listings and the exit code of what cannot be parsed: what scripts around ansible-playbook count on. */
+import { readFileSync, statSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { runCommandLine } from "../../src/cli/main.ts";
+import { folderWith } from "../provisioning/written-files.ts";
+import { capturedIo } from "../support/captured-io.ts";
+import { packageRoot } from "../support/provision.ts";
+
+async function run(cwd: string, words: readonly string[] = [], env: Record<string, string> = {}) {
+  const io = capturedIo({ cwd, packageRoot, env: { HOME: cwd, ...env } });
+  const code = await runCommandLine(["-i", "a,", "-c", "local", "site.yml", ...words], io);
+  return { code, out: io.output(), errors: io.errors() };
+}
+const play = (tasks: string) => `- {hosts: all, gather_facts: false, tasks: [${tasks}]}\n`;
+const saying = play('{debug: {msg: "hello {{ word | default(1) }}"}}');
+
+test("each run is added to the log, which is the user's alone and holds no secret", async () => {
+  const dir = folderWith({
+    "site.yml": saying,
+    "ansible.cfg": "[defaults]\nlog_path = run.log\n",
+    pw: "hunter22\n",
+  });
+  await run(dir, ["--json", "--become-password-file", "pw", "-e", "word=hunter22"]);
+  expect((await run(dir)).errors).toBe("");
+  const log = readFileSync(join(dir, "run.log"), "utf8");
+  expect(log.match(/hello \S+/g)).toEqual([
+    expect.not.stringContaining("hunter22"),
+    expect.stringContaining("hello 1"),
+  ]);
+  expect(log).not.toContain('"type"');
+  expect(statSync(join(dir, "run.log")).mode & 0o777).toBe(0o600);
+});
+
+test("a log that is a link is not written, and the run goes on", async () => {
+  const dir = folderWith({ "site.yml": saying, other: "" });
+  symlinkSync("other", join(dir, "run.log"));
+  const ran = await run(dir, [], { ANSIBLE_LOG_PATH: join(dir, "run.log") });
+  expect(ran).toMatchObject({ code: 0, errors: expect.stringContaining("it is a link") });
+  expect(readFileSync(join(dir, "other"), "utf8")).toBe("");
+});
+
+test("the error that ends a run is in its log", async () => {
+  const dir = folderWith({ "site.yml": play("{debug: {mgs: x}}") });
+  await run(dir, [], { ANSIBLE_LOG_PATH: join(dir, "run.log") });
+  expect(readFileSync(join(dir, "run.log"), "utf8")).toContain('"mgs"');
+});
+
+test("listings leave out rescue and always, and have the play's tags as written too", async () => {
+  const block =
+    '{block: [{debug: {}, tags: "{{ t }}"}], rescue: [{ping: , tags: r}], always: [{ping: , tags: al}]}';
+  const dir = folderWith({
+    "site.yml": `- {hosts: all, vars: {t: web}, tags: ["p{{ t }}"], tasks: [${block}]}\n`,
+  });
+  const { out } = await run(dir, ["--list-tasks", "--list-tags"]);
+  expect(out.split("\n").slice(4, -1)).toEqual([
+    "    tasks:",
+    "      debug\tTAGS: [pweb, p{{ t }}, web]",
+    "      TASK TAGS: [pweb, p{{ t }}, web]",
+  ]);
+  expect((await run(dir, ["--list-tasks", "--tags", "al"])).errors).toBe("");
+});
+
+test.each([
+  ["- hosts: [", 4],
+  ["a: b", 4],
+  ["- {tasks: []}", 4],
+  [play("{command: a, shell: b}"), 4],
+  ["- {hosts: all, roles: [broken]}", 4],
+  ["- {hosts: all, roles: [missing]}", 1],
+  [play("{import_tasks: missing.yml}"), 1],
+])("the playbook %j ends with %i, as with Ansible", async (text, code) => {
+  const dir = folderWith({ "site.yml": text, "roles/broken/tasks/main.yml": "- [" });
+  expect((await run(dir)).code).toBe(code);
+});
