@@ -77,7 +77,7 @@ export class SecretMask {
   }
 
   add(secret: string): void {
-    if (secret.length < shortestSecret || this.#known.has(secret)) return;
+    if (secret.length < shortestSecret || secret.trim() === "" || this.#known.has(secret)) return;
     this.#known.add(secret);
     const parts = linesOf(secret).filter((line) => line !== secret && line.length >= shortestPart);
     for (const form of [secret, ...parts].flatMap(formsOf)) this.#forms.add(form);

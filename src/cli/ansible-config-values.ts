@@ -31,6 +31,13 @@ export class Settings {
     return (this.text(key) ?? "").split(/[,\s]+/).filter((word) => word !== "");
   }
 
+  /** Names or numbers. A shell takes each as it stands. */
+  users(key: string): readonly string[] {
+    const users = this.words(key);
+    if (users.every((user) => /^\w[\w.@$-]*$/.test(user))) return users;
+    throw this.#bad(key, "it is a list of users, by name or number", "deploy, www-data");
+  }
+
   /** Only commas part them. */
   items(key: string): readonly string[] {
     return (this.text(key) ?? "").split(",").flatMap((item) => unquote(item.trim()) || []);

@@ -41,6 +41,7 @@ export interface AnsibleConfig {
   readonly sshArguments: NonNullable<ConnectionDefaults["sshArguments"]>;
   readonly sshRetries?: string;
   readonly dockerArguments?: string;
+  readonly trustedUsers: readonly string[];
   /** Of `provision task` without -m. */
   readonly moduleName?: string;
   readonly askPass: boolean;
@@ -185,6 +186,7 @@ const settings: Readonly<Record<string, string>> = {
   "galaxy.ignore_certs": "ANSIBLE_GALAXY_IGNORE",
   "galaxy.server": "ANSIBLE_GALAXY_SERVER",
   "galaxy.server_list": "ANSIBLE_GALAXY_SERVER_LIST",
+  "provision.trusted_users": "PROVISION_TRUSTED_USERS",
   "tags.run": "ANSIBLE_RUN_TAGS",
   "tags.skip": "ANSIBLE_SKIP_TAGS",
 };
@@ -355,6 +357,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     },
     sshRetries: read.text("ssh_connection.retries") ?? read.text("connection.retries"),
     dockerArguments: read.text("docker_connection.extra_cli_args"),
+    trustedUsers: read.users("provision.trusted_users"),
     moduleName: read.text("defaults.module_name"),
     hostKeyChecking: read.flag(
       "ssh_connection.host_key_checking",

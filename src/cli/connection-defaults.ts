@@ -67,6 +67,7 @@ export async function connectionOf(
     variables: config.variables,
     sshRetries: config.sshRetries,
     dockerArguments: config.dockerArguments,
+    trustedUsers: config.trustedUsers.length === 0 ? undefined : config.trustedUsers,
     becomeMethod: method,
     becomeExe: config.becomeExe,
     becomeFlags: config.becomeFlags === undefined ? undefined : becomeWords(config.becomeFlags),

@@ -186,6 +186,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ["defaults", "show_custom_stats", "ANSIBLE_SHOW_CUSTOM_STATS", "y", { showsStats: true }],
   ["defaults", "module_name", "", "shell", { moduleName: "shell" }],
   ["ssh_connection", "retries", "ANSIBLE_SSH_RETRIES", "3", { sshRetries: "3" }],
+  ["provision", "trusted_users", "PROVISION_TRUSTED_USERS", "ops, 33", { trustedUsers: ["ops", "33"] }],
   ["docker_connection", "extra_cli_args", "", "--tls", { dockerArguments: "--tls" }],
   ["diff", "always", "ANSIBLE_DIFF_ALWAYS", "y", { diff: true }],
   ["tags", "run", "ANSIBLE_RUN_TAGS", "a,b", { tags: ["a", "b"] }],

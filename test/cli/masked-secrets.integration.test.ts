@@ -114,3 +114,20 @@ test("the words that programs go by stay in --json, whatever a vault holds", asy
     result: { msg: { status: "********" } },
   });
 });
+
+test.each([
+  ["--plain", /failed +web-one +fail[^]*\nweb-one +0/],
+  ["--json", /"hosts":\["web-one"\][^]*"host":"web-one"[^]*"recap":\[\{"host":"web-one"/],
+])("with %s a host whose name is in a vault is named, and blanks hide nothing", async (option, labels) => {
+  const tasks = [{ fail: { msg: "it is {{ peer }},     truly" } }];
+  const vaults = { "v.yml": "{peer: web-one, pad: '    '}" };
+  const { text } = await runWith(
+    vaults,
+    { hosts: "web-one", vars_files: ["v.yml"], tasks },
+    "-i",
+    "web-one,",
+    option,
+  );
+  expect(text).toMatch(labels);
+  expect(text).toContain("it is ********,     truly");
+});

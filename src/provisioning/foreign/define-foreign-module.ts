@@ -12,13 +12,16 @@ import type { RunStep, Step } from "../host/step.ts";
 import { bytesOf, outcomeOutput } from "../module-kit/answers.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { digestOf } from "../module-kit/digest.ts";
+import { hostPath } from "../module-kit/host-path.ts";
 import type { AnyModule, ModuleContext, Plan, TaskCall } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
+import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { reprData } from "../python/repr.ts";
 import { isTrue } from "../vars/is-true.ts";
 import { type Archive, programArchive, pythonArchive } from "./archive.ts";
 import { broughtSource, sourceOf } from "./companions.ts";
 import { ansibleVersion, type FoundModule } from "./find-module.ts";
+import { guardedPaths } from "./guarded-paths.ts";
 import { askPlaces, bringArchive, type HostPlaces, readPlaces } from "./host-places.ts";
 import { livePythonArgv, programArgv, pythonArgv } from "./host-program.ts";
 import { lacksAnsible, refusingModule } from "./missing-module.ts";
@@ -28,7 +31,8 @@ import { everyCode, readAnswer } from "./read-answer.ts";
 
 type Args = Readonly<Record<string, JsonValue>>;
 
-export function defineForeignModule(found: FoundModule): AnyModule {
+/** `builtIn`: ours of the same name, whose task it does. */
+export function defineForeignModule(found: FoundModule, builtIn?: AnyModule): AnyModule {
   const bytes = readFileSync(found.file);
   const style = styleOf(bytes);
   if (style.kind === "python" && !hasUtils(found))
@@ -46,11 +50,14 @@ export function defineForeignModule(found: FoundModule): AnyModule {
     alwaysActs: true,
     judgesItself: true,
     sources: (args) => ({ src: sourceOf(found, args) }),
-    ask: (_args, context) =>
-      askPlaces(archive.name, asCommand(pythonOf(style, callOf(context)).given, context)),
-    read: readPlaces,
-    plan(args, host, context): Plan {
+    ask: (args, context) => ({
+      places: askPlaces(archive.name, asCommand(pythonOf(style, callOf(context)).given, context)),
+      vetted: builtIn && askGuarded(builtIn, sourceOf(found, args) ? { ...args, src: null } : args, context),
+    }),
+    read: ({ places, vetted }) => ({ host: readPlaces(places), distrust: distrustIn(vetted) }),
+    plan(args, { host, distrust }, context): Plan {
       const call = callOf(context);
+      if (distrust !== undefined) return refuse(distrust);
       if (style.kind === "powershell") return refuse("it is written for Windows");
       if (host.python === undefined && needsPython(style)) return withoutPython(style, call);
       const bring = host.hasArchive ? [] : bringArchive(host.folder, archive.name, archive.bytes());
@@ -69,13 +76,16 @@ export function defineForeignModule(found: FoundModule): AnyModule {
       const steps = [...bring, ...(src?.before ?? []), step, ...(src?.after ?? [])];
       return { steps, diffs: [], unchanged: style.kind === "python" };
     },
-    result(_host, outcome) {
+    result(_state, outcome) {
       const steps = outcome.steps.filter(({ step }) => step.do === "run" && step.isTold);
       // A module that was never started has no exit code.
       return steps.length === 0 ? {} : readAnswer(outcomeOutput({ ...outcome, steps }));
     },
   });
 }
+
+const askGuarded = (builtIn: AnyModule, args: Args, context: ModuleContext) =>
+  askVetted(guardedPaths(builtIn, args, (path) => hostPath(path, context)));
 
 const hasUtils = ({ places, moduleUtils }: FoundModule): boolean =>
   places.ansible !== undefined ||

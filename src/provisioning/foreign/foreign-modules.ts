@@ -1,7 +1,7 @@
 /** The modules of others that playbooks name, by names that no two of them share. Each is read when a task uses it. */
 import { readFileSync } from "node:fs";
 import type { AnyModule } from "../module-kit/module.ts";
-import { resolveModule } from "../modules/index.ts";
+import { loadModule, resolveModule } from "../modules/index.ts";
 import { isAction } from "./companions.ts";
 import {
   type FoundModule,
@@ -105,7 +105,9 @@ export class ForeignModules {
       return (await import("./define-action.ts")).defineAction(known.found);
     if ("found" in known) {
       const { defineForeignModule } = await import("./define-foreign-module.ts");
-      return defineForeignModule(known.found);
+      // One of `library/` has a bare name, and may mean something else by the same arguments.
+      const builtIn = known.found.name.includes(".") ? resolveModule(known.found.name) : undefined;
+      return defineForeignModule(known.found, builtIn === undefined ? undefined : await loadModule(builtIn));
     }
     const { missingModule } = await import("./missing-module.ts");
     return missingModule(known.missing, known.why, this.#places);

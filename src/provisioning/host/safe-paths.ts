@@ -21,15 +21,27 @@ const fail = `tell() { printf '%s\\n' "$@" >&2; }
 fail() { tell "$@"; exit 1; }
 gone() { tell "the directory $1 does not exist" "fix: a task before it: file: {path: $1, state: directory}"; exit ${obstacleCodes["no folder"]}; }`;
 
+/** Names the users of `trusted_users` to each shell, and to the shells that it starts. */
+export const trustVariable = "PROVISION_TRUSTS";
+
+/** To stand first in a shell. */
+export const trustSh = (users: readonly string[] = []): string =>
+  users.length === 0 ? "" : `export ${trustVariable}=${shellQuote(users.join(" "))}; `;
+
+/** trusted UID: whether that is root, this user, or one whom the operator trusts. The run may have made him just now. */
+const trusted = `
+trusted() { if [ "$1" = 0 ] || [ "$1" = "\${y:=$(id -u)}" ]; then return; fi
+for V in $${trustVariable}; do [ "$1" != "$(id -u "$V" 2>/dev/null || echo "$V")" ] || return 0; done; return 1; }`;
+
 /**
- * firm FOLDER…: whether only root and this user can change names in them. If not, T is the first one in which others can,
+ * firm FOLDER…: whether only trusted users can change names in them. If not, T is the first one in which others can,
  * and u the user who owns it, or "-" where that does not say who can. A user's own group is nobody else. It is told by
  * his name: where a group was made before him, his number is that one's. With an ACL, which ls shows as "+", the group's
  * bits are those of whomever it names.
  */
-const firm = `
+const firm = `${trusted}
 firm() { a=; for a in $(stat -c %u:%a -- "$@" 2>/dev/null); do T=$1 u=\${a%:*} a=\${a#*:}
-[ $u = 0 ] || [ $u = "\${y:=$(id -u)}" ] || return 1
+trusted $u || return 1
 case $a in [1357]???) ;; *[2367]) u=-; return 1;; *[2367]?) g=$(stat -c %U:%G -- "$1"); [ "\${g%:*}" = "\${g#*:}" ] &&
 case $(ls -ld -- "$1") in ??????????+*) false;; esac || { u=-; return 1; };; esac
 shift; done; [ -n "$a" ]; }`;
@@ -48,42 +60,64 @@ cd -P -- "$d" 2>/dev/null || fail "this user may not enter $d"
 if [ "$PWD" != "$d" ] || { [ -n "$2" ] && [ -L "./$n" ]; }; then case $1 in /*) ;; *) cd -P -- "$s";; esac && walk "$1" "$2"; fi; }`;
 
 /**
+ * bounds: for the user j who owns the link n, b becomes the topmost folder above it that is his, and W the topmost one, not
+ * sticky, in which he may write as a member of its group. Where the link lies in such a folder, it shows that he is one.
+ */
+const bounds = `
+bounds() { x=$PWD G=$(id -G "$(stat -c %U "./$n")" 2>/dev/null)
+while [ -n "$x" ]; do set -- $(stat -c '%u %g %a' "$x")
+case $1:$3 in "$j":*) b=$x;; *:[1357]???) ;; *[2367]?) [ "$x" != "$PWD" ] || W=$x; case " $G " in *" $2 "*) W=$x;; esac;; esac
+[ -z "$Z" ] || [ "$W" != "$x" ] || b=$x; x=\${x%/*}; done; }`;
+
+/**
  * The rule for links, as docs/security.md tells it. Each link is judged by itself, for up to two who may have chosen it:
  *
- * - Who wrote it: its owner, unless that is root or this user. It may lead within the topmost folder of his that it lies
- *   in. Where it lies in none: within its folder if only root can have put it there, else nowhere but to what is his.
+ * - Who wrote it: its owner, unless he is trusted. It may lead within the topmost folder of his that it lies in, and within
+ *   that of his group; there, as the last name of a path, to nothing of root's. Where it lies in neither: within its folder
+ *   if only root can have put it there, else nowhere but to what is his.
  * - Who could have moved it there: the user of the topmost folder on its way that others can change. It may lead within
- *   that folder. A link of root's that is only read through is not judged so.
+ *   that folder. A trusted user's link is not judged so where the path names something behind it (Z; "." names nothing, and
+ *   ".." may lead back), nor one of root's that is only read through.
  *
  * For either it may also lead to what is his. aim PATH HOW reads the link n into l, and notes each as a doubt in R: how much of
  * the path is left behind the link, the user ("-" for many), and the variable that has the folder ("-" before it: not within).
- * /proc/self is another link for each who looks: /etc/mtab leads there.
+ * Another has the group's folder. /proc/self is another link for each who looks: /etc/mtab leads there.
  */
-const aim = `
-doubt() { R="$R \${#m}:$2:$1$i"; eval "_$1$i=\\$3"; }
+const aim = `${bounds}
+doubt() { R="$R \${#m}:$2:$1$i"; eval "_$1$i=\\$3 _group$1$i=\\$4"; }
 aim() { case $2:$PWD/$n in read:/proc/self|use:/proc/self) read -r l x </proc/self/stat; l="$l x"; return;; esac
 j=$(stat -c '%u %i %z' "./$n" 2>/dev/null); l=$(readlink -- "./$n" && echo x) || fail "$1 was changed meanwhile"
 [ -n "$j" ] || stat -c %u / >/dev/null 2>&1 || return 0
 if ours; then b=$PWD u=; else b=-$PWD; [ -n "$j" ] && [ "$j" = "$(stat -c '%u %i %z' "./$n" 2>/dev/null)" ] || fail "$1 was changed meanwhile"; fi
-j=\${j%% *}; case $j:$2 in 0:read|0:use) return;; esac
-[ -z "$u" ] || doubt moved "$u" "$T"
-case $j in 0|"$u"|"\${y:=$(id -u)}") return;; esac
-x=$PWD; while [ -n "$u" ] && [ -n "$x" ]; do [ "$(stat -c %u "$x")" != "$j" ] || b=$x; x=\${x%/*}; done; doubt wrote "$j" "$b"; }`;
+j=\${j%% *} W=- Z=; case $m/ in */../*) ;; *[!/.]*) Z=behind;; esac
+case $j:$2 in 0:read|0:use) return;; esac; if [ -n "$Z" ] && trusted "$j"; then return; fi
+[ -z "$u" ] || doubt moved "$u" "$T" -
+if [ "$j" = "$u" ] || trusted "$j"; then return; fi
+[ -z "$u" ] || bounds; doubt wrote "$j" "$b" "$W"; }`;
 
 /**
  * judge LEFT NAME: drops the doubts that this folder, or the owner of NAME, answers, of links that are followed to their end
- * when so much of the path is left. From there on the task has chosen the way. j is the folder of one that stays.
+ * when so much of the path is left. From there on the task has chosen the way. j is the folder of the last one that stays.
  */
 const judge = `
-judge() { c=; for x in $R; do o=\${x#*:}; eval "b=\\$_\${o#*:}"
-[ \${x%%:*} -gt $1 ] && case \${PWD%/}/ in "\${b%/}"/*) ;; *) [ "\${o%:*}" = "$(stat -c %u "$2")" ];; esac || c="$c $x" j=\${b#-}; done
+within() { case \${PWD%/}/ in "\${1%/}"/*) ;; *) false;; esac; }
+answers() { within "$b" && return; G=$(stat -c %u "$1") || return; [ "$G" = "\${o%:*}" ] || { within "$W" && ! trusted "$G"; }; }
+judge() { c=; for x in $R; do o=\${x#*:}; eval "b=\\$_\${o#*:} W=\\$_group\${o#*:}"
+[ \${x%%:*} -gt $1 ] && answers "$2" || c="$c $x" j=\${b#-}; done
 R=$c; [ -z "$R" ]; }`;
+
+/** refusal PATH: tells of the last doubt that stays. It is one line, as some questions bring no more. */
+const refusal = `
+refusal() { o=\${R##* }; o=\${o#*:}; u=\${o%:*} c=
+[ "$u" = - ] || { u=$(id -nu "$u" 2>/dev/null) || u=\${o%:*}; c="; or, if you trust $u as you trust root, add $u to trusted_users under [provision] in ansible.cfg"; }
+case $o in *:wrote*) x="that $u owns, in";; *) x="that others can put into";; esac
+fail "$1 leads to $PWD by a link $x $j: name the place itself if you mean it, \${h%/.} for \${1%/.}$c"; }`;
 
 /**
  * What reach does where links are on the way: step by step, r being what is left. No doubt is dropped while a ".." is to come.
  * A folder that a last link leads to is entered to see whose it is, and then n is ".".
  */
-const walk = `${aim}${judge}
+const walk = `${aim}${judge}${refusal}
 walk() { r=$1 R= i=0; case $r in /*) cd /;; esac
 while :; do while case $r in /*|./*) ;; *) false;; esac; do r=\${r#*/}; done
 [ "$r" != .. ] || r=../.; n=\${r%%/*}; m=\${r#"$n"}
@@ -95,8 +129,7 @@ else h=\${PWD%/}/$n r=$m; [ -d "./$n" ] || gone "$h"
 cd -P -- "./$n" 2>/dev/null || fail "this user may not enter $h"
 [ "$PWD" = "$h" ] || [ "$n" = .. ] || fail "$1 was changed meanwhile"; fi; done; d=\${d:-$PWD} h=\${PWD%/}/$n
 judge -1 . || { [ "$2" = read ] && public; } || { [ -n "$2" ] && if [ -f "./$n" ]; then judge -1 "./$n"
-else cd -P -- "./$n" 2>/dev/null && [ "$PWD" = "$h" ] && d=$h n=. && judge -1 .; fi; } ||
-fail "$1 leads to $PWD by a link that others can put into $j: name the place itself if you mean it, \${h%/.} for \${1%/.}"; }`;
+else cd -P -- "./$n" 2>/dev/null && [ "$PWD" = "$h" ] && d=$h n=. && judge -1 .; fi; } || refusal "$1"; }`;
 
 /** grow PATH FROM: makes that folder and those that lead to it; a relative path begins at FROM. */
 const grow = `
@@ -159,11 +192,13 @@ export const safeReadsSh = [fail, firm, ours, reach, walk, take].map((text) => t
 /**
  * vet PATH [HOW]: for a program that goes by the whole path itself, and so follows every link. Fails where a change of ours
  * would, as far as the path exists. It cannot see a link that is put there afterwards. To stand behind safeReadsSh.
- * With "use" a link of root's is followed wherever it lies; with "read" also one to what everybody may read.
+ * With "use" a link of root's is followed wherever it lies; with "read" also one to what everybody may read. e is the first
+ * name that cannot be entered: it lies behind the links before it.
  */
-export const vetSh = `vet() ( p=$1; case $p in /*) ;; *) p=./$p;; esac
+export const vetSh = `vet() ( p=$1 e=.; case $p in /*) ;; *) p=./$p;; esac
 until (cd -P -- "$p") 2>/dev/null; do [ ! -L "$p" ] || { reach "$p" "\${2:-follow}"; exit; }
-case $p in /*/*|./*) p=\${p%/*};; *) exit 0;; esac; done; reach "\${p%/}/." "$2" )`;
+case $p in /*/*|./*) e=\${p##*/} p=\${p%/*};; *) exit 0;; esac; done
+[ "$2" != read ] || [ -e "$p/$e" ] || e=.; reach "\${p%/}/\${e:-.}" "$2" )`;
 
 /** direct PATH [FOLDER]: whether no link is on the way to it, from that folder on. It starts no process. */
 export const directSh = `direct() { x=$1; while [ -n "$x" ] && [ "$x" != "$2" ]; do [ ! -L "$x" ] || return 1

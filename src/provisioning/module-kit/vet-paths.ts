@@ -6,24 +6,34 @@ import { textOf } from "./answers.ts";
 
 type Paths = readonly (string | undefined)[];
 
-interface HandedPaths {
+export interface HandedPaths {
   /** Files that it reads. */
   readonly files?: Paths;
-  /** Folders where a user's link may lead to one that everybody may read. */
+  /** Where a user's link may lead to what everybody may read. */
   readonly read?: Paths;
   /** What it changes, or hands out with all that lies in it. */
   readonly used?: Paths;
+  /** What it changes in the place of a step of ours. */
+  readonly changed?: Paths;
+  /** Those of the above at whose end it does not follow a link. */
+  readonly unfollowed?: Paths;
 }
 
 const distrustCode = 93;
 
 /** To stand before the script of a question, which it ends where a path is refused. What is missing is the program's to tell. */
-export function vetFirstSh({ files = [], read = [], used = [] }: HandedPaths): string {
-  const words = (paths: Paths) => paths.flatMap((path) => (path ? [shellQuote(path)] : []));
+export function vetFirstSh(paths: HandedPaths): string {
+  const { files = [], read = [], used = [], changed = [], unfollowed = [] } = paths;
+  const words = (some: Paths) => some.flatMap((path) => (path ? [shellQuote(path)] : []));
+  const vet = (how: string) => (word: string) =>
+    words(unfollowed).includes(word)
+      ? `if [ -L ${word} ]; then (reach ${word}); else vet ${word}${how}; fi`
+      : `vet ${word}${how}`;
   const looks = [
     ...words(files).map((word) => `{ [ ! -r ${word} ] || [ ${word} -ef /dev/null ] || (take ${word}); }`),
-    ...words(read).map((word) => `vet ${word} read`),
-    ...words(used).map((word) => `vet ${word} use`),
+    ...words(read).map(vet(" read")),
+    ...words(used).map(vet(" use")),
+    ...words(changed).map(vet("")),
   ];
   return looks.length === 0
     ? ""

@@ -246,6 +246,8 @@ function planFetched(
   }
   if (checksum !== undefined) {
     const wanted = wantedDigest(given, state, checksum);
+    if (state.list?.failure !== undefined)
+      return refuse(`no checksums from ${shownUrl(checksum.value)}: ${state.list.failure}`);
     if (wanted === undefined) return refuse(`${checksum.value} has no checksum for "${fileName(given)}"`);
     const actual = bodyDigest(answer, checksum.algorithm);
     if (actual !== wanted) {

@@ -29,14 +29,20 @@ function withMaskedKeys(value: JsonValue, mask: Masker): JsonValue {
   );
 }
 
-/** In events and errors these hold words of ours, which programs go by. A vault may hold the same word. */
-const fixedWords = new Set(["type", "status", "state", "code"]);
+/** In events and errors these hold words of ours and names of hosts, which programs go by. A vault may hold the same word. */
+const fixedWords = new Set(["type", "status", "state", "code", "host", "delegatedTo"]);
 
 function lineOf(event: object, mask: Masker): string {
-  const ours = new Set<unknown>([event]);
+  const ours = new Set<unknown>([
+    event,
+    ...("recap" in event && Array.isArray(event.recap) ? event.recap : []),
+  ]);
+  const hosts = "hosts" in event ? event.hosts : undefined;
   return JSON.stringify(event, function (this: unknown, key: string, value: unknown): unknown {
     if (typeof value === "string")
-      return fixedWords.has(key) && ours.has(this) ? value : mask(stripControls(value));
+      return this === hosts || (fixedWords.has(key) && ours.has(this))
+        ? stripControls(value)
+        : mask(stripControls(value));
     if (!(value instanceof ProvisionError)) return value;
     const fields = fieldsOf(value);
     ours.add(fields);

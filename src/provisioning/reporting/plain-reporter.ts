@@ -10,6 +10,7 @@ import type { Reporter, ReporterOptions } from "./reporter.ts";
 import {
   cleanText,
   connectFailureLines,
+  hostLabel,
   isWorthTelling,
   ms,
   nearPlace,
@@ -136,7 +137,7 @@ class PlainLines {
 
   #playTitle({ play, hosts: names, batch }: Extract<EngineEvent, { type: "play-start" }>): string {
     const shown = names.length > 8 ? hosts(names.length) : names.join(", ");
-    return cleanText(this.#style, `${play}${batch === undefined ? "" : ` (batch ${batch})`}: ${shown}`);
+    return `${cleanText(this.#style, play)}${batch === undefined ? "" : ` (batch ${batch})`}: ${hostLabel(shown)}`;
   }
 
   #connect(event: Extract<EngineEvent, { type: "connect" }>): string[] {
@@ -185,7 +186,7 @@ class PlainLines {
 
   #hostText(host: string, text: string): string {
     const padding = " ".repeat(Math.max(0, this.#hostWidth - visibleWidth(host)));
-    return oneLine(this.#style, `${host}${padding}  ${text}`);
+    return `${hostLabel(host)}${padding}  ${oneLine(this.#style, text)}`;
   }
 
   #runEnd(event: Extract<EngineEvent, { type: "run-end" }>): string[] {

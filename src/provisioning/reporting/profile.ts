@@ -1,6 +1,6 @@
 /** Under --profile: the slowest tasks, and what each waited for. */
 import type { EngineEvent } from "../engine/api/events.ts";
-import { cleanText, ms, nearPlace, oneLine, type TextStyle } from "./task-lines.ts";
+import { cleanText, hostLabel, ms, nearPlace, oneLine, type TextStyle } from "./task-lines.ts";
 
 const slowestShown = 10;
 /** All of them are among the events of --json. */
@@ -84,7 +84,7 @@ export class TaskProfile {
     if (this.#connected > 0 && rows.length > 0) {
       const { host, elapsedMs } = this.#slowestConnect;
       const all = this.#connected === 1 ? "" : `${this.#connected} hosts; the slowest: `;
-      lines.push(`${ms(elapsedMs).padStart(8)}  to connect, and for facts (${all}${cleanText(style, host)})`);
+      lines.push(`${ms(elapsedMs).padStart(8)}  to connect, and for facts (${all}${hostLabel(host)})`);
     }
     return [...lines, ...this.#barrierLines(style)];
   }

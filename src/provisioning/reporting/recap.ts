@@ -3,7 +3,7 @@ import { exitCodes } from "../../base/exit-codes.ts";
 import type { EngineEvent, HostRecap } from "../engine/api/events.ts";
 import { paintStatus } from "./colour.ts";
 import { fittedName, wrapped } from "./fit-text.ts";
-import { cleanText, ms, type TextStyle } from "./task-lines.ts";
+import { cleanText, hostLabel, ms, type TextStyle } from "./task-lines.ts";
 
 type RunEnd = Extract<EngineEvent, { type: "run-end" }>;
 
@@ -48,7 +48,7 @@ function row(
 ): string {
   const { colours } = style;
   const bad = host.failed > 0 || host.unreachable > 0;
-  const name = fittedName(cleanText(style, host.host), wide).padEnd(wide);
+  const name = fittedName(hostLabel(host.host), wide).padEnd(wide);
   const cells = shown.map((column) => {
     const cell = pad(String(host[column]), column);
     if (host[column] === 0) return colours.grey(cell);

@@ -26,6 +26,9 @@ const diffLinesLimit = 1_000;
 
 export const cleanText = (style: TextStyle, text: string): string => style.mask(stripControls(text));
 
+/** Names of hosts are not masked where they say whose line it is: nobody could tell which one has failed. */
+export const hostLabel = (names: string): string => stripControls(names).replaceAll("\n", " ");
+
 /** For names of tasks and items: they may hold line breaks. */
 export const oneLine = (style: TextStyle, text: string): string =>
   cleanText(style, text).replaceAll(/\s+/g, (blanks) => (blanks.includes("\n") ? " " : blanks));
@@ -99,9 +102,7 @@ function failureLines(failure: ShownFailure, style: TextStyle, place?: string): 
     return failure.error.span === undefined ? [...told, ...at.map((line) => `  ${line}`)] : told;
   }
   const code = failure.code === undefined ? "" : `: exit code ${failure.code}`;
-  const lines = cleanText(style, failure.message + code)
-    .trimEnd()
-    .split("\n");
+  const lines = (cleanText(style, failure.message) + code).trimEnd().split("\n");
   lines.push(...at);
   if (failure.argv !== undefined && !isOurScript(failure.argv)) {
     const [first, ...more] = cleanText(style, commandText(failure.argv)).trim().split("\n");

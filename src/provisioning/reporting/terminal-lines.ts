@@ -5,6 +5,7 @@ import { fitted, visibleWidth, wrapped } from "./fit-text.ts";
 import {
   cleanText,
   connectFailureLines,
+  hostLabel,
   isWorthTelling,
   ms,
   oneLine,
@@ -130,8 +131,8 @@ export class TerminalLines {
 
   #playTitle({ play, hosts, batch }: Extract<EngineEvent, { type: "play-start" }>): string {
     const names = hosts.length > 8 ? `${hosts.length} hosts` : hosts.join(", ");
-    const title = play === names ? play : `${play}: ${names}`;
-    return cleanText(this.#style, `${title}${batch === undefined ? "" : ` (batch ${batch})`}`);
+    const title = `${play === names ? "" : `${cleanText(this.#style, play)}: `}${hostLabel(names)}`;
+    return `${title}${batch === undefined ? "" : ` (batch ${batch})`}`;
   }
 
   #heading(role: string | undefined): string[] {
@@ -247,7 +248,7 @@ export class TerminalLines {
       leastTitle,
       this.#terminal.columns - 6 - Math.min(visibleWidth(suffix), this.#terminal.columns >> 1),
     );
-    const head = this.#fit(`${fitted(oneLine(this.#style, names), nameRoom)}${suffix}`, 6);
+    const head = this.#fit(`${fitted(hostLabel(names), nameRoom)}${suffix}`, 6);
     const label = paintStatus(status, this.#style.colours, head);
     const room = this.#terminal.columns - 8 - visibleWidth(head);
     const isBeside = steps !== "" && room >= Math.min(leastTitle, visibleWidth(steps));
@@ -271,7 +272,7 @@ export class TerminalLines {
       const names = isCounted
         ? String(those.length)
         : [...those].sort((a, b) => place(a) - place(b)).join(", ");
-      return paintStatus(status, this.#style.colours, cleanText(this.#style, `${status} ${names}`));
+      return paintStatus(status, this.#style.colours, `${status} ${hostLabel(names)}`);
     };
     const rank = ([status]: [TaskStatus, string[]]): number => outcomeOrder.indexOf(status);
     return [...ended]

@@ -6,7 +6,7 @@ import { ProvisionError } from "../../base/errors.ts";
 import { holdFolder } from "../../base/named-place.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import type { HttpAnswer, HttpRequest, TcpAnswer, TcpRequest } from "../host/question.ts";
-import { safeReadsSh } from "../host/safe-paths.ts";
+import { safeReadsSh, trustSh } from "../host/safe-paths.ts";
 import type { Env } from "../host/step.ts";
 import type { Become } from "./become-methods.ts";
 import { type Launch, launchOf, logsIn } from "./become-methods.ts";
@@ -109,7 +109,8 @@ export class BaseSession implements Session {
     if (this.#isClosed) throw this.#gone();
     const launch = launchOf(become);
     const channel = await this.#parts.openChannel(launch);
-    return new ShellConnection(channel, { host: this.#parts.plan.name, become, launch, kill });
+    const { name: host, trustedUsers } = this.#parts.plan;
+    return new ShellConnection(channel, { host, become, launch, kill, trustedUsers });
   }
 
   async retireShells(whose: WhoseShells): Promise<void> {
@@ -164,7 +165,9 @@ export class BaseSession implements Session {
     const user = this.#isSelf(become) && (await this.#isReallyRoot()) ? null : become;
     const launch = launchOf(user);
     const channel = await this.#parts.openChannel(launch);
-    return new ChannelProgram(channel, { ...script, launch, become: user, host: this.#parts.plan.name });
+    const { name: host, trustedUsers } = this.#parts.plan;
+    const prepare = trustSh(trustedUsers) + (script.prepare ?? ":");
+    return new ChannelProgram(channel, { ...script, prepare, launch, become: user, host });
   }
 
   async http(request: HttpRequest, env: Env = {}): Promise<HttpAnswer> {

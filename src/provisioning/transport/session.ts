@@ -141,6 +141,8 @@ export interface ConnectionPlan {
   readonly privateKeyFile?: string;
   /** Words between `docker` and `exec`: they may name another daemon. */
   readonly dockerArguments?: readonly string[];
+  /** Users of the host whose links and folders are doubted no more than root's. */
+  readonly trustedUsers?: readonly string[];
   /** A program that was to run in the place of ssh. It does not. */
   readonly sshExecutable?: string;
   /** How often ssh tries again where it does not get in. */

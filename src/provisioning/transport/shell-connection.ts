@@ -33,6 +33,7 @@ export interface ShellOptions {
   readonly launch: Launch;
   /** What the shell's first words kill: "PID", or "-GROUP PID" (after "--" dash reads no group). */
   readonly kill: readonly string[];
+  readonly trustedUsers?: readonly string[];
 }
 
 /** Node's timers hold no more. */
@@ -73,7 +74,7 @@ export class ShellConnection {
       unreadable: (id, error) => this.#onUnreadable(id, error),
       failed: (error) => this.#fail(lost(options.host, String(error), error)),
     });
-    this.#outgoing.push([Buffer.from(preamble(this.#nonce, options.kill))]);
+    this.#outgoing.push([Buffer.from(preamble(this.#nonce, options.kill, options.trustedUsers))]);
     this.#isReady = options.launch.ready === undefined;
     this.#openTimer = setTimeout(() => this.#onNeverOpen(), limits.shellOpenTimeoutMs);
     const reader = (side: Side): MarkReader =>

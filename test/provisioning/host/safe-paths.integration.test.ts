@@ -20,6 +20,7 @@ import { compileFiles } from "../../../src/provisioning/host/compile-files.ts";
 import { compileRuns } from "../../../src/provisioning/host/compile-runs.ts";
 import { compileStep } from "../../../src/provisioning/host/compile-step.ts";
 import type { PathStat } from "../../../src/provisioning/host/question.ts";
+import { safeReadsSh, trustSh, vetSh } from "../../../src/provisioning/host/safe-paths.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
 import { because, whyNotRoot } from "../../support/because.ts";
 import { runScript, shells } from "./shells.ts";
@@ -48,6 +49,11 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 const own = (path: string): void => chownSync(path, user, user);
 const at = (...names: string[]): string => join(root, ...names);
 const read = (...names: string[]): string => readFileSync(at(...names), "utf8");
+const plant = (to: string, ...names: string[]): string => {
+  symlinkSync(to, at(...names));
+  lchownSync(at(...names), user, user);
+  return at(...names);
+};
 const modeOf = (...names: string[]): string => (statSync(at(...names)).mode & 0o7777).toString(8);
 
 describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's folder", ({ argv }) => {
@@ -81,7 +87,7 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
   });
 
   test("links that stay with the user are followed", () => {
-    symlinkSync("releases/1", at("home", "current"));
+    plant("releases/1", "home", "current");
     writeFileSync(at("home", "releases", "1", "conf"), "old");
     symlinkSync("current/conf", at("home", "conf"));
     expect(write(at("home", "current", "new")).code).toBe(0);
@@ -96,7 +102,7 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
   test("a link to another folder of the same user is followed", () => {
     mkdirSync(at("srv"));
     own(at("srv"));
-    symlinkSync(at("srv"), at("home", "www"));
+    plant(at("srv"), "home", "www");
     expect(write(at("home", "www", "f")).code).toBe(0);
     expect(read("srv", "f")).toBe("new\n");
   });
@@ -104,7 +110,7 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
   test("behind his link to a folder of his, that folder and those that root makes in it can be changed", () => {
     mkdirSync(at("srv"));
     own(at("srv"));
-    symlinkSync(at("srv"), at("home", "www"));
+    plant(at("srv"), "home", "www");
     expect(change("mkdir", "-p", "--", at("home", "www"))).toBe(0);
     expect(change("chmod", "0750", "--", at("home", "www"))).toBe(0);
     expect(change("mkdir", "-p", "--", at("home", "www", "a", "b"))).toBe(0);
@@ -115,9 +121,9 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
   test("a folder of his on the way opens nothing that a link of his names", () => {
     mkdirSync(at("srv", "roots"), { recursive: true });
     own(at("srv"));
-    symlinkSync(at("srv"), at("home", "www"));
-    symlinkSync("www/roots", at("home", "below"));
-    symlinkSync("../etc", at("srv", "out"));
+    plant(at("srv"), "home", "www");
+    plant("www/roots", "home", "below");
+    plant("../etc", "srv", "out");
     for (const way of ["below", "www/out", "www/../etc"]) {
       expect(write(`${home}/${way}/f`).stderr).toContain("by a link that others can put into");
     }
@@ -129,17 +135,11 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
     const link = at("srv", "log");
     symlinkSync(at("etc", "secret"), link);
     lchownSync(link, user, user);
-    expect(write(link).stderr).toContain("by a link that others can put into");
+    expect(write(link).stderr).toContain(`by a link that ${user} owns, in ${at("srv")}:`);
     const step: RunStep = { do: "run", why: "test", argv: ["chmod", "0644", "--", link], touches: [link] };
     expect(runScript(argv, { script: compileRuns([[step]]) }).code).toBe(1);
     expect(modeOf("etc", "secret")).toBe("600");
   });
-
-  const plant = (to: string, ...names: string[]): string => {
-    symlinkSync(to, at(...names));
-    lchownSync(at(...names), user, user);
-    return at(...names);
-  };
 
   test("his link in root's folder opens that folder to no other link of his", () => {
     plant(home, "etc", "app");
@@ -168,13 +168,14 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
   });
 
   test("a link that leads out of what is the user's is refused, and what to do is said", () => {
-    symlinkSync(at("etc"), at("home", "etc"));
+    plant(at("etc"), "home", "etc");
     symlinkSync(at("etc", "secret"), at("home", "secret"));
     for (const path of [at("home", "etc", "secret"), at("home", "secret")]) {
       const { code, stderr } = write(path);
       expect(code).toBe(1);
       expect(stderr).toContain(`leads to ${at("etc")} by a link that others can put into ${home}`);
       expect(stderr).toContain(`name the place itself if you mean it, ${at("etc", "secret")} for ${path}`);
+      expect(stderr).toContain(`add ${user} to trusted_users under [provision] in ansible.cfg`);
     }
     expect(change("chmod", "0644", "--", at("home", "secret"))).toBe(1);
     expect([read("etc", "secret"), modeOf("etc", "secret")]).toEqual(["secret\n", "600"]);
@@ -194,6 +195,56 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
     expect(runScript(argv, { script }).stderr.toString()).toContain("was changed meanwhile");
     expect(read("home", "f")).toBe("his\n");
     expect(write(path, { replaces: { ...replaces, uid: user } }).code).toBe(0);
+  });
+
+  const passes = (call: string, before = "", shell: readonly string[] = argv): boolean =>
+    runScript(shell, { script: `${before}${safeReadsSh}\n${vetSh}\ncd ${root}; ${call}` }).code === 0;
+
+  test("root's link in his folder leads to what a task names behind it, and is never given away itself", () => {
+    symlinkSync(at("etc"), at("home", "conf"));
+    plant("conf/secret", "home", "his");
+    plant("conf", "home", "alias");
+    expect(write(at("home", "conf", "new")).code).toBe(0);
+    expect(change("mkdir", "-p", "--", at("home", "conf", "a", "b"))).toBe(0);
+    for (const way of ["conf/a", "conf/secret", "conf/none/f"]) expect(passes(`vet home/${way}`)).toBe(true);
+    for (const way of ["conf", "conf/", "conf/.", "conf//./", "conf/a/..", "his", "alias/secret"]) {
+      expect(change("chown", String(user), "--", `${home}/${way}`), way).toBe(1);
+      expect(passes(`vet home/${way}`), way).toBe(false);
+    }
+  });
+
+  test("who is not root goes through root's link and his own in a third user's folder", () => {
+    mkdirSync(at("www"));
+    symlinkSync("../etc", at("www", "roots"));
+    plant("../etc", "www", "own");
+    chownSync(at("www"), user + 1, 0);
+    const asUser = ["setpriv", `--reuid=${user}`, "--clear-groups", ...argv];
+    expect(["roots", "own"].map((name) => passes(`reach www/${name}/f`, "", asUser))).toEqual([true, true]);
+    expect(passes("reach www/own/f")).toBe(false);
+  });
+
+  test("a member's link stays within the folder of his group, unless that is sticky or he is none", () => {
+    // The user daemon has the number 1, as has his group.
+    const tree = `mkdir -p team/r1 team/r2 team/bobs team/his; chown ${user} team/bobs team/his; chown 1 team/r2
+chgrp 1 team; chmod 2775 team; cd team; ln -s r1 current; ln -s bobs other; ln -s ../etc out; ln -s ../r1 r2/up
+chown -h 1 current other out r2/up; ln -s ../r1 his/up; chown -h ${user} his/up`;
+    spawnSync("sh", ["-c", tree], { cwd: root });
+    const ways = ["current/f", "r2/up/f", "other", "current", "out/f", "his/up/f"];
+    const passed = () => ways.filter((way) => passes(`reach team/${way} follow`));
+    expect(passed()).toEqual(["current/f", "r2/up/f", "other"]);
+    chmodSync(at("team"), 0o3775);
+    expect(passed()).toEqual([]);
+  });
+
+  test("the links and folders of a user who is trusted are as root's, by his name or number", () => {
+    plant("../etc/secret", "home", "his");
+    symlinkSync("../etc/secret", at("home", "daemons"));
+    lchownSync(at("home", "daemons"), 1, 1);
+    const passed = (...users: string[]) =>
+      ["his", "daemons"].filter((name) => passes(`reach home/${name} follow`, trustSh(users)));
+    expect(passed("nosuch", "daemon")).toEqual([]);
+    expect(passed(String(user))).toEqual(["his"]);
+    expect(passed("daemon", String(user))).toEqual(["his", "daemons"]);
   });
 
   test("a link that root alone could make is followed anywhere", () => {
@@ -216,7 +267,7 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
     mkdirSync(at("srv"));
     own(at("srv"));
     expect(write(link("../../releases", "site", "uploads", "up")).stderr).toContain(
-      `others can put into ${at("home", "site")}:`,
+      `${third} owns, in ${at("home", "site")}:`,
     );
     expect(write(link(at("srv"), "out")).code).toBe(1);
     expect([readdirSync(at("home", "releases")), readdirSync(at("srv"))]).toEqual([["1"], []]);
@@ -227,8 +278,8 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
   test.skipIf(argv[0] === "busybox")("root's folder is open to whom its ACL lets write", ({ skip }) => {
     mkdirSync(at("www"));
     skip(spawnSync("python3", ["-c", letUserWrite, at("www")]).status !== 0, "no ACL can be set here");
-    symlinkSync(at("etc"), at("www", "etc"));
-    expect(write(at("www", "etc", "secret")).stderr).toContain(`others can put into ${at("www")}:`);
+    symlinkSync(at("etc", "secret"), at("www", "secret"));
+    expect(write(at("www", "secret")).stderr).toContain(`others can put into ${at("www")}:`);
     expect(read("etc", "secret")).toBe("secret\n");
   });
 

@@ -82,7 +82,7 @@ describe.skipIf(because(whyNotRoot))("root's sh", () => {
       "a path is vetted as far as it exists",
       `link ../etc out; link ../etc/none dead; ln -s ../etc his/roots
        which 'vet his/$it' new/deep out out/new/deep dead roots/f 'roots/f use' 'out/f use'`,
-      "new/deep, roots/f use",
+      "new/deep, roots/f, roots/f use",
     ],
     [
       "a tree is made in place only in a folder of ours",

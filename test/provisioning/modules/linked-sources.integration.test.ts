@@ -40,6 +40,10 @@ ln -s ../etc/secret roots; ln -s ../etc roots-folder; ln -s secret roots-to-his;
     ["slurp", { src: `${home}/roots-to-his` }],
     ["fetch", { src: `${home}/secret`, dest: `${home}/out`, flat: true }],
     ["uri", { url: "http://127.0.0.1:1/", method: "POST", src: `${home}/secret`, remote_src: true }],
+    [
+      "get_url",
+      { url: `file://${root}/etc/open`, dest: `${home}/out`, checksum: `sha1:file://${home}/secret` },
+    ],
     ["tempfile", { path: `${home}/etc` }],
     ["file", { src: `${home}/etc/secret`, path: `${home}/out`, state: "hard", owner: "4321" }],
     ["file", { src: `${home}/secret`, path: `${root}/hard`, state: "hard", mode: "0600" }],
@@ -104,8 +108,8 @@ ln -s ../../etc/secret d/up; ln -s .. d/top; ln -s d/top/../etc/secret round; ln
       expect((await host.run("copy", args)).changed).toBe(false);
       for (const name of ["whole", "d/up", "round"]) {
         const path = `${root}/rel/${name}`;
-        expect((await host.run("file", { path, owner: "4321" })).fail).toContain("by a link that others");
-        expect((await host.run("slurp", { src: path })).fail).toContain("by a link that others");
+        expect((await host.run("file", { path, owner: "4321" })).fail).toContain("a link that 4321 owns");
+        expect((await host.run("slurp", { src: path })).fail).toContain("a link that 4321 owns");
       }
     },
   );
@@ -336,7 +340,7 @@ test.skipIf(because(whyNotRoot)).each([
   "a link in the folder of man, in which the group %s may write, is taken for his own: %s",
   (group, isHis) => {
     sh(`chmod 755 .; install -d -o man -g ${group} -m 775 of-${group} data; ln -s ../data of-${group}`);
-    const script = `${safePathsSh}\nreach ${root}/of-${group}/data/file`;
+    const script = `${safePathsSh}\nreach ${root}/of-${group}/data follow`;
     const { stderr } = spawnSync("sh", ["-c", script], { uid: 6, cwd: root, encoding: "utf8" });
     expect(stderr).toMatch(isHis ? /^$/ : /by a link that others can put into/);
   },

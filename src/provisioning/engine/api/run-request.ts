@@ -117,6 +117,8 @@ export interface ConnectionDefaults {
   readonly sshArguments?: Readonly<Partial<Record<SshArgumentsName, string>>>;
   readonly sshRetries?: string;
   readonly dockerArguments?: string;
+  /** No variable stands for it: a host could set one. */
+  readonly trustedUsers?: readonly string[];
   readonly become: boolean;
   readonly becomeUser?: string;
   readonly becomeMethod?: BecomeMethod;

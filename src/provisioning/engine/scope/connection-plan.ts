@@ -113,6 +113,7 @@ function connectionPlan(request: ConnectionRequest): ConnectionPlan {
       connection === "docker"
         ? ((ofDocker("extra_args") ?? defaults.dockerArguments)?.match(/\S+/g) ?? undefined)
         : undefined,
+    trustedUsers: defaults.trustedUsers,
     sshExecutable: ofSsh("executable")?.replace(/^(?:\/usr)?(?:\/bin\/)?ssh$/, "") || undefined,
     retries: Number(ofSsh("retries") ?? defaults.sshRetries) || undefined,
     connectTimeoutMs:

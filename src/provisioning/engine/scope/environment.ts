@@ -1,6 +1,7 @@
 /** `environment:` of a task and of what surrounds it, as programs on the host get it. */
 import { isErrorOf } from "../../../base/errors.ts";
 import { isJsonObject, type JsonValue } from "../../../base/json.ts";
+import { trustVariable } from "../../host/safe-paths.ts";
 import type { Env } from "../../host/step.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { Fault } from "../../vars/expressions/fault.ts";
@@ -64,6 +65,8 @@ function merge(nodes: readonly SourceNode[], variables: TaskVariables): Env {
       for (const [name, each] of Object.entries(part)) merged[name] = asText(each);
     }
   }
+  // An environment may be made of what a host said.
+  delete merged[trustVariable];
   return merged;
 }
 
