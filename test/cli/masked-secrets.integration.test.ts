@@ -116,8 +116,8 @@ test("the words that programs go by stay in --json, whatever a vault holds", asy
 });
 
 test.each([
-  ["--plain", /failed +web-one +fail[^]*\nweb-one +0/],
-  ["--json", /"hosts":\["web-one"\][^]*"host":"web-one"[^]*"recap":\[\{"host":"web-one"/],
+  ["--plain", /failed +web-one +fail.*\nweb-one +0/s],
+  ["--json", /"hosts":\["web-one"\].*"host":"web-one".*"recap":\[\{"host":"web-one"/s],
 ])("with %s a host whose name is in a vault is named, and blanks hide nothing", async (option, labels) => {
   const tasks = [{ fail: { msg: "it is {{ peer }},     truly" } }];
   const vaults = { "v.yml": "{peer: web-one, pad: '    '}" };

@@ -54,8 +54,8 @@ export function defineForeignModule(found: FoundModule, builtIn?: AnyModule): An
       places: askPlaces(archive.name, asCommand(pythonOf(style, callOf(context)).given, context)),
       vetted: builtIn && askGuarded(builtIn, sourceOf(found, args) ? { ...args, src: null } : args, context),
     }),
-    read: ({ places, vetted }) => ({ host: readPlaces(places), distrust: distrustIn(vetted) }),
-    plan(args, { host, distrust }, context): Plan {
+    read: ({ places, vetted }) => ({ ...readPlaces(places), distrust: distrustIn(vetted) }),
+    plan(args, { distrust, ...host }, context): Plan {
       const call = callOf(context);
       if (distrust !== undefined) return refuse(distrust);
       if (style.kind === "powershell") return refuse("it is written for Windows");

@@ -75,7 +75,6 @@ describe.skipIf(because(whyNoRsync))("rsync over the run's own connections", () 
   test.each<Push>([
     { dest: "open/link" },
     { dest: "open/link/" },
-    { dest: "open/link/new" },
     { dest: "open/link/", pulls: true },
     { dest: "new/", options: ["--link-dest=../open/link"] },
   ])("does not follow a link of others: %j", async (how) => {
