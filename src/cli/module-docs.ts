@@ -39,6 +39,7 @@ function notesOf(module: AnyModule): string[] {
   const freeForm = module.freeForm === undefined ? [] : [`Free-form text is \`${module.freeForm}\`.`];
   if (module.kind === "controller") return [...freeForm, "Acts on the controller; the host is not asked."];
   return [
+    ...(module.note === undefined ? [] : [module.note]),
     ...freeForm,
     ...(module.alwaysActs === true ? ["Acts each time it runs, so it is not run in check mode."] : []),
     ...(module.readOnly === true ? ["Changes nothing, so it runs in check mode too."] : []),

@@ -32,7 +32,6 @@ interface Installed {
   readonly arch: string;
   readonly version: string;
   readonly installed: boolean;
-  readonly held: boolean;
   /** A library of another architecture, which lies beside the host's own: a bare name means that one. */
   readonly isBeside: boolean;
 }
@@ -51,7 +50,6 @@ export function readPackages(sections: Sections): (question: PackageQuestion) =>
       installed: row?.installed ?? false,
       version: row?.installed ? row.version : undefined,
       candidate,
-      ...(row?.held ? { held: true } : {}),
     };
   };
 }
@@ -69,9 +67,9 @@ function readInstalled(sections: Sections): Map<string, Installed[]> {
     const { name, arch = "", multi, version, status } = namedFields(line);
     if (!name || version === undefined || status === undefined) continue;
     // dpkg's three words: what is wanted, whether it is broken, how far it is.
-    const [want, , state = ""] = status.split(" ");
+    const [, , state = ""] = status.split(" ");
     const isBeside = multi === "same" && Boolean(native) && arch !== native;
-    const row = { arch, version, installed: workingStates.has(state), held: want === "hold", isBeside };
+    const row = { arch, version, installed: workingStates.has(state), isBeside };
     found.set(name, [...(found.get(name) ?? []), row]);
   }
   return found;

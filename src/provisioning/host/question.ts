@@ -118,7 +118,6 @@ export interface PackageAnswer {
   readonly version?: string;
   /** The newest version that the package lists offer. */
   readonly candidate?: string;
-  readonly held?: boolean;
 }
 export interface UnitAnswer {
   readonly manager: "systemd" | "sysvinit";

@@ -96,7 +96,7 @@ cd -P -- "./$n" 2>/dev/null || fail "this user may not enter $h"
 [ "$PWD" = "$h" ] || [ "$n" = .. ] || fail "$1 was changed meanwhile"; fi; done; d=\${d:-$PWD} h=\${PWD%/}/$n
 judge -1 . || { [ "$2" = read ] && public; } || { [ -n "$2" ] && if [ -f "./$n" ]; then judge -1 "./$n"
 else cd -P -- "./$n" 2>/dev/null && [ "$PWD" = "$h" ] && d=$h n=. && judge -1 .; fi; } ||
-fail "$1 leads to $PWD by a link that others can put into $j: name the place itself if you mean it, \${h%/.} for \${1%/.}"; }`;
+fail "$1 leads to $PWD by $(cd -P -- "$j" 2>/dev/null && ours && echo "another user's link in" || echo a link that others can put into) $j: name the place itself if you mean it, \${h%/.} for \${1%/.}"; }`;
 
 /** grow PATH FROM: makes that folder and those that lead to it; a relative path begins at FROM. */
 const grow = `

@@ -35,6 +35,8 @@ export type Step =
       readonly clock?: boolean;
       /** Of several steps: the module's result holds what this one prints. */
       readonly isTold?: boolean;
+      /** Where it fails, all that it has printed is registered as `msg`. */
+      readonly isOutputMsg?: boolean;
       /** Hide argv and output from logs. */
       readonly secret?: boolean;
       /** All that it can change: then it may travel with the steps of other items. Absent: nobody knows. */

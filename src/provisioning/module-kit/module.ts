@@ -28,6 +28,8 @@ export interface HostModule<Args, Asked extends Asking, State, After extends Ask
   readonly kind: "host";
   readonly name: string;
   readonly summary: string;
+  /** For the docs, behind the summary: what the host needs for it, and how it works. */
+  readonly note?: string;
   /** For the docs: what it does otherwise than Ansible's module of its name ("there"), one difference each. */
   readonly differences?: readonly string[];
   /** What a task may pass. Unknown keys are errors. Descriptions (`.describe`) become the docs. */
@@ -44,6 +46,8 @@ export interface HostModule<Args, Asked extends Asking, State, After extends Ask
   readonly foretellsResult?: boolean;
   /** Another name, under which Ansible has a copy of the module: that has `module_defaults` of its own. */
   readonly twin?: string;
+  /** Modules that it may hand a task on to: their `module_defaults` may hold arguments that it requires. */
+  readonly heirs?: readonly string[];
   /** Registers its `diff` as a mapping, as Ansible's module does; others register a list. */
   readonly hasOneDiff?: boolean;
   /** Its result says whether it has changed something, failed, or left its work out. */
@@ -246,7 +250,7 @@ export interface Plan {
   readonly unchanged?: boolean;
   /** Seen only now: a round before that was told as `unchanged` has changed something (an image was pulled). */
   readonly hasChanged?: boolean;
-  /** Skipped with this message (command with `creates`). */
+  /** Skipped with this message (command with `creates`). In check mode `steps` are those that a real run would take. */
   readonly skip?: string;
 }
 export interface Diff {

@@ -80,14 +80,13 @@ function edited(given: RepositoryArgs, source: string, files: readonly SourceFil
       return after === text ? [] : [{ path, text: after }];
     });
   }
-  if (files.some(({ text }) => text.split("\n").some(holds))) return [];
-  // As with Ansible, a source that stands in a comment is made valid where it stands.
+  // As with Ansible, a source that stands in a comment is made valid where it stands, also beside one that is valid.
   const opened = (line: string) => line.replace(/^\s*#\s*/, "");
   const revived = files.flatMap(({ path, text }) => {
     const lines = text.split("\n").map((line) => (holds(opened(line)) ? opened(line) : line));
     return lines.join("\n") === text ? [] : [{ path, text: lines.join("\n") }];
   });
-  if (revived.length > 0) return revived;
+  if (revived.length > 0 || files.some(({ text }) => text.split("\n").some(holds))) return revived;
   const path = fileOf(given, source);
   const old = files.find((file) => file.path === path)?.text ?? "";
   const start = old === "" || old.endsWith("\n") ? old : `${old}\n`;
@@ -126,10 +125,7 @@ export default defineModule({
   kind: "host",
   name: "apt_repository",
   summary: "Adds a source of Debian packages, as a line of sources.list, or removes it.",
-  differences: [
-    "A source that is valid already is not made valid in a comment too, which would list it twice.",
-    "The key of a `ppa:` comes over HTTPS, and must have the fingerprint that Launchpad tells.",
-  ],
+  differences: ["The key of a `ppa:` comes over HTTPS, and must have the fingerprint that Launchpad tells."],
   args,
   example:
     "- name: backports\n  apt_repository:\n    repo: deb https://repo.example.com/debian bookworm-backports main\n    filename: backports\n",

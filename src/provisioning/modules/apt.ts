@@ -64,7 +64,7 @@ const args = defineArgs(
       "Remove downloaded packages that the lists no longer offer. Not beside packages, an upgrade or update_cache.",
       { default: false },
     ),
-    clean: flag("Remove all downloaded packages.", { default: false }),
+    clean: flag("Remove all downloaded packages first. That is no change.", { default: false }),
     default_release: text("Release to take packages from.", {
       emptyIsNone: true,
       aliases: ["default-release"],
@@ -179,8 +179,7 @@ function changeOf(args: AptArgs, given: string, known: PackageAnswer): Change | 
   if (goal === "absent") return isMeant ? { name, before, after: "" } : undefined;
   if (!known.installed) return { name, before, after: wanted ?? known.candidate ?? "newest" };
   if (wanted !== undefined) return wanted === known.version ? undefined : { name, before, after: wanted };
-  const isHeld = known.held === true && !args.allow_change_held_packages;
-  if (goal !== "latest" || isHeld || known.candidate === undefined) return undefined;
+  if (goal !== "latest" || known.candidate === undefined) return undefined;
   return known.candidate === known.version ? undefined : { name, before, after: known.candidate };
 }
 
@@ -248,15 +247,16 @@ function planFree(args: AptArgs, state: AptState, context: ModuleContext): Plan 
   if (state.deb?.known === "nothing") return { steps: refresh, diffs: [], unchanged: true, again: true };
   const rest = state.deb === undefined ? planNames(args, state, context) : planDeb(args, state.deb, context);
   if (rest.fail !== undefined || rest.again === true) return rest;
-  const steps = [...rest.steps, ...cleaning(args, state)];
+  const steps = [...rest.steps, ...autocleaning(args, state)];
+  const first = [...(context.check ? [] : cleaning(args, state)), ...refresh];
   const marks = context.check ? [] : marking(args, state);
   if (steps.length === 0) {
     const hasChanged = !hasMore && state.isRenewed;
-    return { steps: [...refresh, ...marks], diffs: [], unchanged: true, ...(hasChanged && { hasChanged }) };
+    return { steps: [...first, ...marks], diffs: [], unchanged: true, ...(hasChanged && { hasChanged }) };
   }
   // Nothing is cleaned beside a rehearsal, whose steps are taken in check mode.
   if (rest.hasChanged === true) return rest;
-  return { steps: [...refresh, ...steps, ...marks], diffs: rest.diffs };
+  return { steps: [...first, ...steps, ...marks], diffs: rest.diffs };
 }
 
 function planNames(args: AptArgs, state: AptState, context: ModuleContext): Plan {
@@ -312,15 +312,14 @@ function marking(args: AptArgs, { automatic }: AptState): readonly Step[] {
     : [aptStep(`keep ${names.join(", ")}`, ["apt-mark", "manual", ...names], args)];
 }
 
-function cleaning(args: AptArgs, state: AptState): readonly Step[] {
-  if (state.archives === 0) return [];
-  return [
-    ...(args.clean ? [aptStep("remove downloaded packages", ["apt-get", "clean"], args)] : []),
-    ...(args.autoclean
-      ? [aptStep("remove old downloaded packages", ["apt-get", "-y", "autoclean"], args)]
-      : []),
-  ];
-}
+const cleaning = (args: AptArgs, { archives }: AptState): readonly Step[] =>
+  args.clean && archives > 0 ? [aptStep("remove downloaded packages", ["apt-get", "clean"], args)] : [];
+
+/** `clean` has left nothing for it. */
+const autocleaning = (args: AptArgs, { archives }: AptState): readonly Step[] =>
+  args.autoclean && !args.clean && archives > 0
+    ? [aptStep("remove old downloaded packages", ["apt-get", "-y", "autoclean"], args)]
+    : [];
 
 /** The lists of packages that apt-get prints before it begins, with their sum. */
 const announcementIn = (stdout: string): string | undefined =>
@@ -355,9 +354,8 @@ export default defineModule({
   summary: "Installs, upgrades and removes Debian packages.",
   differences: [
     "A host without package lists gets them whenever a package is missing, unless `update_cache: false`. Ansible fetches them only where it has to install python3-apt.",
-    "`clean` is a change if it removes a file. Ansible's versions say never, or always.",
-    "`latest` leaves a package on hold as it is, unless `allow_change_held_packages`. There it fails.",
     "`absent` of a pattern that matches nothing is ok. There it fails.",
+    "Check mode does not `clean`. There it removes the files.",
   ],
   args,
   example:

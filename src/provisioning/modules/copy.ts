@@ -22,6 +22,7 @@ import {
   finalPath,
   planCopy,
   readCopy,
+  sentFrom,
   sizeOf,
   sourceOf,
 } from "../module-kit/copy-file.ts";
@@ -178,10 +179,10 @@ export default defineFlagged(
     summary: "Copies a file, a folder or a text to the host.",
     differences: [
       "With `remote_src` and a folder, links are copied as links. There some are left out.",
-      "With `remote_src` and a folder, `owner` and `group` go to what is copied, not to all that was in `dest` before.",
-      "With `remote_src` and a folder, all copies are new files. There those of new subfolders keep their times and extended attributes, and the others do not.",
       "With `remote_src` and a folder, the owner may write to the new folders, unless root copies: only root can move the others into their place.",
-      "The registered `src` is the task's own, and there is none with `content`. There it is a temporary file that is gone.",
+      "With `remote_src` and a folder, `owner` and `group` go to what is copied. There all that was in `dest` before is given away too.",
+      "With `remote_src` and a folder, extended attributes are not copied, nor times where `cp` is busybox's.",
+      "With `remote_src` and a folder, a new folder is never more open than its source. There the topmost is, if `dest` was missing too.",
     ],
     args,
     example:
@@ -216,10 +217,11 @@ export default defineFlagged(
       if (state.kind === "tree") {
         const dest = onlyFile(args, context);
         if (dest === undefined) return { src, dest: hostPath(args.dest, context).replace(/\/*$/, "/") };
-        return { src, ...pathAfter(ended, undefined, args), dest, state: "file", ...backupResult(outcome) };
+        const file = { ...pathAfter(ended, undefined, args), dest, state: "file" };
+        return { src: sentFrom(outcome, context), ...file, ...backupResult(outcome) };
       }
       const [goal, source] = [goalOf(args, context), fileSource(args, context)];
-      return { src, ...copyResult({ goal, source, state: state.file, context, outcome: ended }) };
+      return copyResult({ goal, source, state: state.file, context, outcome: ended });
     },
   },
   {

@@ -3,6 +3,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { Answered, ModuleContext, ModuleResult, Outcome } from "../module-kit/module.ts";
 import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
+import { actionsOf } from "./parts/docker-container-actions.ts";
 import { type ContainerArgs, containerArgs } from "./parts/docker-container-args.ts";
 import { type ContainerState, isRelative, planContainer } from "./parts/docker-container-plan.ts";
 import { isAttachedRun } from "./parts/docker-container-steps.ts";
@@ -85,15 +86,20 @@ function read(
 
 /** What the program printed stands in the container, as if it were a property of it. */
 function result(
-  { container }: ContainerState,
+  state: ContainerState,
   outcome: Outcome<Answered<ReturnType<typeof after>>>,
   given: ContainerArgs,
-  { check }: ModuleContext,
+  context: ModuleContext,
 ): ModuleResult {
+  const { container } = state;
+  if (context.check) {
+    const actions = actionsOf(given, state, planContainer(given, state, context).steps);
+    return { actions, container: given.state === "absent" ? undefined : container };
+  }
   if (given.state === "absent") return {};
   const ran = outcome.steps.find(({ step }) => isAttachedRun(step))?.result;
   const now = outcome.after ? readInspected(outcome.after).found[0] : container;
-  if (ran === undefined) return { container: outcome.changed && !check && !outcome.after ? undefined : now };
+  if (ran === undefined) return { container: outcome.changed && !outcome.after ? undefined : now };
   const Output = textOf(ran.stdout) + textOf(ran.stderr);
   return { status: ran.code, container: { ...(outcome.after ? now : {}), Output } };
 }
@@ -105,11 +111,10 @@ export default defineModule({
   kind: "host",
   name: "docker_container",
   summary: "Makes, changes, starts, stops and removes a container of Docker.",
+  note: "The host needs the program `docker`, and no library of Python.",
   differences: [
-    "The host needs the program `docker`, and no library of Python.",
-    "A container that `docker run` has made is ok if it is right. There it is changed.",
-    "Check mode tells that `memory`, `restart_policy` and their kin would change. There only the real run does.",
     "`env` takes numbers. There they fail, as truth values do in both.",
+    "A container that `docker run` has made is ok if it is right. There it may be made anew, and loses what it has written.",
   ],
   args: containerArgs,
   example:

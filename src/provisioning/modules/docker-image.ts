@@ -19,7 +19,7 @@ import {
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import { anyTexts, members } from "../module-kit/member-arguments.ts";
-import type { Answered, ModuleContext, Plan } from "../module-kit/module.ts";
+import type { Answered, ModuleContext, ModuleResult, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { askDocker, dockerStep, dockerWords, engineArgs, readInspected } from "./parts/docker-engine.ts";
@@ -65,7 +65,10 @@ const args = defineArgs(
     load_path: path("With source load: the archive on the host."),
     archive_path: path("Write it to this file of the host.", { emptyIsNone: true }),
     repository: text("Give it this name too, with or without a tag.", { emptyIsNone: true }),
-    push: flag("Send it to the registry that its name, or repository, begins with.", { default: false }),
+    push: flag(
+      "Send it to the registry that its name, or repository, begins with. Then the task is a change only if a layer is sent.",
+      { default: false },
+    ),
     force_source: flag("Build, load or pull it also if it is there.", { default: false }),
     force_tag: flag("Give it the name of repository also if another image has that.", { default: false }),
     force_absent: flag("Remove it also if containers use it, or it has more names.", { default: false }),
@@ -100,9 +103,8 @@ interface ImageState {
   /** What the archive says of itself. */
   readonly archive: string;
   readonly buildsFrom: boolean;
-  /** As it was at first, and in the round before. */
+  /** As it was at first. */
   readonly first: ImageState | undefined;
-  readonly before: ImageState | undefined;
   readonly problem: Refusal | undefined;
 }
 
@@ -153,7 +155,6 @@ function read(
     archive: answers.archive ? textOf(answers.archive.stdout) : "",
     buildsFrom: stat?.exists === true && stat.type === "directory",
     first: known?.first ?? known,
-    before: known && { ...known, before: undefined, first: undefined },
     problem: distrust === undefined ? image.problem : { refused: distrust },
   };
 }
@@ -169,7 +170,7 @@ const imageStep = (
 
 /** First it comes, then it gets its names and is sent: what came is known only then. */
 function plan(given: ImageArgs, state: ImageState, context: ModuleContext): Plan {
-  const { image, first = state, before } = state;
+  const { image, first = state } = state;
   const reference = referenceOf(given);
   if (state.problem !== undefined) return refuse(state.problem);
   if (given.state === "absent")
@@ -199,12 +200,6 @@ function plan(given: ImageArgs, state: ImageState, context: ModuleContext): Plan
       given.source === "load" ? "provision exec HOST -- docker images shows what it held" : undefined,
     );
   const isOther = first.image !== undefined && idOf(first.image) !== idOf(image);
-  const isPushed = context.round > (comes ? 1 : 0);
-  if (isPushed) {
-    const hasChanged =
-      JSON.stringify(before?.image?.["RepoDigests"]) !== JSON.stringify(image["RepoDigests"]);
-    return { ...nothing, ...(hasChanged ? { hasChanged } : {}) };
-  }
   const steps = [...archiveSteps(given, state, context), ...nameSteps(given, state)];
   const name = namedOf(given);
   const push = given.push
@@ -213,10 +208,8 @@ function plan(given: ImageArgs, state: ImageState, context: ModuleContext): Plan
   return {
     steps: [...steps, ...push],
     diffs: [],
-    ...(isOther ? { hasChanged: true } : {}),
-    // Whether the registry had it already is seen in the next round.
-    ...(given.push ? { again: true } : {}),
-    ...(given.push && steps.length === 0 && !context.check ? { unchanged: true } : {}),
+    // As with Ansible, a task that pushes is a change only if a layer was sent: the result tells.
+    ...(given.push && !context.check ? { unchanged: true } : isOther ? { hasChanged: true } : {}),
   };
 }
 
@@ -229,7 +222,7 @@ function planSource(given: ImageArgs, { image, buildsFrom }: ImageState, context
     diffs: [],
     again: true,
     // Whether it is another one is seen in the next round.
-    ...(image === undefined || context.check ? {} : { unchanged: true }),
+    ...((image === undefined && !given.push) || context.check ? {} : { unchanged: true }),
   };
 }
 
@@ -329,6 +322,10 @@ function nameSteps(given: ImageArgs, { image, named }: ImageState): readonly Ste
   return isRight ? [] : [imageStep(given, told, "tag", reference, name)];
 }
 
+/** The push is the last step. */
+const hasSentLayer = ({ steps }: Outcome): boolean =>
+  steps.slice(-1).some(({ result }) => /: Pushed$/m.test(textOf(result.stdout)));
+
 const after = (given: ImageArgs) =>
   given.state === "absent" ? undefined : askDocker(given, "image", "inspect", "--", referenceOf(given));
 
@@ -336,9 +333,6 @@ export default defineModule({
   kind: "host",
   name: "docker_image",
   summary: "Pulls, builds, loads, names, pushes and removes an image of Docker.",
-  differences: [
-    "With `push`, a new name by `repository` is a change also where the registry has the image already.",
-  ],
   args,
   example:
     "- name: our image is built\n  docker_image:\n    name: web\n    source: build\n    build: {path: /srv/web}\n",
@@ -347,7 +341,7 @@ export default defineModule({
   read,
   plan,
   after,
-  result(state, outcome, given, context) {
+  result(state, outcome, given, context): ModuleResult {
     const done = context.check
       ? plan(given, state, context).steps
       : outcome.steps.flatMap(({ step, result }) => (result.ok ? [step] : []));
@@ -355,10 +349,11 @@ export default defineModule({
     if (given.state === "absent") return { actions, image: outcome.changed ? { state: "Deleted" } : {} };
     const image = outcome.after ? readInspected(outcome.after).found[0] : state.image;
     const builds = outcome.steps.filter(({ step }) => step.do === "run" && step.isTold === true);
-    if (builds.length === 0) return { actions, image: image ?? {} };
+    const changed = (given.push && hasSentLayer(outcome)) || undefined;
+    if (builds.length === 0) return { changed, actions, image: image ?? {} };
     // BuildKit tells all on the other stream.
     const output = outcomeOutput({ ...outcome, steps: builds });
     const stdout = output.stdout.trim() || output.stderr.trim();
-    return { actions, image: image ?? {}, stdout, stdout_lines: linesOf(stdout) };
+    return { changed, actions, image: image ?? {}, stdout, stdout_lines: linesOf(stdout) };
   },
 });

@@ -165,6 +165,8 @@ function plan(args: FileArgs, current: Seen, context: ModuleContext): Plan {
     return refuse(told(strayedSrc.message, strayedSrc.says));
   const slashed = isSlashed(args) && !mayGoInside(args) ? planSlashed(state, current) : undefined;
   if (slashed !== undefined) return slashed;
+  // As its owner and mode, a source gets its times by its own name: others may be able to swap the link.
+  const timed = args.src === undefined ? path : sourcePath(args, context);
   switch (state) {
     case "absent":
       return planAbsent(path, current);
@@ -176,9 +178,9 @@ function plan(args: FileArgs, current: Seen, context: ModuleContext): Plan {
         withTimes(args, path, current, planDirectory(args, path, current)),
       );
     case "link":
-      return withLinkTimes(args, current, planLink(args, path, current, context));
+      return withLinkTimes(args, timed, current, planLink(args, path, current, context));
     case "hard":
-      return withLinkTimes(args, current, planHard(args, path, current, sourcePath(args, context)));
+      return withLinkTimes(args, path, current, planHard(args, path, current, sourcePath(args, context)));
     case "touch":
       return planTouch(args, path, current);
     case "file":
@@ -187,9 +189,9 @@ function plan(args: FileArgs, current: Seen, context: ModuleContext): Plan {
 }
 
 /** The times are those of what the link will lead to: touch would make what is not there. */
-function withLinkTimes(args: FileArgs, current: Seen, plan: Plan): Plan {
+function withLinkTimes(args: FileArgs, path: string, current: Seen, plan: Plan): Plan {
   const followed = current.src ?? current.followed;
-  return followed.stat.exists ? withTimes(args, current.path, { ...current, followed }, plan) : plan;
+  return followed.stat.exists ? withTimes(args, path, { ...current, followed }, plan) : plan;
 }
 
 /** A slash at its end names a folder: no file or link is removed or made by that name. */

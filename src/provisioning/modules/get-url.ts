@@ -308,7 +308,7 @@ export default defineFlagged(
     kind: "host",
     name: "get_url",
     summary: "Fetches a file over HTTP to the host.",
-    differences: ["The request goes as that of uri does."],
+    note: "The request goes as that of uri does.",
     args,
     example:
       "- name: the tool, as its makers built it\n  get_url:\n    url: http://files.example.com/tool.tar.gz\n    dest: /opt/tool.tar.gz\n    checksum: sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n",

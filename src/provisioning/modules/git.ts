@@ -24,7 +24,9 @@ const args = defineArgs(
     refspec: text("What else to fetch.", { emptyIsNone: true }),
     clone: flag("Clone when there is nothing yet.", { default: true }),
     update: flag("Fetch what is new.", { default: true }),
-    force: flag("Throw away what was changed in the checkout.", { default: false }),
+    force: flag("Throw away what was changed in the checkout, and follow tags that have moved.", {
+      default: false,
+    }),
     depth: wholeOrNo("Only so many commits of history."),
     single_branch: flag("Only the history of version.", { default: false }),
     bare: flag("No checkout, only the repository.", { default: false }),
@@ -99,11 +101,17 @@ function isRight(given: GitArgs, state: GitState, target: Target): boolean {
   return state.isThere && isWhole && state.head.startsWith(commit) && state.url === repoOf(given).address;
 }
 
-/** What HEAD's commit does not tell: a mirror's other branches, a signature that failed last time, and so on. */
+/** What HEAD's commit does not tell: other branches and tags, a signature that failed last time, and so on. */
 function mayLag(given: GitArgs, { refs, localRefs, branch }: GitState, target: Target): boolean {
-  if (!given.bare) return given.verify_commit || given.track_submodules || branch !== (target.branch ?? "");
+  if (!given.bare && (given.verify_commit || given.track_submodules || branch !== (target.branch ?? "")))
+    return true;
+  // A shallow checkout wants no more than its version.
+  if (!given.bare && given.depth) return false;
+  const fetched = given.single_branch && !given.bare ? /^refs\/tags\/[^^]+$/ : /^refs\/(heads|tags)\/[^^]+$/;
+  const ownName = (name: string) =>
+    given.bare ? name : name.replace(/^refs\/heads\//, `refs/remotes/${given.remote}/`);
   const isBehind = ([name, id]: readonly [string, string]) =>
-    /^refs\/(heads|tags)\/[^^]+$/.test(name) && localRefs.get(name) !== id;
+    fetched.test(name) && localRefs.get(ownName(name)) !== id;
   return given.refspec !== undefined || [...(refs ?? [])].some(isBehind);
 }
 
@@ -274,7 +282,8 @@ function updateSteps(
     dest,
     "fetch",
     "--tags",
-    "--force",
+    // Without it git refuses a tag that has moved, as it does for Ansible.
+    ...(given.force || given.bare || depth.length > 0 ? ["--force"] : []),
     ...depth,
     given.remote,
     ...specs,
@@ -342,8 +351,6 @@ export default defineModule({
   name: "git",
   summary: "Checks out a repository, and keeps it at a version.",
   differences: [
-    "A checkout that is right is not fetched into.",
-    "A tag that has moved needs no `force`.",
     "Where others can change the way to `dest`, a new clone is made in /var/tmp, or in a folder above `dest` on its file system, and then moved: that place needs the room, and a `post-checkout` hook runs there.",
   ],
   args,

@@ -15,7 +15,7 @@ export default defineModule({
   kind: "host",
   name: "group",
   summary: "Sees to it that a group is there, or not.",
-  differences: ["`local: true` needs no libuser: the local files are what is changed always."],
+  note: "`local: true` needs no libuser on the host.",
   args: defineArgs(
     {
       name: text("The group.", { required: true }),

@@ -21,7 +21,7 @@ export default defineModule({
   kind: "host",
   name: "hostname",
   summary: "Sets the name of the host, now and for the next boot.",
-  differences: ["It works in containers too."],
+  note: "It works in containers too.",
   args: defineArgs(
     {
       name: text("The name.", { required: true }),

@@ -86,9 +86,12 @@ const args = defineArgs(
     policy: choice(["ACCEPT", "DROP", "QUEUE", "RETURN"])(
       "What becomes of what no rule of the chain speaks of.",
     ),
-    chain_management: flag("Make the chain when it is missing; remove it with absent and no rule.", {
-      default: false,
-    }),
+    chain_management: flag(
+      "Make the chain when it is missing (without a rule it gets an empty one); remove it with absent and no rule.",
+      {
+        default: false,
+      },
+    ),
   },
   {
     exclusive: [["set_dscp_mark", "set_dscp_mark_class"]],
@@ -118,10 +121,11 @@ const joined = (name: string, values: readonly string[]): string[] =>
 const extension = (given: Given, name: string, words: readonly string[]): string[] =>
   words.length === 0 || given.match.includes(name) ? [...words] : ["-m", name, ...words];
 
+const impliedJump = ({ log_prefix, log_level }: Given): string =>
+  (log_prefix ?? log_level) === undefined ? "" : "LOG";
+
 /** The order is Ansible's: `rule` in the result is compared by playbooks. */
-function ruleOf(given: Given): string[] {
-  const logs = given.log_prefix !== undefined || given.log_level !== undefined;
-  const jump = given.jump ?? (logs ? "LOG" : undefined);
+function ruleOf(given: Given, jump = given.jump ?? impliedJump(given)): string[] {
   const states = given.match.includes("state") && !given.match.includes("conntrack");
   return [
     ...option("-p", given.protocol),
@@ -130,7 +134,7 @@ function ruleOf(given: Given): string[] {
     ...given.match.flatMap((name) => option("-m", name)),
     ...(given.tcp_flags ?? []),
     ...option("-j", jump),
-    ...(jump?.toUpperCase() === "TEE" ? option("--gateway", given.gateway) : []),
+    ...(jump.toUpperCase() === "TEE" ? option("--gateway", given.gateway) : []),
     ...option("--log-prefix", given.log_prefix),
     ...option("--log-level", given.log_level),
     ...option("--to-destination", given.to_destination),
@@ -164,7 +168,7 @@ function ruleOf(given: Given): string[] {
     ...option("--limit-burst", given.limit_burst),
     ...(given.uid_owner === undefined ? [] : ["-m", "owner", ...option("--uid-owner", given.uid_owner)]),
     ...(given.gid_owner === undefined ? [] : ["-m", "owner", ...option("--gid-owner", given.gid_owner)]),
-    ...(given.reject_with !== undefined && jump === undefined ? ["-j", "REJECT"] : []),
+    ...(given.reject_with !== undefined && jump === "" ? ["-j", "REJECT"] : []),
     ...option("--reject-with", given.reject_with),
     ...option(given.ip_version === "ipv6" ? "--icmpv6-type" : "--icmp-type", given.icmp_type),
     ...(given.comment === undefined || given.comment === ""
@@ -177,7 +181,7 @@ function ruleOf(given: Given): string[] {
 const askSh = `tool=$1 table=$2 chain=$3; shift 3
 command -v "$tool" >/dev/null || exit 7
 "$tool" -w -t "$table" -S "$chain" 2>/dev/null | sed -n 's/^-P [^ ]* /policy /p; s/^-N .*/chain/p'
-if [ $# -gt 0 ] && "$tool" -w -t "$table" -C "$chain" "$@" 2>/dev/null; then echo rule; fi
+if "$tool" -w -t "$table" -C "$chain" "$@" 2>/dev/null; then echo rule; fi
 true`;
 
 interface ChainState {
@@ -213,13 +217,15 @@ function stepsOf({ given, ...current }: ChainState): readonly Step[] {
   else if (policy !== undefined) {
     if (current.policy !== policy) run(`${chain}: ${policy} by default`, "-P", chain, policy);
   } else if (given.state === "absent") {
-    if (rule.length > 0 && current.hasRule) run("remove a rule", "-D", chain, ...rule);
-    if (rule.length === 0 && current.hasChain && given.chain_management) run("remove the chain", "-X", chain);
+    const removesChain = rule.length === 0 && current.hasChain && given.chain_management;
+    if ((rule.length > 0 || removesChain) && current.hasRule) run("remove a rule", "-D", chain, ...rule);
+    if (removesChain) run("remove the chain", "-X", chain);
   } else {
     if (!current.hasChain && given.chain_management) run(`make the chain ${chain}`, "-N", chain);
     const place =
       given.action === "insert" ? ["-I", chain, ...(given.rule_num ? [given.rule_num] : [])] : ["-A", chain];
-    if (rule.length > 0 && !current.hasRule) run("add a rule", ...place, ...rule);
+    // As with Ansible 2.14, an empty rule too: the numbers of later rules count it.
+    if (!current.hasRule) run("add a rule", ...place, ...rule);
   }
   return steps;
 }
@@ -229,8 +235,7 @@ export default defineModule({
   name: "iptables",
   summary: "Adds and removes rules of the kernel's firewall. They last until the host starts anew.",
   differences: [
-    "`chain_management` makes a chain without an empty rule in it.",
-    "With `log_prefix` or `log_level` and no `jump`, the registered `rule` has the `-j LOG` that both add.",
+    "A chain that holds only the empty rule it was made with can be removed. There it fails until it is flushed.",
   ],
   args,
   example:
@@ -262,6 +267,7 @@ export default defineModule({
     state: given.state,
     flush: given.flush,
     chain_management: given.chain_management,
-    rule: ruleOf(given).join(" "),
+    // As with Ansible, without the jump that logging implies.
+    rule: ruleOf(given, given.jump ?? "").join(" "),
   }),
 });

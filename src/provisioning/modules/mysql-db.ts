@@ -207,10 +207,8 @@ export default defineModule({
   kind: "host",
   name: "mysql_db",
   summary: "Makes, removes, dumps and imports databases of MySQL and MariaDB.",
-  differences: [
-    "The host needs the program `mariadb` or `mysql`, and no library of Python. `localhost` is its socket, else the port.",
-    "A dump that fails is a failure, also a packed one, and leaves the old file.",
-  ],
+  note: "The host needs the program `mariadb` or `mysql`, and no library of Python. `localhost` is its socket, else the port.",
+  differences: ["A dump that fails is a failure, also a packed one, and leaves the old file."],
   args,
   example: "- name: the shop's data\n  mysql_db: {name: shop, encoding: utf8mb4}\n",
   reads: "host",

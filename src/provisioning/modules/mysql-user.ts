@@ -225,8 +225,8 @@ export default defineModule({
   kind: "host",
   name: "mysql_user",
   summary: "Sees to it that a user of MySQL or MariaDB is there, with password and privileges, or not.",
+  note: "The host needs the program `mariadb` or `mysql`, as for mysql_db.",
   differences: [
-    "The host needs the program `mariadb` or `mysql`, as for mysql_db.",
     "`subtract_privs` takes also from who has ALL, who else would keep what he was to lose.",
     "`priv` of root without `*.*` leaves him what he has there, so that he is not locked out.",
     "MySQL 8.4 and later get a password by `caching_sha2_password`, where there is no other. There it fails.",

@@ -5,9 +5,18 @@ import { choice, defineArgs, list } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 
+/** Who has published each installed version, as the first list that offers it says. Without lists, nobody. */
+const originsSh = `set -- /var/lib/apt/lists/*_Packages*
+[ ! -e "$1" ] || { export LC_ALL=C; apt-cache policy; apt-cache policy $(dpkg-query -W -f='\${binary:Package}\\n'); } 2>/dev/null | awk '
+  /^[^ ]+:$/ { name = substr($0, 1, length($0) - 1) }
+  $1 ~ /^-?[0-9]+$/ { list = $0; sub(/^ *[^ ]+ /, "", list); if (isOwn) print "origin " name " " origins[list] }
+  $1 == "release" && sub(/^ *release (v=[^,]*,)?o=/, "") { sub(/,[anlcb]=.*/, ""); origins[list] = $0 }
+  { isOwn = $1 == "***" }'`;
+
 const packagesSh = `if command -v dpkg-query >/dev/null; then echo manager apt; echo "native $(dpkg --print-architecture)"
   all=$(dpkg-query -W -f='\${db:Status-Status}\\tname=\${Package}\\tversion=\${Version}\\tarch=\${Architecture}\\tcategory=\${Section}\\n') || exit
   printf '%s\\n' "$all" | sed -n '/^not-installed/d; /^config-files/d; s/^[a-z-]*\\t/package /p'
+  ${originsSh}
 elif command -v rpm >/dev/null; then echo manager rpm; rpm -qa --qf 'package name=%{NAME}\\tversion=%{VERSION}\\trelease=%{RELEASE}\\tepoch=%{EPOCH}\\tarch=%{ARCH}\\tcategory=%{GROUP}\\n'
 elif command -v apk >/dev/null; then echo manager apk; all=$(apk info -v) || exit; printf '%s\\n' "$all" | sed 's/^/package name=/; s/-\\([0-9][^-]*-r[0-9]*\\)$/\\tversion=\\1/'
 fi`;
@@ -19,12 +28,16 @@ interface Package extends JsonObject {
 function readPackages(said: NamedLines): { readonly manager: string; readonly packages: JsonObject } {
   const manager = said.one("manager");
   const packages: Record<string, Package[]> = {};
+  const origins = new Map(
+    said.all("origin").map((row) => [row.replace(/ .*/, ""), row.replace(/^\S+ ?/, "")]),
+  );
   for (const row of said.all("package")) {
     const { name: bare = "", version = "", arch = "", category = "", release, epoch = "" } = namedFields(row);
     const name = ["", arch].includes(said.one("native")) || arch === "all" ? bare : `${bare}:${arch}`;
     const ofRpm: JsonObject =
       release === undefined ? {} : { release, epoch: /^\d+$/.test(epoch) ? Number(epoch) : null };
-    const entry = { name, version, ...ofRpm, arch, category, source: manager };
+    const ofApt: JsonObject = manager === "apt" ? { origin: origins.get(name) ?? "" } : {};
+    const entry = { name, version, ...ofRpm, arch, category, ...ofApt, source: manager };
     packages[name] = [...(packages[name] ?? []), entry];
   }
   return { manager, packages };
@@ -34,7 +47,6 @@ export default defineModule({
   kind: "host",
   name: "package_facts",
   summary: "Puts all installed packages and their versions into ansible_facts.packages.",
-  differences: ["Packages have no `origin`: reading the package lists for it takes a second."],
   args: defineArgs({
     manager: list("Of Ansible: which package managers; the host's own is found out.", { default: ["auto"] }),
     strategy: choice(["first", "all"])("Of Ansible: hosts with several package managers.", {

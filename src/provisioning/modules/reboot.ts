@@ -29,7 +29,7 @@ export default defineModule({
   kind: "host",
   name: "reboot",
   summary: "Reboots the host and waits until it is back.",
-  differences: ["It works in containers too."],
+  note: "It works in containers too.",
   args: defineArgs({
     pre_reboot_delay: whole("Seconds to wait before.", { default: 0 }),
     post_reboot_delay: whole("Seconds to wait after the command before looking for the host.", {

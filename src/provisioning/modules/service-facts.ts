@@ -38,7 +38,8 @@ function readServices(said: NamedLines): JsonObject {
   }
   for (const row of said.all("file")) {
     const [name = "", status = "", ofAlias] = row.split(/\s+/);
-    const active = (status === "alias" && ofAlias) || "inactive";
+    // Only the instances of a template have a state.
+    const active = name.endsWith("@.service") ? "unknown" : (status === "alias" && ofAlias) || "inactive";
     const unit = entry(name, "systemd");
     if (!troubles.has(unit.status ?? "")) unit.status = status;
     if (unit.state === "unknown") unit.state = active;

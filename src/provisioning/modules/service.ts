@@ -80,6 +80,7 @@ export default handOn({
   ),
   example:
     "- name: HAProxy runs, now and after a reboot\n  service: {name: haproxy, state: started, enabled: true}\n",
+  heirs: ["systemd", "sysvinit"],
   heirOf: ({ use }, { facts }) => (use === "auto" ? facts.base.serviceManager : use),
   receiverOf(args, context) {
     const given = Object.entries(args).filter(([, value]) => value !== undefined);

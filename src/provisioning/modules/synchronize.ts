@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import type { z } from "zod";
 import type { JsonValue } from "../../base/json.ts";
 import { shellWords } from "../../base/shell-quote.ts";
@@ -39,7 +40,9 @@ const args = defineArgs(
       default: true,
     }),
     compress: flag("Compress on the way.", { default: true }),
-    link_dest: list("Folders of the receiver: what is the same there is linked, not copied."),
+    link_dest: list(
+      "Folders of the receiver: what is the same there is linked, not copied. A relative one begins beside the playbook (with delegate_to, at home), not at dest.",
+    ),
     rsync_opts: list("More options for rsync, split as sh splits words."),
     rsync_path: text(
       "The rsync of the host, as the login user runs it: sudo rsync. become is not heeded then.",
@@ -74,12 +77,15 @@ const given = (condition: boolean | undefined, ...words: readonly string[]) =>
   condition === true ? words : [];
 const parts = ["recursive", "links", "perms", "times", "owner", "group"] as const;
 
-/** rsync knows no ~ in an option. It is the home of who receives. */
+/** rsync knows no ~ in an option. It is the home of who receives. As with Ansible, a relative path begins where rsync starts. */
 const linkedFolders = ({ link_dest = [], mode }: SyncArgs, context: ModuleContext): readonly string[] =>
   link_dest.map((folder) => {
     const call = callOf(context);
     const isHere = mode === "pull" && call.startsOn() === "controller";
-    return folder.replace(/^~(?=\/|$)/, isHere ? call.controllerHome : call.loginHome);
+    const path = folder.replace(/^~(?=\/|$)/, isHere ? call.controllerHome : call.loginHome);
+    if (/^[/~]/.test(path)) return path;
+    const startsHere = call.startsOn() === "controller" || call.isLocal();
+    return (startsHere ? context.beside?.(path) : undefined) ?? posix.join(call.loginHome(), path);
   });
 
 function optionsOf(args: SyncArgs, context: ModuleContext): readonly string[] {
@@ -193,10 +199,10 @@ export default defineModule({
   name: "synchronize",
   summary:
     "Brings files and folders from the controller to the host, or back, with rsync. Both must have it.",
+  note: "It speaks over the run's connection: passwords, jump hosts and `become` work, and `delegate_to` needs no way to the host.",
   differences: [
-    "A relative `link_dest` starts at `dest`, as rsync means it.",
     "A `link_dest` may hold `dest`. There it fails.",
-    "It speaks over the run's connection: passwords, jump hosts and `become` work, and `delegate_to` needs no way to the host.",
+    "With `link_dest` it is a change if any file was brought or linked. There it is ok as soon as one is listed as unchanged.",
   ],
   args,
   example: "- name: the site\n  synchronize: {src: site/, dest: /srv/www, delete: true}\n",

@@ -180,10 +180,8 @@ export default defineModule({
   kind: "host",
   name: "user",
   summary: "Sees to it that a user is there, with groups, home, shell, password and key, or not.",
-  differences: [
-    "A `password` that differs only by a `!` before it is set, and locks the account. There the account stays open.",
-    "`local: true` needs no libuser: the local files are what is changed always.",
-  ],
+  note: "`local: true` needs no libuser on the host.",
+  differences: ['`password: "!"` locks an account whose password is empty. There it stays open.'],
   args,
   example:
     "- name: who runs the deployments\n  user:\n    name: deploy\n    groups: [docker]\n    append: true\n    shell: /bin/bash\n",

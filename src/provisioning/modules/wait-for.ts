@@ -12,18 +12,9 @@ import { hostPath } from "../module-kit/host-path.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { pythonRegExp } from "../python/regexp.ts";
+import { askConnections, countConnections, stateNumbers } from "./parts/tcp-connections.ts";
 
 const connectionStates = ["ESTABLISHED", "FIN_WAIT1", "FIN_WAIT2", "SYN_RECV", "SYN_SENT", "TIME_WAIT"];
-
-/** The kernel's numbers for the states of a connection. */
-const stateNumbers: Readonly<Record<string, string>> = {
-  ESTABLISHED: "01",
-  SYN_SENT: "02",
-  SYN_RECV: "03",
-  FIN_WAIT1: "04",
-  FIN_WAIT2: "05",
-  TIME_WAIT: "06",
-};
 
 const args = defineArgs(
   {
@@ -43,7 +34,7 @@ const args = defineArgs(
     connect_timeout: whole("Seconds that one connection may take.", { default: 5 }),
     msg: text("What to say when the time is over."),
     active_connection_states: list("drained: the states that count.", { default: connectionStates }),
-    exclude_hosts: list("drained: addresses whose connections do not count."),
+    exclude_hosts: list("drained: hosts whose connections do not count."),
   },
   { check: wrongTogether },
 );
@@ -90,7 +81,7 @@ function wrongTogether(given: {
 interface Seen {
   /** What is waited for has come about. */
   readonly isSo: boolean;
-  readonly match?: RegExpMatchArray;
+  readonly match?: RegExpMatchArray | undefined;
   /** Of the path. */
   readonly stat?: PathStat | undefined;
   readonly isLong?: boolean;
@@ -109,10 +100,7 @@ take "$1"; tail -c ${8 * 1024 * 1024} <&5`;
 
 function ask(given: WaitArgs, context: ModuleContext, known: Seen | undefined) {
   if (!isLooking(given, context)) return {};
-  if (given.state === "drained") {
-    const sh = "cat /proc/net/tcp /proc/net/tcp6 2>/dev/null; exit 0";
-    return { connections: { of: "script", sh, args: [] } } satisfies Asking;
-  }
+  if (given.state === "drained") return { connections: askConnections(given) };
   const { host, port, path = "" } = given;
   if (port) {
     const timeoutMs = given.connect_timeout * 1000;
@@ -138,12 +126,16 @@ function listening(given: WaitArgs, { elapsedMs }: ModuleContext): Listening | u
 const mostListeningMs = 10_000;
 
 function read({ connections, port, file, tail }: Answered<ReturnType<typeof ask>>, given: WaitArgs): Seen {
-  if (connections !== undefined) return { isSo: !hasConnections(textOf(connections.stdout), given) };
+  if (connections !== undefined) {
+    const count = countConnections(connections, given);
+    return typeof count === "number" ? { isSo: count === 0 } : { isSo: false, refusal: count };
+  }
   if (port !== undefined) {
     const { open, said } = port;
     if (said === undefined || given.search_regex === undefined)
       return { isSo: open === wantsPresence(given) };
-    return readMatch(given.search_regex, textOf(said));
+    // As with Ansible, groups are told only of a file.
+    return { ...readMatch(given.search_regex, textOf(said)), match: undefined };
   }
   if (file === undefined) return { isSo: false };
   const content = file.content ?? tail?.stdout;
@@ -163,35 +155,6 @@ function readMatch(pattern: string, text: string): Seen {
   const done = boundedRegexps([pattern], text.length, () => text.match(compiled.regexp));
   if ("refused" in done) return { isSo: false, refusal: done };
   return done.made === null ? { isSo: false } : { isSo: true, match: done.made };
-}
-
-/** An address as /proc/net/tcp writes it: hexadecimal, each group of four bytes backwards. */
-function procAddress(address: string): string | undefined {
-  const parts = address.split(".").map(Number);
-  if (parts.length !== 4 || parts.some((part) => !Number.isInteger(part) || part < 0 || part > 255))
-    return undefined;
-  return parts
-    .reverse()
-    .map((part) => part.toString(16).padStart(2, "0").toUpperCase())
-    .join("");
-}
-
-function hasConnections(table: string, given: WaitArgs): boolean {
-  const port = (given.port ?? 0).toString(16).toUpperCase().padStart(4, "0");
-  const states = new Set(given.active_connection_states.map((name) => stateNumbers[name]));
-  const excluded = (given.exclude_hosts ?? []).flatMap((address) => procAddress(address) ?? []);
-  // With 0.0.0.0, and with a name that only the host could resolve, all of its addresses count.
-  const own =
-    given.host === "0.0.0.0" ? "" : (procAddress(given.host.replace(/^localhost$/, "127.0.0.1")) ?? "");
-  return table.split("\n").some((line) => {
-    const [, local = "", remote = "", state = ""] = line.trim().split(/\s+/);
-    const from = remote.split(":")[0] ?? "";
-    return (
-      local.endsWith(`${own}:${port}`) &&
-      states.has(state) &&
-      !excluded.some((address) => from.endsWith(address))
-    );
-  });
 }
 
 function plan(given: WaitArgs, seen: Seen, context: ModuleContext): Plan {
@@ -240,11 +203,7 @@ export default defineModule({
   kind: "host",
   name: "wait_for",
   summary: "Waits until a port is open or closed, a path is there or gone, a file contains something.",
-  differences: [
-    "Of a file beyond 24 MiB the last 8 MiB are searched.",
-    "`drained` with a name or an address of IPv6 counts connections to all addresses of the host.",
-    "`search_regex` of a port fills `match_groups` too.",
-  ],
+  differences: ["Of a file beyond 24 MiB the last 8 MiB are searched."],
   args,
   example: "- name: ZooKeeper listens\n  wait_for: {port: 2181, timeout: 30}\n",
   whenRefused: { elapsed: 0 },

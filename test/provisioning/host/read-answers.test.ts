@@ -120,14 +120,14 @@ describe("packages", () => {
       ["a", "b", "c", "c:i386", "c:amd64", "d", "e", "a=1:2-4"].map(ask),
     );
     expect(packages).toEqual([
-      { installed: true, version: "1:2-3", candidate: "1:2-4", held: true },
+      { installed: true, version: "1:2-3", candidate: "1:2-4" },
       { installed: false },
       { installed: true, version: "5" },
       { installed: true, version: "5" },
       { installed: false },
       { installed: false },
       { installed: false },
-      { installed: true, version: "1:2-3", candidate: "1:2-4", held: true },
+      { installed: true, version: "1:2-3", candidate: "1:2-4" },
     ]);
   });
 
@@ -139,12 +139,12 @@ describe("packages", () => {
     ]);
   });
 
-  test("one that is held stays so when it is removed, and a host without a package manager has none", () => {
+  test("one that is held is missing when it is removed, and a host without a package manager has none", () => {
     const dpkg =
       "name=a\tversion=1\tstatus=hold ok config-files\nname=b\tversion=1\nname=c\tstatus=install ok installed\n";
     const missing = { installed: false };
     expect(values({ dpkg, repoquery: "name=b\n" }, ["a", "b", "c"].map(ask))).toEqual([
-      { ...missing, held: true },
+      missing,
       missing,
       missing,
     ]);

@@ -168,15 +168,19 @@ describe("wait_for", () => {
     expect(await isOver({ path: "/log", search_regex: "^$" }, {})).toBe(false);
   });
 
-  const connected = (from: string) => says(`0: 0100007F:0050 ${from}:9C40 01`);
+  const connected = (from: string) =>
+    says("address web 127.0.0.1", "address db 10.0.0.1", `0: 0100007F:0050 ${from}:9C40 01`);
   test.each<[JsonObject, string, boolean]>([
     [{ exclude_hosts: "10.0.0.255" }, "FF00000A", true],
     [{ exclude_hosts: "10.0.0.1" }, "0000000000000000FFFF00000100000A", true],
-    [{ exclude_hosts: "10.0" }, "0100000A", false],
+    [{ exclude_hosts: "db" }, "0100000A", true],
+    [{ exclude_hosts: "db" }, "0200000A", false],
+    [{ exclude_hosts: "::1" }, "00000000000000000000000001000000", true],
     [{ host: "web" }, "0100000A", false],
-    [{ host: "a.b.example.org" }, "0100000A", false],
-    [{ host: "1.2.3.example" }, "0100000A", false],
-    [{ host: "1.2.3.256" }, "0100000A", false],
+    [{ host: "db" }, "0100000A", true],
+    [{ host: "::1" }, "0100000A", true],
+    [{ host: "::" }, "0100000A", true],
+    [{ host: "0.0.0.0" }, "0100000A", false],
   ])("with %j a port with a connection from %s is drained: %s", async (args, from, isDrained) => {
     expect(await isOver({ port: 80, state: "drained", ...args }, connected(from))).toBe(isDrained);
   });

@@ -251,10 +251,13 @@ describe("PostgreSQL", () => {
   });
 });
 
-test("check mode foresees a restore whose file an earlier task would bring", async () => {
+test("check mode passes a restore whose file an earlier task would bring", async () => {
   const args = { name: "d", state: "restore", target: "/d.sql" };
-  const { whys } = await planned("postgresql_db", args, {}, { context: { check: true } });
-  expect(whys).toEqual(["restore d from /d.sql"]);
+  const { plan, result } = await planned("postgresql_db", args, {}, { context: { check: true } });
+  expect([plan, result()]).toEqual([
+    { steps: [], diffs: [] },
+    { db: "d", executed_commands: [] },
+  ]);
 });
 
 test("the right password under another plugin than the one that is named is set anew", () => {

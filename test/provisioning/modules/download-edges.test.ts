@@ -91,6 +91,7 @@ describe("git", () => {
     `url ${repo}`,
     `branch ${branch}`,
     `local refs/heads/main ${commit}`,
+    `local refs/remotes/origin/main ${commit}`,
   ];
   const git = (args: JsonObject, own: string[], ...more: string[]) =>
     planned("git", { repo, dest: "/x", ...args }, says(...own, ...offered, ...more));
@@ -217,14 +218,14 @@ describe("Docker", () => {
     ).toBeUndefined();
   });
 
-  test("a container that shall be gone registers nothing", async () => {
+  test("a container that would be removed registers only that", async () => {
     const { result } = await planned(
       "docker_container",
       { name: "c", state: "absent" },
       { "script 0": found({ Id: "c1" }) },
       { check: true },
     );
-    expect(result()).toEqual({});
+    expect(result()).toEqual({ actions: [{ removed: "c1" }] });
   });
 
   test("an image gets its other name with the task's tag", async () => {

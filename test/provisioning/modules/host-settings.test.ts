@@ -252,7 +252,7 @@ describe("iptables", () => {
       "-g G -f f -c 1 2 ! --source-port 3",
     ],
     [{ set_dscp_mark: "8", source: "", comment: "" }, "--set-dscp 8"],
-    [{ set_dscp_mark_class: "CS1", log_prefix: "hey!" }, "-j LOG --log-prefix hey! --set-dscp-class CS1"],
+    [{ set_dscp_mark_class: "CS1", log_prefix: "hey!" }, "--log-prefix hey! --set-dscp-class CS1"],
     [
       { dst_range: "a-b", match_set: "s", match_set_flags: "dst,src" },
       "-m iprange --dst-range a-b -m set --match-set s dst,src",
@@ -260,7 +260,7 @@ describe("iptables", () => {
     [{ match: "state,conntrack", ctstate: "NEW" }, "-m state -m conntrack --ctstate NEW"],
     [{ jump: "tee", gateway: "g" }, "-j tee --gateway g"],
     [{ jump: "REJECT", reject_with: "r", gateway: "g" }, "-j REJECT --reject-with r"],
-    [{ limit_burst: "5", log_level: "7" }, "-j LOG --log-level 7 -m limit --limit-burst 5"],
+    [{ limit_burst: "5", log_level: "7" }, "--log-level 7 -m limit --limit-burst 5"],
   ])("%j is the rule %s", async (args, rule) => {
     const { result } = await tried("iptables", { chain: "C", ...args });
     const rest = {

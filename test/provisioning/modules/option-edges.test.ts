@@ -13,9 +13,10 @@ test.each<[JsonObject, string[], string[]]>([
   [{ destination_ports: ["80"] }, [], ["-A C -m multiport --dports 80"]],
   [{ limit: "1/s" }, [], ["-A C -m limit --limit 1/s"]],
   [{ limit_burst: "3" }, [], ["-A C -m limit --limit-burst 3"]],
-  [{ chain_management: true }, [], ["-N C"]],
-  [{ chain_management: true }, ["policy -"], []],
-  [{ chain_management: true, state: "absent" }, ["policy -", "rule"], ["-X C"]],
+  [{ chain_management: true }, [], ["-N C", "-A C"]],
+  [{ chain_management: true }, ["policy -", "rule"], []],
+  [{ chain_management: true, state: "absent" }, ["policy -", "rule"], ["-D C", "-X C"]],
+  [{ chain_management: true, state: "absent" }, ["policy -"], ["-X C"]],
   [{ chain_management: true, state: "absent", jump: "DROP" }, ["policy -"], []],
 ])("iptables with %j, where the host says %j, runs %j", async (args, lines, commands) => {
   const { steps } = await tried("iptables", { chain: "C", ...args }, says(...lines));
@@ -207,12 +208,14 @@ describe("an image", () => {
     expect((ended as { hasChanged?: boolean }).hasChanged).toBe(hasChanged);
   });
 
-  test("is pushed once, and that is a change only where it has a new digest afterwards", async () => {
+  test("is pushed once, and that is a change only where a layer is sent", async () => {
     const args = { name: "r/a", source: "local", push: true };
-    expect(await tried("docker_image", args, has("i"))).toMatchObject({ again: true, unchanged: true });
+    expect(await tried("docker_image", args, has("i"))).toMatchObject({ unchanged: true });
     expect(await tried("docker_image", args, has("i"), { check: true })).not.toHaveProperty("unchanged");
-    const pushed = await tried("docker_image", args, has("i", { RepoDigests: ["d"] }), { earlier: has("i") });
-    expect(pushed).toMatchObject({ steps: [], hasChanged: true });
+    const { plan, result } = await planned("docker_image", { ...args, repository: "r/b" }, has("i"));
+    expect(plan.unchanged).toBe(true);
+    expect(result({ printed: "ab: Pushed\n" })).toHaveProperty("changed", true);
+    expect(result({ printed: "ab: Layer already exists\n" })).not.toHaveProperty("changed");
     // One that had to be pulled first is pushed in the round after that.
     const pulled = await tried("docker_image", { ...args, source: "pull" }, has("i"), {
       earlier: { "script 0": inspected() },

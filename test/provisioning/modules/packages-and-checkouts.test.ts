@@ -295,11 +295,15 @@ describe("git", () => {
     expect(await told(args, says(...refs))).toEqual(commands);
   });
 
-  const fetch = "-C /d fetch --tags --force up +refs/heads/*:refs/remotes/up/*";
+  const fetch = "-C /d fetch --tags up +refs/heads/*:refs/remotes/up/*";
+  const fetched = [`local refs/remotes/up/main ${a}`, `local refs/tags/v1 ${b}`];
   const toMain = [`-C /d checkout --force -B main refs/remotes/up/main --`, `-C /d reset --hard ${a} --`];
   test.each<[JsonObject, Answers, ...string[]]>([
-    [{ version: "main" }, there(a, "branch main", "lacks-submodule")],
-    [{ version: "v1" }, there(b)],
+    [{ version: "main" }, there(a, "branch main", "lacks-submodule", ...fetched)],
+    [{ version: "v1" }, there(b, ...fetched)],
+    [{ version: "v1", depth: 1 }, there(b)],
+    [{ version: "main" }, there(a, "branch main"), fetch, ...toMain],
+    [{ force: true }, there(b), fetch.replace("--tags", "--tags --force"), ...toMain],
     [{ version: "main" }, there(a), fetch, ...toMain],
     [{ refspec: "x:y", clone: false }, there(b), `${fetch} x:y`, ...toMain],
     [{ verify_commit: true }, there(a, "branch main"), fetch, ...toMain, "-C /d verify-commit HEAD"],
@@ -475,13 +479,7 @@ describe("Docker", () => {
       false,
       { hasChanged: true, steps: [] },
     ],
-    [
-      { ...pull, push: true },
-      [{}, image],
-      false,
-      { again: true, unchanged: true, steps: ["push app:latest"] },
-    ],
-    [{ ...pull, push: true }, [{}, image, image], false, { steps: [] }],
+    [{ ...pull, push: true }, [{}, image], false, { unchanged: true, steps: ["push app:latest"] }],
     [
       { ...pull, repository: "r", force_tag: true },
       [{ ...image, "script 1": image["script 0"] }],

@@ -1370,8 +1370,8 @@ describe("wait_for", () => {
   });
 
   test.each<[JsonObject, string, boolean]>([
-    [{ host: "localhost" }, "0100000A:1F90 0200007F:C350 01", false],
-    [{ host: "localhost.example" }, "0100000A:1F90 0200007F:C350 01", true],
+    [{ host: "::1" }, `${"0".repeat(24)}01000000:1F90 ${"0".repeat(24)}01000000:C350 01`, true],
+    [{ host: "::" }, `${"0".repeat(24)}01000000:1F90 ${"0".repeat(24)}01000000:C350 01`, true],
     [{ exclude_hosts: "127.0.0.2" }, "0100007F:1F90 0200007F000000000000000001000000:C350 01", true],
   ])("with %j waits for %s: %s", async (args, row, wanted) => expect(await waits(args, row)).toBe(wanted));
 

@@ -136,6 +136,10 @@ function argsOf(
     for (const secret of secretsOf(module.args, parsed.data)) play.run.request.secrets?.add(secret);
     return { module, args: parsed.data, given };
   }
+  for (const heir of (module.kind === "host" && module.heirs) || []) {
+    const whole = module.args.safeParse({ ...defaultsOf(heir, point, variables), ...given });
+    if (whole.success) return { module, args: whole.data, given };
+  }
   const { issues } = parsed.error;
   const standIn = areForAnsible(issues) ? task.findStandIn?.() : undefined;
   if (standIn !== undefined) {

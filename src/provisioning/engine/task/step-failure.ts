@@ -3,7 +3,7 @@ import { dirname } from "node:path/posix";
 import type { JsonObject } from "../../../base/json.ts";
 import { shellWords } from "../../../base/shell-quote.ts";
 import type { Step, StepResult } from "../../host/step.ts";
-import { outputResult } from "../../module-kit/answers.ts";
+import { outputResult, textOf } from "../../module-kit/answers.ts";
 import type { ShownFailure } from "../api/events.ts";
 import { limits } from "../api/run-limits.ts";
 
@@ -53,6 +53,8 @@ export function failureResult({ code, stdout, stderr }: ShownFailure): JsonObjec
 export function failureWords(failure: ShownFailure, { rc }: JsonObject, last: Taken | undefined): JsonObject {
   const { message, stderr = "" } = failure;
   if (rc !== undefined) return wordsOfProgram(failure) ?? { msg: "non-zero return code" };
+  if (last?.step.do === "run" && last.step.isOutputMsg)
+    return { msg: textOf(last.result.stdout) + textOf(last.result.stderr) };
   if (last?.result.obstacle === "not valid")
     return { msg: "failed to validate", exit_status: last.result.code };
   const words = (last && wordsOfObstacle(last)) ?? wordsOfTool(stderr, failure.argv);

@@ -184,12 +184,20 @@ function planFolder(args: RemoteArgs, state: RemoteState, context: ModuleContext
   if (stat !== undefined && !args.force) return nothing;
   const differs = args.src.endsWith("/") ? state.differs : state.insideDiffers;
   if (differs) {
-    // A new folder has the mode of the old one.
+    // As with Ansible: a new folder is a copy with mode and times, unless the folder above it is made too.
+    const isCopy = stat === undefined && (args.src.endsWith("/") || state.file.dest.stat.exists);
     const bits = (statOf(state.src)?.mode ?? 0o755) & 0o7777;
-    const mode = args.mode ?? (stat === undefined ? { kind: "octal" as const, bits } : undefined);
-    return { steps: copyFolder({ ...args, mode }, paths(args, context).src, path), diffs: [] };
+    const ofNew = isCopy ? chmodDigits(bits) : closedAs(bits);
+    const letters = modeLetters(args.mode) || (stat === undefined ? ofNew : "");
+    return { steps: copyFolder(args, { src: paths(args, context).src, path, letters, isCopy }), diffs: [] };
   }
   return { steps: stat === undefined ? [] : planAttributes(path, stat, args).steps, diffs: [] };
+}
+
+/** For chmod: takes from group and others what these bits deny them. What the folder has inherited stays. */
+function closedAs(bits: number): string {
+  const denied = (own: number) => [..."rwx"].filter((_, at) => (own & (4 >> at)) === 0).join("");
+  return [`g-${denied(bits >> 3)}`, `o-${denied(bits)}`].filter((clause) => clause.length > 2).join(",");
 }
 
 /**
@@ -216,10 +224,11 @@ whose=$(stat -c %u:%A "/proc/self/fd/5/$f"); case $whose in 0:l*) ;; *:l*) chown
 /**
  * For settle, in each folder that is there: a file that is the same stays as it is. One that differs gets the new mode and
  * keeps its owner; it is written into where nobody else can change names, and else left to be replaced. A sum counts
- * only beside its name: busybox prints a newline in a name as it is.
+ * only beside its name: busybox prints a newline in a name as it is. New files have the time of now there.
  */
 const meetSh = `new=/proc/self/fd/6
 meet() { [ -z "$who" ] || chown -- "$who" . || return; set --
+[ -n "$isCopy" ] || find $new/. ! -name . -prune -type f -exec touch -c -- {} + || return
 for f in $new/* $new/.[!.]* $new/..?*; do [ -f "$f" ] && [ ! -L "$f" ] && [ -f "./\${f##*/}" ] || continue
 set -- "$@" "./\${f##*/}"; [ $# -lt 200 ] || { pairs "$@" || return; set --; }; done; [ $# = 0 ] || pairs "$@"; }
 pairs() { safe=; ! ours || safe=yes
@@ -241,23 +250,25 @@ E
 rm -f -- "$@"; }`;
 
 /**
- * $1 from, $2 to, $3 whose all that is copied shall be, $4 -L to follow links; what else is in $2 stays as it is. The copy
+ * $1 from, $2 to, $3 whose all that is copied shall be, $4 not empty if $2 is a copy too, $5 -L to follow links; what else
+ * is in $2 stays as it is. What is in new folders keeps its times. The copy
  * gets its modes in a private folder, where one that everybody may write to is filled in peace. Only root can move a folder
  * that may not be written to.
  */
 const copyFolderSh = `${safeTreesSh}
 ${meetSh}
-who=$3 start=$PWD from=/proc/self/fd/5; reach "$1/." && exec 5<. || exit; cd -P -- "$start" 2>/dev/null || cd /
-reach "$2/."; [ -w . ] || ! ours || [ -n "$who" ] || exec cp -R \${4:--P} -- "$from/." .
+who=$3 isCopy=$4; set -- "$1" "$2" "$5"; times=; ! cp --help 2>&1 | grep -q -e --preserve || times=--preserve=timestamps
+start=$PWD from=/proc/self/fd/5; reach "$1/." && exec 5<. || exit; cd -P -- "$start" 2>/dev/null || cd /
+reach "$2/."; [ -w . ] || ! ours || [ -n "$who" ] || exec cp -R \${3:--P} -- "$from/." .
 stage . always || exit
-(cd -P "$from/." && find $4 . -type d) | inherit 'IFS= read -r n'
-(umask 0; cp -R \${4:--P} -- "$from/." .) && chmod 700 . && exec 8<. || exit
+(cd -P "$from/." && find $3 . -type d) | inherit 'IFS= read -r n'
+(umask 0; cp -R $times \${3:--P} -- "$from/." .) && chmod 700 . && exec 8<. || exit
 [ "$(id -u)" = 0 ] || find . -type d ! -perm -200 -exec chmod u+w {} + || exit
 [ -z "$who" ] || chown -R -h -- "$who" . || exit
 [ "$(id -u)" != 0 ] || find . -type l -user 0 -exec sh -c ${shellQuote(linkOwnersSh)} sh {} + || exit
 case $who in :*) others='! -group %g';; *:*) others='! -user %u -o ! -group %g';; *) others='! -user %u';; esac; others=$(stat -c "$others" .)
 (cd -P "$from/." && find . \\( -perm -2000 -o -type f -perm -4000 \\) -exec sh -c ${shellQuote(specialBitsSh)} sh {} +) || exit
-settle meet`;
+settle meet && { [ -z "$isCopy" ] || touch -r "$from/." /proc/self/fd/7/.; }`;
 
 /** cp follows anybody's link. A folder that everybody may read can hold what nobody may. */
 const vetLinksSh = `${safeReadsSh}
@@ -282,8 +293,17 @@ const vetLinks = (src: string): Step => ({
   touches: [],
 });
 
-function copyFolder(args: RemoteArgs, src: string, path: string): readonly Step[] {
-  const { owner = "", group, mode } = args;
+interface FolderCopy {
+  readonly src: string;
+  readonly path: string;
+  /** For chmod, of the top. */
+  readonly letters: string;
+  /** The top is new, and keeps its times as the new folders below it do. */
+  readonly isCopy: boolean;
+}
+
+function copyFolder(args: RemoteArgs, { src, path, letters, isCopy }: FolderCopy): readonly Step[] {
+  const { owner = "", group } = args;
   const who = `${owner}${group === undefined ? "" : `:${group}`}`;
   const set = (what: string, ...argv: readonly string[]): Step => ({
     do: "run",
@@ -291,14 +311,13 @@ function copyFolder(args: RemoteArgs, src: string, path: string): readonly Step[
     argv: [...argv, "--", path],
     touches: [path],
   });
-  const letters = modeLetters(mode);
   return [
     ...(args.local_follow === true ? [vetLinks(src)] : []),
     makeFolder(path),
     {
       do: "run",
       why: `copy ${src} to ${path}`,
-      argv: ["sh", "-c", copyFolderSh, "sh", src, path, who, ...following(args)],
+      argv: ["sh", "-c", copyFolderSh, "sh", src, path, who, isCopy ? "copy" : "", ...following(args)],
     },
     ...(who === "" ? [] : [set("owner", "chown", who)]),
     ...(letters === "" ? [] : [set("mode", "chmod", letters)]),

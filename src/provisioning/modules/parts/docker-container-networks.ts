@@ -5,7 +5,7 @@ import type { Step } from "../../host/step.ts";
 import type { ContainerArgs } from "./docker-container-args.ts";
 import type { Comparison, Difference } from "./docker-container-compare.ts";
 import { networkModeOf } from "./docker-container-settings.ts";
-import { dockerStep, requestStep } from "./docker-engine.ts";
+import { dockerStep, requestStep, withDeed } from "./docker-engine.ts";
 
 type Network = NonNullable<ContainerArgs["networks"]>[number];
 
@@ -74,21 +74,27 @@ export function networkChanges(
     ? Object.keys(isIn).filter((name) => !given.networks?.some((network) => network.name === name))
     : [];
   const leave = (name: string) =>
-    dockerStep(
-      given,
-      `take ${given.name} out of ${name}`,
-      "network",
-      "disconnect",
-      "--force",
-      name,
-      given.name,
+    withDeed(
+      `removed_from_network ${name}`,
+      dockerStep(
+        given,
+        `take ${given.name} out of ${name}`,
+        "network",
+        "disconnect",
+        "--force",
+        name,
+        given.name,
+      ),
     );
   const enter = (network: Network) =>
-    requestStep(
-      given,
-      `put ${given.name} into ${network.name}`,
-      `/networks/${encodeURIComponent(network.name)}/connect`,
-      { Container: given.name, EndpointConfig: endpointOf(network) },
+    withDeed(
+      `added_to_network ${network.name}`,
+      requestStep(
+        given,
+        `put ${given.name} into ${network.name}`,
+        `/networks/${encodeURIComponent(network.name)}/connect`,
+        { Container: given.name, EndpointConfig: endpointOf(network) },
+      ),
     );
   return {
     steps: [

@@ -24,7 +24,7 @@ import {
   untilHealthy,
   updates,
 } from "./docker-container-steps.ts";
-import { dockerStep } from "./docker-engine.ts";
+import { dockerStep, withDeed } from "./docker-engine.ts";
 
 export interface ContainerState {
   readonly container: JsonObject | undefined;
@@ -81,7 +81,7 @@ export function planContainer(args: ContainerArgs, state: ContainerState, contex
   if (pull !== undefined) return pull;
   const isNewImage = state.imageAtFirst !== undefined && state.imageAtFirst !== state.image?.["Id"];
   return {
-    ...planPresent(given, state, { settings, comparisons }),
+    ...planPresent(given, state, { settings, comparisons }, context.check),
     ...(isNewImage ? { hasChanged: true } : {}),
   };
 }
@@ -111,7 +111,9 @@ function planPull(
   if (check && !isMissing && given.pull_check_mode_behavior === "image_not_present") return undefined;
   const platform = given.platform === undefined ? [] : ["--platform", given.platform];
   return {
-    steps: [dockerStep(given, `pull ${name}`, "pull", "--quiet", ...platform, "--", name)],
+    steps: [
+      withDeed("pulled_image", dockerStep(given, `pull ${name}`, "pull", "--quiet", ...platform, "--", name)),
+    ],
     diffs: [],
     again: true,
     // Whether a newer one has come is seen in the next round.
@@ -152,7 +154,12 @@ interface Wanted {
   readonly comparisons: Comparisons;
 }
 
-function planPresent(given: ContainerArgs, state: ContainerState, { settings, comparisons }: Wanted): Plan {
+function planPresent(
+  given: ContainerArgs,
+  state: ContainerState,
+  { settings, comparisons }: Wanted,
+  check: boolean,
+): Plan {
   const { container, image } = state;
   const expected =
     given.image_comparison === "current-image" ? (state.ownImage ?? image) : (image ?? state.ownImage);
@@ -175,7 +182,8 @@ function planPresent(given: ContainerArgs, state: ContainerState, { settings, co
   const wasRunning = container !== undefined && isRunning(container);
   const steps = [
     ...before,
-    ...(made === undefined ? [] : updates(given, settings, all, made)),
+    // As with Ansible, in check mode only the diff tells of what is changed in a living container.
+    ...(made === undefined || check ? [] : updates(given, settings, all, made)),
     ...networks.steps,
     ...runs.steps,
   ];

@@ -7,7 +7,7 @@ import type { ContainerArgs } from "./docker-container-args.ts";
 import type { Difference } from "./docker-container-compare.ts";
 import { firstEndpoint } from "./docker-container-networks.ts";
 import { bodyOf, type Setting, valueAt } from "./docker-container-settings.ts";
-import { dockerStep, dockerWords, requestStep } from "./docker-engine.ts";
+import { dockerStep, dockerWords, requestStep, withDeed } from "./docker-engine.ts";
 
 /**
  * gone NAME SECONDS FLAGS docker…: what goes by itself when it ends may be gone already, or take its time; its name is free
@@ -35,8 +35,11 @@ const seconds = ({ stop_timeout }: ContainerArgs): readonly string[] =>
 function stopping(given: ContainerArgs): Step {
   const signal = given.kill_signal === undefined ? [] : ["--signal", given.kill_signal];
   return given.force_kill
-    ? dockerStep(given, `kill ${given.name}`, "kill", ...signal, "--", given.name)
-    : dockerStep(given, `stop ${given.name}`, "stop", ...seconds(given), "--", given.name);
+    ? withDeed("killed", dockerStep(given, `kill ${given.name}`, "kill", ...signal, "--", given.name))
+    : withDeed(
+        "stopped",
+        dockerStep(given, `stop ${given.name}`, "stop", ...seconds(given), "--", given.name),
+      );
 }
 
 export const removal = (given: ContainerArgs, container: JsonObject): readonly Step[] => [
@@ -44,6 +47,7 @@ export const removal = (given: ContainerArgs, container: JsonObject): readonly S
   {
     do: "run",
     why: `remove the container ${given.name}`,
+    deed: "removed",
     argv: ["sh", "-c", `${goneSh}\ngone "$@"`, "sh", ...goneWords(given)],
   },
 ];
@@ -54,7 +58,7 @@ export function creation(given: ContainerArgs, settings: readonly Setting[], ima
   const query = new URLSearchParams(
     compact<Record<string, string>>({ name: given.name, platform: given.platform }),
   );
-  return requestStep(given, `make the container ${given.name}`, `/containers/create?${query}`, {
+  const step = requestStep(given, `make the container ${given.name}`, `/containers/create?${query}`, {
     ...(isJsonObject(Config) ? Config : {}),
     AttachStdout: isAttached,
     AttachStderr: isAttached,
@@ -64,6 +68,7 @@ export function creation(given: ContainerArgs, settings: readonly Setting[], ima
     HostConfig,
     ...firstEndpoint(given),
   });
+  return withDeed("created", step);
 }
 
 export function updates(
@@ -138,7 +143,7 @@ export function stateChange(given: ContainerArgs, container: JsonObject | undefi
   if (!runs && given.detach === false) {
     const argv = ["sh", "-c", attachedSh, "sh", given.cleanup ? "cleanup" : "", ...goneWords(given)];
     return {
-      steps: [{ do: "run", why: `run ${name} to its end`, argv }],
+      steps: [{ do: "run", why: `run ${name} to its end`, deed: "started", argv, isOutputMsg: true }],
       differences: [difference("running", true)],
       leavesNoTrace: true,
     };
@@ -149,11 +154,16 @@ export function stateChange(given: ContainerArgs, container: JsonObject | undefi
   const verb = given.paused === true ? "pause" : "unpause";
   return {
     steps: [
-      ...(runs ? [] : [dockerStep(given, `start ${name}`, "start", "--", name)]),
+      ...(runs ? [] : [withDeed("started", dockerStep(given, `start ${name}`, "start", "--", name))]),
       ...(runs && given.restart
-        ? [dockerStep(given, `restart ${name}`, "restart", ...seconds(given), "--", name)]
+        ? [
+            withDeed(
+              "restarted",
+              dockerStep(given, `restart ${name}`, "restart", ...seconds(given), "--", name),
+            ),
+          ]
         : []),
-      ...(pauses ? [dockerStep(given, `${verb} ${name}`, verb, "--", name)] : []),
+      ...(pauses ? [withDeed("set_paused", dockerStep(given, `${verb} ${name}`, verb, "--", name))] : []),
     ],
     differences: [
       ...(runs ? [] : [difference("running", true)]),

@@ -5,7 +5,7 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Refusal } from "../../../base/refusal.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../../host/question.ts";
-import type { RunStep, Step } from "../../host/step.ts";
+import type { RunStep } from "../../host/step.ts";
 import { bytesOf, textOf } from "../../module-kit/answers.ts";
 import { flag, path, refused, text, whole } from "../../module-kit/arguments.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
@@ -112,6 +112,9 @@ export const dockerStep = (given: EngineArgs, why: string, ...words: readonly st
   argv: dockerWords(given, ...words),
 });
 
+/** Playbooks look for the deed in `actions`. */
+export const withDeed = (deed: string, step: RunStep): RunStep => ({ ...step, deed });
+
 /**
  * Sends the request on stdin, and prints the answer's body. The Engine takes a closed input for a client that has gone, so
  * the pipe stays open until it has answered.
@@ -125,7 +128,7 @@ sed '1,/^.\\{0,1\\}$/d; s/^{"message":"\\(.*\\)"}/\\1/; s/\\\\"/"/g' "$d/out" >&
 case $code in 2*) ;; *) exit 1;; esac`;
 
 /** A POST to the Engine's API. The body stands in no argument. */
-export function requestStep(given: EngineArgs, why: string, path: string, body: JsonObject): Step {
+export function requestStep(given: EngineArgs, why: string, path: string, body: JsonObject): RunStep {
   const version = given.api_version === "auto" ? "" : `/v${encodeURIComponent(given.api_version)}`;
   const bytes = bytesOf(JSON.stringify(body));
   // HTTP/1.0: the answer ends with the connection.

@@ -19,7 +19,7 @@ if [ -n "$d" ] && [ -e "$i" ]; then echo exists
   echo "url $("$g" -C "$d" config --get "remote.$o.url")"
   on=$("$g" -C "$d" symbolic-ref -q HEAD); on=\${on#refs/heads/}; echo "branch $on"
   [ -n "$b" ] || [ -z "$on" ] || "$g" -C "$d" show-ref -q --verify "refs/remotes/$o/$on" || echo own-branch
-  "$g" -C "$d" for-each-ref --format='local %(refname) %(objectname)' refs/heads \${b:+refs/tags}
+  "$g" -C "$d" for-each-ref --format='local %(refname) %(objectname)' refs/heads refs/tags "refs/remotes/$o"
   [ ! -f "$d/.gitmodules" ] || ! "$g" -C "$d" submodule status --recursive 2>/dev/null | grep -q '^-' || echo lacks-submodule
   [ -n "$b" ] || [ -z "$("$g" -C "$d" status --porcelain --untracked-files=no)" ] || echo dirty
 elif [ -e "$d" ] && [ -n "$(ls -A -- "$d" 2>/dev/null)" ]; then echo occupied; fi
@@ -38,7 +38,7 @@ export interface GitState {
   readonly branch: string;
   /** That branch did not come from the repository. */
   readonly isOwnBranch: boolean;
-  /** Name → object: its branches, and the tags of a bare one. */
+  /** Name → object: its branches and tags, and the repository's branches as they were fetched. */
   readonly localRefs: ReadonlyMap<string, string>;
   /** What HEAD of the repository leads to. */
   readonly defaultBranch: string | undefined;

@@ -1,0 +1,74 @@
+/** Who is connected to a port of the host, for `drained` of wait_for. */
+import { BlockList, isIP } from "node:net";
+import type { Refusal } from "../../../base/refusal.ts";
+import type { ScriptAnswer, ScriptQuestion } from "../../host/question.ts";
+import { linesSaid, namedLines } from "../../module-kit/answers.ts";
+
+/** The kernel's numbers for the states of a connection. */
+export const stateNumbers: Readonly<Record<string, string>> = {
+  ESTABLISHED: "01",
+  SYN_SENT: "02",
+  SYN_RECV: "03",
+  FIN_WAIT1: "04",
+  FIN_WAIT2: "05",
+  TIME_WAIT: "06",
+};
+
+interface Drained {
+  readonly host: string;
+  readonly port?: number | undefined;
+  readonly exclude_hosts?: readonly string[] | undefined;
+  readonly active_connection_states: readonly string[];
+}
+
+/** The addresses of each name, as the host finds them, then the kernel's tables. */
+const connectionsSh = `for name do { getent ahosts -- "$name"; getent hosts -- "$name"; } 2>/dev/null |
+while read -r address _; do printf 'address %s %s\\n' "$name" "$address"; done; done
+cat /proc/net/tcp /proc/net/tcp6 2>/dev/null; exit 0`;
+
+const namesIn = ({ host, exclude_hosts = [] }: Drained): readonly string[] =>
+  [host, ...exclude_hosts].filter((name) => isIP(name) === 0);
+
+export const askConnections = (given: Drained): ScriptQuestion => ({
+  of: "script",
+  sh: connectionsSh,
+  args: namesIn(given),
+});
+
+/** The tables write hexadecimal, each group of four bytes backwards. */
+function addressOf(hex: string): string {
+  const bytes = Buffer.from(hex, "hex").swap32();
+  return bytes.length === 4 ? bytes.join(".") : bytes.toString("hex").replace(/(.{4})(?!$)/g, "$1:");
+}
+
+const familyOf = (address: string) => (isIP(address) === 6 ? "ipv6" : "ipv4");
+
+/** To a BlockList an address of IPv4 is also the one that stands for it in IPv6. */
+function oneOf(addresses: readonly string[]): (hex: string) => boolean {
+  const list = new BlockList();
+  for (const address of addresses) list.addAddress(address, familyOf(address));
+  if (addresses.includes("0.0.0.0")) list.addSubnet("0.0.0.0", 0);
+  return (hex) => list.check(addressOf(hex), familyOf(addressOf(hex)));
+}
+
+const row = /^\s*\d+: +((?:[0-9A-F]{8})+):([0-9A-F]{4}) ((?:[0-9A-F]{8})+):[0-9A-F]{4} (\w\w)/;
+
+export function countConnections(answer: ScriptAnswer, given: Drained): number | Refusal {
+  const found = namedLines(answer)
+    .all("address")
+    .map((line) => line.split(" "));
+  const addressesOf = (name: string): readonly string[] =>
+    [name, ...found.flatMap(([own, address = ""]) => (own === name ? [address] : []))].filter(
+      (each) => isIP(each) !== 0,
+    );
+  const unknown = namesIn(given).find((name) => addressesOf(name).length === 0);
+  if (unknown !== undefined) return { refused: `the host knows no address of "${unknown}"` };
+  const isOwn = oneOf(addressesOf(given.host));
+  const isExcluded = oneOf((given.exclude_hosts ?? []).flatMap(addressesOf));
+  const states = given.active_connection_states.map((name) => stateNumbers[name]);
+  return linesSaid(answer).filter((line) => {
+    const [, local = "", port = "", remote = "", state = ""] = row.exec(line) ?? [];
+    if (Number.parseInt(port, 16) !== given.port || !states.includes(state)) return false;
+    return (isOwn(local) || (given.host === "::" && local.length > 8)) && !isExcluded(remote);
+  }).length;
+}

@@ -1,0 +1,73 @@
+/** Habits of Ansible's modules that playbooks can see, where no case beside Ansible can run: they need root or a daemon. */
+import { expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { failureWords, stepFailure } from "../../../src/provisioning/engine/task/step-failure.ts";
+import { planned, says, tried } from "./tried.ts";
+
+test.each([
+  ["!$6$a", "$6$a", false],
+  ["$6$a", "!!$6$a", false],
+  ["!$6$b", "$6$a", true],
+  ["!", "", true],
+])("the password %j over %j is set: %s", async (password, passwordHash, isSet) => {
+  const { whys } = await planned("user", { name: "a", password }, { "user a": { passwordHash } });
+  expect(whys.includes("set the password of a")).toBe(isSet);
+});
+
+test("cron keeps a backup of a table that is not there yet", async () => {
+  const { whys } = await planned("cron", { name: "n", job: "j", backup: true });
+  expect(whys).toEqual(["keep the old table", "install the crontab of root"]);
+});
+
+test("a template unit has no state", async () => {
+  const { result } = await tried(
+    "service_facts",
+    {},
+    says("file a@.service static", "file b.service static"),
+  );
+  expect(result?.["ansible_facts"]).toMatchObject({
+    services: { "a@.service": { state: "unknown" }, "b.service": { state: "inactive" } },
+  });
+});
+
+test("the source of a link gets its times by its own name", async () => {
+  const args = { src: "../s", path: "/d/l", state: "link", modification_time: "now" };
+  const { commands } = await planned("file", args, { "path /d/../s": {} });
+  expect(commands.at(-1)).toBe("touch -m -- /d/../s");
+});
+
+test("a relative link_dest begins beside the playbook", async () => {
+  const args = { src: "/a", dest: "/b", link_dest: "old" };
+  const { result } = await planned(
+    "synchronize",
+    args,
+    {},
+    { context: { beside: (path) => `/play/${path}` } },
+  );
+  expect(result()?.["cmd"]).toContain(" --link-dest=/play/old ");
+});
+
+const inspected = (one: JsonObject) => ({ stdout: JSON.stringify([one]) });
+const running = {
+  "script 0": inspected({ Id: "c1", Image: "i1", State: { Running: true } }),
+  "script 1": inspected({ Id: "i1" }),
+};
+
+test.each<[JsonObject, JsonObject[]]>([
+  [{ memory: "1G" }, []],
+  [{ restart: true }, [{ restarted: "c1" }]],
+  [{ paused: true }, [{ set_paused: true }]],
+  [{ env: { A: "1" } }, [{ stopped: "c1" }, { removed: "c1" }, { created: "Created container" }]],
+])("check mode tells the actions of a container with %j", async (args, actions) => {
+  const given = { name: "c", image: "a", ...args };
+  const { plan, result } = await planned("docker_container", given, running, { check: true });
+  expect([plan.steps.length > 0, result()?.["actions"]]).toEqual([actions.length > 0, actions]);
+});
+
+test("the output of a container that fails is the msg", async () => {
+  const args = { name: "c", image: "a", detach: false };
+  const { runs } = await planned("docker_container", args, { "script 1": inspected({ Id: "i1" }) });
+  const result = { ok: false, code: 3, stdout: Buffer.from("a\n"), stderr: Buffer.from("b\n"), elapsedMs: 1 };
+  const words = runs.map((step) => failureWords(stepFailure({ step, result }), {}, { step, result }));
+  expect(words.at(-1)).toEqual({ msg: "a\nb\n" });
+});
