@@ -47,6 +47,9 @@ export default defineModule({
   kind: "host",
   name: "package_facts",
   summary: "Puts all installed packages and their versions into ansible_facts.packages.",
+  differences: [
+    "`category` is the section that a package names itself. There it is that of the package lists.",
+  ],
   args: defineArgs({
     manager: list("Of Ansible: which package managers; the host's own is found out.", { default: ["auto"] }),
     strategy: choice(["first", "all"])("Of Ansible: hosts with several package managers.", {

@@ -129,7 +129,7 @@ describe.skipIf(because(whyNotRoot)).each(shells)("root's $name in a user's fold
     const link = at("srv", "log");
     symlinkSync(at("etc", "secret"), link);
     lchownSync(link, user, user);
-    expect(write(link).stderr).toContain("by a link that others can put into");
+    expect(write(link).stderr).toContain("by another user's link in");
     const step: RunStep = { do: "run", why: "test", argv: ["chmod", "0644", "--", link], touches: [link] };
     expect(runScript(argv, { script: compileRuns([[step]]) }).code).toBe(1);
     expect(modeOf("etc", "secret")).toBe("600");

@@ -104,8 +104,8 @@ ln -s ../../etc/secret d/up; ln -s .. d/top; ln -s d/top/../etc/secret round; ln
       expect((await host.run("copy", args)).changed).toBe(false);
       for (const name of ["whole", "d/up", "round"]) {
         const path = `${root}/rel/${name}`;
-        expect((await host.run("file", { path, owner: "4321" })).fail).toContain("by a link that others");
-        expect((await host.run("slurp", { src: path })).fail).toContain("by a link that others");
+        expect((await host.run("file", { path, owner: "4321" })).fail).toContain("by another user's link");
+        expect((await host.run("slurp", { src: path })).fail).toContain("by another user's link");
       }
     },
   );

@@ -251,7 +251,7 @@ describe("package_facts", () => {
     [
       "dpkg-query",
       `[ "$1" = -W ] || exit\n${fills(`\${2#-f=}`, deb, ...others)}`,
-      { name: "a", version: "1:2", arch: "all", category: "net", source: "apt" },
+      { name: "a", version: "1:2", arch: "all", category: "net", origin: "", source: "apt" },
     ],
     [
       "rpm",

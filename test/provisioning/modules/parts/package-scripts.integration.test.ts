@@ -322,11 +322,14 @@ describe("the look at a checkout", () => {
         return (stderr + stdout).trimEnd().split("\n");
       };
       const main = `local refs/heads/main ${id}`;
+      const fetched = ["remotes/up/HEAD", "remotes/up/main", "tags/v1"].map(
+        (ref) => `local refs/${ref} ${id}`,
+      );
       expect([look("empty"), look("full")]).toEqual([printed(...refs), printed("occupied", ...refs)]);
       expect(look("empty", "bare")).toEqual(printed(...refs));
       t.sh(`git -C 'c o' config "url.$T/r p.insteadOf" own:name`);
       expect(t.ask({ sh: lookSh, args: ["git", "c o", "own:name", "up", "", "", ""] }).code).toBe(0);
-      expect(lines("c o")).toEqual([...known, "branch main", main, ...refs]);
+      expect(lines("c o")).toEqual([...known, "branch main", main, ...fetched, ...refs]);
       expect(lines("b r", "bare")).toEqual([
         ...known,
         "branch main",
@@ -341,11 +344,19 @@ describe("the look at a checkout", () => {
         "own-branch",
         main,
         `local refs/heads/own ${id}`,
+        ...fetched,
         "dirty",
         ...refs,
       ]);
       t.sh("cd 'c o'; git checkout -qf --detach");
-      expect(lines("c o")).toEqual([...known, "branch ", main, `local refs/heads/own ${id}`, ...refs]);
+      expect(lines("c o")).toEqual([
+        ...known,
+        "branch ",
+        main,
+        `local refs/heads/own ${id}`,
+        ...fetched,
+        ...refs,
+      ]);
     },
   );
 
