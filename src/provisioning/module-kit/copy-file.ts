@@ -10,7 +10,6 @@ import { nothing, refuse, told } from "./plan.ts";
 import { backupResult, destQuestion, planFile, registersBlankDiff } from "./plan-file.ts";
 
 export interface CopyGoal extends WantedAttributes {
-  readonly src?: string | undefined;
   readonly dest: string;
   /** The name that the file gets in a folder; none for text given in the task. */
   readonly fileName: string | undefined;
@@ -162,15 +161,6 @@ interface Copied {
   readonly outcome: Outcome<PathAnswer | undefined>;
 }
 
-/**
- * The registered `src`. Ansible tells where the file lay on its way, and only if one was sent. Nothing is at that path
- * afterwards, so a playbook that removes it removes nothing.
- */
-export function sentFrom({ steps }: Pick<Outcome, "steps">, { facts }: ModuleContext): string | undefined {
-  return steps.some(({ step }) => step.do === "write") ? gonePath(facts.base.home) : undefined;
-}
-const gonePath = (home: string): string => joinPath(home, ".provision/sent/source");
-
 export function copyResult({ goal, source, state, context, outcome }: Copied): ModuleResult {
   const inside = goesInside(goal, state);
   const stat = statOf((inside ? state.inside : state.dest) ?? state.dest);
@@ -179,10 +169,8 @@ export function copyResult({ goal, source, state, context, outcome }: Copied): M
   const bytes = source !== undefined && "bytes" in source ? source.bytes : undefined;
   const size = bytes?.length ?? (source !== undefined && "file" in source ? source.sizeBytes : undefined);
   const attributes = pathAfter(outcome, stat, goal);
-  const isLeftAlone = !goal.force && stat !== undefined;
   return {
     ...attributes,
-    src: isLeftAlone ? (goal.src ?? gonePath(context.facts.base.home)) : sentFrom(outcome, context),
     dest: path,
     path,
     state: "file",

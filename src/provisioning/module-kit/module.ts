@@ -254,7 +254,7 @@ export interface Plan {
   readonly unchanged?: boolean;
   /** Seen only now: a round before that was told as `unchanged` has changed something (an image was pulled). */
   readonly hasChanged?: boolean;
-  /** Skipped with this message (command with `creates`). In check mode `steps` are those that a real run would take. */
+  /** Skipped with this message (command with `creates`). */
   readonly skip?: string;
 }
 export interface Diff {

@@ -22,7 +22,6 @@ import {
   finalPath,
   planCopy,
   readCopy,
-  sentFrom,
   sizeOf,
   sourceOf,
 } from "../module-kit/copy-file.ts";
@@ -183,6 +182,7 @@ export default defineFlagged(
       "With `remote_src` and a folder, `owner` and `group` go to what is copied. There all that was in `dest` before is given away too.",
       "With `remote_src` and a folder, extended attributes are not copied, nor times where `cp` is busybox's.",
       "With `remote_src` and a folder, a new folder is never more open than its source. There the topmost is, if `dest` was missing too.",
+      "The registered `src` is the task's own, and there is none with `content`. There it is a temporary file that is gone.",
     ],
     args,
     example:
@@ -217,11 +217,10 @@ export default defineFlagged(
       if (state.kind === "tree") {
         const dest = onlyFile(args, context);
         if (dest === undefined) return { src, dest: hostPath(args.dest, context).replace(/\/*$/, "/") };
-        const file = { ...pathAfter(ended, undefined, args), dest, state: "file" };
-        return { src: sentFrom(outcome, context), ...file, ...backupResult(outcome) };
+        return { src, ...pathAfter(ended, undefined, args), dest, state: "file", ...backupResult(outcome) };
       }
       const [goal, source] = [goalOf(args, context), fileSource(args, context)];
-      return copyResult({ goal, source, state: state.file, context, outcome: ended });
+      return { src, ...copyResult({ goal, source, state: state.file, context, outcome: ended }) };
     },
   },
   {

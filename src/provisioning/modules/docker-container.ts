@@ -113,6 +113,7 @@ export default defineModule({
   summary: "Makes, changes, starts, stops and removes a container of Docker.",
   note: "The host needs the program `docker`, and no library of Python.",
   differences: [
+    "Check mode tells that `memory`, `restart_policy` and their kin would change. There only the real run does.",
     "`env` takes numbers. There they fail, as truth values do in both.",
     "A container that `docker run` has made is ok if it is right. There it may be made anew, and loses what it has written.",
   ],

@@ -105,13 +105,12 @@ function isRight(given: GitArgs, state: GitState, target: Target): boolean {
 function mayLag(given: GitArgs, { refs, localRefs, branch }: GitState, target: Target): boolean {
   if (!given.bare && (given.verify_commit || given.track_submodules || branch !== (target.branch ?? "")))
     return true;
-  // A shallow checkout wants no more than its version.
-  if (!given.bare && given.depth) return false;
-  const fetched = given.single_branch && !given.bare ? /^refs\/tags\/[^^]+$/ : /^refs\/(heads|tags)\/[^^]+$/;
+  // Who names a commit, or asks for little history, wants no more than that version.
+  if (!given.bare && (given.depth || given.single_branch || target.commit === given.version)) return false;
   const ownName = (name: string) =>
     given.bare ? name : name.replace(/^refs\/heads\//, `refs/remotes/${given.remote}/`);
   const isBehind = ([name, id]: readonly [string, string]) =>
-    fetched.test(name) && localRefs.get(ownName(name)) !== id;
+    /^refs\/(heads|tags)\/[^^]+$/.test(name) && localRefs.get(ownName(name)) !== id;
   return given.refspec !== undefined || [...(refs ?? [])].some(isBehind);
 }
 
@@ -351,6 +350,7 @@ export default defineModule({
   name: "git",
   summary: "Checks out a repository, and keeps it at a version.",
   differences: [
+    "A checkout that is right is not fetched into if `version` is a commit, or with `depth` or `single_branch`.",
     "Where others can change the way to `dest`, a new clone is made in /var/tmp, or in a folder above `dest` on its file system, and then moved: that place needs the room, and a `post-checkout` hook runs there.",
   ],
   args,

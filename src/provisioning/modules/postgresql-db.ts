@@ -9,7 +9,7 @@ import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
-import { nothing, refuse } from "../module-kit/plan.ts";
+import { refuse } from "../module-kit/plan.ts";
 import { vetFirstSh } from "../module-kit/vet-paths.ts";
 import { splitWords } from "../python/split-words.ts";
 import { packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
@@ -139,8 +139,8 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
 function plan(given: Given, state: DatabaseState, context: ModuleContext): Plan {
   if (state.problem !== undefined) return refuse(state.problem);
   if (isFile(given)) {
-    if (context.check) return nothing;
-    if (!state.hasTarget) return refuse(`there is no ${fileOf(given)} on the host`);
+    // In check mode the task that brings the file has not brought it.
+    if (!state.hasTarget && !context.check) return refuse(`there is no ${fileOf(given)} on the host`);
     const command = fileCommand(given, context);
     if ("refused" in command) return refuse(command);
     const why = given.state === "dump" ? `dump ${given.db} into` : `restore ${given.db} from`;
@@ -171,8 +171,11 @@ export default defineModule({
   kind: "host",
   name: "postgresql_db",
   summary: "Makes, changes, removes, dumps and restores databases of PostgreSQL.",
-  note: "The host needs the program `psql`, and no library of Python. In check mode dump and restore are ok.",
-  differences: ["A dump that fails is a failure, also a packed one, and leaves the old file."],
+  note: "The host needs the program `psql`, and no library of Python.",
+  differences: [
+    "A dump that fails is a failure, also a packed one, and leaves the old file.",
+    "Check mode tells that a dump would be written. There it is left out.",
+  ],
   args,
   example:
     "- name: the shop's data\n  postgresql_db: {name: shop, owner: shop, encoding: UTF-8, template: template0}\n  become: true\n  become_user: postgres\n",
@@ -198,7 +201,7 @@ export default defineModule({
   },
   plan,
   result(state, outcome, given, context) {
-    if (!isFile(given) || context.check)
+    if (!isFile(given))
       return {
         db: given.db,
         executed_commands:

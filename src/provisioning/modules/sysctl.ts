@@ -62,21 +62,15 @@ const sameName = (line: string, name: string): boolean => {
 };
 
 function edited(file: string, given: SysctlArgs): string {
-  const lines = linesOf(file).map(tidied).filter(isFirstOfItsName);
+  const lines = linesOf(file);
   const at = lines.findIndex((line) => sameName(line, given.name));
   const line = `${given.name}=${wantedValue(given)}`;
-  const others = lines.filter((other) => !sameName(other, given.name));
+  const others = lines.filter((other) => !sameName(other, given.name)).map(tidied);
   if (given.state === "absent") return at === -1 ? file : tableOf(others);
   if (at === -1) return tableOf([...others, line]);
-  const inForce = linesOf(file).findLast((other) => sameName(other, given.name)) ?? "";
+  const inForce = lines.findLast((other) => sameName(other, given.name)) ?? "";
   if (inForce.replace(/^[^=]*=/, "").trim() === wantedValue(given)) return file;
   return tableOf(others.toSpliced(at, 0, line));
-}
-
-/** As with Ansible, a file that is changed keeps only the first line of each setting. */
-function isFirstOfItsName(line: string, at: number, lines: readonly string[]): boolean {
-  const start = /^[^#;=][^=]*=/.exec(line)?.[0];
-  return start === undefined || lines.findIndex((other) => other.startsWith(start)) === at;
 }
 
 /** As Ansible writes every line of a file that it changes: without blanks around it and around its `=`. */
@@ -117,6 +111,7 @@ export default defineModule({
   name: "sysctl",
   summary: "Sets a setting of the kernel, in a file and at once.",
   differences: [
+    "Of another setting that stands twice both lines stay. There the last one goes, which is the one in force.",
     "A link (`99-sysctl.conf`) is written through. There a file takes its place, and what it led to is no longer read at the start.",
   ],
   args,

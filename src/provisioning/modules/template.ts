@@ -91,6 +91,7 @@ export default defineFlagged(
     kind: "host",
     name: "template",
     summary: "Renders a template of the controller into a file of the host.",
+    differences: ["The registered `src` is the task's own. There it is a temporary file that is gone."],
     args,
     example:
       "- name: the ensemble\n  template:\n    src: zoo.cfg.hbs\n    dest: /etc/zookeeper/conf/zoo.cfg\n    mode: '0644'\n  notify: restart zookeeper\n",
@@ -107,14 +108,16 @@ export default defineFlagged(
       return planCopy(goalOf(args, context), source, state, context);
     },
     after: (args, state, context) => askAfter(finalPath(goalOf(args, context), state, context)),
-    result: (state, outcome, args, context) =>
-      copyResult({
+    result: (state, outcome, args, context) => ({
+      src: args.src,
+      ...copyResult({
         goal: goalOf(args, context),
         source: encodedSource(args, context),
         state,
         context,
         outcome,
       }),
+    }),
   },
   {
     candidates: (args, context) => copyPlaces(goalOf(args, context), context),

@@ -164,19 +164,6 @@ function plan(given: UnarchiveArgs, state: State, context: ModuleContext): Plan 
     const dest = hostPath(given.dest, context);
     return refuse(told(`"${dest}" is not a folder of the host`, `dest '${dest}' must be an existing dir`));
   }
-  const wanted = planUnpacking(given, state, context);
-  if (!context.check || wanted.fail !== undefined || !isTar(given, state, context)) return wanted;
-  const outlook = wanted.steps.length > 0 ? "may change something" : "would change nothing";
-  return { steps: wanted.steps, diffs: [], skip: `a tar archive is left out in check mode: it ${outlook}` };
-}
-
-/** Of one that check mode neither reads nor fetches, only the name tells. */
-function isTar(given: UnarchiveArgs, state: State, context: ModuleContext): boolean {
-  const handler = handlerOf(given, state, context);
-  return handler === undefined ? /\.(tar|t[gbx]z2?)\b/.test(given.src) : handler !== "ZipArchive";
-}
-
-function planUnpacking(given: UnarchiveArgs, state: State, context: ModuleContext): Plan {
   const members = membersOf(given, context);
   if (members !== undefined) return planMembers(given, members, state, context);
   if (isRemote(given) && !isAddress(given)) return planCompared(given, state, context, false);
@@ -326,7 +313,7 @@ export default defineModule({
   kind: "host",
   name: "unarchive",
   summary: "Unpacks an archive into a folder of the host.",
-  note: "In check mode a tar archive is skipped, and a zip is compared.",
+  differences: ["Check mode tells whether a tar archive would change something. There it is left out."],
   args,
   example: "- name: the tool\n  unarchive: {src: tool.tar.gz, dest: /opt, creates: /opt/tool/bin}\n",
   reads: "host",

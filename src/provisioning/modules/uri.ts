@@ -322,7 +322,8 @@ export default defineFlagged(
     kind: "host",
     name: "uri",
     summary: "Sends an HTTP request from the host and looks at the answer.",
-    note: "The request goes over the session's connection, from the host's network and through its proxies, and believes the well-known authorities and the host's. Long bodies pass through a file of the controller. A body follows a redirect only of 307 and 308.",
+    note: "The request goes over the session's connection, from the host's network and through its proxies, and believes the well-known authorities and the host's. Long bodies pass through a file of the controller.",
+    differences: ["A PUT or PATCH that follows a 301 keeps its body. There it arrives empty."],
     args,
     example:
       "- name: the master answers\n  uri:\n    url: http://127.0.0.1:5050/health\n    status_code: 200\n  register: health\n  until: health is succeeded\n  retries: 10\n",

@@ -181,7 +181,9 @@ export default defineModule({
   name: "user",
   summary: "Sees to it that a user is there, with groups, home, shell, password and key, or not.",
   note: "`local: true` needs no libuser on the host.",
-  differences: ['`password: "!"` locks an account whose password is empty. There it stays open.'],
+  differences: [
+    "A `password` that differs only by a `!` before it is set, and locks the account. There the account stays open.",
+  ],
   args,
   example:
     "- name: who runs the deployments\n  user:\n    name: deploy\n    groups: [docker]\n    append: true\n    shell: /bin/bash\n",

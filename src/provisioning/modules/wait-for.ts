@@ -81,7 +81,7 @@ function wrongTogether(given: {
 interface Seen {
   /** What is waited for has come about. */
   readonly isSo: boolean;
-  readonly match?: RegExpMatchArray | undefined;
+  readonly match?: RegExpMatchArray;
   /** Of the path. */
   readonly stat?: PathStat | undefined;
   readonly isLong?: boolean;
@@ -134,8 +134,7 @@ function read({ connections, port, file, tail }: Answered<ReturnType<typeof ask>
     const { open, said } = port;
     if (said === undefined || given.search_regex === undefined)
       return { isSo: open === wantsPresence(given) };
-    // As with Ansible, groups are told only of a file.
-    return { ...readMatch(given.search_regex, textOf(said)), match: undefined };
+    return readMatch(given.search_regex, textOf(said));
   }
   if (file === undefined) return { isSo: false };
   const content = file.content ?? tail?.stdout;
@@ -203,7 +202,10 @@ export default defineModule({
   kind: "host",
   name: "wait_for",
   summary: "Waits until a port is open or closed, a path is there or gone, a file contains something.",
-  differences: ["Of a file beyond 24 MiB the last 8 MiB are searched."],
+  differences: [
+    "Of a file beyond 24 MiB the last 8 MiB are searched.",
+    "`search_regex` of a port fills `match_groups` too.",
+  ],
   args,
   example: "- name: ZooKeeper listens\n  wait_for: {port: 2181, timeout: 30}\n",
   whenRefused: { elapsed: 0 },

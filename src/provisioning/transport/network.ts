@@ -113,8 +113,8 @@ async function fetchOver(ways: Ways, request: HttpRequest): Promise<HttpAnswer> 
       jar.take(answer.headers["set-cookie"], url);
       const target = new URL(bytesEscaped(next.location), url);
       const isSameOrigin = isSamePlace(new URL(url), target);
-      // As with Ansible, also a PUT that keeps its method loses its body otherwise.
-      const hasBody = answer.status >= 307;
+      // A PUT that came without its body would empty what it was to fill.
+      const hasBody = next.method === method;
       headers = passedOn(request, headers, { isSameOrigin, hasBody });
       if (!isSameOrigin) {
         tls = tls?.ca === undefined ? undefined : { ca: tls.ca };

@@ -102,17 +102,6 @@ describe("arguments", () => {
     expect(ended?.result["args"]).toEqual({ name: "u" });
   });
 
-  test("what is skipped with steps in check mode leaves the host unsure", async () => {
-    const steps = [{ do: "run", why: "unpack", argv: ["true"] }] as const;
-    const skips = madeUp({ plan: () => ({ steps, diffs: [], skip: "left out" }) });
-    const needs = madeUp({ plan: () => ({ steps: [], diffs: [], fail: "it is missing" }) });
-    const ran = await runTasks(["skips: ", "needs: "], {
-      modules: { skips, needs },
-      request: { check: true },
-    });
-    expect(endings(ran).map(({ status }) => status)).toEqual(["skipped", "unsure"]);
-  });
-
   test("a misspelt name is told, and not what is missing for it", async () => {
     const { error } = (await first(["file: {pth: /a}, when: 1 == 1"]))?.failure ?? {};
     expect(error).toMatchObject({ code: "unknown-argument", fix: expect.stringContaining("path"), also: [] });

@@ -251,13 +251,10 @@ describe("PostgreSQL", () => {
   });
 });
 
-test("check mode passes a restore whose file an earlier task would bring", async () => {
+test("check mode foresees a restore whose file an earlier task would bring", async () => {
   const args = { name: "d", state: "restore", target: "/d.sql" };
-  const { plan, result } = await planned("postgresql_db", args, {}, { context: { check: true } });
-  expect([plan, result()]).toEqual([
-    { steps: [], diffs: [] },
-    { db: "d", executed_commands: [] },
-  ]);
+  const { whys } = await planned("postgresql_db", args, {}, { context: { check: true } });
+  expect(whys).toEqual(["restore d from /d.sql"]);
 });
 
 test("the right password under another plugin than the one that is named is set anew", () => {

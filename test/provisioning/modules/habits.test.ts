@@ -5,8 +5,8 @@ import { failureWords, stepFailure } from "../../../src/provisioning/engine/task
 import { planned, says, tried } from "./tried.ts";
 
 test.each([
-  ["!$6$a", "$6$a", false],
-  ["$6$a", "!!$6$a", false],
+  ["!$6$a", "$6$a", true],
+  ["$6$a", "!$6$a", false],
   ["!$6$b", "$6$a", true],
   ["!", "", true],
 ])("the password %j over %j is set: %s", async (password, passwordHash, isSet) => {
@@ -61,7 +61,7 @@ test.each<[JsonObject, JsonObject[]]>([
 ])("check mode tells the actions of a container with %j", async (args, actions) => {
   const given = { name: "c", image: "a", ...args };
   const { plan, result } = await planned("docker_container", given, running, { check: true });
-  expect([plan.steps.length > 0, result()?.["actions"]]).toEqual([actions.length > 0, actions]);
+  expect([plan.steps.length > 0, result()?.["actions"]]).toEqual([true, actions]);
 });
 
 test("the output of a container that fails is the msg", async () => {

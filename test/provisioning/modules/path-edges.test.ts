@@ -152,7 +152,7 @@ describe("copy", () => {
       { path: "/x", from: { file: "/here/a", sha256: "s256", sizeBytes }, mode: "0750" },
     ]);
     expect(result()).toEqual({
-      src: "/root/.provision/sent/source",
+      src: "a",
       dest: "/x",
       path: "/x",
       state: "file",
@@ -172,7 +172,7 @@ describe("copy", () => {
   test("a source that is missing fails the task", async () => {
     const { plan, result } = await copy({ kind: "missing" }, {});
     expect(plan.fail).toBe('"a" is not a file');
-    expect(result()).toEqual({ dest: "/x", path: "/x", state: "file" });
+    expect(result()).toEqual({ src: "a", dest: "/x", path: "/x", state: "file" });
   });
 
   test.each([
@@ -184,7 +184,7 @@ describe("copy", () => {
     const only = `${root === "/" ? "" : root}/a`;
     expect(whys).toEqual([`make the folder ${root}`, `write ${only}`]);
     expect(askedAfter()).toMatchObject([{ path: only }]);
-    expect(result()).toEqual({ src: "/root/.provision/sent/source", dest: only, state: "file" });
+    expect(result()).toEqual({ src, dest: only, state: "file" });
   });
 
   test("flags are set of a file, also of one from the host, and never of a folder", async () => {

@@ -39,9 +39,9 @@ describe("unarchive", () => {
     expect((await round({}, {}, from(zip))).whys).toEqual(["bring /a to the host"]);
   });
 
-  test("--check of a tar is skipped, and asks for no content of its members", async () => {
+  test("--check of a tar names its members, and asks for no content of theirs", async () => {
     const { plan, questions } = await round({}, {}, { ...from(tar), check: true });
-    expect(plan.skip).toContain("may change something");
+    expect(plan.diffs[0]?.after).toBe("f\n");
     expect(questions.at(-1)).toMatchObject({ path: "/opt/f", want: ["stat", "hash", "link"] });
   });
 

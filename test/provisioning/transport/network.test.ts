@@ -64,10 +64,7 @@ describe("a redirect", () => {
   ])("%d of %s, following %s, leads to %s", async (status, method, followRedirects, wanted) => {
     const body = new Uint8Array(1);
     const { next, last } = await followed(status, { method, followRedirects, body });
-    expect([next?.method, next?.body]).toEqual([
-      wanted,
-      wanted === method && status >= 307 ? body : undefined,
-    ]);
+    expect([next?.method, next?.body]).toEqual([wanted, wanted === method ? body : undefined]);
     expect(last.url).toBe(wanted === undefined ? "https://a/" : "https://a/next");
   });
 

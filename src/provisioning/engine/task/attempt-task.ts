@@ -336,7 +336,7 @@ function outcomeOf(
     prepared.module.kind === "host" &&
     prepared.module.reads === "world";
   const unsure = isUnanswered || (isUnsure && !wouldAct);
-  if (wouldAct || (isSkipped && steps.length > 0 && isPretending(prepared))) {
+  if (wouldAct) {
     prepared.target.isUnsure = true;
     shared.isUnsure = true;
   }

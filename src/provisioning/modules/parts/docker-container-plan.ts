@@ -81,7 +81,7 @@ export function planContainer(args: ContainerArgs, state: ContainerState, contex
   if (pull !== undefined) return pull;
   const isNewImage = state.imageAtFirst !== undefined && state.imageAtFirst !== state.image?.["Id"];
   return {
-    ...planPresent(given, state, { settings, comparisons }, context.check),
+    ...planPresent(given, state, { settings, comparisons }),
     ...(isNewImage ? { hasChanged: true } : {}),
   };
 }
@@ -154,12 +154,7 @@ interface Wanted {
   readonly comparisons: Comparisons;
 }
 
-function planPresent(
-  given: ContainerArgs,
-  state: ContainerState,
-  { settings, comparisons }: Wanted,
-  check: boolean,
-): Plan {
+function planPresent(given: ContainerArgs, state: ContainerState, { settings, comparisons }: Wanted): Plan {
   const { container, image } = state;
   const expected =
     given.image_comparison === "current-image" ? (state.ownImage ?? image) : (image ?? state.ownImage);
@@ -182,8 +177,7 @@ function planPresent(
   const wasRunning = container !== undefined && isRunning(container);
   const steps = [
     ...before,
-    // As with Ansible, in check mode only the diff tells of what is changed in a living container.
-    ...(made === undefined || check ? [] : updates(given, settings, all, made)),
+    ...(made === undefined ? [] : updates(given, settings, all, made)),
     ...networks.steps,
     ...runs.steps,
   ];

@@ -249,9 +249,7 @@ function passwordSteps(args: UserArgs, state: UserState): readonly Step[] {
   const current = state.user.passwordHash ?? state.shadow?.passwordHash;
   const steps: Step[] = [];
   const sets = password !== undefined && (fresh || args.update_password === "always");
-  // As with Ansible, the mark of a lock makes no other password. But an account without one does not stay open.
-  const bare = (hash: string) => hash.replace(/^!+/, "");
-  const isSame = current === password || (Boolean(current) && bare(current ?? "") === bare(password ?? ""));
+  const isSame = current !== undefined && (current === password || current === `!${password}`);
   if (sets && !isSame) {
     steps.push({
       do: "run",
