@@ -137,7 +137,7 @@ function commandOf(
   host: HostPlaces,
   told: JsonObject,
   context: ModuleContext,
-): Pick<RunStep, "argv" | "inShell" | "stdin"> {
+): Pick<RunStep, "argv" | "inShell" | "stdin" | "taskPath"> {
   const call = callOf(context);
   const { python = "", folder } = host;
   if (style.kind === "python") {
@@ -146,18 +146,23 @@ function commandOf(
     const argv = call.isJob ? pythonArgv(of) : livePythonArgv(of, environment);
     // Every ' would be many in a script inside a script.
     const given = pythonJson({ ANSIBLE_MODULE_ARGS: told }).replaceAll("'", "\\u0027");
-    return { argv, inShell: !call.isJob, stdin: bytesOf(given) };
+    return { argv, inShell: !call.isJob, stdin: bytesOf(given), taskPath: call.isJob ? "within" : "itself" };
   }
   const written = style.interpreter ?? "";
   const language = languageOf(written);
   const interpreter = language === "python" ? python : (interpreterOf(language, call) ?? written);
   if (style.kind === "marked")
     return {
-      argv: ["sh", "-c", "$1 /dev/stdin", "sh", interpreter],
+      argv: ["/bin/sh", "-c", "$1 /dev/stdin", "sh", interpreter],
+      taskPath: "itself",
       stdin: bytesOf(style.source.replaceAll(argumentsMark, pythonJson(told))),
     };
   const text = style.takes === "json" ? pythonJson(told) : pairsOf(told);
-  return { argv: programArgv(interpreter, `${folder}/${archive.name}`), stdin: bytesOf(text) };
+  return {
+    argv: programArgv(interpreter, `${folder}/${archive.name}`),
+    stdin: bytesOf(text),
+    taskPath: "within",
+  };
 }
 
 /** name='value' …, as sh reads it. */
@@ -203,6 +208,6 @@ function withoutPython(style: ModuleStyle, call: TaskCall): Plan {
     );
   return refuse(
     "there is no Python 3 on the host, and the module is written in it",
-    `provision exec ${call.target} -b -- apt-get install -y python3`,
+    `a task before it, for ${call.target}: {package: {name: python3}, become: true}`,
   );
 }

@@ -1,3 +1,4 @@
+import { taskPathSh } from "../host/compile-step.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
 
 /**
@@ -276,7 +277,7 @@ export const livePythonArgv = (call: PythonCall, environment: string): string[] 
 export const pythonArgv = (call: PythonCall): string[] => [
   "sh",
   "-c",
-  `_python=$1; shift; ${beginSh}; exec $_python -c "$_begin" "$@" "" ""`,
+  `${taskPathSh}; _python=$1; shift; ${beginSh}; exec $_python -c "$_begin" "$@" "" ""`,
   "sh",
   call.python,
   call.folder,
@@ -289,10 +290,10 @@ export const pythonArgv = (call: PythonCall): string[] => [
  * program; where that cannot be, it is the standard input, which can be read once.
  */
 const programSh = `program=$1 file=$2 given=$(mktemp /dev/shm/provision.XXXXXXXX 2>/dev/null) || given=
-if [ -z "$given" ]; then $program "$file" /dev/stdin; exit; fi
+if [ -z "$given" ]; then ${taskPathSh}; $program "$file" /dev/stdin; exit; fi
 ${cleanUpSh('rm -f -- "$given"')}
 cat >"$given" || exit
-$program "$file" "$given" </dev/null`;
+(${taskPathSh}; exec $program "$file" "$given") </dev/null`;
 
 /** `interpreter`: a command with its words; empty for a program of its own. */
 export const programArgv = (interpreter: string, file: string): string[] => [

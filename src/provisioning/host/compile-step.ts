@@ -29,6 +29,10 @@ export function compileStep(step: RunStep | WriteStep, nonce = newNonce()): Comp
 /** Ansible's Python hands this on where a host sets no locale (PEP 538). Without it mysql reads a file as Latin-1. */
 const textIsUtf8 = '[ -n "$LC_ALL$LC_CTYPE" ] || case $LANG in ""|C|POSIX) export LC_CTYPE=C.UTF-8;; esac';
 
+/** See `taskPath` of a step. The living shell keeps it in _P. */
+export const taskPathSh = `PATH=\${_P-$PATH}; unset _P`;
+const pathsSh = { itself: `${taskPathSh}; `, within: "export _P; " };
+
 function compileRun(step: RunStep, nonce: string): CompiledStep {
   const lines: string[] = [];
   if (step.umask !== undefined) lines.push(`umask ${shellQuote(step.umask)} || exit`);
@@ -44,7 +48,8 @@ function compileRun(step: RunStep, nonce: string): CompiledStep {
         ? clocked(command, nonce)
         : [`exec ${command}`];
   // On the same line: the shell's messages name its number.
-  lines.push(`${runsForeignCode ? `${textIsUtf8}; ` : ""}${work.join("\n")}`);
+  const path = step.taskPath === undefined ? "" : pathsSh[step.taskPath];
+  lines.push(`${path}${runsForeignCode ? `${textIsUtf8}; ` : ""}${work.join("\n")}`);
   return {
     script: lines.join("\n"),
     okCodes: step.okCodes ?? [0],

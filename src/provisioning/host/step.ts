@@ -26,6 +26,11 @@ export type Step =
       /** A file of the controller as stdin. It may end too early, so the program must count. */
       readonly stream?: { readonly from: string; readonly sizeBytes: number };
       readonly env?: Env;
+      /**
+       * It runs a program of the task, which gets PATH without the folders that are added for ours. "within": a script of
+       * ours starts that, after taskPathSh.
+       */
+      readonly taskPath?: "itself" | "within";
       readonly cwd?: string;
       /** Octal digits, "022". Default: the shell's. */
       readonly umask?: string;

@@ -59,6 +59,7 @@ export const startJob = ({ folder, jobId, script, timeoutSeconds, stdin }: Async
   why: `start job ${jobId}`,
   argv: ["sh", "-c", startSh, "sh", folder, jobId, String(timeoutSeconds), script],
   stdin,
+  taskPath: "within",
 });
 
 /** A job that is waited for leaves the folder alone: playbooks look whether it is there. */

@@ -250,6 +250,8 @@ export interface Plan {
   readonly fix?: string | undefined;
   /** With `fail`: see Refusal. */
   readonly registers?: JsonObject | undefined;
+  /** With `fail`: see Refusal. */
+  readonly isForAnsible?: boolean;
   /** The steps of this round only look or prepare (slurp, an upload that is compared): not a change. */
   readonly unchanged?: boolean;
   /** Seen only now: a round before that was told as `unchanged` has changed something (an image was pulled). */

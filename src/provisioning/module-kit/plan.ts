@@ -14,4 +14,10 @@ export const told = (refused: string, msg: string, more: Omit<Refusal, "refused"
 export const refuse = (why: string | Refusal, fix?: string): Plan =>
   typeof why === "string"
     ? { ...nothing, fail: why, fix }
-    : { ...nothing, fail: why.refused, fix: why.fix, registers: why.registers };
+    : {
+        ...nothing,
+        fail: why.refused,
+        fix: why.fix,
+        registers: why.registers,
+        ...(why.isForAnsible && { isForAnsible: true }),
+      };

@@ -2,7 +2,6 @@
 
 import type { JsonObject } from "../../base/json.ts";
 import type { PathAnswer, PathQuestion, ScriptAnswer, ScriptQuestion } from "../host/question.ts";
-import type { Env } from "../host/step.ts";
 import { bytesOf, outcomeOutput, outputResult, withoutLastLineEnds } from "./answers.ts";
 import { flag, path, text } from "./arguments.ts";
 import { hostPath, joinPath } from "./host-path.ts";
@@ -143,10 +142,4 @@ export function runResult(
     ...runTimes(outcome.steps.at(-1)?.result.clock),
     msg: "",
   };
-}
-
-/** The user's own program gets PATH just as the task says it: for our scripts the system's folders are added. */
-export function givenPath({ call }: ModuleContext): Env | undefined {
-  const PATH = call?.environment["PATH"];
-  return PATH === undefined ? undefined : { PATH };
 }

@@ -6,7 +6,6 @@ import type { Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import {
   askGuards,
-  givenPath,
   leftOut,
   readGuards,
   refusedRun,
@@ -69,16 +68,15 @@ export default defineModule({
     if (split.words.length === 0) return refuse("there is no command to run");
     const { words } = split;
     const expands = args.expand_argument_vars && words.some(needsExpansion);
+    const sh = context.call?.environment["PATH"] === undefined ? "sh" : "/bin/sh";
     return {
       steps: [
         {
           do: "run",
           why: `run ${words[0]}`,
-          argv: expands
-            ? [givenPath(context) ? "/bin/sh" : "sh", "-c", `exec ${words.map(expandingWord).join(" ")}`]
-            : words,
+          argv: expands ? [sh, "-c", `exec ${words.map(expandingWord).join(" ")}`] : words,
           stdin: stdinOf(args),
-          env: givenPath(context),
+          taskPath: "itself",
           clock: context.registers,
           cwd: args.chdir && hostPath(args.chdir, context),
         },

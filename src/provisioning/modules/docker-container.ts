@@ -111,7 +111,7 @@ export default defineModule({
   kind: "host",
   name: "docker_container",
   summary: "Makes, changes, starts, stops and removes a container of Docker.",
-  note: "The host needs the program `docker`, and no library of Python.",
+  note: "The host needs the program `docker`, and no library of Python; without it the installed Ansible's module does the task.",
   differences: [
     "Check mode tells that `memory`, `restart_policy` and their kin would change. There only the real run does.",
     "`env` takes numbers. There they fail, as truth values do in both.",

@@ -207,7 +207,7 @@ export default defineModule({
   kind: "host",
   name: "mysql_db",
   summary: "Makes, removes, dumps and imports databases of MySQL and MariaDB.",
-  note: "The host needs the program `mariadb` or `mysql`, and no library of Python. `localhost` is its socket, else the port.",
+  note: "The host needs the program `mariadb` or `mysql`, and no library of Python; without it the installed Ansible's module does the task. `localhost` is its socket, else the port.",
   differences: ["A dump that fails is a failure, also a packed one, and leaves the old file."],
   args,
   example: "- name: the shop's data\n  mysql_db: {name: shop, encoding: utf8mb4}\n",

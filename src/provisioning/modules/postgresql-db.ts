@@ -171,7 +171,7 @@ export default defineModule({
   kind: "host",
   name: "postgresql_db",
   summary: "Makes, changes, removes, dumps and restores databases of PostgreSQL.",
-  note: "The host needs the program `psql`, and no library of Python.",
+  note: "The host needs the program `psql`, and no library of Python; without it the installed Ansible's module does the task.",
   differences: [
     "A dump that fails is a failure, also a packed one, and leaves the old file.",
     "Check mode tells that a dump would be written. There it is left out.",

@@ -29,7 +29,7 @@ export default defineModule({
   plan({ cmd, executable }, _state, { call }) {
     const isOwn = executable === undefined && call?.hasLoginShell?.() === true;
     const argv = isOwn ? ["/bin/sh", "-c", ownShellSh, "sh", cmd] : [executable ?? "/bin/sh", "-c", cmd];
-    return { steps: [{ do: "run", why: "run as it stands", argv }], diffs: [] };
+    return { steps: [{ do: "run", why: "run as it stands", argv, taskPath: "itself" }], diffs: [] };
   },
   result: (_state, outcome) => outputResult(outcomeOutput(outcome)),
 });

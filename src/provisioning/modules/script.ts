@@ -1,5 +1,6 @@
 import { basename } from "node:path";
 import type { JsonObject } from "../../base/json.ts";
+import { taskPathSh } from "../host/compile-step.ts";
 import { defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -34,7 +35,7 @@ done
 [ -n "$own" ] || { echo 'no folder of the host takes programs: set ansible_remote_tmp to one that does' >&2; exit 1; }
 cat >"$f" || exit 1
 [ -z "$5" ] || [ "$(wc -c <"$f")" -eq "$5" ] || { echo 'the script has not arrived whole' >&2; exit 1; }
-sh -c "$2 \\"\\$0\\" $3" "$f" </dev/null`;
+(${taskPathSh}; exec /bin/sh -c "$2 \\"\\$0\\" $3" "$f") </dev/null`;
 
 const behindFirstWord = (cmd: string): string =>
   cmd.trim().replace(/^(?:[^\s'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+\s*/s, "");
@@ -100,6 +101,7 @@ export default defineModule({
             ? { stream: { from: source.file, sizeBytes: source.sizeBytes } }
             : { stdin: source.bytes }),
           cwd,
+          taskPath: "within",
           // Unlike a command, a script knows its folder by the name that the task gave, links and all.
           env: cwd?.startsWith("/") ? { PWD: cwd } : undefined,
         },

@@ -4,7 +4,6 @@ import { hostPath } from "../module-kit/host-path.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import {
   askGuards,
-  givenPath,
   leftOut,
   readGuards,
   refusedRun,
@@ -41,7 +40,7 @@ export default defineModule({
           why: `run in ${shell}`,
           argv: [shell, "-c", args.cmd],
           stdin: stdinOf(args),
-          env: givenPath(context),
+          taskPath: "itself",
           clock: context.registers,
           cwd: args.chdir && hostPath(args.chdir, context),
         },

@@ -53,13 +53,14 @@ _S() { _B $1; _r=$( { { { { _y 3>&- 5>&- 6>&- 7>&- | ( _i= _z=; _q "$@" ) 2>&7 3
 
 /**
  * Sent once, ahead of the first message. `kill` are shells of before that must do nothing more. The sbin folders are
- * appended to PATH, where a login user's often lacks them. A user who was become leaves a folder that is closed to him, as
- * the login user's home is on Ubuntu: find does nothing there, and no script could come back to it.
+ * appended to PATH, where a login user's often lacks them. _P is the PATH for a task's own programs: as it was, but for
+ * root, to whom su leaves that of the login user, under which dpkg does nothing. A user who was become leaves a folder that is
+ * closed to him, as the login user's home is on Ubuntu: find does nothing there, and no script could come back to it.
  */
 export function preamble(nonce: string, kill: readonly string[] = []): string {
   return `${kill.length === 0 ? "" : whole(kill.map(killing).join(""))}exec 5>&1 6>&2; _n=${nonce} _i= _z= _ok=1
 ${functions}
-case :$PATH: in *:/usr/sbin:*) ;; *) PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin;; esac
+_P=$PATH; case :$PATH: in *:/usr/sbin:*) ;; *) PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin; [ "$(id -u 2>/dev/null)" != 0 ] || _P=$PATH;; esac
 [ -x "$PWD" ] || cd /
 _O=$(_O)
 _g=$$ _b=; [ -r /proc/$$/stat ] && read -r _a1 _a2 _a3 _a4 _g _a5 </proc/$$/stat && set -- "$1" $_a5 && _b=\${18}

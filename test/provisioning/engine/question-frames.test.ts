@@ -61,12 +61,12 @@ describe("questions", () => {
     ["", "/usr/bin:/bin:/usr/sbin:/sbin"],
     ["/opt:/bin", "/opt:/bin:/usr/bin:/usr/sbin:/sbin"],
   ])("find the system's programs behind PATH=%s", (PATH, all) => {
-    expect(withEnvironment("x", { PATH }).replaceAll("'", "")).toBe(`export PATH=${all}\nx`);
+    expect(withEnvironment("x", { PATH }).replaceAll("'", "")).toBe(`export PATH=${all}\n_P=${PATH}\nx`);
   });
 });
 
 test("all variables that sh can set stand before a script, quoted", () => {
   expect(withEnvironment("x", { A: "a b", "B-C": "1", PATH: "/usr/bin:/bin:/usr/sbin:/sbin" })).toBe(
-    "export A='a b'\nexport PATH=/usr/bin:/bin:/usr/sbin:/sbin\nx",
+    "export A='a b'\nexport PATH=/usr/bin:/bin:/usr/sbin:/sbin\n_P=/usr/bin:/bin:/usr/sbin:/sbin\nx",
   );
 });

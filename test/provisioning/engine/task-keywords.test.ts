@@ -128,6 +128,39 @@ describe("arguments", () => {
     },
   );
 
+  describe("of a module whose program the host lacks", () => {
+    const lacks = (isForAnsible: boolean) =>
+      madeUp({ plan: () => ({ steps: [], diffs: [], fail: "no client", fix: "get it", isForAnsible }) });
+    const steps = [{ do: "run", why: "theirs", argv: ["true"] }] as const;
+    const failing = madeUp({
+      alwaysActs: true,
+      judgesItself: true,
+      plan: () => ({ steps, diffs: [], unchanged: true }),
+      result: () => ({ failed: true, msg: "no driver" }),
+    });
+    const modules = { ours: lacks(true), "ansibles.ours": failing };
+
+    test.each([
+      ["go to Ansible's", { ours: lacks(true), "ansibles.ours": echo }, "changed"],
+      ["stay where Ansible's needs it too", { ours: lacks(false), "ansibles.ours": echo }, "failed"],
+      ["stay where Ansible's is not installed", { ours: lacks(true) }, "failed"],
+    ])("%s", async (_what, modules, status) => {
+      expect(statuses(await runTasks(["ours: "], { modules }))).toBe(status);
+    });
+
+    test("fail with both reasons", async () => {
+      expect((await first(["ours: "], { modules }))?.failure).toMatchObject({
+        message: "no client, and Ansible's module failed in its place: no driver",
+        fix: "get it",
+      });
+    });
+
+    test("are unsure in a plan that has left something out", async () => {
+      const ran = await runTasks(["put: {path: /a}", "ours: "], { modules, request: { check: true } });
+      expect(endings(ran).at(-1)?.status).toBe("unsure");
+    });
+  });
+
   test("a password among them is masked from then on", async () => {
     const secrets = new Set<string>();
     await runTasks(["uri: {url: 'http://localhost', url_password: sesame-open}"], {

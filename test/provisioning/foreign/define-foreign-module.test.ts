@@ -166,7 +166,10 @@ test("it is run from where it was brought, which only its user can read", () => 
 
 test("each mark stands for the arguments, and the script is read from stdin", () => {
   const { argv, told } = planned(`#!/bin/sh\n${"<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>\n".repeat(2)}`, ready);
-  expect([argv, told.match(/^\{"a"/gm)?.length]).toEqual([["sh", "-c", "$1 /dev/stdin", "sh", "/bin/sh"], 2]);
+  expect([argv, told.match(/^\{"a"/gm)?.length]).toEqual([
+    ["/bin/sh", "-c", "$1 /dev/stdin", "sh", "/bin/sh"],
+    2,
+  ]);
 });
 
 test("Python is told the module's name in its package, and is asked for where there is none", () => {
@@ -185,7 +188,9 @@ test("Python is told the module's name in its package, and is asked for where th
   ]);
   expect(told).not.toContain("'");
   expect(planned(`${source}\n`, ready, {}, { pythonName: "ansible.modules.m" }).argv[6]).not.toBe(argv[6]);
-  expect(planned(source, []).plan.fix).toBe("provision exec web1 -b -- apt-get install -y python3");
+  expect(planned(source, []).plan.fix).toBe(
+    "a task before it, for web1: {package: {name: python3}, become: true}",
+  );
   for (const path of ["/opt/auto", "autopython"])
     expect(planned(source, [], { ansible_python_interpreter: path }).plan).toMatchObject({
       fail: `there is no "${path}" on the host`,

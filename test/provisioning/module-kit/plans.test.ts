@@ -17,7 +17,6 @@ import { refuse, told as toldAs } from "../../../src/provisioning/module-kit/pla
 import { destQuestion, registersBlankDiff } from "../../../src/provisioning/module-kit/plan-file.ts";
 import {
   askGuards,
-  givenPath,
   leftOut,
   notSupported,
   readGuards,
@@ -701,16 +700,6 @@ describe("a program that is run", () => {
     expect(readGuards({ creates: gone, removes: gone }, { creates: "/a", removes: "/b" })?.said).toBe(
       "skipped, since /b does not exist",
     );
-  });
-
-  test("gets the PATH of its task, and no other name with it", () => {
-    const pathOf = (environment: object) =>
-      givenPath({ call: { environment } } as Parameters<typeof givenPath>[0]);
-    expect([{ PATH: "/a", B: "c" }, { PATH: "" }, { B: "c" }].map(pathOf)).toEqual([
-      { PATH: "/a" },
-      { PATH: "" },
-      undefined,
-    ]);
   });
 
   test("has the home of another user expanded, and keeps an empty word and the shell's prompts", () => {

@@ -71,3 +71,24 @@ test("the output of a container that fails is the msg", async () => {
   const words = runs.map((step) => failureWords(stepFailure({ step, result }), {}, { step, result }));
   expect(words.at(-1)).toEqual({ msg: "a\nb\n" });
 });
+
+test.each<[string, JsonObject, number, string, true | undefined]>([
+  ["mysql_db", {}, 7, "", true],
+  ["mysql_db", {}, 8, "", undefined],
+  ["mysql_user", {}, 7, "", true],
+  ["postgresql_db", {}, 7, "", true],
+  ["postgresql_db", {}, 1, "install a postgresql-client-<version> package", true],
+  ["postgresql_db", {}, 2, "", undefined],
+  ["postgresql_user", {}, 7, "", true],
+  ["docker_container", { image: "a" }, 127, "", true],
+  ["docker_image", { source: "pull" }, 127, "", true],
+  ["docker_network", {}, 127, "", true],
+  ["docker_volume", {}, 127, "", true],
+  ["docker_volume", {}, 1, "permission denied", undefined],
+])(
+  "%s %j, whose question ends with %d %s, is for Ansible's module: %s",
+  async (name, args, code, stderr, is) => {
+    const { plan } = await planned(name, { name: "a", ...args }, { "script 0": { code, stderr } });
+    expect([plan.fail !== undefined, plan.isForAnsible]).toEqual([true, is]);
+  },
+);

@@ -407,7 +407,7 @@ test("command runs in its folder, and is timed where its result is registered", 
 test("command seeks its program in the PATH that the task gives", async () => {
   const call = { environment: { PATH: "/mine" } } as never;
   const { runs } = await planned("command", { cmd: "a $B" }, {}, { context: { call } });
-  expect([runs[0]?.argv[0], runs[0]?.env]).toEqual(["/bin/sh", { PATH: "/mine" }]);
+  expect([runs[0]?.argv[0], runs[0]?.taskPath]).toEqual(["/bin/sh", "itself"]);
 });
 
 test("what a job prints is not taken for word of its end", async () => {

@@ -1062,7 +1062,7 @@ test("shell runs with the PATH of the task, in the shell of the host", async () 
   const context = { call: call && { ...call, environment: { PATH: "/p" } }, registers: true };
   const { runs } = await planned("shell", { cmd: "a" }, {}, { context });
   expect(runs).toMatchObject([
-    { why: "run in /bin/z", argv: ["/bin/z", "-c", "a"], env: { PATH: "/p" }, clock: true },
+    { why: "run in /bin/z", argv: ["/bin/z", "-c", "a"], taskPath: "itself", clock: true },
   ]);
   expect((await planned("shell", { cmd: "a" })).commands).toEqual(["/bin/sh -c a"]);
 });

@@ -34,7 +34,7 @@ export function questionFrame(questions: readonly Question[], options: QuestionF
 
 const systemFolders = ["/usr/bin", "/bin", "/usr/sbin", "/sbin"];
 
-/** Our scripts need ls and cat whatever PATH a task sets. `command` and `shell` set it again, as it was given. */
+/** Our scripts need ls and cat whatever PATH a task sets. Its own programs get it as it was given, from _P. */
 function withSystemFolders(path: string): string {
   const given = path === "" ? [] : path.split(":");
   return [...given, ...systemFolders.filter((folder) => !given.includes(folder))].join(":");
@@ -46,7 +46,7 @@ export function withEnvironment(script: string, env: Env): string {
   const exports = Object.entries(PATH === undefined ? env : { ...env, PATH: withSystemFolders(PATH) })
     .filter(([name]) => isPlainName(name))
     .map(([name, value]) => `export ${name}=${shellQuote(value)}\n`);
-  return exports.join("") + script;
+  return exports.join("") + (PATH === undefined ? "" : `_P=${shellQuote(PATH)}\n`) + script;
 }
 
 /**

@@ -1,7 +1,7 @@
 /** One attempt at a task (or at one item of its loop) on one host. */
 
 import { ProvisionError } from "../../../base/errors.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { doubtsOf } from "../../module-kit/argument-doubts.ts";
 import { invocationOf } from "../../module-kit/argument-words.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
@@ -34,7 +34,7 @@ import {
   withCommand,
   withJob,
 } from "./async-jobs.ts";
-import { asActionSays, asItSays, saidText, withLostHost } from "./foreign-result.ts";
+import { asActionSays, asItSays, warningsIn, withLostHost } from "./foreign-result.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import {
   actingUserOfTask,
@@ -42,11 +42,11 @@ import {
   moduleContext,
   type PreparedTask,
   prepareAtItsTurn,
-  preparedForHost,
   writtenArguments,
 } from "./prepare-task.ts";
 import { type ModuleOutcome, type ModuleRequest, runModule } from "./run-module.ts";
 import { HostMessages } from "./send-task-messages.ts";
+import { preparedForHost, runOrHandOn } from "./stand-in.ts";
 import { emptyOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 export async function attemptTask(
@@ -72,10 +72,11 @@ export async function attemptTask(
       ? []
       : notifiedIfThere(work, variables, (error) => unknown.push(error));
   const job = jobOf(work, variables);
-  const ended =
-    prepared.module.kind === "controller"
-      ? await runOnController(work, prepared, prepared.module, { variables, loop: undefined, notified, job })
-      : withLostHost(await runOnMachine(work, prepared, { variables, loop, notified, job }), prepared);
+  const ended = await runOrHandOn(work, prepared, async (each) =>
+    each.module.kind === "controller"
+      ? runOnController(work, each, each.module, { variables, loop: undefined, notified, job })
+      : withLostHost(await runOnMachine(work, each, { variables, loop, notified, job }), each),
+  );
   for (const { message, fix, span } of unknown)
     work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
   const marked = { ...ended, isProbe: prepared.isProbe, noLog: prepared.noLog || ended.noLog };
@@ -230,7 +231,7 @@ async function runOnMachine(
   const tellsHow = loop !== undefined && work.task.register !== undefined && !outcome.skipped;
   const invocation: JsonObject = tellsHow ? { invocation: invocationOf(module.args, prepared.given) } : {};
   const { networkMs, hostMs } = messages;
-  return { ...outcome, result: { ...outcome.result, ...invocation }, networkMs, hostMs };
+  return { ...outcome, result: { ...outcome.result, ...invocation }, networkMs, hostMs, lack: ran.lack };
 }
 
 async function rsyncDelegate(
@@ -374,11 +375,6 @@ function outcomeOf(
 }
 
 const placeOf = ({ span }: Task): string => `${span.file}:${span.line}`;
-
-const warningsIn = ({ warnings, deprecations }: JsonObject): string[] =>
-  [warnings, deprecations]
-    .flatMap((each) => (Array.isArray(each) ? (each as readonly JsonValue[]) : []))
-    .map((each) => (isJsonObject(each) ? `deprecated: ${saidText(each["msg"])}` : saidText(each)));
 
 const learntFacts = ({ ansible_facts: facts }: JsonObject): TaskOutcome["effects"] =>
   isJsonObject(facts) ? [{ effect: "add-facts", facts }] : [];

@@ -46,6 +46,11 @@ export const asActionSays = (
 export const saidText = (value: JsonValue | undefined): string =>
   value === undefined || value === null ? "" : typeof value === "string" ? value : JSON.stringify(value);
 
+export const warningsIn = ({ warnings, deprecations }: JsonObject): string[] =>
+  [warnings, deprecations]
+    .flatMap((each) => (Array.isArray(each) ? (each as readonly JsonValue[]) : []))
+    .map((each) => (isJsonObject(each) ? `deprecated: ${saidText(each["msg"])}` : saidText(each)));
+
 function failureIn(result: JsonObject): ShownFailure {
   const { msg, rc, stderr: own, module_stderr: said } = result;
   // The result of a job always has a stderr, empty where the module broke down.

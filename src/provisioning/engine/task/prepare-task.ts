@@ -171,22 +171,6 @@ export async function prepareAtItsTurn(point: TaskPoint, variables: TaskVariable
   }
 }
 
-/** Only the host tells of some tasks that they are for Ansible's own module: `package` where it has apk. */
-export async function preparedForHost(
-  { play, task }: TaskPoint,
-  prepared: PreparedTask,
-  machine: () => Promise<Machine>,
-): Promise<PreparedTask> {
-  const { module, args, given } = prepared;
-  if (module.kind !== "host" || module.isForAnsible === undefined) return prepared;
-  const standIn = module.isForAnsible(args as never, (await machine()).base)
-    ? task.findStandIn?.()
-    : undefined;
-  if (standIn === undefined) return prepared;
-  await play.run.loadModules([standIn]);
-  return { ...prepared, module: play.run.module(standIn), args: given };
-}
-
 /** `set_fact: {"{{ name }}_port": 80}` */
 function withRenderedNames(task: Task, args: JsonObject, variables: TaskVariables): JsonObject {
   if (!task.args.map.entries.some(({ key }) => isTemplate(key.value))) return args;

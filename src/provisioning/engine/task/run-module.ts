@@ -86,6 +86,8 @@ export interface ModuleOutcome {
   readonly writes: readonly string[];
   readonly diffs: readonly ShownDiff[];
   readonly failure: ShownFailure | undefined;
+  /** The failure, if Ansible's module may do without what is missing, and nothing has been done yet. */
+  readonly lack?: ShownFailure | undefined;
 }
 
 export const runModule = (request: ModuleRequest, host: ModuleHost): Promise<ModuleOutcome> =>
@@ -308,6 +310,7 @@ class ModuleRun {
       writes: steps.flatMap((step) => (step.do === "write" ? [step.path] : [])),
       diffs: this.#plans.flatMap(({ diffs }) => diffs.filter(isShown)),
       failure,
+      ...(this.#plans.at(-1)?.isForAnsible === true && this.#taken.length === 0 && { lack: failure }),
     };
   }
 

@@ -24,6 +24,8 @@ export interface TaskOutcome {
   readonly diffs: readonly ShownDiff[];
   readonly message?: string;
   readonly failure?: ShownFailure;
+  /** See ModuleOutcome. */
+  readonly lack?: ShownFailure | undefined;
   readonly effects: readonly Effect[];
   readonly delegatedTo?: string;
   /** Nothing of it is shown. Where it is not set, the task's no_log may hold all the same. */

@@ -88,7 +88,11 @@ export function readInspected({ code, stdout, stderr }: ScriptAnswer): Inspected
   if (code === noDocker)
     return {
       found: [],
-      problem: { refused: "there is no docker on the host", fix: "install the package docker.io" },
+      problem: {
+        refused: "there is no docker on the host",
+        fix: "install the package docker.io",
+        isForAnsible: true,
+      },
     };
   const said = textOf(stderr).trim();
   // "no such host" is another matter.

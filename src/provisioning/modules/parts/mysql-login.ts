@@ -213,6 +213,7 @@ export function readMysql(
     return {
       refused: "there is no client of MySQL or MariaDB on the host",
       fix: "install mariadb-client or mysql-client",
+      isForAnsible: true,
     };
   const said = errorOf(textOf(answer.stderr));
   if (answer.code === 8)

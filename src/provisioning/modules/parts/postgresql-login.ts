@@ -132,8 +132,10 @@ export function askPostgresql(
 export function readPostgresql({ code, stdout, stderr }: ScriptAnswer): readonly JsonObject[] | Refusal {
   const distrust = distrustIn({ code, stdout, stderr });
   if (distrust !== undefined) return { refused: distrust };
-  if (code === 7) return { refused: "there is no psql on the host", fix: "install postgresql-client" };
   const said = textOf(stderr).trim();
+  // Debian's psql is a wrapper, which may be there without any client behind it.
+  if (code === 7 || (code === 1 && said.includes("postgresql-client-<version>")))
+    return { refused: "there is no psql on the host", fix: "install postgresql-client", isForAnsible: true };
   if (code === 2)
     return {
       refused: `cannot log in to PostgreSQL: ${said}`,

@@ -305,7 +305,7 @@ describe("PostgreSQL", () => {
   });
 
   test.each([
-    [7, { refused: "there is no psql on the host", fix: "install postgresql-client" }],
+    [7, { refused: "there is no psql on the host", fix: "install postgresql-client", isForAnsible: true }],
     [
       2,
       { refused: "cannot log in to PostgreSQL: no", fix: expect.stringContaining("become_user: postgres") },

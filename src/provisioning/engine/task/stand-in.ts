@@ -1,0 +1,41 @@
+/** Only the host tells of some tasks that they are for Ansible's own module. */
+import type { Machine } from "../machine/machine.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
+import type { PreparedTask } from "./prepare-task.ts";
+import type { TaskOutcome } from "./task-outcome.ts";
+
+async function forStandIn({ play, task }: TaskPoint, own: PreparedTask): Promise<PreparedTask | undefined> {
+  const standIn = task.findStandIn?.();
+  if (standIn === undefined) return undefined;
+  await play.run.loadModules([standIn]);
+  return { ...own, module: play.run.module(standIn), args: own.given };
+}
+
+/** By what is always known of it: `package` where it has apk. */
+export async function preparedForHost(
+  point: TaskPoint,
+  prepared: PreparedTask,
+  machine: () => Promise<Machine>,
+): Promise<PreparedTask> {
+  const { module, args } = prepared;
+  if (module.kind !== "host" || module.isForAnsible === undefined) return prepared;
+  if (!module.isForAnsible(args as never, (await machine()).base)) return prepared;
+  return (await forStandIn(point, prepared)) ?? prepared;
+}
+
+/** By its answers: mysql_db where it has a library of Python, and no client. Each task looks anew: one may bring the client. */
+export async function runOrHandOn(
+  point: TaskPoint,
+  prepared: PreparedTask,
+  run: (prepared: PreparedTask) => Promise<TaskOutcome>,
+): Promise<TaskOutcome> {
+  const { lack, ...own } = await run(prepared);
+  const standIn = lack && (await forStandIn(point, prepared));
+  if (lack === undefined || standIn === undefined) return own;
+  const theirs = await run(standIn);
+  if (!theirs.failed || theirs.failure === undefined) return theirs;
+  // Check mode has left out tasks that may bring the server with its client.
+  if (own.unsure) return own;
+  const message = `${lack.message}, and Ansible's module failed in its place: ${theirs.failure.message}`;
+  return { ...theirs, failure: { ...theirs.failure, message, fix: lack.fix } };
+}
