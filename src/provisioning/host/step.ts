@@ -26,6 +26,11 @@ export type Step =
       /** A file of the controller as stdin. It may end too early, so the program must count. */
       readonly stream?: { readonly from: string; readonly sizeBytes: number };
       readonly env?: Env;
+      /**
+       * It runs a program of the task, which gets PATH without the folders that are added for ours. "within": a script of
+       * ours starts that, after taskPathSh.
+       */
+      readonly taskPath?: "itself" | "within";
       readonly cwd?: string;
       /** Octal digits, "022". Default: the shell's. */
       readonly umask?: string;
@@ -35,6 +40,8 @@ export type Step =
       readonly clock?: boolean;
       /** Of several steps: the module's result holds what this one prints. */
       readonly isTold?: boolean;
+      /** Where it fails, all that it has printed is registered as `msg`. */
+      readonly isOutputMsg?: boolean;
       /** Hide argv and output from logs. */
       readonly secret?: boolean;
       /** All that it can change: then it may travel with the steps of other items. Absent: nobody knows. */
