@@ -24,9 +24,7 @@ const args = defineArgs(
     refspec: text("What else to fetch.", { emptyIsNone: true }),
     clone: flag("Clone when there is nothing yet.", { default: true }),
     update: flag("Fetch what is new.", { default: true }),
-    force: flag("Throw away what was changed in the checkout, and follow tags that have moved.", {
-      default: false,
-    }),
+    force: flag("Throw away what was changed in the checkout.", { default: false }),
     depth: wholeOrNo("Only so many commits of history."),
     single_branch: flag("Only the history of version.", { default: false }),
     bare: flag("No checkout, only the repository.", { default: false }),
@@ -281,8 +279,7 @@ function updateSteps(
     dest,
     "fetch",
     "--tags",
-    // Without it git refuses a tag that has moved, as it does for Ansible.
-    ...(given.force || given.bare || depth.length > 0 ? ["--force"] : []),
+    "--force",
     ...depth,
     given.remote,
     ...specs,
@@ -351,6 +348,7 @@ export default defineModule({
   summary: "Checks out a repository, and keeps it at a version.",
   differences: [
     "A checkout that is right is not fetched into if `version` is a commit, or with `depth` or `single_branch`.",
+    "A tag that has moved (`nightly`) is followed without `force`. There every later run fails.",
     "Where others can change the way to `dest`, a new clone is made in /var/tmp, or in a folder above `dest` on its file system, and then moved: that place needs the room, and a `post-checkout` hook runs there.",
   ],
   args,

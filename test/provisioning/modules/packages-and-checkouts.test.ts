@@ -295,7 +295,7 @@ describe("git", () => {
     expect(await told(args, says(...refs))).toEqual(commands);
   });
 
-  const fetch = "-C /d fetch --tags up +refs/heads/*:refs/remotes/up/*";
+  const fetch = "-C /d fetch --tags --force up +refs/heads/*:refs/remotes/up/*";
   const fetched = [`local refs/remotes/up/main ${a}`, `local refs/tags/v1 ${b}`];
   const toMain = [`-C /d checkout --force -B main refs/remotes/up/main --`, `-C /d reset --hard ${a} --`];
   test.each<[JsonObject, Answers, ...string[]]>([
