@@ -101,11 +101,9 @@ const filesOf: Readonly<Record<FactKind, readonly string[]>> = {
     "/sys/class/dmi/id/product_family",
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/bios_vendor",
-    "/sys/hypervisor/type",
+    "/proc/self/status",
     "/proc/xen/capabilities",
     "/run/systemd/container",
-    "/.dockerenv",
-    "/run/.containerenv",
   ],
   local: [],
 };
@@ -146,6 +144,14 @@ const listDisks =
 const listVolumes = `lv() { LC_ALL=C timeout 5 "$1" --noheadings --nosuffix --units g --separator , -o "$2" 2>/dev/null | sed "s/^ */$1,/"; }
 [ "$u" = 0 ] && command -v vgs >/dev/null 2>&1 && { m lvm; echo lvm; lv vgs vg_name,vg_size,vg_free,lv_count,pv_count; lv lvs lv_name,lv_size,vg_name; lv pvs pv_name,pv_size,pv_free,vg_name; }`;
 
+/** Only IBM's mainframes have /proc/sysinfo. */
+const askVirtual = `m container; [ -e /.dockerenv ] || [ -e /.dockerinit ] && echo docker
+[ -e /proc/vz ] && [ ! -e /proc/lve ] && echo openvz; [ -e /proc/bc ] && echo beancounters
+[ -e /proc/xen ] && echo xen; [ -e /dev/kvm ] && echo kvmhost
+[ -d /rhev ] && grep -qsxE 'vdsmd?' /proc/[0-9]*/comm && echo vdsm
+[ ! -e /proc/sysinfo ] || LC_ALL=C lscpu 2>/dev/null || echo no-lscpu
+m product; [ "$u" = 0 ] && command -v dmidecode >/dev/null 2>&1 && dmidecode -s system-product-name 2>/dev/null`;
+
 const usualFactPath = "/etc/ansible/facts.d";
 const askLocal = (folder: string): string =>
   `${directSh}
@@ -179,7 +185,6 @@ export function gatherFactsScript(subset: readonly string[] = [], factPath = usu
     `rf ${files.join(" ")}`,
     'm pwd; pwd; m uname; uname -m; m id; id; m user; u=$(id -u); if command -v getent >/dev/null 2>&1; then getent passwd "$u"; else grep "^[^:]*:[^:]*:$u:" /etc/passwd; fi',
     "m date; LC_ALL=C date '+year=%Y%nmonth=%m%nday=%d%nhour=%H%nminute=%M%nsecond=%S%nnanoseconds=%N%nepoch=%s%ntz=%Z%noffset=%z%nweekday=%A%nweekdayNumber=%w%nweek=%W'; m pkg; pk; m svc; sv; fq",
-    "m container; [ -e /.dockerenv ] && echo docker; [ -e /run/.containerenv ] && echo podman; [ -d /proc/vz ] && [ ! -d /proc/bc ] && echo openvz; [ -d /proc/xen ] && echo xen; [ -c /dev/kvm ] && echo kvmhost",
     'm python; for p in /usr/bin/python3 "$(command -v python3)"; do [ -x "$p" ] && { printf \'executable=%s\\nversion=\' "$p"; "$p" --version 2>&1; break; }; done',
     "m caps; command -v capsh >/dev/null 2>&1 && capsh --print 2>/dev/null | grep ^Current:",
     'm libselinux; for f in /lib*/libselinux.so.1 /lib/*/libselinux.so.1 /usr/lib*/libselinux.so.1; do [ -e "$f" ] && echo yes; done',
@@ -187,6 +192,7 @@ export function gatherFactsScript(subset: readonly string[] = [], factPath = usu
     "m chroot; [ -r /proc/1/root/. ] && ! [ / -ef /proc/1/root/. ] && echo yes",
     ...(wanted.has("network") ? [askNetwork] : []),
     ...(wanted.has("hardware") ? [statMounts, listDisks, listVolumes] : []),
+    ...(wanted.has("virtual") ? [askVirtual] : []),
     ...(wanted.has("local") ? [askLocal(factPath)] : []),
     "m end",
     "exit 0",

@@ -1,105 +1,137 @@
-/** virtualization_type, virtualization_role, and the technologies seen. */
+/**
+ * virtualization_type, virtualization_role, and the technologies seen. Roles branch on these words, so signs count as with
+ * ansible-core 2.14 and in its order, also where a better answer could be had: the first one names the host.
+ */
 import type { JsonObject } from "../../base/json.ts";
 import type { RawFacts } from "./facts-output.ts";
 
-interface Guess {
+interface Sign {
   readonly type: string;
-  readonly role: "guest" | "host";
+  readonly role: "guest" | "host" | "LPAR";
+  /** What it adds to the two lists of technologies. */
+  readonly guestOf?: readonly string[];
+  readonly hostOf?: readonly string[];
 }
 
+const guest = (type: string): Sign => ({ type, role: "guest", guestOf: [type] });
+const host = (type: string): Sign => ({ type, role: "host", hostOf: [type] });
+const where = (isSeen: boolean, sign: Sign): Sign[] => (isSeen ? [sign] : []);
+const marksOf = ({ section }: RawFacts): readonly string[] => section("container").split("\n");
+
 export function virtualFacts(raw: RawFacts): JsonObject {
-  const guesses = [...containers(raw), ...machines(raw), ...byModules(raw), ...hosts(raw)];
-  const first = guesses[0] ?? { type: "NA", role: "NA" };
-  const named = (role: string): string[] => [
-    ...new Set(guesses.filter((g) => g.role === role).map((g) => g.type)),
-  ];
+  const signs = [containers, xen, firmware, vserver, processors, kernelModules, lastSigns].flatMap((read) =>
+    read(raw),
+  );
   return {
-    virtualization_type: first.type,
-    virtualization_role: first.role,
-    virtualization_tech_guest: named("guest"),
-    virtualization_tech_host: named("host"),
+    // OpenVZ's kernel names the host even where an earlier sign has given it its role.
+    virtualization_type: (signs.find(({ type }) => type === "openvz") ?? signs[0])?.type ?? "NA",
+    virtualization_role: signs[0]?.role ?? "NA",
+    virtualization_tech_guest: [...new Set(signs.flatMap(({ guestOf = [] }) => guestOf))],
+    virtualization_tech_host: [...new Set(signs.flatMap(({ hostOf = [] }) => hostOf))],
   };
 }
 
-function containers({ file, section }: RawFacts): Guess[] {
-  const seen = section("container").split("\n");
-  const cgroup = file("/proc/1/cgroup");
-  const found: string[] = [];
-  if (seen.includes("docker") || /\/docker(\/|-[0-9a-f]+\.scope)/m.test(cgroup)) found.push("docker");
-  if (seen.includes("podman")) found.push("podman");
-  if (/\/lxc\//.test(cgroup)) found.push("lxc");
-  if (cgroup.includes("/system.slice/containerd.service")) found.push("containerd");
-  const declared = /(?:^|\0)container=([^\0]+)/.exec(file("/proc/1/environ"))?.[1];
-  if (declared !== undefined)
-    found.push(declared === "lxc" || declared === "podman" || declared === "docker" ? declared : "container");
-  if (seen.includes("openvz")) found.push("openvz");
-  // Only root may read the environment of the first process.
-  const noted = file("/run/systemd/container").trim();
-  if (noted !== "") found.push(noted);
-  return [...found, ...(found.length > 0 && !found.includes("container") ? ["container"] : [])].map(
-    (type) => ({
-      type,
-      role: "guest" as const,
-    }),
-  );
+type Patterns = readonly (readonly [RegExp, string])[];
+
+const guestsIn = (lines: readonly string[], patterns: Patterns): Sign[] =>
+  lines.flatMap((line) => patterns.flatMap(([pattern, type]) => where(pattern.test(line), guest(type))));
+
+const controlGroups: Patterns = [
+  [/\/docker(\/|-[0-9a-f]+\.scope)/, "docker"],
+  [/\/lxc\/|\/machine\.slice\/machine-lxc/, "lxc"],
+  [/\/system\.slice\/containerd\.service/, "containerd"],
+];
+/** Of the first process, whose environment only root may read: so `container=docker` is "container" to root alone. */
+const variables: Patterns = [
+  [/container=lxc/, "lxc"],
+  [/container=podman/, "podman"],
+  [/^container=./, "container"],
+];
+
+function containers(raw: RawFacts): Sign[] {
+  const marks = marksOf(raw);
+  const noted = raw.file("/run/systemd/container").trim();
+  const signs = [
+    ...guestsIn(raw.file("/proc/1/cgroup").split("\n"), controlGroups),
+    ...guestsIn(raw.file("/proc/1/environ").split("\0"), variables),
+    ...where(marks.includes("openvz"), marks.includes("beancounters") ? host("openvz") : guest("openvz")),
+    ...where(noted !== "", guest(noted)),
+    ...where(marks.includes("docker"), guest("docker")),
+  ];
+  const isInside = signs.some(({ role }) => role === "guest");
+  return [...signs, ...where(isInside, guest("container"))];
 }
 
-const products: readonly (readonly [RegExp, string])[] = [
-  [/^(KVM|KVM Server|Bochs|AHV|Standard PC)/, "kvm"],
-  [/^oVirt/, "oVirt"],
-  [/^RHEV/, "RHEV"],
-  [/^VMware/, "VMware"],
-  [/^VirtualBox/, "virtualbox"],
-  [/^OpenStack/, "openstack"],
-  [/^HVM domU/, "xen"],
-  [/^Parallels/, "parallels"],
-];
-const vendors: readonly (readonly [RegExp, string])[] = [
-  [/^Amazon EC2/, "kvm"],
-  [/^QEMU|^Nutanix|^Google|^DigitalOcean|^Hetzner|^Scaleway/, "kvm"],
-  [/^KubeVirt/, "KubeVirt"],
-  [/^OpenStack Foundation/, "openstack"],
-  [/^Xen$/, "xen"],
-  [/^Microsoft Corporation/, "VirtualPC"],
-  [/^innotek/, "virtualbox"],
-  [/^oVirt/, "oVirt"],
-  [/^Parallels/, "parallels"],
-];
-const processors: readonly (readonly [RegExp, string])[] = [
-  [/QEMU Virtual CPU|Common KVM processor/, "kvm"],
-  [/^(?:vendor_id.*User Mode Linux|model name.*UML)/m, "uml"],
-];
-
-const first = (table: readonly (readonly [RegExp, string])[], text: string): string | undefined =>
-  table.find(([pattern]) => pattern.test(text))?.[1];
-
-function machines({ file, section }: RawFacts): Guess[] {
-  const firmware = (name: string): string => file(`/sys/class/dmi/id/${name}`).trim();
-  const isRhv = firmware("sys_vendor") === "Red Hat" && firmware("product_family") === "RHV";
-  const type =
-    (section("container").split("\n").includes("xen") || file("/sys/hypervisor/type").trim() === "xen"
-      ? "xen"
-      : undefined) ??
-    (isRhv ? "RHV" : undefined) ??
-    first(products, firmware("product_name")) ??
-    first(vendors, firmware("sys_vendor")) ??
-    first(vendors, firmware("bios_vendor")) ??
-    first(processors, file("/proc/cpuinfo"));
-  const role = file("/proc/xen/capabilities").includes("control_d") ? "host" : "guest";
-  return type === undefined ? [] : [{ type, role }];
+/** A guest gets Xen into its list by its firmware alone. */
+function xen(raw: RawFacts): Sign[] {
+  const isHost = raw.file("/proc/xen/capabilities").includes("control_d");
+  return where(marksOf(raw).includes("xen"), isHost ? host("xen") : { type: "xen", role: "guest" });
 }
 
-const modules: readonly (readonly [RegExp, Guess])[] = [
-  [/^kvm /m, { type: "kvm", role: "host" }],
-  [/^vboxdrv /m, { type: "virtualbox", role: "host" }],
-  [/^virtio /m, { type: "kvm", role: "guest" }],
+function firmware({ file }: RawFacts): Sign[] {
+  const field = (name: string) => {
+    const said = file(`/sys/class/dmi/id/${name}`).trim();
+    return (...texts: readonly string[]) => texts.includes(said);
+  };
+  const [product, family] = [field("product_name"), field("product_family")];
+  const [vendor, bios] = [field("sys_vendor"), field("bios_vendor")];
+  const table: readonly (readonly [string, boolean])[] = [
+    ["kvm", product("KVM", "KVM Server", "Bochs", "AHV")],
+    ["oVirt", vendor("oVirt")],
+    ["RHV", vendor("Red Hat") && family("RHV")],
+    ["RHEV", vendor("Red Hat") && !family("RHV") && product("RHEV Hypervisor")],
+    ["VMware", product("VMware Virtual Platform", "VMware7,1")],
+    ["openstack", product("OpenStack Compute", "OpenStack Nova")],
+    ["xen", bios("Xen")],
+    ["virtualbox", bios("innotek GmbH")],
+    ["kvm", bios("Amazon EC2", "DigitalOcean", "Hetzner")],
+    ["kvm", vendor("QEMU", "Amazon EC2", "DigitalOcean", "Google", "Scaleway", "Nutanix")],
+    ["KubeVirt", vendor("KubeVirt")],
+    ["VirtualPC", vendor("Microsoft Corporation")],
+    ["parallels", vendor("Parallels Software International Inc.")],
+    ["openstack", vendor("OpenStack Foundation")],
+  ];
+  return table.flatMap(([type, isSeen]) => where(isSeen, guest(type)));
+}
+
+function vserver({ file }: RawFacts): Sign[] {
+  const digit = /^VxID:[ \t]+(\d)/m.exec(file("/proc/self/status"))?.[1];
+  return where(digit !== undefined, (digit === "0" ? host : guest)("linux_vserver"));
+}
+
+const models: Patterns = [
+  [/^model name.*QEMU Virtual CPU|^machine.*CHRP IBM pSeries .emulated by qemu./, "kvm"],
+  [/^vendor_id.*User Mode Linux|^model name.*UML/, "uml"],
+  [/^vendor_id.*PowerVM Lx86/, "powervm_lx86"],
 ];
+
+function processors(raw: RawFacts): Sign[] {
+  const said = raw.file("/proc/cpuinfo");
+  if (!/^vendor_id.*IBM\/S390/m.test(said)) return guestsIn(said.split("\n"), models);
+  const type = marksOf(raw).includes("no-lscpu")
+    ? "ibm_systemz"
+    : (/^Hypervisor:[ \t]*(\S.*)/m.exec(raw.section("container"))?.[1]?.trim() ?? "PR/SM");
+  return [{ type, role: type === "PR/SM" ? "LPAR" : "guest", guestOf: ["PR/SM", type] }];
+}
 
 /** Where the firmware has a name that nobody knows, the kernel's modules still tell. */
-const byModules = ({ file }: RawFacts): Guess[] =>
-  modules.filter(([pattern]) => pattern.test(file("/proc/modules"))).map(([, guess]) => guess);
+function kernelModules(raw: RawFacts): Sign[] {
+  const lines = raw.file("/proc/modules").split("\n");
+  const has = (name: string): boolean => lines.some((line) => line.startsWith(`${name} `));
+  return [
+    ...where(has("kvm") && marksOf(raw).includes("vdsm"), host("RHEV")),
+    ...where(has("kvm"), host("kvm")),
+    ...where(has("vboxdrv"), host("virtualbox")),
+    ...where(has("virtio"), { ...host("kvm"), role: "guest" }),
+  ];
+}
 
-/** Where /dev/kvm is, machines could be run: that makes a host of what is no guest. */
-function hosts({ section }: RawFacts): Guess[] {
-  return section("container").split("\n").includes("kvmhost") ? [{ type: "kvm", role: "host" }] : [];
+/** dmidecode answers root alone. Where /dev/kvm is, machines could be run: that makes a host of what is no guest. */
+function lastSigns(raw: RawFacts): Sign[] {
+  const product = raw.section("product");
+  return [
+    ...where(/^VMware/m.test(product), guest("VMware")),
+    ...where(product.includes("BHYVE"), guest("bhyve")),
+    ...where(marksOf(raw).includes("kvmhost"), host("kvm")),
+  ];
 }

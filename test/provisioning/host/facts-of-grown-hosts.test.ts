@@ -52,7 +52,11 @@ test.each([
   [{ "/proc/1/cgroup": "0::/system.slice/containerd.service/x\n" }, "containerd", "guest"],
   [{ "/proc/modules": "virtio 1\n" }, "kvm", "guest"],
   [{ "/proc/modules": "vboxdrv 1\n" }, "virtualbox", "host"],
-  [{ "/sys/hypervisor/type": "xen\n", "/proc/xen/capabilities": "control_d\n" }, "xen", "host"],
+  [{ "/proc/1/environ": "container=docker\0", "/run/systemd/container": "docker\n" }, "container", "guest"],
+  [{ "/run/systemd/container": "docker\n" }, "docker", "guest"],
+  [{ "/proc/self/status": "Name: cat\nVxID:\t0\n" }, "linux_vserver", "host"],
+  [{ "/proc/self/status": "VxID:\t7\n" }, "linux_vserver", "guest"],
+  [{ "/proc/cpuinfo": "vendor_id : IBM/S390\n" }, "PR/SM", "LPAR"],
 ])("%j is of %s, as %s", (files, virtualization_type, virtualization_role) => {
   expect(virtualFacts(rawOf({ files }))).toMatchObject({ virtualization_type, virtualization_role });
 });

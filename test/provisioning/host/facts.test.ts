@@ -25,14 +25,13 @@ test("a dotted name whose address is localhost's first has the fqdn that Python 
 test.each<[Read["files"], string, string[]]>([
   [{}, "docker\n", ["docker", "container"]],
   [{ "/proc/1/cgroup": "0::/system.slice/docker-0a1b.scope\n" }, "", ["docker", "container"]],
-  [{}, "podman\n", ["podman", "container"]],
+  [{ "/proc/1/cgroup": "0::/machine.slice/machine-lxc1\n" }, "", ["lxc", "container"]],
   [{ "/proc/1/cgroup": "1:cpu:/lxc/web\n" }, "", ["lxc", "container"]],
   [{ "/proc/1/environ": "container=podman\0" }, "", ["podman", "container"]],
-  [{ "/proc/1/environ": "container=docker\0" }, "", ["docker", "container"]],
+  [{ "/proc/1/environ": "container=docker\0" }, "docker\n", ["container", "docker"]],
   [{ "/proc/1/environ": "container=systemd-nspawn\0" }, "", ["container"]],
   [{}, "openvz\n", ["openvz", "container"]],
-  [{}, "xen\n", ["xen"]],
-  [{ "/sys/hypervisor/type": "xen\n" }, "", ["xen"]],
+  [{ "/sys/class/dmi/id/bios_vendor": "Xen\n" }, "xen\n", ["xen"]],
 ])("a host with %j and %j is a guest of %j", (files, container, guests) => {
   expect(virtualFacts(rawOf({ files, said: { container } }))).toEqual({
     virtualization_type: guests[0],
@@ -221,14 +220,9 @@ test("the first line of /etc/hosts with the name counts, whatever its blanks and
 });
 
 test.each([
-  ...["KVM", "Bochs", "AHV", "Standard PC (Q35)"].map((text) => ["product_name", text, "kvm"]),
-  ["product_name", "oVirt Node", "oVirt"],
-  ["product_name", "RHEV Hypervisor", "RHEV"],
+  ...["KVM", "Bochs", "AHV", "KVM Server"].map((text) => ["product_name", text, "kvm"]),
   ["product_name", "VMware7,1", "VMware"],
-  ["product_name", "VirtualBox", "virtualbox"],
   ["product_name", "OpenStack Nova", "openstack"],
-  ["product_name", "HVM domU", "xen"],
-  ["product_name", "Parallels Virtual Platform", "parallels"],
   ...["Amazon EC2", "QEMU", "Nutanix", "Google", "DigitalOcean"].map((text) => ["sys_vendor", text, "kvm"]),
   ["sys_vendor", "Microsoft Corporation", "VirtualPC"],
   ["sys_vendor", "oVirt", "oVirt"],
@@ -239,7 +233,7 @@ test.each([
   ["bios_vendor", "Xen", "xen"],
   ["bios_vendor", "Hetzner", "kvm"],
   ["bios_vendor", "innotek GmbH", "virtualbox"],
-])("a firmware whose %s begins with %j is that of %s", (name, text, type) => {
+])("a firmware whose %s is %j is that of %s", (name, text, type) => {
   const typeOf = (said: string) =>
     virtualFacts(rawOf({ files: { [`/sys/class/dmi/id/${name}`]: `${said}\n` } }))["virtualization_type"];
   expect([typeOf(text), typeOf(`Not ${text}`)]).toEqual([type, "NA"]);
@@ -247,22 +241,53 @@ test.each([
 
 test.each<[Read["files"], string]>([
   [{ "/proc/1/environ": "A=1\0container=lxc\0" }, "lxc"],
-  [{ "/proc/1/environ": "my_container=lxc\0container=\0" }, "NA"],
+  [{ "/proc/1/environ": "my_container=oci\0container=\0" }, "NA"],
   [{ "/proc/1/cgroup": "0::/docker/1\n" }, "docker"],
   [{ "/proc/1/cgroup": "0::/docker.service\n" }, "NA"],
-  [{ "/proc/cpuinfo": "model name : Common KVM processor\n" }, "kvm"],
+  [{ "/proc/cpuinfo": "model name : Common KVM processor\n" }, "NA"],
+  [{ "/proc/cpuinfo": "model name : QEMU Virtual CPU version 2.5+\n" }, "kvm"],
   [{ "/proc/cpuinfo": "processor : 0\nvendor_id : User Mode Linux\n" }, "uml"],
   [{ "/proc/cpuinfo": "processor : 0\nmodel name : UML\n" }, "uml"],
   [{ "/sys/class/dmi/id/sys_vendor": "Red Hat\n", "/sys/class/dmi/id/product_family": "RHV\n" }, "RHV"],
   [below("/sys/class/dmi/id", { product_family: "RHV" }), "NA"],
   [below("/sys/class/dmi/id", { product_name: "OpenStack Nova", sys_vendor: "QEMU" }), "openstack"],
-  [below("/sys/class/dmi/id", { sys_vendor: "Amazon EC2", bios_vendor: "Xen" }), "kvm"],
+  [below("/sys/class/dmi/id", { sys_vendor: "Amazon EC2", bios_vendor: "Xen" }), "xen"],
   [below("/sys/class/dmi/id", { sys_vendor: "Xenon" }), "NA"],
   [{ "/sys/class/dmi/id/bios_vendor": "Xen", "/proc/cpuinfo": "QEMU Virtual CPU" }, "xen"],
-  [{ "/sys/hypervisor/type": "xen", "/sys/class/dmi/id/product_name": "KVM" }, "xen"],
+  [below("/sys/class/dmi/id", { sys_vendor: "Red Hat", product_name: "RHEV Hypervisor" }), "RHEV"],
   [{ "/sys/class/dmi/id/sys_vendor": "Red Hat\n" }, "NA"],
 ])("%j is virtualized by %s", (files, type) => {
   expect(virtualFacts(rawOf({ files }))["virtualization_type"]).toBe(type);
+});
+
+test.each<[Read["files"], Read["said"], unknown[]]>([
+  [{}, { container: "xen\n" }, ["xen", "guest", [], []]],
+  [{ "/proc/xen/capabilities": "control_d\n" }, { container: "xen\n" }, ["xen", "host", [], ["xen"]]],
+  [
+    { "/proc/1/cgroup": "0::/lxc/a" },
+    { container: "openvz\nbeancounters\n" },
+    ["openvz", "guest", ["lxc", "container"], ["openvz"]],
+  ],
+  [{ "/proc/modules": "virtio 1\n" }, {}, ["kvm", "guest", [], ["kvm"]]],
+  [{ "/proc/modules": "kvm 1\n" }, { container: "vdsm\n" }, ["RHEV", "host", [], ["RHEV", "kvm"]]],
+  [
+    {},
+    { product: "# a note\nVMware20,1\n", container: "kvmhost\n" },
+    ["VMware", "guest", ["VMware"], ["kvm"]],
+  ],
+  [{}, { product: "BHYVE\n" }, ["bhyve", "guest", ["bhyve"], []]],
+  [
+    { "/proc/cpuinfo": "vendor_id : IBM/S390" },
+    { container: "Hypervisor:  z/VM 7\n" },
+    ["z/VM 7", "guest", ["PR/SM", "z/VM 7"], []],
+  ],
+  [
+    { "/proc/cpuinfo": "vendor_id : IBM/S390" },
+    { container: "no-lscpu\n" },
+    ["ibm_systemz", "guest", ["PR/SM", "ibm_systemz"], []],
+  ],
+])("%j and %j give the type, role and technologies %j", (files, said, facts) => {
+  expect(Object.values(virtualFacts(rawOf({ files, said })))).toEqual(facts);
 });
 
 test("each fact of the firmware is its own file", () => {

@@ -473,10 +473,11 @@ describe("facts", () => {
         "/proc/xen/": "",
         "/dev/kvm": "-> /dev/null",
       },
-      ["docker", "podman", "openvz", "container", "xen"],
+      ["openvz", "docker", "container"],
       ["kvm"],
     ],
-    [{ "/proc/vz/": "", "/proc/bc/": "", "/dev/kvm": "no device" }, [], []],
+    [{ "/proc/vz/": "", "/proc/bc/": "", "/proc/xen/capabilities": "control_d" }, [], ["openvz", "xen"]],
+    [{ "/proc/vz/": "", "/proc/lve/": "" }, [], []],
   ])("a host with %j is a guest of %j and a host of %j", (files, guests, hosts) => {
     expect(gather({ files: { ...files, "/proc/1/root": "-> /" } }, ["virtual"]).facts).toMatchObject({
       virtualization_tech_guest: guests,
