@@ -21,6 +21,7 @@ import {
   type SourceFile,
   sourcesSh,
   suggestedName,
+  tidiedList,
 } from "./parts/apt-sources.ts";
 
 const args = defineArgs({
@@ -94,16 +95,25 @@ function edited(given: RepositoryArgs, source: string, files: readonly SourceFil
   return [{ path, text: `${start}${source}\n` }];
 }
 
+/** Lists that nobody meant change in their blanks alone. */
+function withOthers(edits: readonly SourceFile[], files: readonly SourceFile[]): readonly SourceFile[] {
+  const others = files.filter(
+    ({ path, text }) => tidiedList(text) !== text && !edits.some((edit) => edit.path === path),
+  );
+  return [...edits, ...others].map(({ path, text }) => ({ path, text: tidiedList(text) }));
+}
+
 function plan(given: RepositoryArgs, state: RepositoryState): Plan {
   const { files, ppa } = state;
   const source = sourceOf(given, state);
   if (typeof source !== "string") return refuse(source);
-  const changed = edited(given, source, files);
-  if (changed.length === 0) return nothing;
+  const edits = edited(given, source, files);
+  if (edits.length === 0) return nothing;
+  const changed = withOthers(edits, files);
   const key = given.state === "present" && isPpa(given) && ppa ? planPpaKey(given, ppa) : undefined;
   if (key?.fail !== undefined || key?.again === true) return key;
   const steps = changed.map(({ path, text }): Step => {
-    if (text.trim() === "") return { do: "run", why: `remove ${path}`, argv: ["rm", "-f", "--", path] };
+    if (text === "") return { do: "run", why: `remove ${path}`, argv: ["rm", "-f", "--", path] };
     const replaces = state.stats.get(path);
     const base = { bits: replaces?.mode ?? 0o644, isDirectory: false };
     const named =

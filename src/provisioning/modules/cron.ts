@@ -134,17 +134,16 @@ function plan(args: CronArgs, state: CronState, context: ModuleContext): Plan {
             mode: state.stat === undefined ? "0644" : undefined,
             replaces: state.stat,
           };
-  const keep: Step[] =
-    args.backup && state.table !== ""
-      ? [
-          {
-            do: "run",
-            why: "keep the old table",
-            argv: ["sh", "-c", backupSh],
-            stdin: encodeHostText(state.table),
-          },
-        ]
-      : [];
+  const keep: Step[] = args.backup
+    ? [
+        {
+          do: "run",
+          why: "keep the old table",
+          argv: ["sh", "-c", backupSh],
+          stdin: encodeHostText(state.table),
+        },
+      ]
+    : [];
   return { steps: [...keep, write], diffs: [{ path: where, before: state.table, after }] };
 }
 

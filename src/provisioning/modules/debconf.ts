@@ -21,8 +21,8 @@ const types = [
 /** Unlike debconf-show it also answers for passwords. Each command gets a line, with 0 in front where all is well. */
 const getSh = `command -v debconf-communicate >/dev/null || exit 7
 [ -n "$2" ] || { debconf-show "$1" 2>/dev/null | sed 's/^[* ]*/shown /'; exit 0; }
-printf 'GET %s\\nFGET %s seen\\n' "$2" "$2" | debconf-communicate "$1" 2>/dev/null |
-  sed -n '1s/^0/value/p; 2s/^0 true$/seen/p'`;
+printf 'GET %s\\nFGET %s seen\\nMETAGET %s owners\\n' "$2" "$2" "$2" | debconf-communicate "$1" 2>/dev/null |
+  sed -n '1s/^0/value/p; 2s/^0 true$/seen/p; 3s/^0/owners/p'`;
 
 const answer = field("text or list", (value) =>
   Array.isArray(value) ? value.map(readText).join(", ") : readText(value),
@@ -35,6 +35,8 @@ interface DebconfState {
   /** Undefined: there is no such question, or no answer yet. */
   readonly value: string | undefined;
   readonly seen: boolean;
+  /** Only other packages own the question: the answer would go when they are purged. */
+  readonly isOfOthers: boolean;
   /** All answers of the package, where the task names no question. */
   readonly all: JsonObject;
 }
@@ -76,12 +78,13 @@ export default defineModule({
     "- name: the licence is accepted\n  debconf:\n    name: ttf-mscorefonts-installer\n    question: msttcorefonts/accepted-mscorefonts-eula\n    vtype: boolean\n    value: 'true'\n",
   reads: "host",
   ask: (args) => ({ of: "script", sh: getSh, args: [args.name, args.question ?? ""] }),
-  read(script): DebconfState {
+  read(script, { name }): DebconfState {
     const said = namedLines(script);
     return {
       hasDebconf: script.code !== 7,
       value: said.has("value") ? said.one("value") : undefined,
       seen: said.has("seen"),
+      isOfOthers: said.has("owners") && !said.one("owners").split(", ").includes(name),
       all: Object.fromEntries(said.all("shown").map(questionAndAnswer)),
     };
   },
@@ -90,8 +93,11 @@ export default defineModule({
     if (args.question === undefined || args.vtype === undefined) return nothing;
     const wanted = wantedValue(args);
     const current = args.vtype === "seen" ? String(state.seen) : state.value;
-    if (current === wanted) return nothing;
-    if (args.vtype === "multiselect" && current && choicesIn(current) === choicesIn(wanted)) return nothing;
+    const isSame =
+      current === wanted ||
+      (args.vtype === "multiselect" && current !== undefined && choicesIn(current) === choicesIn(wanted));
+    // Setting `seen` makes no owner.
+    if (isSame && (args.vtype === "seen" || !state.isOfOthers)) return nothing;
     const isSecret = args.vtype === "password";
     return {
       steps: [

@@ -215,7 +215,7 @@ function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): rea
   const more = given.refspec ?? target.ref;
   const isNamed = !byCommit && given.version !== "HEAD";
   // A whole clone has the repository's default branch too, which --branch would leave out.
-  const isWhole = !(given.depth || given.single_branch || given.bare);
+  const isWhole = !(given.depth || given.single_branch);
   const named = isNamed && !isWhole ? ["--branch", target.branch ?? plainName(given)] : [];
   const switched =
     isNamed && target.branch !== undefined
@@ -240,11 +240,19 @@ function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): rea
     ...(more === undefined
       ? []
       : [run(`fetch ${more}`, "-C", dest, "fetch", ...shallow, given.remote, more)]),
-    ...((byCommit && !given.bare) || (isNamed && isWhole)
+    ...(!given.bare && (byCommit || (isNamed && isWhole))
       ? [run(`check out ${given.version}`, "-C", dest, "checkout", "--force", ...switched)]
       : []),
     ...afterSteps(given, target, context),
   ];
+}
+
+/** A clone that was to be small does not get all the other branches with its first update. */
+function onlyRef(given: GitArgs, { refs }: GitState, { branch }: Target): string | undefined {
+  if (given.bare || !(given.depth || given.single_branch)) return undefined;
+  const [head, tag] = [`refs/heads/${branch}`, `refs/tags/${plainName(given)}`];
+  if (branch === undefined) return refs?.has(tag) === true ? `+${tag}:${tag}` : undefined;
+  return refs?.has(head) === true ? `+${head}:refs/remotes/${given.remote}/${branch}` : undefined;
 }
 
 function updateSteps(
@@ -264,16 +272,15 @@ function updateSteps(
     given.depth && (target.commit !== given.version || given.refspec !== undefined)
       ? ["--depth", String(given.depth)]
       : [];
-  const specs = [
-    ...(given.bare ? ["+refs/heads/*:refs/heads/*"] : [`+refs/heads/*:refs/remotes/${given.remote}/*`]),
-    ...[given.refspec ?? target.ref ?? []].flat(),
-  ];
+  const only = onlyRef(given, state, target);
+  const heads = given.bare ? "+refs/heads/*:refs/heads/*" : `+refs/heads/*:refs/remotes/${given.remote}/*`;
+  const specs = [only ?? heads, ...[given.refspec ?? target.ref ?? []].flat()];
   const fetch = run(
     `fetch ${repoOf(given).address}`,
     "-C",
     dest,
     "fetch",
-    "--tags",
+    ...(only !== undefined && given.depth ? [] : ["--tags"]),
     "--force",
     ...depth,
     given.remote,

@@ -2,7 +2,7 @@ import { namesOf } from "../host/facts-system.ts";
 import { bytesOf, namedLines } from "../module-kit/answers.ts";
 import { defineArgs, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import type { Plan } from "../module-kit/module.ts";
+import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing } from "../module-kit/plan.ts";
 import { fileAt } from "../module-kit/plan-file.ts";
 import { isChrootSh } from "./parts/in-chroot.ts";
@@ -14,20 +14,30 @@ sed 's/^/hosts /' /etc/hosts 2>/dev/null; exit 0`;
 /** Debian's program refuses an underscore, which the kernel takes. */
 const tellKernelSh = 'hostname "$1" 2>/dev/null || echo "$1" >/proc/sys/kernel/hostname';
 
+/** Also the pretty name in /etc/machine-info. It fails without D-Bus, and where /etc/hostname is mounted: the file is written anyway. */
+const tellSystemdSh = 'hostnamectl --pretty --static set-hostname "$1" 2>/dev/null || :';
+
+/** Without systemd Ansible writes the file alone, and so works in containers that may not name their kernel. */
+const isBySystemd = (use: string, { facts }: ModuleContext): boolean =>
+  use === "systemd" || use === "debian" || facts.base.serviceManager === "systemd";
+
 /** As DNS writes a full name. hostnamectl takes the dot off too. */
 const withoutDot = (name: string): string => name.replace(/\.$/, "");
 
 export default defineModule({
   kind: "host",
   name: "hostname",
-  summary: "Sets the name of the host, now and for the next boot.",
-  differences: ["It works in containers too."],
+  summary: "Sets the name of the host for the next boot, and under systemd at once.",
+  differences: ["Under systemd it works without D-Bus too, and where /etc/hostname is mounted."],
   args: defineArgs(
     {
       name: text("The name.", { required: true }),
-      use: text("Of Ansible: /etc/hostname is always set, and so is the kernel outside of a chroot.", {
-        default: "auto",
-      }),
+      use: text(
+        "/etc/hostname is always set. systemd, debian, alpine: so is the kernel, outside of a chroot.",
+        {
+          default: "auto",
+        },
+      ),
     },
     {
       check: ({ name }) =>
@@ -42,36 +52,50 @@ export default defineModule({
     names: { of: "script", sh: namesSh, args: [] },
     file: { of: "path", path: "/etc/hostname", want: ["stat"], follow: true },
   }),
-  read({ names, file }, { name }) {
+  read({ names, file }, { name, use }, context) {
     const said = namedLines(names);
     // The kernel of a chroot is another machine's, and keeps its name.
-    const now = said.has("chroot") ? withoutDot(name) : said.one("now");
-    return { now, saved: said.one("saved").trim(), hosts: said.all("hosts").join("\n"), stat: fileAt(file) };
+    const isLive = !said.has("chroot") && (use === "alpine" || isBySystemd(use, context));
+    const now = isLive ? said.one("now") : withoutDot(name);
+    return {
+      isLive,
+      now,
+      saved: said.one("saved").trim(),
+      hosts: said.all("hosts").join("\n"),
+      stat: fileAt(file),
+    };
   },
-  /** Not by hostnamectl, which fails where /etc/hostname is mounted, as in containers. */
-  plan(args, { now, saved, stat }): Plan {
+  plan(args, { isLive, now, saved, stat }, context): Plan {
     const name = withoutDot(args.name);
     if (now === name && saved === name) return nothing;
     const diffs = [{ path: "hostname", before: `${now === name ? saved : now}\n`, after: `${name}\n` }];
+    const isTold = isLive && isBySystemd(args.use, context);
     const file = {
       do: "write" as const,
       why: "write /etc/hostname",
       path: "/etc/hostname",
       from: { bytes: bytesOf(`${name}\n`) },
-      mode: stat === undefined ? "0644" : undefined,
+      // systemd makes the file anew.
+      mode: stat === undefined || isTold ? "0644" : undefined,
       replaces: stat,
     };
     const argv = name.includes("_") ? ["sh", "-c", tellKernelSh, "sh", name] : ["hostname", name];
     const live = { do: "run" as const, why: `name the host ${name}`, argv };
-    return { steps: [...(saved === name ? [] : [file]), ...(now === name ? [] : [live])], diffs };
+    const tell = {
+      do: "run" as const,
+      why: "tell systemd the name",
+      argv: ["sh", "-c", tellSystemdSh, "sh", args.name],
+    };
+    const lasting = isTold ? [tell, file] : [file];
+    return { steps: [...(saved === name ? [] : lasting), ...(now === name ? [] : [live])], diffs };
   },
-  /** Of a name that was right already the facts know more: what the resolver says. */
-  result({ hosts }, { changed }, { name }) {
+  /** Where the kernel keeps its name the facts know more: what the resolver says. */
+  result({ hosts, isLive }, { changed }, { name }) {
     const { hostname, nodename, fqdn, domain } = namesOf(withoutDot(name), { hosts });
     const names = { ansible_hostname: hostname, ansible_nodename: nodename };
     return {
       name,
-      ansible_facts: changed ? { ...names, ansible_fqdn: fqdn, ansible_domain: domain } : names,
+      ansible_facts: changed && isLive ? { ...names, ansible_fqdn: fqdn, ansible_domain: domain } : names,
     };
   },
 });

@@ -95,8 +95,8 @@ export default defineModule({
     }
     if (current.loadedBy.length === 0) steps.push(write("/etc/modules-load.d", name, `${name}\n`));
     if (!isKnown) {
-      const lines = parameters.map((parameter) => `options ${name} ${parameter}\n`);
-      steps.push(...silenceOptions, write("/etc/modprobe.d", name, lines.join("")));
+      const lines = parameters.map((parameter) => `options ${name} ${parameter}`);
+      steps.push(...silenceOptions, write("/etc/modprobe.d", name, `${lines.join("\n")}\n`));
     }
     return { steps, diffs: [] };
   },

@@ -87,7 +87,8 @@ function tableAfter(given: MountArgs, state: MountState): string {
   if (given.state === "absent" || given.state === "absent_from_fstab") return removeEntry(state.table, key);
   if (given.state !== "mounted" && given.state !== "present") return state.table;
   const { src = "", fstype = "", dump, passno } = given;
-  return setEntry(state.table, key, fstabLine({ src, path, fstype, opts: optionsOf(given), dump, passno }));
+  const entry = { src, path: given.path, fstype, opts: optionsOf(given), dump, passno };
+  return setEntry(state.table, key, fstabLine(entry));
 }
 
 /**
@@ -226,7 +227,7 @@ const read = (
 });
 
 const result = (given: MountArgs, backupFile: string) => ({
-  name: pathOf(given),
+  name: given.path,
   fstab: given.fstab,
   opts: optionsOf(given),
   dump: given.dump,
@@ -244,6 +245,7 @@ export default defineModule({
   differences: [
     "`mounted` with another source unmounts the old one first, which else would stay mounted.",
     "`ephemeral` is ok once it is right. There it mounts anew each time.",
+    "`boot: false` adds `noauto` to `defaults` too. There it is passed over, and the host mounts it at its start.",
   ],
   args,
   example:

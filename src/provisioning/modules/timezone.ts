@@ -12,7 +12,12 @@ printf 'file %s\\n' "$(head -n 1 /etc/timezone 2>/dev/null)"
 [ -z "$1" ] || [ -f "/usr/share/zoneinfo/$1" ] && echo exists
 [ -z "$1" ] || [ -h /etc/localtime ] || cmp -s /etc/localtime "/usr/share/zoneinfo/$1" || echo other-copy
 [ -S /run/dbus/system_bus_socket ] || echo no-bus
+command -v dpkg-reconfigure >/dev/null && echo debconf
 printf 'clock %s\\n' "$(sed -n 3p /etc/adjtime 2>/dev/null)"`;
+
+/** So that debconf's answers name the zone too. It may choose another spelling (Etc/UTC for UTC), which later steps put right. */
+const reconfigureSh =
+  'ln -sf "/usr/share/zoneinfo/$1" /etc/localtime && { dpkg-reconfigure -f noninteractive tzdata || :; }';
 
 export default defineModule({
   kind: "host",
@@ -36,6 +41,7 @@ export default defineModule({
       file,
       exists: said.has("exists"),
       hasBus: !said.has("no-bus"),
+      hasDebconf: said.has("debconf"),
       isLocal: said.one("clock") === "LOCAL",
     };
   },
@@ -53,6 +59,7 @@ export default defineModule({
     if (!isRight) {
       if (systemd) run(`set the zone ${name}`, "timedatectl", "set-timezone", name);
       else {
+        if (state.hasDebconf) run("tell debconf the zone", "sh", "-c", reconfigureSh, "sh", name);
         run(`set the zone ${name}`, "ln", "-sf", `/usr/share/zoneinfo/${name}`, "/etc/localtime");
         const from = { bytes: bytesOf(`${name}\n`) };
         steps.push({ do: "write", why: "write /etc/timezone", path: "/etc/timezone", from });

@@ -51,9 +51,9 @@ describe("cron", () => {
     expect([here.read(file), fs.statSync(here.at(file)).mode & 0o777]).toEqual(["A=1\n", 0o600]);
   });
 
-  test("of a user without a table makes one, and keeps no old one", async () => {
+  test("of a user without a table makes one, and keeps an empty one, so that backup_file is there", async () => {
     const task = await host(programs).task("cron", { name: "n", job: "j", backup: true });
-    expect(task.whys).toEqual(["install the crontab of root"]);
+    expect(task.whys).toEqual(["keep the old table", "install the crontab of root"]);
   });
 });
 
@@ -80,7 +80,7 @@ describe("hostname", () => {
 
   test.each<[string, string[]]>([
     ["proc/1/root/x", ["write /etc/hostname"]],
-    ["x", ["write /etc/hostname", "name the host db"]],
+    ["x", ["tell systemd the name", "write /etc/hostname", "name the host db"]],
   ])("leaves the kernel alone only where the first process has another root (%s)", async (file, whys) => {
     expect(
       (await host({ hostname: "echo old" }, { [file]: "" }).task("hostname", { name: "db" })).whys,
@@ -91,10 +91,10 @@ describe("hostname", () => {
     ["exit 0", "old\n"],
     ["exit 1", "a_b\n"],
   ])("tells the kernel itself only what the program refuses: %s", async (sh, name) => {
-    const here = host({ hostname: sh }, { "proc/sys/kernel/hostname": "old\n" });
+    const here = host({ hostname: sh, hostnamectl: "exit 1" }, { "proc/sys/kernel/hostname": "old\n" });
     (await here.task("hostname", { name: "a_b" })).act();
     expect([here.calls(), here.read("proc/sys/kernel/hostname")]).toEqual([
-      ["hostname", "hostname|a_b"],
+      ["hostname", "hostnamectl|--pretty|--static|set-hostname|a_b", "hostname|a_b"],
       name,
     ]);
   });
@@ -144,7 +144,9 @@ describe("debconf", () => {
   test.each<[string, string, string, string[]]>([
     ["string", "a b", "0 a b\n0 false", []],
     ["string", "a b", "10 no such question\n0 true", ["answer p/q"]],
-    ["seen", "true", "0 x\n0 true", []],
+    ["string", "a b", "0 a b\n0 false\n0 o, p 1", []],
+    ["string", "a b", "0 a b\n0 false\n0 o", ["answer p/q"]],
+    ["seen", "true", "0 x\n0 true\n0 o", []],
     ["seen", "true", "0 true\n0 false", ["answer p/q"]],
     ["seen", "false", "0 x\n10 true", []],
   ])("a %s that shall be %j is answered by %j", async (vtype, value, said, whys) => {
@@ -153,7 +155,7 @@ describe("debconf", () => {
     expect([task.whys, here.calls(), here.read("asked")]).toEqual([
       whys,
       ["debconf-communicate|p 1"],
-      "GET p/q\nFGET p/q seen\n",
+      "GET p/q\nFGET p/q seen\nMETAGET p/q owners\n",
     ]);
   });
 

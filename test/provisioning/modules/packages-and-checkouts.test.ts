@@ -192,7 +192,7 @@ describe("apt_repository", () => {
       holding("#\n#"),
     );
     expect([task.plan.diffs, task.result()?.sources_added]).toEqual([
-      [{ path, before: "#\n#", after: "#\n#\ndeb http://h a b\n" }],
+      [{ path, before: "#\n#", after: "# \n# \ndeb http://h a b\n" }],
       [],
     ]);
   });
@@ -203,9 +203,9 @@ describe("apt_repository", () => {
     expect(steps).toEqual([`write ${path} 0644 "# a\\ndeb http://h a b\\n"`]);
   });
 
-  test("removes a file of which only empty lines are left", async () => {
+  test("removes a file of which nothing is left", async () => {
     const args = { repo: "deb http://h a b", state: "absent", update_cache: false };
-    expect((await planned("apt_repository", args, holding("\ndeb http://h a b\n"))).commands).toEqual([
+    expect((await planned("apt_repository", args, holding("deb http://h a b\n"))).commands).toEqual([
       `rm -f -- ${path}`,
     ]);
   });

@@ -262,7 +262,9 @@ describe("mount", () => {
     ...says(mounts),
   });
   test.each<[JsonObject, string, string | undefined]>([
-    [entry, "/dev/a\t/m  ext4 defaults\n", undefined],
+    [entry, "/dev/a\t/m  ext4 defaults 0\t0\n", undefined],
+    [entry, "/dev/a /m ext4 defaults\n", line],
+    [{ ...entry, path: "/m/", opts: "password=a&b" }, "", "/dev/a /m/ ext4 password=a\\046b 0 0\n"],
     [entry, `#${line}`, `#${line}${line}`],
     [{ ...entry, path: "/" }, "", "/dev/a / ext4 defaults 0 0\n"],
     [{ ...entry, dump: "1", passno: "2" }, `${line}x /y z\n`, "/dev/a /m ext4 defaults 1 2\nx /y z\n"],

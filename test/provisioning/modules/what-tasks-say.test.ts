@@ -661,7 +661,7 @@ test.each<[string, JsonObject, Answers, JsonObject, More?]>([
     "mount",
     { path: "/m//", src: "s", fstype: "t", state: "present", dump: 1, passno: 2 },
     {},
-    { name: "/m", boot: "yes", dump: "1", passno: "2" },
+    { name: "/m//", boot: "yes", dump: "1", passno: "2" },
   ],
   [
     "mysql_user",
@@ -935,7 +935,7 @@ test.each<[string, JsonObject, Answers, object, More?]>([
     "hostname",
     { name: "a" },
     { ...says("now a", "saved b"), "path /etc/hostname followed": { inode: 7 } },
-    { steps: [{ replaces: { inode: 7 } }] },
+    { steps: [{ why: "tell systemd the name" }, { mode: "0644", replaces: { inode: 7 } }] },
   ],
   [
     "systemd",

@@ -2,6 +2,7 @@
 import { shellWords } from "../../../base/shell-quote.ts";
 import type { RunStep } from "../../host/step.ts";
 import { bytesOf } from "../../module-kit/answers.ts";
+import { tableLines, tableOf } from "../../module-kit/file-text.ts";
 import { printNamedFileSh, readNamedFiles } from "../../module-kit/named-files.ts";
 
 export interface SourceFile {
@@ -37,6 +38,22 @@ export const bareSource = (line: string): string =>
 /** "deb  [arch=amd64] http://x  y" and "deb [arch=amd64] http://x y # note" are the same source. */
 export const normalSource = (line: string): string =>
   bareSource(line).replace(/\[\s*/, "[").replace(/\s*\]/, "]");
+
+/**
+ * A list as Ansible writes all of them once it changes one: one blank behind a leading `#`, around a later one, and between
+ * the words of a source. What is no UTF-8 could not be written back, and stays.
+ */
+export const tidiedList = (text: string): string =>
+  text.includes("\uFFFD") ? text : tableOf(tableLines(text).map(tidiedLine));
+
+function tidiedLine(line: string): string {
+  const isOff = line.trim().startsWith("#");
+  const rest = line.trim().slice(isOff ? 1 : 0);
+  const at = rest.indexOf("#") > 0 ? rest.indexOf("#") : rest.length;
+  const [words, comment] = [rest.slice(0, at).trim(), rest.slice(at + 1).trim()];
+  const source = /^deb(-src)?\s/.test(words) ? words.replaceAll(/\s+/g, " ") : words;
+  return `${isOff ? "# " : ""}${source}${comment === "" ? "" : ` # ${comment}`}`;
+}
 
 export const isSource = (line: string): boolean =>
   /^(deb|deb-src)\s+(\[[^\]]*\]\s+)?\S+\s+\S+(\s+\S+)*\s*$/.test(normalSource(line));

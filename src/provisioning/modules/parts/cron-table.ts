@@ -29,7 +29,10 @@ export const cronNames = (lines: readonly string[]): readonly string[] =>
 
 export function editCron(table: string, entry: CronEntry): string {
   const lines = tableLines(table);
-  return entry.env ? tableOf(editVariable(lines, entry)) : tableOf(editJob(lines, entry));
+  const after = tableOf(entry.env ? editVariable(lines, entry) : editJob(lines, entry));
+  if (after === table) return table;
+  // As with Ansible, a table that changes loses the blank lines at its end.
+  return after === "" ? "" : `${withoutLastLineEnds(after)}\n`;
 }
 
 function editJob(lines: readonly string[], entry: CronEntry): readonly string[] {

@@ -14,6 +14,7 @@ const escaped = (field: string): string =>
   field
     .replaceAll("\\", "\\134")
     .replaceAll(" ", "\\040")
+    .replaceAll("&", "\\046")
     .replaceAll("\t", "\\011")
     .replaceAll("\n", "\\012");
 const unescaped = (field: string): string =>
@@ -39,9 +40,9 @@ function isOf(line: string, { path, src }: EntryKey): boolean {
   return path !== "none" || fstype !== "swap" || src === undefined || unescaped(source) === src;
 }
 
-/** What a line says, however it is spelled. */
+/** What a line says, however it is spelled. As with Ansible, one without its two numbers is not right. */
 function meaningOf(line: string): string {
-  const [src = "", place = "", fstype, opts = "", dump = "0", passno = "0"] = fieldsOf(line);
+  const [src = "", place = "", fstype, opts = "", dump, passno] = fieldsOf(line);
   return JSON.stringify([unescaped(src), placeIn(place), fstype, unescaped(opts), dump, passno]);
 }
 

@@ -316,7 +316,7 @@ describe("fstab", () => {
     ["a /m/n u o", true, true],
     ["a /m/n t p", true, false],
   ])("%s is another entry: %s, of another source: %s", (line, isOther, isOtherSource) => {
-    const [table, key] = ["  a \t /m/n// t o\n", { path: "/m/n" }];
+    const [table, key] = ["  a \t /m/n// t o 0 0\n", { path: "/m/n" }];
     expect([
       setEntry(table, key, line),
       differsInSource(table, line, key),

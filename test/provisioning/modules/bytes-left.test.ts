@@ -1,0 +1,97 @@
+/** Side files, blanks and refs, as ansible-core 2.14 was seen to leave them. */
+import { expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
+import { tidiedList } from "../../../src/provisioning/modules/parts/apt-sources.ts";
+import { contextOf } from "./answering-host.ts";
+import { planned, says, tried } from "./tried.ts";
+
+const withoutSystemd = { facts: { serviceManager: "none" } } as const;
+
+test.each([
+  ["auto", ["write /etc/hostname"]],
+  ["alpine", ["write /etc/hostname", "name the host a"]],
+  ["systemd", ["tell systemd the name", "write /etc/hostname", "name the host a"]],
+])("hostname by %s, where no systemd is seen", async (use, whys) => {
+  const task = await planned("hostname", { name: "a", use }, says("now b", "saved b"), withoutSystemd);
+  expect(task.whys).toEqual(whys);
+});
+
+test("timezone tells debconf first, and has the last word itself", async () => {
+  const task = await planned(
+    "timezone",
+    { name: "UTC" },
+    says("link A", "exists", "debconf"),
+    withoutSystemd,
+  );
+  expect(task.whys).toEqual(["tell debconf the zone", "set the zone UTC", "write /etc/timezone"]);
+});
+
+test.each([
+  ["old", []],
+  ["new", ["#Ansible: a\n* * * * * new\n"]],
+])("blank lines at the end of a table of cron go with a change alone: %s", async (job, after) => {
+  const { diffs = [] } = await tried(
+    "cron",
+    { name: "a", job },
+    says("#Ansible: a", "* * * * * old", "", ""),
+  );
+  expect(diffs.map((diff) => diff.after)).toEqual(after);
+});
+
+test("apt_repository writes the other lists anew with a change, and keeps one of blank lines", async () => {
+  const [own, other] = ["/etc/apt/sources.list.d/x.list", "/etc/apt/sources.list"];
+  const module = await loadModule("apt_repository");
+  if (module.kind !== "host") throw new Error("it asks a host");
+  const args = { repo: "deb http://h a b", state: "absent", update_cache: false };
+  const files = [
+    { path: other, text: "#a\n" },
+    { path: own, text: "\ndeb http://h a b\n" },
+  ];
+  const { steps, diffs } = module.plan(
+    module.args.parse(args),
+    { files, stats: new Map() },
+    contextOf({ claim: "", args }),
+  );
+  expect(steps.map(({ why }) => why)).toEqual([`write ${own}`, `write ${other}`]);
+  expect(diffs.map(({ after }) => after)).toEqual(["\n", "# a\n"]);
+});
+
+test("modprobe leaves a blank line where it takes the last parameter away", async () => {
+  const there = says("loaded", "load /a", "options /b x=1");
+  const { steps } = await tried("modprobe", { name: "m", persistent: "present" }, there);
+  expect(steps.at(-1)).toBe('write /etc/modprobe.d/m.conf 0644 "\\n"');
+});
+
+test.each([
+  ["## a\n", "# # a\n"],
+  ["# # a", "#  # a\n"],
+  ["#deb  x  y\n\n", "# deb x y\n\n"],
+  ["  deb-src \t x y#note\r\n", "deb-src x y # note\n"],
+  ["#two  blanks\n", "# two  blanks\n"],
+  ["#\uFFFD\n", "#\uFFFD\n"],
+])("a list of sources %j is written as %j", (text, after) => {
+  expect(tidiedList(text)).toBe(after);
+});
+
+const refs = ["refs", `${"b".repeat(40)}\trefs/heads/dev`, `${"c".repeat(40)}\trefs/tags/v1`];
+const checkout = { repo: "https://h/r", dest: "/d", version: "dev" };
+
+test.each<[JsonObject, string]>([
+  [{ depth: 1 }, "--force --depth 1 origin +refs/heads/dev:refs/remotes/origin/dev"],
+  [{ depth: 1, version: "v1" }, "--force --depth 1 origin +refs/tags/v1:refs/tags/v1"],
+  [{ single_branch: true }, "--tags --force origin +refs/heads/dev:refs/remotes/origin/dev"],
+])("a clone with %j stays small", async (args, words) => {
+  const there = says("exists", `head ${"a".repeat(40)}`, "url https://h/r", ...refs);
+  expect((await planned("git", { ...checkout, ...args }, there)).commands[0]).toBe(
+    `git -C /d fetch ${words}`,
+  );
+});
+
+test("a bare clone stays on the repository's own branch", async () => {
+  const { commands } = await planned("git", { ...checkout, bare: true }, says(...refs));
+  expect(commands.slice(1).map((command) => command.replace(/^.*\bgit (?=clone|-C)/s, ""))).toEqual([
+    "clone --bare -- https://h/r /d",
+    "-C /d config remote.origin.url https://h/r",
+  ]);
+});
