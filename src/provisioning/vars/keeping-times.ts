@@ -1,8 +1,12 @@
-/** A date in a set_fact or in the item of a loop, a registered one too, stays a date, though arguments and data hold it as text. */
+/**
+ * A date in a set_fact or in the item of a loop, a registered one too, stays a date, though arguments and data hold it as
+ * text. So does a `!vault` value that is written there.
+ */
 import type { Span } from "../../base/errors.ts";
 import { Float, isJsonObject, type JsonObject, type JsonValue, pairsIn } from "../../base/json.ts";
 import type { MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { WrittenTime } from "./expressions/date-time.ts";
+import { hasOpened, holdsSeal, sealOfItem, withSealsOf } from "./expressions/sealed.ts";
 import { Dict, isList, toData, type Value } from "./expressions/value.ts";
 import { setVariable, type Variable } from "./variable.ts";
 
@@ -10,7 +14,7 @@ import { setVariable, type Variable } from "./variable.ts";
 export function keepingTimes(value: JsonValue, name: string, written: MapNode): Variable {
   const { origin } = setVariable(value);
   const node = memberOf(written, name);
-  if (node === undefined || !hasTime(node)) return { kind: "data", value, origin, madeOf: node };
+  if (node === undefined || !hasKept(node)) return { kind: "data", value, origin, madeOf: node };
   return { kind: "template", node: settled(value, node, node.span), origin };
 }
 
@@ -22,16 +26,18 @@ const timeKeyOf = (node: SourceNode | undefined, name: JsonValue): ScalarNode | 
     ? node.entries.find(({ key }) => key.time === true && key.value === name)?.key
     : undefined;
 
-function hasTime(node: SourceNode): boolean {
-  if (node.kind === "scalar") return node.time === true;
+const isKept = (node: ScalarNode): boolean => node.time === true || node.tag === "!vault";
+
+function hasKept(node: SourceNode): boolean {
+  if (node.kind === "scalar") return isKept(node);
   return (node.kind === "list" ? node.items : node.entries.flatMap(({ key, value }) => [key, value])).some(
-    hasTime,
+    hasKept,
   );
 }
 
-/** The value as a node of which nothing is rendered again, with the times that stand in `node`. */
+/** The value as a node of which nothing is rendered again, with the times and vault values that stand in `node`. */
 function settled(value: JsonValue, node: SourceNode | undefined, span: Span): SourceNode {
-  if (node?.kind === "scalar" && node.time === true) return node;
+  if (node?.kind === "scalar" && isKept(node)) return node;
   if (Array.isArray(value)) {
     const written = node?.kind === "list" && node.items.length === value.length ? node.items : [];
     return { kind: "list", items: value.map((item, at) => settled(item, written[at], span)), span };
@@ -57,11 +63,14 @@ const timesByItems = new WeakMap<readonly JsonValue[], readonly Value[]>();
 /** The items of a loop as data. If there are dates in them, `itemWithTimes` has these. */
 export function asItems(values: readonly Value[]): readonly JsonValue[] {
   const items = values.map(toData);
-  if (holdsTime(values)) timesByItems.set(items, values.map(dataWithTimes));
+  if (holdsTime(values) || (hasOpened() && holdsSeal(values))) timesByItems.set(items, listWithTimes(values));
   return items;
 }
 export const itemWithTimes = (items: readonly JsonValue[], index: number): Value | undefined =>
   timesByItems.get(items)?.[index];
+
+export const ciphertextOfItem = (items: readonly JsonValue[], index: number): string | undefined =>
+  sealOfItem(timesByItems.get(items) ?? null, items[index] ?? null, index);
 
 /** What a loop registers. `times`: its items as `itemWithTimes` has them. */
 export function resultWithTimes(result: JsonObject, times: readonly (Value | undefined)[]): Variable {
@@ -84,9 +93,14 @@ function holdsTime(value: Value): boolean {
   return isList(value) ? value.some(holdsTime) : value instanceof WrittenTime;
 }
 
+const listWithTimes = (list: readonly Value[]): Value[] => withSealsOf(list, list.map(dataWithTimes));
+
 function dataWithTimes(value: Value): Value {
   if (value instanceof WrittenTime) return value;
-  if (isList(value)) return value.map(dataWithTimes);
+  if (isList(value)) return listWithTimes(value);
   if (!(value instanceof Dict)) return toData(value);
-  return Dict.of([...value.entries()].map(([key, member]) => [key, dataWithTimes(member)]));
+  return withSealsOf(
+    value,
+    Dict.of([...value.entries()].map(([key, member]) => [key, dataWithTimes(member)])),
+  );
 }

@@ -3,6 +3,7 @@ import { ProvisionError, type Span } from "../../base/errors.ts";
 import { isPlainName } from "../../base/is-plain-name.ts";
 import type { JsonValue } from "../../base/json.ts";
 import type { SourceNode } from "../source/node.ts";
+import { arranges, carrySeals } from "./expressions/follow-seals.ts";
 import { faultOf } from "./expressions/locate-faults.ts";
 import type { LookupCall } from "./expressions/lookup-types.ts";
 import { withinLimits } from "./expressions/render-budget.ts";
@@ -43,7 +44,9 @@ export function expandLoop(loop: LoopSource, context: RenderContext): readonly J
         ? mappingKeys(value)
         : [value];
     const call = { terms, isBareMapping: isMapping(value), options: new Map(), renderer, folder };
-    return asItems(runLookup(form, call));
+    const items = runLookup(form, call);
+    if (arranges(form)) carrySeals(items, [{ value }]);
+    return asItems(items);
   };
   try {
     return withinLimits(expand);

@@ -13,8 +13,10 @@ export type Variable =
       readonly origin: Origin;
       /** What a loop or a set_fact has rendered to make it. */
       readonly madeOf?: SourceNode | undefined;
-      /** The same with the dates that `value` holds as text, if it has any: what templates see. */
+      /** The same with the dates and seals that `value` holds as text, if it has any: what templates see. */
       readonly withTimes?: Value | undefined;
+      /** Of an item that is written as a `!vault` value. */
+      readonly ciphertext?: string | undefined;
     };
 
 /** Where a variable comes from, for `--explain` and for error messages. */

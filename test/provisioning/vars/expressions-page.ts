@@ -38,9 +38,9 @@ continue.
   \`{% if a %}True{% else %}False{% endif %}\` a truth value. What \`to_json\`, \`to_yaml\` or \`string\` made stays text, also by way of
   branches, variables, facts, items and \`hostvars\`. Without them an argument that takes text (\`line\`, \`stdin\`) gets \`{"a": {{ n }}}\` as
   Python prints it, \`{'a': 1}\`.
-- \`to_yaml\` and \`to_nice_yaml\` write a \`!vault\` value as its ciphertext, if it is given to them by name, or in the list or mapping
-  where it is written (also after \`combine\`). What has gone through a string (\`"{{ secret }}"\`), or another filter that takes it
-  out (\`dict2items\`, \`map\`), is written in clear.
+- \`to_yaml\` and \`to_nice_yaml\` write a \`!vault\` value as its ciphertext wherever it was only handed on (\`hostvars\`, \`combine\`,
+  \`dict2items\`, \`default\`); \`to_json\` does so with \`vault_to_text=false\`. In clear is what has gone through a string (\`"{{ secret }}"\`), a
+  filter of texts (\`string\`), a plugin, \`add_host\` or a registered result, and a text that a filter got both open and closed.
 - A name that is undefined is an error with its file, line and column, unless \`default\` or \`is defined\` guards it. An inline
   \`if\` without \`else\` gives nothing.
 - Variables are rendered when they are used. One that refers to itself is an error that shows the circle. A member is rendered

@@ -1,7 +1,7 @@
 /** Variables that a loop sets for each item: `item`, `index_var`, `ansible_loop`. */
 import type { JsonValue } from "../../../base/json.ts";
 import type { Loop } from "../../playbook/model.ts";
-import { itemWithTimes } from "../../vars/keeping-times.ts";
+import { ciphertextOfItem, itemWithTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 
 /** Others make their items of files and commands. */
@@ -24,7 +24,15 @@ export function loopVariables(
   const madeOf = rearranging.test(loop.form) ? loop.over : undefined;
   const value = items[index] ?? null;
   const withTimes = itemWithTimes(items, index);
-  variables.set(loop.loopVar, { kind: "data", value, origin: { layer: "loop" }, madeOf, withTimes });
+  const ciphertext = ciphertextOfItem(items, index);
+  variables.set(loop.loopVar, {
+    kind: "data",
+    value,
+    origin: { layer: "loop" },
+    madeOf,
+    withTimes,
+    ciphertext,
+  });
   set("ansible_loop_var", loop.loopVar);
   if (loop.indexVar !== undefined) {
     set(loop.indexVar, index);

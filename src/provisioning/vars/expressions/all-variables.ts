@@ -1,9 +1,10 @@
 /** All variables of a scope as one mapping, for `vars`, `hostvars[name]` and plugins. */
 import type { SourceNode } from "../../source/node.ts";
 import { toPlain } from "../../source/to-plain.ts";
-import { keyValue } from "./key-value.ts";
+import { apart } from "./follow-seals.ts";
 import type { Runtime } from "./runtime.ts";
-import { Dict, Fault, PyObject, Undefined, type Value } from "./value.ts";
+import { ciphertextOfVariable, mayBeSealed, ofMembers, seal, unsealed, unsealedObjects } from "./sealed.ts";
+import { Fault, PyObject, Undefined, type Value } from "./value.ts";
 
 const holdsVault = (node: SourceNode): boolean =>
   node.kind === "scalar"
@@ -31,7 +32,17 @@ export class AllVariables extends PyObject {
     this.#renderer = renderer;
   }
   override attribute(name: string): Value | undefined {
-    return this.#renderer.variable(name);
+    return this.#read(name);
+  }
+  #read(name: string): Value | undefined {
+    if (unsealedObjects.has(this)) {
+      const open = apart(() => this.#renderer.variable(name));
+      return open && unsealed(open);
+    }
+    const value = this.#renderer.variable(name);
+    if (value !== undefined && mayBeSealed(value))
+      seal(this, name, value, ciphertextOfVariable(this.#renderer.context.scope.lookup(name)));
+    return value;
   }
   /**
    * Among all variables there are some that only a certain play can render, and the one that is going through them:
@@ -45,7 +56,7 @@ export class AllVariables extends PyObject {
     beingListed.add(found.node);
     try {
       return orElse(
-        () => this.#renderer.variable(name) ?? null,
+        () => this.#read(name) ?? null,
         () => this.#asFarAsItGoes(found.node),
       );
     } finally {
@@ -59,8 +70,7 @@ export class AllVariables extends PyObject {
         () => this.#asFarAsItGoes(inner),
       );
     if (node.kind === "scalar") return node.tag === "!vault" ? this.#renderer.renderNode(node) : node.value;
-    if (node.kind === "list") return node.items.map(member);
-    return Dict.of(node.entries.map(({ key, value }) => [keyValue(key), member(value)] as const));
+    return ofMembers(node, member);
   }
   override readonly hasKeys = true;
   override keys(): readonly string[] {

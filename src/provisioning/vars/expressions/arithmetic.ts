@@ -1,6 +1,8 @@
 /** + - * / // % ** as Python has them: whole numbers stay whole, text and lists repeat and join. */
+
 import type { BinaryOperator } from "./ast.ts";
 import { without } from "./compare.ts";
+import { DivisionByZero } from "./fault.ts";
 import { formatPercent } from "./format-percent.ts";
 import { limitItems, limitText } from "./limit-size.ts";
 import { expressionLimits } from "./limits.ts";
@@ -85,8 +87,7 @@ function numeric(operator: BinaryOperator, left: Numeric, right: Numeric): Value
 }
 
 function fractions(operator: BinaryOperator, left: number, right: number): Value {
-  if (right === 0 && (operator === "/" || operator === "//" || operator === "%"))
-    throw new Fault("a division by zero");
+  if (right === 0 && (operator === "/" || operator === "//" || operator === "%")) throw new DivisionByZero();
   switch (operator) {
     case "+":
       return float(left + right);
@@ -131,7 +132,7 @@ function whole(operator: BinaryOperator, left: Numeric, right: Numeric): Value {
 const toBigInt = (value: Numeric): bigint => (typeof value === "bigint" ? value : BigInt(toNumber(value)));
 
 function wholeNumbers(operator: BinaryOperator, a: number, b: number): number {
-  if ((operator === "//" || operator === "%") && b === 0) throw new Fault("a division by zero");
+  if ((operator === "//" || operator === "%") && b === 0) throw new DivisionByZero();
   // `+ 0` turns -0 into 0: whole numbers know no negative zero.
   switch (operator) {
     case "+":
@@ -157,7 +158,7 @@ function wholeModulo(a: number, b: number): number {
 }
 
 function wholeBig(operator: BinaryOperator, a: bigint, b: bigint): Value {
-  if ((operator === "//" || operator === "%") && b === 0n) throw new Fault("a division by zero");
+  if ((operator === "//" || operator === "%") && b === 0n) throw new DivisionByZero();
   switch (operator) {
     case "+":
       return fromBigInt(a + b);

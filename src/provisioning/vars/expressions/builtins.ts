@@ -1,6 +1,7 @@
 /** The tables of filters and tests, and how one is called. Names may carry `ansible.builtin.` in front. */
 
 import { ownEntry } from "../../../base/own-entry.ts";
+import { truth } from "./compare.ts";
 import { unknownPlugin } from "./fault.ts";
 import { collectionFilters } from "./filters/collections.ts";
 import { communityFilters } from "./filters/community.ts";
@@ -16,10 +17,12 @@ import { setFilters } from "./filters/sets.ts";
 import { textFilters } from "./filters/text.ts";
 import { timeFilters } from "./filters/time.ts";
 import { valueFilters } from "./filters/values.ts";
+import { sealOfOperand } from "./follow-seals.ts";
 import { followSecrets } from "./follow-secrets.ts";
 import { callForeign, isProjectsOwn, lacksAnsible } from "./foreign.ts";
 import { limitText } from "./limit-size.ts";
 import type { Filter, Invocation, Test } from "./runtime.ts";
+import { Sealed } from "./sealed.ts";
 import { hostTests } from "./tests/results.ts";
 import { valueTests } from "./tests/values.ts";
 import { blankText, type CallArgs, Undefined, type Value } from "./value.ts";
@@ -92,8 +95,16 @@ export function isDear(name: string, input: Value): boolean {
 /** What they give holds a secret as it was, or not at all. */
 const recodeNothing = new Set(["default", "d", "ternary", "extract", "type_debug"]);
 
-export function callFilter(input: Value, call: Invocation): Value {
+/** A `!vault` value for a filter that writes it closed. */
+function sealedFor(name: string, input: Value, { kwargs }: Invocation): Value {
+  const keeps = name === "to_yaml" || name === "to_nice_yaml" || !truth(kwargs.get("vault_to_text") ?? true);
+  const ciphertext = keeps ? sealOfOperand(input) : undefined;
+  return ciphertext === undefined ? input : new Sealed(ciphertext);
+}
+
+export function callFilter(open: Value, call: Invocation): Value {
   const name = shortName(call.name);
+  const input = sealedFor(name, open, call);
   const filter = isProjectsOwn("filter", call.name, call.runtime) ? undefined : ownEntry(filters, name);
   if (filter === undefined && isOldTest(name)) return callTest(input, call);
   if (filter === undefined) {

@@ -4,6 +4,7 @@ import type { SourceNode } from "../../source/node.ts";
 import { binary, negate, plus } from "./arithmetic.ts";
 import type { Arguments, CompareOperator, Expression, Statement } from "./ast.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
+import { followed, type Operand } from "./follow-seals.ts";
 import { followSecrets } from "./follow-secrets.ts";
 import type { Frame } from "./frame.ts";
 import { askedForClassName, isTypeName, tellingMethods, withOneNameOfText } from "./kind-questions.ts";
@@ -12,7 +13,7 @@ import { changesValues, type Locals, own, ownCopy, type TextPosition } from "./l
 import { attributeOf, itemOf, iterate, sliceOf } from "./members.ts";
 import { callMethod } from "./methods.ts";
 import type { Runtime } from "./runtime.ts";
-import { ciphertextOf, Sealed, seal } from "./sealed.ts";
+import { ciphertextOf, Sealed } from "./sealed.ts";
 import { str } from "./text.ts";
 import {
   aTypeName,
@@ -33,6 +34,7 @@ export interface Evaluation {
   readonly locals: Locals;
   readonly frame: Frame;
   readonly position: TextPosition;
+  readonly followsSeals: boolean;
   /** Looks up a name that the template did not set: a variable, a global function, or else Undefined. */
   name(name: string, at: number, frame: Frame): Value;
   /** `a.b[c]` of a variable that is still a template: rendered alone, without its siblings. */
@@ -68,7 +70,14 @@ export function onCopies(evaluation: Evaluation): Evaluation {
   };
 }
 
-export function evaluate(node: Expression, evaluation: Evaluation): Value {
+export const evaluate = (node: Expression, evaluation: Evaluation): Value =>
+  evaluation.followsSeals ? followed(node, evaluation, step).value : step(node, evaluation);
+
+/** With the ciphertext, if it is a `!vault` value. */
+export const evaluateWithSeal = (node: Expression, evaluation: Evaluation): Operand =>
+  evaluation.followsSeals ? followed(node, evaluation, step) : { value: step(node, evaluation) };
+
+function step(node: Expression, evaluation: Evaluation): Value {
   switch (node.type) {
     case "constant":
       return node.value;
@@ -77,7 +86,7 @@ export function evaluate(node: Expression, evaluation: Evaluation): Value {
       return local === undefined ? evaluation.name(node.name, node.at, evaluation.frame) : local;
     }
     case "list":
-      return evaluateList(node.items, evaluation);
+      return own(node.items.map((item) => evaluate(item, evaluation)));
     case "tuple":
       return tuple(...node.items.map((item) => evaluate(item, evaluation)));
     case "dict":
@@ -92,11 +101,7 @@ export function evaluate(node: Expression, evaluation: Evaluation): Value {
     case "call":
       return evaluateCall(node, evaluation);
     case "filter":
-      return applyFilter(
-        node,
-        node.input === undefined ? null : evaluate(node.input, evaluation),
-        evaluation,
-      );
+      return applyFilter(node, inputOf(node, evaluation), evaluation);
     case "test":
       return evaluateTest(node, evaluation);
     case "conditional":
@@ -149,25 +154,13 @@ export function truthAt(value: Value, at: number, evaluation: Evaluation): boole
   return truth(value);
 }
 
-/** The ciphertext, if the expression names a `!vault` value and nothing more. */
-function sealOf(node: Expression, value: Value, evaluation: Evaluation): string | undefined {
-  const isNamed =
-    node.type === "name" ||
-    node.type === "attribute" ||
-    (node.type === "item" && node.key.type === "constant");
-  return isNamed && typeof value === "string"
-    ? ciphertextOf(evaluation.written(node, evaluation))
+/** `unvault` opens a `!vault` value with its own password, which the run need not have. */
+function inputOf({ name, input }: Extract<Expression, { type: "filter" }>, evaluation: Evaluation): Value {
+  if (input === undefined) return null;
+  const ciphertext = name.endsWith("unvault")
+    ? ciphertextOf(evaluation.written(input, evaluation))
     : undefined;
-}
-
-function evaluateList(items: readonly Expression[], evaluation: Evaluation): Value {
-  const list: Value[] = [];
-  for (const item of items) {
-    const value = evaluate(item, evaluation);
-    seal(list, list.length, value, sealOf(item, value, evaluation));
-    list.push(value);
-  }
-  return own(list);
+  return ciphertext === undefined ? evaluate(input, evaluation) : new Sealed(ciphertext);
 }
 
 function evaluateDict(
@@ -179,9 +172,7 @@ function evaluateDict(
   for (const [key, value] of node.entries) {
     const name = evaluate(key, evaluation);
     evaluation.position.at = key.at;
-    const member = evaluateValue(value, evaluation);
-    dict.set(name, member);
-    seal(dict, name, member, sealOf(value, member, evaluation));
+    dict.set(name, evaluateValue(value, evaluation));
   }
   return dict;
 }
@@ -360,9 +351,7 @@ export function applyFilter(
 ): Value {
   const given = evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;
-  const isYaml = node.input !== undefined && /\bto_(?:nice_)?yaml$/.test(node.name);
-  const ciphertext = isYaml ? sealOf(node.input, input, evaluation) : undefined;
-  const made = evaluation.runtime.filter(node.name, ciphertext ? new Sealed(ciphertext) : input, given);
+  const made = evaluation.runtime.filter(node.name, input, given);
   if (!handsOn.has(node.name)) evaluation.onFiltered?.(node.name, made);
   const isRead = typeof input === "string" && (node.name === "from_json" || node.name === "from_yaml");
   // What they read from text is new at every depth, which matters only to a template that changes values.
@@ -372,10 +361,9 @@ export function applyFilter(
 
 function evaluateTest(node: Extract<Expression, { type: "test" }>, evaluation: Evaluation): boolean {
   // To evaluate it would open it.
-  if (node.name.endsWith("vault_encrypted")) {
-    const source = evaluation.written(node.input, evaluation);
-    if (source?.kind === "scalar" && source.tag === "!vault") return !node.negated;
-  }
+  const isOfVault = node.name.endsWith("vault_encrypted");
+  if (isOfVault && ciphertextOf(evaluation.written(node.input, evaluation)) !== undefined)
+    return !node.negated;
   const input = /^(?:un)?defined$/.test(node.name)
     ? evaluateAskedFor(node.input, evaluation)
     : evaluate(node.input, evaluation);

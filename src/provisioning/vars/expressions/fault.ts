@@ -79,3 +79,9 @@ export function unknownPlugin(
   const fix = near === undefined ? install : `${near}; ${install}`;
   return new Fault(`there is no ${what} "${name}"`, at, { fix });
 }
+
+export class DivisionByZero extends Fault {
+  constructor() {
+    super("a division by zero");
+  }
+}

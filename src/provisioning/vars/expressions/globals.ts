@@ -81,4 +81,10 @@ class OwnVariables extends AllVariables {
     const isGlobal = ["hostvars", "ansible_delegated_vars", "omit"].includes(name);
     return isGlobal ? globalValue(name, this.#renderer) : super.attribute(name);
   }
+  override keys(): readonly string[] {
+    const names = super.keys();
+    return this.#renderer.context.hosts === undefined || names.includes("hostvars")
+      ? names
+      : [...names, "hostvars"];
+  }
 }

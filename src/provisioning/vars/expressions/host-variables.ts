@@ -2,8 +2,8 @@
 
 import type { SourceNode } from "../../source/node.ts";
 import { AllVariables, beingListed } from "./all-variables.ts";
-import { keyValue } from "./key-value.ts";
 import type { Runtime } from "./runtime.ts";
+import { ofMembers, unsealed, unsealedObjects } from "./sealed.ts";
 import { Dict, Fault, PyObject, Undefined, type Value } from "./value.ts";
 
 /** Undefined where there is no inventory. */
@@ -38,11 +38,7 @@ class VariablesOfHost extends AllVariables {
     }
   }
   #byMembers(node: SourceNode, name: string): Value {
-    if (node.kind === "list") return node.items.map((item) => this.#byMembers(item, name));
-    if (node.kind === "map")
-      return Dict.of(
-        node.entries.map(({ key, value }) => [keyValue(key), this.#byMembers(value, name)] as const),
-      );
+    if (node.kind !== "scalar") return ofMembers(node, (member) => this.#byMembers(member, name));
     try {
       return this.#renderer.renderNode(node);
     } catch (error) {
@@ -76,7 +72,9 @@ class HostVariables extends PyObject {
   }
   override attribute(name: string): Value | undefined {
     const other = this.#renderer.host(name);
-    return other === undefined ? undefined : new VariablesOfHost(other);
+    if (other === undefined) return undefined;
+    const variables = new VariablesOfHost(other);
+    return unsealedObjects.has(this) ? unsealed(variables) : variables;
   }
   override readonly hasKeys = true;
   override keys(): readonly string[] {

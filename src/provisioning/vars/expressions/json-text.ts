@@ -4,6 +4,7 @@ import { reprFloat } from "../../python/repr.ts";
 import { compareKeys } from "./compare.ts";
 import { limitText } from "./limit-size.ts";
 import { spendOn } from "./render-budget.ts";
+import { closed, Sealed } from "./sealed.ts";
 import {
   aTypeName,
   Fault,
@@ -21,17 +22,22 @@ export interface JsonOptions {
   readonly indent: number | string | undefined;
   readonly sortKeys: boolean;
   readonly ascii: boolean;
+  /** `!vault` values are written as their ciphertexts. */
+  readonly keepsVaults?: boolean;
   readonly separators?: readonly [string, string] | undefined;
 }
 
 export function jsonText(value: Value, options: JsonOptions): string {
   const [comma, colon] = options.separators ?? (options.indent === undefined ? [", ", ": "] : [",", ": "]);
+  const memberOf = (holder: object, key: Value, member: Value): Value =>
+    options.keepsVaults === true ? closed(holder, key, member) : member;
   const write = (item: Value, depth: number): string => {
+    if (item instanceof Sealed) return write({ __ansible_vault: item.text() }, depth);
     const scalar = scalarText(item, options.ascii);
     if (scalar !== undefined) return scalar;
     if (isList(item)) {
       spendOn(item.length);
-      const items = item.map((one) => write(one, depth + 1));
+      const items = item.map((one, index) => write(memberOf(item, index, one), depth + 1));
       return wrap(["[", "]"], items, depth);
     }
     if (!isMapping(item)) throw new Fault(`${aTypeName(item)} is nothing that JSON can write`);
@@ -39,7 +45,8 @@ export function jsonText(value: Value, options: JsonOptions): string {
     spendOn(pairs.length);
     const entries = options.sortKeys ? pairs.toSorted(([a], [b]) => compareKeys(a, b, keyText)) : pairs;
     const members = entries.map(
-      ([key, member]) => `${jsonString(keyText(key), options.ascii)}${colon}${write(member, depth + 1)}`,
+      ([key, member]) =>
+        `${jsonString(keyText(key), options.ascii)}${colon}${write(memberOf(item, key, member), depth + 1)}`,
     );
     return wrap(["{", "}"], members, depth);
   };

@@ -1,5 +1,6 @@
 /** Names of a template itself, and where the evaluation stands. */
 import type { Syntax } from "./lexer.ts";
+import { seal, sealAt, withSealsOf } from "./sealed.ts";
 import { Dict, isList, isMapping, mappingEntries, PyObject, Tuple, type Value } from "./value.ts";
 
 /** Where the evaluation is in a template's text, for messages. */
@@ -36,9 +37,12 @@ export const changesValues = (text: string): boolean =>
 
 export function ownCopy(value: Value): Value {
   if (value instanceof Tuple || value instanceof PyObject) return value;
-  if (isList(value)) return own(value.map(ownCopy));
+  if (isList(value)) return own(withSealsOf(value, value.map(ownCopy)));
   return isMapping(value)
-    ? Dict.of(mappingEntries(value).map(([key, member]) => [key, ownCopy(member)] as const))
+    ? withSealsOf(
+        value,
+        Dict.of(mappingEntries(value).map(([key, member]) => [key, ownCopy(member)] as const)),
+      )
     : value;
 }
 
@@ -53,8 +57,14 @@ export class Locals {
     const found = this.#names.get(name);
     return found === undefined ? this.#outer?.get(name) : found;
   }
-  set(name: string, value: Value): void {
+  set(name: string, value: Value, ciphertext?: string): void {
     this.#names.set(name, value);
+    seal(this, name, value, ciphertext);
+  }
+  /** If the name stands for a `!vault` value. */
+  ciphertextOf(name: string): string | undefined {
+    const found = this.#names.get(name);
+    return found === undefined ? this.#outer?.ciphertextOf(name) : sealAt(this, name, found);
   }
   own(): ReadonlyMap<string, Value> {
     return this.#names;

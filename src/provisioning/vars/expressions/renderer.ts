@@ -6,7 +6,7 @@
 
 import { randomInt } from "node:crypto";
 import type { Span } from "../../../base/errors.ts";
-import type { MapNode, ScalarNode, SourceNode } from "../../source/node.ts";
+import type { ScalarNode, SourceNode } from "../../source/node.ts";
 import { renderHandlebars } from "../handlebars/render-handlebars.ts";
 import type { RenderContext } from "../render-context.ts";
 import { dataVariable, inFrontOf, type Scope } from "../variable.ts";
@@ -16,9 +16,9 @@ import { compileExpression, compileFile, compileString, isTemplate } from "./com
 import { writtenTime } from "./date-time.ts";
 import { type Evaluation, evaluate, onCopies } from "./evaluate.ts";
 import { nameFix } from "./fault.ts";
+import { apart, asksForSeals, noteRead } from "./follow-seals.ts";
 import { Frame, type Part, partAt } from "./frame.ts";
 import { globalNames, globalValue } from "./globals.ts";
-import { keyValue } from "./key-value.ts";
 import { expressionLimits } from "./limits.ts";
 import { loadTemplate } from "./load-template.ts";
 import { changesValues, Locals, type TemplateFile, type TextPosition } from "./locals.ts";
@@ -36,10 +36,10 @@ import {
 } from "./rendered-string.ts";
 import { runTemplate, type TemplateHost } from "./run-template.ts";
 import type { RenderFileOptions, Runtime } from "./runtime.ts";
-import { ciphertextOf, seal, unsealed } from "./sealed.ts";
+import { ciphertextOf, ciphertextOfVariable, noteOpened, ofMembers, unsealed } from "./sealed.ts";
 import { fileSyntax } from "./template-syntax.ts";
 import { str } from "./text.ts";
-import { type CallArgs, Dict, Fault, float, toData, Undefined, type Value } from "./value.ts";
+import { type CallArgs, Fault, float, toData, Undefined, type Value } from "./value.ts";
 
 /** What all renderers of one call share, also those of other hosts. */
 interface Shared {
@@ -135,6 +135,7 @@ export class Renderer implements Runtime {
         ? (found.withTimes ?? found.value)
         : this.#lazy(name, found.node, frame && { frame, variable: name, path: "" });
     this.#shared.texts?.note(value, name, this.context.scope);
+    noteRead(name, value, ciphertextOfVariable(found));
     return value;
   }
 
@@ -175,27 +176,14 @@ export class Renderer implements Runtime {
 
   /** `subject` names what is rendered in messages. `asText`: what looks like data comes as Python prints that. */
   renderNode(node: SourceNode, subject?: string, asText = false, part?: Part): Value {
-    if (node.kind === "list") {
-      const list = node.items.map((item, index) =>
-        this.renderNode(item, subject, asText, part && partAt(part, index)),
+    if (node.kind !== "scalar") {
+      const areTexts = asText && node.kind === "list";
+      return ofMembers(node, (member, at) =>
+        this.renderNode(member, subject, areTexts, part && partAt(part, at)),
       );
-      for (const [index, item] of list.entries()) seal(list, index, item, ciphertextOf(node.items[index]));
-      return list;
     }
-    if (node.kind === "map") return this.#renderMap(node, subject, part);
     if (part === undefined) return this.#renderScalar(node, subject, asText);
     return part.frame.once(part, this.#shared, () => this.#renderScalar(node, subject, asText));
-  }
-
-  #renderMap(node: MapNode, subject: string | undefined, part: Part | undefined): Value {
-    const dict = new Dict();
-    for (const [index, { key, value }] of node.entries.entries()) {
-      const name = keyValue(key);
-      const member = this.renderNode(value, subject, false, part && partAt(part, index));
-      dict.set(name, member);
-      seal(dict, name, member, ciphertextOf(value));
-    }
-    return dict;
   }
 
   #renderScalar(node: ScalarNode, subject: string | undefined, asText: boolean): Value {
@@ -203,7 +191,7 @@ export class Renderer implements Runtime {
     if (typeof value === "number" && node.float === true) return float(value);
     if (typeof value !== "string" || tag === "!unsafe") return value;
     if (node.time === true) return writtenTime(value);
-    if (tag === "!vault") return this.openVault(value, node.span);
+    if (tag === "!vault") return noteOpened(this.openVault(value, node.span));
     if (!isTemplate(value)) return value;
     try {
       return this.renderString(value, node.span, { subject, locals: new Locals(), asText });
@@ -254,7 +242,7 @@ export class Renderer implements Runtime {
     const outer = this.#shared.texts;
     this.#shared.texts = texts;
     try {
-      const output = runTemplate(template, evaluation, this.#host(undefined), new Output(true));
+      const output = apart(() => runTemplate(template, evaluation, this.#host(undefined), new Output(true)));
       return unsealed(output.value(this.#none));
     } finally {
       this.#shared.texts = outer;
@@ -341,6 +329,7 @@ export class Renderer implements Runtime {
       runtime: this,
       locals,
       position,
+      followsSeals: this.context.openVault !== undefined && asksForSeals(position.text),
       frame: new Frame(),
       name: (name, at, frame) => this.#name(name, at, frame),
       member: (node, evaluation) => this.#member(node, evaluation),
@@ -375,7 +364,10 @@ export class Renderer implements Runtime {
   /** Only the member is rendered, where a variable's source has it. */
   #member(node: Expression, evaluation: Evaluation): Value | undefined {
     const found = memberSource(node, evaluation, this.context.scope);
-    return found === undefined ? undefined : this.#lazy(found.name, found.node, found.part);
+    if (found === undefined) return undefined;
+    const value = this.#lazy(found.name, found.node, found.part);
+    noteRead(found.name, value, ciphertextOf(found.node));
+    return value;
   }
 
   #host(from: TemplateFile | undefined): TemplateHost {

@@ -1,7 +1,14 @@
 /** Runs the statements of a template. */
 
-import type { MacroDefinition, Statement, Target, Template } from "./ast.ts";
-import { applyFilter, type Evaluation, evaluate, evaluateArguments, truthAt } from "./evaluate.ts";
+import type { Expression, MacroDefinition, Statement, Target, Template } from "./ast.ts";
+import {
+  applyFilter,
+  type Evaluation,
+  evaluate,
+  evaluateArguments,
+  evaluateWithSeal,
+  truthAt,
+} from "./evaluate.ts";
 import { Frame } from "./frame.ts";
 import { expressionLimits } from "./limits.ts";
 import type { Locals } from "./locals.ts";
@@ -10,6 +17,7 @@ import { bindParameters, Macro } from "./macro.ts";
 import { iterate } from "./members.ts";
 import { Output } from "./output.ts";
 import { spend } from "./render-budget.ts";
+import { sealOfItem } from "./sealed.ts";
 import { str } from "./text.ts";
 import { aTypeName, Fault, isList, PyObject, Undefined, type Value } from "./value.ts";
 
@@ -140,7 +148,7 @@ class Runner {
         evaluate(statement.expression, evaluation);
         return undefined;
       case "set":
-        this.#assign(statement.target, evaluate(statement.value, evaluation));
+        this.#set(statement, evaluation);
         return undefined;
       default:
         return this.#blockStatement(statement);
@@ -167,8 +175,7 @@ class Runner {
       }
       case "with": {
         const inside = this.#inside(statement.body);
-        for (const { target, value } of statement.assignments)
-          inside.#assign(target, evaluate(value, evaluation));
+        for (const assignment of statement.assignments) inside.#set(assignment, evaluation);
         return inside.run(statement.body);
       }
       case "scope":
@@ -195,10 +202,15 @@ class Runner {
     return applyFilter(filter, input, this.#evaluation);
   }
 
-  #assign(target: Target, value: Value): void {
+  #set(assignment: { readonly target: Target; readonly value: Expression }, evaluation: Evaluation): void {
+    const { value, ciphertext } = evaluateWithSeal(assignment.value, evaluation);
+    this.#assign(assignment.target, value, ciphertext);
+  }
+
+  #assign(target: Target, value: Value, ciphertext?: string): void {
     const { locals, position } = this.#evaluation;
     if (target.type === "name") {
-      locals.set(target.name, value);
+      locals.set(target.name, value, ciphertext);
       return;
     }
     position.at = target.at;
@@ -214,7 +226,8 @@ class Runner {
     const items = iterate(value);
     if (items.length !== target.items.length)
       throw new Fault(`${target.items.length} names are assigned ${items.length} values`);
-    for (const [index, part] of target.items.entries()) this.#assign(part, items[index] ?? null);
+    for (const [index, part] of target.items.entries())
+      this.#assign(part, items[index] ?? null, sealOfItem(value, items[index] ?? null, index));
   }
 
   #for(statement: Extract<Statement, { type: "for" }>, over: Value, depth: number): void {
@@ -227,7 +240,11 @@ class Runner {
     for (let item = loop.at(0); item !== undefined; item = loop.at(++loop.index)) {
       const inside = this.#inside(statement.body);
       inside.#evaluation.locals.set("loop", loop);
-      inside.#assign(statement.target, item);
+      inside.#assign(
+        statement.target,
+        item,
+        sealOfItem(over, item, statement.filter ? undefined : loop.index),
+      );
       if (inside.run(statement.body) === "break") break;
     }
     if (loop.at(0) === undefined) this.#inside(statement.otherwise).run(statement.otherwise);
@@ -240,7 +257,7 @@ class Runner {
     if (filter === undefined) return yield* items;
     const inside = this.#inside([]);
     for (const item of items) {
-      inside.#assign(target, item);
+      inside.#assign(target, item, sealOfItem(items, item));
       if (truthAt(evaluate(filter, inside.#evaluation), filter.at, this.#evaluation)) yield item;
     }
   }

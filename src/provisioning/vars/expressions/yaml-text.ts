@@ -4,7 +4,7 @@ import { compareKeys } from "./compare.ts";
 import { WrittenTime } from "./date-time.ts";
 import { limitText } from "./limit-size.ts";
 import { spendOn } from "./render-budget.ts";
-import { Sealed, sealAt } from "./sealed.ts";
+import { closed, Sealed } from "./sealed.ts";
 import { str } from "./text.ts";
 import {
   aTypeName,
@@ -33,11 +33,6 @@ export function yamlText(
     };
   };
   return writeYaml(value, { nodeOf, onMembers: spendOn, onText: limitText }, options);
-}
-
-function closed(holder: object, key: Value, member: Value): Value {
-  const ciphertext = sealAt(holder, key, member);
-  return ciphertext === undefined ? member : new Sealed(ciphertext);
 }
 
 function scalarOf(value: Value): YamlNode<Value> {

@@ -46,6 +46,7 @@ function json(
             ? indent
             : wholeOf(indent, 4),
     sortKeys: flagOf(sortKeys, usual.sortKeys),
+    keepsVaults: !flagOf(given.vault_to_text, true),
     ascii: flagOf(given.ensure_ascii, usual.ascii),
     separators: pair === undefined ? usual.separators : [pair[0] ?? ", ", pair[1] ?? ": "],
   });

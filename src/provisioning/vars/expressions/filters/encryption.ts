@@ -3,6 +3,7 @@ import { isVaultText } from "../../../source/readable-text.ts";
 import { parseEnvelope } from "../../vault/envelope.ts";
 import { decryptEnvelope, encryptVault } from "../../vault/vault.ts";
 import { asText, type Filter, parameters, textOf } from "../runtime.ts";
+import { Sealed } from "../sealed.ts";
 import { Fault } from "../value.ts";
 
 /** What Ansible's filter writes into the first line. */
@@ -29,7 +30,9 @@ const unvault: Filter = (input, call) => {
   if (!isVaultText(text)) return text;
   const opened = decryptEnvelope(parseEnvelope(text), new TextEncoder().encode(textOf(secret, "")));
   if (opened === undefined) throw new Fault("the password does not open this vault text");
-  return opened.toString("utf8");
+  const plain = opened.toString("utf8");
+  if (input instanceof Sealed) call.runtime.context.mask?.add(plain);
+  return plain;
 };
 
 export const encryptionFilters: Readonly<Record<string, Filter>> = { vault, unvault };

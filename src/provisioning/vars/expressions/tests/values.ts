@@ -2,7 +2,9 @@
 import { isVaultText } from "../../../source/readable-text.ts";
 import { binary } from "../arithmetic.ts";
 import { compare, contains, equals, truth } from "../compare.ts";
+import { DivisionByZero } from "../fault.ts";
 import { exec, regexOf } from "../filters/regex.ts";
+import { sealOfOperand } from "../follow-seals.ts";
 import { iterate } from "../members.ts";
 import { asText, flagOf, type Invocation, numberOf, parameters, type Test, textOf } from "../runtime.ts";
 import {
@@ -110,7 +112,7 @@ export const valueTests: Readonly<Record<string, Test>> = {
   even: (input) => leaves(input, "even", 2, 0),
   divisibleby: (input, call) => {
     const [by] = parameters(call, ["num"], 1);
-    if (numberOf(by, 0) === 0) throw new Fault("a division by zero");
+    if (numberOf(by, 0) === 0) throw new DivisionByZero();
     return leaves(input, "divisibleby", numberOf(by, 1), 0);
   },
   eq,
@@ -144,7 +146,8 @@ export const valueTests: Readonly<Record<string, Test>> = {
   all: every,
   nan,
   isnan: nan,
-  vault_encrypted: (input) => typeof input === "string" && isVaultText(input),
+  vault_encrypted: (input) =>
+    typeof input === "string" && (isVaultText(input) || sealOfOperand(input) !== undefined),
   uri,
   url: (input, call) => uri(input, call) && /^(?:file:|(?:[^:/]+:)?\/\/[^/])/i.test(asText(input)),
   urn: (input) => typeof input === "string" && /^urn:[^:]+:./i.test(input),

@@ -1,0 +1,258 @@
+/**
+ * In Ansible a `!vault` value is an object, which stays itself wherever it is only handed on. Here each step of an
+ * expression is looked at afterwards: what it has taken from its operands gets the seals that it had there (sealed.ts).
+ */
+import type { Expression } from "./ast.ts";
+import type { Locals } from "./locals.ts";
+import type { Runtime } from "./runtime.ts";
+import { ciphertextOfVariable, hasOpened, mayBeSealed, seal, sealAt } from "./sealed.ts";
+import { Dict, isList, isMapping, mappingEntries, PyObject, type Value } from "./value.ts";
+
+/** What a step has evaluated (`node`), or a variable that it has read by itself (`name`). */
+export interface Operand {
+  readonly value: Value;
+  readonly ciphertext?: string | undefined;
+  readonly node?: Expression;
+  readonly name?: string;
+}
+
+/** Of the step that is being evaluated, if it is followed. */
+let operands: Operand[] | undefined;
+
+/** Only a template that can tell the difference is followed, or one that hands values to another file. */
+export const asksForSeals = (text: string): boolean =>
+  /to_(?:nice_)?yaml|vault_(?:encrypted|to_text)|\{%[-+]?\s*(?:import|from|include|extends)\b/.test(text);
+
+interface Surroundings {
+  readonly locals: Locals;
+  readonly runtime: Runtime;
+}
+
+export function followed<Evaluation extends Surroundings>(
+  node: Expression,
+  evaluation: Evaluation,
+  step: (node: Expression, evaluation: Evaluation) => Value,
+): Operand {
+  const outer = operands;
+  const own: Operand[] = [];
+  operands = own;
+  try {
+    const value = step(node, evaluation);
+    const ciphertext = hasOpened() ? sealAfter(node, value, own, evaluation) : undefined;
+    const made = { node, value, ciphertext };
+    outer?.push(made);
+    return made;
+  } finally {
+    operands = outer;
+  }
+}
+
+export function noteRead(name: string, value: Value, ciphertext: string | undefined): void {
+  operands?.push({ name, value, ciphertext });
+}
+
+/** What `work` reads is no operand of the step around it. */
+export function apart<T>(work: () => T): T {
+  const outer = operands;
+  operands = undefined;
+  try {
+    return work();
+  } finally {
+    operands = outer;
+  }
+}
+
+/** The ciphertext of a text that the step at hand was given, also within a list or mapping. */
+export const sealOfOperand = (value: Value): string | undefined =>
+  mayBeSealed(value) ? picked(value, operands ?? []) : undefined;
+
+/** Seals the members of what a step has made, and gives the ciphertext of that itself. */
+function sealAfter(
+  node: Expression,
+  made: Value,
+  given: readonly Operand[],
+  { locals, runtime }: Surroundings,
+): string | undefined {
+  switch (node.type) {
+    case "name":
+      if (!mayBeSealed(made)) return undefined;
+      return locals.get(node.name) === undefined
+        ? ciphertextOfVariable(runtime.context.scope.lookup(node.name))
+        : locals.ciphertextOf(node.name);
+    case "attribute":
+    case "item":
+      return mayBeSealed(made) ? sealOfMember(node, made, given) : undefined;
+    case "conditional":
+    case "and":
+    case "or":
+      return given.at(-1)?.value === made ? given.at(-1)?.ciphertext : undefined;
+    case "list":
+    case "tuple":
+    case "dict":
+      sealWritten(made, given);
+      return undefined;
+    case "slice":
+    case "binary":
+      carrySeals(made, given);
+      return undefined;
+    case "filter":
+      return afterFilter(node, made, given, runtime.hasFilter(node.name));
+    case "call":
+      return afterCall(node.callee, made, given);
+    default:
+      return undefined;
+  }
+}
+
+function sealOfMember(
+  node: Extract<Expression, { type: "attribute" | "item" }>,
+  made: Value,
+  given: readonly Operand[],
+): string | undefined {
+  const object = given.findLast((each) => each.node === node.object)?.value;
+  // It was read without what holds it.
+  if (object === undefined) return given.at(-1)?.ciphertext;
+  if (object === null || typeof object !== "object") return undefined;
+  const key = node.type === "attribute" ? node.name : given.findLast((each) => each.node === node.key)?.value;
+  const isFromEnd = isList(object) && typeof key === "number" && key < 0;
+  return sealAt(object, isFromEnd ? object.length + key : (key ?? null), made);
+}
+
+/** The operands of a mapping are its keys and members in turns. */
+function sealWritten(made: Value, given: readonly Operand[]): void {
+  for (const [at, { value, ciphertext }] of given.entries()) {
+    if (isList(made)) seal(made, at, value, ciphertext);
+    else if (made instanceof Dict && at % 2 === 1)
+      seal(made, given[at - 1]?.value ?? null, value, ciphertext);
+  }
+}
+
+/** A text that any other filter gives is a new one, even if it reads the same. */
+const picking = /(?:^|\.)(?:default|d|mandatory|first|last|min|max|random|extract|attr|ternary|json_query)$/;
+
+function afterFilter(
+  { name, arguments: { args } }: Extract<Expression, { type: "filter" }>,
+  made: Value,
+  given: readonly Operand[],
+  isBuiltIn: boolean,
+): string | undefined {
+  if (picking.test(name)) return picked(made, given);
+  const [input, first] = given;
+  if (!isBuiltIn || input === undefined || typeof input.value === "string") return undefined;
+  const recodesEach = /(?:^|\.)map$/.test(name) && args.length > 0 && !picking.test(String(first?.value));
+  if (!recodesEach) carrySeals(made, given);
+  // The copy takes the seals of texts that the inner filter has made.
+  else if (isList(made) && isList(input.value) && !input.value.some(mayBeSealed))
+    carrySeals([...made], given);
+  return undefined;
+}
+
+/** Lookups that only arrange what they are given or find among the variables. */
+export const arranges = (lookup: string): boolean =>
+  /(?:^|\.)(?:vars|list|items|dict|nested|together|subelements|flattened|indexed_items)$/.test(lookup);
+
+function afterCall(callee: Expression, made: Value, given: readonly Operand[]): string | undefined {
+  const [owner, ...args] = given;
+  if (owner === undefined || typeof owner.value === "string") return undefined;
+  if (callee.type === "name") {
+    const isLookup = /^(?:lookup|query|q)$/.test(callee.name) && arranges(String(args[0]?.value));
+    // Ansible renders its `default`, which opens it.
+    if (isLookup && String(args[0]?.value).endsWith("vars"))
+      return picked(
+        made,
+        args.filter(({ node }) => !node),
+      );
+    return isLookup || callee.name === "dict" ? picked(made, args) : undefined;
+  }
+  // What a file of macros gives is text.
+  if (callee.type !== "attribute" || !(isList(owner.value) || isMapping(owner.value))) return undefined;
+  const grows = /^(?:append|extend|insert|update|setdefault)$/.test(callee.name);
+  if (grows && args.some(({ value, ciphertext }) => ciphertext !== undefined || placesIn([value]).length > 0))
+    carrySeals(owner.value, args);
+  return picked(made, given);
+}
+
+function picked(made: Value, given: readonly Operand[]): string | undefined {
+  if (!mayBeSealed(made)) {
+    carrySeals(made, given);
+    return undefined;
+  }
+  const itself = given.find(({ value }) => value === made);
+  return itself === undefined ? sealAmong(placesIn(given.map(valueIn)), made, given) : itself.ciphertext;
+}
+
+const valueIn = ({ value }: Operand): Value => value;
+
+/** Where a text stands that reads like one of a vault. */
+interface Place extends Operand {
+  /** The key that it stands under, or beside. */
+  readonly label?: Value | undefined;
+}
+interface Member extends Place {
+  readonly holder: object;
+  readonly key: Value;
+}
+
+/** Lists and mappings that are new in `made` get the seals that their texts have in `given`. */
+export function carrySeals(made: Value, given: readonly Operand[]): void {
+  if (!hasOpened() || typeof made !== "object" || given.some(({ value }) => value === made)) return;
+  // What is only handed on, as by `select`, is not looked through, and neither are facts.
+  const known = new Set(given.flatMap(({ value }) => (isList(value) ? value : [value])));
+  const isNew = (holder: Value): boolean => (isList(holder) || holder instanceof Dict) && !known.has(holder);
+  const open = placesIn([made], new Set(), isNew).filter(({ ciphertext }) => ciphertext === undefined);
+  if (open.length === 0) return;
+  const old = new Set<Value>();
+  const places = [
+    ...given.map((each) => ({ ...each, label: each.name })),
+    ...placesIn(given.map(valueIn), old),
+  ];
+  const byText = Map.groupBy(places, valueIn);
+  for (const { holder, key, value, label } of open)
+    if (!old.has(holder as Value))
+      seal(
+        holder,
+        key,
+        value,
+        sealAmong(byText.get(value) ?? [], value, [{ value: label ?? null }, ...given]),
+      );
+}
+
+/**
+ * The same text may stand in several places. Then a key tells which is meant, if one of `hints` is one. If it is still
+ * open in one of them, it stays open: a user's name must not become a ciphertext for being his password too.
+ */
+function sealAmong(places: readonly Place[], text: Value, hints: readonly Operand[]): string | undefined {
+  const same = places.filter(({ value }) => value === text);
+  const hint = hints.find(({ value }) => same.some(({ label }) => label === value));
+  const meant = hint === undefined ? same : same.filter(({ label }) => label === hint.value);
+  return meant.every(({ ciphertext }) => ciphertext !== undefined) ? meant.at(-1)?.ciphertext : undefined;
+}
+
+function placesIn(values: readonly Value[], seen = new Set<Value>(), enters = (_: Value) => true): Member[] {
+  const places: Member[] = [];
+  const visit = (holder: Value): void => {
+    // To look into `hostvars` would render all that is in it. What a step has read of it is among the operands.
+    if (holder instanceof PyObject || !(isList(holder) || isMapping(holder)) || seen.has(holder)) return;
+    seen.add(holder);
+    for (const [key, value] of isList(holder) ? holder.entries() : mappingEntries(holder)) {
+      if (!mayBeSealed(value)) {
+        if (enters(value)) visit(value);
+      } else
+        places.push({
+          holder,
+          key,
+          value,
+          ciphertext: sealAt(holder, key, value),
+          label: labelOf(holder, key),
+        });
+    }
+  };
+  for (const value of values) visit(value);
+  return places;
+}
+
+/** Pairs and the items of dict2items have the key beside the text. */
+function labelOf(holder: Value, key: Value): Value | undefined {
+  if (isList(holder)) return holder.length === 2 && key === 1 ? holder[0] : undefined;
+  return (key === "value" && holder instanceof Dict ? holder.get("key") : undefined) ?? key;
+}
