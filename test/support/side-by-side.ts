@@ -35,7 +35,7 @@ export const quickCases: ReadonlySet<string> = new Set(
   expressions facts failures-on-purpose fatal filters first-sight folders generic habits included-roles
   jinja-read keys late links lookups magic misc more-suites names no-hosts none not-reached notify
   odd-but-fine only-looking pardons public-roles published rare-arguments read-closely refusals registered
-  rescues results role-suites search shared slips spellings strangers suite-findings suites suites-behind
+  rescues results role-suites sealed search shared slips spellings strangers suite-findings suites suites-behind
   tags truth types used-files`
     .split(/\s+/)
     .map((name) => `${name}.txt`),

@@ -56,7 +56,7 @@ function outcomeOf(name: string, answer: PluginAnswer): ControllerOutcome {
   const hasFailed = Boolean(result["failed"] ?? (rc !== null && rc !== 0 && rc !== "0"));
   const learnt = isJsonObject(facts) ? [{ effect: "add-facts", facts } as const] : [];
   const effects = [...learnt, ...(hasFailed || result["skipped"] === true ? [] : growthIn(result))];
-  const hidden = said["_ansible_no_log"] === true ? { noLog: true } : {};
+  const hidden = said["_ansible_no_log"] ? { noLog: true } : {};
   const python = ("python" in answer && answer.python) || undefined;
   return { result, changed: Boolean(changed), failed: hasFailed, effects, python, ...hidden };
 }

@@ -202,6 +202,16 @@ function importedPath(
 
 const orders = ["inventory", "reverse_inventory", "sorted", "reverse_sorted", "shuffle"];
 
+const twoUsers = ({ span }: SourceNode): ProvisionError =>
+  new ProvisionError({
+    code: "bad-task",
+    action: "read a play",
+    state: 'it has "user" beside "remote_user"',
+    span,
+    why: "both say who logs in: user is the old word",
+    fix: 'remove "user"',
+  });
+
 function loadPlay(map: MapNode, outer: LoadContext): Play {
   for (const entry of map.entries) {
     if (!playKeywords.has(keyOf(entry)) && !isInherited(keyOf(entry))) {
@@ -236,6 +246,7 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
   const name = nameAt(map);
   const hosts = hostsOf(map);
   const user = nodeAt(map, "user");
+  if (user !== undefined && nodeAt(map, "remote_user") !== undefined) errors.add(twoUsers(user));
   return {
     kind: "play",
     remoteUser: user,

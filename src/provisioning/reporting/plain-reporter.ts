@@ -12,6 +12,7 @@ import {
   connectFailureLines,
   hostLabel,
   isWorthTelling,
+  metaText,
   ms,
   nearPlace,
   oneLine,
@@ -110,6 +111,10 @@ class PlainLines {
       case "task-progress":
         if (this.#style.verbosity === 0) return [];
         return [this.#line(event.atMs, "…", this.#hostText(event.host, event.what))];
+      case "meta":
+        return this.#style.verbosity < 2
+          ? []
+          : [this.#line(event.atMs, "meta", metaText(event, this.#style))];
       case "show":
         return cleanText(this.#style, event.text)
           .split("\n")

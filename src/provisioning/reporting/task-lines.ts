@@ -162,3 +162,11 @@ export function diffLines(diff: ShownDiff, style: TextStyle): string[] {
   });
   return [...shown, ...moreLines(all.length - most, style)];
 }
+
+export function metaText(
+  { hosts, message, place }: Extract<EngineEvent, { type: "meta" }>,
+  style: TextStyle,
+): string {
+  const who = hosts.length > 8 ? `${hosts.length} hosts` : hosts.join(", ");
+  return `${hostLabel(who)}: ${oneLine(style, `${message} (${nearPlace(place, style)})`)}`;
+}

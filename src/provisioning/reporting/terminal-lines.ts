@@ -7,6 +7,7 @@ import {
   connectFailureLines,
   hostLabel,
   isWorthTelling,
+  metaText,
   ms,
   oneLine,
   type TaskHostEvent,
@@ -120,6 +121,8 @@ export class TerminalLines {
         return [];
       case "task-end":
         return this.#taskEnd(event);
+      case "meta":
+        return this.#style.verbosity < 2 ? [] : this.#wrap([`  meta: ${metaText(event, this.#style)}`]);
       case "show":
         return this.#show(event);
       case "warning":

@@ -41,6 +41,7 @@ describe("an interrupted run", () => {
     const ran = await running;
     expect(ran.summary.exitCode).toBe(130);
     expect(failures(ran)).toEqual(["interrupted: it was ended on the host"]);
+    expect(JSON.stringify(ran.events)).not.toMatch(/time frame|timedout/);
     await vi.waitFor(() => expect(isAlive(pid)).toBe(false), { timeout: 5_000 });
     expect(existsSync(join(dir, "late")) || existsSync(join(dir, "next"))).toBe(false);
   });

@@ -81,7 +81,59 @@ test("a loop goes on after a delegate that is not reached: who counts the hosts 
   expect(shown(ran).at(-1)).toBe("a: bc");
 });
 
+test("with ignore_unreachable a loop tries each item on its own host too", async () => {
+  const ran = await run(`{ping: , loop: [1, 2], ignore_unreachable: true, register: r},
+    {debug: {msg: "{{ r.results | map(attribute='item') | join }}"}}`);
+  expect(shown(ran)).toEqual(["a: 12"]);
+});
+
+test("words that ssh would refuse leave the host unreachable", async () => {
+  const ran = await run("{ping: , ignore_unreachable: true, vars: {ansible_ssh_common_args: odd}}");
+  expect(failures(ran)).toEqual([expect.stringContaining("is no option of ssh")]);
+  expect(ran.summary.recap).toMatchObject([{ failed: 0, ignored: 1 }]);
+});
+
+test("a division by zero registers an exception, an undefined name none", async () => {
+  const ran = await run(`{debug: {msg: "{{ 1 / 0 }}"}, register: r, ignore_errors: true},
+    {debug: {msg: "{{ nope }}"}, register: s, ignore_errors: true},
+    {debug: {msg: "{{ r.exception is defined }} {{ s.exception is defined }}"}}`);
+  expect(shown(ran)).toEqual(["a: True False"]);
+});
+
+test("a run tells what meta does, and for whom it is skipped", async () => {
+  const ran = await runWithoutHosts({
+    playbook: `- {hosts: all, gather_facts: false, tasks: [
+      {meta: end_host, when: "inventory_hostname == 'a'"}, {meta: end_batch, when: false}, {meta: end_play}, {meta: noop}]}`,
+    inventory: "a\nb\nc\n",
+  });
+  expect(ran.events.filter(({ type }) => type === "meta")).toMatchObject([
+    { action: "end_host", hosts: ["a"], skipped: false },
+    { action: "end_host", hosts: ["b", "c"], skipped: true },
+    { action: "end_batch", hosts: ["b", "c"], skipped: true, message: expect.stringContaining("first host") },
+    { action: "end_play", hosts: ["b", "c"], skipped: false, message: "the play ends here for all hosts" },
+  ]);
+});
+
+test("of an encrypted file of variables nothing is shown, and all is registered", async () => {
+  const ran = await runWithoutHosts({
+    playbook: `- {hosts: a, gather_facts: false, tasks: [{include_vars: open.yml}, {include_vars: {dir: some}},
+      {include_vars: "{{ item }}", loop: [some/closed.yml]}, {include_vars: some/closed.yml, register: r},
+      {debug: {msg: "{{ r.ansible_facts.pin + 1 }}"}}]}`,
+    files: { "open.yml": "known: 1", "some/closed.yml": "$ANSIBLE_VAULT;1.1;AES256\n00" },
+    request: { openVault: () => "pin: 48213377" },
+  });
+  expect(JSON.stringify(ran.events)).toContain('"known":1');
+  expect(JSON.stringify(ran.events)).not.toContain("48213377");
+  expect(shown(ran)).toEqual(["a: 48213378"]);
+});
+
 test.each([
+  [
+    "{debug: , changed_when: true, notify: h}",
+    "handlers: [{name: h, meta: flush_handlers}],",
+    "running already",
+  ],
+  ["{debug: {msg: x}}", "user: a, remote_user: b,", "remote_user"],
   ["{debug: {msg: x}}", "serial: many,", "serial"],
   ["{debug: {msg: x}}", "strategy: \"{{ 'fast' }}\",", "fast"],
   ["{debug: {msg: x}, tags: \"{{ {'a': 1} }}\"}", "", "tag"],

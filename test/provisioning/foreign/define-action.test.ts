@@ -32,8 +32,8 @@ test("its result is believed, less what is Ansible's own, and its facts become t
   expect(outcomeOf(says({ changed: 1, rc: 2 }))).toMatchObject({ changed: true, failed: true });
 });
 
-test("it may hide its own result", () => {
-  expect(outcomeOf(says({ _ansible_no_log: true }))).toEqual({
+test.each([true, "yes", 1])("it may hide its own result, by %j", (word) => {
+  expect(outcomeOf(says({ _ansible_no_log: word }))).toEqual({
     result: {},
     changed: false,
     failed: false,

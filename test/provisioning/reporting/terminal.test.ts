@@ -86,6 +86,15 @@ const events: readonly EngineEvent[] = [
   { type: "play-start", atMs, play: "masters", hosts: some },
   { type: "connect", atMs, host: "gone", state: "failed", elapsedMs: 10_000, ...why },
   { type: "warning", atMs, message: `a warning ${"that has a lot to say, ".repeat(5)}` },
+  {
+    type: "meta",
+    atMs,
+    action: "end_batch",
+    hosts: ["m1", "m2"],
+    skipped: false,
+    message: "the batch ends here",
+    place: "/p/site.yml:3",
+  },
   start(1, "data directory", { role: "zookeeper" }),
   ...all(1, "changed", { steps: ["make the folder /var/lib/zk", "set the owner of /var/lib/zk"] }),
   end(1),
@@ -172,6 +181,12 @@ describe("a run that has everything", () => {
     expect(bare).toBe(await told("terminal"));
   });
 
+  test.each(["plain", "terminal"] as const)("what meta does is told from -vv on: %s", async (form) => {
+    const line = "m1, m2: the batch ends here (";
+    expect(await told(form, { verbosity: 1 })).not.toContain(line);
+    expect(await told(form, { verbosity: 2 })).toContain(line);
+  });
+
   test("under -v every item is told, and no line is longer for it", async () => {
     const text = await told("terminal", { verbosity: 1 });
     expect(text).toContain("[item 13]");
@@ -191,6 +206,7 @@ test("docs/ansible.md names every event of --json, and every status", () => {
     "task-progress": true,
     "task-host": true,
     "task-end": true,
+    meta: true,
     show: true,
     warning: true,
     barrier: true,

@@ -103,6 +103,16 @@ export type EngineEvent = { readonly atMs: number } & (
   | { readonly type: "task-end"; readonly id: number; readonly elapsedMs: number }
   /** What kept a task's questions from being asked ahead: for --profile. */
   | { readonly type: "barrier"; readonly task: string; readonly place: string; readonly reason: string }
+  | {
+      readonly type: "meta";
+      readonly action: string;
+      readonly hosts: readonly string[];
+      /** Its condition is false for these hosts. */
+      readonly skipped: boolean;
+      /** What it does, for people. */
+      readonly message: string;
+      readonly place: string;
+    }
   | { readonly type: "show"; readonly host: string; readonly text: string }
   | { readonly type: "warning"; readonly message: string; readonly place?: string }
   | { readonly type: "play-end"; readonly play: string; readonly elapsedMs: number }

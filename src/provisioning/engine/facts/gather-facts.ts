@@ -8,6 +8,7 @@ import type { Env } from "../../host/step.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { fnmatch } from "../../python/fnmatch.ts";
 import type { ConnectionPlan, Frame, FrameResult } from "../../transport/session.ts";
+import { Fault } from "../../vars/expressions/fault.ts";
 import { limits } from "../api/run-limits.ts";
 import { actingAsLogin, actingUserOf } from "../machine/acting-user.ts";
 import { becomeOf } from "../scope/become.ts";
@@ -40,10 +41,12 @@ export function refuseUnknown(subset: readonly string[], span: Span | undefined)
   const [unknown] = unknownSubsets(subset);
   if (unknown === undefined) return;
   const near = nearest(unknown, factSubsets);
+  const state = `there are no facts called "${unknown}"`;
   throw new ProvisionError({
     code: "bad-argument",
     action: 'read "gather_subset"',
-    state: `there are no facts called "${unknown}"`,
+    state,
+    cause: new Fault(state, undefined, { says: `Bad subset '${unknown}' given to Ansible: ${state}` }),
     span,
     why: "all, min, hardware, network, virtual and local are, each with ! for all but these, and the names of single facts",
     fix: near === undefined ? undefined : `write "${near}"`,

@@ -1,11 +1,12 @@
 /** `meta:` actions. They concern the order of the play, so they are carried out when all hosts have come to them. */
+import { ProvisionError, type Span } from "../../../base/errors.ts";
 import type { MetaAction } from "../../module-kit/meta-actions.ts";
 import { forgiveFatal } from "../state/halt-play.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { Point, RunStatements } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { StatementContext } from "../state/statement-context.ts";
-import type { MetaRequest } from "../task/run-task.ts";
+import type { MetaRequest } from "../task/meta-requests.ts";
 import { flushHandlers } from "./flush-handlers.ts";
 
 export async function applyMeta(
@@ -14,6 +15,8 @@ export async function applyMeta(
   point: Point,
   runStatements: RunStatements,
 ): Promise<void> {
+  const flush = requests.find(({ action }) => action === "flush_handlers");
+  if (flush !== undefined && point.around.handlers) throw flushInHandler(flush.span);
   const byAction = new Map<MetaAction, HostState[]>();
   for (const { host, action } of requests) byAction.set(action, [...(byAction.get(action) ?? []), host]);
   for (const [action, hosts] of byAction) {
@@ -22,6 +25,15 @@ export async function applyMeta(
     else await applyOne(play, action, hosts, point.around);
   }
 }
+
+const flushInHandler = (span: Span): ProvisionError =>
+  new ProvisionError({
+    code: "bad-task",
+    action: "flush the handlers",
+    state: "a handler asks for it, so they are running already",
+    span,
+    fix: "remove it: a handler that another one notifies runs without it",
+  });
 
 async function applyOne(
   play: PlayState,

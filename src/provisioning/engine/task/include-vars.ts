@@ -1,5 +1,5 @@
 /** Variables that include_vars reads while a play runs. */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, extname, resolve } from "node:path";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { filesBelow } from "../../../base/files-below.ts";
@@ -7,6 +7,7 @@ import type { JsonValue } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { pythonRegExp } from "../../python/regexp.ts";
 import type { MapEntry, SourceNode } from "../../source/node.ts";
+import { isVaultText } from "../../source/readable-text.ts";
 import { mergedVariable } from "../../vars/merge-maps.ts";
 import type { Variable } from "../../vars/variable.ts";
 import { findVarsFile, readVarsFile } from "../scope/read-vars-files.ts";
@@ -45,6 +46,8 @@ export function loadVarsFiles(
   const facts = effect.name === undefined ? shown : { [effect.name]: shown };
   return {
     ...outcome,
+    // The mask knows neither the keys of a vault nor its short values.
+    noLog: outcome.noLog === true || files.some((file) => isVaultText(readFileSync(file, "latin1"))),
     result: { ...outcome.result, ansible_facts: facts, ansible_included_var_files: files },
   };
 }

@@ -4,6 +4,7 @@ import type { ErrorCode } from "../../../base/error-codes.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { systemProblem } from "../../../base/system-error.ts";
+import { DivisionByZero } from "../../vars/expressions/fault.ts";
 import { faultOf } from "../../vars/expressions/locate-faults.ts";
 import type { HostTask } from "./host-task-types.ts";
 import { WrongArguments } from "./prepare-task.ts";
@@ -24,7 +25,9 @@ export function failureToJudge(work: HostTask, error: unknown): TaskOutcome {
 function toldBy(error: ProvisionError): JsonObject {
   const msg = wordsOf(error);
   const registers = error instanceof ToldError ? error.registers : {};
-  return msg === undefined ? registers : { ...registers, msg };
+  // Python raises there, and Ansible registers that it did.
+  const all = error.cause instanceof DivisionByZero ? { ...registers, exception: error.message } : registers;
+  return msg === undefined ? all : { ...all, msg };
 }
 
 const ofUnmadeResults: ReadonlySet<ErrorCode> = new Set(["undefined-variable", "bad-expression"]);
@@ -85,6 +88,7 @@ export const isLostHost = (error: unknown): error is ProvisionError =>
 /** The host was not reached, or did not let us in. Nothing is wrong with the task. */
 const ofLostHosts: ReadonlySet<ErrorCode> = new Set([
   "auth-failed",
+  "bad-ssh-config",
   "connection-failed",
   "connection-lost",
   "connection-refused",

@@ -3,11 +3,13 @@
 import { isErrorOf, ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import { str } from "../../vars/expressions/text.ts";
+import { isTrue } from "../../vars/is-true.ts";
 import { itemWithTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import type { DoneItem } from "../machine/bulk-steps.ts";
 import type { LostSteps } from "../machine/steps-after-lost-reply.ts";
+import { keywordValue } from "../scope/keyword-values.ts";
 import { itemsUnlessSkipped } from "../scope/loop-items.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
 import { MissingFacts } from "../scope/missing-facts.ts";
@@ -53,10 +55,12 @@ async function runToOutcome(work: HostTask): Promise<TaskOutcome> {
 }
 
 /** What is ended for an interrupt looks as if its time had been over. */
-const toldAsInterrupted = ({ play }: HostTask, outcome: TaskOutcome): TaskOutcome =>
-  play.run.isInterrupted && outcome.failed
-    ? { ...outcome, failure: { message: "interrupted: it was ended on the host" } }
-    : outcome;
+function toldAsInterrupted({ play }: HostTask, outcome: TaskOutcome): TaskOutcome {
+  if (!play.run.isInterrupted || !outcome.failed) return outcome;
+  const message = "interrupted: it was ended on the host";
+  const { timedout: _period, ...result } = outcome.result;
+  return { ...outcome, failure: { message }, result: { ...result, msg: message } };
+}
 
 function runOnce(work: HostTask): Promise<TaskOutcome> {
   return runItem(work, () => variablesOf(work));
@@ -105,12 +109,20 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
     if (!outcome.skipped) before = outcome.result;
     for (const [name, variable] of setBy(work, outcome)) set.set(name, variable);
     work.onItem(ended);
-    // A delegate that cannot be reached says nothing of the next item's.
-    if (outcome.unreachable && keyword(work.around, task, "delegateTo") === undefined) break;
+    if (outcome.unreachable && !(await triesNextItem(work, currentVariables))) break;
     if (endsLoop(work, currentVariables, outcome)) break;
   }
   return loopOutcome(outcomes);
 }
+
+/** A delegate that cannot be reached says nothing of the next item's. A host that is lost for the run is not waited for again. */
+const triesNextItem = (work: HostTask, variables: CurrentVariables): Promise<boolean> =>
+  withFacts(
+    work.play,
+    async () =>
+      keyword(work.around, work.task, "delegateTo") !== undefined ||
+      isTrue(keywordValue(work, "ignoreUnreachable", variables()) ?? false),
+  );
 
 function setBy(work: HostTask, outcome: TaskOutcome): readonly (readonly [string, Variable])[] {
   const [effect] = outcome.effects;

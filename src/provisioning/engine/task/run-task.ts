@@ -7,8 +7,7 @@ import pLimit, { type LimitFunction } from "p-limit";
 import { ProvisionError } from "../../../base/errors.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import type { JsonObject } from "../../../base/json.ts";
-import type { MetaAction } from "../../module-kit/meta-actions.ts";
-import { metaOf, type Task } from "../../playbook/model.ts";
+import type { Task } from "../../playbook/model.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { resultWithTimes } from "../../vars/keeping-times.ts";
 import type { TaskStatus } from "../api/events.ts";
@@ -26,32 +25,18 @@ import { noteRole } from "../state/roles-done.ts";
 import { keyword, settingsOf } from "../state/statement-context.ts";
 import { failedTaskOf } from "./failed-task-variable.ts";
 import { expireAfter, hasRun } from "./far-reaching-tasks.ts";
+import { isMetaOfPlay, type MetaRequest, tellMeta } from "./meta-requests.ts";
 import { censored, hasNoLog, mayHaveNoLog } from "./no-log.ts";
 import { runTaskOnHost } from "./run-task-on-host.ts";
 import type { ItemOutcome, TaskOutcome } from "./task-outcome.ts";
 
-/** A meta action that a host came to. */
-export interface MetaRequest {
-  readonly host: HostState;
-  readonly action: MetaAction;
-}
-
 /** These modules run once for all hosts, and only the first host gets their result. */
 const onFirstHost: ReadonlySet<string> = new Set(["add_host", "pause"]);
-
-/** These concern the whole play, and the `when` of the first host decides for all. */
-const metasOfPlay: ReadonlySet<string | undefined> = new Set([
-  "end_play",
-  "end_batch",
-  "clear_facts",
-  "clear_host_errors",
-  "refresh_inventory",
-]);
 
 function isForFirstHost({ run, inStep }: PlayState, task: Task): boolean {
   const module = run.moduleIfLoaded(task.module);
   const saysSo = inStep !== undefined && module?.kind === "controller" && module.isForFirstHost === true;
-  return saysSo || onFirstHost.has(task.module) || metasOfPlay.has(metaOf(task));
+  return saysSo || onFirstHost.has(task.module) || isMetaOfPlay(task);
 }
 
 /** Gives the meta actions that hosts came to. */
@@ -76,7 +61,8 @@ class TaskRun {
   readonly #title: string;
   readonly #id: number;
   readonly #metas: MetaRequest[] = [];
-  /** A meta action is shown and counted only for hosts on which it fails. */
+  readonly #skipping = new Set<HostState>();
+  /** A meta action is shown as a task and counted only for hosts on which it fails. */
   readonly #isQuiet: boolean;
   #isShown = false;
   #hasRun = false;
@@ -120,6 +106,7 @@ class TaskRun {
     if (this.#hasRun) expireAfter(this.#play, this.#task, around, startedAt);
     if (this.#isShown)
       run.emit({ type: "task-end", id: this.#id, elapsedMs: run.clock.monotonic() - startedAt });
+    if (this.#isQuiet) tellMeta(run, this.#task, { hosts, requests: this.#metas, skipping: this.#skipping });
     return this.#metas;
   }
 
@@ -332,8 +319,9 @@ class TaskRun {
   }
 
   #collectMetas(host: HostState, outcome: TaskOutcome): void {
+    if (outcome.skipped) this.#skipping.add(host);
     for (const effect of outcome.effects) {
-      if (effect.effect === "meta") this.#metas.push({ host, action: effect.action });
+      if (effect.effect === "meta") this.#metas.push({ host, action: effect.action, span: this.#task.span });
     }
   }
 

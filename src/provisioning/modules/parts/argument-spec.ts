@@ -9,7 +9,6 @@ export function argumentErrors(spec: JsonObject, given: JsonObject): readonly st
 }
 
 function checkMembers(spec: JsonObject, given: JsonObject, within: string): string[] {
-  const inside = within === "" ? "" : ` found in ${within}`;
   const missing = Object.entries(spec)
     .filter(
       ([name, option]) => isJsonObject(option) && isYes(option["required"]) && !isGiven(given, name, option),
@@ -18,8 +17,8 @@ function checkMembers(spec: JsonObject, given: JsonObject, within: string): stri
     .sort();
   const unknown = Object.keys(given).filter((name) => !Object.hasOwn(spec, name) && !isAlias(spec, name));
   return [
-    ...(missing.length === 0 ? [] : [`missing required arguments: ${missing.join(", ")}${inside}`]),
-    ...unknown.map((name) => `${within === "" ? "" : `${within}.`}${name} is not among ${namesOf(spec)}`),
+    ...(missing.length === 0 ? [] : [`missing required arguments: ${missing.join(", ")}${foundIn(within)}`]),
+    ...(unknown.length === 0 ? [] : [unsupported(unknown, spec, within)]),
     ...Object.entries(spec).flatMap(([name, option]) => {
       const value = given[name];
       if (!isJsonObject(option) || value === undefined || value === null) return [];
@@ -28,11 +27,21 @@ function checkMembers(spec: JsonObject, given: JsonObject, within: string): stri
   ];
 }
 
+/** Conditions on `argument_errors` look for these words, and for places without the numbers of items. */
+const namesIn = (within: string): string[] =>
+  within === "" ? [] : within.replace(/\[\d+\]/g, "").split(".");
+const foundIn = (within: string): string =>
+  within === "" ? "" : ` found in ${namesIn(within).join(" -> ")}`;
+
+function unsupported(unknown: readonly string[], spec: JsonObject, within: string): string {
+  const names = unknown.map((name) => [...namesIn(within), name].join(".")).sort();
+  return `${names.join(", ")}. Supported parameters include: ${Object.keys(spec).sort().join(", ")}.`;
+}
+
 const isGiven = (given: JsonObject, name: string, option: JsonObject): boolean =>
   [name, ...listOf(option["aliases"])].some((each) => Object.hasOwn(given, String(each)));
 const isYes = (value: JsonValue | undefined): boolean =>
   value === true || value === "yes" || value === "true";
-const namesOf = (spec: JsonObject): string => Object.keys(spec).join(", ") || "what is allowed: nothing is";
 const isAlias = (spec: JsonObject, name: string): boolean =>
   Object.values(spec).some((option) => isJsonObject(option) && listOf(option["aliases"]).includes(name));
 

@@ -1,0 +1,57 @@
+/** The `meta` actions that hosts came to, and what a run tells of them. play/run-meta.ts carries them out. */
+import type { Span } from "../../../base/errors.ts";
+import type { MetaAction } from "../../module-kit/meta-actions.ts";
+import { metaOf, type Task } from "../../playbook/model.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { RunState } from "../state/run-state.ts";
+
+export interface MetaRequest {
+  readonly host: HostState;
+  readonly action: MetaAction;
+  readonly span: Span;
+}
+
+/** These concern the whole play, and the `when` of the first host decides for all. */
+const metasOfPlay: ReadonlySet<string | undefined> = new Set([
+  "end_play",
+  "end_batch",
+  "clear_facts",
+  "clear_host_errors",
+  "refresh_inventory",
+]);
+
+export const isMetaOfPlay = (task: Task): boolean => metasOfPlay.has(metaOf(task));
+
+const words: Readonly<Record<MetaAction, string>> = {
+  end_play: "the play ends here for all hosts",
+  end_batch: "the batch ends here",
+  end_host: "out of the play from here on",
+  end_role: "the rest of the role is left out",
+  flush_handlers: "notified handlers run now",
+  clear_facts: "facts are forgotten",
+  clear_host_errors: "failures of hosts are forgotten",
+  refresh_inventory: "the inventory is read anew",
+  reset_connection: "the connection is closed, and opened when it is needed",
+  noop: "nothing is done",
+};
+
+interface Decided {
+  readonly hosts: readonly HostState[];
+  readonly requests: readonly MetaRequest[];
+  readonly skipping: ReadonlySet<HostState>;
+}
+
+export function tellMeta(run: RunState, task: Task, { hosts, requests, skipping }: Decided): void {
+  const place = `${task.span.file}:${task.span.line}`;
+  const namesOf = (some: ReadonlySet<HostState>): string[] =>
+    hosts.filter((host) => isMetaOfPlay(task) || some.has(host)).map(({ name }) => name);
+  for (const [action, same] of Map.groupBy(requests, (request) => request.action)) {
+    const names = namesOf(new Set(same.map(({ host }) => host)));
+    run.emit({ type: "meta", action, hosts: names, skipped: false, message: words[action], place });
+  }
+  if (skipping.size === 0) return;
+  const action = metaOf(task) ?? "meta";
+  const whose = isMetaOfPlay(task) && hosts.length > 1 ? " for the first host, which decides" : "";
+  const message = `${action} is skipped: its condition is false${whose}`;
+  run.emit({ type: "meta", action, hosts: namesOf(skipping), skipped: true, message, place });
+}
