@@ -84,6 +84,8 @@ export interface AnsibleConfig {
   readonly allowsUndefined: boolean;
   readonly diff: boolean;
   readonly showsStats: boolean;
+  /** stdout_callback = default. */
+  readonly wantsAnsibleOutput: boolean;
   readonly logPath?: string;
   readonly galaxyServer?: string;
   readonly galaxyIgnoresCerts?: boolean;
@@ -212,6 +214,8 @@ export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
   const file = findConfig(io);
   const values =
     file === undefined ? new Map<string, Setting>() : parseConfig(readFileSync(file, "utf8"), file, isKnown);
+  const callback = values.get("defaults.stdout_callback")?.text;
+  if (isDefaultCallback(callback)) values.delete("defaults.stdout_callback");
   const unused = [...values.keys()].filter((key) => !isKnown(key));
   const named = nameUnused(unused, Object.keys(settings), about);
   if (named.length > 0) io.stderr(`${file}: not used here: ${named.join(", ")}\n`);
@@ -224,10 +228,13 @@ export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
   return {
     ...configOf(read),
     file,
+    wantsAnsibleOutput: isDefaultCallback(io.env["ANSIBLE_STDOUT_CALLBACK"] || callback),
     factCache: factCacheOf(read, io, about),
     galaxyServers: galaxyServersOf(read, io),
   };
 }
+
+const isDefaultCallback = (name = ""): boolean => /^(?:ansible\.(?:builtin|legacy)\.)?default$/.test(name);
 
 function factCacheOf(read: Settings, io: CliIo, about: RegExp): FactCacheSettings | undefined {
   const kind = (read.text("defaults.fact_caching") ?? "memory").replace(/^ansible\.builtin\./, "");
@@ -289,7 +296,7 @@ function orInHome(read: Settings, named: readonly string[], folder: string): rea
   return [home, ...system].map((each) => join(each, folder));
 }
 
-function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
+function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers" | "wantsAnsibleOutput"> {
   const collections = ["defaults.collections_path", "defaults.collections_paths"].flatMap((name) =>
     read.paths(name, /:/),
   );

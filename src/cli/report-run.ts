@@ -43,6 +43,7 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
     kind: kindOf(run),
     oneLine: options.has("one-line"),
     write: (text) => io.stdout(text),
+    writeAside: (text) => io.stderr(text),
     colour: io.colour && !options.has("no-color"),
     get columns() {
       return io.columns;
@@ -92,12 +93,12 @@ function maskOf({ request, vaults }: Prepared): SecretMask {
   return new SecretMask(new Set(fixed), vaults.secrets, request.secrets ?? new Set());
 }
 
-function kindOf({ options, io, showsOutputs }: ReportedRun): ReporterOptions["kind"] {
+function kindOf({ prepared, options, io, showsOutputs }: ReportedRun): ReporterOptions["kind"] {
   if (options.has("json")) return "json";
   if (showsOutputs === true) return "outputs";
-  return io.isTTY && !options.has("plain") && io.env["TERM"] !== "dumb" && !options.has("step")
-    ? "terminal"
-    : "plain";
+  if (options.has("plain")) return "plain";
+  if (options.has("ansible-output") || prepared.config.wantsAnsibleOutput) return "ansible";
+  return io.isTTY && io.env["TERM"] !== "dumb" && !options.has("step") ? "terminal" : "plain";
 }
 
 const noneLeft = (limit: readonly string[]): string =>

@@ -160,6 +160,7 @@ export const allRunOptions: readonly OptionSpec[] = [
   ...changeOptions,
   ...lockOptions,
   ...connectionOptions,
+  { long: "ansible-output", help: "lines laid out as ansible-playbook's, for scripts that read them" },
   ...outputOptions,
 ];
 

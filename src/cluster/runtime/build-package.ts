@@ -14,6 +14,8 @@ const launcher = `#!/bin/sh
 # Starts the Node that came with this package, wherever npm put it.
 set -eu
 here=$(CDPATH='' cd -- "$(dirname -- "$(readlink -f -- "$0")")" && pwd -P)
+# Through a link of that name, scripts get the lines that they read.
+[ "\${0##*/}" != ansible-playbook ] || [ "$*" = --version ] || set -- run --ansible-output "$@"
 case $(uname -m) in x86_64) cpu=x64 ;; *) cpu=arm64 ;; esac
 for modules in "$here/../node_modules" "$here/../.."; do
   node=$modules/node-linux-$cpu/bin/node

@@ -21,11 +21,13 @@ export async function runPlaybooks(
   refuseSureMistakes(request);
   const run = createRunState(request, emit, signal);
   const startedAt = run.clock.monotonic();
+  const listed = run.limited([...run.inventory.hosts.keys()]);
   run.emit({
     type: "run-start",
     playbooks: request.playbooks.map(({ file }) => file),
     check: request.check,
-    hosts: run.limited([...run.inventory.hosts.keys()]),
+    // The controller needs no line in an inventory.
+    hosts: listed.length > 0 ? listed : run.limited(["localhost", "127.0.0.1", "::1"]).slice(0, 1),
   });
   // Programs on the hosts are ended first. What then still holds on loses its connection.
   const closeOnAbort = (): void => {

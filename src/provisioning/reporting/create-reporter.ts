@@ -14,6 +14,10 @@ export async function createReporter(options: ReporterOptions): Promise<Reporter
     const { outputReporter } = await import("./output-reporter.ts");
     return outputReporter(options);
   }
+  if (options.kind === "ansible") {
+    const { ansibleReporter } = await import("./ansible-reporter.ts");
+    return ansibleReporter(options);
+  }
   const { plainReporter } = await import("./plain-reporter.ts");
   return plainReporter(options);
 }

@@ -11,10 +11,12 @@ export interface Reporter {
 }
 
 export interface ReporterOptions {
-  readonly kind: "plain" | "terminal" | "json" | "outputs";
+  readonly kind: "plain" | "terminal" | "json" | "outputs" | "ansible";
   /** Of outputs: one line a host. */
   readonly oneLine?: boolean;
   readonly write: (text: string) => void;
+  /** Of ansible: to standard error. */
+  readonly writeAside?: (text: string) => void;
   readonly colour: boolean;
   /** Of the terminal: read anew each time, as windows are resized. */
   readonly columns: number;

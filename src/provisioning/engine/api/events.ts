@@ -55,6 +55,22 @@ export type EngineEvent = { readonly atMs: number } & (
       readonly hosts: readonly string[];
       readonly batch?: string;
     }
+  | { readonly type: "play-skipped"; readonly play: string }
+  /** What the recap counts as a task, whether or not a fact is asked for. */
+  | { readonly type: "gathering"; readonly host: string; readonly status: "ok" | "skipped" }
+  | {
+      readonly type: "include";
+      readonly task: string;
+      readonly role?: string;
+      readonly handler: boolean;
+      readonly skipped: readonly { readonly host: string; readonly item?: string }[];
+      /** A role has none. */
+      readonly files: readonly {
+        readonly file: string;
+        readonly hosts: readonly string[];
+        readonly item?: string;
+      }[];
+    }
   | {
       readonly type: "connect";
       readonly host: string;
@@ -74,12 +90,20 @@ export type EngineEvent = { readonly atMs: number } & (
       readonly hosts: readonly string[];
       readonly place: string;
     }
-  | { readonly type: "task-progress"; readonly id: number; readonly host: string; readonly what: string }
+  | {
+      readonly type: "task-progress";
+      readonly id: number;
+      readonly host: string;
+      readonly what: string;
+      readonly retriesLeft?: number;
+    }
   | {
       readonly type: "task-host";
       readonly id: number;
       readonly host: string;
       readonly item?: string;
+      /** As Python writes it, where it is no text and has no label. */
+      readonly wholeItem?: string;
       readonly status: TaskStatus;
       readonly elapsedMs: number;
       /** Where the time went: waiting for the network, the host, us. */

@@ -52,7 +52,7 @@ export function failInclude(work: FailedInclude, { host, around }: WhereItFailed
   tellFailure(work, { host, around }, outcome, status);
 }
 
-const actionOf = ({ kind }: FailedInclude["include"]): string =>
+export const actionOf = ({ kind }: FailedInclude["include"]): string =>
   kind === "include-role" ? "include_role" : "include_tasks";
 
 const titleOf = ({ play, include }: FailedInclude, host: HostState): string =>

@@ -45,10 +45,12 @@ import {
   keyword,
   type StatementContext,
 } from "../state/statement-context.ts";
+import { mayHaveNoLog } from "../task/no-log.ts";
 import { unmetCondition } from "../task/task-outcome.ts";
 import { failInclude, failTask } from "./fail-include.ts";
 import { applyLimits } from "./failure-limits.ts";
 import { modulesIn } from "./modules-in-use.ts";
+import { itemLabel, type Told, tellInclude } from "./tell-include.ts";
 
 type Include = IncludeTasks | IncludeRole;
 
@@ -63,6 +65,7 @@ interface IncludeWork<I extends Include = Include> {
 interface Inclusion<Request> {
   readonly request: Request;
   readonly vars: ReadonlyMap<string, Variable>;
+  readonly item?: string;
   readonly hosts: HostState[];
   /** Hosts that go through what is included. */
   readonly through: readonly HostState[];
@@ -70,7 +73,7 @@ interface Inclusion<Request> {
 
 export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: Point): Promise<void> {
   const { play, include } = work;
-  const inclusions = await inclusionsOf(work, point, (variables) => variables.text(include.file));
+  const { inclusions, skipped = [] } = await inclusionsOf(work, point, (each) => each.text(include.file));
   if (inclusions === undefined) return;
   const roles = point.around.roles.map(({ role }) => role).toReversed();
   const loaded = inclusions.map((each) => ({
@@ -79,6 +82,12 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
       include.load(each.request, each.vars, roles),
     ),
   }));
+  const files = loaded.flatMap(({ statements, request, hosts, item }) =>
+    statements === undefined
+      ? []
+      : { file: statements[0]?.span.file ?? request, hosts: hosts.map(({ name }) => name), item },
+  );
+  if (files.length + skipped.length > 0) await tellInclude(play, include, point, { skipped, files });
   applyLimits(play, include, point);
   for (const { statements, vars, hosts, through } of loaded) {
     if (statements === undefined) continue;
@@ -100,7 +109,7 @@ interface RoleRequest {
 
 export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Point): Promise<void> {
   const { play, include } = work;
-  const inclusions = await inclusionsOf(work, point, (variables) => roleRequest(include, variables));
+  const { inclusions, skipped = [] } = await inclusionsOf(work, point, (each) => roleRequest(include, each));
   if (inclusions === undefined) return;
   const loaded = inclusions.map((each) => ({
     ...each,
@@ -108,6 +117,8 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
       include.load(each.request.load, each.vars),
     ),
   }));
+  if (skipped.length > 0 || loaded.some(({ invocation }) => invocation !== undefined))
+    await tellInclude(play, include, point, { skipped, files: [] });
   applyLimits(play, include, point);
   const uses = loaded.flatMap(({ invocation: read, ...each }) => {
     if (read === undefined) return [];
@@ -217,15 +228,15 @@ function innerContext(
 const mergedVars = (own: MapNode, applied: MapNode | undefined): MapNode =>
   applied === undefined ? own : { ...own, entries: [...applied.entries, ...own.entries] };
 
-/** Undefined if its tags are not chosen. */
+/** Nothing if its tags are not chosen. */
 async function inclusionsOf<Request>(
   work: IncludeWork,
   point: Point,
   request: (variables: TaskVariables) => Request,
-): Promise<readonly Inclusion<Request>[] | undefined> {
+): Promise<{ readonly inclusions?: readonly Inclusion<Request>[]; readonly skipped?: Told["skipped"] }> {
   const { play, include } = work;
   const [first] = point.hosts;
-  if (first === undefined || !hasChosenTags(play, point.around, include)) return undefined;
+  if (first === undefined || !hasChosenTags(play, point.around, include)) return {};
   const once = keyword(point.around, include, "runOnce");
   const isOnce = await withFacts(play, async () =>
     flagOf(once, { play, host: first, around: point.around, task: include }),
@@ -238,14 +249,16 @@ async function inclusionsOf<Request>(
         const itemRequests = await withFacts(play, () =>
           itemRequestsOf(include, { play, host, around: point.around, task: include }, request),
         );
-        const wanted = (itemRequests ?? []).flatMap(({ vars, request }) =>
-          request === undefined ? [] : [{ vars, request }],
+        const wanted = (itemRequests ?? []).flatMap(({ request, ...rest }) =>
+          request === undefined ? [] : [{ ...rest, request }],
         );
         const isSkipped = wanted.length === 0;
         if (isSkipped && !play.run.startAtAndStep.waitsForStart) host.count("skipped");
         if (include.register !== undefined)
           host.setVars.set(include.register, setVariable(resultOf(include, itemRequests)));
-        return { host, wanted };
+        const left = (itemRequests ?? []).filter(({ request }) => request === undefined);
+        const skipped = [...left, ...(isSkipped ? [{ item: undefined }] : [])];
+        return { host, wanted, skipped: skipped.map(({ item }) => ({ host: host.name, item })) };
       } catch (error) {
         // Tasks before --start-at-task were not run, so what depends on their results is no failure.
         if (play.run.startAtAndStep.waitsForStart && error instanceof ProvisionError)
@@ -271,7 +284,7 @@ async function inclusionsOf<Request>(
       if (known === undefined) merged.set(key, { ...one, hosts, through: isShared ? point.hosts : hosts });
     }
   }
-  return [...merged.values()];
+  return { inclusions: [...merged.values()], skipped: perHost.flatMap(({ skipped = [] }) => skipped) };
 }
 
 const withoutSpans = (key: string, value: unknown): unknown => (key === "span" ? undefined : value);
@@ -279,6 +292,7 @@ const withoutSpans = (key: string, value: unknown): unknown => (key === "span" ?
 /** The include, or one item of its loop. Without a request it is skipped. */
 type ItemRequest<Request> = {
   readonly request: Request | undefined;
+  readonly item?: string;
   readonly vars: ReadonlyMap<string, Variable>;
 };
 
@@ -314,10 +328,13 @@ async function itemRequestsOf<Request>(
   }
   const { loop } = include;
   const items = itemsUnlessSkipped(outer, loop, conditions);
-  return items?.map((_item, index) => {
+  return items?.map((value, index) => {
     const vars = loopVariables(outer.named(loop), items, index);
     const variables = variablesOf(point, vars);
-    return { request: variables.firstUnmet(conditions) === undefined ? request(variables) : undefined, vars };
+    const isWanted = variables.firstUnmet(conditions) === undefined;
+    const isHidden = mayHaveNoLog(point, { [outer.named(loop).loopVar]: value });
+    const item = isHidden ? "(hidden)" : itemLabel(include, value, variables);
+    return { request: isWanted ? request(variables) : undefined, vars, item };
   });
 }
 

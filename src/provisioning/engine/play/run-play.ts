@@ -43,6 +43,8 @@ export async function runPlay(
   const allHosts = await withFacts(playBeforeHosts(run, play), async () => targetsOf(run, play, early));
   const hosts = allHosts.filter(({ isLost }) => !isLost);
   const [first] = hosts;
+  if (allHosts.length === 0)
+    run.emit({ type: "play-skipped", play: titleOf(playBeforeHosts(run, play, early)) });
   if (first === undefined) return undefined;
   const playVars = early ?? (await askVarsPrompt(playBeforeHosts(run, play)));
   const start = { run, play, playbookFile, batch: hosts, allHosts, around: aroundPlay(play), playVars };
@@ -129,6 +131,7 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
   }
   await Promise.all([contactAll(state, start), hasModules, state.run.request.admission]);
   const reached = counts.filter(([host]) => host.isActive && host.gathersOnDemand);
+  for (const [{ name }, status] of reached) state.run.emit({ type: "gathering", host: name, status });
   // Where modules gather, it is they that count.
   const byModules = gathers ? await runFactModules(state) : [];
   for (const host of [...state.lackVarsFiles]) {

@@ -159,7 +159,8 @@ async function retried(
     if (isDone) return counted;
     if (play.run.request.check && (work.host.isUnsure || outcome.unsure)) return openInCheckMode(counted);
     if (attempt > retries) return giveUp(counted, attempt, task);
-    work.onStep(`attempt ${attempt} of ${retries + 1} was not enough, waiting ${delayMs / 1000} s`);
+    const what = `attempt ${attempt} of ${retries + 1} was not enough, waiting ${delayMs / 1000} s`;
+    work.onStep(what, retries + 1 - attempt);
     await play.run.pause(delayMs);
   }
 }

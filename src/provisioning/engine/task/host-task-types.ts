@@ -13,7 +13,7 @@ export interface HostTask extends TaskPoint {
   readonly upcoming: Upcoming | undefined;
   /** An item of a loop has ended. */
   readonly onItem: (item: ItemOutcome) => void;
-  readonly onStep: (why: string) => void;
+  readonly onStep: (why: string, retriesLeft?: number) => void;
 }
 
 export interface LoopProgress {

@@ -39,8 +39,15 @@ export const censored = ({
   changed,
   failed,
   failure,
+  result,
+  wouldAct,
 }: TaskOutcome): Pick<TaskOutcome, "result" | "failure"> => ({
-  result: { censored: "hidden by no_log", changed, ...(failed ? { failed } : {}) },
+  result: {
+    censored: "hidden by no_log",
+    changed,
+    ...(failed ? { failed } : {}),
+    ...(wouldAct && result["skipped"] === true ? { skipped: true } : {}),
+  },
   failure: failure && {
     message: "failed; the reason is hidden by no_log",
     fix: "no_log: false on the task, for one run, shows it",

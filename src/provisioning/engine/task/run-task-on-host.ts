@@ -100,7 +100,15 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
       },
     );
     const { label, outcome } = labelled(work, item, currentVariables(), toldAsInterrupted(work, ran));
-    const ended = { item, withTimes: itemWithTimes(items, index), label, vars: valuesOf(vars), outcome };
+    const wholeItem = loop.label === undefined && typeof item !== "string" ? wholeOf(item, label) : undefined;
+    const ended = {
+      item,
+      withTimes: itemWithTimes(items, index),
+      label,
+      wholeItem,
+      vars: valuesOf(vars),
+      outcome,
+    };
     outcomes.push(ended);
     if (!outcome.skipped) before = outcome.result;
     for (const [name, variable] of setBy(work, outcome)) set.set(name, variable);
@@ -151,6 +159,11 @@ function labelled(work: HostTask, item: JsonValue, variables: TaskVariables, out
     const result = { ...outcome.result, failed: true, msg };
     return { label: labelOf(work, item), outcome: { ...outcome, failed: true, failure, result } };
   }
+}
+
+function wholeOf(item: JsonValue, label: string): string | undefined {
+  const whole = str(item);
+  return whole === label ? undefined : whole;
 }
 
 /** Text is shown as it is, an object by a member that names it, or in short. */

@@ -172,8 +172,8 @@ class TaskRun {
         noLog ||= isHidden;
         this.#emitItem(host, item, isHidden);
       },
-      onStep: (what) => {
-        if (showsSteps) run.emit({ type: "task-progress", id: this.#id, host: host.name, what });
+      onStep: (what, retriesLeft) => {
+        if (showsSteps) run.emit({ type: "task-progress", id: this.#id, host: host.name, what, retriesLeft });
       },
     });
     noLog ||= outcome.noLog === true;
@@ -337,11 +337,11 @@ class TaskRun {
     }
   }
 
-  #emitItem(host: HostState, { label, outcome }: ItemOutcome, noLog: boolean): void {
+  #emitItem(host: HostState, { label, wholeItem, outcome }: ItemOutcome, noLog: boolean): void {
     if (this.#isQuiet) return;
     const status = this.#statusOf(outcome, false);
     const event = this.#hostEvent({ host, outcome, status, elapsedMs: 0, noLog });
-    this.#play.run.emit({ ...event, item: noLog ? "(hidden)" : label });
+    this.#play.run.emit({ ...event, ...(noLog ? { item: "(hidden)" } : { item: label, wholeItem }) });
   }
 
   #emitHost(ended: Ended): void {

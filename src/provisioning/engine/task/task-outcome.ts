@@ -70,6 +70,7 @@ export interface ItemOutcome {
   /** The item with the dates that it holds as text, if it has any. */
   readonly withTimes?: Value | undefined;
   readonly label: string;
+  readonly wholeItem?: string;
   /** Loop variables, as they stand in the registered results. */
   readonly vars: JsonObject;
   readonly outcome: TaskOutcome;

@@ -1,0 +1,44 @@
+/** The event of an include: who has skipped it, and which files it has brought. */
+import { ProvisionError } from "../../../base/errors.ts";
+import type { JsonValue } from "../../../base/json.ts";
+import type { IncludeRole, IncludeTasks } from "../../playbook/model.ts";
+import { str } from "../../vars/expressions/text.ts";
+import type { EngineEvent } from "../api/events.ts";
+import { withFacts } from "../facts/retry-with-facts.ts";
+import { MissingFacts } from "../scope/missing-facts.ts";
+import { taskTitle } from "../scope/task-titles.ts";
+import type { TaskVariables } from "../scope/task-variables.ts";
+import { variablesOf } from "../scope/variable-layers.ts";
+import type { Point } from "../state/hosts-at-statement.ts";
+import type { PlayState } from "../state/play-state.ts";
+import { actionOf } from "./fail-include.ts";
+
+type Include = IncludeTasks | IncludeRole;
+export type Told = Pick<Extract<EngineEvent, { type: "include" }>, "skipped" | "files">;
+
+export async function tellInclude(
+  play: PlayState,
+  include: Include,
+  point: Point,
+  told: Told,
+): Promise<void> {
+  const { around, hosts } = point;
+  const [host] = hosts;
+  const isAction = include.kind === "include-tasks" && include.isAction === true;
+  if (host === undefined || isAction || play.run.startAtAndStep.waitsForStart) return;
+  const named = { name: include.name, action: actionOf(include) };
+  const task = await withFacts(play, async () =>
+    taskTitle(named, variablesOf({ play, host, around, task: include })),
+  );
+  play.run.emit({ type: "include", task, role: include.role?.name, handler: around.handlers, ...told });
+}
+
+/** A label may be there to hide the item, so one that cannot be rendered shows nothing. */
+export function itemLabel({ loop }: Include, item: JsonValue, variables: TaskVariables): string {
+  try {
+    return str(loop?.label === undefined ? item : variables.value(loop.label));
+  } catch (error) {
+    if (error instanceof ProvisionError || error instanceof MissingFacts) return "";
+    throw error;
+  }
+}

@@ -1,0 +1,225 @@
+/** The layout and the fixed labels of ansible-playbook's default output, for scripts that read it. The words are ours. */
+import { isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
+import type { EngineEvent, HostRecap, TaskStatus } from "../engine/api/events.ts";
+import { paintStatus, palette } from "./colour.ts";
+import { visibleWidth } from "./fit-text.ts";
+import { formatError } from "./format-error.ts";
+import { TaskProfile } from "./profile.ts";
+import type { Reporter, ReporterOptions } from "./reporter.ts";
+import {
+  cleanText,
+  diffLines,
+  hostLabel,
+  oneLine,
+  type TaskHostEvent,
+  type TextStyle,
+} from "./task-lines.ts";
+
+type Of<T extends EngineEvent["type"]> = Extract<EngineEvent, { type: T }>;
+
+export function ansibleReporter(options: ReporterOptions): Reporter {
+  const style: TextStyle = { ...options, colours: palette(options.colour) };
+  const layout = new AnsibleLayout(style);
+  const profile = options.profile ? new TaskProfile() : undefined;
+  return {
+    report(event) {
+      profile?.add(event);
+      const times = event.type === "run-end" ? (profile?.lines(style) ?? []) : [];
+      for (const line of [...layout.of(event), ...times]) options.write(`${line}\n`);
+      const aside = asideOf(event, style);
+      if (aside !== undefined) options.writeAside?.(`${aside}\n`);
+    },
+    close: async () => {},
+  };
+}
+
+/** What has no place in the layout. Scripts count lines of standard output, so it stands apart. */
+function asideOf(event: EngineEvent, style: TextStyle): string | undefined {
+  if (event.type === "warning")
+    return cleanText(style, `[WARNING]: ${event.place ? `${event.place}: ` : ""}${event.message}`);
+  if (event.type === "owed-handlers")
+    return cleanText(style, `${event.host} owes from an earlier run: ${event.handlers.join(", ")}`);
+  if (event.type === "run-end") return event.stopped && cleanText(style, event.stopped);
+  if (event.type === "connect") return event.error && formatError(event.error, style);
+  if (event.type !== "task-host" || event.item !== undefined) return undefined;
+  const isFinal = event.status === "failed" || event.status === "unreachable";
+  return isFinal ? event.failure?.error && formatError(event.failure.error, style) : undefined;
+}
+
+const counts = ["ok", "changed", "unreachable", "failed", "skipped", "rescued", "ignored"] as const;
+const gathering = { id: 0, task: "Gathering Facts", handler: false };
+
+class AnsibleLayout {
+  readonly #style: TextStyle;
+  readonly #running = new Map<number, Of<"task-start">>();
+  /** The task whose banner is the last one. */
+  #shown: number | undefined;
+  /** By task and host: what the items that were told have failed of, if anything. */
+  readonly #items = new Map<string, Set<string | undefined>>();
+  /** By host: what check mode has told otherwise than the engine counts it. */
+  readonly #recounted = new Map<string, { ok: number; changed: number; skipped: number }>();
+
+  constructor(style: TextStyle) {
+    this.#style = style;
+  }
+
+  of(event: EngineEvent): string[] {
+    switch (event.type) {
+      case "play-start":
+        return this.#banner(`PLAY [${event.play}]`);
+      case "play-skipped":
+        return [...this.#banner(`PLAY [${event.play}]`), "skipping: no hosts matched"];
+      case "connect": {
+        if (event.message === undefined) return [];
+        const result = this.#json({ changed: false, msg: event.message, unreachable: true }, false);
+        const line = `fatal: [${hostLabel(event.host)}]: UNREACHABLE! => ${result}`;
+        return [...this.#under(gathering), this.#paint("failed", line)];
+      }
+      case "gathering":
+        return [...this.#under(gathering), this.#passed(event.status, hostLabel(event.host))];
+      case "include":
+        return this.#include(event);
+      case "task-start":
+        this.#running.set(event.id, event);
+        // Where hosts go their own ways, a banner waits for its first line.
+        return this.#running.size === 1 ? this.#under(event) : [];
+      case "task-progress": {
+        const task = this.#running.get(event.id);
+        if (event.retriesLeft === undefined || task === undefined) return [];
+        const what = `${this.#line(task.task)} (${event.retriesLeft} retries left).`;
+        return [...this.#under(task), `FAILED - RETRYING: [${hostLabel(event.host)}]: ${what}`];
+      }
+      case "task-host":
+        return [...this.#under(this.#running.get(event.id)), ...this.#taskHost(event)];
+      case "task-end":
+        this.#running.delete(event.id);
+        return [];
+      case "show":
+        // What debug shows is in its result.
+        return this.#running.get(this.#shown ?? 0)?.module === "pause"
+          ? [cleanText(this.#style, event.text)]
+          : [];
+      case "run-end": {
+        const hosts = event.recap.toSorted((a, b) => (a.host < b.host ? -1 : 1));
+        return [...this.#banner("PLAY RECAP"), ...hosts.map((host) => this.#recap(host)), ""];
+      }
+      default:
+        return [];
+    }
+  }
+
+  #banner(text: string): string[] {
+    this.#shown = undefined;
+    const title = this.#line(text);
+    return ["", `${title} ${"*".repeat(Math.max(3, 79 - visibleWidth(title)))}`];
+  }
+
+  #under(task: Pick<Of<"task-start">, "id" | "task" | "role" | "handler"> | undefined): string[] {
+    if (task === undefined || task.id === this.#shown) return [];
+    const name = task.role === undefined ? task.task : `${task.role} : ${task.task}`;
+    const lines = this.#banner(`${task.handler ? "RUNNING HANDLER" : "TASK"} [${name.trim()}]`);
+    this.#shown = task.id;
+    return lines;
+  }
+
+  #include(event: Of<"include">): string[] {
+    this.#shown = undefined;
+    return [
+      ...this.#under({ ...event, id: -1 }),
+      ...event.skipped.map(({ host, item }) => this.#passed("skipped", hostLabel(host), item)),
+      ...event.files.map(
+        ({ file, hosts, item }) =>
+          `included: ${this.#line(file)} for ${hostLabel(hosts.join(", "))}${this.#item(item)}`,
+      ),
+    ];
+  }
+
+  #taskHost(event: TaskHostEvent): string[] {
+    const { id, host, result, delegatedTo = host, failure } = event;
+    const [key, status, item] = [`${id} ${host}`, this.#statusOf(event), event.wholeItem ?? event.item];
+    const ofItems = this.#items.get(key);
+    if (item === undefined) this.#items.delete(key);
+    else this.#items.set(key, (ofItems ?? new Set()).add(failure?.message));
+    const isLost = status === "unreachable" || result["unreachable"] === true;
+    const ignoring = status === "ignored" ? [this.#paint(status, "...ignoring")] : [];
+    // Its items have told it all, unless the loop itself broke off.
+    const isTold = item === undefined && ofItems !== undefined && (!failure || ofItems.has(failure.message));
+    if (isTold && !isLost && status !== "skipped") return ignoring;
+    const module = this.#running.get(id)?.module;
+    const isTelling =
+      (module === "debug" || module === "assert") && status !== "skipped" && !result["censored"];
+    const json = () => ` => ${this.#json(shownOf(result, module), isTelling || this.#style.verbosity > 2)}`;
+    const who = hostLabel(delegatedTo === host || status === "skipped" ? host : `${host} -> ${delegatedTo}`);
+    if (status === "ok" || status === "changed" || status === "skipped") {
+      const diffs = (status === "changed" ? event.diffs : []).flatMap((diff) => {
+        const [path, hunks] = [this.#line(diff.path), diffLines(diff, this.#style).slice(2)];
+        return hunks.length === 0 ? [] : [`--- before: ${path}`, `+++ after: ${path}`, ...hunks, ""];
+      });
+      return [
+        ...diffs,
+        this.#passed(status, who, item, isTelling || this.#style.verbosity > 0 ? json() : ""),
+      ];
+    }
+    const head =
+      item === undefined
+        ? `fatal: [${who}]: ${isLost ? "UNREACHABLE" : "FAILED"}!`
+        : `failed: [${who}] (item=${this.#line(item)})`;
+    return [this.#paint("failed", head + json()), ...ignoring];
+  }
+
+  /** Ansible's check mode knows no "would" and no "unsure", and skips a command. */
+  #statusOf({ status, result, host, item }: TaskHostEvent): TaskStatus {
+    if (status !== "would-change" && status !== "unsure") return status;
+    const isChange = status === "would-change" && result["changed"] !== false;
+    const told = result["skipped"] === true ? "skipped" : isChange ? "changed" : "ok";
+    if (item !== undefined) return told;
+    const by = this.#recounted.get(host) ?? { ok: 0, changed: 0, skipped: 0 };
+    this.#recounted.set(host, by);
+    if (status === "would-change" && told !== "changed") by.changed--;
+    if (told === "skipped") [by.ok, by.skipped] = [by.ok - 1, by.skipped + 1];
+    return told;
+  }
+
+  #passed(status: "ok" | "changed" | "skipped", who: string, item?: string, json = ""): string {
+    if (status !== "skipped") return this.#paint(status, `${status}: [${who}]${this.#item(item)}${json}`);
+    return this.#paint(
+      status,
+      `skipping: [${who}]${item === undefined ? "" : `${this.#item(item)} `}${json}`,
+    );
+  }
+
+  #recap(recap: HostRecap): string {
+    const by: Partial<HostRecap> = this.#recounted.get(recap.host) ?? {};
+    const cells = counts.map((name) => `${name}=${String(recap[name] + (by[name] ?? 0)).padEnd(4)}`);
+    return `${hostLabel(recap.host).padEnd(26)} : ${cells.join(" ")}`;
+  }
+
+  /** As Python lays it out, with sorted keys. Texts are masked before they are quoted. */
+  #json(value: JsonValue, isTall: boolean, indent = "\n"): string {
+    if (typeof value === "string") return JSON.stringify(cleanText(this.#style, value));
+    const isList = Array.isArray(value);
+    if (!isList && !isJsonObject(value)) return this.#style.mask(pythonJson(value));
+    const inner = `${indent}    `;
+    const entries: [string, JsonValue | undefined][] = Object.entries(value);
+    const parts = (isList ? entries : entries.sort(([a], [b]) => (a < b ? -1 : 1))).flatMap(([key, each]) =>
+      each === undefined
+        ? []
+        : `${isList ? "" : `${this.#json(key, false)}: `}${this.#json(each, isTall, inner)}`,
+    );
+    const all = isTall && parts.length > 0 ? inner + parts.join(`,${inner}`) + indent : parts.join(", ");
+    return isList ? `[${all}]` : `{${all}}`;
+  }
+
+  readonly #line = (text: string): string => oneLine(this.#style, text);
+  readonly #item = (item?: string): string => (item === undefined ? "" : ` => (item=${this.#line(item)})`);
+  readonly #paint = (status: TaskStatus, text: string): string =>
+    paintStatus(status, this.#style.colours, text);
+}
+
+/** Without what the line itself says. Of debug, only what it was to show. */
+function shownOf(result: JsonObject, module: string | undefined): JsonObject {
+  const { failed: _failed, skipped: _skipped, diff: _diff, invocation: _invocation, ...rest } = result;
+  if (module !== "debug") return rest;
+  const { changed: _changed, attempts: _attempts, msg, ...variable } = rest;
+  return msg === undefined ? variable : { msg };
+}

@@ -1,0 +1,1 @@
+- {name: restart, ansible.builtin.debug: {msg: restarted}}

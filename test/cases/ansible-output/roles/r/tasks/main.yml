@@ -1,0 +1,2 @@
+- {name: changes, debug: {msg: in a role}, changed_when: true, notify: restart}
+- include_tasks: more.yml

@@ -1,0 +1,104 @@
+/**
+ * `X.ansible.txt` is what ansible-playbook 2.14 has printed, with the same options, standing in the cases' folder (`DIR`).
+ */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { encryptVault } from "../../src/provisioning/vars/vault/vault.ts";
+import { packageRoot } from "../support/provision.ts";
+import { runHere } from "../support/run-here.ts";
+
+const cases = join(packageRoot, "test/cases/ansible-output");
+const home = mkdtempSync(join(tmpdir(), "provision-layout-"));
+const env = { HOME: home, PATH: process.env["PATH"] };
+afterAll(() => rmSync(home, { recursive: true }));
+
+const withoutWords = (text: string): string => text.replaceAll(/(UNREACHABLE.*"msg": ").*(", )/g, "$1…$2");
+
+/** The result of an item does not repeat the item here: a label may be there to hide it. */
+const withoutItsOwn = (text: string): string =>
+  text
+    .replace("No config file found; using defaults\n", "")
+    .replaceAll(" (content)", "")
+    .replaceAll(/"ansible_loop_var": "item", |"item": \d, /g, "");
+
+test.each([
+  ["lines", [], 4],
+  ["verbose", ["-v"], 0],
+  ["check", ["-CD"], 0],
+])("%s.yml is laid out as by ansible-playbook", async (name, words, code) => {
+  const ran = await runHere(
+    cases,
+    ["-i", "hosts.ini", "-f1", `${name}.yml`, "--ansible-output", ...words],
+    env,
+  );
+  const recorded = readFileSync(join(cases, `${name}.ansible.txt`), "utf8");
+  expect(withoutWords(ran.text.replaceAll(cases, "DIR"))).toBe(withoutWords(withoutItsOwn(recorded)));
+  expect(ran.code).toBe(code);
+});
+
+function played(tasks: string, words: readonly string[], { cfg = "", callback = "" } = {}) {
+  writeFileSync(join(home, "ansible.cfg"), `[defaults]\n${cfg}\n`);
+  writeFileSync(join(home, "site.yml"), `- {hosts: localhost, gather_facts: false, tasks: [${tasks}]}\n`);
+  return runHere(home, ["site.yml", ...words], { ...env, ANSIBLE_STDOUT_CALLBACK: callback });
+}
+
+test.each([
+  ["default", "", [], true, false],
+  ["ansible.builtin.default", "", [], true, false],
+  ["yaml", "default", [], true, true],
+  ["yaml", "", [], false, true],
+  ["default", "json", [], false, false],
+  ["default", "", ["--plain"], false, false],
+])("stdout_callback = %s, %j in the environment, %j", async (name, callback, words, isChosen, isNamed) => {
+  const { text, errors } = await played("", words, { cfg: `stdout_callback = ${name}`, callback });
+  expect([text.includes("PLAY RECAP"), errors.includes("not used here")]).toEqual([isChosen, isNamed]);
+});
+
+test("a link named ansible-playbook chooses it", async () => {
+  await played("", []);
+  const link = join(home, "ansible-playbook");
+  symlinkSync(join(packageRoot, "provision"), link);
+  const said = (word: string) => execFileSync(link, [word], { cwd: home, env, encoding: "utf8" });
+  expect(said("site.yml")).toContain("PLAY [localhost] ***");
+  expect(said("--version")).toMatch(/^provision \d/);
+});
+
+test.each(["--ansible-output", "--json"])(
+  "%s shows no secret, no control and nothing under no_log",
+  async (how) => {
+    writeFileSync(join(home, "password"), "opens\n");
+    writeFileSync(join(home, "vault.yml"), encryptVault(Buffer.from(`s: "hun'ter\\"2\\\\2\\tzwei"\n`), { id: "default", password: () => Buffer.from("opens") }));
+    writeFileSync(join(home, "none.yml"), "[]\n");
+    const tasks = `
+    {name: "{{ s }}\\e[2J", debug: {msg: {"{{ s }}": ["{{ s }}", "\\e[2J\\u202e"]}}, loop: [{k: "{{ s }}"}]},
+    {include_tasks: none.yml, loop: [["{{ s }}"]]},
+    {include_tasks: none.yml, loop: [unseen], no_log: true},
+    {include_tasks: none.yml, loop: [unseen], loop_control: {label: "{{ nothing }}"}},
+    {fail: {msg: unseen}, loop: [{k: unseen}], no_log: true, ignore_errors: true},
+    {fail: {msg: "{{ s }}"}}`;
+    const { text, errors } = await played(tasks, [how, "-vvv", "-e@vault.yml", "--vault-pass-file=password"]);
+    expect(text).toContain("hidden by no_log");
+    for (const hidden of ["zwei", "unseen", "[2J", "\u202e"]) expect(text + errors).not.toContain(hidden);
+  },
+);
+
+test("a command that check mode leaves out is skipped under no_log too", async () => {
+  const { text } = await played("{command: id, no_log: true}", ["--ansible-output", "-C"]);
+  expect(text).toMatch(/skipping: \[localhost]\n.*ok=0 +changed=0 .*skipped=1/s);
+});
+
+test("an error's place stands apart from the lines that scripts count", async () => {
+  const { text, errors } = await played('{debug: {msg: "{{ nothing }}"}}', ["--ansible-output"]);
+  expect(text).toContain("fatal: [localhost]: FAILED! => {");
+  expect(errors).toMatch(/^site\.yml:1:\d+: error\[undefined-variable]/m);
+});
+
+test.each([[[]], [["-i", "a,b,", "-l", "localhost"]]])(
+  "the implicit localhost is a host: %j",
+  async (words) => {
+    expect((await played("", words)).text).toContain("site.yml on 1 host\n");
+  },
+);
