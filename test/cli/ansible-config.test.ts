@@ -185,6 +185,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ["galaxy", "ignore_certs", "ANSIBLE_GALAXY_IGNORE", "y", { galaxyIgnoresCerts: true }],
   ["defaults", "log_path", "ANSIBLE_LOG_PATH", "/var/a.log", { logPath: "/var/a.log" }],
   ["defaults", "show_custom_stats", "ANSIBLE_SHOW_CUSTOM_STATS", "y", { showsStats: true }],
+  ["defaults", "stdout_callback", "ANSIBLE_STDOUT_CALLBACK", "default", { wantsAnsibleOutput: true }],
   ["defaults", "module_name", "", "shell", { moduleName: "shell" }],
   ["ssh_connection", "retries", "ANSIBLE_SSH_RETRIES", "3", { sshRetries: "3" }],
   ["provision", "trusted_users", "PROVISION_TRUSTED_USERS", "ops, 33", { trustedUsers: ["ops", "33"] }],

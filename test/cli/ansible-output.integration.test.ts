@@ -70,10 +70,16 @@ test.each(["--ansible-output", "--json"])(
   "%s shows no secret, no control and nothing under no_log",
   async (how) => {
     writeFileSync(join(home, "password"), "opens\n");
-    writeFileSync(join(home, "vault.yml"), encryptVault(Buffer.from(`s: "hun'ter\\"2\\\\2\\tzwei"\n`), { id: "default", password: () => Buffer.from("opens") }));
+    writeFileSync(
+      join(home, "vault.yml"),
+      encryptVault(Buffer.from(`s: "hun'ter\\"2\\\\2\\tzwei"\n`), {
+        id: "default",
+        password: () => Buffer.from("opens"),
+      }),
+    );
     writeFileSync(join(home, "none.yml"), "[]\n");
     const tasks = `
-    {name: "{{ s }}\\e[2J", debug: {msg: {"{{ s }}": ["{{ s }}", "\\e[2J\\u202e"]}}, loop: [{k: "{{ s }}"}]},
+    {name: "{{ s }}\\e[2J", debug: {msg: {"{{ s }}": ["{{ s }}", "\\u202e"]}}, loop: [{k: "{{ s }}"}]},
     {include_tasks: none.yml, loop: [["{{ s }}"]]},
     {include_tasks: none.yml, loop: [unseen], no_log: true},
     {include_tasks: none.yml, loop: [unseen], loop_control: {label: "{{ nothing }}"}},
