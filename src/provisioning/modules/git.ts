@@ -99,11 +99,16 @@ function isRight(given: GitArgs, state: GitState, target: Target): boolean {
   return state.isThere && isWhole && state.head.startsWith(commit) && state.url === repoOf(given).address;
 }
 
-/** What HEAD's commit does not tell: a mirror's other branches, a signature that failed last time, and so on. */
+/** What HEAD's commit does not tell: other branches and tags, a signature that failed last time, and so on. */
 function mayLag(given: GitArgs, { refs, localRefs, branch }: GitState, target: Target): boolean {
-  if (!given.bare) return given.verify_commit || given.track_submodules || branch !== (target.branch ?? "");
+  if (!given.bare && (given.verify_commit || given.track_submodules || branch !== (target.branch ?? "")))
+    return true;
+  // Who names a commit, or asks for little history, wants no more than that version.
+  if (!given.bare && (given.depth || given.single_branch || target.commit === given.version)) return false;
+  const ownName = (name: string) =>
+    given.bare ? name : name.replace(/^refs\/heads\//, `refs/remotes/${given.remote}/`);
   const isBehind = ([name, id]: readonly [string, string]) =>
-    /^refs\/(heads|tags)\/[^^]+$/.test(name) && localRefs.get(name) !== id;
+    /^refs\/(heads|tags)\/[^^]+$/.test(name) && localRefs.get(ownName(name)) !== id;
   return given.refspec !== undefined || [...(refs ?? [])].some(isBehind);
 }
 
@@ -342,8 +347,8 @@ export default defineModule({
   name: "git",
   summary: "Checks out a repository, and keeps it at a version.",
   differences: [
-    "A checkout that is right is not fetched into.",
-    "A tag that has moved needs no `force`.",
+    "A checkout that is right is not fetched into if `version` is a commit, or with `depth` or `single_branch`.",
+    "A tag that has moved (`nightly`) is followed without `force`. There every later run fails.",
     "Where others can change the way to `dest`, a new clone is made in /var/tmp, or in a folder above `dest` on its file system, and then moved: that place needs the room, and a `post-checkout` hook runs there.",
   ],
   args,

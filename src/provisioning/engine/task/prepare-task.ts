@@ -136,6 +136,10 @@ function argsOf(
     for (const secret of secretsOf(module.args, parsed.data)) play.run.request.secrets?.add(secret);
     return { module, args: parsed.data, given };
   }
+  for (const heir of (module.kind === "host" && module.heirs) || []) {
+    const whole = module.args.safeParse({ ...defaultsOf(heir, point, variables), ...given });
+    if (whole.success) return { module, args: whole.data, given };
+  }
   const { issues } = parsed.error;
   const standIn = areForAnsible(issues) ? task.findStandIn?.() : undefined;
   if (standIn !== undefined) {
@@ -165,22 +169,6 @@ export async function prepareAtItsTurn(point: TaskPoint, variables: TaskVariable
     await point.play.run.loadModules([standIn]);
     return prepareTask(point, variables);
   }
-}
-
-/** Only the host tells of some tasks that they are for Ansible's own module: `package` where it has apk. */
-export async function preparedForHost(
-  { play, task }: TaskPoint,
-  prepared: PreparedTask,
-  machine: () => Promise<Machine>,
-): Promise<PreparedTask> {
-  const { module, args, given } = prepared;
-  if (module.kind !== "host" || module.isForAnsible === undefined) return prepared;
-  const standIn = module.isForAnsible(args as never, (await machine()).base)
-    ? task.findStandIn?.()
-    : undefined;
-  if (standIn === undefined) return prepared;
-  await play.run.loadModules([standIn]);
-  return { ...prepared, module: play.run.module(standIn), args: given };
 }
 
 /** `set_fact: {"{{ name }}_port": 80}` */

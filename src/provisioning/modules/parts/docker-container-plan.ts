@@ -24,7 +24,7 @@ import {
   untilHealthy,
   updates,
 } from "./docker-container-steps.ts";
-import { dockerStep } from "./docker-engine.ts";
+import { dockerStep, withDeed } from "./docker-engine.ts";
 
 export interface ContainerState {
   readonly container: JsonObject | undefined;
@@ -111,7 +111,9 @@ function planPull(
   if (check && !isMissing && given.pull_check_mode_behavior === "image_not_present") return undefined;
   const platform = given.platform === undefined ? [] : ["--platform", given.platform];
   return {
-    steps: [dockerStep(given, `pull ${name}`, "pull", "--quiet", ...platform, "--", name)],
+    steps: [
+      withDeed("pulled_image", dockerStep(given, `pull ${name}`, "pull", "--quiet", ...platform, "--", name)),
+    ],
     diffs: [],
     again: true,
     // Whether a newer one has come is seen in the next round.
