@@ -39,6 +39,8 @@ export interface ErrorFields {
   readonly obstacle?: Obstacle | undefined;
   /** A value was missing that a run may still get: a check without a run does not hold it against a playbook. */
   readonly isTooEarly?: boolean | undefined;
+  /** See Refusal. */
+  readonly isForAnsible?: boolean | undefined;
   readonly cause?: unknown;
 }
 
@@ -51,6 +53,7 @@ export class ProvisionError extends Error {
   readonly fix: string | undefined;
   readonly obstacle: Obstacle | undefined;
   readonly isTooEarly: boolean | undefined;
+  readonly isForAnsible: boolean | undefined;
   /** Further errors found by the same check, in order of appearance. */
   readonly also: readonly ProvisionError[];
 
@@ -65,6 +68,7 @@ export class ProvisionError extends Error {
     this.fix = fields.fix;
     this.obstacle = fields.obstacle;
     this.isTooEarly = fields.isTooEarly;
+    this.isForAnsible = fields.isForAnsible;
     this.also = also;
   }
 }

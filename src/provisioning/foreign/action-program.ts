@@ -49,7 +49,7 @@ def connection(context, told, variables, templar):
         transport = _load_name = kind
         ansible_name = kind if '.' in kind else 'ansible.builtin.' + kind
         has_pipelining = always_pipeline_modules = True
-        environment, job = told['environment'], {}
+        environment, job = {k: v for k, v in told['environment'].items() if k != 'PATH'}, {}
         def _connect(self): return self
         def close(self): pass
         def reset(self):

@@ -88,7 +88,15 @@ const commandOf = (name: string, { sh, stdin }: { sh: string; stdin: Uint8Array 
     read: () => undefined,
     plan: () => ({
       steps: [
-        { do: "run", why: `run ${name}`, argv: ["sh", "-c", sh], stdin, okCodes: everyCode, secret: true },
+        {
+          do: "run",
+          why: `run ${name}`,
+          argv: ["/bin/sh", "-c", sh],
+          stdin,
+          okCodes: everyCode,
+          secret: true,
+          taskPath: "itself",
+        },
       ],
       diffs: [],
       unchanged: true,

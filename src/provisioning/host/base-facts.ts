@@ -4,6 +4,13 @@ import type { HostScript } from "./compile-questions.ts";
 import type { HostFacts } from "./host-facts.ts";
 import { badAnswer } from "./sections.ts";
 
+/** See `lacks`. Linux without Python can only be served by our modules, so they try. */
+const lacksSh = `l=; if command -v python3 || [ -x /usr/libexec/platform-python ]; then
+for p in awk find getent; do command -v $p || l="$l $p"; done
+p=; read -r p </proc/1/comm; [ $s != systemd ] && command -v rc-service && p=openrc
+case $s:$p in upstart:*|*:openrc*|*:procd|*:runit|*:runit-init|*:svscan) l="$l init";; esac; fi >/dev/null 2>&1
+[ -d /proc/sys/kernel ] || case $(uname -s 2>/dev/null) in Linux|'') ;; *) l="$l Linux";; esac; printf 'lacks=%s\\n' "$l"`;
+
 const script = `
 PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
 printf 'id=%s\\n' "$(id -u)"; printf 'user=%s\\n' "$(id -un)"; printf 'home=%s\\n' ~; printf 'root_home=%s\\n' ~root
@@ -12,6 +19,7 @@ if [ -d /run/systemd/system ]; then s=systemd; elif [ -e /etc/init/rc-sysinit.co
 elif [ -d /etc/init.d ]; then s=sysvinit; else s=none; fi; printf 'service_manager=%s\\n' "$s"
 if command -v apt-get >/dev/null 2>&1; then k=apt; elif command -v dnf >/dev/null 2>&1; then k=dnf; elif command -v apk >/dev/null 2>&1; then k=apk; else k=none; fi
 printf 'package_manager=%s\\n' "$k"
+${lacksSh}
 printf 'end=\\n'; exit 0`;
 
 export const baseFactsScript = (): HostScript => ({ script });
@@ -25,6 +33,7 @@ export function readBaseFacts(stdout: Uint8Array): HostFacts["base"] {
   const id = value("id");
   if (!/^\d+$/.test(id) || !text.includes("\nend=\n")) throw badAnswer("the host's base facts were cut off");
   const machineId = value("machine_id");
+  const lacks = value("lacks").match(/\w+/g);
   return {
     serviceManager: serviceManagers.find((each) => each === value("service_manager")) ?? "none",
     packageManager: packageManagers.find((each) => each === value("package_manager")) ?? "none",
@@ -33,5 +42,6 @@ export function readBaseFacts(stdout: Uint8Array): HostFacts["base"] {
     home: value("home"),
     rootHome: value("root_home"),
     ...(machineId === "" ? {} : { machineId }),
+    ...(lacks === null ? {} : { lacks }),
   };
 }

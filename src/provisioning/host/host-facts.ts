@@ -5,6 +5,8 @@ export interface HostFacts {
   readonly base: {
     readonly serviceManager: "systemd" | "sysvinit" | "upstart" | "none";
     readonly packageManager: "apt" | "dnf" | "apk" | "none";
+    /** Of what some of our modules count on: small tools by name, "Linux", "init" (systemd, or plain init scripts). */
+    readonly lacks?: readonly string[];
     readonly uid: number;
     readonly user: string;
     readonly home: string;

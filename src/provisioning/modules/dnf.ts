@@ -120,6 +120,7 @@ function read({ upgrades, unneeded, listed, ...answers }: Answered<ReturnType<ty
   const installed = linesSaid(answers.installed);
   return {
     distrust: distrustIn(answers.installed),
+    hasNoDnf: [upgrades, listed, unneeded].some((answer) => answer?.code === 127),
     missing: args.name.filter((name, index) => name !== "*" && installed[index] !== "yes"),
     // dnf's word for "there are upgrades".
     hasUpgrades: upgrades?.code === 100,
@@ -135,6 +136,7 @@ function read({ upgrades, unneeded, listed, ...answers }: Answered<ReturnType<ty
 
 function plan(args: DnfArgs, state: ReturnType<typeof read>): Plan {
   if (state.distrust !== undefined) return refuse(state.distrust);
+  if (state.hasNoDnf) return refuse({ refused: "there is no dnf on the host", isForAnsible: true });
   if (args.list !== undefined) return nothing;
   const goal = goalOf(args);
   const run = (verb: string, names: readonly string[]): Plan => ({

@@ -94,6 +94,7 @@ const shutSh = shellQuote(`for d do [ -r "$d" ] || printf '\\0shut %s\\n\\0' "$d
  * the login's language.
  */
 const findSh = `n=$1 b=$2 l=$3 c=$4 e=$5 z=$6 h=$7; shift 7; apart=${apartSh}
+command -v find >/dev/null || exit 127
 one() {
   top=$1; shift; [ "$n" = 1 ] || set -- -type d -exec sh -c ${shutSh} sh {} +
   find $l "$top" -mindepth 1 \${n:+-maxdepth "$n"} -exec sh -c "$apart" "stat -c '${statFormat}' --" {} + "$@" 2>/dev/null
@@ -163,7 +164,8 @@ function readHost(answer: ScriptAnswer, given: FindArgs): Seen {
 
 function read(answer: ScriptAnswer, given: FindArgs, context: ModuleContext): FindState {
   const seen = readHost(answer, given);
-  return { ...seen, chosen: chosenOf(given, seen, context) };
+  const lack = { refused: "there is no find on the host", fix: "install findutils", isForAnsible: true };
+  return { ...seen, chosen: answer.code === 127 ? lack : chosenOf(given, seen, context) };
 }
 
 const unitSeconds: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800 };

@@ -18,7 +18,7 @@ const packagesSh = `if command -v dpkg-query >/dev/null; then echo manager apt; 
   printf '%s\\n' "$all" | sed -n '/^not-installed/d; /^config-files/d; s/^[a-z-]*\\t/package /p'
   ${originsSh}
 elif command -v rpm >/dev/null; then echo manager rpm; rpm -qa --qf 'package name=%{NAME}\\tversion=%{VERSION}\\trelease=%{RELEASE}\\tepoch=%{EPOCH}\\tarch=%{ARCH}\\tcategory=%{GROUP}\\n'
-elif command -v apk >/dev/null; then echo manager apk; all=$(apk info -v) || exit; printf '%s\\n' "$all" | sed 's/^/package name=/; s/-\\([0-9][^-]*-r[0-9]*\\)$/\\tversion=\\1/'
+elif command -v apk >/dev/null; then echo manager apk; all=$(apk info -v) || exit; printf '%s\\n' "$all" | sed 's/^/package name=/; s/-\\([0-9][^-]*\\)-\\(r[0-9]*\\)$/\\tversion=\\1\\trelease=\\2/'
 fi`;
 
 interface Package extends JsonObject {
@@ -51,7 +51,7 @@ export default defineModule({
     "`category` is the section that a package names itself. There it is that of the package lists.",
   ],
   args: defineArgs({
-    manager: list("Of Ansible: which package managers; the host's own is found out.", { default: ["auto"] }),
+    manager: list("Which package managers count. auto: the host's own.", { default: ["auto"] }),
     strategy: choice(["first", "all"])("Of Ansible: hosts with several package managers.", {
       default: "first",
     }),
@@ -64,9 +64,15 @@ export default defineModule({
     ...readPackages(namedLines(answer)),
     problem: answer.code === 0 ? undefined : textOf(answer.stderr).trim(),
   }),
-  plan: (_args, { manager, problem }) => {
-    if (manager === "") return refuse("this host has none of dpkg, rpm and apk");
-    return problem === undefined ? nothing : refuse(`the packages cannot be listed: ${problem}`);
+  plan: (args, { manager, packages, problem }) => {
+    const lack = (refused: string) => refuse({ refused, isForAnsible: true });
+    if (manager === "") return lack("this host has none of dpkg, rpm and apk");
+    if (problem !== undefined) return lack(`the packages cannot be listed: ${problem}`);
+    const wanted = args.manager.map((name) => name.toLowerCase().replace(/^(?:dnf5?|yum|zypper)$/, "rpm"));
+    if (!wanted.includes("auto") && !wanted.includes(manager))
+      return lack(`this host's packages are those of ${manager}, which manager does not name`);
+    // As a tool to build packages with, dpkg or rpm is found on hosts of every kind.
+    return Object.keys(packages).length > 0 ? nothing : lack(`${manager} knows no package on this host`);
   },
   result: ({ packages }) => ({ ansible_facts: { packages } }),
 });

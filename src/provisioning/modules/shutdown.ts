@@ -10,6 +10,7 @@ const shutdownSh = `PATH=$1:$PATH
 [ "$(id -u)" = 0 ] || { echo "only root may shut the host down: become: true" >&2; exit 1; }
 if command -v shutdown >/dev/null; then [ "$2" = 0 ] || exec shutdown -h "+$2" "$3"; set -- shutdown -h now "$3"
 elif command -v systemctl >/dev/null; then set -- systemctl poweroff
+elif command -v poweroff >/dev/null; then set -- poweroff
 else echo "there is no shutdown in $1, and no systemctl" >&2; exit 1; fi
 nohup sh -c 'sleep 1; "$@"' sh "$@" >/dev/null 2>&1 </dev/null &`;
 

@@ -156,7 +156,8 @@ function loadTask(written: MapNode, context: LoadContext): Task {
     span: name?.span ?? map.span,
     action,
     module,
-    findStandIn: standInFinder(module, context),
+    // Ours is one module for both, and Ansible's dnf does not know the old yum.
+    findStandIn: standInFinder(module === "dnf" && action.endsWith("yum") ? "yum" : module, context),
     ...(context.collections.length === 0 ? {} : { collections: context.collections }),
     args: slips[0] === undefined ? args : { slip: slips[0], ...args },
     loop: loadLoop(map, context),

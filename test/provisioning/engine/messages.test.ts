@@ -716,6 +716,7 @@ test("a host that cannot reach ports at all fails the task, and says what helps"
     code: "bad-task",
     state: "no forwarding",
     fix: "install bash there, or write delegate_to: localhost",
+    isForAnsible: true,
   });
 });
 

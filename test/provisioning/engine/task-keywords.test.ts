@@ -3,6 +3,7 @@ import { homedir } from "node:os";
 import { setImmediate } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
+import { ProvisionError } from "../../../src/base/errors.ts";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { TaskVariables } from "../../../src/provisioning/engine/scope/task-variables.ts";
 import type { ControllerModule, Module } from "../../../src/provisioning/module-kit/module.ts";
@@ -145,6 +146,38 @@ describe("arguments", () => {
       ["stay where Ansible's needs it too", { ours: lacks(false), "ansibles.ours": echo }, "failed"],
       ["stay where Ansible's is not installed", { ours: lacks(true) }, "failed"],
     ])("%s", async (_what, modules, status) => {
+      expect(statuses(await runTasks(["ours: "], { modules }))).toBe(status);
+    });
+
+    const calls = { do: "run", why: "add", argv: ["useradd"] } as const;
+    const plan = () => ({ steps: [{ ...calls, why: "first" }, calls], diffs: [] });
+    test.each([
+      ["sh: 1: exec: useradd: not found", false, "changed"],
+      ["sh: exec: line 1: useradd: not found", false, "changed"],
+      ["useradd: 3: exec: other: not found", false, "failed"],
+      ["sh: 1: exec: useradd: not found", true, "failed"],
+    ])("after %j, as a command: %s, are %s", async (said, alwaysActs, status) => {
+      const fares = { add: { ok: false, code: 127, stderr: Buffer.from(`${said}\n`) } };
+      const modules = {
+        ours: madeUp({ plan, alwaysActs }),
+        "ansibles.ours": madeUp({ plan: () => ({ steps: [], diffs: [] }) }),
+      };
+      expect(statuses(await runTasks(["ours: "], { modules, fares }))).toBe(status);
+    });
+
+    test.each([
+      [true, "changed"],
+      [false, "failed"],
+    ])("after an error that is for Ansible: %s, are %s", async (isForAnsible, status) => {
+      const plan = () => {
+        throw new ProvisionError({
+          code: "bad-task",
+          action: "reach a port",
+          state: "no bash",
+          isForAnsible,
+        });
+      };
+      const modules = { ours: madeUp({ plan }), "ansibles.ours": echo };
       expect(statuses(await runTasks(["ours: "], { modules }))).toBe(status);
     });
 

@@ -70,7 +70,7 @@ test("its command runs in check mode too, is not shown, and changes nothing by i
   const module = outcomeOf({ onHost: { sh: "id", stdin: new Uint8Array() }, goOn: says }).onHost?.module;
   expect(module).toMatchObject({ alwaysActs: true });
   expect(module?.kind === "host" && module.plan({} as never, undefined as never, {} as never)).toMatchObject({
-    steps: [{ argv: ["sh", "-c", "id"], secret: true }],
+    steps: [{ argv: ["/bin/sh", "-c", "id"], secret: true }],
     unchanged: true,
   });
 });
@@ -84,7 +84,8 @@ test("a command of an action gets its input, may end with any code, and is shown
     {
       do: "run",
       why: "run greet",
-      argv: ["sh", "-c", "cat"],
+      argv: ["/bin/sh", "-c", "cat"],
+      taskPath: "itself",
       stdin,
       okCodes: [...Array(256).keys()],
       secret: true,

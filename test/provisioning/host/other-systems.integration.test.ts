@@ -361,6 +361,21 @@ test.each<[OtherHost, object]>([
   });
 });
 
+test.each<[string, OtherHost, string | undefined]>([
+  ["nothing with the usual tools", { programs: having("python3", "find", "getent") }, undefined],
+  ["small tools", { programs: having("python3"), without: ["awk"] }, "awk find getent"],
+  ["our init under OpenRC", { programs: having("python3", "find", "getent", "rc-service") }, "init"],
+  [
+    "our init under procd",
+    { programs: having("python3", "find", "getent"), files: { "/proc/1/comm": "procd\n" } },
+    "init",
+  ],
+  ["nothing where no Python could help", { programs: having("rc-service") }, undefined],
+  ["Linux", { programs: { uname: "echo FreeBSD" } }, "Linux"],
+])("a host lacks %s", (_what, host, lacks) => {
+  expect(readBaseFacts(runOn(host, baseFactsScript().script).stdout).lacks?.join(" ")).toBe(lacks);
+});
+
 describe("facts", () => {
   function gather(host: OtherHost, subset = ["min"]) {
     const ran = runOn(host, gatherFactsScript(subset).script);

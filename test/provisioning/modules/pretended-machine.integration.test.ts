@@ -269,7 +269,7 @@ describe("package_facts", () => {
     [
       "apk",
       '[ "$*" = "info -v" ] && echo a-2b-1.20-r11',
-      { name: "a-2b", version: "1.20-r11", arch: "", category: "", source: "apk" },
+      { name: "a-2b", version: "1.20", release: "r11", epoch: null, arch: "", category: "", source: "apk" },
     ],
   ])("asks %s for what is installed", async (name, sh, entry) => {
     const { result } = await machine({}, { [name]: sh }).ask("package_facts", {});

@@ -41,5 +41,6 @@ function carried<T extends HttpAnswer | TcpAnswer>(answer: T): T {
     action: "reach a port from the host",
     state: answer.failure ?? "",
     fix: "install bash there, or write delegate_to: localhost",
+    isForAnsible: true,
   });
 }

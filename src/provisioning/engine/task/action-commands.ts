@@ -9,6 +9,12 @@ import { isLostHost } from "./outcome-of-error.ts";
 import type { PreparedTask } from "./prepare-task.ts";
 import type { TaskOutcome } from "./task-outcome.ts";
 
+/** It gets the login's PATH. The plugin puts the task's before the modules that it runs, as in Ansible. */
+export function forCommand(prepared: PreparedTask, module: AnyModule): PreparedTask {
+  const { PATH: _ofTask, ...environment } = prepared.environment;
+  return { ...prepared, module, args: {}, environment };
+}
+
 /** A plugin hears of a host that is lost: one that reboots it expects that, and tries again. */
 export async function withItsCommands(
   { play, host }: HostTask,

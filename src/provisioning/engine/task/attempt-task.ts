@@ -19,7 +19,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import type { Handler } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
-import { withItsCommands } from "./action-commands.ts";
+import { forCommand, withItsCommands } from "./action-commands.ts";
 import { pythonOf } from "./action-python.ts";
 import { settingOf } from "./action-setting.ts";
 import {
@@ -120,11 +120,7 @@ async function runOnController(
       }),
   });
   const done = await withItsCommands(work, prepared, begun, (command, isJob) =>
-    runOnMachine(
-      work,
-      { ...prepared, module: command, args: {} },
-      { ...attempt, job: isJob ? job : undefined },
-    ),
+    runOnMachine(work, forCommand(prepared, command), { ...attempt, job: isJob ? job : undefined }),
   );
   if ("notRun" in done) return done.notRun;
   let ended = done;

@@ -3,6 +3,8 @@
  * known. None may have looked at a path that an item before it changes, unless the change is known too, as the content
  * of a file is. All other items wait for their turn (rule: items in order).
  */
+
+import { otherHostsOf } from "../../foreign/other-hosts.ts";
 import { fileKind } from "../../host/compile-files.ts";
 import { isRepeatable } from "../../host/compile-runs.ts";
 import type { Answers, Question } from "../../host/question.ts";
@@ -103,6 +105,7 @@ function itemAt({ work, machine, actingUser, loop }: BulkRequest, index: number,
     // The item at hand may be delegated, and each may have its own login or address.
     if (work.play.run.machines.ifEntered(connectionOf(work, variables)) !== machine) return undefined;
     if (actingUserOfTask(prepared).key !== actingUser.key) return undefined;
+    if (otherHostsOf(prepared.module, prepared.args)?.(machine.base) === true) return undefined;
     const module = prepared.module as Module<unknown, unknown>;
     if (module.reads !== "host" || module.alwaysActs === true || module.readOnly === true) return undefined;
     const context = { ...moduleContext(work, prepared, machine, variables), round: 0, elapsedMs: 0 };

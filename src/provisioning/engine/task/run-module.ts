@@ -19,7 +19,14 @@ import {
   nobodyKnows,
 } from "../machine/steps-after-lost-reply.ts";
 import { DeadlinePassed } from "../machine/task-deadline.ts";
-import { failureResult, failureWords, stepFailure, type Taken, takenSteps } from "./step-failure.ts";
+import {
+  failureResult,
+  failureWords,
+  missingProgram,
+  stepFailure,
+  type Taken,
+  takenSteps,
+} from "./step-failure.ts";
 
 export interface ModuleRequest {
   readonly module: Module<unknown, unknown>;
@@ -88,7 +95,7 @@ export interface ModuleOutcome {
   readonly writes: readonly string[];
   readonly diffs: readonly ShownDiff[];
   readonly failure: ShownFailure | undefined;
-  /** The failure, if Ansible's module may do without what is missing, and nothing has been done yet. */
+  /** The failure, if Ansible's module may do without what is missing. */
   readonly lack?: ShownFailure | undefined;
 }
 
@@ -312,8 +319,17 @@ class ModuleRun {
       writes: steps.flatMap((step) => (step.do === "write" ? [step.path] : [])),
       diffs: this.#plans.flatMap(({ diffs }) => diffs.filter(isShown)),
       failure,
-      ...(this.#plans.at(-1)?.isForAnsible === true && this.#taken.length === 0 && { lack: failure }),
+      ...this.#lack(failure),
     };
+  }
+
+  #lack(failure: ShownFailure | undefined): Pick<ModuleOutcome, "lack"> {
+    if (this.#plans.at(-1)?.isForAnsible === true && this.#taken.length === 0) return { lack: failure };
+    // A command's program is the task's own choice, and what ran before it would run twice.
+    const program = this.#request.module.alwaysActs === true ? undefined : missingProgram(failure);
+    if (program === undefined) return {};
+    const fix = `install the package that brings ${program} before this task`;
+    return { lack: { message: `there is no ${program} on the host`, fix } };
   }
 
   #result(

@@ -1,8 +1,10 @@
 /** Only the host tells of some tasks that they are for Ansible's own module. */
+import { ProvisionError } from "../../../base/errors.ts";
+import { otherHostsOf } from "../../foreign/other-hosts.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { PreparedTask } from "./prepare-task.ts";
-import type { TaskOutcome } from "./task-outcome.ts";
+import { emptyOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 async function forStandIn({ play, task }: TaskPoint, own: PreparedTask): Promise<PreparedTask | undefined> {
   const standIn = task.findStandIn?.();
@@ -17,9 +19,8 @@ export async function preparedForHost(
   prepared: PreparedTask,
   machine: () => Promise<Machine>,
 ): Promise<PreparedTask> {
-  const { module, args } = prepared;
-  if (module.kind !== "host" || module.isForAnsible === undefined) return prepared;
-  if (!module.isForAnsible(args as never, (await machine()).base)) return prepared;
+  const isOther = otherHostsOf(prepared.module, prepared.args);
+  if (isOther === undefined || !isOther((await machine()).base)) return prepared;
   return (await forStandIn(point, prepared)) ?? prepared;
 }
 
@@ -29,10 +30,15 @@ export async function runOrHandOn(
   prepared: PreparedTask,
   run: (prepared: PreparedTask) => Promise<TaskOutcome>,
 ): Promise<TaskOutcome> {
-  const { lack, ...own } = await run(prepared);
+  const { lack, ...own } = await run(prepared).catch((error: unknown): TaskOutcome => {
+    const isLack = error instanceof ProvisionError && error.isForAnsible === true;
+    if (!isLack || point.task.findStandIn?.() === undefined) throw error;
+    return { ...emptyOutcome, lack: { message: error.message, fix: error.fix } };
+  });
   const standIn = lack && (await forStandIn(point, prepared));
   if (lack === undefined || standIn === undefined) return own;
-  const theirs = await run(standIn);
+  const ran = await run(standIn);
+  const theirs = own.changed ? { ...ran, changed: true, result: { ...ran.result, changed: true } } : ran;
   if (!theirs.failed || theirs.failure === undefined) return theirs;
   // Check mode has left out tasks that may bring the server with its client.
   if (own.unsure) return own;

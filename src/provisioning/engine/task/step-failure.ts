@@ -35,6 +35,13 @@ export function stepFailure({ step, result }: Taken): ShownFailure {
   };
 }
 
+/** The program that the shell did not find. One that has run may end with the same code. */
+export function missingProgram(failure: ShownFailure | undefined): string | undefined {
+  const program = failure?.argv?.[0];
+  const missed = /^[^\n]*: exec: (?:line \d+: )?(\S+): [^\n]*$/.exec(failure?.stderr ?? "")?.[1];
+  return failure?.code === 127 && missed === program ? program : undefined;
+}
+
 function lastLines(bytes: Uint8Array): string {
   const lines = new TextDecoder().decode(bytes).trimEnd().split("\n");
   return lines.slice(-limits.shownStderrLines).join("\n");

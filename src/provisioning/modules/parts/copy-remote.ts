@@ -59,6 +59,7 @@ export interface RemoteState {
 const compareSh = `[ -d "$1" ] || exit 0
 case $2 in /*) ;; *) set -- "$1" "$PWD/$2" "$3" "$4" "$5";; esac
 cd -- "$1" || exit 1
+command -v find >/dev/null || echo differs
 find $5 . -type f -exec sh -c '
   to=$1; shift
   for f do [ -f "$to/$f" ] || { echo differs; exit; }; done

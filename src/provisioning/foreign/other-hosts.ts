@@ -1,0 +1,45 @@
+/** Hosts on which a built-in module would go wrong without a word, and which Ansible's module of its name knows. */
+import type { JsonObject } from "../../base/json.ts";
+import { ownEntry } from "../../base/own-entry.ts";
+import type { HostFacts } from "../host/host-facts.ts";
+import type { AnyModule } from "../module-kit/module.ts";
+
+/** In the words of `lacks` of a host's base facts. With find comes xargs. */
+const needs: Readonly<Record<string, readonly string[]>> = {
+  authorized_key: ["awk", "getent"],
+  file: ["find"],
+  group: ["Linux", "awk", "getent"],
+  hostname: ["Linux", "init"],
+  mount: ["Linux"],
+  reboot: ["Linux"],
+  service: ["Linux", "init"],
+  service_facts: ["Linux", "init"],
+  sysctl: ["Linux"],
+  timezone: ["Linux"],
+  unarchive: ["find"],
+  user: ["Linux", "awk", "getent"],
+};
+
+/** By `use` a task says itself that the host is of another kind. */
+const otherUses: Readonly<Record<string, RegExp>> = {
+  hostname: /^(?:openrc|redhat|sles|solaris|\w+bsd|darwin|macosx?)$/,
+  service: /(?:^|\.)(?:openrc|openwrt_init|runit|svc|upstart)$/i,
+};
+
+/** Whether such a host needs Ansible's module for these parsed arguments. Undefined: none does, so none need be asked. */
+export function otherHostsOf(
+  module: AnyModule,
+  args: unknown,
+): ((host: HostFacts["base"]) => boolean) | undefined {
+  if (module.kind !== "host") return undefined;
+  const { name, isForAnsible } = module;
+  if (isForAnsible !== undefined) return (host) => isForAnsible(args as never, host);
+  const needed = ownEntry(needs, name);
+  if (needed === undefined) return undefined;
+  const { use, recurse, creates } = args as JsonObject;
+  if (name === "file" && recurse !== true) return undefined;
+  // Ansible's module leaves `creates` to its action, which is not called.
+  if (name === "unarchive" && creates !== undefined) return undefined;
+  const isSaid = ownEntry(otherUses, name)?.test(String(use)) === true;
+  return ({ lacks = [] }) => isSaid || needed.some((each) => lacks.includes(each));
+}

@@ -1,0 +1,35 @@
+import { expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { otherHostsOf } from "../../../src/provisioning/foreign/other-hosts.ts";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
+import { contextOf } from "../modules/answering-host.ts";
+import { type Answers, planned, says } from "../modules/tried.ts";
+
+test.each<[string, JsonObject, string, boolean]>([
+  ["service", { name: "a", state: "started" }, "init", true],
+  ["service", { name: "a", state: "started" }, "awk", false],
+  ["service", { name: "a", state: "started", use: "runit" }, "", true],
+  ["hostname", { name: "a", use: "openrc" }, "", true],
+  ["hostname", { name: "a", use: "debian" }, "", false],
+  ["unarchive", { src: "a", dest: "/b" }, "find", true],
+  ["unarchive", { src: "a", dest: "/b", creates: "/b/c" }, "find", false],
+  ["user", { name: "a" }, "Linux", true],
+  ["user", { name: "a" }, "init", false],
+  ["file", { path: "/a", state: "directory", recurse: "yes" }, "find", true],
+  ["file", { path: "/a", state: "directory" }, "find", false],
+])("%s %j on a host that lacks %j is for Ansible: %s", async (name, args, lack, is) => {
+  const module = await loadModule(name);
+  const host = { ...contextOf({ claim: "", args }).facts.base, lacks: [lack] };
+  expect(otherHostsOf(module, module.args.parse(args))?.(host) ?? false).toBe(is);
+});
+
+const bash = says("manager rpm", "package name=bash");
+test.each<[string, JsonObject, Answers, boolean]>([
+  ["dnf", { name: "a", state: "latest" }, { ...says("yes"), "script 1": { code: 127 } }, true],
+  ["find", { paths: "/a" }, { "script 0": { code: 127 } }, true],
+  ["package_facts", {}, says("manager apt"), true],
+  ["package_facts", { manager: "pacman" }, bash, true],
+  ["package_facts", { manager: ["apt", "DNF"] }, bash, false],
+])("%s %j, answered by %j, is for Ansible: %s", async (name, args, answers, is) => {
+  expect((await planned(name, args, answers)).plan.isForAnsible ?? false).toBe(is);
+});
