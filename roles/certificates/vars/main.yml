@@ -69,7 +69,8 @@ certificates_stranded: >-
 certificates_behind: >-
   {%- set behind = namespace(list=certificates_absent) -%}
   {%- for host in ansible_play_hosts -%}
-  {%- if (hostvars[host].certificates_followed | default({})).rc | default(1) != 0 -%}
+  {%- set followed = hostvars[host].certificates_followed | default({}) -%}
+  {%- if followed is skipped or followed.rc | default(1) != 0 -%}
   {%- set behind.list = behind.list + [host] -%}
   {%- endif -%}
   {%- endfor -%}

@@ -18,6 +18,7 @@
     that: haproxy_acme_known.rc | default(0) == 0
     fail_msg: haproxy_acme needs a newer haproxy-bridge than the one here, and this run brings none. Run it without --tags
     quiet: true
+  when: haproxy_acme_known is not skipped
 
 - name: an ACME client
   apt:

@@ -56,7 +56,7 @@ export interface HostModule<Args, Asked extends Asking, State, After extends Ask
   isForAnsible?(args: Args, host: HostFacts["base"]): boolean;
   /** What it registers beside `msg` when its arguments are wrong. */
   readonly whenRefused?: JsonObject;
-  /** What it registers in a probe, a task with a check mode of its own; with `alwaysActs`, only where it would act. */
+  /** What it registers in check mode, as Ansible's does; with `alwaysActs`, only where it would act. */
   leftOut?(args: Args): JsonObject;
   /** delegate_to names where its program is started, not the host that is acted on (synchronize). */
   readonly startsOnDelegate?: boolean;

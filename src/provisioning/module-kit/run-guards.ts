@@ -93,7 +93,7 @@ export function readGuards(
 /** Registered of a command that is none. */
 export const refusedRun: JsonObject = { cmd: null, ...outputResult({ code: 256, stdout: "", stderr: "" }) };
 
-/** Registered of a probe whose module knows no check mode. */
+/** Registered in check mode of a module that knows none. */
 export const notSupported: JsonObject = {
   changed: false,
   skipped: true,
@@ -103,6 +103,9 @@ export const notSupported: JsonObject = {
 /** Ansible's way to say that a program was not run. */
 export const leftOut = ({ creates, removes }: Guarded): JsonObject => ({
   ...outputResult({ code: 0, stdout: "", stderr: "" }),
+  start: null,
+  end: null,
+  delta: null,
   msg: "Command would have run if not in check mode",
   ...(creates === undefined && removes === undefined ? { changed: false, skipped: true } : { changed: true }),
 });

@@ -48,6 +48,11 @@ const wordsOf = (args: {
 }): Words =>
   args.argv !== undefined && args.argv.length > 0 ? { words: args.argv } : splitWords(args.cmd ?? "");
 
+function registeredWords(args: Parameters<typeof wordsOf>[0]): readonly string[] {
+  const split = wordsOf(args);
+  return "words" in split ? split.words : [];
+}
+
 export default defineModule({
   kind: "host",
   name: "command",
@@ -58,7 +63,7 @@ export default defineModule({
   reads: "host",
   alwaysActs: true,
   whenRefused: refusedRun,
-  leftOut: (args) => leftOut(args),
+  leftOut: (args) => ({ cmd: registeredWords(args), ...leftOut(args) }),
   ask: (args, context) => askGuards(args, context),
   read: (answers, args) => ({ needless: readGuards(answers, args) }),
   plan(args, state, context): Plan {
@@ -85,8 +90,7 @@ export default defineModule({
     };
   },
   result(state, outcome, args, { check }) {
-    const split = wordsOf(args);
-    const made = runResult("words" in split ? split.words : [], args, state, outcome, check);
+    const made = runResult(registeredWords(args), args, state, outcome, check);
     if (args.executable === undefined) return made;
     const warning = 'executable is no longer supported for "command": use "shell", or name it in the command';
     return { ...made, warnings: [warning] };

@@ -48,6 +48,7 @@ export default defineModule({
   example: "- name: into the new kernel\n  reboot: {reboot_timeout: 300}\n",
   reads: "host",
   alwaysActs: true,
+  leftOut: () => ({ changed: true, elapsed: 0, rebooted: true }),
   ask: (args) => ({ of: "script", sh: 'sh -c "$1"', args: [args.boot_time_command] }),
   read: ({ stdout }) => textOf(stdout).trim(),
   plan(args, boot, { call, check }) {

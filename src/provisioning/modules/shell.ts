@@ -26,7 +26,7 @@ export default defineModule({
   reads: "host",
   alwaysActs: true,
   whenRefused: refusedRun,
-  leftOut: (args) => leftOut(args),
+  leftOut: (args) => ({ cmd: args.cmd, ...leftOut(args) }),
   ask: (args, context) => askGuards(args, context),
   read: (answers, args) => ({ needless: readGuards(answers, args) }),
   plan(args, state, context) {

@@ -125,7 +125,7 @@ describe("check mode", () => {
       { ...unsure, skipped: true, msg: "would depend on the result of r, which check mode did not make" },
     ],
     [
-      "debug: , loop: '{{ r.rc }}'",
+      "debug: , loop: '{{ hostvars.a.r.rc }}'",
       { ...unsure, skipped: true, msg: "would depend on the result of r, s, which check mode did not make" },
     ],
   ])("behind changes that were not made, %s takes no step and registers %j", async (task, result) => {

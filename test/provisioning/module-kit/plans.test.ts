@@ -681,7 +681,14 @@ describe("a program that is run", () => {
 
   test("registers that it was left out, as a change where a path guards it, and that it is none", () => {
     const silent = { stdout: "", stdout_lines: [], stderr: "", stderr_lines: [] };
-    const said = { ...silent, rc: 0, msg: "Command would have run if not in check mode" };
+    const said = {
+      ...silent,
+      start: null,
+      end: null,
+      delta: null,
+      rc: 0,
+      msg: "Command would have run if not in check mode",
+    };
     expect([{}, { creates: "/a" }, { removes: "/a" }].map(leftOut)).toEqual([
       { ...said, changed: false, skipped: true },
       { ...said, changed: true },

@@ -59,7 +59,9 @@ test("modules say whether they look beyond their host, only look, or act each ti
     "find getent package_facts ping service_facts slurp stat wait_for wait_for_connection",
   );
   expect(namesOf(({ alwaysActs }) => alwaysActs)).toBe("command raw reboot script shell shutdown tempfile");
-  expect(namesOf(({ leftOut }) => leftOut !== undefined)).toBe("command fetch raw script shell tempfile");
+  expect(namesOf(({ leftOut }) => leftOut !== undefined)).toBe(
+    "command fetch raw reboot script shell tempfile",
+  );
   expect(namesOf(({ whenRefused }) => whenRefused !== undefined)).toBe("command shell wait_for");
 });
 

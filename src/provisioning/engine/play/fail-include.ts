@@ -43,6 +43,12 @@ export function failTask(work: FailedInclude, { host, around }: WhereItFailed, e
   } else failInclude(work, { host, around }, error);
 }
 
+/** Check mode cannot tell what it would bring. */
+export function tellUnsure(work: FailedInclude, where: WhereItFailed, outcome: TaskOutcome): void {
+  where.host.count("unsure");
+  tellFailure(work, where, outcome, "unsure");
+}
+
 export function failInclude(work: FailedInclude, { host, around }: WhereItFailed, error: unknown): void {
   const outcome = outcomeOfError(error);
   const status = outcome.unreachable ? "unreachable" : "failed";
@@ -65,15 +71,14 @@ function tellFailure(
   status: TaskStatus,
 ): void {
   const { run } = play;
-  const { result, failure } = mayHaveNoLog({ play, host, around, task: include })
-    ? censored(outcome)
-    : outcome;
+  const noLog = mayHaveNoLog({ play, host, around, task: include });
+  const { result, failure } = noLog ? censored(outcome) : outcome;
   const id = run.nextTaskId();
   const module = actionOf(include);
   const task = titleOf({ play, include }, host);
   const place = `${include.span.file}:${include.span.line}`;
   run.emit({ type: "task-start", id, task, module, handler: false, hosts: [host.name], place });
   const shown = { host: host.name, status, elapsedMs: 0, steps: [], diffs: [], result, failure };
-  run.emit({ type: "task-host", id, ...shown });
+  run.emit({ type: "task-host", id, ...shown, message: noLog ? undefined : outcome.message });
   run.emit({ type: "task-end", id, elapsedMs: 0 });
 }

@@ -45,8 +45,9 @@ import {
   keyword,
   type StatementContext,
 } from "../state/statement-context.ts";
-import { unmetCondition } from "../task/task-outcome.ts";
-import { failInclude, failTask } from "./fail-include.ts";
+import { skippedOutcome, unmetCondition } from "../task/task-outcome.ts";
+import { UnmadeReads } from "../task/unmade-results.ts";
+import { failInclude, failTask, tellUnsure } from "./fail-include.ts";
 import { applyLimits } from "./failure-limits.ts";
 import { modulesIn } from "./modules-in-use.ts";
 
@@ -234,15 +235,18 @@ async function inclusionsOf<Request>(
   const isShared = isOnce && include.runOnce === undefined;
   const perHost = await Promise.all(
     (isOnce ? [first] : point.hosts).map(async (host) => {
+      const at = { play, host, around: point.around, task: include };
+      const reads = new UnmadeReads(at);
       try {
-        const itemRequests = await withFacts(play, () =>
-          itemRequestsOf(include, { play, host, around: point.around, task: include }, request),
-        );
+        const itemRequests = await withFacts(play, () => itemRequestsOf(include, at, reads, request));
         const wanted = (itemRequests ?? []).flatMap(({ vars, request }) =>
           request === undefined ? [] : [{ vars, request }],
         );
         const isSkipped = wanted.length === 0;
-        if (isSkipped && !play.run.startAtAndStep.waitsForStart) host.count("skipped");
+        if (isSkipped && !play.run.startAtAndStep.waitsForStart) {
+          if (reads.isOfMadeUp) tellUnsure(work, at, reads.told(skippedOutcome(unmetCondition)));
+          else host.count("skipped");
+        }
         if (include.register !== undefined)
           host.setVars.set(include.register, setVariable(resultOf(include, itemRequests)));
         return { host, wanted };
@@ -250,7 +254,9 @@ async function inclusionsOf<Request>(
         // Tasks before --start-at-task were not run, so what depends on their results is no failure.
         if (play.run.startAtAndStep.waitsForStart && error instanceof ProvisionError)
           return { host, wanted: [] };
-        failTask(work, { host, around: point.around }, error);
+        const unsure = reads.ofError(error);
+        if (unsure === undefined) failTask(work, at, error);
+        else tellUnsure(work, at, unsure);
         return { host, wanted: [] };
       }
     }),
@@ -304,19 +310,22 @@ function resultOf(include: Include, itemRequests: readonly ItemRequest<unknown>[
 async function itemRequestsOf<Request>(
   include: Include,
   point: HostPoint,
+  reads: UnmadeReads,
   request: (variables: TaskVariables) => Request,
 ): Promise<readonly ItemRequest<Request>[] | undefined> {
   const conditions = conditionsOf(point.around, include);
-  const outer = variablesOf(point);
+  const outer = reads.noting(variablesOf(point));
   if (include.loop === undefined) {
-    if (outer.firstUnmet(conditions) !== undefined) return undefined;
+    const unmet = outer.firstUnmet(conditions);
+    reads.decided(conditions, unmet);
+    if (unmet !== undefined) return undefined;
     return [{ request: request(outer), vars: new Map() }];
   }
   const { loop } = include;
   const items = itemsUnlessSkipped(outer, loop, conditions);
   return items?.map((_item, index) => {
     const vars = loopVariables(outer.named(loop), items, index);
-    const variables = variablesOf(point, vars);
+    const variables = reads.noting(variablesOf(point, vars));
     return { request: variables.firstUnmet(conditions) === undefined ? request(variables) : undefined, vars };
   });
 }

@@ -127,7 +127,7 @@ export class TaskVariables {
   }
 
   /** The same variables. Those of `names` that are looked at are noted in `seen`, however far behind others. */
-  noting(names: ReadonlySet<string>, seen: Set<string>): TaskVariables {
+  noting(names: Pick<ReadonlySet<string>, "has">, seen: Set<string>): TaskVariables {
     const { scope } = this.context;
     const lookup = (name: string): Variable | undefined => {
       if (names.has(name)) seen.add(name);

@@ -46,6 +46,16 @@ export interface FirstContact {
   askAhead: ((machine: Machine) => Promise<readonly QuestionBy[]>) | undefined;
 }
 
+/** A result of check mode that a real run may give otherwise. */
+interface UnmadeResult {
+  /** Of a command that was left out, or made of that. */
+  readonly isMadeUp: boolean;
+  /** Its task never counts as changed (changed_when: false). */
+  readonly isUnchanged?: boolean;
+  /** It is skipped for check mode's sake. */
+  readonly isLeftOut?: boolean;
+}
+
 type Count = "ok" | "changed" | "unreachable" | "failed" | "skipped" | "rescued" | "ignored";
 
 export class HostState {
@@ -95,12 +105,10 @@ export class HostState {
   readonly notedInVain = new Set<Handler>();
   /** Check mode left out a change: what is learnt now may be wrong (rule: unsure in check mode). */
   isUnsure = false;
-  /** Names registered by tasks that check mode did not run: these results lack what a real run would have given. */
-  readonly unmadeResults = new Set<string>();
-  /** Those of these names whose tasks never count as changed (changed_when: false). */
-  readonly unchangedResults = new Set<string>();
-  /** Those of these names that are registered as skipped, as Ansible's check mode does. */
-  readonly skippedResults = new Set<string>();
+  /** By the names of their variables. */
+  readonly unmadeResults = new Map<string, UnmadeResult>();
+  /** Ansible's check mode would have failed it by now, for a made-up result: `check_mode: false` counts no longer. */
+  isPastFailure = false;
   elapsedMs = 0;
   readonly #counts: Record<Count, number> = {
     ok: 0,

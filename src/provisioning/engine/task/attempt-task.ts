@@ -228,7 +228,8 @@ async function runOnMachine(
   const { cmd } = whole.result;
   if (isForgotten && cmd !== undefined && !prepared.noLog) work.play.run.jobCommands.set(job.jobId, cmd);
   const outcome = isForgotten ? forgotten(work.play, whole, job, isDetached && ended.acted) : whole;
-  const tellsHow = loop !== undefined && work.task.register !== undefined && !outcome.skipped;
+  const tellsHow =
+    loop !== undefined && work.task.register !== undefined && (!outcome.skipped || outcome.isMadeUp);
   const invocation: JsonObject = tellsHow ? { invocation: invocationOf(module.args, prepared.given) } : {};
   const { networkMs, hostMs } = messages;
   return { ...outcome, result: { ...outcome.result, ...invocation }, networkMs, hostMs, lack: ran.lack };
@@ -308,26 +309,16 @@ function outcomeOf(
   const changed = ended.changed || result["changed"] === true;
   const { host } = point;
   const { module } = prepared;
-  // Only commands look before they are left out, for `creates` and `removes`.
-  const leftOut =
-    prepared.isProbe && module.kind === "host" && (ended.wouldAct || module.alwaysActs !== true)
-      ? module.leftOut?.(prepared.args)
-      : undefined;
-  if (leftOut !== undefined) {
-    const isLeftOut = leftOut["skipped"] === true;
-    return {
-      ...emptyOutcome,
-      changed: !isLeftOut,
-      skipped: isLeftOut,
-      result: { failed: false, ...leftOut },
-      steps,
-      message: messageOf(leftOut),
-    };
-  }
   const isSkipped = skipped !== undefined;
   const onlyLooks = module.kind === "host" && module.readOnly === true;
   const shared = machine.answers.machine;
   const isUnsure = prepared.check && (host.isUnsure || shared.isUnsure);
+  if (wouldAct) {
+    prepared.target.isUnsure = true;
+    shared.isUnsure = true;
+  }
+  const leftOut = leftOutOutcome(prepared, ended);
+  if (leftOut !== undefined) return leftOut;
   // A package that check mode did not install may be missing here.
   if (isUnsure && failed && !ended.acted) return unsureFailure(ended);
   // A request that was not sent, a port that was not waited for: a real run would have an answer.
@@ -337,10 +328,6 @@ function outcomeOf(
     prepared.module.kind === "host" &&
     prepared.module.reads === "world";
   const unsure = isUnanswered || (isUnsure && !wouldAct);
-  if (wouldAct) {
-    prepared.target.isUnsure = true;
-    shared.isUnsure = true;
-  }
   const base: JsonObject = {
     changed,
     failed,
@@ -364,7 +351,6 @@ function outcomeOf(
     wouldAct: wouldAct || (changed && !failed && isPretending(prepared) && !onlyLooks),
     isForetold: prepared.module.kind === "host" && prepared.module.foretellsResult,
     unsure,
-    ...(isUnanswered || isSkippedByAnsible(prepared, ended) ? { isLeftOut: true } : {}),
     result: prepared.diff && diff.length > 0 && !("diff" in base) ? { ...base, diff: registered } : base,
     steps,
     writes,
@@ -375,10 +361,19 @@ function outcomeOf(
   };
 }
 
-function isSkippedByAnsible(prepared: PreparedTask, ended: ModuleOutcome): boolean {
-  const { module, args } = prepared;
-  if (!isPretending(prepared) || ended.failed || module.kind !== "host") return false;
-  return ended.isLeftOut === true || module.leftOut?.(args)["skipped"] === true;
+/** What Ansible's check mode leaves out registers what it registers there, and is told with the steps that it would take. */
+function leftOutOutcome(prepared: PreparedTask, ended: ModuleOutcome): TaskOutcome | undefined {
+  const { module, args, check, isProbe } = prepared;
+  // Only commands look before they are left out, for `creates` and `removes`.
+  if (!check || module.kind !== "host" || (!ended.wouldAct && module.alwaysActs === true)) return undefined;
+  const said = ended.isLeftOut === true ? ended.result : module.leftOut?.(args);
+  if (said === undefined) return undefined;
+  const skipped = said["skipped"] === true;
+  const result = { changed: !skipped, failed: false, ...said };
+  const outcome = { ...emptyOutcome, changed: !skipped, skipped, result, steps: ended.steps };
+  if (isProbe) return { ...outcome, message: messageOf(said) };
+  const told = ended.failed ? { isGuessed: true, message: ended.failure?.message } : {};
+  return { ...outcome, ...told, wouldAct: ended.wouldAct, isMadeUp: true };
 }
 
 const placeOf = ({ span }: Task): string => `${span.file}:${span.line}`;

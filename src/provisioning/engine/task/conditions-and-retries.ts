@@ -17,73 +17,34 @@ import { conditionsOf } from "../state/statement-context.ts";
 import { applyEffects } from "./apply-effects.ts";
 import { type Attempts, attemptTask } from "./attempt-task.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
-import { failureToJudge, unsureOutcome, unsureOutcomeOf } from "./outcome-of-error.ts";
+import { failureToJudge } from "./outcome-of-error.ts";
 import { wordsOf } from "./registered-msg.ts";
 import { skippedOutcome, type TaskOutcome, unmetCondition } from "./task-outcome.ts";
+import type { UnmadeReads } from "./unmade-results.ts";
+
 /** Made anew for each use, as facts may have come meanwhile. */
 export type CurrentVariables = () => TaskVariables;
 
 export async function runItem(
   work: HostTask,
   currentVariables: CurrentVariables,
+  reads: UnmadeReads,
   loop?: LoopProgress,
 ): Promise<TaskOutcome> {
-  const { task, around, play, host } = work;
-  const seen = new Set<string>();
-  const makeNoting: CurrentVariables = () =>
-    seeingDelegate(
-      work,
-      host.unmadeResults.size === 0
-        ? currentVariables()
-        : currentVariables().noting(host.unmadeResults, seen),
-    );
+  const { task, around, play } = work;
+  const makeNoting: CurrentVariables = () => seeingDelegate(work, reads.noting(currentVariables()));
   const conditions = conditionsOf(around, task);
   try {
     const unmet = await withFacts(play, async () => makeNoting().firstUnmet(conditions));
-    // The condition depends on a result that check mode did not make, so it cannot say that there is nothing to do.
-    const isUnsure =
-      seen.size > 0 && !asksIfSkipped(unmet === undefined ? conditions : [unmet], seen, host.skippedResults);
-    if (unmet !== undefined && isUnsure && !isCertain(unmet, seen, host.unchangedResults))
-      return unsureOutcome(seen);
-    if (unmet !== undefined) return skippedOutcome(unmetCondition);
+    reads.decided(conditions, unmet);
+    if (unmet !== undefined) return reads.told(skippedOutcome(unmetCondition));
     const isRetried = task.until !== undefined || task.retries !== undefined;
-    const outcome = asRegistered(await (isRetried ? retried : attempted)(work, makeNoting, loop));
-    return isUnsure && outcome.wouldAct
-      ? { ...outcome, changed: false, wouldAct: false, unsure: true }
-      : outcome;
+    return reads.told(await (isRetried ? retried : attempted)(work, makeNoting, loop));
   } catch (error) {
-    const unsure = unsureOutcomeOf(work, error, seen);
+    const unsure = reads.ofError(error);
     if (unsure === undefined) throw error;
     return unsure;
   }
-}
-
-/** What only running it would tell (`rc`, `stdout`) stays unknown. */
-const asRegistered = (outcome: TaskOutcome): TaskOutcome =>
-  outcome.isLeftOut === true
-    ? { ...outcome, result: { ...outcome.result, changed: false, skipped: true } }
-    : outcome;
-
-/** Who asks whether a result is skipped has thought of check mode, and gets the answer that he counts on. */
-const asksIfSkipped = (
-  conditions: readonly Condition[],
-  seen: ReadonlySet<string>,
-  skipped: ReadonlySet<string>,
-): boolean =>
-  [...seen].every((name) => skipped.has(name)) &&
-  conditions.some(({ expression }) => /\bskip(ped)?\b/.test(String(expression)));
-
-/**
- * Whether a condition on results that check mode did not make can be trusted: it may only ask whether tasks have
- * changed something, and only of tasks that never do (changed_when: false).
- */
-function isCertain(
-  { expression }: Condition,
-  seen: ReadonlySet<string>,
-  unchanged: ReadonlySet<string>,
-): boolean {
-  const rest = String(expression).replace(/\b\w+(?:\.changed\b|\s+is\s+(?:not\s+)?changed\b)/g, "");
-  return [...seen].every((name) => unchanged.has(name) && !new RegExp(`\\b${name}\\b`).test(rest));
 }
 
 /** If changed_when or failed_when needs facts, these are gathered and only the judgement is repeated, not the task. */
@@ -152,15 +113,29 @@ async function retried(
     const attempt = attempts.count;
     const outcome = await attempted(work, currentVariables, loop, attempts);
     const counted = { ...outcome, attempts: attempt, result: { ...outcome.result, attempts: attempt } };
+    if (outcome.isMadeUp === true)
+      return isDoneAsMadeUp(work, currentVariables(), counted) ? counted : giveUp(counted, attempt, task);
     const isLeftOut = outcome.wouldAct || (outcome.skipped && outcome.unsure);
     if (outcome.unreachable || isLeftOut || play.run.isInterrupted) return counted;
-    const seen = variablesWithResult(work, currentVariables(), counted.result);
-    const isDone = task.until === undefined ? !outcome.failed : seen.firstUnmet(task.until) === undefined;
-    if (isDone) return counted;
+    if (isDone(work, currentVariables(), counted)) return counted;
     if (play.run.request.check && (work.host.isUnsure || outcome.unsure)) return openInCheckMode(counted);
     if (attempt > retries) return giveUp(counted, attempt, task);
     work.onStep(`attempt ${attempt} of ${retries + 1} was not enough, waiting ${delayMs / 1000} s`);
     await play.run.pause(delayMs);
+  }
+}
+
+const isDone = (work: HostTask, variables: TaskVariables, { failed, result }: TaskOutcome): boolean =>
+  work.task.until === undefined
+    ? !failed
+    : variablesWithResult(work, variables, result).firstUnmet(work.task.until) === undefined;
+
+function isDoneAsMadeUp(work: HostTask, variables: TaskVariables, outcome: TaskOutcome): boolean {
+  try {
+    return isDone(work, variables, outcome);
+  } catch (error) {
+    if (error instanceof ProvisionError) return false;
+    throw error;
   }
 }
 
@@ -191,15 +166,16 @@ function giveUp(outcome: TaskOutcome, attempts: number, task: Task): TaskOutcome
 /** changed_when and failed_when see the result under the name that the task registers, the second as the first has left it. */
 function judged(work: HostTask, variables: TaskVariables, outcome: TaskOutcome): TaskOutcome {
   const { task } = work;
-  if (outcome.unreachable || outcome.skipped) return outcome;
+  if (outcome.unreachable) return outcome;
   // The task counts as unchanged whatever it does, and what it would have said is seldom known.
   if (outcome.wouldAct && isNeverChanged(task)) {
     const result = { ...outcome.result, changed: false };
     const unsure = outcome.unsure || outcome.isForetold !== true;
-    return { ...outcome, changed: false, wouldAct: false, unsure, result };
+    return { ...outcome, changed: false, wouldAct: false, unsure, isGuessed: outcome.isMadeUp, result };
   }
-  if (outcome.wouldAct && task.register !== undefined && Object.keys(outcome.result).length <= 2)
-    return outcome;
+  if (outcome.skipped) return outcome;
+  const isBlank = outcome.isMadeUp !== true && Object.keys(outcome.result).length <= 2;
+  if (outcome.wouldAct && task.register !== undefined && isBlank) return outcome;
   // What set_fact sets is seen here, and is kept only if the task is not judged to have failed.
   const [effect] = outcome.effects;
   const withOwn = () => (effect?.effect === "set-facts" ? variables.withData(effect.facts) : variables);
@@ -237,7 +213,8 @@ function unjudged(
   judgement: "changed_when_result" | "failed_when_result",
   error: unknown,
 ): TaskOutcome {
-  if (!(error instanceof ProvisionError) || play.run.request.check) throw error;
+  if (!(error instanceof ProvisionError) || (play.run.request.check && outcome.isMadeUp !== true))
+    throw error;
   const failure = { message: error.message, error };
   const result = { ...outcome.result, failed: true, [judgement]: wordsOf(error) ?? error.message };
   return { ...outcome, failed: true, failure, result };

@@ -34,20 +34,19 @@ const ofUnmadeResults: ReadonlySet<ErrorCode> = new Set(["undefined-variable", "
  * unsure in check mode).
  */
 export function unsureOutcomeOf(
-  { play, host }: HostTask,
+  { play, host }: Pick<HostTask, "play" | "host">,
   error: unknown,
   seen: ReadonlySet<string> = new Set(),
 ): TaskOutcome | undefined {
   if (!play.run.request.check || host.unmadeResults.size === 0) return undefined;
   if (!(error instanceof ProvisionError) || !ofUnmadeResults.has(error.code)) return undefined;
-  return unsureOutcome(seen.size === 0 ? host.unmadeResults : seen);
-}
-
-export function unsureOutcome(names: ReadonlySet<string>): TaskOutcome {
-  const message = `would depend on the result of ${[...names].join(", ")}, which check mode did not make`;
+  const message = dependsOn(seen.size === 0 ? host.unmadeResults.keys() : seen);
   const result = { changed: false, failed: false, skipped: true, msg: message };
   return { ...emptyOutcome, unsure: true, message, result };
 }
+
+export const dependsOn = (names: Iterable<string>): string =>
+  `would depend on the result of ${[...names].join(", ")}, which check mode did not make`;
 
 /** A user's mistake and a lost host are failures of the task. Anything else is a defect, and is thrown on. */
 export function outcomeOfError(thrown: unknown): TaskOutcome {

@@ -2,6 +2,7 @@
 
 import { isErrorOf, ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import type { Loop } from "../../playbook/model.ts";
 import { str } from "../../vars/expressions/text.ts";
 import { itemWithTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
@@ -26,6 +27,7 @@ import {
   type TaskOutcome,
   unmetCondition,
 } from "./task-outcome.ts";
+import { noteUnmade, UnmadeReads } from "./unmade-results.ts";
 
 export async function runTaskOnHost(work: HostTask): Promise<TaskOutcome> {
   const { task, sharers } = work;
@@ -38,17 +40,21 @@ export async function runTaskOnHost(work: HostTask): Promise<TaskOutcome> {
     layer.clear();
     for (const [name, variable] of entries) layer.set(name, variable);
   }
+  noteUnmade(work, outcome);
   return outcome;
 }
 
 async function runToOutcome(work: HostTask): Promise<TaskOutcome> {
+  const { loop } = work.task;
+  const reads = new UnmadeReads(work);
   try {
-    const outcome = await (work.task.loop === undefined ? runOnce(work) : runLoop(work));
-    return toldAsInterrupted(work, outcome);
+    const running =
+      loop === undefined ? runItem(work, () => variablesOf(work), reads) : runLoop(work, loop, reads);
+    return toldAsInterrupted(work, await running);
   } catch (error) {
     // The run is over: shells were closed under their work, and whatever they say does not matter.
     if (work.play.run.isInterrupted) return { ...skippedOutcome("interrupted"), message: "interrupted" };
-    return unsureOutcomeOf(work, error) ?? outcomeOfError(error);
+    return reads.ofError(error) ?? outcomeOfError(error);
   }
 }
 
@@ -58,19 +64,14 @@ const toldAsInterrupted = ({ play }: HostTask, outcome: TaskOutcome): TaskOutcom
     ? { ...outcome, failure: { message: "interrupted: it was ended on the host" } }
     : outcome;
 
-function runOnce(work: HostTask): Promise<TaskOutcome> {
-  return runItem(work, () => variablesOf(work));
-}
-
-async function runLoop(work: HostTask): Promise<TaskOutcome> {
+async function runLoop(work: HostTask, loop: Loop, reads: UnmadeReads): Promise<TaskOutcome> {
   const { play, task } = work;
-  const { loop } = task;
-  if (loop === undefined) return runOnce(work);
   const outer: CurrentVariables = () => variablesOf(work);
   const items = await withFacts(play, async () =>
-    itemsUnlessSkipped(outer(), loop, conditionsOf(work.around, task)),
+    itemsUnlessSkipped(reads.noting(outer()), loop, conditionsOf(work.around, task)),
   );
-  if (items === undefined) return skippedOutcome(unmetCondition);
+  if (items === undefined) return reads.told(skippedOutcome(unmetCondition));
+  if (items.length === 0) return reads.told(loopOutcome([]));
   const named = outer().named(loop);
   const outcomes: ItemOutcome[] = [];
   const done = new Map<number, DoneItem>();
@@ -89,7 +90,8 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
     if (task.register !== undefined && before !== undefined)
       seen.set(task.register, dataVariable(before, "register"));
     const currentVariables: CurrentVariables = () => variablesOf(work, seen);
-    const ran = await runItem(work, currentVariables, { items, index, done, mayBeDone, bulks }).catch(
+    const progress = { items, index, done, mayBeDone, bulks };
+    const ran = await runItem(work, currentVariables, new UnmadeReads(work, reads), progress).catch(
       (error: unknown) => {
         if (play.run.isInterrupted) return skippedOutcome("interrupted");
         const unsure = unsureOutcomeOf(work, error);
@@ -102,7 +104,7 @@ async function runLoop(work: HostTask): Promise<TaskOutcome> {
     const { label, outcome } = labelled(work, item, currentVariables(), toldAsInterrupted(work, ran));
     const ended = { item, withTimes: itemWithTimes(items, index), label, vars: valuesOf(vars), outcome };
     outcomes.push(ended);
-    if (!outcome.skipped) before = outcome.result;
+    if (!outcome.skipped || outcome.isMadeUp === true) before = outcome.result;
     for (const [name, variable] of setBy(work, outcome)) set.set(name, variable);
     work.onItem(ended);
     // A delegate that cannot be reached says nothing of the next item's.

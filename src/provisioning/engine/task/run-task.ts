@@ -276,8 +276,10 @@ class TaskRun {
     // Nothing runs after an interruption, and so no rescue does.
     const isRescued = this.#point.around.rescuable && !this.#play.run.isInterrupted;
     if (outcome.failed) return isIgnored ? "ignored" : isRescued ? "rescued" : "failed";
+    if (outcome.isGuessed === true) return "unsure";
+    if (outcome.wouldAct) return "would-change";
     if (outcome.skipped) return "skipped";
-    if (outcome.wouldAct || (outcome.changed && outcome.isProbe)) return "would-change";
+    if (outcome.changed && outcome.isProbe) return "would-change";
     return outcome.changed ? "changed" : outcome.unsure ? "unsure" : "ok";
   }
 
@@ -286,12 +288,6 @@ class TaskRun {
     if (register === undefined) return;
     const times = items.map(({ withTimes }) => withTimes);
     host.setVars.set(register, resultWithTimes(outcome.result, times));
-    if (outcome.wouldAct || outcome.unsure) host.unmadeResults.add(register);
-    else host.unmadeResults.delete(register);
-    if (outcome.unsure && isNeverChanged(this.#task)) host.unchangedResults.add(register);
-    else host.unchangedResults.delete(register);
-    if (outcome.isLeftOut === true) host.skippedResults.add(register);
-    else host.skippedResults.delete(register);
   }
 
   /** Notes the handlers that are due. Of a loop that changed, all items notify: the names may hold the item. */

@@ -13,8 +13,12 @@ export interface TaskOutcome {
   readonly wouldAct: boolean;
   /** The module knows its whole result in check mode, without taking those steps. */
   readonly isForetold?: boolean;
-  /** Check mode has left out what Ansible's skips, and so it is registered as skipped. */
-  readonly isLeftOut?: boolean;
+  /** Check mode has left it out, and its result is the one that Ansible makes up then (`rc: 0`, no output). */
+  readonly isMadeUp?: boolean;
+  /** Its conditions or arguments have read such a result, or what was made of one. */
+  readonly readsMadeUp?: boolean;
+  /** It is told as unsure, whatever it came to. */
+  readonly isGuessed?: boolean;
   /** The task has a check mode of its own: what it calls a change was not made. */
   readonly isProbe?: boolean;
   /** Check mode left out a change before it: the answer may be wrong (rule: unsure in check mode). */
@@ -83,7 +87,7 @@ export function loopOutcome(items: readonly ItemOutcome[]): TaskOutcome {
   const failed = outcomes.some((outcome) => outcome.failed);
   const skipped = outcomes.length === 0 || outcomes.every((outcome) => outcome.skipped);
   const changed = outcomes.some((outcome) => outcome.changed);
-  const isLeftOut = !skipped && outcomes.every((outcome) => outcome.skipped || outcome.isLeftOut === true);
+  const isSureToAct = outcomes.some((each) => (each.changed || each.wouldAct) && each.isGuessed !== true);
   const unreachable = outcomes.some((outcome) => outcome.unreachable);
   const sum = (pick: (outcome: TaskOutcome) => number): number =>
     outcomes.reduce((total, outcome) => total + pick(outcome), 0);
@@ -97,11 +101,13 @@ export function loopOutcome(items: readonly ItemOutcome[]): TaskOutcome {
     wouldAct: outcomes.some((outcome) => outcome.wouldAct),
     isProbe: outcomes.every((outcome) => outcome.isProbe === true || !outcome.changed),
     unsure: outcomes.some((outcome) => outcome.unsure),
-    ...(isLeftOut ? { isLeftOut } : {}),
+    isMadeUp: outcomes.some((outcome) => outcome.isMadeUp),
+    readsMadeUp: outcomes.some((outcome) => outcome.readsMadeUp),
+    isGuessed: !isSureToAct && outcomes.some((outcome) => outcome.isGuessed),
     result: {
-      changed: outcomes.some((outcome) => outcome.changed && outcome.isLeftOut !== true),
-      ...(failed ? { failed } : {}),
-      skipped: skipped || isLeftOut,
+      changed,
+      ...(failed || outcomes.some(isSpared) ? { failed: true } : {}),
+      skipped,
       ...(unreachable ? { unreachable } : {}),
       ...(items.length === 0
         ? { skipped_reason: "No items in the list" }
@@ -115,6 +121,9 @@ export function loopOutcome(items: readonly ItemOutcome[]): TaskOutcome {
     hostMs: sum(({ hostMs }) => hostMs),
   };
 }
+
+const isSpared = ({ isMadeUp, readsMadeUp, result }: TaskOutcome): boolean =>
+  (isMadeUp === true || readsMadeUp === true) && result["failed"] === true;
 
 function loopMessage(failed: boolean, skipped: boolean): string {
   if (failed) return "One or more items failed";
