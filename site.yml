@@ -33,7 +33,7 @@
     - {role: mesos-slave, tags: mesos-slave}
     - {role: haproxy, tags: haproxy}
   post_tasks:
-    - import_role: {name: mesos-slave, tasks_from: joined}
+    - import_role: {name: mesos-slave, tasks_from: joined, handlers_from: none}
       tags: mesos-slave
 
 - name: masters, once all slaves are ready

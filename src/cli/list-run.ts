@@ -68,12 +68,12 @@ async function checkAll({ request, inventory, vaults }: Prepared, io: CliIo): Pr
 }
 
 function playLines(play: ListedPlay, wanted: readonly Listing[], choice: TagChoice): string {
-  const { pattern, writtenTags } = play;
-  const lines = [`(${pattern}): ${play.name}\t${inBrackets("TAGS", writtenTags)}`];
+  const { patterns, writtenTags } = play;
+  const lines = [`(${patterns.join(",")}): ${play.name}\t${inBrackets("TAGS", writtenTags)}`];
   if (wanted.includes("list-hosts")) {
     const { hosts } = play;
     lines.push(
-      `    pattern: ${pattern}`,
+      `    pattern: [${patterns.map((each) => `'${each}'`).join(", ")}]`,
       `    hosts (${hosts.length}):`,
       ...hosts.map((host) => `      ${host}`),
     );

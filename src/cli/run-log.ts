@@ -36,9 +36,10 @@ export function openRunLog(path: string, shown: Shown, io: CliIo): RunLog | unde
       close();
     }
   };
-  const write = (text: string): void => orGiveUp(() => file && appendFileSync(file.fd, text));
+  const stream = streamAt(path, io);
+  const write = stream ?? ((text: string): void => orGiveUp(() => file && appendFileSync(file.fd, text)));
   orGiveUp(() => {
-    file = open(path);
+    if (stream === undefined) file = open(path);
   });
   // The lines tell the time of day alone.
   write(`# ${new Date().toISOString()}, process ${process.pid}\n`);
@@ -48,6 +49,13 @@ export function openRunLog(path: string, shown: Shown, io: CliIo): RunLog | unde
     tellError: (error) => write(`${stripControls(shown.mask(formatAnyError(error, { cwd: shown.cwd })))}\n`),
     close: () => lines.close().finally(close),
   };
+}
+
+/** These are links, and a socket behind them cannot be opened anew. */
+function streamAt(path: string, io: CliIo): ((text: string) => void) | undefined {
+  if (/^\/(dev\/stdout|(dev|proc\/self)\/fd\/1)$/.test(path)) return (text) => io.stdout(text);
+  if (/^\/(dev\/stderr|(dev|proc\/self)\/fd\/2)$/.test(path)) return (text) => io.stderr(text);
+  return undefined;
 }
 
 function open(path: string): ReturnType<typeof holdFile> {

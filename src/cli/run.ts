@@ -62,7 +62,11 @@ async function loadAndRun(argv: readonly string[], io: CliIo, kind: RunKind): Pr
   const extraMagic = await prepareVars(prepared.request, io);
   const what = prepared.request.playbooks.map(({ file }) => relative(io.cwd, file)).join(" ");
   return await whileLocked(prepared, { what, options, io }, ({ io: own, taken: admission }) =>
-    reportRun({ ...prepared, request: { ...prepared.request, extraMagic, admission } }, options, own),
+    reportRun(
+      { ...prepared, request: { ...prepared.request, extraMagic, admission, fatalIsFailure: true } },
+      options,
+      own,
+    ),
   );
 }
 

@@ -370,7 +370,7 @@ describe("in a folder of its own", () => {
     return { code, out: io.output(), err: io.errors() };
   }
   const head = "\nplaybook: site.yml\n\n  play #1 (all): p\tTAGS: []\n";
-  const hosts = "    pattern: all\n    hosts (2):\n      h1\n      h2\n";
+  const hosts = "    pattern: ['all']\n    hosts (2):\n      h1\n      h2\n";
 
   test.each([
     ["hosts --list-hosts", head + hosts],

@@ -40,6 +40,21 @@ test("a log that is a link is not written, and the run goes on", async () => {
   expect(readFileSync(join(dir, "other"), "utf8")).toBe("");
 });
 
+test.each([
+  ["/dev/stderr", "errors"],
+  ["/dev/stdout", "out"],
+] as const)("the log may go to %s", async (path, stream) => {
+  const ran = await run(folderWith({ "site.yml": saying }), [], { ANSIBLE_LOG_PATH: path });
+  expect(ran[stream]).toMatch(/, process \d+\n[\s\S]*hello 1/);
+});
+
+test("a listing renders the name of a play, and has its patterns as a list", async () => {
+  const dir = folderWith({ "site.yml": '- {name: "P {{ x }}", hosts: [a, all], vars: {x: 1}}' });
+  expect((await run(dir, ["--list-hosts"])).out).toContain(
+    "(a,all): P 1\tTAGS: []\n    pattern: ['a', 'all']\n",
+  );
+});
+
 test("the error that ends a run is in its log", async () => {
   const dir = folderWith({ "site.yml": play("{debug: {mgs: x}}") });
   await run(dir, [], { ANSIBLE_LOG_PATH: join(dir, "run.log") });
@@ -67,6 +82,10 @@ test.each([
   ["- {tasks: []}", 4],
   [play("{command: a, shell: b}"), 4],
   ["- {hosts: all, roles: [broken]}", 4],
+  ['- {hosts: "{{ nowhere }}"}', 4],
+  [play("{include_tasks: roles/broken/tasks/main.yml}"), 4],
+  [play("{include_role: {name: broken}}"), 4],
+  ["- {hosts: all, strategy: nope}", 1],
   ["- {hosts: all, roles: [missing]}", 1],
   [play("{import_tasks: missing.yml}"), 1],
 ])("the playbook %j ends with %i, as with Ansible", async (text, code) => {

@@ -4,7 +4,7 @@ import type { SourceNode } from "../source/node.ts";
 import { dataVariable, type Variable } from "../vars/variable.ts";
 import type { RunRequest } from "./api/run-request.ts";
 import { createRunState } from "./play/create-run-state.ts";
-import { targetsOf } from "./play/run-play.ts";
+import { patternOf, targetsOf, titleOf as titleOfPlay } from "./play/run-play.ts";
 import { playBeforeHosts, variablesOfPlay } from "./scope/play-scope.ts";
 import { tagNames } from "./scope/render-and-choose-tags.ts";
 import type { PlayState } from "./state/play-state.ts";
@@ -48,13 +48,12 @@ export class ListedPlay {
     this.#around = aroundPlay(play);
   }
 
-  /** The name as written; the pattern where it is a template. */
   get name(): string {
-    return this.#play.name.includes("{{") ? this.pattern : this.#play.name;
+    return this.#play.name.includes("{{") ? titleOfPlay(this.#beforeHosts()) : this.#play.name;
   }
 
-  get pattern(): string {
-    return [variablesOfPlay(this.#beforeHosts()).value(this.#play.hosts)].flat().map(String).join(",");
+  get patterns(): readonly string[] {
+    return [patternOf(this.#beforeHosts())].flat().map(String);
   }
 
   get hosts(): readonly string[] {

@@ -73,13 +73,9 @@ function tellNoStart(run: RunState): void {
 
 function summarize(run: RunState, startedAt: number, stopped: string | undefined): RunSummary {
   const kinds = new Set(run.failures.values());
-  const exitCode = run.isInterrupted
-    ? exitCodes.interrupted
-    : kinds.has("unreachable")
-      ? exitCodes.hostUnreachable
-      : kinds.has("failed")
-        ? exitCodes.hostFailed
-        : exitCodes.fine;
+  const ofHosts = kinds.has("unreachable") ? exitCodes.hostUnreachable : exitCodes.hostFailed;
+  const ofRun = kinds.size === 0 ? exitCodes.fine : (run.exitCode ?? ofHosts);
+  const exitCode = run.isInterrupted ? exitCodes.interrupted : ofRun;
   const recap = [...run.hosts()]
     .filter((host) => host.tookPart)
     .map((host) => host.recap(run.machines.roundTripsOf(host.name)));

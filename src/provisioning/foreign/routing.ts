@@ -3,7 +3,7 @@
  * long: only the lines of the one name are read.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import { isJsonObject, type JsonValue } from "../../base/json.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
 import { toPlain } from "../source/to-plain.ts";
 import type { PluginKind } from "../vars/plugins.ts";
@@ -38,8 +38,11 @@ export function groupIn(
   name: string,
 ): { readonly modules: readonly string[]; readonly groups: readonly string[] } | undefined {
   const text = textOf(file);
+  if (!text.includes("action_groups")) return undefined;
+  // Long files have the key at the start of a line. Others, and those whose groups have aliases, are read whole.
   const lines = /^action_groups:.*\n?(?:[ \t#\n].*\n?)*/m.exec(text)?.[0];
-  const { action_groups: all } = (lines === undefined ? {} : toPlain(parseYaml(lines, file))) as JsonObject;
+  const whole = toPlain(parseYaml(lines === undefined || /[\s[,]\*\w/.test(lines) ? text : lines, file));
+  const all = isJsonObject(whole) ? whole["action_groups"] : undefined;
   const members = isJsonObject(all) ? all[name] : undefined;
   if (!Array.isArray(members)) return undefined;
   const extended = (member: JsonValue) =>

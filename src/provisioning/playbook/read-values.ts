@@ -157,7 +157,8 @@ export function checkChoice(what: string, node: SourceNode | undefined, choices:
   if (node.value === null || text.includes("{{") || choices.includes(text)) return;
   const near = nearest(text, choices);
   throw new ProvisionError({
-    code: "bad-keyword",
+    // Ansible parses any strategy, and then misses its plugin: the exit code is another.
+    code: what === "strategy" ? "bad-argument" : "bad-keyword",
     action: `read "${what}"`,
     state: `it is "${text}"`,
     span: node.span,

@@ -25,8 +25,24 @@ test.each([
   ['[{name: go, debug: {msg: env}, environment: {U: "{{ unit }}"}}]', "env env"],
   ['[{name: go, debug: {msg: far}, vars: {ansible_host: "{{ item }}"}}]', "far far"],
   ["[{name: go, include_tasks: more.yml}]", "a b"],
-  ['[{listen: go, debug: {msg: first}}, {listen: go, debug: {msg: "{{ item }}"}}]', "first a b"],
-  ['[{listen: go, debug: {msg: "{{ item }}"}}, {listen: go, debug: {msg: last}}]', "a b last"],
+  ['[{listen: go, debug: {msg: first}}, {listen: go, debug: {msg: "{{ item }}"}}]', "first a first b"],
+  ['[{listen: go, debug: {msg: "{{ item }}"}}, {listen: go, debug: {msg: last}}]', "a last b last"],
+  [
+    '[{name: go, debug: {msg: first}, changed_when: true, notify: then}, {name: then, debug: {msg: "{{ item }}"}}]',
+    "first a first b",
+  ],
+  [
+    '[{name: go, debug: {msg: "{{ item }}"}, changed_when: true, notify: then}, {name: then, debug: {msg: last}}]',
+    "a last b last",
+  ],
+  [
+    '[{listen: go, set_fact: {u: "{{ item }}"}, changed_when: true, notify: then}, {name: then, debug: {msg: "{{ u }}"}}]',
+    "a b",
+  ],
+  [
+    '[{name: go, set_fact: {u: 1}, changed_when: true, notify: then}, {name: then, debug: {msg: "{{ item if u | default(0) else 0 }}"}}]',
+    "a b",
+  ],
 ])("a role in a loop with the handlers %s says %s", async (handlers, expected) => {
   const messages = await handled(handlers, { "roles/r/tasks/more.yml": '- debug: {msg: "{{ item }}"}' });
   expect(

@@ -548,7 +548,7 @@ test("all parts of a play are listed in their order, and its hosts by the defaul
   const listed = listPlays(await requestOf(text))[0]?.plays[0];
   expect(listed?.tasks.map(({ title }) => title)).toEqual(["pre", "b", "r", "a", "post"]);
   expect([listed?.name, listed?.hosts, listed?.tags, listed?.hasPrompts]).toEqual([
-    "a,z",
+    "on {{ n }}",
     ["a"],
     ["t"],
     true,

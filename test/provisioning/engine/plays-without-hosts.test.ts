@@ -101,7 +101,7 @@ test.each([
     "meta: end_role ends neither the role's handlers nor its next use",
     `  roles: [early]
   tasks: [{include_role: {name: early}, loop: [1, 2]}]`,
-    ["early", "early", "early", "handled"],
+    ["early", "early", "early", "handled", "handled"],
   ],
   [
     "a topic may be notified with the name of its role",
@@ -166,12 +166,12 @@ test.each([
     ["123"],
   ],
   [
-    "a handler of a role runs once, by however many ways the role came",
+    "a handler of a role runs for its import, and again for a later include",
     `  tasks:
     - import_role: {name: web}
     - include_role: {name: web, tasks_from: other}
     - meta: flush_handlers`,
-    ["web", "other", "restarted"],
+    ["web", "other", "restarted", "restarted"],
   ],
   [
     "a handler of a role sees the variables that its role was brought with, in its name too",
@@ -185,12 +185,12 @@ test.each([
       "start y",
       "start i",
       "restart r",
-      "restart i",
-      "restart x",
-      "restart y",
       "reload r",
+      "restart i",
       "reload i",
+      "restart x",
       "reload x",
+      "restart y",
       "reload y",
     ],
   ],

@@ -324,6 +324,16 @@ test("lines of routes and groups may end in CR LF", () => {
   expect([groupIn(file, "g")?.modules, routeIn(file, "modules", "a").redirect]).toEqual([["a"], "n.c.b"]);
 });
 
+test.each([
+  "{requires_ansible: x, action_groups: {g: [a]}}",
+  '"action_groups":\n  g:\n  - "a"\n',
+  "'action_groups' : {'g': [a]}",
+  "---\n  action_groups:\n    g: [a]\n",
+  "all: &all [a]\naction_groups:\n  g: *all\n",
+])("groups are found in %j", (text) => {
+  expect(groupIn(join(folderWith({ r: text }), "r"), "g")?.modules).toEqual(["a"]);
+});
+
 test("groups may stand anywhere in their file", () => {
   const text = "old_action_groups: {g: [x]}\naction_groups: {g: [a, null]}";
   expect(groupIn(join(folderWith({ r: text }), "r"), "g")).toEqual({ modules: ["a"], groups: [] });

@@ -38,6 +38,8 @@ export interface RunRequest {
   readonly taskTimeoutSeconds?: number | undefined;
   /** What `any_errors_fatal` is where no play, block or task says it. Default false. */
   readonly anyErrorsFatal?: boolean;
+  /** A run that `any_errors_fatal` ends has exit code 2, as in Ansible, also for a host that was not reached. */
+  readonly fatalIsFailure?: boolean;
   /** Of tasks that do not say. */
   readonly noLog?: boolean;
   /** The strategy of plays that name none. Default linear. */

@@ -10,6 +10,7 @@ import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
 import { noteKey, noteOf } from "./owed-notes.ts";
+import { markNotified } from "./resolve-notify.ts";
 
 /** Shows the owed handlers that this play defines, and keeps them for `notifyOwed`. */
 export function showOwed(state: PlayState, host: HostState, machine: Machine): void {
@@ -37,7 +38,8 @@ export function showOwed(state: PlayState, host: HostState, machine: Machine): v
 
 /** Makes those of these handlers that the host owes run at the next flush. */
 export function notifyOwed(host: HostState, handlers: readonly HandlerEntry[]): void {
-  for (const { handler } of handlers) if (host.owedEarlier.delete(handler)) host.notified.add(handler);
+  for (const { handler } of handlers)
+    if (host.owedEarlier.delete(handler)) markNotified(host, handler, Infinity);
 }
 
 function actingAsRoot(state: PlayState, host: HostState, { handler, around }: HandlerEntry): ActingUser {

@@ -24,13 +24,20 @@ export function handlersOf({ play, around }: PlayState): readonly HandlerEntry[]
 export function includedHandlers(
   roles: readonly RoleInvocation[],
   outer: StatementContext,
+  item: string,
 ): readonly HandlerEntry[] {
-  const uses = roles.map((use) => ({ ...use.role, around: enterRole(outer, use) }));
+  const uses = roles.map((use) => ({
+    ...use.role,
+    around: enterRole(outer, use),
+    // Each item of the include's own loop is another use of the role, though not of what that depends on.
+    loadedAs: use.isDependency ? use.once : `${use.once}${item}`,
+  }));
   return [
     ...uses.flatMap(({ tasks, around }) => importedHandlers(tasks, around)),
-    ...uses.flatMap(({ handlers, around }) =>
+    ...uses.flatMap(({ handlers, around, loadedAs }) =>
       flatHandlers(handlers, { ...aroundHandlers(around), chain: around.chain }).map((entry) => ({
         ...entry,
+        loadedAs,
         isIncluded: true as const,
       })),
     ),
@@ -82,10 +89,11 @@ export const aroundHandlers = (around: StatementContext): StatementContext => ({
   depth: 0,
 });
 
-/** A handler that is known with the same variables is not added once more. */
+/** A handler that is known with the same use and variables is not added once more. */
 export function withEntries(
   known: readonly HandlerEntry[],
   added: readonly HandlerEntry[],
+  load = 0,
 ): readonly HandlerEntry[] {
   if (added.length === 0) return known;
   const all = new Map(known.map((entry) => [keyOf(entry), entry]));
@@ -98,7 +106,14 @@ export function withEntries(
       all.get(key) ?? (used.has(entry.handler) ? { ...entry, handler: { ...entry.handler } } : entry);
     // Whichever of two uses has notified it, the condition of the other must not hold it back.
     const around = conditionsText(own) === conditionsText(entry) ? own.around : aroundHandlers(own.around);
-    const ranked = { ...own, around, kin: own.kin ?? kinOf(entry), rank: ++rank };
+    const ranked = {
+      load,
+      ...own,
+      around,
+      loadedAs: loadedAs(own),
+      kin: own.kin ?? kinOf(entry),
+      rank: ++rank,
+    };
     used.add(own.handler);
     keptKeys.set(ranked, key);
     all.set(key, ranked);
@@ -123,7 +138,10 @@ export function unknownAmong(
 const keptKeys = new WeakMap<HandlerEntry, string>();
 
 const keyOf = (entry: HandlerEntry): string =>
-  keptKeys.get(entry) ?? kinOf(entry) + (entry.isIncluded ? "[]" : conditionsText(entry));
+  keptKeys.get(entry) ?? kinOf(entry) + loadedAs(entry) + (entry.isIncluded ? "[]" : conditionsText(entry));
+
+const loadedAs = (entry: HandlerEntry): string | undefined =>
+  entry.loadedAs ?? entry.around.roles.at(-1)?.once;
 
 /** Tells a handler by its place in the files and the variables around it. */
 function kinOf({ handler, around }: HandlerEntry): string {

@@ -8,6 +8,7 @@ import { handlerTitle, writtenName } from "../scope/task-titles.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { Handler, HandlerEntry } from "../state/handler-types.ts";
+import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { StatementContext } from "../state/statement-context.ts";
 
@@ -17,9 +18,25 @@ import type { StatementContext } from "../state/statement-context.ts";
  * run.
  */
 export const notifiedBy = (point: TaskPoint, variables: TaskVariables): readonly Handler[] =>
-  notifiedIfThere(point, variables, (error) => {
-    throw error;
-  });
+  notifiedIfThere(point, variables, refuse);
+
+export function notify(point: TaskPoint, variables: TaskVariables): void {
+  for (const { handler, upTo } of meantBy(point, variables, refuse)) markNotified(point.host, handler, upTo);
+}
+
+export function markNotified({ notified }: HostState, handler: Handler, upTo: number): void {
+  notified.set(handler, Math.min(upTo, notified.get(handler) ?? upTo));
+}
+
+function refuse(error: ProvisionError): never {
+  throw error;
+}
+
+interface Meant {
+  readonly handler: Handler;
+  /** By a name Ansible runs only the last twin that is loaded by now: its `load`. By a topic it runs each: -1. */
+  readonly upTo: number;
+}
 
 /** For a task that may change nothing, where a name that no handler has does no harm. */
 export function notifiedIfThere(
@@ -27,17 +44,25 @@ export function notifiedIfThere(
   variables: TaskVariables,
   onUnknown: (error: ProvisionError) => void = () => undefined,
 ): readonly Handler[] {
-  const found = new Set<Handler>();
+  return [...new Set(meantBy(point, variables, onUnknown).map(({ handler }) => handler))];
+}
+
+function meantBy(
+  point: TaskPoint,
+  variables: TaskVariables,
+  onUnknown: (error: ProvisionError) => void,
+): readonly Meant[] {
+  const found: Meant[] = [];
   const { task, around } = point;
   // The innermost counts: a task's own takes the place of those that stand around it.
   for (const node of task.notify.length > 0 ? task.notify : around.notify) {
     for (const name of namesIn(node, variables)) {
       const named = handlersNamed(point, name, node);
       if (named instanceof ProvisionError) onUnknown(named);
-      else for (const handler of named) found.add(handler);
+      else found.push(...named);
     }
   }
-  return [...found];
+  return found;
 }
 
 /** With `changed_when: false` a task never changes anything, so it notifies nobody. */
@@ -51,11 +76,7 @@ function namesIn(node: SourceNode, variables: TaskVariables): readonly string[] 
     .map(String);
 }
 
-function handlersNamed(
-  point: TaskPoint,
-  name: string,
-  node: SourceNode,
-): readonly Handler[] | ProvisionError {
+function handlersNamed(point: TaskPoint, name: string, node: SourceNode): readonly Meant[] | ProvisionError {
   const { play, host } = point;
   const listening = play.handlers.filter(({ handler }) =>
     handler.listen.some((topic) => spellingsOf(topic, handler.role).includes(name)),
@@ -77,11 +98,17 @@ function handlersNamed(
   const latest = named.at(-1);
   const twins = named.filter(({ handler }) => handler.span.file === latest?.handler.span.file);
   const isOwn = use !== undefined && latest?.handler.role !== undefined;
-  const chosen = (isOwn ? twins.findLast(({ around }) => useOf(around) === use) : undefined) ?? latest;
+  // The items of a loop are one `use`. A handler is told from its twins by the very role around it.
+  const inRole = point.around.roles.at(-1);
+  const beside = twins.findLast(({ around }) => inRole !== undefined && around.roles.at(-1) === inRole);
+  const chosen =
+    beside ?? (isOwn ? twins.findLast(({ around }) => useOf(around) === use) : undefined) ?? latest;
   // Within one file it is the first.
   const last = twins.find(({ around }) => around === chosen?.around) ?? chosen;
-  const all = last === undefined ? listening : [...listening, last];
-  if (all.length > 0) return all.map(({ handler }) => handler);
+  const all = listening.map(({ handler }) => ({ handler, upTo: -1 }));
+  const upTo = twins.reduce((most, { load = 0 }) => Math.max(most, load), 0);
+  if (last !== undefined) all.push({ handler: last.handler, upTo });
+  if (all.length > 0) return all;
   if (play.run.request.allowsMissingHandlers) return [];
   const near = nearest(name, play.handlers.map(titleOf));
   return new ProvisionError({

@@ -1,7 +1,4 @@
-/**
- * A role that is used several times has its handlers once for each set of variables. Those that would do the same on a
- * host run once.
- */
+/** Whether the handlers of two uses of a role would do the same on a host. */
 import { ProvisionError } from "../../../base/errors.ts";
 import type { Inherited, Statement } from "../../playbook/model.ts";
 import type { ScalarNode } from "../../source/node.ts";
@@ -9,57 +6,59 @@ import { toPlain } from "../../source/to-plain.ts";
 import { becomeOf } from "../scope/become.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
 import { MissingFacts } from "../scope/missing-facts.ts";
-import { writtenName } from "../scope/task-titles.ts";
+import { handlerTitle, writtenName } from "../scope/task-titles.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { isUnknownAhead } from "../scope/unknown-ahead.ts";
 import { variablesAhead } from "../scope/variable-layers.ts";
-import type { Handler, HandlerEntry } from "../state/handler-types.ts";
+import type { HandlerEntry } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 
-/** The entries of each handler as it is written, in the turn of its last use. */
-export function twinsAmong(entries: readonly HandlerEntry[]): readonly (readonly HandlerEntry[])[] {
-  const placeOf = ({ handler: { role, span } }: HandlerEntry): string =>
-    JSON.stringify([role?.dir, span.file, span.line, span.column]);
-  return [...Map.groupBy(entries.toReversed(), placeOf).values()].map((twins) => twins.reverse()).reverse();
+export interface Work {
+  /** The same for chains that would do the same. */
+  readonly text: string;
+  readonly setsVariables: boolean;
 }
 
-/** A text that is the same for twins that would do the same. Undefined where only running them would tell. */
+/** Of some handlers of a use. Undefined where only running them would tell. */
 export function workOf(
   play: PlayState,
   host: HostState,
-  { handler, around }: HandlerEntry,
-): string | undefined {
-  const point = { play, host, around, task: handler };
-  const variables = variablesAhead(point, new Set());
+  use: readonly HandlerEntry[],
+  chain: readonly HandlerEntry[],
+): Work | undefined {
   return ifKnown(() => {
-    const read = new Reading(play, variables);
-    return JSON.stringify([
-      connectionOf(point, variables),
-      becomeOf(point, variables),
-      variables.getExplicit("ansible_python_interpreter"),
-      around.chain.flatMap((each) => read.keywords(each)),
-      withNotified(play, handler).map((each) => read.statement(each, each === handler)),
-    ]);
+    const set = new Set<string>();
+    const parts = withNotified(use, chain).map(({ handler, around }) => {
+      const point = { play, host, around, task: handler };
+      const variables = variablesAhead(point, new Set());
+      const read = new Reading(play, variables, set);
+      return [
+        handlerTitle(handler, variables),
+        connectionOf(point, variables),
+        becomeOf(point, variables),
+        variables.getExplicit("ansible_python_interpreter"),
+        around.chain.flatMap((each) => read.keywords(each)),
+        read.statement(handler),
+      ];
+    });
+    return { text: JSON.stringify(parts), setsVariables: set.size > 0 };
   });
 }
 
-/** What it notifies runs with its variables, so all of its role that it may notify counts too. */
-function withNotified(play: PlayState, handler: Handler): readonly Handler[] {
-  const found = new Set([handler]);
-  for (const each of found) {
-    const notify = each.kind === "include-tasks" ? [] : each.notify;
+/** What they notify runs with their variables, so all of the use that they may notify counts too. */
+function withNotified(use: readonly HandlerEntry[], chain: readonly HandlerEntry[]): readonly HandlerEntry[] {
+  const found = new Set(chain);
+  for (const { handler } of found) {
+    const notify = handler.kind === "include-tasks" ? [] : handler.notify;
     if (notify.length === 0) continue;
     const names = notify.map((node) => toPlain(node)).join();
     const isMeant = (name: string) =>
       name !== "" && (names.includes(name) || `${name}${names}`.includes("{{"));
-    for (const [first] of twinsAmong(play.handlers)) {
-      const other = first?.handler;
-      if (other === undefined || other.role?.dir !== handler.role?.dir) continue;
-      if ([writtenName(other), ...other.listen].some(isMeant)) found.add(other);
-    }
+    for (const other of use)
+      if ([writtenName(other.handler), ...other.handler.listen].some(isMeant)) found.add(other);
   }
-  return [...found];
+  return use.filter((entry) => found.has(entry));
 }
 
 class Unreadable extends Error {}
@@ -94,8 +93,11 @@ class Reading {
   readonly #play: PlayState;
   readonly #variables: TaskVariables;
   readonly #included = new Set<string>();
+  /** The variables that the chain has set so far. */
+  readonly #set: Set<string>;
 
-  constructor(play: PlayState, variables: TaskVariables) {
+  constructor(play: PlayState, variables: TaskVariables, set: Set<string>) {
+    this.#set = set;
     this.#play = play;
     this.#variables = variables;
   }
@@ -106,10 +108,9 @@ class Reading {
     );
   }
 
-  /** `isAlone`: nothing runs before it that could change what it renders to. Else the variables that it names count. */
-  statement(statement: Statement, isAlone: boolean): unknown {
+  statement(statement: Statement): unknown {
     if (statement.kind === "include-role") throw new Unreadable();
-    const inner = (statements: readonly Statement[]) => statements.map((each) => this.statement(each, false));
+    const inner = (statements: readonly Statement[]) => statements.map((each) => this.statement(each));
     const { role: _role, name: _name, ...written } = statement;
     if (written.kind === "block") {
       const { block, rescue, always, ...own } = written;
@@ -124,30 +125,44 @@ class Reading {
     const { module, loop, register, args } = written;
     const loaded = this.#play.run.moduleIfLoaded(module);
     const isPlugin = loaded?.kind === "controller" && loaded.judgesItself === true;
-    if (module === "template" || isPlugin || /template$/.test(loop?.form ?? "")) throw new Unreadable();
-    const isSettled = isAlone && loop === undefined && register === undefined;
+    if (module === "template" || module === "include_vars" || isPlugin || /template$/.test(loop?.form ?? ""))
+      throw new Unreadable();
     // Here a variable may stand without braces.
     const bare = [
       ...args.map.entries.flatMap(({ key, value }) => (/^(var|that)$/.test(String(key.value)) ? value : [])),
       ...(loop?.over.kind === "scalar" || loop?.form === "subelements" ? [loop.over] : []),
     ];
-    return [this.#templates(written, isSettled), this.#named(bare.map((node) => toPlain(node)).join(" "))];
+    // Behind what the loop goes over, its variable hides that of an include's loop.
+    const read = [
+      this.#templates(loop),
+      this.#templates({ ...written, loop: undefined }, loop === undefined, loop?.loopVar),
+      this.#named(bare.map((node) => toPlain(node)).join(" ")),
+    ];
+    if (register !== undefined) this.#set.add(register);
+    if (module === "set_fact") for (const { key } of args.map.entries) this.#set.add(String(key.value));
+    return read;
   }
 
-  #templates(written: unknown, isSettled = false): readonly unknown[] {
+  /** `isSettled`: a template counts by what it renders to, unless the chain changes that. Else by the variables that it names. */
+  #templates(written: unknown, isSettled = false, hidden?: string): readonly unknown[] {
     if (typeof written !== "object" || written === null || written instanceof Error) return [];
-    if ("expression" in written && "span" in written) return this.#named(String(written.expression));
-    if (!isScalar(written)) return Object.values(written).flatMap((each) => this.#templates(each, isSettled));
-    const text = String(written.value);
-    if (!/\{[{%]/.test(text)) return [];
-    const rendered = isSettled ? ifKnown(() => [this.#variables.value(written)]) : undefined;
-    return rendered ?? this.#named((text.match(/\{[{%][\s\S]*[%}]\}/g) ?? []).join());
+    if ("expression" in written && "span" in written) return this.#named(String(written.expression), hidden);
+    if (!isScalar(written))
+      return Object.values(written).flatMap((each) => this.#templates(each, isSettled, hidden));
+    const text = /\{[{%][\s\S]*[%}]\}/.exec(String(written.value))?.[0];
+    if (text === undefined) return [];
+    const isKnown = isSettled && !wordsOf(text).some((word) => this.#set.has(word));
+    return (
+      (isKnown ? ifKnown(() => [this.#variables.value(written)]) : undefined) ?? this.#named(text, hidden)
+    );
   }
 
-  #named(text: string): readonly unknown[] {
-    return [...new Set(text.match(/[\p{L}_][\p{L}\w]*/gu))].map((word) => {
+  #named(text: string, hidden?: string): readonly unknown[] {
+    return wordsOf(text).map((word) => {
       if (reachesFurther.has(word)) throw new Unreadable();
-      return [this.#variables.get(word)];
+      return word === hidden ? [] : [this.#variables.get(word)];
     });
   }
 }
+
+const wordsOf = (text: string): readonly string[] => [...new Set(text.match(/[\p{L}_][\p{L}\w]*/gu))];

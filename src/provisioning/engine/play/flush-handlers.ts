@@ -7,12 +7,11 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { Block } from "../../playbook/model.ts";
 import { forgetOwed, noteKey, noteOf } from "../handlers/owed-notes.ts";
 import { aroundHandlers } from "../handlers/play-handlers.ts";
-import { twinsAmong, workOf } from "../handlers/same-handlers.ts";
+import { RoleUses } from "../handlers/role-uses.ts";
 import { forcesHandlers, wholeNumberOf } from "../scope/keyword-values.ts";
-import { MissingFacts } from "../scope/missing-facts.ts";
 import { handlerTitle } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
-import type { Handler, HandlerEntry } from "../state/handler-types.ts";
+import type { Handler } from "../state/handler-types.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { RunStatements } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -87,30 +86,20 @@ async function onePass(
   runHandler: RunHandler,
 ): Promise<Map<HostState, Handler[]>> {
   const ran = new Map<HostState, Handler[]>();
-  const kins = Map.groupBy(play.handlers, ({ kin }) => kin);
-  for (const { handler, around, isImported, isIncluded, kin } of inTurn(play, hosts)) {
-    // Of a role that is used under several conditions, the last handler that is due runs for those before it.
-    const same = kins.get(kin) ?? [];
-    const end = same.findIndex((entry) => entry.handler === handler) + 1;
-    const due = hosts.filter(
-      (host) =>
-        host.isActive &&
-        host.notified.has(handler) &&
-        !same.slice(end).some((entry) => isDue(play, host, entry)),
-    );
+  const uses = new RoleUses(play);
+  for (const entry of play.handlers) {
+    const { handler, around, isImported, isIncluded } = entry;
+    const due = hosts.filter((host) => host.isActive && uses.isLeftToRun(host, entry));
     const [first] = due;
     if (first === undefined || play.run.isInterrupted) continue;
     // The conditions around its role held in the run that owes it. Those of a first installation hold no longer.
     const isConditional = (isImported || isIncluded) && around.chain.some(({ when }) => when.length > 0);
     const key = isConditional ? noteKey(noteOf(play, handler)) : "";
     const owing = new Set(due.filter((host) => host.writtenNotes.get(key)?.isOfEarlierRun === true));
-    const soFar = same.slice(0, end).map((entry) => entry.handler);
-    const served = new Map(due.map((host) => [host, soFar.filter((each) => host.notified.has(each))]));
-    for (const [host, handlers] of served) {
-      for (const each of handlers) {
-        host.notified.delete(each);
-        host.owedEarlier.delete(each);
-      }
+    const sameToAnsible = new Map(due.map((host) => [host, uses.standIns(host, entry)]));
+    for (const host of due) {
+      host.notified.delete(handler);
+      host.owedEarlier.delete(handler);
     }
     const unrolled = handler.kind === "block" ? withoutRolling(handler) : handler;
     const run = async (wave: readonly HostState[]): Promise<void> => {
@@ -125,52 +114,19 @@ async function onePass(
       const title = handlerTitle(handler, variablesOf(point));
       await inWaves(play, { hosts: due, size, title, work: run });
     }
-    for (const [host, handlers] of served) {
+    for (const [host, twins] of sameToAnsible) {
       // A handler that has notified itself does not run again.
       host.notified.delete(handler);
+      // A rescue has dealt with the handler's failure: it does not come again for the next use.
+      if (host.stop !== undefined) for (const twin of twins) host.notified.delete(twin.handler);
       // An interrupt may have come before the handler's work without failing the host: it is still owed.
       if (host.stop === undefined && !play.run.isInterrupted)
-        ran.set(host, [...(ran.get(host) ?? []), ...handlers]);
+        ran.set(host, [...(ran.get(host) ?? []), handler]);
     }
   }
   if (!play.run.request.check)
     await Promise.all([...ran].map(([host, handlers]) => forget(play, host, handlers)));
   return ran;
-}
-
-/** What twins would do is looked at when their turn has come: a handler before them may have set variables. */
-function* inTurn(play: PlayState, hosts: readonly HostState[]): Generator<HandlerEntry> {
-  for (const twins of twinsAmong(play.handlers)) {
-    if (twins.length > 1) for (const host of hosts) dropRepeated(play, host, twins);
-    yield* twins;
-  }
-}
-
-/** Of those that would do the same, the last that is due runs for all. */
-function dropRepeated(play: PlayState, host: HostState, twins: readonly HandlerEntry[]): void {
-  const notified = twins.filter(({ handler }) => host.notified.has(handler));
-  if (!host.isActive || notified.length < 2) return;
-  const coming = new Set<string>();
-  for (const entry of notified.reverse()) {
-    const work = workOf(play, host, entry);
-    if (work === undefined) continue;
-    if (coming.has(work)) {
-      host.notified.delete(entry.handler);
-      host.owedEarlier.delete(entry.handler);
-    } else if (isDue(play, host, entry)) coming.add(work);
-  }
-}
-
-/** Notified, and sure not to be skipped for the conditions around it. */
-function isDue(play: PlayState, host: HostState, { handler, around }: HandlerEntry): boolean {
-  if (!host.notified.has(handler)) return false;
-  try {
-    const conditions = around.chain.flatMap(({ when }) => when);
-    return variablesOf({ play, host, around, task: handler }).firstUnmet(conditions) === undefined;
-  } catch (error) {
-    if (error instanceof ProvisionError || error instanceof MissingFacts) return false;
-    throw error;
-  }
 }
 
 const withoutRolling = ({ rolling: _waves, ...block }: Block): Block => block;

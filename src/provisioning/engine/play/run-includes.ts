@@ -4,6 +4,7 @@
  */
 import { compact } from "../../../base/compact.ts";
 import { ProvisionError } from "../../../base/errors.ts";
+import { exitCodes } from "../../../base/exit-codes.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import type {
   IncludeRole,
@@ -80,6 +81,7 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
     ),
   }));
   applyLimits(play, include, point);
+  const load = play.handlers.length;
   for (const { statements, vars, hosts, through } of loaded) {
     if (statements === undefined) continue;
     for (const host of hosts) noteRole(play, point.around, host);
@@ -87,7 +89,7 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
     if (!play.run.startAtAndStep.waitsForStart && include.isAction !== true)
       for (const host of hosts) host.count("ok");
     const around = innerContext(include, point.around, vars);
-    play.handlers = withEntries(play.handlers, importedHandlers(statements, around));
+    play.handlers = withEntries(play.handlers, importedHandlers(statements, around), load);
     await enterStatements(work, statements, { ...point, hosts: through, around });
   }
 }
@@ -113,20 +115,22 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     if (read === undefined) return [];
     const invocation = { ...read, once: signatureAmongTasks(read.role, each.request.load, include) };
     const around = innerContext(include, point.around, each.vars);
-    return [{ ...each, invocation, around, roles: withAllDependencies(invocation) }];
+    const item = JSON.stringify([...each.vars], withoutSpans);
+    return [{ ...each, invocation, around, item, roles: withAllDependencies(invocation) }];
   });
   for (const { request, invocation, roles } of uses) {
     if (request.public) play.publicRoles.push(...withAllDependencies({ ...invocation, vars: include.vars }));
     await play.run.loadModules(modulesIn(roles.flatMap(({ role }) => role.handlers)));
   }
+  const load = play.handlers.length;
   const foreseen = new Set<unknown>();
-  for (const [index, { request, invocation, around, roles, hosts, through }] of uses.entries()) {
+  for (const [index, { request, invocation, around, item, roles, hosts, through }] of uses.entries()) {
     for (const host of hosts) noteRole(play, point.around, host);
     // A dependency that has run has its handlers in the play already.
     const due = roles.filter(
       (role) => !role.isDependency || withoutRole(play, role.once, through).length > 0,
     );
-    play.handlers = withEntries(play.handlers, includedHandlers(due, around));
+    play.handlers = withEntries(play.handlers, includedHandlers(due, around, item), load);
     // A role may notify handlers of the roles that follow it in the loop.
     const own = new Set(hosts);
     const later = uses
@@ -138,8 +142,8 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
           use.hosts.some((host) => own.has(host)),
       );
     for (const use of later) foreseen.add(use);
-    const theirs = later.flatMap((use) => includedHandlers(use.roles, use.around));
-    play.handlers = withEntries(play.handlers, unknownAmong(theirs, play.handlers));
+    const theirs = later.flatMap((use) => includedHandlers(use.roles, use.around, use.item));
+    play.handlers = withEntries(play.handlers, unknownAmong(theirs, play.handlers), load);
     const takers = request.allowDuplicates ? through : withoutRole(play, invocation.once, through);
     if (takers.length > 0) await enterRoleOf(work, invocation, { ...point, hosts: takers, around });
   }
@@ -183,6 +187,8 @@ function tryLoad<T>(work: IncludeWork, { hosts, around }: Point, load: () => T):
   try {
     return load();
   } catch (error) {
+    if (error instanceof ProvisionError && error.code === "bad-yaml")
+      work.play.run.exitCode = exitCodes.notParsed;
     for (const host of hosts) failInclude(work, { host, around }, error);
     return undefined;
   }

@@ -1,6 +1,7 @@
 /** A play: its hosts in batches, and each batch through pre_tasks, roles, tasks and post_tasks. */
 
 import { ErrorCollector, ProvisionError } from "../../../base/errors.ts";
+import { exitCodes } from "../../../base/exit-codes.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
 import { matchPattern } from "../../inventory/match-pattern.ts";
 import type { Play } from "../../playbook/model.ts";
@@ -70,15 +71,25 @@ export async function runPlay(
 }
 
 /** What cannot be rendered without a host is shown as written. */
-function titleOf(state: PlayState): string {
+export function titleOf(state: PlayState): string {
   const { name, span } = state.play;
   const render = () => variablesOfPlay(state).text({ kind: "scalar", value: name, span });
   return (name.includes("hostvars") ? undefined : new ErrorCollector().attempt(render)) ?? name;
 }
 
+export function patternOf(state: PlayState): unknown {
+  try {
+    return variablesOfPlay(state).value(state.play.hosts);
+  } catch (error) {
+    // To Ansible such a play cannot be parsed, and the exit code tells so.
+    const isUndefined = error instanceof ProvisionError && error.code === "undefined-variable";
+    throw isUndefined ? new ProvisionError({ ...error, code: "bad-play" }) : error;
+  }
+}
+
 /** Hosts of the play within --limit, in order. Those that an earlier play lost are among them. */
 export function targetsOf(run: RunState, play: Play, answers?: PlayState["playVars"]): readonly HostState[] {
-  const pattern = variablesOfPlay(playBeforeHosts(run, play, answers)).value(play.hosts);
+  const pattern = patternOf(playBeforeHosts(run, play, answers));
   const patterns = [pattern].flat().map((each) => String(each ?? ""));
   const action = `choose the hosts of play "${play.name}"`;
   // To matchPattern no word at all means all hosts, as `!web` begins with them.
@@ -148,6 +159,8 @@ function endOfBatch(state: PlayState, batches: number): string | undefined {
     ({ stop, name }) => stop !== undefined && (stop.why !== "ended" || state.run.failures.has(name)),
   );
   for (const host of lost) host.isLost = true;
+  if (state.halted?.how === "fatal" && state.run.request.fatalIsFailure === true)
+    state.run.exitCode ??= exitCodes.hostFailed;
   if (state.halted !== undefined) return `Stopped: ${state.halted.reason}.`;
   if (lost.length === batch.length + emptyPlaces) {
     return batches > 1 ? "Stopped: every host of the batch failed." : "";

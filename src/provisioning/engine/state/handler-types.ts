@@ -16,6 +16,10 @@ export interface HandlerEntry {
   readonly rank?: number;
   /** The same for entries that differ in nothing but the conditions around them. */
   readonly kin?: string;
+  /** Names the use of its role as Ansible tells uses apart. Entries of one place and name are one handler there. */
+  readonly loadedAs?: string;
+  /** Rises with each include. What the play begins with has 0, and the items of one loop have the same. */
+  readonly load?: number;
   /** Of a role that include_role has brought: other conditions around it make no other handler. */
   readonly isIncluded?: true;
   /** Of a role that import_role has brought. */

@@ -83,8 +83,8 @@ export class HostState {
   missed: (() => Promise<void>)[] = [];
   /** How often meta: clear_host_errors was reached. */
   clearings = 0;
-  /** Handlers that run at the next flush. */
-  readonly notified = new Set<Handler>();
+  /** Handlers that run at the next flush, each with the last `load` whose twin of it may run in its place. */
+  readonly notified = new Map<Handler, number>();
   /** Handlers that an earlier run owes. They are notified after pre_tasks, which may mend what they failed at. */
   readonly owedEarlier = new Set<Handler>();
   /** Notes of earlier runs whose handlers no play has defined yet. */

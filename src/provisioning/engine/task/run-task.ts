@@ -13,7 +13,7 @@ import { isTrue } from "../../vars/is-true.ts";
 import { resultWithTimes } from "../../vars/keeping-times.ts";
 import type { TaskStatus } from "../api/events.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
-import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
+import { isNeverChanged, notifiedIfThere, notify } from "../handlers/resolve-notify.ts";
 import { keywordValue, wholeNumberOf } from "../scope/keyword-values.ts";
 import { hasChosenTags } from "../scope/render-and-choose-tags.ts";
 import { taskTitle } from "../scope/task-titles.ts";
@@ -312,10 +312,8 @@ class TaskRun {
             changed: isDue && !item.outcome.skipped,
           }));
     for (const { seen, changed } of parts) {
-      for (const handler of changed ? notifiedBy(point, seen) : notifiedIfThere(point, seen)) {
-        if (changed) host.notified.add(handler);
-        else host.notedInVain.add(handler);
-      }
+      if (changed) notify(point, seen);
+      else for (const handler of notifiedIfThere(point, seen)) host.notedInVain.add(handler);
     }
   }
 

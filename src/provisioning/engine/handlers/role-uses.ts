@@ -1,0 +1,114 @@
+/**
+ * A role that is used several times has its handlers once for each use: twins. A topic runs those of every use, as in
+ * Ansible. By a name Ansible runs only the last twin. So do we, where all that a use has notified would do the same
+ * there. Else that use runs its own handlers, all of them, in its own turn.
+ */
+import { ProvisionError } from "../../../base/errors.ts";
+import { MissingFacts } from "../scope/missing-facts.ts";
+import { variablesOf } from "../scope/variable-layers.ts";
+import type { HandlerEntry } from "../state/handler-types.ts";
+import type { HostState } from "../state/host-state.ts";
+import type { PlayState } from "../state/play-state.ts";
+import { markNotified } from "./resolve-notify.ts";
+import { type Work, workOf } from "./same-handlers.ts";
+
+/** The handlers of one use of a role, in their order. */
+type Use = readonly HandlerEntry[];
+
+/** For one pass through the handlers. */
+export class RoleUses {
+  readonly #play: PlayState;
+  readonly #uses = new Map<HandlerEntry, { readonly own: Use; readonly later: readonly Use[] }>();
+  readonly #ofHosts = new Map<HostState, { held: Set<Use>; works: Map<string, Work | undefined> }>();
+
+  constructor(play: PlayState) {
+    this.#play = play;
+    const all = [...Map.groupBy(play.handlers, ({ around }) => around.roles.at(-1))];
+    for (const same of Map.groupBy(all, ([use]) => use?.role.dir).values()) {
+      const uses = same.map(([, entries]) => entries);
+      for (const [index, own] of uses.entries()) {
+        const later = uses.slice(index + 1);
+        for (const entry of own) this.#uses.set(entry, { own, later });
+      }
+    }
+  }
+
+  /** At its turn, and no sooner: a handler before it may have set variables. */
+  isLeftToRun(host: HostState, entry: HandlerEntry): boolean {
+    const { own = [], later = [] } = this.#uses.get(entry) ?? {};
+    if (later.length > 0 && host.notified.has(entry.handler) && !this.#of(host).held.has(own))
+      if (!this.#handOver(host, own, later)) this.#of(host).held.add(own);
+    return host.notified.has(entry.handler);
+  }
+
+  /** The later twins that Ansible would run in the place of this notified handler. */
+  standIns(host: HostState, entry: HandlerEntry): readonly HandlerEntry[] {
+    const { own = [], later = [] } = this.#uses.get(entry) ?? {};
+    return later.flatMap((use) => standIn(host, entry, use[own.indexOf(entry)]) ?? []);
+  }
+
+  /** False: the use has to run all of its handlers itself. */
+  #handOver(host: HostState, own: Use, later: readonly Use[]): boolean {
+    const notified = own.filter(({ handler }) => host.notified.has(handler));
+    const chain = notified.filter((entry) => this.standIns(host, entry).length > 0);
+    const staying = notified.filter((entry) => !chain.includes(entry));
+    // What these register may be for the others.
+    if (staying.length > 0 && this.#work(host, own, staying)?.setsVariables !== false) return false;
+    if (chain.length === 0) return true;
+    for (const use of later.toReversed()) {
+      const twins = chain.flatMap((entry) => standIn(host, entry, use[own.indexOf(entry)]) ?? []);
+      if (twins.length < chain.length) continue;
+      const isKin = twins.every(({ kin }, index) => kin === chain[index]?.kin);
+      const work = isKin ? undefined : this.#work(host, own, chain);
+      const isSame = isKin || (work !== undefined && work.text === this.#work(host, use, twins)?.text);
+      if (!isSame || !twins.every((twin) => conditionsHold(this.#play, host, twin))) continue;
+      for (const [index, { handler }] of chain.entries()) {
+        markNotified(host, twins[index]?.handler ?? handler, host.notified.get(handler) ?? -1);
+        host.notified.delete(handler);
+        host.owedEarlier.delete(handler);
+      }
+      return true;
+    }
+    return false;
+  }
+
+  /** Kept, since each use may be compared with all later ones. */
+  #work(host: HostState, use: Use, chain: Use): Work | undefined {
+    const { works } = this.#of(host);
+    const key = chain.map(({ rank }) => rank).join();
+    if (!works.has(key)) works.set(key, workOf(this.#play, host, use, chain));
+    return works.get(key);
+  }
+
+  #of(host: HostState) {
+    const known = this.#ofHosts.get(host) ?? {
+      held: new Set<Use>(),
+      works: new Map<string, Work | undefined>(),
+    };
+    this.#ofHosts.set(host, known);
+    return known;
+  }
+}
+
+function standIn(
+  host: HostState,
+  entry: HandlerEntry,
+  twin: HandlerEntry | undefined,
+): HandlerEntry | undefined {
+  if (twin === undefined) return undefined;
+  const [a, b] = [entry.handler.span, twin.handler.span];
+  if (a.file !== b.file || a.line !== b.line || a.column !== b.column) return undefined;
+  const isOne = entry.loadedAs !== undefined && entry.loadedAs === twin.loadedAs;
+  return isOne || (twin.load ?? 0) <= (host.notified.get(entry.handler) ?? -1) ? twin : undefined;
+}
+
+/** It is sure not to be skipped for the conditions around it. */
+function conditionsHold(play: PlayState, host: HostState, { handler, around }: HandlerEntry): boolean {
+  try {
+    const conditions = around.chain.flatMap(({ when }) => when);
+    return variablesOf({ play, host, around, task: handler }).firstUnmet(conditions) === undefined;
+  } catch (error) {
+    if (error instanceof ProvisionError || error instanceof MissingFacts) return false;
+    throw error;
+  }
+}
