@@ -10,7 +10,13 @@ import type { JsonObject, JsonValue } from "../src/base/json.ts";
 import { isJsonObject } from "../src/base/json.ts";
 import { catalogue, loadModule } from "../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../src/provisioning/playbook/load-playbook.ts";
-import type { Play, Role, Statement, Task } from "../src/provisioning/playbook/model.ts";
+import {
+  handlersOfImport,
+  type Play,
+  type Role,
+  type Statement,
+  type Task,
+} from "../src/provisioning/playbook/model.ts";
 import type { MapNode, SourceNode } from "../src/provisioning/source/node.ts";
 import {
   dropOmitted,
@@ -281,6 +287,11 @@ if (every === undefined || masters === undefined || slaves === undefined)
   throw new Error("site.yml has three plays");
 const builtin = { scheduler_source: "builtin" };
 const packaged = { scheduler_source: "package", haproxy_bridge: "none" };
+
+test("what the slaves' play imports at its end brings no handlers: their topic would restart each slave twice", () => {
+  const brought = slaves.postTasks.map((each) => each.kind === "block" && handlersOfImport(each));
+  expect(brought).toEqual([[]]);
+});
 
 describe("what the roles lay down", () => {
   test.each([1, 3, 5])("on the first of %i masters, under systemd", (count) => {
