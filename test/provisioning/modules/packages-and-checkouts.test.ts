@@ -307,7 +307,7 @@ describe("git", () => {
     [{ version: b.slice(0, 8) }, there(b)],
     [{ update: false }, there(b)],
     [{ version: "main" }, there(a, "branch main"), fetch, ...toMain],
-    [{ force: true }, there(b), fetch.replace("--tags", "--tags --force"), ...toMain],
+    [{ force: true }, there(b), fetch, ...toMain],
     [{ version: "main" }, there(a), fetch, ...toMain],
     [{ refspec: "x:y", clone: false }, there(b), `${fetch} x:y`, ...toMain],
     [{ verify_commit: true }, there(a, "branch main"), fetch, ...toMain, "-C /d verify-commit HEAD"],

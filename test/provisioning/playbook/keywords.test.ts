@@ -27,7 +27,7 @@ describe("each keyword is kept under its own name", () => {
       ["ping"],
       ["debug"],
     ]);
-    expect(plain(playOf("user: u, remote_user: r").remoteUser)).toBe("r");
+    expect(() => playOf("user: u, remote_user: r")).toThrow('"user" beside "remote_user"');
   });
 
   test("of a task", () => {
