@@ -52,6 +52,14 @@ function configHere(io: CliIo): string | undefined {
   return undefined;
 }
 
+/** Whether it counts only for lying here, and is another user's, or his folder is. Who has typed sudo is no other. */
+export function isOfOtherUser(file: string, io: CliIo): boolean {
+  if (file !== join(io.cwd, "ansible.cfg") || file === namedConfig(io)) return false;
+  const self = process.getuid?.();
+  const own = [0, self, ...(self === 0 ? [Number(io.env["SUDO_UID"])] : [])];
+  return [io.cwd, file].some((path) => !own.includes(statPath(path)?.uid));
+}
+
 /** A key, or its line, whose value keeps its lines and its `#`. Ansible would stumble over a `#` in the others. */
 const freeText = /^\s*(?:[\w.]+\.)?(?:ansible_managed|password)\s*(?:[=:]|$)/i;
 

@@ -5,7 +5,7 @@ import type { ConnectionDefaults, GatherDefaults } from "../provisioning/engine/
 import type { ServerSettings } from "../provisioning/galaxy/galaxy-server.ts";
 import type { LoadInventoryOptions } from "../provisioning/inventory/load-inventory.ts";
 import type { PluginKind } from "../provisioning/vars/plugins.ts";
-import { findConfig, parseConfig, type Setting } from "./ansible-config-file.ts";
+import { findConfig, isOfOtherUser, parseConfig, type Setting } from "./ansible-config-file.ts";
 import { Settings } from "./ansible-config-values.ts";
 import type { FactCacheSettings } from "./fact-cache.ts";
 import type { CliIo } from "./io.ts";
@@ -219,6 +219,7 @@ export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
   const unused = [...values.keys()].filter((key) => !isKnown(key));
   const named = nameUnused(unused, Object.keys(settings), about);
   if (named.length > 0) io.stderr(`${file}: not used here: ${named.join(", ")}\n`);
+  dropTrust(values, file, io);
   for (const [key, name] of [...Object.entries(narrower), ...Object.entries(settings)]) {
     const text = io.env[name];
     if (text !== undefined && text !== "")
@@ -232,6 +233,17 @@ export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
     factCache: factCacheOf(read, io, about),
     galaxyServers: galaxyServersOf(read, io),
   };
+}
+
+/** Those whom it names can become root on all hosts. So here an empty variable counts too: it names nobody. */
+function dropTrust(values: Map<string, Setting>, file: string | undefined, io: CliIo): void {
+  const key = "provision.trusted_users";
+  if (io.env["PROVISION_TRUSTED_USERS"] !== undefined) values.delete(key);
+  if (file === undefined || !values.has(key) || !isOfOtherUser(file, io)) return;
+  values.delete(key);
+  io.stderr(
+    `${file}: trusted_users is not heeded: the file or its folder is another user's (ANSIBLE_CONFIG=ansible.cfg if you mean it)\n`,
+  );
 }
 
 const isDefaultCallback = (name = ""): boolean => /^(?:ansible\.(?:builtin|legacy)\.)?default$/.test(name);

@@ -1,7 +1,7 @@
-import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { type AnsibleConfig, readAnsibleConfig } from "../../src/cli/ansible-config.ts";
 import { type CapturedIo, capturedIo } from "../support/captured-io.ts";
 
@@ -490,4 +490,24 @@ test("a key is not taken for one of another section, nor for one that it begins 
   expect(io.errors()).toBe(
     `${work}/ansible.cfg: not used here: tags.forks, diff.run, galaxy_server.a.urls\n`,
   );
+});
+
+describe("trusted_users of the file", () => {
+  const cfg = "[provision]\ntrusted_users = deploy\n";
+
+  test("are switched off by an empty variable", () => {
+    expect(read({ cfg, env: { PROVISION_TRUSTED_USERS: "" } }).config.trustedUsers).toEqual([]);
+  });
+
+  test.runIf(process.getuid?.() === 0).each([
+    [{}, []],
+    [{ ANSIBLE_CONFIG: "ansible.cfg" }, ["deploy"]],
+    [{ SUDO_UID: "4321" }, ["deploy"]],
+  ])("in another user's folder, with %j, are %j", (env, users) => {
+    chownSync(work, 4321, 0);
+    onTestFinished(() => chownSync(work, 0, 0));
+    const { config, io } = read({ cfg, env });
+    expect(config.trustedUsers).toEqual(users);
+    expect(io.errors().includes("trusted_users is not heeded")).toBe(users.length === 0);
+  });
 });
