@@ -183,9 +183,16 @@ describe("arguments", () => {
 
     test("fail with both reasons", async () => {
       expect((await first(["ours: "], { modules }))?.failure).toMatchObject({
-        message: "no client, and Ansible's module failed in its place: no driver",
+        message: "no driver (Ansible's module ran, as no client)",
         fix: "get it",
       });
+    });
+
+    test("are not told to get a program where the password is wrong", async () => {
+      const denied = { ...failing, result: () => ({ failed: true, msg: "Access denied" }) };
+      const { failure } =
+        (await first(["ours: "], { modules: { ...modules, "ansibles.ours": denied } })) ?? {};
+      expect([failure?.message, failure?.fix]).toEqual([expect.stringMatching(/^Access denied/), undefined]);
     });
 
     test("are unsure in a plan that has left something out", async () => {

@@ -42,6 +42,9 @@ export async function runOrHandOn(
   if (!theirs.failed || theirs.failure === undefined) return theirs;
   // Check mode has left out tasks that may bring the server with its client.
   if (own.unsure) return own;
-  const message = `${lack.message}, and Ansible's module failed in its place: ${theirs.failure.message}`;
-  return { ...theirs, failure: { ...theirs.failure, message, fix: lack.fix } };
+  const { message: cause, fix } = theirs.failure;
+  const message = `${cause} (Ansible's module ran, as ${lack.message})`;
+  // What ours lacks is no help against a wrong password.
+  const lacksToo = /python|librar|driver/i.test(cause);
+  return { ...theirs, failure: { ...theirs.failure, message, fix: lacksToo ? lack.fix : fix } };
 }
