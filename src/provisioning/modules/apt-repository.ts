@@ -94,10 +94,11 @@ function edited(given: RepositoryArgs, source: string, files: readonly SourceFil
   return [{ path, text: `${start}${source}\n` }];
 }
 
-/** Lists that nobody meant change in their blanks alone. */
+/** Lists that nobody meant change in their blanks alone, or go if they are empty. */
 function withOthers(edits: readonly SourceFile[], files: readonly SourceFile[]): readonly SourceFile[] {
   const others = files.filter(
-    ({ path, text }) => tidiedList(text) !== text && !edits.some((edit) => edit.path === path),
+    ({ path, text }) =>
+      (tidiedList(text) !== text || text === "") && !edits.some((edit) => edit.path === path),
   );
   return [...edits, ...others].map(({ path, text }) => ({ path, text: tidiedList(text) }));
 }
@@ -127,7 +128,9 @@ function plan(given: RepositoryArgs, state: RepositoryState): Plan {
     : [];
   return {
     steps: [...(key?.steps ?? []), ...steps, ...refresh],
-    diffs: changed.map(({ path, text }) => ({ path, before: before(path), after: text })),
+    diffs: changed
+      .filter(({ path, text }) => text !== before(path))
+      .map(({ path, text }) => ({ path, before: before(path), after: text })),
   };
 }
 
