@@ -1,6 +1,7 @@
 /** What must be known of a host before a module of others runs there: its Python, and where archives lie. */
 import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { namedLines } from "../module-kit/answers.ts";
 
 export interface HostPlaces {
@@ -38,8 +39,8 @@ room() { df -Pk -- "$1" 2>/dev/null | { read -r _; read -r _ _ _ k _; echo "\${k
 shared() { for d in /tmp/.provision-$u /tmp/.provision-$u-*; do [ -O "$d" ] && own "$d" rwx------ && return; done
 d=/tmp/.provision-$u; if [ -e "$d" ] || [ -L "$d" ]; then d=$(mktemp -u "$d-XXXXXXXXXX"); fi; }
 [ -w "$h" ] && { look || { k=$(room "$h"); [ "$k" -ge ${roomKilobytes} ] || [ "$k" -ge "$(room /tmp)" ]; }; } || { shared; look; }
-p=; if [ -n "$2" ]; then set -- "$2"; else set -- ${pythons.join(" ")}; fi
-for w do if command -v "\${w%% *}" >/dev/null 2>&1; then p=$w; break; fi; done
+p=; if [ -n "$2" ]; then ${modulePathSh} command -v "\${2%% *}" >/dev/null 2>&1 && p=$2
+else for w in ${pythons.join(" ")}; do command -v $w >/dev/null 2>&1 || continue; case $w in /*) p=$w;; *) p=$(command -v $w);; esac; break; done; fi
 printf 'folder %s\\npython %s\\n' "$d" "$p"; if [ -n "$has" ]; then echo archive; fi`;
 
 /** `python`: undefined where the host's own is looked for. */

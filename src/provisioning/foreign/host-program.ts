@@ -1,4 +1,4 @@
-import { taskPathSh } from "../host/compile-step.ts";
+import { taskPathSh } from "../host/task-path.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
 
 /**

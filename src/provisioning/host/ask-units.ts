@@ -3,6 +3,7 @@ import { decodeHostText } from "../../base/host-text.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import type { Question, UnitAnswer } from "./question.ts";
 import { badAnswer, type Sections } from "./sections.ts";
+import { moduleProgramSh } from "./task-path.ts";
 
 export type UnitQuestion = Extract<Question, { of: "unit" }>;
 
@@ -31,6 +32,7 @@ F() { m files; for u do case $u in *.*) f=$u;; *) f=$u.service;; esac
 [ -x /etc/init.d/"\${u%.service}" ] && printf '%s\\n' "$u"
 for d in /etc/systemd /run/systemd /usr/local/lib/systemd /usr/lib/systemd /lib/systemd; do
 [ -e $d/system/"$f" ] && { printf '%s\\n' "$u"; break; }; done; done; }
+${moduleProgramSh("systemctl")}
 UP() { systemctl show -- "$@" 2>/dev/null; }
 US() { if shown=$(UP "$@"); then printf '%s\\n' "$shown"; else for u do UP "$u" || UT "$u"; echo; done; fi; }
 UT() { printf 'Id=%s\\n' "$1"; shown=$(systemctl is-enabled -- "$1" 2>/dev/null)

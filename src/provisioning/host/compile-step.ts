@@ -12,6 +12,7 @@ import { keepAclSh } from "./keep-acl.ts";
 import { limits } from "./limits.ts";
 import { obstacleCodes, safePathsSh, sameOwnerSh, takeSh } from "./safe-paths.ts";
 import type { Env, RunStep, StepResult, WriteStep } from "./step.ts";
+import { modulePathSh, stepPathSh } from "./task-path.ts";
 
 export interface CompiledStep extends HostScript {
   readonly okCodes: readonly number[];
@@ -29,10 +30,6 @@ export function compileStep(step: RunStep | WriteStep, nonce = newNonce()): Comp
 /** Ansible's Python hands this on where a host sets no locale (PEP 538). Without it mysql reads a file as Latin-1. */
 const textIsUtf8 = '[ -n "$LC_ALL$LC_CTYPE" ] || case $LANG in ""|C|POSIX) export LC_CTYPE=C.UTF-8;; esac';
 
-/** See `taskPath` of a step. The living shell keeps it in _P. */
-export const taskPathSh = `PATH=\${_P-$PATH}; unset _P`;
-const pathsSh = { itself: `${taskPathSh}; `, within: "export _P; " };
-
 function compileRun(step: RunStep, nonce: string): CompiledStep {
   const lines: string[] = [];
   if (step.umask !== undefined) lines.push(`umask ${shellQuote(step.umask)} || exit`);
@@ -40,16 +37,16 @@ function compileRun(step: RunStep, nonce: string): CompiledStep {
   const command = `${oddEnvironment(step.env ?? {})}${shellWords(step.argv)}`;
   lines.push(...exports(step.env ?? {}));
   const runsForeignCode = !isOwnProgram(step) && step.inShell !== true;
+  // On the same line: the shell's messages name its number.
+  const start = stepPathSh(step);
   const work = changesPaths(step)
     ? [compileChange(step)]
     : step.inShell
-      ? inShell(step)
+      ? inShell(step, start)
       : step.clock
-        ? clocked(command, nonce)
-        : [`exec ${command}`];
-  // On the same line: the shell's messages name its number.
-  const path = step.taskPath === undefined ? "" : pathsSh[step.taskPath];
-  lines.push(`${path}${runsForeignCode ? `${textIsUtf8}; ` : ""}${work.join("\n")}`);
+        ? clocked(`${start}exec ${command}`, nonce)
+        : [`${start}exec ${command}`];
+  lines.push(`${runsForeignCode ? `${textIsUtf8}; ` : ""}${work.join("\n")}`);
   return {
     script: lines.join("\n"),
     okCodes: step.okCodes ?? [0],
@@ -59,9 +56,9 @@ function compileRun(step: RunStep, nonce: string): CompiledStep {
   };
 }
 
-function inShell({ argv, stdin = new Uint8Array() }: RunStep): string[] {
+function inShell({ argv, stdin = new Uint8Array() }: RunStep, start: string): string[] {
   const [, , script = "", , ...words] = argv;
-  return [`set -- ${shellWords(words)}`, `_given=${shellQuote(decodeHostText(stdin))}`, script];
+  return [`${start}set -- ${shellWords(words)}`, `_given=${shellQuote(decodeHostText(stdin))}`, script];
 }
 
 /**
@@ -71,7 +68,7 @@ function inShell({ argv, stdin = new Uint8Array() }: RunStep): string[] {
 const clocked = (command: string, nonce: string): string[] => [
   `printf '%s began %s\\n' ${nonce} "$(PATH=$PATH:/usr/bin:/bin date '+%Y-%m-%d %H:%M:%S.%N')"`,
   "exec 8>&2 9>&1",
-  `said=$(exec 2>&1; (exec ${command}) >&9 2>&8 8>&- 9>&-; exit $?); set -- $? "\${said:+killed}"`,
+  `said=$(exec 2>&1; (${command}) >&9 2>&8 8>&- 9>&-; exit $?); set -- $? "\${said:+killed}"`,
   `[ "$1" -gt 128 ] || { set -- "$1" ""; [ -z "$said" ] || printf '%s\\n' "$said" >&2; }`,
   `printf '%s ended %s%s\\n' ${nonce} "$2" "$(PATH=$PATH:/usr/bin:/bin date '+%Y-%m-%d %H:%M:%S.%N')"; exit "$1"`,
 ];
@@ -89,7 +86,9 @@ const exports = (env: Env): string[] =>
 function oddEnvironment(env: Env): string {
   // What sh cannot assign goes through env(1).
   const others = Object.entries(env).filter(([name]) => !isPlainName(name));
-  return others.length === 0 ? "" : `env ${shellWords(others.map(([name, value]) => `${name}=${value}`))} `;
+  return others.length === 0
+    ? ""
+    : `/usr/bin/env ${shellWords(others.map(([name, value]) => `${name}=${value}`))} `;
 }
 
 function compileWrite(step: WriteStep, nonce: string): CompiledStep {
@@ -176,7 +175,7 @@ function validation(command: string): string {
     });
   }
   return `file=$v/$n; (cd -P .. && ours) || { exec 8<. && file=/proc/self/fd/8/$n; }
-(cd -P -- "$s" && ${command.replaceAll("%s", '"$file"')}
+(cd -P -- "$s" && ${modulePathSh} && ${command.replaceAll("%s", '"$file"')}
 ) </dev/null || { tell "validate failed with exit code $?"; exit ${obstacleCodes["not valid"]}; }`;
 }
 

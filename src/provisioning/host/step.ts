@@ -27,10 +27,10 @@ export type Step =
       readonly stream?: { readonly from: string; readonly sizeBytes: number };
       readonly env?: Env;
       /**
-       * It runs a program of the task, which gets PATH without the folders that are added for ours. "within": a script of
-       * ours starts that, after taskPathSh.
+       * It runs a program of the task, which gets just the task's PATH. "within": a script of ours starts that, after
+       * taskPathSh. "first": a module's program that task-path.ts does not know by name, with the system's folders behind.
        */
-      readonly taskPath?: "itself" | "within";
+      readonly taskPath?: "itself" | "within" | "first";
       readonly cwd?: string;
       /** Octal digits, "022". Default: the shell's. */
       readonly umask?: string;

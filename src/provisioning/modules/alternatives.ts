@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonValue } from "../../base/json.ts";
 import type { Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { linesSaid } from "../module-kit/answers.ts";
 import { choice, defineArgs, items, path, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -94,7 +95,7 @@ const readSaid = (lines: readonly string[]) =>
   / - status is \w+\.$/.test(lines[0] ?? "") ? readDisplay(lines) : readQuery(lines);
 
 /** The tool of the RedHat family knows no --query. */
-const querySh = `command -v update-alternatives >/dev/null || exit 7; export LC_ALL=C
+const querySh = `${modulePathSh}; command -v update-alternatives >/dev/null || exit 7; export LC_ALL=C
 said=$(update-alternatives --query "$1") || exec update-alternatives --display "$1"; printf '%s\\n' "$said"`;
 
 const usualPriority = 50;

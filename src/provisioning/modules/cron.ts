@@ -2,6 +2,7 @@ import type { z } from "zod";
 import { decodeHostText, encodeHostText } from "../../base/host-text.ts";
 import type { PathStat } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
+import { moduleProgramSh } from "../host/task-path.ts";
 import { textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
@@ -68,7 +69,8 @@ interface CronState {
 }
 
 /** A user's table as crontab prints it; code 7: there is no cron on the host. */
-const tableSh = `command -v crontab >/dev/null || exit 7
+const tableSh = `${moduleProgramSh("crontab")}
+command -v crontab >/dev/null || exit 7
 if [ -n "$1" ] && [ "$1" != "$(id -un)" ]; then crontab -l -u "$1"; else crontab -l; fi 2>/dev/null; exit 0`;
 
 const filePath = (args: CronArgs): string | undefined =>
@@ -91,7 +93,8 @@ function read({ own, file }: Answered<ReturnType<typeof ask>>): CronState {
   return { table, stat: fileAt(file), hasCrontab: true, distrust: file.distrust };
 }
 
-const installSh = `if [ -n "$1" ] && [ "$1" != "$(id -un)" ]; then crontab -u "$1" -; else crontab -; fi`;
+const installSh = `${moduleProgramSh("crontab")}
+if [ -n "$1" ] && [ "$1" != "$(id -un)" ]; then crontab -u "$1" -; else crontab -; fi`;
 const backupSh = `f=$(mktemp /tmp/crontab.XXXXXX) && cat >"$f" && printf 'backup: %s\\n' "$f"`;
 
 const systemTable = told(

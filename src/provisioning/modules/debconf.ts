@@ -1,4 +1,5 @@
 import type { JsonObject } from "../../base/json.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { bytesOf, namedLines } from "../module-kit/answers.ts";
 import { choice, defineArgs, field, flag, readText, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -19,9 +20,9 @@ const types = [
 ] as const;
 
 /** Unlike debconf-show it also answers for passwords. Each command gets a line, with 0 in front where all is well. */
-const getSh = `command -v debconf-communicate >/dev/null || exit 7
-[ -n "$2" ] || { debconf-show "$1" 2>/dev/null | sed 's/^[* ]*/shown /'; exit 0; }
-printf 'GET %s\\nFGET %s seen\\nMETAGET %s owners\\n' "$2" "$2" "$2" | debconf-communicate "$1" 2>/dev/null |
+const getSh = `${modulePathSh} command -v debconf-communicate >/dev/null || exit 7
+[ -n "$2" ] || { ${modulePathSh} debconf-show "$1" 2>/dev/null | sed 's/^[* ]*/shown /'; exit 0; }
+printf 'GET %s\\nFGET %s seen\\nMETAGET %s owners\\n' "$2" "$2" "$2" | ${modulePathSh} debconf-communicate "$1" 2>/dev/null |
   sed -n '1s/^0/value/p; 2s/^0 true$/seen/p; 3s/^0/owners/p'`;
 
 const answer = field("text or list", (value) =>

@@ -1,5 +1,6 @@
 import type { z } from "zod";
 import type { JsonObject } from "../../base/json.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { linesSaid, outcomeOutput, outputResult } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -103,7 +104,7 @@ function ask(args: DnfArgs) {
   const root = args.installroot === "/" ? undefined : args.installroot;
   const vetting = vetFirstSh({ files: [args.conf_file], used: [root, args.download_dir] });
   const dnf = (...words: readonly string[]) =>
-    ({ of: "script", sh: `${vetting}"$@"`, args: ["dnf", ...words] }) satisfies Asking;
+    ({ of: "script", sh: `${vetting}${modulePathSh} "$@"`, args: ["dnf", ...words] }) satisfies Asking;
   const names = args.name.filter((name) => name !== "*");
   return {
     installed: { of: "script", sh: vetting + installedSh, args: args.name },

@@ -1,3 +1,4 @@
+import { modulePathSh } from "../host/task-path.ts";
 import { linesSaid } from "../module-kit/answers.ts";
 import { defineArgs, flag, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -29,7 +30,7 @@ export default defineModule({
   ask(args) {
     const service = args.service === undefined ? [] : ["-s", args.service];
     const key = args.key === undefined ? [] : [args.key];
-    return { of: "script", sh: 'getent "$@"', args: [...service, args.database, ...key] };
+    return { of: "script", sh: `${modulePathSh} getent "$@"`, args: [...service, args.database, ...key] };
   },
   read: (answer) => answer,
   plan(args, answer): Plan {

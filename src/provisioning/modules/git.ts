@@ -3,6 +3,7 @@ import { type GitLogin, gitLogin } from "../../base/git-login.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { safeTreesSh } from "../host/safe-trees.ts";
 import type { Env, RunStep, Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, path, refused, text, wholeOrNo } from "../module-kit/arguments.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
@@ -184,6 +185,7 @@ function runner(given: GitArgs, context: ModuleContext) {
     do: "run",
     why,
     argv: [given.executable, ...words],
+    taskPath: "first",
     env,
     umask: given.umask,
   });
@@ -199,14 +201,14 @@ function runner(given: GitArgs, context: ModuleContext) {
  */
 const cloneSh = `${safeTreesSh}
 to=$1 start=$PWD; shift; if [ -d "$to" ]; then reach "$to/."; else reach "$to"; fi
-if ours; then cd -P -- "$start" && exec "$@"; fi
+if ours; then cd -P -- "$start" && ${modulePathSh} && exec "$@"; fi
 near() { disk=$(stat -c %d .); [ "$disk" != "$(stat -c %d /var/tmp/.)" ] || return
 until ours; do [ "$PWD" != / ] && cd -P .. || return; done
 bequest .; [ -z "$l" ] && [ "$disk" = "$(stat -c %d .)" ] && mktemp -d "\${PWD%/}/.provision-XXXXXXXX"; }
 new=$(near 2>/dev/null || mktemp -d /var/tmp/provision-XXXXXXXX) || exit; cd -P -- "$start"
 ${cleanUpSh('rm -rf -- "$new"')}
 for word do shift; [ "$word" != "$to" ] || word=$new/it; set -- "$@" "$word"; done
-"$@" || { code=$?; tell "the clone was made in \${new%/*}/, as others can change the way to $to" \\
+${modulePathSh} "$@" || { code=$?; tell "the clone was made in \${new%/*}/, as others can change the way to $to" \\
 "fix: if space ran out, make room there; or clone into a folder that only root and who acts (become_user) can change"; exit $code; }
 grow "$to" "$start" && cd -P -- "$start" && reach "$to/."; private; trap 'clean; rm -rf -- "$new"' EXIT
 bequest .; if [ -z "$l" ]; then mv -- "$new/it" t && cd -P t && k=3; else mkdir t && cd -P t && k=3 &&
@@ -238,7 +240,7 @@ function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): rea
   const clone = run(`clone ${address}`, "clone", ...flags, "--", address, dest);
   return [
     makeFolder(folderOf(dest)),
-    { ...clone, argv: ["sh", "-c", cloneSh, "sh", dest, ...clone.argv] },
+    { ...clone, taskPath: undefined, argv: ["sh", "-c", cloneSh, "sh", dest, ...clone.argv] },
     ...(given.bare
       ? [run("name the remote", "-C", dest, "config", `remote.${given.remote}.url`, repoOf(given).address)]
       : []),

@@ -1,5 +1,6 @@
 import type { z } from "zod";
 import type { Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { namedLines } from "../module-kit/answers.ts";
 import { Refused, requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, field, flag, list, readList, readMap, text } from "../module-kit/arguments.ts";
@@ -179,8 +180,8 @@ function ruleOf(given: Given, jump = given.jump ?? impliedJump(given)): string[]
 
 /** Whether the rule is there, whether the chain is, and what its policy is. */
 const askSh = `tool=$1 table=$2 chain=$3; shift 3
-command -v "$tool" >/dev/null || exit 7
-"$tool" -w -t "$table" -S "$chain" 2>/dev/null | sed -n 's/^-P [^ ]* /policy /p; s/^-N .*/chain/p'
+own=$PATH; ${modulePathSh}; command -v "$tool" >/dev/null || exit 7
+"$tool" -w -t "$table" -S "$chain" 2>/dev/null | PATH=$own sed -n 's/^-P [^ ]* /policy /p; s/^-N .*/chain/p'
 if "$tool" -w -t "$table" -C "$chain" "$@" 2>/dev/null; then echo rule; fi
 true`;
 

@@ -1,4 +1,5 @@
 import type { Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { linesSaid } from "../module-kit/answers.ts";
 import { choice, defineArgs, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -9,7 +10,7 @@ import { refuse } from "../module-kit/plan.ts";
  * Its lines: "loaded"; "load FILE" for each that loads it when the host starts; "options FILE PARAMETER" for each
  * parameter that is given to it then. FILE is what a link leads to, as sed would replace the link: Debian's modules.conf is one.
  */
-const askSh = `command -v modprobe >/dev/null || exit 7
+const askSh = `${modulePathSh} command -v modprobe >/dev/null || exit 7
 file=$(printf %s "$1" | tr - _)
 if grep -q "^$file " /proc/modules || grep -qs "/$1\\.ko" "/lib/modules/$(uname -r)/modules.builtin"; then echo loaded; fi
 for conf in /etc/modules-load.d/*; do

@@ -2,6 +2,7 @@ import type { z } from "zod";
 import type { Refusal } from "../../base/refusal.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import type { Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { outcomeOutput } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import {
@@ -165,7 +166,7 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
     const words = loadWords(given);
     return {
       why: `import ${target}`,
-      sh: `${only}load() { client "$(tool mariadb mysql)" "$@"; }\n${readDumpSh}`,
+      sh: `${only}load() { client "$(${modulePathSh}; tool mariadb mysql)" "$@"; }\n${readDumpSh}`,
       words: [target, packer, ...words],
       shown: `${shellWords(["mysql", ...words])} < ${shellWords([target])}`,
     };
@@ -175,7 +176,7 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
   const words = dumpWords(given, more.words);
   return {
     why: `dump into ${target}`,
-    sh: `${only}dump() { client "$(tool mariadb-dump mysqldump)" "$@"; }\n${writeDumpSh}`,
+    sh: `${only}dump() { client "$(${modulePathSh}; tool mariadb-dump mysqldump)" "$@"; }\n${writeDumpSh}`,
     words: [target, packer, ...words],
     shown: `${shellWords(["mysqldump", ...words])} > ${shellWords([target])}`,
   };

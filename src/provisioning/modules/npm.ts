@@ -3,6 +3,7 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.t
 import { parseJson } from "../../base/parse-json.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
@@ -41,7 +42,7 @@ const args = defineArgs(
 type NpmArgs = z.infer<typeof args>;
 
 /** $1 the folder, or nothing, then npm's words. */
-const runSh = `if [ -n "$1" ]; then cd -- "$1" 2>/dev/null || exit 6; fi; shift; command -v "$1" >/dev/null || exit 7; exec "$@"`;
+const runSh = `if [ -n "$1" ]; then cd -- "$1" 2>/dev/null || exit 6; fi; shift; ${modulePathSh}; command -v "$1" >/dev/null || exit 7; exec "$@"`;
 
 const given = (condition: boolean, ...words: readonly string[]) => (condition ? words : []);
 
@@ -132,6 +133,7 @@ function npmStep(args: NpmArgs, context: ModuleContext, verb: string): Step {
   return {
     do: "run",
     why: `${verb} ${wanted ?? "what package.json names"}`,
+    taskPath: "first",
     argv: [
       ...npmOf(args, context),
       verb,

@@ -2,6 +2,7 @@ import type { z } from "zod";
 import type { JsonObject } from "../../base/json.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
 import type { Env, Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { linesSaid, namedLines, outcomeOutput, outputResult, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, field, flag, path, readList, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -62,10 +63,10 @@ const args = defineArgs(
 );
 type PipArgs = z.infer<typeof args>;
 
-const rehearsalSh = 'cd -- "$1" && shift && export LC_ALL=C PIP_DISABLE_PIP_VERSION_CHECK=1 && exec "$@"';
+const rehearsalSh = `cd -- "$1" && shift && export LC_ALL=C PIP_DISABLE_PIP_VERSION_CHECK=1 && ${modulePathSh} && exec "$@"`;
 
 /** The folder's own bin comes first: what is built may use programs that were installed there. */
-const inEnvironmentSh = 'PATH=$1/bin:$PATH; shift\nexec "$@"';
+const inEnvironmentSh = `${modulePathSh}; PATH=$1/bin:$PATH; shift\nexec "$@"`;
 
 interface PipState {
   readonly distrust: string | undefined;
@@ -251,6 +252,7 @@ function pipStep(given: PipArgs, pip: readonly string[], context: ModuleContext)
     do: "run",
     why: `${given.state === "absent" ? "remove" : "install"} ${what}`,
     argv: commandOf(given, pip, context),
+    taskPath: environmentOf(given, context) === undefined ? "first" : undefined,
     env: envOf(given),
     cwd: folderOf(given, context),
     umask: given.umask,

@@ -3,6 +3,7 @@ import { isJsonObject, type JsonObject } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import type { Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { outcomeOutput, outputResult } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
@@ -124,7 +125,7 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
   const told = ["-d", given.db, ...(isScript ? [`--file=${target}`] : []), ...flags];
   const shown = `${program} ${shellWords(told)} ${isDump ? ">" : "<"} ${shellWords([target])}`;
   // The task's options come last and win (--create -d postgres). Without -U, psql takes a stray word for the user.
-  const client = `client() { ${program} -U "$PGUSER" -d "$info" "$@"; }\n`;
+  const client = `client() { ${modulePathSh} ${program} -U "$PGUSER" -d "$info" "$@"; }\n`;
   if (format === "d") {
     const place = isDump ? [`--file=${target}`] : [];
     const sh = isDump ? 'client "$@"' : 'target=$1; shift; client "$@" <&- "$target"';

@@ -1,6 +1,6 @@
 import { basename } from "node:path";
 import type { JsonObject } from "../../base/json.ts";
-import { taskPathSh } from "../host/compile-step.ts";
+import { taskPathSh } from "../host/task-path.ts";
 import { defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { cleanUpSh } from "../module-kit/clean-up.ts";
 import { defineModule } from "../module-kit/define-module.ts";

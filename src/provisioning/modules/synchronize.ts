@@ -4,6 +4,7 @@ import type { JsonValue } from "../../base/json.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import { vetRsyncSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { linesOf, outcomeOutput } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, path, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -185,8 +186,7 @@ function sshOf({ dest_port, private_key, verify_host }: SyncArgs): string {
   return shellWords(words);
 }
 
-const withRsyncSh =
-  'command -v "$1" >/dev/null || { echo "there is no $1: install the package rsync" >&2; exit 127; }\nexec "$@"';
+const withRsyncSh = `${modulePathSh}; command -v "$1" >/dev/null || { echo "there is no $1: install the package rsync" >&2; exit 127; }\nexec "$@"`;
 
 function argvOf(args: SyncArgs, context: ModuleContext): readonly string[] {
   const call = callOf(context);

@@ -2,6 +2,7 @@ import type { z } from "zod";
 import { decodeHostText, encodeHostText } from "../../base/host-text.ts";
 import type { PathStat } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
+import { modulePathSh } from "../host/task-path.ts";
 import { linesOf, textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, field, flag, path, readText, text } from "../module-kit/arguments.ts";
@@ -120,7 +121,7 @@ export default defineModule({
   reads: "host",
   ask: (given) => ({
     file: askContent(given.sysctl_file),
-    live: { of: "script", sh: 'sysctl -n -- "$1" 2>/dev/null', args: [given.name] },
+    live: { of: "script", sh: `${modulePathSh} sysctl -n -- "$1" 2>/dev/null`, args: [given.name] },
   }),
   read: ({ file, live }): SysctlState => ({
     file: file.content === undefined ? "" : decodeHostText(file.content),

@@ -1,6 +1,7 @@
 import type { z } from "zod";
 import type { UnitAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
+import { moduleProgramSh } from "../host/task-path.ts";
 import { namedLines } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, text } from "../module-kit/arguments.ts";
@@ -41,7 +42,8 @@ const args = defineArgs(
 type SystemdArgs = z.infer<typeof args>;
 
 /** Of a user's own systemd, of what is set for all users, and of one that does not run: the unit question knows none. */
-const scopedSh = `XDG_RUNTIME_DIR=\${XDG_RUNTIME_DIR:-/run/user/$(id -u)}; export XDG_RUNTIME_DIR
+const scopedSh = `${moduleProgramSh("systemctl")}
+XDG_RUNTIME_DIR=\${XDG_RUNTIME_DIR:-/run/user/$(id -u)}; export XDG_RUNTIME_DIR
 systemctl "--$1" is-enabled -- "$2" 2>/dev/null | sed 's/^/is-enabled /'
 [ "$1" != user ] || systemctl --user show -- "$2" | sed 's/^/property /'`;
 

@@ -1,5 +1,6 @@
 import type { z } from "zod";
 import type { Step } from "../host/step.ts";
+import { modulePathSh, moduleProgramSh } from "../host/task-path.ts";
 import { linesOf, linesSaid, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, refused, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -81,7 +82,8 @@ function ruleWords(given: UfwArgs): readonly string[] {
 }
 
 /** Its status, its settings (which the status of a firewall that is off does not tell), and its rules of each family. */
-const statusSh = `command -v ufw >/dev/null || exit 7; LC_ALL=C ufw status verbose
+const statusSh = `${moduleProgramSh("ufw")}
+command -v ufw >/dev/null || exit 7; LC_ALL=C ufw status verbose
 grep -h '^DEFAULT_[A-Z]*_POLICY=' /etc/default/ufw; grep -hE '^(LOGLEVEL|ENABLED)=' /etc/ufw/ufw.conf
 for d in /lib/ufw /etc/ufw /var/lib/ufw; do
   [ ! -r $d/user.rules ] || sed -n 's/^### tuple/v4 &/p' $d/user.rules
@@ -200,7 +202,7 @@ export default defineModule({
     dryRun:
       given.rule === undefined
         ? undefined
-        : { of: "script", sh: 'LC_ALL=C ufw --dry-run "$@" 2>&1', args: ruleWords(given) },
+        : { of: "script", sh: `${modulePathSh} LC_ALL=C ufw --dry-run "$@" 2>&1`, args: ruleWords(given) },
   }),
   read: ({ status, dryRun }): UfwState => ({
     hasUfw: status.code !== 7,

@@ -8,6 +8,7 @@ import { shellQuote } from "../../base/shell-quote.ts";
 import type { HttpAnswer, HttpRequest, TcpAnswer, TcpRequest } from "../host/question.ts";
 import { safeReadsSh, trustSh } from "../host/safe-paths.ts";
 import type { Env } from "../host/step.ts";
+import { systemFirstSh } from "../host/task-path.ts";
 import type { Become } from "./become-methods.ts";
 import { type Launch, launchOf, logsIn } from "./become-methods.ts";
 import type { Channel } from "./channel.ts";
@@ -166,7 +167,8 @@ export class BaseSession implements Session {
     const launch = launchOf(user);
     const channel = await this.#parts.openChannel(launch);
     const { name: host, trustedUsers } = this.#parts.plan;
-    const prepare = trustSh(trustedUsers) + (script.prepare ?? ":");
+    const prepare =
+      trustSh(trustedUsers) + (user === null ? "" : `${systemFirstSh}; `) + (script.prepare ?? ":");
     return new ChannelProgram(channel, { ...script, prepare, launch, become: user, host });
   }
 

@@ -74,7 +74,8 @@ export class ShellConnection {
       unreadable: (id, error) => this.#onUnreadable(id, error),
       failed: (error) => this.#fail(lost(options.host, String(error), error)),
     });
-    this.#outgoing.push([Buffer.from(preamble(this.#nonce, options.kill, options.trustedUsers))]);
+    const first = preamble(this.#nonce, options.kill, options.trustedUsers, Boolean(options.become));
+    this.#outgoing.push([Buffer.from(first)]);
     this.#isReady = options.launch.ready === undefined;
     this.#openTimer = setTimeout(() => this.#onNeverOpen(), limits.shellOpenTimeoutMs);
     const reader = (side: Side): MarkReader =>

@@ -4,6 +4,7 @@ import { encodeHostText } from "../../base/host-text.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import { printfFormat } from "../host/printf-format.ts";
 import { trustSh } from "../host/safe-paths.ts";
+import { systemFirstSh } from "../host/task-path.ts";
 import type { Frame, ShellProcess, StreamedInput } from "./session.ts";
 
 /**
@@ -58,10 +59,16 @@ _S() { _B $1; _r=$( { { { { _y 3>&- 5>&- 6>&- 7>&- | ( _i= _z=; _q "$@" ) 2>&7 3
  * root, to whom su leaves that of the login user, under which dpkg does nothing. A user who was become leaves a folder that is
  * closed to him, as the login user's home is on Ubuntu: find does nothing there, and no script could come back to it.
  */
-export function preamble(nonce: string, kill: readonly string[] = [], trusted?: readonly string[]): string {
+export function preamble(
+  nonce: string,
+  kill: readonly string[] = [],
+  trusted?: readonly string[],
+  isBecome = false,
+): string {
   return `${kill.length === 0 ? "" : whole(kill.map(killing).join(""))}exec 5>&1 6>&2; _n=${nonce} _i= _z= _ok=1
 ${functions}
-_P=$PATH; case :$PATH: in *:/usr/sbin:*) ;; *) PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin; [ "$(id -u 2>/dev/null)" != 0 ] || _P=$PATH;; esac
+_P=$PATH; unset _T${isBecome ? `; ${systemFirstSh}` : ""}
+case :$_P: in *:/usr/sbin:*) ;; *) PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin; [ "$(id -u 2>/dev/null)" != 0 ] || _P=$_P:/usr/local/sbin:/usr/sbin:/sbin;; esac
 ${trustSh(trusted)}[ -x "$PWD" ] || cd /
 _O=$(_O)
 _g=$$ _b=; [ -r /proc/$$/stat ] && read -r _a1 _a2 _a3 _a4 _g _a5 </proc/$$/stat && set -- "$1" $_a5 && _b=\${18}

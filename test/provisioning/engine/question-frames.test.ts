@@ -56,17 +56,10 @@ describe("questions", () => {
       expect.objectContaining({ why: `${named} took too long` }),
     );
   });
-
-  test.each([
-    ["", "/usr/bin:/bin:/usr/sbin:/sbin"],
-    ["/opt:/bin", "/opt:/bin:/usr/bin:/usr/sbin:/sbin"],
-  ])("find the system's programs behind PATH=%s", (PATH, all) => {
-    expect(withEnvironment("x", { PATH }).replaceAll("'", "")).toBe(`export PATH=${all}\n_P=${PATH}\nx`);
-  });
 });
 
 test("all variables that sh can set stand before a script, quoted", () => {
-  expect(withEnvironment("x", { A: "a b", "B-C": "1", PATH: "/usr/bin:/bin:/usr/sbin:/sbin" })).toBe(
-    "export A='a b'\nexport PATH=/usr/bin:/bin:/usr/sbin:/sbin\n_P=/usr/bin:/bin:/usr/sbin:/sbin\nx",
+  expect(withEnvironment("x", { A: "a b", "B-C": "1", PATH: "/opt" })).toBe(
+    "export A='a b'\n_P=/opt; export _T=/opt:\nx",
   );
 });

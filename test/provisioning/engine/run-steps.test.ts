@@ -164,7 +164,7 @@ describe("a path with ~ or $", () => {
     const who = user("a", { X: "1" });
     expect(await paths.expanding(who, async () => paths.of(who, "$X"))).toBe("/zoë/~x");
     expect(paths.of(who, "$X")).toBe("/zoë/~x");
-    const script = expect.stringMatching(/^export X=1\nprintf %s /);
+    const script = expect.stringMatching(/^export X=1\nPATH=.*; printf %s /);
     expect(run.mock.calls).toEqual([[who, [{ kind: "ask", script, timeoutMs: 120_000 }]]]);
   });
 

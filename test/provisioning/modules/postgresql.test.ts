@@ -136,7 +136,10 @@ describe("postgresql_db", () => {
   ])("%s with %s", async (state, target, why, program) => {
     const { plan } = await planned("postgresql_db", { name: "d", state, target }, { [`path ${target}`]: {} });
     expect(plan.steps).toMatchObject([
-      { why, argv: expect.arrayContaining([expect.stringContaining(`client() { ${program} `)]) },
+      {
+        why,
+        argv: expect.arrayContaining([expect.stringContaining(`client() { PATH=$_T$PATH ${program} `)]),
+      },
     ]);
   });
 });

@@ -1,7 +1,9 @@
 import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { compileStep } from "../../../src/provisioning/host/compile-step.ts";
 import { preamble } from "../../../src/provisioning/transport/shell-text.ts";
+import { inNewFolders, runText } from "../../support/run-playbook.ts";
 
 const login = "/usr/bin:/bin";
 const longer = `${login}:/usr/local/sbin:/usr/sbin:/sbin`;
@@ -15,4 +17,57 @@ test.each([
   const input = `id() { echo ${uid}; }\n${preamble("n")}${script}`;
   const { stdout } = spawnSync("sh", { input, env: { PATH: login }, encoding: "utf8" });
   expect(stdout.trimEnd().split("\n").at(-1)).toBe(seen);
+});
+
+let folder = "";
+inNewFolders((made) => {
+  folder = made;
+});
+
+/** A folder with a twin of each program of the system, which notes that it ran. */
+function planted(): string {
+  mkdirSync(`${folder}/bin`);
+  const twin = `#!/bin/sh\necho "\${0##*/}" >>${folder}/ran\nPATH=${login} exec "\${0##*/}" "$@"\n`;
+  writeFileSync(`${folder}/twin`, twin, { mode: 0o755 });
+  for (const name of readdirSync("/usr/bin")) symlinkSync("../twin", `${folder}/bin/${name}`);
+  return `${folder}/bin`;
+}
+const ran = (): string[] =>
+  existsSync(`${folder}/ran`)
+    ? [...new Set(readFileSync(`${folder}/ran`, "utf8").trim().split("\n"))].sort()
+    : [];
+
+test("of the PATH of a task, only its own programs and those of its module are run", async () => {
+  const playbook = `
+- hosts: all
+  vars: {d: ${folder}/d, ansible_async_dir: ${folder}/jobs}
+  environment: {PATH: "${planted()}:$PATH", odd-name: 1}
+  tasks:
+    - {file: {path: "{{ d }}/{{ item }}", state: directory, mode: "0755"}, loop: [a, b]}
+    - copy: {dest: "{{ d }}/a/f", content: "a\\n", mode: "0600", validate: "tac %s"}
+    - lineinfile: {path: "{{ d }}/a/f", line: b, backup: true}
+    - copy: {src: "{{ d }}/a", dest: "{{ d }}/c", remote_src: true}
+    - file: {path: "{{ d }}/c", mode: "u+w", recurse: true}
+    - stat: {path: "{{ d }}/a/f"}
+    - find: {paths: "{{ d }}"}
+    - tempfile: {path: "{{ d }}"}
+    - {command: nproc, register: r}
+    - {command: nproc, async: 9, poll: 0, register: job}
+    - {async_status: {jid: "{{ job.ansible_job_id }}"}, register: r, until: r.finished, delay: 0, retries: 99}
+    - shell: cd {{ d }}; PATH=${login}; tar cf a.tar a; git init -q up; git -C up -c user.name=a -c user.email=a@b commit -qm1 --allow-empty
+    - unarchive: {src: "{{ d }}/a.tar", dest: "{{ d }}/b", remote_src: true, mode: "0700"}
+    - git: {repo: "{{ d }}/up", dest: "{{ d }}/clone"}
+`;
+  const { summary } = await runText({ playbook });
+  expect(summary.exitCode).toBe(0);
+  expect(ran()).toEqual(["git", "nproc", "tac", "tar"]);
+});
+
+test("who was become finds our programs in the system's folders, and a module's in the login's PATH", () => {
+  const steps = [["uname"], ["nproc"]].map((argv, at) =>
+    compileStep({ do: "run", why: "look", argv, taskPath: at === 0 ? undefined : "first" }),
+  );
+  const input = preamble("n", [], [], true) + steps.map(({ script }) => `(${script})\n`).join("");
+  spawnSync("/bin/sh", { input, env: { PATH: `${planted()}:${login}` } });
+  expect(ran()).toEqual(["nproc"]);
 });

@@ -6,6 +6,7 @@ import { compileQuestions } from "../../host/compile-questions.ts";
 import type { Answers, Question } from "../../host/question.ts";
 import { readAnswers } from "../../host/read-answers.ts";
 import type { Env } from "../../host/step.ts";
+import { givePathSh } from "../../host/task-path.ts";
 import type { Frame, FrameResult } from "../../transport/session.ts";
 
 /** TCP connections and HTTP requests are made by the session; all else is answered by a script. */
@@ -32,21 +33,13 @@ export function questionFrame(questions: readonly Question[], options: QuestionF
   };
 }
 
-const systemFolders = ["/usr/bin", "/bin", "/usr/sbin", "/sbin"];
-
-/** Our scripts need ls and cat whatever PATH a task sets. Its own programs get it as it was given, from _P. */
-function withSystemFolders(path: string): string {
-  const given = path === "" ? [] : path.split(":");
-  return [...given, ...systemFolders.filter((folder) => !given.includes(folder))].join(":");
-}
-
-/** Names that sh cannot assign are set for single commands only (host/compile-step.ts). */
+/** Names that sh cannot assign (host/compile-step.ts), and PATH (host/task-path.ts), are set for single commands only. */
 export function withEnvironment(script: string, env: Env): string {
-  const { PATH } = env;
-  const exports = Object.entries(PATH === undefined ? env : { ...env, PATH: withSystemFolders(PATH) })
+  const { PATH, ...others } = env;
+  const exports = Object.entries(others)
     .filter(([name]) => isPlainName(name))
     .map(([name, value]) => `export ${name}=${shellQuote(value)}\n`);
-  return exports.join("") + (PATH === undefined ? "" : `_P=${shellQuote(PATH)}\n`) + script;
+  return exports.join("") + (PATH === undefined ? "" : givePathSh(PATH)) + script;
 }
 
 /**

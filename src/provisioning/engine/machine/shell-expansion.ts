@@ -1,5 +1,6 @@
 /** What paths with ~ or $NAME in them mean to the users who act on a machine: each user's own shell is asked, and not again until it may say otherwise. */
 import { decodeHostText } from "../../../base/host-text.ts";
+import { taskPathSh } from "../../host/task-path.ts";
 import { expandingWord } from "../../module-kit/expanding-word.ts";
 import { joinPath } from "../../module-kit/host-path.ts";
 import type { Frame, FrameResult } from "../../transport/session.ts";
@@ -87,7 +88,10 @@ export class ShellExpansion {
 
   async #ask(actingUser: ActingUser, path: string): Promise<void> {
     const word = path === ownUid ? '"$(id -u)"' : expandingWord(path);
-    const script = withEnvironment(`printf %s ${word}`, actingUser.env);
+    const script = withEnvironment(
+      `${path === ownUid ? "" : `${taskPathSh}; `}printf %s ${word}`,
+      actingUser.env,
+    );
     const timeoutMs = limits.questionTimeoutMs;
     const [result] = await this.#shell.run(actingUser, [{ kind: "ask", script, timeoutMs }]);
     this.#known.set(`${actingUser.key} ${path}`, decodeHostText(result?.stdout ?? new Uint8Array()));

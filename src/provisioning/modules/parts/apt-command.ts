@@ -1,5 +1,6 @@
 /** The command lines of apt-get, and how they are kept from asking, from racing for a lock, from starting services. */
 import type { Env, Step } from "../../host/step.ts";
+import { modulePathSh } from "../../host/task-path.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
 
 const aptEnv: Env = {
@@ -109,7 +110,7 @@ export const finishStep = (options: AptOptions): Step =>
 const updateSh = `n=0; wait=1; all='-o APT::Update::Error-Mode=any'
 while :; do
   n=$((n+1)); [ -z "$4" ] || { [ "$n" = 1 ] && [ "$1" -gt 1 ]; } || all=
-  apt-get $all -o DPkg::Lock::Timeout="$3" update && exit 0
+  ${modulePathSh} apt-get $all -o DPkg::Lock::Timeout="$3" update && exit 0
   [ "$n" -lt "$1" ] || exit 100
   sleep "$wait"; wait=$((wait*2)); [ "$wait" -le "$2" ] || wait=$2
 done`;

@@ -1,6 +1,7 @@
 /** How a checkout is, and what its repository offers: the question of module git, and its answer. */
 import type { Refusal } from "../../../base/refusal.ts";
 import type { ScriptAnswer } from "../../host/question.ts";
+import { modulePathSh } from "../../host/task-path.ts";
 import { linesSaid, textOf } from "../../module-kit/answers.ts";
 import { told } from "../../module-kit/plan.ts";
 import { distrustIn } from "../../module-kit/vet-paths.ts";
@@ -12,7 +13,7 @@ import { distrustIn } from "../../module-kit/vet-paths.ts";
 export const lookSh = `g=$1 d=$2 r=$3 o=$4 b=$5; export GIT_TERMINAL_PROMPT=0
 [ -z "$6" ] || export GIT_SSH_COMMAND="$6"
 [ -z "$7" ] || export GIT_CONFIG_PARAMETERS="$7"
-command -v "$g" >/dev/null || exit 7
+own=$PATH; ${modulePathSh}; command -v "$g" >/dev/null || exit 7
 if [ -n "$b" ]; then i=$d/config; else i=$d/.git; fi
 if [ -n "$d" ] && [ -e "$i" ]; then echo exists
   echo "head $("$g" -C "$d" rev-parse -q --verify HEAD 2>/dev/null)"
@@ -20,9 +21,9 @@ if [ -n "$d" ] && [ -e "$i" ]; then echo exists
   on=$("$g" -C "$d" symbolic-ref -q HEAD); on=\${on#refs/heads/}; echo "branch $on"
   [ -n "$b" ] || [ -z "$on" ] || "$g" -C "$d" show-ref -q --verify "refs/remotes/$o/$on" || echo own-branch
   "$g" -C "$d" for-each-ref --format='local %(refname) %(objectname)' refs/heads refs/tags "refs/remotes/$o"
-  [ ! -f "$d/.gitmodules" ] || ! "$g" -C "$d" submodule status --recursive 2>/dev/null | grep -q '^-' || echo lacks-submodule
+  [ ! -f "$d/.gitmodules" ] || ! "$g" -C "$d" submodule status --recursive 2>/dev/null | PATH=$own grep -q '^-' || echo lacks-submodule
   [ -n "$b" ] || [ -z "$("$g" -C "$d" status --porcelain --untracked-files=no)" ] || echo dirty
-elif [ -e "$d" ] && [ -n "$(ls -A -- "$d" 2>/dev/null)" ]; then echo occupied; fi
+elif [ -e "$d" ] && [ -n "$(PATH=$own ls -A -- "$d" 2>/dev/null)" ]; then echo occupied; fi
 echo refs; set --; case $r in *:*) [ -z "$d" ] || [ ! -e "$i" ] || set -- -C "$d";; esac; "$g" "$@" ls-remote --symref -- "$r"`;
 
 export interface GitState {

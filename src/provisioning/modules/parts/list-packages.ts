@@ -1,4 +1,6 @@
 /** Which pip there is, and what is installed where it installs. */
+
+import { modulePathSh } from "../../host/task-path.ts";
 import { leaveFolderPython, runModulePython } from "./python-environment.ts";
 
 /**
@@ -21,7 +23,7 @@ while True:
     for name in lacking: print("incomplete", name); del needs[name]`;
 
 /** $1 a virtual environment, $2 the pip that was asked for, $3 the Python of the host, $4 the folder. */
-const findSh = `cd -- "$4" || exit 6; y=
+const findSh = `cd -- "$4" || exit 6; ${modulePathSh}; y=
 if [ -n "$1" ]; then [ -e "$1/bin/activate" ] || exit 5; y=$1/bin/python
   for p in "$1/bin/pip3" "$1/bin/pip"; do [ ! -x "$p" ] || { set -- "$p"; break; }; done; [ $# = 1 ] || exit 7
 elif [ -n "$2" ]; then command -v "$2" >/dev/null || exit 7; set -- "$2"

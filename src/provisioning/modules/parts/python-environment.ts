@@ -9,12 +9,14 @@ export const leaveFolderPython = `import sys; sys.path[:] = [p for p in sys.path
 export const runModulePython = `${leaveFolderPython}
 import runpy; runpy.run_module(sys.argv.pop(1), run_name="__main__", alter_sys=True)`;
 
+import { modulePathSh } from "../../host/task-path.ts";
+
 /** A command `python -m MODULE …` that takes nothing from the folder `cwd`; any other as it is. */
 export const besideFolder = (words: readonly string[], cwd: string): readonly string[] =>
   cwd !== "/" && words[1] === "-m" ? words.toSpliced(1, 1, "-c", runModulePython) : words;
 
 /** $1 the Python that it gets, or nothing. */
-const makeSh = `p=$1; shift; [ -n "$p" ] || p=$(command -v /usr/bin/python3 || echo python3)
+const makeSh = `${modulePathSh}; p=$1; shift; [ -n "$p" ] || p=$(command -v /usr/bin/python3 || echo python3)
 if command -v virtualenv >/dev/null; then exec virtualenv -p "$p" "$@"; fi; exec "$p" -c '${runModulePython}' venv "$@"`;
 
 interface Environment {
@@ -50,6 +52,7 @@ export function makeEnvironment(wanted: Environment): Step | Refusal {
     do: "run",
     why: `make the environment ${path}`,
     argv: [...maker, ...(seesSystem ? ["--system-site-packages"] : []), path],
+    taskPath: command === undefined ? undefined : "first",
     cwd,
     umask,
   };

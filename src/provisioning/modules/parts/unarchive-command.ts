@@ -3,6 +3,7 @@ import { shellWords } from "../../../base/shell-quote.ts";
 import { directSh, safeReadsSh, takeSh, vetSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
 import type { Source, Step } from "../../host/step.ts";
+import { moduleProgramSh } from "../../host/task-path.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
 import { chmodDigits, type Mode } from "../../module-kit/file-mode.ts";
 import { joinPath } from "../../module-kit/host-path.ts";
@@ -54,6 +55,7 @@ export const extraWords = (words: readonly string[]): string => shellWords(words
 export const tarExcludes = (names: readonly string[]): readonly string[] =>
   names.map((name) => `--exclude=${name.replace(/(?<=[^/])\/+$/, "")}`);
 
+const unpackersSh = ["tar", "unzip"].map(moduleProgramSh).join("\n");
 const isGnuSh = "tar --version 2>/dev/null | grep -q GNU";
 
 /**
@@ -86,7 +88,8 @@ sum=$(each cat | sha256sum) && [ "$sum" = "$(eval "unzip -p \\"\\$f\\" $z" | sha
  * are unpacked to a pipe and compared one by one, as zip's are. "linked" says that all is there, but with links in the place
  * of some members: the attributes of what is behind those do not count.
  */
-export const compareSh = `${memberSh}
+export const compareSh = `${unpackersSh}
+${memberSh}
 ${wholeSh}
 ${directSh}
 ${safeReadsSh}
@@ -150,7 +153,8 @@ done; } && echo verdict same || echo verdict differs`;
  * "beside links" when links in the place of members stay, $8 more words for GNU tar, $9 which members, then the command that unpacks; these members then get the attributes. An archive of
  * ours is still the one that we brought if it belongs to us.
  */
-const unpackSh = `${safeTreesSh}
+const unpackSh = `${unpackersSh}
+${safeTreesSh}
 ${takeSh}
 ${vetSh}
 ${directSh}

@@ -290,6 +290,7 @@ describe("pip", () => {
       do: "run",
       why: "make the environment /e",
       argv,
+      taskPath: "first",
       cwd: { ...wanted, ...more }.cwd,
       umask: "77",
     });
