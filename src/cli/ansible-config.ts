@@ -84,6 +84,7 @@ export interface AnsibleConfig {
   readonly allowsUndefined: boolean;
   readonly diff: boolean;
   readonly showsStats: boolean;
+  readonly hiddenStatuses: readonly string[];
   /** stdout_callback = default. */
   readonly wantsAnsibleOutput: boolean;
   readonly logPath?: string;
@@ -146,6 +147,8 @@ const settings: Readonly<Record<string, string>> = {
   "defaults.strategy": "ANSIBLE_STRATEGY",
   "defaults.error_on_missing_handler": "ANSIBLE_ERROR_ON_MISSING_HANDLER",
   "defaults.show_custom_stats": "ANSIBLE_SHOW_CUSTOM_STATS",
+  "defaults.display_ok_hosts": "ANSIBLE_DISPLAY_OK_HOSTS",
+  "defaults.display_skipped_hosts": "ANSIBLE_DISPLAY_SKIPPED_HOSTS",
   "defaults.log_path": "ANSIBLE_LOG_PATH",
   "defaults.remote_user": "ANSIBLE_REMOTE_USER",
   "defaults.private_key_file": "ANSIBLE_PRIVATE_KEY_FILE",
@@ -381,6 +384,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers" | "wantsA
     forceHandlers: read.flag("defaults.force_handlers", false),
     diff: read.flag("diff.always", false),
     showsStats: read.flag("defaults.show_custom_stats", false),
+    hiddenStatuses: ["ok", "skipped"].filter((each) => !read.flag(`defaults.display_${each}_hosts`, true)),
     logPath: read.path("defaults.log_path"),
     galaxyServer: read.text("galaxy.server"),
     galaxyIgnoresCerts: read.flag("galaxy.ignore_certs", false),

@@ -42,6 +42,7 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
   const reporter = await createReporter({
     kind: kindOf(run),
     oneLine: options.has("one-line"),
+    hiddenStatuses: prepared.config.hiddenStatuses,
     write: (text) => io.stdout(text),
     writeAside: (text) => io.stderr(text),
     colour: io.colour && !options.has("no-color"),

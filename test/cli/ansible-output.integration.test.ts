@@ -1,5 +1,6 @@
 /**
  * `X.ansible.txt` is what ansible-playbook 2.14 has printed, with the same options, standing in the cases' folder (`DIR`).
+ * What -vv says of Ansible's installation is cut off.
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -15,7 +16,14 @@ const home = mkdtempSync(join(tmpdir(), "provision-layout-"));
 const env = { HOME: home, PATH: process.env["PATH"] };
 afterAll(() => rmSync(home, { recursive: true }));
 
-const withoutWords = (text: string): string => text.replaceAll(/(UNREACHABLE.*"msg": ").*(", )/g, "$1…$2");
+const withoutWords = (text: string): string =>
+  text
+    .replaceAll(/(UNREACHABLE.*"msg": ").*(", )/g, "$1…$2")
+    .replaceAll(
+      /("(?:msg|censored)": )".*(?:no_log|undefined variable|never-made).*"(?=, "changed|})/g,
+      "$1…",
+    )
+    .replaceAll(/^META: .*/gm, "META: …");
 
 /** The result of an item does not repeat the item here: a label may be there to hide it. */
 const withoutItsOwn = (text: string): string =>
@@ -28,6 +36,9 @@ test.each([
   ["lines", [], 4],
   ["verbose", ["-v"], 0],
   ["check", ["-CD"], 0],
+  ["unsure", ["-C"], 0],
+  ["banners", [], 2],
+  ["limit", ["-vv"], 2],
 ])("%s.yml is laid out as by ansible-playbook", async (name, words, code) => {
   const ran = await runHere(
     cases,
@@ -37,6 +48,13 @@ test.each([
   const recorded = readFileSync(join(cases, `${name}.ansible.txt`), "utf8");
   expect(withoutWords(ran.text.replaceAll(cases, "DIR"))).toBe(withoutWords(withoutItsOwn(recorded)));
   expect(ran.code).toBe(code);
+});
+
+test("display_ok_hosts and display_skipped_hosts leave out lines, and banners that have none", async () => {
+  const terse = { ...env, ANSIBLE_DISPLAY_OK_HOSTS: "0", ANSIBLE_DISPLAY_SKIPPED_HOSTS: "0" };
+  const ran = await runHere(cases, ["-i", "hosts.ini", "-f1", "banners.yml", "--ansible-output"], terse);
+  const recorded = readFileSync(join(cases, "terse.ansible.txt"), "utf8");
+  expect(withoutWords(ran.text)).toBe(withoutWords(withoutItsOwn(recorded)));
 });
 
 function played(tasks: string, words: readonly string[], { cfg = "", callback = "" } = {}) {
@@ -94,6 +112,22 @@ test.each(["--ansible-output", "--json"])(
 test("a command that check mode leaves out is skipped under no_log too", async () => {
   const { text } = await played("{command: id, no_log: true}", ["--ansible-output", "-C"]);
   expect(text).toMatch(/skipping: \[localhost]\n.*ok=0 +changed=0 .*skipped=1/s);
+});
+
+test("a failure that check mode goes past is told as one that is ignored", async () => {
+  const tasks = '{command: id, register: r}, {debug: {msg: "{{ r.stdout.split()[1] }}"}}';
+  const { text, code } = await played(tasks, ["--ansible-output", "-C"]);
+  expect(text).toMatch(
+    /fatal: \[localhost]: FAILED! => {".*}\n\.{3}ignoring\n(?:.*\n)*.*failed=0 .*ignored=1/,
+  );
+  expect(code).toBe(0);
+});
+
+test("a range of one line has no count, and lines of a file stay as they are", async () => {
+  const task = '{copy: {dest: "{{ playbook_dir }}/patch", content: "@@ -1,1 +1,1 @@\\n"}}';
+  expect((await played(task, ["--ansible-output", "-CD"])).text).toContain(
+    "@@ -0,0 +1 @@\n+@@ -1,1 +1,1 @@\n",
+  );
 });
 
 test("an error's place stands apart from the lines that scripts count", async () => {

@@ -54,6 +54,7 @@ async function runAll(run: RunState): Promise<string | undefined> {
     // As in Ansible: the next playbook may count on what the one before did on every host.
     if (run.failures.size > 0 && !run.isInterrupted)
       return `Stopped before ${basename(playbook.file)}: hosts failed in the playbook before it.`;
+    run.emit({ type: "playbook-start", file: playbook.file, plays: playbook.plays.length });
     for (const play of playbook.plays) {
       if (run.isInterrupted) return "Interrupted.";
       const stopped = await runPlay(run, { play, playbookFile: playbook.owedTo ?? playbook.file });

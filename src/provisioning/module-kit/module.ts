@@ -310,6 +310,8 @@ export interface ControllerOutcome {
   /** Of a failure: what to type. */
   readonly fix?: string | undefined;
   readonly effects?: readonly Effect[];
+  /** Its result is not laid out for people to read. */
+  readonly quiet?: boolean;
   /** An action plugin hides its own result. */
   readonly noLog?: boolean;
   /** What an action plugin has found when it looked for Python on the host. */

@@ -28,13 +28,14 @@ export default defineControllerModule({
   example:
     "- name: an odd number of masters\n  assert:\n    that:\n      - groups.mesos_masters | length is odd\n    fail_msg: A quorum needs an odd number of masters.\n",
   run(args, context): ControllerOutcome {
+    const how = args.quiet ? { quiet: true } : {};
     for (const assertion of args.that) {
       if (typeof assertion === "string" ? context.holds(assertion) : isTrue(assertion)) continue;
       const given = args.fail_msg ?? args.msg;
       const msg = messageOf(given, "Assertion failed");
       const why = given === undefined ? `Assertion failed: ${String(assertion)}` : undefined;
-      return { result: { assertion, evaluated_to: false, msg }, failed: true, why };
+      return { result: { assertion, evaluated_to: false, msg }, failed: true, why, ...how };
     }
-    return { result: { msg: messageOf(args.success_msg, "All assertions passed") } };
+    return { result: { msg: messageOf(args.success_msg, "All assertions passed") }, ...how };
   },
 });

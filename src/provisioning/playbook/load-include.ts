@@ -145,6 +145,7 @@ function includeTasks(request: IncludeRequest): IncludeTasks {
   const vars = overlay(readInherited(map, context).vars, paramsOf(args));
   return {
     kind: "include-tasks",
+    action: keyOf(entry),
     ...commonOf(map, args, context),
     vars,
     file: needed(args, "file", entry),
@@ -178,6 +179,7 @@ function includeRole(request: IncludeRequest): IncludeRole {
   const validates = isOn(args, "rolespec_validate", request);
   return {
     kind: "include-role",
+    action: keyOf(entry),
     ...commonOf(map, args, context),
     roleName: nodeAt(args, "role") ?? needed(args, "name", entry),
     tasksFrom: nodeAt(args, "tasks_from"),

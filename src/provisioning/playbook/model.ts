@@ -229,6 +229,8 @@ export interface Loop {
 /** include_tasks: loaded at its turn, by `load`. import_tasks is expanded by the loader and never seen here. */
 export interface IncludeTasks extends Inherited, MayFail {
   readonly kind: "include-tasks";
+  /** As written. */
+  readonly action?: string;
   readonly name: SourceNode | undefined;
   readonly span: Span;
   readonly file: SourceNode;
@@ -249,6 +251,8 @@ export interface IncludeTasks extends Inherited, MayFail {
 }
 export interface IncludeRole extends Inherited, MayFail {
   readonly kind: "include-role";
+  /** As written. */
+  readonly action?: string;
   readonly name: SourceNode | undefined;
   readonly span: Span;
   readonly roleName: SourceNode;

@@ -1,4 +1,6 @@
 /** The layout and the fixed labels of ansible-playbook's default output, for scripts that read it. The words are ours. */
+import { basename, relative, resolve } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import type { EngineEvent, HostRecap, TaskStatus } from "../engine/api/events.ts";
 import { paintStatus, palette } from "./colour.ts";
@@ -19,7 +21,7 @@ type Of<T extends EngineEvent["type"]> = Extract<EngineEvent, { type: T }>;
 
 export function ansibleReporter(options: ReporterOptions): Reporter {
   const style: TextStyle = { ...options, colours: palette(options.colour) };
-  const layout = new AnsibleLayout(style);
+  const layout = new AnsibleLayout(style, options.hiddenStatuses ?? []);
   const profile = options.profile ? new TaskProfile() : undefined;
   return {
     report(event) {
@@ -49,22 +51,42 @@ function asideOf(event: EngineEvent, style: TextStyle): string | undefined {
 const counts = ["ok", "changed", "unreachable", "failed", "skipped", "rescued", "ignored"] as const;
 const gathering = { id: 0, task: "Gathering Facts", handler: false };
 
+type Titled = Pick<Of<"task-start">, "task" | "role" | "handler"> &
+  Partial<Pick<Of<"task-start">, "id" | "module" | "place">>;
+
 class AnsibleLayout {
   readonly #style: TextStyle;
+  readonly #hidden: readonly string[];
   readonly #running = new Map<number, Of<"task-start">>();
   /** The task whose banner is the last one. */
-  #shown: number | undefined;
+  #shown: number | string | undefined;
   /** By task and host: what the items that were told have failed of, if anything. */
   readonly #items = new Map<string, Set<string | undefined>>();
   /** By host: what check mode has told otherwise than the engine counts it. */
-  readonly #recounted = new Map<string, { ok: number; changed: number; skipped: number }>();
+  readonly #recounted = new Map<string, Record<"ok" | "changed" | "skipped" | "ignored", number>>();
 
-  constructor(style: TextStyle) {
+  constructor(style: TextStyle, hidden: readonly string[]) {
     this.#style = style;
+    this.#hidden = hidden;
   }
 
   of(event: EngineEvent): string[] {
     switch (event.type) {
+      case "playbook-start":
+        if (this.#style.verbosity < 2) return [];
+        return [
+          ...this.#banner(`PLAYBOOK: ${basename(event.file)}`),
+          `${event.plays} plays in ${this.#line(relative(this.#style.cwd, resolve(this.#style.cwd, event.file)))}`,
+        ];
+      case "play-halted": {
+        const lines = this.#banner("NO MORE HOSTS LEFT");
+        // Ansible says it for the limit, and again for the play.
+        return event.how === "limit" ? [...lines, ...lines] : lines;
+      }
+      case "meta":
+        return (event.once ? event.hosts.slice(0, 1) : event.hosts).flatMap((host) =>
+          this.#meta(event, host),
+        );
       case "play-start":
         return this.#banner(`PLAY [${event.play}]`);
       case "play-skipped":
@@ -76,13 +98,13 @@ class AnsibleLayout {
         return [...this.#under(gathering), this.#paint("failed", line)];
       }
       case "gathering":
-        return [...this.#under(gathering), this.#passed(event.status, hostLabel(event.host))];
+        return this.#headed(gathering, this.#passed(event.status, hostLabel(event.host)));
       case "include":
         return this.#include(event);
       case "task-start":
         this.#running.set(event.id, event);
         // Where hosts go their own ways, a banner waits for its first line.
-        return this.#running.size === 1 ? this.#under(event) : [];
+        return this.#running.size === 1 && this.#hidden.length === 0 ? this.#under(event) : [];
       case "task-progress": {
         const task = this.#running.get(event.id);
         if (event.retriesLeft === undefined || task === undefined) return [];
@@ -90,15 +112,15 @@ class AnsibleLayout {
         return [...this.#under(task), `FAILED - RETRYING: [${hostLabel(event.host)}]: ${what}`];
       }
       case "task-host":
-        return [...this.#under(this.#running.get(event.id)), ...this.#taskHost(event)];
+        return this.#headed(this.#running.get(event.id), this.#taskHost(event));
       case "task-end":
         this.#running.delete(event.id);
         return [];
-      case "show":
+      case "show": {
         // What debug shows is in its result.
-        return this.#running.get(this.#shown ?? 0)?.module === "pause"
-          ? [cleanText(this.#style, event.text)]
-          : [];
+        const task = [...this.#running.values()].findLast(({ hosts }) => hosts.includes(event.host));
+        return task?.module === "pause" ? this.#headed(task, [cleanText(this.#style, event.text)]) : [];
+      }
       case "run-end": {
         const hosts = event.recap.toSorted((a, b) => (a.host < b.host ? -1 : 1));
         return [...this.#banner("PLAY RECAP"), ...hosts.map((host) => this.#recap(host)), ""];
@@ -114,50 +136,71 @@ class AnsibleLayout {
     return ["", `${title} ${"*".repeat(Math.max(3, 79 - visibleWidth(title)))}`];
   }
 
-  #under(task: Pick<Of<"task-start">, "id" | "task" | "role" | "handler"> | undefined): string[] {
-    if (task === undefined || task.id === this.#shown) return [];
-    const name = task.role === undefined ? task.task : `${task.role} : ${task.task}`;
+  #under(task: Titled | undefined): string[] {
+    // An include is told by itself for each host on which it goes wrong.
+    const key = task?.module?.match(/^include_(?:role|tasks)$/) ? task.place : task?.id;
+    if (task === undefined || (key !== undefined && key === this.#shown)) return [];
+    const isBare = task.role === undefined || task.module === "include_role";
+    const name = isBare ? task.task : `${task.role} : ${task.task}`;
     const lines = this.#banner(`${task.handler ? "RUNNING HANDLER" : "TASK"} [${name.trim()}]`);
-    this.#shown = task.id;
-    return lines;
+    this.#shown = key;
+    if (this.#style.verbosity < 2 || task.place === undefined) return lines;
+    return [...lines, `task path: ${this.#line(task.place)}`];
+  }
+
+  #headed(task: Titled | undefined, lines: readonly string[]): string[] {
+    return lines.length === 0 ? [] : [...this.#under(task), ...lines];
+  }
+
+  #meta(event: Of<"meta">, host: string): string[] {
+    const { action, message, skipped } = event;
+    const { verbosity } = this.#style;
+    const json =
+      verbosity > 0 ? ` => ${this.#json({ msg: action, skip_reason: message }, verbosity > 2)}` : "";
+    const skipping = skipped ? this.#passed("skipped", hostLabel(host), undefined, json) : [];
+    const banner = this.#hidden.length === 0 || skipping.length > 0 ? this.#under(event) : [];
+    return [...banner, ...(verbosity > 1 ? [`META: ${message}`] : []), ...skipping];
   }
 
   #include(event: Of<"include">): string[] {
-    this.#shown = undefined;
-    return [
-      ...this.#under({ ...event, id: -1 }),
-      ...event.skipped.map(({ host, item }) => this.#passed("skipped", hostLabel(host), item)),
+    const lines = [
+      ...event.skipped.flatMap(({ host, item }) => this.#passed("skipped", hostLabel(host), item)),
       ...event.files.map(
         ({ file, hosts, item }) =>
           `included: ${this.#line(file)} for ${hostLabel(hosts.join(", "))}${this.#item(item)}`,
       ),
     ];
+    const isSilent = lines.length === 0 && event.skipped.some(({ item }) => item === undefined);
+    const banner = isSilent ? [] : this.#under(event);
+    this.#shown = undefined;
+    return [...banner, ...lines];
   }
 
   #taskHost(event: TaskHostEvent): string[] {
     const { id, host, result, delegatedTo = host, failure } = event;
-    const [key, status, item] = [`${id} ${host}`, this.#statusOf(event), event.wholeItem ?? event.item];
+    const [key, status] = [`${id} ${host}`, this.#statusOf(event)];
+    const isHidden = result["censored"] !== undefined;
+    const item = isHidden && event.item === "(hidden)" ? "None" : (event.wholeItem ?? event.item);
     const ofItems = this.#items.get(key);
     if (item === undefined) this.#items.delete(key);
     else this.#items.set(key, (ofItems ?? new Set()).add(failure?.message));
     const isLost = status === "unreachable" || result["unreachable"] === true;
-    const ignoring = status === "ignored" ? [this.#paint(status, "...ignoring")] : [];
+    const ignoring = status === "ignored" && item === undefined ? [this.#paint(status, "...ignoring")] : [];
     // Its items have told it all, unless the loop itself broke off.
     const isTold = item === undefined && ofItems !== undefined && (!failure || ofItems.has(failure.message));
-    if (isTold && !isLost && status !== "skipped") return ignoring;
+    if (isTold && !isLost && !isHidden && status !== "skipped") return ignoring;
     const module = this.#running.get(id)?.module;
-    const isTelling =
-      (module === "debug" || module === "assert") && status !== "skipped" && !result["censored"];
+    const isTelling = status !== "skipped" && !isHidden && isForPeople(event, module);
     const json = () => ` => ${this.#json(shownOf(result, module), isTelling || this.#style.verbosity > 2)}`;
     const who = hostLabel(delegatedTo === host || status === "skipped" ? host : `${host} -> ${delegatedTo}`);
     if (status === "ok" || status === "changed" || status === "skipped") {
       const diffs = (status === "changed" ? event.diffs : []).flatMap((diff) => {
-        const [path, hunks] = [this.#line(diff.path), diffLines(diff, this.#style).slice(2)];
+        const [path, hunks] = [this.#line(diff.path), diffLines(diff, this.#style).slice(2).map(shortRanges)];
         return hunks.length === 0 ? [] : [`--- before: ${path}`, `+++ after: ${path}`, ...hunks, ""];
       });
       return [
         ...diffs,
-        this.#passed(status, who, item, isTelling || this.#style.verbosity > 0 ? json() : ""),
+        ...this.#passed(status, who, item, isTelling || this.#style.verbosity > 0 ? json() : ""),
       ];
     }
     const head =
@@ -167,25 +210,28 @@ class AnsibleLayout {
     return [this.#paint("failed", head + json()), ...ignoring];
   }
 
-  /** Ansible's check mode knows no "would" and no "unsure", and skips a command. */
-  #statusOf({ status, result, host, item }: TaskHostEvent): TaskStatus {
+  /**
+   * Ansible's check mode knows no "would" and no "unsure": it tells what a task comes to as the host is, and skips a
+   * command. A failure behind which check mode goes on is one that is ignored.
+   */
+  #statusOf({ status, result, host, item, failsNow }: TaskHostEvent): TaskStatus {
     if (status !== "would-change" && status !== "unsure") return status;
-    const isChange = status === "would-change" && result["changed"] !== false;
-    const told = result["skipped"] === true ? "skipped" : isChange ? "changed" : "ok";
+    const isChange = status === "unsure" ? result["changed"] === true : result["changed"] !== false;
+    const passed = result["skipped"] === true ? "skipped" : isChange ? "changed" : "ok";
+    const told = failsNow === true ? "ignored" : passed;
     if (item !== undefined) return told;
-    const by = this.#recounted.get(host) ?? { ok: 0, changed: 0, skipped: 0 };
+    const by = this.#recounted.get(host) ?? { ok: 0, changed: 0, skipped: 0, ignored: 0 };
     this.#recounted.set(host, by);
-    if (status === "would-change" && told !== "changed") by.changed--;
+    by.changed += Number(passed === "changed") - Number(status === "would-change");
+    if (told === "ignored") by.ignored++;
     if (told === "skipped") [by.ok, by.skipped] = [by.ok - 1, by.skipped + 1];
     return told;
   }
 
-  #passed(status: "ok" | "changed" | "skipped", who: string, item?: string, json = ""): string {
-    if (status !== "skipped") return this.#paint(status, `${status}: [${who}]${this.#item(item)}${json}`);
-    return this.#paint(
-      status,
-      `skipping: [${who}]${item === undefined ? "" : `${this.#item(item)} `}${json}`,
-    );
+  #passed(status: "ok" | "changed" | "skipped", who: string, item?: string, json = ""): string[] {
+    if (this.#hidden.includes(status)) return [];
+    const [word, gap] = status === "skipped" ? ["skipping", item === undefined ? "" : " "] : [status, ""];
+    return [this.#paint(status, `${word}: [${who}]${this.#item(item)}${gap}${json}`)];
   }
 
   #recap(recap: HostRecap): string {
@@ -215,6 +261,16 @@ class AnsibleLayout {
   readonly #paint = (status: TaskStatus, text: string): string =>
     paintStatus(status, this.#style.colours, text);
 }
+
+/** What debug and assert have to say. An error that has kept them from saying it is like any other. */
+function isForPeople({ result, quiet }: TaskHostEvent, module: string | undefined): boolean {
+  if ((module !== "debug" && module !== "assert") || quiet === true) return false;
+  return result["failed"] !== true || "evaluated_to" in result || "failed_when_result" in result;
+}
+
+/** A range of one line has no count. */
+const shortRanges = (line: string): string =>
+  stripVTControlCharacters(line).startsWith("@@") ? line.replaceAll(",1 ", " ") : line;
 
 /** Without what the line itself says. Of debug, only what it was to show. */
 function shownOf(result: JsonObject, module: string | undefined): JsonObject {

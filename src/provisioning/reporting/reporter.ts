@@ -17,6 +17,8 @@ export interface ReporterOptions {
   readonly write: (text: string) => void;
   /** Of ansible: to standard error. */
   readonly writeAside?: (text: string) => void;
+  /** Of ansible: these get no line, and a task without lines gets no banner. */
+  readonly hiddenStatuses?: readonly string[];
   readonly colour: boolean;
   /** Of the terminal: read anew each time, as windows are resized. */
   readonly columns: number;

@@ -183,7 +183,7 @@ test("an include that fails in its condition registers why, and is shown by what
   const ran = await run(`{include_tasks: none.yml, when: nope, register: r, ignore_errors: true},
     {block: [{include_role: {name: none}, when: nope}], rescue: [{debug: {msg: "{{ r.failed }} {{ 'nope' in r.msg }}"}}]}`);
   expect(shown(ran)).toEqual(["a: True True"]);
-  expect(outcomes(ran)).toEqual(["include_tasks a ignored", "include_role a rescued", "debug a ok"]);
+  expect(outcomes(ran)).toEqual(["include_tasks a ignored", "include_role : none a rescued", "debug a ok"]);
 });
 
 test("a failure under run_once that its include rescues stops no host that is outside", async () => {

@@ -94,7 +94,7 @@ describe("includes", () => {
 
   test.each([
     ["{include_tasks: none.yml}", ["include_tasks a failed"], 2],
-    [role("none"), ["include_role a failed"], 2],
+    [role("none"), ["include_role : none a failed"], 2],
     ["{include_tasks: x.yml, when: nope, ignore_errors: true}", ["include_tasks a ignored"], 0],
     [
       `{block: [{include_tasks: x.yml, when: nope}, ${x}], rescue: [{assert: {that: true}}]}`,

@@ -97,6 +97,17 @@ describe("check mode", () => {
     },
   );
 
+  test.each([
+    ["ignore_errors: true", true],
+    ["ignore_errors: true, failed_when: false", false],
+    ["ignore_errors: false", false],
+  ])("a failure behind a change, with %s, is registered: %s", async (how, failed) => {
+    const tasks = [put, `${fails}, register: r, ${how}`, "fail: , when: r is failed"];
+    const ran = await runTasks(tasks, { request: { check: true } });
+    expect(statuses(ran)).toBe("would-change unsure unsure");
+    expect(endings(ran)[1]?.result["failed"]).toBe(failed);
+  });
+
   test("who depends on a result that was not made says so", async () => {
     const ran = await runTasks([unmade, "debug: , when: r.rc"], { request: { check: true } });
     expect(endings(ran)[1]?.message).toBe("would depend on the result of r, which check mode did not make");

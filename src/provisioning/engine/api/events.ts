@@ -48,6 +48,7 @@ export type EngineEvent = { readonly atMs: number } & (
       readonly check: boolean;
       readonly hosts: readonly string[];
     }
+  | { readonly type: "playbook-start"; readonly file: string; readonly plays: number }
   | { readonly type: "owed-handlers"; readonly host: string; readonly handlers: readonly string[] }
   | {
       readonly type: "play-start";
@@ -56,13 +57,17 @@ export type EngineEvent = { readonly atMs: number } & (
       readonly batch?: string;
     }
   | { readonly type: "play-skipped"; readonly play: string }
+  /** Failures of some hosts have ended it for all. `limit`: they were too many. */
+  | { readonly type: "play-halted"; readonly how: "fatal" | "limit" }
   /** What the recap counts as a task, whether or not a fact is asked for. */
   | { readonly type: "gathering"; readonly host: string; readonly status: "ok" | "skipped" }
   | {
       readonly type: "include";
       readonly task: string;
       readonly role?: string;
+      readonly module: string;
       readonly handler: boolean;
+      readonly place: string;
       readonly skipped: readonly { readonly host: string; readonly item?: string }[];
       /** A role has none. */
       readonly files: readonly {
@@ -123,13 +128,22 @@ export type EngineEvent = { readonly atMs: number } & (
       readonly result: JsonObject;
       readonly delegatedTo?: string;
       readonly attempts?: number;
+      /** As the host is it fails, and check mode has gone on. */
+      readonly failsNow?: boolean;
+      /** An assert that is to say little. */
+      readonly quiet?: boolean;
     }
   | { readonly type: "task-end"; readonly id: number; readonly elapsedMs: number }
   /** What kept a task's questions from being asked ahead: for --profile. */
   | { readonly type: "barrier"; readonly task: string; readonly place: string; readonly reason: string }
   | {
       readonly type: "meta";
+      readonly task: string;
+      readonly role?: string;
+      readonly handler: boolean;
       readonly action: string;
+      /** The first of the hosts has decided for all. */
+      readonly once: boolean;
       readonly hosts: readonly string[];
       /** Its condition is false for these hosts. */
       readonly skipped: boolean;

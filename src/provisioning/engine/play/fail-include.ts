@@ -61,8 +61,15 @@ export function failInclude(work: FailedInclude, { host, around }: WhereItFailed
 export const actionOf = ({ kind }: FailedInclude["include"]): string =>
   kind === "include-role" ? "include_role" : "include_tasks";
 
+/** Without a name it is called by its action and its role, both as they are written. */
+export function namedAs(include: FailedInclude["include"]): Parameters<typeof taskTitle>[0] {
+  const { name, action = actionOf(include) } = include;
+  const role = include.kind === "include-role" ? include.roleName : undefined;
+  return { name, action: role?.kind === "scalar" ? `${action} : ${role.value}` : action };
+}
+
 const titleOf = ({ play, include }: FailedInclude, host: HostState): string =>
-  taskTitle({ name: include.name, action: actionOf(include) }, hostVariables(play, host));
+  taskTitle(namedAs(include), hostVariables(play, host));
 
 function tellFailure(
   { play, include }: FailedInclude,
@@ -77,8 +84,10 @@ function tellFailure(
   const module = actionOf(include);
   const task = titleOf({ play, include }, host);
   const place = `${include.span.file}:${include.span.line}`;
-  run.emit({ type: "task-start", id, task, module, handler: false, hosts: [host.name], place });
+  const where = { role: include.role?.name, handler: around.handlers, place };
+  run.emit({ type: "task-start", id, task, module, hosts: [host.name], ...where });
   const shown = { host: host.name, status, elapsedMs: 0, steps: [], diffs: [], result, failure };
-  run.emit({ type: "task-host", id, ...shown, message: noLog ? undefined : outcome.message });
+  const message = noLog ? undefined : outcome.message;
+  run.emit({ type: "task-host", id, ...shown, message, failsNow: outcome.failsNow });
   run.emit({ type: "task-end", id, elapsedMs: 0 });
 }

@@ -267,7 +267,7 @@ async function inclusionsOf<Request>(
         if (include.register !== undefined)
           host.setVars.set(include.register, setVariable(resultOf(include, itemRequests)));
         const left = (itemRequests ?? []).filter(({ request }) => request === undefined);
-        const skipped = [...left, ...(isSkipped ? [{ item: undefined }] : [])];
+        const skipped = [...left, ...(isSkipped && !reads.isOfMadeUp ? [{ item: undefined }] : [])];
         return { host, wanted, skipped: skipped.map(({ item }) => ({ host: host.name, item })) };
       } catch (error) {
         // Tasks before --start-at-task were not run, so what depends on their results is no failure.

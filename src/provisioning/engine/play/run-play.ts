@@ -164,6 +164,8 @@ function endOfBatch(state: PlayState, batches: number): string | undefined {
   for (const host of lost) host.isLost = true;
   if (state.halted?.how === "fatal" && state.run.request.fatalIsFailure === true)
     state.run.exitCode ??= exitCodes.hostFailed;
+  const how = state.halted?.how ?? (state.hasFailedForAll === true ? "fatal" : undefined);
+  if (how !== undefined) state.run.emit({ type: "play-halted", how });
   if (state.halted !== undefined) return `Stopped: ${state.halted.reason}.`;
   if (lost.length === batch.length + emptyPlaces) {
     return batches > 1 ? "Stopped: every host of the batch failed." : "";

@@ -11,7 +11,7 @@ import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { Point } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
-import { actionOf } from "./fail-include.ts";
+import { actionOf, namedAs } from "./fail-include.ts";
 
 type Include = IncludeTasks | IncludeRole;
 export type Told = Pick<Extract<EngineEvent, { type: "include" }>, "skipped" | "files">;
@@ -26,11 +26,12 @@ export async function tellInclude(
   const [host] = hosts;
   const isAction = include.kind === "include-tasks" && include.isAction === true;
   if (host === undefined || isAction || play.run.startAtAndStep.waitsForStart) return;
-  const named = { name: include.name, action: actionOf(include) };
   const task = await withFacts(play, async () =>
-    taskTitle(named, variablesOf({ play, host, around, task: include })),
+    taskTitle(namedAs(include), variablesOf({ play, host, around, task: include })),
   );
-  play.run.emit({ type: "include", task, role: include.role?.name, handler: around.handlers, ...told });
+  const { role, span } = include;
+  const where = { role: role?.name, handler: around.handlers, place: `${span.file}:${span.line}` };
+  play.run.emit({ type: "include", task, module: actionOf(include), ...where, ...told });
 }
 
 /** A label may be there to hide the item, so one that cannot be rendered shows nothing. */

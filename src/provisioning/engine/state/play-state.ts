@@ -46,6 +46,8 @@ export interface PlayState extends PlayStart {
   isEnded: boolean;
   /** The run ends after this batch. */
   halted: { readonly reason: string; readonly how: "fatal" | "limit" } | undefined;
+  /** A task with run_once has failed, and nothing catches that. */
+  hasFailedForAll?: boolean;
 }
 
 export const startPlayState = (start: PlayStart): PlayState => ({

@@ -142,6 +142,7 @@ async function runOnController(
     result: { changed, failed, ...ended.result },
     effects: ended.effects ?? [],
     noLog: ended.noLog,
+    quiet: ended.quiet,
     ...(module.judgesItself === true ? asActionSays(ended.result, prepared) : {}),
     ...(failed
       ? { failure: { message: ended.why ?? message ?? `"${task.module}" failed`, fix: ended.fix } }
@@ -316,7 +317,7 @@ function outcomeOf(
   const leftOut = leftOutOutcome(prepared, ended);
   if (leftOut !== undefined) return leftOut;
   // A package that check mode did not install may be missing here.
-  if (isUnsure && failed && !ended.acted) return unsureFailure(ended);
+  if (isUnsure && failed && !ended.acted) return unsureFailure(point.task, ended);
   // A request that was not sent, a port that was not waited for: a real run would have an answer.
   const isUnanswered =
     isSkipped &&
@@ -378,11 +379,12 @@ const learntFacts = ({ ansible_facts: facts }: JsonObject): TaskOutcome["effects
   isJsonObject(facts) ? [{ effect: "add-facts", facts }] : [];
 
 /** The failure may come of a change that check mode did not make (rule: unsure in check mode). */
-function unsureFailure({ failure, result }: ModuleOutcome): TaskOutcome {
+function unsureFailure({ failedWhen }: Task, { failure, result }: ModuleOutcome): TaskOutcome {
   const message = `cannot be told without the changes before it: ${failure?.message ?? "it would fail now"}`;
   return {
     ...emptyOutcome,
     unsure: true,
+    failsNow: failedWhen === undefined || undefined,
     message,
     result: { ...result, changed: false, failed: false, msg: message },
   };

@@ -36,22 +36,26 @@ const words: Readonly<Record<MetaAction, string>> = {
 };
 
 interface Decided {
+  readonly title: string;
+  readonly handler: boolean;
   readonly hosts: readonly HostState[];
   readonly requests: readonly MetaRequest[];
   readonly skipping: ReadonlySet<HostState>;
 }
 
-export function tellMeta(run: RunState, task: Task, { hosts, requests, skipping }: Decided): void {
+export function tellMeta(run: RunState, task: Task, decided: Decided): void {
+  const { title, handler, hosts, requests, skipping } = decided;
   const place = `${task.span.file}:${task.span.line}`;
+  const told = { task: title, role: task.role?.name, handler, once: isMetaOfPlay(task), place };
   const namesOf = (some: ReadonlySet<HostState>): string[] =>
     hosts.filter((host) => isMetaOfPlay(task) || some.has(host)).map(({ name }) => name);
   for (const [action, same] of Map.groupBy(requests, (request) => request.action)) {
     const names = namesOf(new Set(same.map(({ host }) => host)));
-    run.emit({ type: "meta", action, hosts: names, skipped: false, message: words[action], place });
+    run.emit({ type: "meta", action, hosts: names, skipped: false, message: words[action], ...told });
   }
   if (skipping.size === 0) return;
   const action = metaOf(task) ?? "meta";
   const whose = isMetaOfPlay(task) && hosts.length > 1 ? " for the first host, which decides" : "";
   const message = `${action} is skipped: its condition is false${whose}`;
-  run.emit({ type: "meta", action, hosts: namesOf(skipping), skipped: true, message, place });
+  run.emit({ type: "meta", action, hosts: namesOf(skipping), skipped: true, message, ...told });
 }

@@ -40,13 +40,14 @@ export const censored = ({
   failed,
   failure,
   result,
+  unsure,
   wouldAct,
 }: TaskOutcome): Pick<TaskOutcome, "result" | "failure"> => ({
   result: {
     censored: "hidden by no_log",
     changed,
     ...(failed ? { failed } : {}),
-    ...(wouldAct && result["skipped"] === true ? { skipped: true } : {}),
+    ...((wouldAct || unsure) && result["skipped"] === true ? { skipped: true } : {}),
   },
   failure: failure && {
     message: "failed; the reason is hidden by no_log",

@@ -106,7 +106,9 @@ class TaskRun {
     if (this.#hasRun) expireAfter(this.#play, this.#task, around, startedAt);
     if (this.#isShown)
       run.emit({ type: "task-end", id: this.#id, elapsedMs: run.clock.monotonic() - startedAt });
-    if (this.#isQuiet) tellMeta(run, this.#task, { hosts, requests: this.#metas, skipping: this.#skipping });
+    const decided = { hosts, requests: this.#metas, skipping: this.#skipping };
+    if (this.#isQuiet)
+      tellMeta(run, this.#task, { ...decided, title: this.#title, handler: around.handlers });
     return this.#metas;
   }
 
@@ -175,6 +177,7 @@ class TaskRun {
     // Under run_once all hosts share the result, but only this one was changed and notifies.
     await withFacts(play, async () => this.#notify(host, outcome, isIgnored, items));
     if (once && (status === "failed" || status === "rescued")) this.#failSharers(sharers, host, outcome);
+    if (once && status === "failed" && play.inStep !== undefined) play.hasFailedForAll = true;
     // The others would go on as if the task had been done for them.
     if (
       once &&
@@ -353,6 +356,8 @@ class TaskRun {
       result,
       delegatedTo: outcome.delegatedTo,
       attempts: outcome.attempts,
+      failsNow: outcome.failsNow,
+      quiet: outcome.quiet,
     };
   }
 }

@@ -19,6 +19,10 @@ export interface TaskOutcome {
   readonly readsMadeUp?: boolean;
   /** It is told as unsure, whatever it came to. */
   readonly isGuessed?: boolean;
+  /** As the host is it fails, which says nothing of a real run. */
+  readonly failsNow?: boolean;
+  /** See ControllerOutcome. */
+  readonly quiet?: boolean;
   /** The task has a check mode of its own: what it calls a change was not made. */
   readonly isProbe?: boolean;
   /** Check mode left out a change before it: the answer may be wrong (rule: unsure in check mode). */
@@ -104,6 +108,7 @@ export function loopOutcome(items: readonly ItemOutcome[]): TaskOutcome {
     unsure: outcomes.some((outcome) => outcome.unsure),
     isMadeUp: outcomes.some((outcome) => outcome.isMadeUp),
     readsMadeUp: outcomes.some((outcome) => outcome.readsMadeUp),
+    failsNow: outcomes.find((outcome) => outcome.failsNow)?.failsNow,
     isGuessed: !isSureToAct && outcomes.some((outcome) => outcome.isGuessed),
     result: {
       changed,

@@ -6,6 +6,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import type { Condition } from "../../playbook/model.ts";
 import { isNeverChanged } from "../handlers/resolve-notify.ts";
 import { flagOf } from "../scope/keyword-values.ts";
+import { MissingFacts } from "../scope/missing-facts.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
@@ -77,6 +78,9 @@ export class UnmadeReads {
   told(outcome: TaskOutcome): TaskOutcome {
     const readsMadeUp = this.isOfMadeUp;
     if (outcome.unreachable) return outcome;
+    // Who ignores a failure asks for it later, and is to go the way of the host as it is.
+    if (outcome.failsNow === true && !outcome.failed && isIgnored(this.#point))
+      return { ...outcome, isMadeUp: true, result: { ...outcome.result, failed: true } };
     // What a task with `check_mode: false` has done is told as it is.
     const hasActed = outcome.changed && !outcome.wouldAct && outcome.isProbe !== true;
     if (outcome.failed)
@@ -104,7 +108,7 @@ export class UnmadeReads {
   #spared({ failure: _failure, ...outcome }: TaskOutcome): TaskOutcome {
     const { host, sharers = [host] } = this.#point;
     if (!isIgnored(this.#point)) for (const each of sharers) each.isPastFailure = true;
-    const spared = { ...outcome, failed: false, changed: false, effects: [] };
+    const spared = { ...outcome, failed: false, failsNow: true, changed: false, effects: [] };
     if (!this.isOfMadeUp) return spared;
     return { ...spared, unsure: true, isGuessed: true, readsMadeUp: true, message: dependsOn(this.#seen) };
   }
@@ -114,7 +118,7 @@ function isIgnored(point: HostPoint): boolean {
   try {
     return point.task !== undefined && flagOf(keyword(point.around, point.task, "ignoreErrors"), point);
   } catch (error) {
-    if (error instanceof ProvisionError) return false;
+    if (error instanceof ProvisionError || error instanceof MissingFacts) return false;
     throw error;
   }
 }

@@ -1,0 +1,3 @@
+- include_role: {name: r, tasks_from: more}
+- {name: named, include_role: {name: r, tasks_from: more}}
+- meta: flush_handlers
