@@ -1412,7 +1412,7 @@ describe("a handler restarts a ZooKeeper server only where the others carry the 
   });
 });
 
-test("a run of other roles alone restarts what an earlier run owes", () => {
+test("a run that skips the start of a service restarts what an earlier run owes", () => {
   const cluster: Cluster = { masters: 3, slaves: 1, vars: builtin, serviceManager: "systemd" };
   for (const play of [masters, slaves]) {
     const context = contextOf(cluster, "master1", rolesOf(play));

@@ -19,6 +19,7 @@ import { catalogue, loadModule } from "../../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../../src/provisioning/playbook/load-playbook.ts";
 import { openSession } from "../../src/provisioning/transport/open-session.ts";
 import type { OpenSession } from "../../src/provisioning/transport/session.ts";
+import { forgetNotesOf } from "./forget-notes.ts";
 
 export interface PlaybookRun {
   readonly summary: RunSummary;
@@ -47,7 +48,10 @@ export function inNewFolders(use: (folder: string) => void): void {
     use(folder);
   });
   // What an interrupted run has left behind may still write there for a moment.
-  afterEach(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+  afterEach(() => {
+    forgetNotesOf(folder);
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  });
 }
 
 export const newFolder = (): string => mkdtempSync(join(tmpdir(), "provision-engine-"));
@@ -58,6 +62,7 @@ export async function runText(text: PlaybookText): Promise<PlaybookRun> {
   try {
     return await runIn(dir, text);
   } finally {
+    forgetNotesOf(dir);
     rmSync(dir, { recursive: true, force: true });
   }
 }

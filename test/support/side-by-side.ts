@@ -26,6 +26,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
+import { forgetNotesOf } from "./forget-notes.ts";
 import { type Outcome, outcomeOfAnsible, outcomeOfEvents } from "./outcome.ts";
 import { runHere } from "./run-here.ts";
 
@@ -167,6 +168,7 @@ async function inFolders<T>(
       }),
     );
   } finally {
+    forgetNotesOf(folder);
     rmSync(folder, { recursive: true, force: true });
   }
 }

@@ -43,7 +43,9 @@ describe("notes of owed handlers", () => {
     run: async (_: unknown, [frame]: Frame[]) => sh(frame?.script ?? ""),
   } as unknown as Machine;
   function write(env: Record<string, string> = {}) {
-    const point = { play: { playbookFile: "/web/site.yml" }, host: { writtenNotes: new Map() } } as HostPoint;
+    const around = { chain: [], roles: [], includeParams: [] };
+    const play = { playbookFile: "/web/site.yml", handlers: [], around, run: { request: { playbooks: [] } } };
+    const point = { play, host: { writtenNotes: new Map() } } as unknown as HostPoint;
     const handlers = names.map((name) => ({ kind: "block", name }) as Handler);
     const [frame] = new OwedNotes(point, machine, actingAsLogin).framesFor(handlers);
     return { status: sh(frame?.script ?? "", env).code, keys: [...point.host.writtenNotes.keys()] };

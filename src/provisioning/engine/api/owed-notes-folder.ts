@@ -11,15 +11,20 @@ export interface OwedNote {
   readonly playbook: string;
   readonly role: string;
   readonly handler: string;
+  /** Which use of the handler owes: a digest, or empty for one that nothing sets apart. Earlier versions wrote none. */
+  readonly use?: string | undefined;
+  /** Only where plays differ in variables or handlers. */
+  readonly play?: string | undefined;
 }
 
 /** A host's text is not to be trusted: only what reads as a note is one. */
 export function parseNote(text: string): OwedNote | undefined {
   try {
-    const { playbook, role, handler } = JSON.parse(text) as Record<string, unknown>;
+    const { playbook, role, handler, use, play } = JSON.parse(text) as Record<string, unknown>;
     if (typeof playbook !== "string" || typeof role !== "string" || typeof handler !== "string")
       return undefined;
-    return { playbook, role, handler };
+    const ifText = (value: unknown) => (typeof value === "string" ? value : undefined);
+    return { playbook, role, handler, use: ifText(use), play: ifText(play) };
   } catch {
     return undefined;
   }

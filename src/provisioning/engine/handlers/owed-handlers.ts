@@ -1,66 +1,114 @@
-/** Handlers that an earlier run owes: they are shown and run, or reported if nobody defines them any more. */
+/** Handlers that an earlier run owes: they are shown and run, or reported if they stay owed. */
 
-import { playbookKey } from "../api/owed-notes-folder.ts";
+import { ProvisionError } from "../../../base/errors.ts";
+import { type OwedNote, playbookKey } from "../api/owed-notes-folder.ts";
 import { type ActingUser, actingAsLogin, rootBy } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { becomeOf } from "../scope/become.ts";
+import { MissingFacts } from "../scope/missing-facts.ts";
+import { writtenName } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
-import type { FoundNote, HandlerEntry } from "../state/handler-types.ts";
+import type { Handler, HandlerEntry } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
-import { noteKey, noteOf } from "./owed-notes.ts";
+import { noteKey, notesAwaiting } from "./owed-notes.ts";
+import { idOf, noteOf, playLabels } from "./owed-uses.ts";
 import { markNotified } from "./resolve-notify.ts";
 
-/** Shows the owed handlers that this play defines, and keeps them for `notifyOwed`. */
-export function showOwed(state: PlayState, host: HostState, machine: Machine): void {
-  const mine = host.foundNotes.filter(({ playbook }) => playbook === playbookKey(state.playbookFile));
-  const joined: FoundNote[] = [];
-  for (const found of mine) {
-    const key = noteKey(found);
-    const entry = state.handlers.find(({ handler }) => noteKey(noteOf(state, handler)) === key);
-    if (entry === undefined) continue;
-    host.owedEarlier.add(entry.handler);
-    host.writtenNotes.set(key, {
-      key,
-      actingUser: found.byRoot ? actingAsRoot(state, host, entry) : actingAsLogin,
-      machine,
-      isSure: true,
-      isOfEarlierRun: true,
-    });
-    joined.push(found);
+const shownName = ({ role, handler }: OwedNote): string => (role === "" ? handler : `${role} : ${handler}`);
+
+/** Shows the owed handlers that this play defines by now, and keeps them for `notifyOwed`. */
+export function showOwed(
+  state: PlayState,
+  host: HostState,
+  machine: Machine | undefined = host.machine,
+): void {
+  if (machine === undefined) return;
+  host.machine = machine;
+  const { joined, waiting } = host.dues;
+  const shown = new Set<string>();
+  for (const note of host.foundNotes.filter(({ playbook }) => playbook === playbookKey(state.playbookFile))) {
+    const key = noteKey(note);
+    for (const entry of payersOf(state, note)) {
+      const id = idOf(state, entry.handler);
+      if (joined.has(key + id)) continue;
+      joined.add(key + id);
+      waiting.add(entry.handler);
+      if (host.writtenNotes.get(key)?.isOfEarlierRun !== true) {
+        const actingUser = note.byRoot ? actingAsRoot(state, host, entry) : actingAsLogin;
+        const place = { key, note, actingUser, machine };
+        host.writtenNotes.set(key, { ...place, awaits: new Set(), isSure: true, isOfEarlierRun: true });
+        shown.add(shownName(note));
+      }
+      host.writtenNotes.get(key)?.awaits.add(id);
+    }
   }
-  host.foundNotes = host.foundNotes.filter((found) => !joined.includes(found));
-  if (joined.length === 0) return;
-  const handlers = joined.map(({ role, handler }) => (role === "" ? handler : `${role} : ${handler}`));
-  state.run.emit({ type: "owed-handlers", host: host.name, handlers });
+  if (shown.size > 0) state.run.emit({ type: "owed-handlers", host: host.name, handlers: [...shown] });
 }
 
+function payersOf(state: PlayState, note: OwedNote): readonly HandlerEntry[] {
+  const labels = playLabels(state);
+  if (note.play !== labels.get(state.play) && [...labels.values()].some((label) => label === note.play))
+    return [];
+  const named = state.handlers.filter(
+    ({ handler }) => (handler.role?.name ?? "") === note.role && writtenName(handler) === note.handler,
+  );
+  // A note of an earlier version does not say which use owes, so each of them pays.
+  return named.filter(({ handler }) =>
+    note.use === undefined
+      ? handler.span.line === named[0]?.handler.span.line
+      : noteOf(state, handler).use === note.use,
+  );
+}
+
+export const owesEarlier = (play: PlayState, host: HostState, handler: Handler): boolean =>
+  notesAwaiting(play, host, [handler]).some(({ isOfEarlierRun }) => isOfEarlierRun);
+
 /** Makes those of these handlers that the host owes run at the next flush. */
-export function notifyOwed(host: HostState, handlers: readonly HandlerEntry[]): void {
+export function notifyOwed(play: PlayState, host: HostState, handlers: readonly HandlerEntry[]): void {
+  showOwed(play, host);
   for (const { handler } of handlers)
-    if (host.owedEarlier.delete(handler)) markNotified(host, handler, Infinity);
+    if (host.dues.waiting.delete(handler) && owesEarlier(play, host, handler))
+      markNotified(host, handler, Infinity, true);
 }
 
 function actingAsRoot(state: PlayState, host: HostState, { handler, around }: HandlerEntry): ActingUser {
   const point = { play: state, host, around, task: handler };
-  const own = becomeOf(point, variablesOf(point));
-  return rootBy(own);
+  try {
+    return rootBy(becomeOf(point, variablesOf(point)));
+  } catch (error) {
+    // The handler tells what is wrong, if it runs.
+    if (error instanceof ProvisionError || error instanceof MissingFacts)
+      return rootBy(host.firstContact.become ?? null);
+    throw error;
+  }
 }
 
-/** At the end: handlers that are owed to a playbook of this run, and that no play of it defines. */
+/** Tasks are left out, and with them perhaps those that give a handler its values. */
+export const isPartial = ({ request: { tags, startAtTask } }: RunState): boolean =>
+  tags.skip.length > 0 || (tags.only.length > 0 && !tags.only.includes("all")) || startAtTask !== undefined;
+
+/** At the end: handlers that are still owed to a playbook of this run. */
 export function reportOwed(run: RunState): void {
   const ran = new Set(run.request.playbooks.map(({ file }) => playbookKey(file)));
   for (const host of run.hosts()) {
     // A host that was only delegated to, or that dropped out, never came to the play that defines them.
     if (!host.tookPart || host.isLost) continue;
-    for (const { playbook, role, handler } of host.foundNotes) {
-      if (!ran.has(playbook)) continue;
-      const name = role === "" ? handler : `${role} : ${handler}`;
-      run.warn(
-        `${host.name} still owes handler "${name}", which ${playbook} does not define any more: ` +
-          `provision forget INVENTORY --limit ${host.name} "${handler}"`,
-      );
-    }
+    const left = [...host.writtenNotes.values()].flatMap(({ note, why }) => (why === undefined ? [] : note));
+    const warnings = [...host.foundNotes.filter(({ playbook }) => ran.has(playbook)), ...left].map(
+      (note) =>
+        `${host.name} still owes handler "${shownName(note)}", which ${whyOwed(run, host, note)}: ` +
+        `provision forget INVENTORY --limit ${host.name} "${note.handler}"`,
+    );
+    for (const warning of new Set(warnings)) run.warn(warning);
   }
+}
+
+function whyOwed(run: RunState, host: HostState, note: OwedNote): string {
+  const written = host.writtenNotes.get(noteKey(note));
+  if (written?.why !== undefined) return `${written.why}. Do its work by hand, then`;
+  if (isPartial(run)) return "no task that was chosen notifies. A whole run pays it; to give it up";
+  if (written !== undefined) return "this run has not come to. To give it up";
+  return `${note.playbook} does not define any more${note.use ? " with the variables of that run" : ""}`;
 }

@@ -6,26 +6,21 @@
 import { createHash } from "node:crypto";
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { Frame } from "../../transport/session.ts";
-import { type OwedNote, owedFolder, parseNote, playbookKey } from "../api/owed-notes-folder.ts";
+import { type OwedNote, owedFolder, parseNote } from "../api/owed-notes-folder.ts";
 import { limits } from "../api/run-limits.ts";
 import { type ActingUser, actingAsLogin } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { throwOfNote } from "../machine/run-steps.ts";
-import { writtenName } from "../scope/task-titles.ts";
 import type { FoundNote, Handler, WrittenNote } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
+import { idOf, noteOf } from "./owed-uses.ts";
 
-export const noteOf = (play: PlayState, handler: Handler): OwedNote => ({
-  playbook: playbookKey(play.playbookFile),
-  role: handler.role?.name ?? "",
-  handler: writtenName(handler),
-});
-
-export const noteKey = (note: OwedNote): string =>
+/** Without a use and a play it is the name that earlier versions give the note. */
+export const noteKey = ({ playbook, role, handler, use = "", play = "" }: OwedNote): string =>
   createHash("sha256")
-    .update(JSON.stringify([note.playbook, note.role, note.handler]))
+    .update(JSON.stringify([playbook, role, handler, ...(use + play === "" ? [] : [use, play])]))
     .digest("hex")
     .slice(0, 24);
 
@@ -57,15 +52,24 @@ export class OwedNotes {
   framesFor(handlers: readonly Handler[]): readonly Frame[] {
     const { play, host } = this.#point;
     const notes = new Map(
-      handlers.map((handler) => noteOf(play, handler)).map((note) => [noteKey(note), note] as const),
+      handlers.map((handler) => {
+        const note = noteOf(play, handler);
+        return [noteKey(note), { note, awaits: new Set([idOf(play, handler)]) }] as const;
+      }),
     );
     for (const key of notes.keys()) if (host.writtenNotes.get(key)?.isSure === true) notes.delete(key);
     this.#written = [...notes.keys()];
     if (notes.size === 0) return [];
-    for (const key of notes.keys())
-      host.writtenNotes.set(key, { key, actingUser: this.#actingUser, machine: this.#machine, isSure: true });
+    for (const [key, owed] of notes)
+      host.writtenNotes.set(key, {
+        key,
+        ...owed,
+        actingUser: this.#actingUser,
+        machine: this.#machine,
+        isSure: true,
+      });
     const writes = [...notes].map(
-      ([key, note]) => `printf '%s\\n' ${shellQuote(JSON.stringify(note))} >"$d"/${key} || exit 1`,
+      ([key, { note }]) => `printf '%s\\n' ${shellQuote(JSON.stringify(note))} >"$d"/${key} || exit 1`,
     );
     const script = [folder, 'mkdir -p "$d" || exit 1', ...writes, "exit 0"].join("\n");
     return [{ kind: "ask", script, timeoutMs: limits.questionTimeoutMs }];
@@ -81,17 +85,35 @@ export class OwedNotes {
   }
 }
 
-/** Removes the notes of handlers that ran, in one message for each user who wrote them. */
-export async function forgetOwed(
+/** The notes that one of these handlers has yet to pay. */
+export function notesAwaiting(
   play: PlayState,
   host: HostState,
   handlers: readonly Handler[],
-): Promise<void> {
+): readonly WrittenNote[] {
+  if (host.writtenNotes.size === 0) return [];
+  const ids = handlers.map((handler) => idOf(play, handler));
+  return [...host.writtenNotes.values()].filter(({ awaits }) => ids.some((id) => awaits.has(id)));
+}
+
+/** These handlers have run well. Gives the notes that wait for no other. */
+export function paidBy(
+  play: PlayState,
+  host: HostState,
+  handlers: readonly Handler[],
+): readonly WrittenNote[] {
+  const notes = notesAwaiting(play, host, handlers);
+  for (const { awaits } of notes) for (const handler of handlers) awaits.delete(idOf(play, handler));
+  const paid = notes.filter(({ awaits }) => awaits.size === 0);
+  for (const note of paid) delete note.why;
+  host.foundNotes = host.foundNotes.filter((found) => !paid.some(({ key }) => key === noteKey(found)));
+  return paid;
+}
+
+/** Removes notes, in one message for each user who wrote them. */
+export async function forgetOwed(host: HostState, paid: readonly WrittenNote[]): Promise<void> {
   const byActingUser = new Map<string, WrittenNote[]>();
-  for (const handler of handlers) {
-    const written = host.writtenNotes.get(noteKey(noteOf(play, handler)));
-    // In check mode the handler has not really run, so what an earlier run owes stays owed.
-    if (written === undefined || (written.isOfEarlierRun && play.run.request.check)) continue;
+  for (const written of paid) {
     host.writtenNotes.delete(written.key);
     byActingUser.set(written.actingUser.key, [...(byActingUser.get(written.actingUser.key) ?? []), written]);
   }

@@ -21,10 +21,31 @@ export const notifiedBy = (point: TaskPoint, variables: TaskVariables): readonly
   notifiedIfThere(point, variables, refuse);
 
 export function notify(point: TaskPoint, variables: TaskVariables): void {
-  for (const { handler, upTo } of meantBy(point, variables, refuse)) markNotified(point.host, handler, upTo);
+  for (const { handler, upTo } of meantBy(point, variables, refuse))
+    markNotified(point.host, handler, upTo, point.host.dues.payment !== undefined);
 }
 
-export function markNotified({ notified }: HostState, handler: Handler, upTo: number): void {
+/** The task has notified nobody, or not by this item. A name that cannot be rendered is no fault then. */
+export function noteInVain(point: TaskPoint, variables: TaskVariables): void {
+  const { host, task } = point;
+  try {
+    for (const handler of notifiedIfThere(point, variables)) {
+      host.notedInVain.add(handler);
+      host.dues.notifiers.set(handler, (host.dues.notifiers.get(handler) ?? new Set()).add(task.register));
+    }
+  } catch (error) {
+    if (!(error instanceof ProvisionError)) throw error;
+  }
+}
+
+export function markNotified(
+  { notified, dues }: HostState,
+  handler: Handler,
+  upTo: number,
+  isOnlyOwed: boolean,
+): void {
+  if (!isOnlyOwed) dues.onlyOwed.delete(handler);
+  else if (!notified.has(handler)) dues.onlyOwed.add(handler);
   notified.set(handler, Math.min(upTo, notified.get(handler) ?? upTo));
 }
 

@@ -63,9 +63,12 @@ export class RoleUses {
       const isSame = isKin || (work !== undefined && work.text === this.#work(host, use, twins)?.text);
       if (!isSame || !twins.every((twin) => conditionsHold(this.#play, host, twin))) continue;
       for (const [index, { handler }] of chain.entries()) {
-        markNotified(host, twins[index]?.handler ?? handler, host.notified.get(handler) ?? -1);
+        const twin = twins[index]?.handler ?? handler;
+        const { onlyOwed, standsFor, waiting } = host.dues;
+        markNotified(host, twin, host.notified.get(handler) ?? -1, onlyOwed.delete(handler));
+        standsFor.set(twin, [...(standsFor.get(twin) ?? []), handler]);
         host.notified.delete(handler);
-        host.owedEarlier.delete(handler);
+        waiting.delete(handler);
       }
       return true;
     }

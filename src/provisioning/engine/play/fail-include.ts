@@ -3,6 +3,7 @@
 import type { IncludeRole, IncludeTasks } from "../../playbook/model.ts";
 import { setVariable } from "../../vars/variable.ts";
 import type { TaskStatus } from "../api/events.ts";
+import { leaveOwed } from "../handlers/only-owed.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { taskTitle } from "../scope/task-titles.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
@@ -11,7 +12,7 @@ import type { PlayState } from "../state/play-state.ts";
 import { keyword, type StatementContext } from "../state/statement-context.ts";
 import { censored, mayHaveNoLog } from "../task/no-log.ts";
 import { outcomeOfError } from "../task/outcome-of-error.ts";
-import type { TaskOutcome } from "../task/task-outcome.ts";
+import { skippedOutcome, type TaskOutcome } from "../task/task-outcome.ts";
 
 interface FailedInclude {
   readonly play: PlayState;
@@ -28,6 +29,12 @@ interface WhereItFailed {
 export function failTask(work: FailedInclude, { host, around }: WhereItFailed, error: unknown): void {
   const { play, include } = work;
   const outcome = outcomeOfError(error);
+  const owed = leaveOwed(host, [error]);
+  if (owed !== undefined) {
+    host.count("skipped");
+    tellFailure(work, { host, around }, skippedOutcome(owed), "skipped");
+    return;
+  }
   if (include.register !== undefined) host.setVars.set(include.register, setVariable(outcome.result));
   if (flagOf(keyword(around, include, "ignoreErrors"), { play, host, around, task: include })) {
     host.count("ignored");

@@ -5,13 +5,15 @@
 
 import { ProvisionError } from "../../../base/errors.ts";
 import type { Block } from "../../playbook/model.ts";
-import { forgetOwed, noteKey, noteOf } from "../handlers/owed-notes.ts";
+import { holdBackUnchosen, paying, withHandedOver } from "../handlers/only-owed.ts";
+import { owesEarlier } from "../handlers/owed-handlers.ts";
+import { forgetOwed, notesAwaiting, paidBy } from "../handlers/owed-notes.ts";
 import { aroundHandlers } from "../handlers/play-handlers.ts";
 import { RoleUses } from "../handlers/role-uses.ts";
 import { forcesHandlers, wholeNumberOf } from "../scope/keyword-values.ts";
 import { handlerTitle } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
-import type { Handler } from "../state/handler-types.ts";
+import type { Handler, WrittenNote } from "../state/handler-types.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { RunStatements } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -34,6 +36,7 @@ export async function flushHandlers(
   { hosts, upcoming, isLast }: Flush,
   runStatements: RunStatements,
 ): Promise<void> {
+  for (const host of hosts) holdBackUnchosen(play, host);
   await forgetInVain(play, hosts);
   const forced = forcesHandlers(play)
     ? hosts.filter(({ stop }) => stop?.why === "failed" && !ofHandlers.has(stop))
@@ -61,19 +64,20 @@ const ofHandlers = new WeakSet<Stop>();
 async function forgetInVain(play: PlayState, hosts: readonly HostState[]): Promise<void> {
   await Promise.all(
     hosts.map(async (host) => {
-      const inVain = [...host.notedInVain].filter(
-        (handler) => !host.notified.has(handler) && !host.owedEarlier.has(handler),
+      const due = notesAwaiting(play, host, withHandedOver(host, [...host.notified.keys()]));
+      const inVain = notesAwaiting(play, host, [...host.notedInVain]).filter(
+        (note) => !due.includes(note) && !note.isOfEarlierRun && note.why === undefined,
       );
       host.notedInVain.clear();
       if (inVain.length === 0 || host.stop?.why === "unreachable" || play.run.isInterrupted) return;
-      await forget(play, host, inVain);
+      await forget(host, inVain);
     }),
   );
 }
 
 /** If a note cannot be removed, it stays. Its handler then runs once too often, which is better than once too few. */
-const forget = (play: PlayState, host: HostState, handlers: readonly Handler[]): Promise<void> =>
-  forgetOwed(play, host, handlers).catch((error: unknown) => {
+const forget = (host: HostState, notes: readonly WrittenNote[]): Promise<void> =>
+  forgetOwed(host, notes).catch((error: unknown) => {
     if (!(error instanceof ProvisionError)) throw error;
   });
 
@@ -86,6 +90,7 @@ async function onePass(
   runHandler: RunHandler,
 ): Promise<Map<HostState, Handler[]>> {
   const ran = new Map<HostState, Handler[]>();
+  const paid = new Map<HostState, WrittenNote[]>();
   const uses = new RoleUses(play);
   for (const entry of play.handlers) {
     const { handler, around, isImported, isIncluded } = entry;
@@ -94,17 +99,19 @@ async function onePass(
     if (first === undefined || play.run.isInterrupted) continue;
     // The conditions around its role held in the run that owes it. Those of a first installation hold no longer.
     const isConditional = (isImported || isIncluded) && around.chain.some(({ when }) => when.length > 0);
-    const key = isConditional ? noteKey(noteOf(play, handler)) : "";
-    const owing = new Set(due.filter((host) => host.writtenNotes.get(key)?.isOfEarlierRun === true));
+    const owing = new Set(due.filter((host) => isConditional && owesEarlier(play, host, handler)));
     const sameToAnsible = new Map(due.map((host) => [host, uses.standIns(host, entry)]));
     for (const host of due) {
       host.notified.delete(handler);
-      host.owedEarlier.delete(handler);
+      host.dues.waiting.delete(handler);
     }
     const unrolled = handler.kind === "block" ? withoutRolling(handler) : handler;
+    const unpaid = new Set<HostState>();
     const run = async (wave: readonly HostState[]): Promise<void> => {
-      for (const [isOwed, some] of Map.groupBy(wave, (host) => owing.has(host)))
-        await runHandler(unrolled, some, isOwed ? aroundHandlers(around) : around);
+      for (const [isOwed, some] of Map.groupBy(wave, (host) => owing.has(host))) {
+        const work = () => runHandler(unrolled, some, isOwed ? aroundHandlers(around) : around);
+        for (const host of await paying(play, some, handler, work)) unpaid.add(host);
+      }
     };
     const rolling = handler.kind === "include-tasks" ? undefined : handler.rolling;
     if (rolling === undefined) await run(due);
@@ -120,12 +127,14 @@ async function onePass(
       // A rescue has dealt with the handler's failure: it does not come again for the next use.
       if (host.stop !== undefined) for (const twin of twins) host.notified.delete(twin.handler);
       // An interrupt may have come before the handler's work without failing the host: it is still owed.
-      if (host.stop === undefined && !play.run.isInterrupted)
-        ran.set(host, [...(ran.get(host) ?? []), handler]);
+      if (host.stop !== undefined || play.run.isInterrupted) continue;
+      ran.set(host, [...(ran.get(host) ?? []), handler]);
+      const meant = withHandedOver(host, [handler]);
+      for (const each of meant) host.dues.standsFor.delete(each);
+      if (!unpaid.has(host)) paid.set(host, [...(paid.get(host) ?? []), ...paidBy(play, host, meant)]);
     }
   }
-  if (!play.run.request.check)
-    await Promise.all([...ran].map(([host, handlers]) => forget(play, host, handlers)));
+  if (!play.run.request.check) await Promise.all([...paid].map(([host, notes]) => forget(host, notes)));
   return ran;
 }
 

@@ -27,6 +27,7 @@ import { omitPlaceholder } from "../../vars/render.ts";
 import { setVariable, type Variable } from "../../vars/variable.ts";
 import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
+import { notePaid } from "../handlers/only-owed.ts";
 import { importedHandlers, includedHandlers, unknownAmong, withEntries } from "../handlers/play-handlers.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { itemsUnlessSkipped } from "../scope/loop-items.ts";
@@ -260,6 +261,7 @@ async function inclusionsOf<Request>(
           request === undefined ? [] : [{ ...rest, request }],
         );
         const isSkipped = wanted.length === 0;
+        if (isSkipped) notePaid(host, point.around, include, true);
         if (isSkipped && !play.run.startAtAndStep.waitsForStart) {
           if (reads.isOfMadeUp) tellUnsure(work, at, reads.told(skippedOutcome(unmetCondition)));
           else host.count("skipped");

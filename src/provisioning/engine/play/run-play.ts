@@ -15,6 +15,7 @@ import { playBeforeHosts, variablesOfPlay } from "../scope/play-scope.ts";
 import { readPlayVarsFiles } from "../scope/read-vars-files.ts";
 import { checkTags } from "../scope/render-and-choose-tags.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
+import { Dues } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import { importedRolesOf } from "../state/imported-role-vars.ts";
 import { type PlayState, startPlayState } from "../state/play-state.ts";
@@ -125,7 +126,7 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
     host.stop = undefined;
     host.missed = [];
     host.notified.clear();
-    host.owedEarlier.clear();
+    host.dues = new Dues();
   }
   state.handlers = handlersOf(state);
   learnVariables(state, batch);

@@ -62,7 +62,9 @@ export async function runSections(
     await runStatements(play, statements, { hosts: withoutRole(play, once, hosts), around, upcoming });
     noteRoleEnd(play, once, hosts);
     const due = mayRunOwed(play, sections, index);
-    for (const host of hosts) notifyOwed(host, due);
+    // Without post_tasks nothing has changed for those that had their turn.
+    if (index < sections.length - 1 || statements.length > 0)
+      for (const host of hosts) notifyOwed(play, host, due);
     if (flushAfter)
       await flushHandlers(play, { hosts, upcoming, isLast: index === sections.length - 1 }, runStatements);
   }

@@ -5,6 +5,7 @@
 
 import type { Block, Statement, Task } from "../../playbook/model.ts";
 import { setVariable } from "../../vars/variable.ts";
+import { leftOwed } from "../handlers/only-owed.ts";
 import { wholeNumberOf } from "../scope/keyword-values.ts";
 import { hasAnyChosen } from "../scope/render-and-choose-tags.ts";
 import { forgiveFatal } from "../state/halt-play.ts";
@@ -131,7 +132,7 @@ async function runAlways(play: PlayState, block: Block, point: Point): Promise<v
   const before = new Map<HostState, Stop>();
   const clearings = new Map(point.hosts.map((host) => [host, host.clearings]));
   for (const host of point.hosts) {
-    if (!isRescuable(host.stop) || host.stop === undefined) continue;
+    if (host.stop === undefined || !(isRescuable(host.stop) || host.stop === leftOwed)) continue;
     if (point.around.rescuable) setFailureVariables(host);
     before.set(host, host.stop);
     host.stop = undefined;

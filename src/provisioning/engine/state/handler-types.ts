@@ -33,6 +33,11 @@ export interface FoundNote extends OwedNote {
 
 export interface WrittenNote {
   readonly key: string;
+  readonly note: OwedNote;
+  /** The uses that have yet to succeed, by `idOf`. */
+  readonly awaits: Set<string>;
+  /** Its handler had its turn and could not pay. */
+  why?: string;
   readonly actingUser: ActingUser;
   readonly machine: Machine;
   /**
@@ -41,4 +46,28 @@ export interface WrittenNote {
    */
   readonly isSure: boolean;
   readonly isOfEarlierRun?: true;
+}
+
+/** How a handler fares that runs only because it is owed. */
+interface Payment {
+  /** What the tasks register that can notify it. */
+  readonly results: readonly string[];
+  hasRun?: true;
+  isUnrendered?: true;
+  isSkippedByResult?: true;
+}
+
+/** What one play knows of the handlers that a host owes. */
+export class Dues {
+  /** Notes of earlier runs that have met a use, by key and `idOf`. */
+  readonly joined = new Set<string>();
+  /** They are notified after pre_tasks, which may mend what they failed at. */
+  readonly waiting = new Set<Handler>();
+  /** Of the notified ones, those that no task of this run has notified. */
+  readonly onlyOwed = new Set<Handler>();
+  /** Handlers that chosen tasks can notify, with the names that these tasks register. */
+  readonly notifiers = new Map<Handler, Set<string | undefined>>();
+  /** The twins that a handler runs in the place of. */
+  readonly standsFor = new Map<Handler, readonly Handler[]>();
+  payment: Payment | undefined;
 }

@@ -8,7 +8,7 @@ import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { QuestionBy } from "../machine/message-types.ts";
 import { bareNames, isLikeGathered, prefixed } from "./fact-names.ts";
-import type { FoundNote, Handler, WrittenNote } from "./handler-types.ts";
+import { Dues, type FoundNote, type Handler, type WrittenNote } from "./handler-types.ts";
 
 /** Why a host takes part in the play no longer. */
 export type Stop =
@@ -95,9 +95,10 @@ export class HostState {
   clearings = 0;
   /** Handlers that run at the next flush, each with the last `load` whose twin of it may run in its place. */
   readonly notified = new Map<Handler, number>();
-  /** Handlers that an earlier run owes. They are notified after pre_tasks, which may mend what they failed at. */
-  readonly owedEarlier = new Set<Handler>();
-  /** Notes of earlier runs whose handlers no play has defined yet. */
+  dues = new Dues();
+  /** Where the notes of earlier runs were found. */
+  machine: Machine | undefined;
+  /** Notes of earlier runs that are not paid yet. */
   foundNotes: readonly FoundNote[] = [];
   /** Notes of owed handlers on the host's disk, by their keys. */
   readonly writtenNotes = new Map<string, WrittenNote>();

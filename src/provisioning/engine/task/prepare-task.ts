@@ -80,7 +80,8 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
     keywordValue(point, "timeout", variables) ?? play.run.request.taskTimeoutSeconds ?? 0,
   );
   const { check: isDryRun } = play.run.request;
-  const check = flag("checkMode", isDryRun) || host.isPastFailure;
+  const check =
+    flag("checkMode", isDryRun) || host.isPastFailure || (isDryRun && host.dues.payment !== undefined);
   // A template may only repeat what the run is: "{{ ansible_check_mode }}".
   const written = keyword(point.around, task, "checkMode");
   const isAlways = written?.kind === "scalar" && written.value === true;

@@ -12,7 +12,8 @@ import { isTrue } from "../../vars/is-true.ts";
 import { resultWithTimes } from "../../vars/keeping-times.ts";
 import type { TaskStatus } from "../api/events.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
-import { isNeverChanged, notifiedIfThere, notify } from "../handlers/resolve-notify.ts";
+import { leaveOwed, notePaid } from "../handlers/only-owed.ts";
+import { isNeverChanged, noteInVain, notify } from "../handlers/resolve-notify.ts";
 import { keywordValue, wholeNumberOf } from "../scope/keyword-values.ts";
 import { hasChosenTags } from "../scope/render-and-choose-tags.ts";
 import { taskTitle } from "../scope/task-titles.ts";
@@ -28,7 +29,7 @@ import { expireAfter, hasRun } from "./far-reaching-tasks.ts";
 import { isMetaOfPlay, type MetaRequest, tellMeta } from "./meta-requests.ts";
 import { censored, hasNoLog, mayHaveNoLog } from "./no-log.ts";
 import { runTaskOnHost } from "./run-task-on-host.ts";
-import type { ItemOutcome, TaskOutcome } from "./task-outcome.ts";
+import { type ItemOutcome, skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 /** These modules run once for all hosts, and only the first host gets their result. */
 const onFirstHost: ReadonlySet<string> = new Set(["add_host", "pause"]);
@@ -145,7 +146,7 @@ class TaskRun {
     const showsSteps = !noLog && !this.#mayHideItems();
     const sharers = once ? this.#sharers() : [host];
     const items: ItemOutcome[] = [];
-    const outcome = await runTaskOnHost({
+    const ended = await runTaskOnHost({
       play,
       task: this.#task,
       host,
@@ -163,7 +164,11 @@ class TaskRun {
         if (showsSteps) run.emit({ type: "task-progress", id: this.#id, host: host.name, what, retriesLeft });
       },
     });
-    noLog ||= outcome.noLog === true;
+    noLog ||= ended.noLog === true;
+    const errors = [ended, ...items.map((item) => item.outcome)].map(({ failure }) => failure?.error);
+    const owed = ended.failed ? leaveOwed(host, errors) : undefined;
+    const outcome = owed === undefined ? ended : skippedOutcome(owed);
+    notePaid(host, this.#point.around, this.#task, outcome.skipped && !outcome.wouldAct && !ended.changed);
     this.#hasRun ||= hasRun(this.#task, outcome);
     const elapsedMs = run.clock.monotonic() - startedAt;
     host.elapsedMs += elapsedMs;
@@ -282,8 +287,8 @@ class TaskRun {
     const task = this.#task;
     const isDue = outcome.changed && !outcome.failed;
     // A failure without ignore_errors may have changed something: handlers that were noted before it stay owed.
-    if (!isDue && (host.writtenNotes.size === 0 || outcome.unreachable || (outcome.failed && !isIgnored)))
-      return;
+    const hasNotes = host.writtenNotes.size + host.foundNotes.length > 0;
+    if (!isDue && (!hasNotes || outcome.unreachable || (outcome.failed && !isIgnored))) return;
     if (isNeverChanged(task) || (task.notify.length === 0 && this.#point.around.notify.length === 0)) return;
     const point = { play: this.#play, task, host, around: this.#point.around };
     const variables = variablesOf(point);
@@ -296,7 +301,7 @@ class TaskRun {
           }));
     for (const { seen, changed } of parts) {
       if (changed) notify(point, seen);
-      else for (const handler of notifiedIfThere(point, seen)) host.notedInVain.add(handler);
+      else noteInVain(point, seen);
     }
   }
 

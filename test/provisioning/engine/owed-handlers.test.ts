@@ -1,0 +1,229 @@
+/** An owed handler breaks no playbook, acts with no wrong values, and is not cleared unpaid. */
+import { resolve } from "node:path";
+import { describe, expect, test } from "vitest";
+import type { RunRequest } from "../../../src/provisioning/engine/api/run-request.ts";
+import { noteKey } from "../../../src/provisioning/engine/handlers/owed-notes.ts";
+import { noteOf } from "../../../src/provisioning/engine/handlers/owed-uses.ts";
+import { handlersOf } from "../../../src/provisioning/engine/handlers/play-handlers.ts";
+import type { PlayState } from "../../../src/provisioning/engine/state/play-state.ts";
+import { aroundPlay } from "../../../src/provisioning/engine/state/statement-context.ts";
+import { catalogue } from "../../../src/provisioning/modules/index.ts";
+import { loadPlaybook } from "../../../src/provisioning/playbook/load-playbook.ts";
+import { inNewFolders, runText, warnings } from "../../support/run-playbook.ts";
+import { ended, LoggingHosts } from "./logging-hosts.ts";
+import { play } from "./short-plays.ts";
+
+let folder = "";
+let hosts = new LoggingHosts();
+inNewFolders((made) => {
+  folder = made;
+  hosts = new LoggingHosts();
+});
+
+/** A task that changes something in the first run alone, and one that fails that run. */
+const changes = (more = "") => `{command: do-x, changed_when: first | bool, notify: h, ${more}}`;
+const fails = "{fail: {}, when: first | bool}";
+const role = (task = changes(), handler = "{name: h, command: 'do-h{{ s }}'}") => ({
+  "roles/r/tasks/main.yml": `[${task}]`,
+  "roles/r/handlers/main.yml": `[${handler}]`,
+});
+
+async function run(
+  playbook: string,
+  files: Record<string, string>,
+  first: boolean,
+  request: Partial<RunRequest>,
+) {
+  const text = { playbook, files, folder, request, inventory: "a\n", extraVars: [`first=${first}`] };
+  const ran = await runText({ ...text, openSession: hosts.openSession });
+  const did = hosts.take(/do-h/).map((line) => line.replace(/.*do-/, ""));
+  return { code: ran.summary.exitCode, did: did.join(), owed: hosts.owed.length, told: warnings(ran) };
+}
+async function owe(playbook: string, files = {}): Promise<void> {
+  expect(await run(playbook, files, true, {})).toMatchObject({ code: 2, did: "" });
+}
+const again = (playbook: string, files = {}, request: Partial<RunRequest> = {}) =>
+  run(playbook, files, false, request);
+const paid = (did: string) => ({ code: 0, did, owed: 0, told: [] });
+const stays = (why: string, did = "") => ({
+  code: 0,
+  did,
+  owed: 1,
+  told: [
+    expect.stringMatching(new RegExp(`^a still owes .*${why}.*: provision forget INVENTORY --limit a "`)),
+  ],
+});
+
+describe("a role that is used several times", () => {
+  const looped = (items: string) =>
+    play(
+      `tasks: [{include_role: {name: r}, loop: [${items}], loop_control: {loop_var: s, extended: true}}, ${fails}]`,
+    );
+  const twice = (how: string) =>
+    play(`tasks: [{${how}: {name: r}, vars: {s: a}}, {${how}: {name: r}, vars: {s: b}}, ${fails}]`);
+  const onlyB = role(changes("when: s == 'b'"));
+
+  test.each([
+    play(`roles: [{role: r, s: a}, {role: r, s: b}], tasks: [${fails}]`),
+    looped("a, b"),
+    twice("include_role"),
+    twice("import_role"),
+  ])("pays with the use that owes: %s", async (playbook) => {
+    await owe(playbook, onlyB);
+    expect(await again(playbook)).toEqual(paid("hb"));
+    await owe(playbook, role());
+    expect(await again(playbook)).toEqual(paid("ha,hb"));
+  });
+
+  test("pays in the play that owes", async () => {
+    const playbook = play("vars: {s: a}, roles: [r]") + play(`vars: {s: b}, roles: [r], tasks: [${fails}]`);
+    await owe(playbook, onlyB);
+    expect(await again(playbook)).toEqual(paid("hb"));
+  });
+
+  test("knows a use wherever it stands, lets no other pay for it, and writes none of its values", async () => {
+    await owe(looped("a, sesame"), role(changes("when: s != 'a'")));
+    expect(hosts.scripts.join()).not.toContain("sesame");
+    expect(await again(looped("a, c"))).toEqual(stays("with the variables of that run"));
+    expect(await again(looped("sesame, c, a"))).toEqual(paid("hsesame"));
+  });
+
+  test("keeps the note of a use that fails, and of that alone", async () => {
+    await owe(looped("a, b"), role());
+    hosts.instead = (what) => (what === "do-hb" ? ended(1) : undefined);
+    expect(await again(looped("a, b"))).toMatchObject({ code: 2, did: "ha,hb", owed: 1 });
+    hosts.instead = () => undefined;
+    expect(await again(looped("a, b"))).toEqual(paid("hb"));
+  });
+
+  test("pays once for uses that do the same", async () => {
+    await owe(looped("a, b, c"), role(changes(), "{name: h, command: 'do-h{{ s | length }}'}"));
+    expect(await again(looped("a, b, c"))).toEqual(paid("h1"));
+  });
+
+  test("pays whatever its variables are now, if the handler reads none", async () => {
+    await owe(looped("a, b"), role(changes(), "{name: h, command: do-h}"));
+    expect(await again(looped("c"))).toEqual(paid("h"));
+  });
+
+  test("pays with each use for a note that names none", async () => {
+    await owe(looped("a, b"), onlyB);
+    const note = { playbook: `${folder.split("/").at(-1)}/site.yml`, role: "r", handler: "h" };
+    hosts.instead = (what) => (what === "list" ? ended(0, `/x ${JSON.stringify(note)}\n`) : undefined);
+    expect(await again(looped("a, b"))).toMatchObject({ did: "ha,hb", told: [] });
+    expect(hosts.scripts.at(-1)).toMatch(new RegExp(`rm -f .*${noteKey(note)}`));
+  });
+});
+
+test("of handlers without a name the one pays that was notified", async () => {
+  const playbook = play(
+    `tasks: [${changes()}, ${fails}], handlers: [{listen: g, command: do-hg}, {listen: h, command: do-hh}]`,
+  );
+  await owe(playbook);
+  expect(await again(playbook)).toEqual(paid("hh"));
+});
+
+describe("a handler that is only owed", () => {
+  const once = changes("register: r, when: first | bool");
+  const withHandlers = (handlers: string, task = once) =>
+    play(
+      `any_errors_fatal: true, tasks: [${task}, ${fails}], post_tasks: [{command: do-hpost}], handlers: [${handlers}]`,
+    );
+
+  test.each([
+    ["{name: h, command: 'do-h{{ r.rc }}'}", "hpost"],
+    ["{name: h, command: do-h, when: r.rc == 0, ignore_errors: true}", "hpost"],
+    ["{name: h, command: do-h, loop: '{{ r.stdout_lines }}'}", "hpost"],
+    ["{name: h, include_tasks: '{{ r.rc }}.yml'}", "hpost"],
+    [
+      "{name: h, block: [{command: 'do-h{{ r.rc }}'}, {command: do-hnext}], always: [{command: do-hend}]}",
+      "hend,hpost",
+    ],
+    ["{name: h, command: do-h, notify: g}, {name: g, command: 'do-h{{ r.rc }}'}", "h,hpost"],
+  ])("and cannot be rendered fails nobody: %s", async (handlers, did) => {
+    await owe(withHandlers(handlers));
+    expect(await again(withHandlers(handlers))).toEqual(stays("cannot be rendered", did));
+  });
+
+  test("fails as ever where this run notifies it too", async () => {
+    const playbook = withHandlers("{name: h, command: '{{ nope }}'}", "{command: do-x, notify: h}");
+    await owe(playbook);
+    expect(await again(playbook)).toMatchObject({ code: 2, owed: 1 });
+  });
+
+  test("runs once later tasks have set what it lacks", async () => {
+    const playbook = play(
+      `post_tasks: [${changes("register: r")}, ${fails}], handlers: [{name: h, command: 'do-h{{ r.rc }}'}]`,
+    );
+    await owe(playbook);
+    expect(await again(playbook)).toEqual(paid("h0"));
+  });
+
+  test.each([
+    ["loop: '{{ r.results }}', when: item.changed", stays("goes by a result", "hpost")],
+    ["loop: '{{ r.results | select(\"changed\") }}'", stays("goes by a result", "hpost")],
+    ["when: r is changed", stays("goes by a result", "hpost")],
+    ["when: inventory_hostname == 'b'", paid("hpost")],
+  ])("and is skipped {%s}", async (more, end) => {
+    const playbook = withHandlers(`{name: h, command: do-h, ${more}}`, changes("register: r, loop: [1, 2]"));
+    await owe(playbook);
+    expect(await again(playbook)).toEqual(end);
+  });
+
+  test("is not run by a dry run, whatever its check_mode", async () => {
+    const playbook = withHandlers("{name: h, command: do-h, check_mode: false}");
+    await owe(playbook);
+    expect(await again(playbook, {}, { check: true })).toEqual({ ...paid(""), owed: 1 });
+  });
+
+  test("does not have the names rendered that a skipped task would notify", async () => {
+    const playbook = withHandlers(
+      "{name: h, command: do-h}",
+      `${once}, {command: do-x, notify: '{{ nope }}', when: false}`,
+    );
+    await owe(playbook);
+    expect(await again(playbook)).toEqual(paid("h,hpost"));
+  });
+});
+
+describe("a run of some tasks alone", () => {
+  const playbook = play(
+    `roles: [{role: r, s: a, tags: r}], tasks: [${fails}, {name: o, debug: {}, tags: o}]`,
+  );
+  const files = role(
+    `${changes("name: c")}, {meta: flush_handlers, when: not first | bool}, {command: do-hend, when: not first | bool}`,
+  );
+
+  test.each([
+    [{ tags: { only: ["o"], skip: [] } }, stays("no task that was chosen")],
+    [{ tags: { only: [], skip: ["r"] } }, stays("no task that was chosen")],
+    [{ startAtTask: "o" }, stays("no task that was chosen")],
+    [{ tags: { only: ["r"], skip: [] } }, paid("hend,ha")],
+    [{ tags: { only: [], skip: ["o"] } }, paid("hend,ha")],
+    [{ startAtTask: "c" }, paid("hend,ha")],
+  ])("pays only what one of them can notify: %j", async (request, end) => {
+    await owe(playbook, files);
+    expect(await again(playbook, {}, request)).toEqual(end);
+  });
+});
+
+test.each(["site.yml", "src/cluster/operations/playbooks/renew.yml"])(
+  "the notes of %s name no use and no play: each of the two pays the other's, in any version",
+  (file) => {
+    const playbook = loadPlaybook(resolve(file), { catalogue, rolesPath: [resolve("roles")] });
+    const notes = playbook.plays.flatMap((play) => {
+      const run = { request: { playbooks: [playbook] } };
+      const state = {
+        run,
+        play,
+        playbookFile: resolve("site.yml"),
+        around: aroundPlay(play),
+      } as unknown as PlayState;
+      state.handlers = handlersOf(state);
+      return state.handlers.map(({ handler }) => noteOf(state, handler));
+    });
+    const restarts = notes.filter(({ handler }) => /^(restart|load|systemd reads) /.test(handler));
+    expect(restarts.map(({ handler }) => handler)).toContain("restart zookeeper");
+    expect(restarts.filter(({ use, play }) => use !== "" || play !== undefined)).toEqual([]);
+  },
+);
