@@ -84,16 +84,21 @@ function doas({ user, flags = [], exe = "doas" }: Become): Launch {
   return { command: `exec ${shellWords(words)}`, word };
 }
 
+/** su puts the shell that we name into SHELL. Tasks expect the user's own there, if he has one (`$SHELL -lc rbenv`). */
+const ownShellSh = (user: string): string =>
+  `_s=$(command -p getent passwd ${shellQuote(user)} 2>/dev/null); case $_s in *:/*sh) SHELL=\${_s##*:};; esac; `;
+
 /** su's prompt is the system's own and in its language, but always the last thing on a line of its own. */
 function su({ user, password, flags = [], exe = "su" }: Become): Launch {
   const ready = randomBytes(16).toString("hex");
-  const inner = `printf '%s\\n' ${ready}; exec ${shell}`;
   const [program = "", ...rest] = becomeWords(exe);
   // In `sudo su` it is sudo that asks, and it has no terminal to do so.
   const asking = /(^|\/)sudo$/.test(program) ? [password === undefined ? "-n" : "-S"] : [];
   const given = [...rest, ...flags];
   // A login is asked for to have the start-up files of the user's own shell read, such as .bash_profile.
   const hasShell = given.some((flag) => /^(?:-|--login|--shell(?:=.*)?|-[fmpP]*[ls].*)$/.test(flag));
+  const keepsEnvironment = given.some((flag) => /^(?:--preserve-environment|-[fP]*[mp].*)$/.test(flag));
+  const inner = `${hasShell || keepsEnvironment ? "" : ownShellSh(user)}printf '%s\\n' ${ready}; exec ${shell}`;
   const command = `exec ${shellWords([program, ...asking, ...given, user, ...(hasShell ? [] : ["-s", shell]), "-c", inner])}`;
   return password === undefined
     ? { command, ready }

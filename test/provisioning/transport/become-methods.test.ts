@@ -131,9 +131,8 @@ test.each([
 ] as const)("with %j the user's shell says first that it is there", (how, words) => {
   const { command, ready } = launchOf({ user: "www", ...how });
   expect(ready).toMatch(/^[0-9a-f]{32}$/);
-  expect(splitWords(command)).toEqual({
-    words: ["exec", ...words, "/bin/sh", "-c", `printf '%s\\n' ${ready}; exec /bin/sh`],
-  });
+  const inner = expect.stringContaining(`printf '%s\\n' ${ready}; exec /bin/sh`);
+  expect(splitWords(command)).toEqual({ words: ["exec", ...words, "/bin/sh", "-c", inner] });
 });
 
 test.each(["su -", "sudo su --login", "su -l", "su -s /bin/bash"])(

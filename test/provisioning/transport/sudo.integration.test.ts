@@ -18,7 +18,8 @@ const opened: BaseSession[] = [];
 beforeAll(() => {
   const hash = String(spawnSync("openssl", ["passwd", "-6", "right horse"]).stdout).trim();
   const users = ["asker", "free", "nobody2", "tty", "pty"];
-  const entry = (name: string, i: number): string => `${name}:x:${6000 + i}:6000::/tmp:/bin/sh\n`;
+  const entry = (name: string, i: number): string =>
+    `${name}:x:${6000 + i}:6000::/tmp:/bin/${name === "nobody2" ? "bash" : "sh"}\n`;
   writeFileSync(join(folder, "passwd"), readFileSync("/etc/passwd", "utf8") + users.map(entry).join(""));
   const shadow = users.map((name) => `${name}:${hash}:19000:0:99999:7:::\n`).join("");
   writeFileSync(join(folder, "shadow"), readFileSync("/etc/shadow", "utf8") + shadow, { mode: 0o640 });
@@ -133,6 +134,11 @@ describe.skipIf(because(!canNest && "they need to mount"))("sudo", () => {
       `0:asker\n${bytes.length}\n|`,
       "0:on\n|",
     ]);
+  });
+
+  test("su leaves the user his own shell in SHELL", async () => {
+    const shell = await login("free").shell({ user: "nobody2", method: "su", password: "right horse" });
+    expect(brief(await shell.exchange([ask("printenv SHELL")]))).toEqual(["0:/bin/bash\n|"]);
   });
 
   test("su with the password, and with a wrong one", async () => {
