@@ -227,3 +227,11 @@ test.each(["site.yml", "src/cluster/operations/playbooks/renew.yml"])(
     expect(restarts.filter(({ use, play }) => use !== "" || play !== undefined)).toEqual([]);
   },
 );
+
+test("one that fails says how to give it up", async () => {
+  const playbook = `[{hosts: a, gather_facts: false, roles: [r], tasks: [${fails}]}]`;
+  const files = role(changes(), "{name: h, fail: {}}");
+  await owe(playbook, files);
+  const told = [expect.stringContaining('no longer wanted: provision forget INVENTORY --limit a "h"')];
+  expect(await again(playbook, files)).toEqual({ code: 2, did: "", owed: 1, told });
+});

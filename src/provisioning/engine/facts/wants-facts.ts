@@ -1,10 +1,11 @@
 /**
- * Whether anything in a play may mention facts. Then they are asked for at its start. Where a mention is overlooked,
- * the fact is gathered when it is touched, and shows what the play has changed until then.
+ * Whether anything in a play, or in a later one, may mention facts. Then they are asked for at its start. Where a mention is
+ * overlooked, the fact is gathered when it is touched, and shows what the play has changed until then.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { filesBelow } from "../../../base/files-below.ts";
+import type { Play } from "../../playbook/model.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { isNoFact } from "../scope/missing-facts.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -32,18 +33,9 @@ export function wantsFacts(state: PlayState): boolean {
   readGatherKeywords(state);
   for (const host of batch) host.gathersOnDemand = true;
   if (run.request.factCache !== undefined) return true;
-  const { roles, ...own } = play;
-  const text = textOf(own);
-  if (
-    mentions(text) ||
-    includesRole.test(text) ||
-    includesFile.test(text) ||
-    play.varsFiles.length > 0 ||
-    (text.includes('"module":"template"') && textsIn(play.baseDir, "templates").some(mentions)) ||
-    roles.some(({ role, ...invocation }) => mentions(textOf(invocation)) || roleWants(role))
-  ) {
-    return true;
-  }
+  // A later play may gather none, or read those of these hosts: it must get them as they were before this one.
+  const plays = run.request.playbooks.flatMap((playbook) => playbook.plays);
+  if ([play, ...plays.slice(plays.indexOf(play) + 1)].some(playWants)) return true;
   return [...run.inventory.groups.values(), ...run.inventory.hosts.values()].some(({ vars }) =>
     mentions(textOf([...vars.values()])),
   );
@@ -58,6 +50,22 @@ interface RoleLike {
 }
 
 const kept = new WeakMap<object, boolean>();
+
+function playWants(play: Play): boolean {
+  const known = kept.get(play);
+  if (known !== undefined) return known;
+  const { roles, ...own } = play;
+  const text = textOf(own);
+  const wants =
+    mentions(text) ||
+    includesRole.test(text) ||
+    includesFile.test(text) ||
+    play.varsFiles.length > 0 ||
+    (text.includes('"module":"template"') && textsIn(play.baseDir, "templates").some(mentions)) ||
+    roles.some(({ role, ...invocation }) => mentions(textOf(invocation)) || roleWants(role));
+  kept.set(play, wants);
+  return wants;
+}
 
 function roleWants(role: RoleLike): boolean {
   const known = kept.get(role);

@@ -5,6 +5,7 @@
 
 import { ProvisionError } from "../../../base/errors.ts";
 import type { Statement } from "../../playbook/model.ts";
+import { writtenName } from "../scope/task-titles.ts";
 import type { Handler } from "../state/handler-types.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -50,6 +51,13 @@ export async function paying(
   await run();
   return hosts.filter((host) => {
     const { isUnrendered, isSkippedByResult, hasRun } = host.dues.payment ?? {};
+    if (host.dues.payment !== undefined && host.stop?.why === "failed") {
+      const name = writtenName(handler);
+      play.run.warn(
+        `${host.name} has failed at handler "${name}", which only an earlier run has notified. ` +
+          `If it is no longer wanted: provision forget INVENTORY --limit ${host.name} "${name}"`,
+      );
+    }
     host.dues.payment = undefined;
     if (host.stop === leftOwed) host.stop = undefined;
     if (!isUnrendered && (hasRun || !isSkippedByResult)) return false;

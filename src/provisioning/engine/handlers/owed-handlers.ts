@@ -110,5 +110,5 @@ function whyOwed(run: RunState, host: HostState, note: OwedNote): string {
   if (written?.why !== undefined) return `${written.why}. Do its work by hand, then`;
   if (isPartial(run)) return "no task that was chosen notifies. A whole run pays it; to give it up";
   if (written !== undefined) return "this run has not come to. To give it up";
-  return `${note.playbook} does not define any more${note.use ? " with the variables of that run" : ""}`;
+  return `${note.playbook} does not define any more${note.use ? " with the variables of that run" : ""}, or has not included this time`;
 }
