@@ -30,9 +30,11 @@ export async function runOrHandOn(
   prepared: PreparedTask,
   run: (prepared: PreparedTask) => Promise<TaskOutcome>,
 ): Promise<TaskOutcome> {
+  let thrown: ProvisionError | undefined;
   const { lack, ...own } = await run(prepared).catch((error: unknown): TaskOutcome => {
     const isLack = error instanceof ProvisionError && error.isForAnsible === true;
     if (!isLack || point.task.findStandIn?.() === undefined) throw error;
+    thrown = error;
     return { ...emptyOutcome, lack: { message: error.message, fix: error.fix } };
   });
   const standIn = lack && (await forStandIn(point, prepared));
@@ -42,6 +44,9 @@ export async function runOrHandOn(
   if (!theirs.failed || theirs.failure === undefined) return theirs;
   // Check mode has left out tasks that may bring the server with its client.
   if (own.unsure) return own;
-  const message = `${lack.message}, and Ansible's module failed in its place: ${theirs.failure.message}`;
-  return { ...theirs, failure: { ...theirs.failure, message, fix: lack.fix } };
+  const too = `, and Ansible's module failed in its place: ${theirs.failure.message}`;
+  // It has not even begun, so there is no result that `until` could wait for or `failed_when` could judge.
+  if (thrown !== undefined && theirs.steps.length === 0)
+    throw new ProvisionError({ ...thrown, state: thrown.state + too });
+  return { ...theirs, failure: { ...theirs.failure, message: lack.message + too, fix: lack.fix } };
 }
