@@ -178,10 +178,10 @@ function ruleOf(given: Given, jump = given.jump ?? impliedJump(given)): string[]
 }
 
 /** Whether the rule is there, whether the chain is, and what its policy is. */
-const askSh = `tool=$1 table=$2 chain=$3; shift 3
+const askSh = `tool=$1 table=$2 chain=$3 about=$4; shift 4
 command -v "$tool" >/dev/null || exit 7
 "$tool" -w -t "$table" -S "$chain" 2>/dev/null | sed -n 's/^-P [^ ]* /policy /p; s/^-N .*/chain/p'
-if "$tool" -w -t "$table" -C "$chain" "$@" 2>/dev/null; then echo rule; fi
+if [ "$about" = rule ] && "$tool" -w -t "$table" -C "$chain" "$@" 2>/dev/null; then echo rule; fi
 true`;
 
 interface ChainState {
@@ -194,6 +194,9 @@ interface ChainState {
 }
 
 const toolOf = ({ ip_version }: Given): string => (ip_version === "ipv4" ? "iptables" : "ip6tables");
+
+/** A rule without words is a rule too. */
+const aboutOf = ({ flush, policy }: Given): string => (flush || policy !== undefined ? "chain" : "rule");
 
 const eachVersion = (given: Given): readonly Given[] =>
   given.ip_version === "both"
@@ -245,7 +248,7 @@ export default defineModule({
     eachVersion(given).map((one) => ({
       of: "script" as const,
       sh: askSh,
-      args: [toolOf(one), one.table, one.chain ?? "", ...ruleOf(one)],
+      args: [toolOf(one), one.table, one.chain ?? "", aboutOf(one), ...ruleOf(one)],
     })),
   read: (answers, given): readonly ChainState[] =>
     answers.map((answer, index) => {
