@@ -316,28 +316,31 @@ describe("a host whose disk is full", () => {
 describe("what cannot be read is told before any host is touched", () => {
   const masters = (...lines: string[]): string => `[mesos_masters]\n${lines.join("\n")}\n[mesos_slaves]\ns\n`;
 
-  test.each<[string, string[], string[]]>([
-    ["a broken YAML line", ["known.ini", "yaml.yml"], ["yaml.yml:4:", "[bad-yaml]"]],
-    ["a broken INI line", ["broken.ini", "who.yml"], ["broken.ini:2:1", "[bad-inventory]", "[web"]],
+  test.each<[string, string[], number, string[]]>([
+    ["a broken YAML line", ["known.ini", "yaml.yml"], 4, ["yaml.yml:4:", "[bad-yaml]"]],
+    ["a broken INI line", ["broken.ini", "who.yml"], 1, ["broken.ini:2:1", "[bad-inventory]", "[web"]],
     [
       "an unknown module",
       ["known.ini", "module.yml"],
+      4,
       ["module.yml:3:7", "[unknown-module]", 'fix: write "command"'],
     ],
     [
       "an unknown argument",
       ["known.ini", "argument.yml"],
+      1,
       ["argument.yml:3:24", "[unknown-argument]", 'fix: write "state" instead of "stat"'],
     ],
-    ["no host of that name", ["known.ini", "who.yml", "-l", "nobody"], ["[no-hosts]", '"nobody"']],
+    ["no host of that name", ["known.ini", "who.yml", "-l", "nobody"], 1, ["[no-hosts]", '"nobody"']],
     [
       "no such option",
       ["known.ini", "who.yml", "--private-kye", "x"],
+      1,
       ["[bad-usage]", "fix: write --private-key"],
     ],
-  ])("%s", async (_, [inventory = "", playbook = "", ...more], texts) => {
+  ])("%s", async (_, [inventory = "", playbook = "", ...more], code, texts) => {
     const ran = await run(["-i", file(inventory), file(playbook), ...more]);
-    expectError(ran, 1, texts);
+    expectError(ran, code, texts);
     expect(ran.stdout).toBe("");
   });
 
