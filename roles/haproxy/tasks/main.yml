@@ -87,7 +87,8 @@
         mv "$1.new" "$1"
       - sh
       - /etc/haproxy/stats-password
-    # Without it a plan would not tell of the restart. A file that is there is empty.
+    # Without one of them a plan would not tell of the restart. A file that is there is empty.
+    removes: "{{ '/etc/haproxy/stats-password' if haproxy_stats_password.stat.exists else omit }}"
     creates: "{{ omit if haproxy_stats_password.stat.exists else '/etc/haproxy/stats-password' }}"
   notify: restart haproxy-bridge
   when: haproxy_bridge != "none" and haproxy_stats_password.stat.size | default(0) == 0
