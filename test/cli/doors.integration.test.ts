@@ -58,7 +58,7 @@ test("a missing module whose name is near one of ours stops only a run that come
     "sure.yml": play("apz: {name: a}"),
   });
   expect((await run("other.yml")).code).toBe(0);
-  expect(await run("sure.yml")).toMatchObject({ code: 1, errors: expect.stringContaining('write "apt"') });
+  expect(await run("sure.yml")).toMatchObject({ code: 4, errors: expect.stringContaining('write "apt"') });
 });
 
 test("an argument that only a newer module has is left to that module", async () => {
