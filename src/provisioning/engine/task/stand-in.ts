@@ -44,9 +44,12 @@ export async function runOrHandOn(
   if (!theirs.failed || theirs.failure === undefined) return theirs;
   // Check mode has left out tasks that may bring the server with its client.
   if (own.unsure) return own;
-  const too = `, and Ansible's module failed in its place: ${theirs.failure.message}`;
+  const { message: cause, fix } = theirs.failure;
   // It has not even begun, so there is no result that `until` could wait for or `failed_when` could judge.
   if (thrown !== undefined && theirs.steps.length === 0)
-    throw new ProvisionError({ ...thrown, state: thrown.state + too });
-  return { ...theirs, failure: { ...theirs.failure, message: lack.message + too, fix: lack.fix } };
+    throw new ProvisionError({ ...thrown, state: `${thrown.state} (and for Ansible's module: ${cause})` });
+  const message = `${cause} (Ansible's module ran, as ${lack.message})`;
+  // What ours lacks is no help against a wrong password.
+  const lacksToo = /python|librar|driver/i.test(cause);
+  return { ...theirs, failure: { ...theirs.failure, message, fix: lacksToo ? lack.fix : fix } };
 }
