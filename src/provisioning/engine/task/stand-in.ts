@@ -30,9 +30,11 @@ export async function runOrHandOn(
   prepared: PreparedTask,
   run: (prepared: PreparedTask) => Promise<TaskOutcome>,
 ): Promise<TaskOutcome> {
+  let thrown: ProvisionError | undefined;
   const { lack, ...own } = await run(prepared).catch((error: unknown): TaskOutcome => {
     const isLack = error instanceof ProvisionError && error.isForAnsible === true;
     if (!isLack || point.task.findStandIn?.() === undefined) throw error;
+    thrown = error;
     return { ...emptyOutcome, lack: { message: error.message, fix: error.fix } };
   });
   const standIn = lack && (await forStandIn(point, prepared));
@@ -43,6 +45,9 @@ export async function runOrHandOn(
   // Check mode has left out tasks that may bring the server with its client.
   if (own.unsure) return own;
   const { message: cause, fix } = theirs.failure;
+  // It has not even begun, so there is no result that `until` could wait for or `failed_when` could judge.
+  if (thrown !== undefined && theirs.steps.length === 0)
+    throw new ProvisionError({ ...thrown, state: `${thrown.state} (and for Ansible's module: ${cause})` });
   const message = `${cause} (Ansible's module ran, as ${lack.message})`;
   // What ours lacks is no help against a wrong password.
   const lacksToo = /python|librar|driver/i.test(cause);
