@@ -265,11 +265,11 @@ describe("what a task registers", () => {
     ],
     ["theirs: {result: {failed: true, msg: mine}}", "failed", { ...failed, msg: "mine" }],
     ["theirs: ", "ok", ok],
-    ["probed: {result: {skipped: true}}, check_mode: true", "skipped", { failed: false, skipped: true }],
+    ["probed: {result: {skipped: true}}, check_mode: true", "skipped", { ...ok, skipped: true }],
     ["probed: {result: {msg: m}}, check_mode: true", "would-change", { ...changed, msg: "m" }],
     ["probed: {result: {msg: m}}", "changed", { ...changed, msg: "m" }],
     ["probed: {plan: {steps: []}}, check_mode: true", "ok", ok],
-    ["unchecked: {plan: {steps: []}}, check_mode: true", "skipped", { failed: false, skipped: true }],
+    ["unchecked: {plan: {steps: []}}, check_mode: true", "skipped", { ...ok, skipped: true }],
     [`${put}, failed_when: false`, "changed", { ...changed, failed_when_result: false }],
     [`${put}, failed_when: nothing`, "failed", { changed: true, failed: true, failed_when_result: any }],
     [
