@@ -5,11 +5,19 @@ const hex = (code: number, digits: number): string => code.toString(16).padStart
 const percents = (char: string): string =>
   Buffer.from(char).toString("hex").toUpperCase().replace(/../g, "%$&");
 
-function yamlEscape(char: string): string {
+function byCode(char: string, written: (digits: string) => string): string {
   const code = char.codePointAt(0) ?? 0;
   const [letter, digits] = code < 0x100 ? ["x", 2] : code < 0x10000 ? ["u", 4] : ["U", 8];
-  return `\\${letter}${hex(code, digits).toUpperCase()}`;
+  return `\\${letter}${written(hex(code, digits))}`;
 }
+
+const yamlEscape = (char: string): string => byCode(char, (digits) => digits.toUpperCase());
+
+/** Python writes by its code what cannot be printed, a no-break space too. */
+const inPython = (text: string): string =>
+  text
+    .replace(/[\\\n\r\t]/g, inJson)
+    .replace(/[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu, (char) => byCode(char, (digits) => digits));
 
 const quotings: readonly ((text: string) => string)[] = [
   (text) => text,
@@ -21,8 +29,8 @@ const quotings: readonly ((text: string) => string)[] = [
   (text) => inJson(text).replace(/[^ -~]/gu, yamlEscape),
   (text) => text.replaceAll("'", "''"),
   // Python's repr, in either quotes.
-  (text) => inJson(text).replaceAll('\\"', '"'),
-  (text) => inJson(text).replaceAll('\\"', '"').replaceAll("'", "\\'"),
+  inPython,
+  (text) => inPython(text).replaceAll("'", "\\'"),
   // The shell.
   (text) => text.replaceAll("'", `'"'"'`),
   (text) => text.replaceAll("'", "'\\''"),

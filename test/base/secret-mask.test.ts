@@ -1,11 +1,16 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { SecretMask } from "../../src/base/secret-mask.ts";
 import { presentIn } from "../../src/base/text-tree.ts";
+import { reprString } from "../../src/provisioning/python/repr.ts";
 
 test("texts that begin alike or stand in each other are all found, in whatever order they come", () => {
   const wanted = ["abcd", "ab", "abce", "abcdef", "bc", "b", "abd", "efg"];
   for (const order of [wanted, wanted.toReversed()])
     expect([...presentIn("xabcdef", order)].sort()).toEqual(["ab", "abcd", "abcdef", "b", "bc"]);
+});
+
+test.each(["no\u00a0break", `\u0001both'"\\é\b\u{e0001}`])("%j is found as Python writes it", (secret) => {
+  expect(new SecretMask(new Set([secret])).hide(reprString(secret)).slice(1, -1)).toBe("********");
 });
 
 test("twice as many secrets in one text are about twice the work", () => {
