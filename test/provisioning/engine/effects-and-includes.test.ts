@@ -72,3 +72,10 @@ test("ansible_delegated_vars are those of the delegate that was drawn", async ()
   const task = `{assert: {that: "ansible_delegated_vars[ansible_host] is defined"}, delegate_to: "${drawn}", loop: "{{ range(30) }}", when: inventory_hostname == 'a'}`;
   expect(await said([task, say("{{ inventory_hostname }}")], { inventory: "a\nb\nc\n" })).toContain("a: a");
 });
+
+test("hosts keep their own items of an include that differ only in a key named span", async () => {
+  const include = '{include_tasks: x.yml, loop: [{span: "{{ inventory_hostname }}"}]}';
+  const playbook = `- {hosts: all, gather_facts: false, tasks: [${include}]}`;
+  const files = { "x.yml": `- ${say("{{ item.span }}")}` };
+  expect(await said([], { playbook, files, inventory: "a\nb\n" })).toEqual(["a: a", "b: b"]);
+});

@@ -75,6 +75,14 @@ describe("a role that is used several times", () => {
     expect(await again(playbook)).toEqual(paid("ha,hb"));
   });
 
+  test.each(["origin", "span", "ciphertext"])("tells items apart by a key named %s", async (key) => {
+    const playbook = looped(`{${key}: a}, {${key}: b}`);
+    const files = role(changes(), `{name: h, command: 'do-h{{ s.${key} }}'}`);
+    await owe(playbook, files);
+    expect(hosts.owed).toHaveLength(2);
+    expect(await again(playbook, files)).toEqual(paid("ha,hb"));
+  });
+
   test("pays in the play that owes", async () => {
     const playbook = play("vars: {s: a}, roles: [r]") + play(`vars: {s: b}, roles: [r], tasks: [${fails}]`);
     await owe(playbook, onlyB);

@@ -2,6 +2,7 @@
 
 import { scryptSync } from "node:crypto";
 import { relative } from "node:path";
+import { textWithout } from "../../vars/text-without.ts";
 import { type OwedNote, playbookKey } from "../api/owed-notes-folder.ts";
 import { writtenName } from "../scope/task-titles.ts";
 import type { Handler, HandlerEntry } from "../state/handler-types.ts";
@@ -95,10 +96,8 @@ const readsVariables = (handler: Handler, around: string): boolean =>
   /^(template|debug|assert)$/.test(handler.module) ||
   /\{[{%]|"expression"/.test(textOf({ ...handler, role: undefined }) + around);
 
-const unstable: ReadonlySet<string> = new Set(["span", "origin", "madeOf", "withTimes", "ciphertext"]);
-
 export const textOf = (written: unknown): string =>
-  JSON.stringify(written, (name, value: unknown) => (unstable.has(name) ? undefined : value));
+  textWithout(["span", "origin", "madeOf", "withTimes", "ciphertext"], written);
 
 const digests = new Map<string, string>();
 

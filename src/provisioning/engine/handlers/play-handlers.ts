@@ -1,5 +1,6 @@
 /** The handlers of a play. A role that is used with several sets of variables has a handler for each. */
 import { handlersOfImport, type RoleInvocation, type Statement } from "../../playbook/model.ts";
+import { textWithout } from "../../vars/text-without.ts";
 import { writtenName } from "../scope/task-titles.ts";
 import type { HandlerEntry } from "../state/handler-types.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -154,7 +155,5 @@ function kinOf({ handler, around }: HandlerEntry): string {
   ];
   const { file, line, column } = handler.span;
   const sources = [use?.role.vars?.span.file, use?.role.defaults?.span.file];
-  return JSON.stringify([file, line, column, sources, variables], (name, value: unknown) =>
-    name === "span" || name === "origin" ? undefined : value,
-  );
+  return textWithout(["span", "origin"], [file, line, column, sources, variables]);
 }

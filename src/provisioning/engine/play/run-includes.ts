@@ -24,6 +24,7 @@ import type { MapNode, SourceNode } from "../../source/node.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { layerOf } from "../../vars/precedence.ts";
 import { omitPlaceholder } from "../../vars/render.ts";
+import { textWithout } from "../../vars/text-without.ts";
 import { setVariable, type Variable } from "../../vars/variable.ts";
 import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
@@ -128,7 +129,7 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     if (read === undefined) return [];
     const invocation = { ...read, once: signatureAmongTasks(read.role, each.request.load, include) };
     const around = innerContext(include, point.around, each.vars);
-    const item = JSON.stringify([...each.vars], withoutSpans);
+    const item = textWithout(["span"], [...each.vars]);
     return [{ ...each, invocation, around, item, roles: withAllDependencies(invocation) }];
   });
   for (const { request, invocation, roles } of uses) {
@@ -288,10 +289,7 @@ async function inclusionsOf<Request>(
     for (const { host, wanted } of perHost) {
       const one = wanted[round];
       if (one === undefined) continue;
-      const key = JSON.stringify(
-        [round, one.request, [...one.vars].map(([name, value]) => [name, value])],
-        withoutSpans,
-      );
+      const key = textWithout(["span"], [round, one.request, [...one.vars]]);
       const known = merged.get(key);
       const hosts = known?.hosts ?? [];
       hosts.push(host);
@@ -300,8 +298,6 @@ async function inclusionsOf<Request>(
   }
   return { inclusions: [...merged.values()], skipped: perHost.flatMap(({ skipped = [] }) => skipped) };
 }
-
-const withoutSpans = (key: string, value: unknown): unknown => (key === "span" ? undefined : value);
 
 /** The include, or one item of its loop. Without a request it is skipped. */
 type ItemRequest<Request> = {
