@@ -33,6 +33,9 @@ ln -s ../etc home/app; ln -s ../etc/f home/f; chown -hR 4321 home`);
       { git: { repo: folder, dest: `${folder}/g`, separate_git_dir: `${app}/g` } },
       { stat: { path: `${app}/f`, get_md5: true } },
       { file: { path: f, owner: "4321", ...odd } },
+      { file: { path: f, state: "link", owner: "4321", ...odd } },
+      { file: { dest: `${folder}/home/new`, src: "f", state: "link", owner: "4321", ...odd } },
+      { file: { path: `${folder}/home/new`, src: f, state: "link", ...odd } },
     ];
     const playbook = play([...refused, { file: { path: f, state: "absent", ...odd } }]);
     expect(failures(await runText({ playbook, folder }))).toEqual(refused.map(() => refusal));
