@@ -24,9 +24,11 @@ gone() { tell "the directory $1 does not exist" "fix: a task before it: file: {p
 /** Names the users of `trusted_users` to each shell, and to the shells that it starts. */
 export const trustVariable = "PROVISION_TRUSTS";
 
-/** To stand first in a shell. */
+/** To stand first in a shell. What the login brings along, as in a run that a task has started, does not count. */
 export const trustSh = (users: readonly string[] = []): string =>
-  users.length === 0 ? "" : `export ${trustVariable}=${shellQuote(users.join(" "))}; `;
+  users.length === 0
+    ? `unset ${trustVariable}; `
+    : `export ${trustVariable}=${shellQuote(users.join(" "))}; `;
 
 /** trusted UID: whether that is root, this user, or one whom the operator trusts. The run may have made him just now. */
 const trusted = `

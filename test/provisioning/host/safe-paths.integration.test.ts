@@ -243,6 +243,7 @@ chown -h 1 current other out r2/up; ln -s ../r1 his/up; chown -h ${user} his/up`
     const passed = (...users: string[]) =>
       ["his", "daemons"].filter((name) => passes(`reach home/${name} follow`, trustSh(users)));
     expect(passed("nosuch", "daemon")).toEqual([]);
+    expect(passes("reach home/his follow", trustSh([String(user)]) + trustSh([]))).toBe(false);
     expect(passed(String(user))).toEqual(["his"]);
     expect(passed("daemon", String(user))).toEqual(["his", "daemons"]);
   });
