@@ -68,6 +68,7 @@ test.each([
   ["# # a", "#  # a\n"],
   ["#deb  x  y\n\n", "# deb x y\n\n"],
   ["  deb-src \t x y#note\r\n", "deb-src x y # note\n"],
+  ["deb [signed-by=/k#1] x y\n", "deb [signed-by=/k#1] x y\n"],
   ["#two  blanks\n", "# two  blanks\n"],
   ["#\uFFFD\n", "#\uFFFD\n"],
 ])("a list of sources %j is written as %j", (text, after) => {

@@ -21,8 +21,8 @@ export const orElseBack = (step: RunStep, old: readonly SourceFile[]): RunStep =
   return { ...step, argv: ["sh", "-c", orElseBackSh, "sh", ...step.argv], stdin: bytesOf(shellWords(files)) };
 };
 
-/** All .list files. */
-export const sourcesSh = `for f in /etc/apt/sources.list /etc/apt/sources.list.d/*.list; do [ -f "$f" ] || continue
+/** All .list files. One that cannot be read would be taken for empty, and removed. */
+export const sourcesSh = `for f in /etc/apt/sources.list /etc/apt/sources.list.d/*.list; do [ -f "$f" ] && [ -r "$f" ] || continue
 ${printNamedFileSh}; done`;
 
 export const readSources = (bytes: Uint8Array): readonly SourceFile[] =>
@@ -47,6 +47,8 @@ export const tidiedList = (text: string): string =>
   text.includes("\uFFFD") ? text : tableOf(tableLines(text).map(tidiedLine));
 
 function tidiedLine(line: string): string {
+  // Within brackets a # begins no comment to apt.
+  if (/\[[^\]]*#/.test(line)) return line;
   const isOff = line.trim().startsWith("#");
   const rest = line.trim().slice(isOff ? 1 : 0);
   const at = rest.indexOf("#") > 0 ? rest.indexOf("#") : rest.length;

@@ -1,5 +1,6 @@
 /** The sh of apt, pip and git. Package managers are played by programs that note their words. */
 import { describe, expect, test } from "vitest";
+import { shellQuote } from "../../../../src/base/shell-quote.ts";
 import { aptStep, listsSh, updateStep } from "../../../../src/provisioning/modules/parts/apt-command.ts";
 import { askDeb, planDeb } from "../../../../src/provisioning/modules/parts/apt-deb.ts";
 import { askPpa } from "../../../../src/provisioning/modules/parts/apt-ppa.ts";
@@ -168,6 +169,15 @@ describe("apt", () => {
         .filter((call) => call.startsWith("apt-get"))
         .map((call) => call.split("|install|")[1]),
     ).toEqual(["-s|--no-install-recommends|./a b.deb", "web-data|lib", "--no-install-recommends|./a b.deb"]);
+  });
+
+  test.skipIf(because(whyNo("setpriv")))("a list that cannot be read is not taken for empty", () => {
+    const t = scratch();
+    t.put("etc/apt/sources.list", "open");
+    t.put("etc/apt/sources.list.d/closed.list", "closed", 0);
+    const asAnybody = process.getuid?.() === 0 ? "setpriv --reuid=4321" : "";
+    const { stdout } = t.ask({ sh: `${asAnybody} sh -c ${shellQuote(sourcesSh)}`, args: [] });
+    expect(readSources(Buffer.from(stdout))).toEqual([{ path: "/etc/apt/sources.list", text: "open" }]);
   });
 
   test("all lists of sources are read, and are as before when the step fails", () => {
