@@ -1,6 +1,7 @@
 /** Virtual environments of Python: how one is made. */
 import type { Refusal } from "../../../base/refusal.ts";
 import type { Step } from "../../host/step.ts";
+import { modulePathSh } from "../../host/task-path.ts";
 import { splitWords } from "../../python/split-words.ts";
 
 /** Python imports from the folder that it runs in first, where others may have left a pip.py. `chdir: /tmp` is common. */
@@ -8,8 +9,6 @@ export const leaveFolderPython = `import sys; sys.path[:] = [p for p in sys.path
 
 export const runModulePython = `${leaveFolderPython}
 import runpy; runpy.run_module(sys.argv.pop(1), run_name="__main__", alter_sys=True)`;
-
-import { modulePathSh } from "../../host/task-path.ts";
 
 /** A command `python -m MODULE …` that takes nothing from the folder `cwd`; any other as it is. */
 export const besideFolder = (words: readonly string[], cwd: string): readonly string[] =>
