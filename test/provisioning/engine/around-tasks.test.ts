@@ -443,8 +443,8 @@ test("a handler that nobody defines any more is told with the command that forge
   await run(play(`roles: [r], ${tasks}, handlers: [{name: h, command: do-h}]`), { files });
   const ran = await run(play(`tasks: [${say(1)}]`));
   expect(warnings(ran).map((line) => line.replace(/\S+\/site\.yml/, "SITE"))).toEqual([
-    'a still owes handler "r : g", which SITE does not define any more, or has not included this time: provision forget INVENTORY --limit a "g"',
-    'a still owes handler "h", which SITE does not define any more, or has not included this time: provision forget INVENTORY --limit a "h"',
+    'a still owes handler "r : g", which SITE does not define any more, or has not included this time: provision forget INVENTORY --limit a g',
+    'a still owes handler "h", which SITE does not define any more, or has not included this time: provision forget INVENTORY --limit a h',
   ]);
   expect(warnings(await run(play("tasks: [{command: do-x, delegate_to: a}]", "localhost")))).toEqual([]);
 });

@@ -50,7 +50,7 @@ const stays = (why: string, did = "") => ({
   did,
   owed: 1,
   told: [
-    expect.stringMatching(new RegExp(`^a still owes .*${why}.*: provision forget INVENTORY --limit a "`)),
+    expect.stringMatching(new RegExp(`^a still owes .*${why}.*: provision forget INVENTORY --limit a `)),
   ],
 });
 
@@ -240,6 +240,6 @@ test("one that fails says how to give it up", async () => {
   const playbook = `[{hosts: a, gather_facts: false, roles: [r], tasks: [${fails}]}]`;
   const files = role(changes(), "{name: h, fail: {}}");
   await owe(playbook, files);
-  const told = [expect.stringContaining('no longer wanted: provision forget INVENTORY --limit a "h"')];
+  const told = [expect.stringContaining("no longer wanted: provision forget INVENTORY --limit a h")];
   expect(await again(playbook, files)).toEqual({ code: 2, did: "", owed: 1, told });
 });

@@ -10,7 +10,7 @@ import type { Handler } from "../state/handler-types.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { conditionsOf, type StatementContext } from "../state/statement-context.ts";
-import { isPartial, owesEarlier, showOwed } from "./owed-handlers.ts";
+import { forgetCommand, isPartial, owesEarlier, showOwed } from "./owed-handlers.ts";
 import { notesAwaiting } from "./owed-notes.ts";
 import { idOf, textOf } from "./owed-uses.ts";
 
@@ -55,7 +55,7 @@ export async function paying(
       const name = writtenName(handler);
       play.run.warn(
         `${host.name} has failed at handler "${name}", which only an earlier run has notified. ` +
-          `If it is no longer wanted: provision forget INVENTORY --limit ${host.name} "${name}"`,
+          `If it is no longer wanted: ${forgetCommand(host, name)}`,
       );
     }
     host.dues.payment = undefined;

@@ -1,6 +1,7 @@
 /** Handlers that an earlier run owes: they are shown and run, or reported if they stay owed. */
 
 import { ProvisionError } from "../../../base/errors.ts";
+import { shellWords } from "../../../base/shell-quote.ts";
 import { type OwedNote, playbookKey } from "../api/owed-notes-folder.ts";
 import { type ActingUser, actingAsLogin, rootBy } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -17,6 +18,10 @@ import { idOf, noteOf, playLabels } from "./owed-uses.ts";
 import { markNotified } from "./resolve-notify.ts";
 
 const shownName = ({ role, handler }: OwedNote): string => (role === "" ? handler : `${role} : ${handler}`);
+
+/** People paste it, and the name may be what a host has said. */
+export const forgetCommand = (host: HostState, handler: string): string =>
+  `provision forget INVENTORY --limit ${shellWords([host.name, handler])}`;
 
 /** Shows the owed handlers that this play defines by now, and keeps them for `notifyOwed`. */
 export function showOwed(
@@ -99,7 +104,7 @@ export function reportOwed(run: RunState): void {
     const warnings = [...host.foundNotes.filter(({ playbook }) => ran.has(playbook)), ...left].map(
       (note) =>
         `${host.name} still owes handler "${shownName(note)}", which ${whyOwed(run, host, note)}: ` +
-        `provision forget INVENTORY --limit ${host.name} "${note.handler}"`,
+        forgetCommand(host, note.handler),
     );
     for (const warning of new Set(warnings)) run.warn(warning);
   }
