@@ -1,4 +1,5 @@
 /** How a secret looks where a text quotes it. One of letters and digits looks the same everywhere. */
+import { expandingWord, needsExpansion } from "./expanding-word.ts";
 
 const inJson = (text: string): string => JSON.stringify(text).slice(1, -1);
 const hex = (code: number, digits: number): string => code.toString(16).padStart(digits, "0");
@@ -34,6 +35,8 @@ const quotings: readonly ((text: string) => string)[] = [
   // The shell.
   (text) => text.replaceAll("'", `'"'"'`),
   (text) => text.replaceAll("'", "'\\''"),
+  // Within a word of a command in which the host expands $NAME.
+  (text) => (needsExpansion(`x${text}`) ? expandingWord(`x${text}`).replace(/^'x'?|'$/g, "") : text),
   // The path of an address, a part of one, a query.
   (text) => text.replace(/[^\w.~/-]/gu, percents),
   (text) => text.replace(/[^\w.~-]/gu, percents),

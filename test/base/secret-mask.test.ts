@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
+import { expandingWord } from "../../src/base/expanding-word.ts";
 import { SecretMask } from "../../src/base/secret-mask.ts";
 import { presentIn } from "../../src/base/text-tree.ts";
 import { reprString } from "../../src/provisioning/python/repr.ts";
@@ -12,6 +13,16 @@ test("texts that begin alike or stand in each other are all found, in whatever o
 test.each(["no\u00a0break", `\u0001both'"\\é\b\u{e0001}`])("%j is found as Python writes it", (secret) => {
   expect(new SecretMask(new Set([secret])).hide(reprString(secret)).slice(1, -1)).toBe("********");
 });
+
+// biome-ignore lint/suspicious/noTemplateCurlyInString: it is a variable of sh.
+test.each(["Kx7$mQ2p", "$mQ2p-Kx7", "Kx7${mQ2p}'s"])(
+  "%j is found in a word that the host expands",
+  (secret) => {
+    const mask = new SecretMask(new Set([secret]));
+    for (const word of [secret, `--password=${secret}`])
+      expect(mask.hide(expandingWord(word))).not.toMatch(/Kx7|mQ2p/);
+  },
+);
 
 test("twice as many secrets in one text are about twice the work", () => {
   const searches = [vi.spyOn(String.prototype, "startsWith"), vi.spyOn(String.prototype, "includes")];

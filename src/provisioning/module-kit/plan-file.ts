@@ -1,4 +1,6 @@
 /** From "this file shall hold these bytes and have these attributes" to steps: the end of copy, template and their kin. */
+
+import { expandingWord, needsExpansion } from "../../base/expanding-word.ts";
 import { ownEntry } from "../../base/own-entry.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
 import type { PathAnswer, PathQuestion, PathStat } from "../host/question.ts";
@@ -14,7 +16,6 @@ import {
   type WantedAttributes,
   wantedMode,
 } from "./attributes.ts";
-import { expandingWord, needsExpansion } from "./expanding-word.ts";
 import { shownContent } from "./file-text.ts";
 import type { Diff, ModuleContext, ModuleResult, Outcome, Plan } from "./module.ts";
 import { refuse, told } from "./plan.ts";

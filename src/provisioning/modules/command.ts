@@ -1,6 +1,6 @@
+import { expandingWord, needsExpansion } from "../../base/expanding-word.ts";
 import { defineArgs, flag, list, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import { expandingWord, needsExpansion } from "../module-kit/expanding-word.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";

@@ -1,6 +1,7 @@
 /** The plans that modules share: of a service, of a file's attributes and contents, of a program that is run. */
 
 import { describe, expect, test } from "vitest";
+import { expandingWord, needsExpansion } from "../../../src/base/expanding-word.ts";
 import type { JsonObject } from "../../../src/base/json.ts";
 import type { PathAnswer, UnitAnswer } from "../../../src/provisioning/host/question.ts";
 import { bytesOf } from "../../../src/provisioning/module-kit/answers.ts";
@@ -8,7 +9,6 @@ import { isJobId, jobsFolder } from "../../../src/provisioning/module-kit/async-
 import { newMode, wantedMode } from "../../../src/provisioning/module-kit/attributes.ts";
 import { copyPlaces, newFolders } from "../../../src/provisioning/module-kit/copy-file.ts";
 import { blankDiffs } from "../../../src/provisioning/module-kit/edit-file.ts";
-import { expandingWord, needsExpansion } from "../../../src/provisioning/module-kit/expanding-word.ts";
 import { resolveMode } from "../../../src/provisioning/module-kit/file-mode.ts";
 import { decodeFile, encodeFile } from "../../../src/provisioning/module-kit/file-text.ts";
 import { foldersAbove, hostPath, joinPath } from "../../../src/provisioning/module-kit/host-path.ts";

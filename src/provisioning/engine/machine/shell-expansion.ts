@@ -1,7 +1,8 @@
 /** What paths with ~ or $NAME in them mean to the users who act on a machine: each user's own shell is asked, and not again until it may say otherwise. */
+
+import { expandingWord } from "../../../base/expanding-word.ts";
 import { decodeHostText } from "../../../base/host-text.ts";
 import { taskPathSh } from "../../host/task-path.ts";
-import { expandingWord } from "../../module-kit/expanding-word.ts";
 import { joinPath } from "../../module-kit/host-path.ts";
 import type { Frame, FrameResult } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";

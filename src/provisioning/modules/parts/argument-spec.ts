@@ -51,22 +51,23 @@ const listOf = (value: JsonValue | undefined): readonly JsonValue[] =>
 function checkValue(option: JsonObject, value: JsonValue, name: string): string[] {
   const type = String(option["type"] ?? "str");
   const read = converted(type, value);
-  if (read === undefined) return [`${name} is ${shown(value)}, and wants ${wants[type] ?? type}`];
-  const choices = listOf(option["choices"]);
+  if (read === undefined) return [`${name} is ${shown(value, option)}, and wants ${wants[type] ?? type}`];
   return [
-    ...outsideOf(choices, read, name),
+    ...outsideOf(option, read, name),
     ...(type === "list" ? checkElements(option, read, name) : []),
     ...(isJsonObject(option["options"]) ? checkOptions(option["options"], read, name) : []),
   ];
 }
 
-function outsideOf(choices: readonly JsonValue[], value: JsonValue, name: string): string[] {
+function outsideOf(option: JsonObject, value: JsonValue, name: string): string[] {
+  const choices = listOf(option["choices"]);
   if (choices.length === 0) return [];
   const strange = (Array.isArray(value) ? listOf(value) : [value]).filter(
     (each) => !choices.some((choice) => String(choice) === String(each)),
   );
   return strange.map(
-    (each) => `value of ${name} must be one of: ${choices.map(String).join(", ")}, got: ${shown(each)}`,
+    (each) =>
+      `value of ${name} must be one of: ${choices.map(String).join(", ")}, got: ${shown(each, option)}`,
   );
 }
 
@@ -75,7 +76,7 @@ function checkElements(option: JsonObject, value: JsonValue, name: string): stri
   if (type === undefined) return [];
   return listOf(value).flatMap((each, index) =>
     converted(String(type), each) === undefined
-      ? [`${name}[${index}] is ${shown(each)}, and wants ${wants[String(type)] ?? String(type)}`]
+      ? [`${name}[${index}] is ${shown(each, option)}, and wants ${wants[String(type)] ?? String(type)}`]
       : [],
   );
 }
@@ -88,7 +89,14 @@ function checkOptions(spec: JsonObject, value: JsonValue, name: string): string[
   );
 }
 
-const shown = (value: JsonValue): string => (typeof value === "string" ? value : JSON.stringify(value));
+const holdsSecret = ({ no_log, options }: JsonObject): boolean =>
+  isYes(no_log) ||
+  (isJsonObject(options) && Object.values(options).some((each) => isJsonObject(each) && holdsSecret(each)));
+
+function shown(value: JsonValue, option: JsonObject): string {
+  if (holdsSecret(option)) return "hidden by no_log";
+  return typeof value === "string" ? value : JSON.stringify(value);
+}
 
 const wants: Readonly<Record<string, string>> = {
   str: "text",
