@@ -1,6 +1,6 @@
 /** Steps with what came of them, and how a failed one is shown and registered. */
 import { dirname } from "node:path/posix";
-import type { JsonObject } from "../../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import { shellWords } from "../../../base/shell-quote.ts";
 import type { Step, StepResult } from "../../host/step.ts";
 import { outputResult, textOf } from "../../module-kit/answers.ts";
@@ -57,9 +57,13 @@ export function failureResult({ code, stdout, stderr }: ShownFailure): JsonObjec
  * What a failure registers on top of a module's own result, in the words that conditions look for. `last` is the step that
  * was taken last.
  */
-export function failureWords(failure: ShownFailure, { rc }: JsonObject, last: Taken | undefined): JsonObject {
+export function failureWords(
+  failure: ShownFailure,
+  { rc, cmd }: JsonObject,
+  last: Taken | undefined,
+): JsonObject {
   const { message, stderr = "" } = failure;
-  if (rc !== undefined) return wordsOfProgram(failure) ?? { msg: "non-zero return code" };
+  if (rc !== undefined) return wordsOfProgram(failure, cmd) ?? { msg: "non-zero return code" };
   if (last?.step.do === "run" && last.step.isOutputMsg)
     return { msg: textOf(last.result.stdout) + textOf(last.result.stderr) };
   if (last?.result.obstacle === "not valid")
@@ -75,7 +79,10 @@ function wordsOfObstacle({ step, result: { obstacle } }: Taken): string | undefi
 }
 
 /** What Ansible registers for a program that could not be started: the words of Python, which starts its programs. */
-function wordsOfProgram({ argv, code, stderr = "" }: ShownFailure): JsonObject | undefined {
+function wordsOfProgram(
+  { argv, code, stderr = "" }: ShownFailure,
+  words: JsonValue | undefined,
+): JsonObject | undefined {
   const said = stderr.trimEnd();
   // A command with ~ or $NAME in it is started by `sh -c 'exec …'`, which alone knows the program's name.
   const isExpanded = argv?.length === 3 && argv[0] === "sh" && argv[2]?.startsWith("exec ") === true;
@@ -87,7 +94,7 @@ function wordsOfProgram({ argv, code, stderr = "" }: ShownFailure): JsonObject |
     return { ...notRun, rc: null, msg };
   }
   if (said.includes("\n") || !said.includes(`: ${program}: `)) return undefined;
-  const cmd = shellWords(argv ?? []);
+  const cmd = shellWords(isExpanded && Array.isArray(words) ? words.map(String) : (argv ?? []));
   if (code === 127)
     return { ...notRun, cmd, rc: 2, msg: `[Errno 2] No such file or directory: b'${program}'` };
   return code === 126
