@@ -6,6 +6,7 @@ import type { ServerSettings } from "../provisioning/galaxy/galaxy-server.ts";
 import type { LoadInventoryOptions } from "../provisioning/inventory/load-inventory.ts";
 import type { PluginKind } from "../provisioning/vars/plugins.ts";
 import { findConfig, isOfOtherUser, parseConfig, type Setting } from "./ansible-config-file.ts";
+import { narrower, settings } from "./ansible-config-keys.ts";
 import { Settings } from "./ansible-config-values.ts";
 import type { FactCacheSettings } from "./fact-cache.ts";
 import type { CliIo } from "./io.ts";
@@ -93,124 +94,6 @@ export interface AnsibleConfig {
   /** Those of `server_list`, by name. */
   readonly galaxyServers: Readonly<Record<string, ServerSettings>>;
 }
-
-/** `section.key` and the environment variable that wins over it; other settings concern Ansible's own machinery. */
-const settings: Readonly<Record<string, string>> = {
-  "defaults.inventory": "ANSIBLE_INVENTORY",
-  "defaults.hostfile": "ANSIBLE_HOSTS",
-  "defaults.roles_path": "ANSIBLE_ROLES_PATH",
-  "defaults.collections_path": "ANSIBLE_COLLECTIONS_PATH",
-  "defaults.collections_paths": "ANSIBLE_COLLECTIONS_PATHS",
-  "defaults.library": "ANSIBLE_LIBRARY",
-  "defaults.module_utils": "ANSIBLE_MODULE_UTILS",
-  "defaults.action_plugins": "ANSIBLE_ACTION_PLUGINS",
-  "defaults.vars_plugins": "ANSIBLE_VARS_PLUGINS",
-  "defaults.vars_plugins_enabled": "ANSIBLE_VARS_ENABLED",
-  "defaults.filter_plugins": "ANSIBLE_FILTER_PLUGINS",
-  "defaults.test_plugins": "ANSIBLE_TEST_PLUGINS",
-  "defaults.lookup_plugins": "ANSIBLE_LOOKUP_PLUGINS",
-  "defaults.playbook_dir": "ANSIBLE_PLAYBOOK_DIR",
-  // The Ansible that calls inventory plugins reads it by itself.
-  "defaults.inventory_plugins": "",
-  "defaults.executable": "ANSIBLE_EXECUTABLE",
-  "defaults.interpreter_python": "ANSIBLE_PYTHON_INTERPRETER",
-  // It has no variable.
-  "defaults.ansible_managed": "",
-  "defaults.error_on_undefined_vars": "ANSIBLE_ERROR_ON_UNDEFINED_VARS",
-  "defaults.jinja2_native": "ANSIBLE_JINJA2_NATIVE",
-  "defaults.any_errors_fatal": "ANSIBLE_ANY_ERRORS_FATAL",
-  "defaults.no_log": "ANSIBLE_NO_LOG",
-  "defaults.facts_modules": "ANSIBLE_FACTS_MODULES",
-  "defaults.gathering": "ANSIBLE_GATHERING",
-  "defaults.gather_subset": "ANSIBLE_GATHER_SUBSET",
-  "defaults.gather_timeout": "ANSIBLE_GATHER_TIMEOUT",
-  "defaults.fact_path": "ANSIBLE_FACT_PATH",
-  "defaults.home": "ANSIBLE_HOME",
-  "defaults.async_dir": "ANSIBLE_ASYNC_DIR",
-  "defaults.no_target_syslog": "ANSIBLE_NO_TARGET_SYSLOG",
-  "defaults.syslog_facility": "ANSIBLE_SYSLOG_FACILITY",
-  "defaults.fact_caching": "ANSIBLE_CACHE_PLUGIN",
-  "defaults.fact_caching_connection": "ANSIBLE_CACHE_PLUGIN_CONNECTION",
-  "defaults.fact_caching_prefix": "ANSIBLE_CACHE_PLUGIN_PREFIX",
-  "defaults.fact_caching_timeout": "ANSIBLE_CACHE_PLUGIN_TIMEOUT",
-  "defaults.task_timeout": "ANSIBLE_TASK_TIMEOUT",
-  "defaults.force_valid_group_names": "ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS",
-  "defaults.inventory_ignore_extensions": "",
-  "defaults.inventory_ignore_patterns": "",
-  "inventory.enable_plugins": "ANSIBLE_INVENTORY_ENABLED",
-  "inventory.ignore_extensions": "ANSIBLE_INVENTORY_IGNORE",
-  "inventory.ignore_patterns": "ANSIBLE_INVENTORY_IGNORE_REGEX",
-  "defaults.precedence": "ANSIBLE_PRECEDENCE",
-  "defaults.playbook_vars_root": "ANSIBLE_PLAYBOOK_VARS_ROOT",
-  "defaults.yaml_valid_extensions": "ANSIBLE_YAML_FILENAME_EXT",
-  "defaults.module_name": "",
-  "defaults.strategy": "ANSIBLE_STRATEGY",
-  "defaults.error_on_missing_handler": "ANSIBLE_ERROR_ON_MISSING_HANDLER",
-  "defaults.show_custom_stats": "ANSIBLE_SHOW_CUSTOM_STATS",
-  "defaults.display_ok_hosts": "ANSIBLE_DISPLAY_OK_HOSTS",
-  "defaults.display_skipped_hosts": "ANSIBLE_DISPLAY_SKIPPED_HOSTS",
-  "defaults.log_path": "ANSIBLE_LOG_PATH",
-  "defaults.remote_user": "ANSIBLE_REMOTE_USER",
-  "defaults.private_key_file": "ANSIBLE_PRIVATE_KEY_FILE",
-  "defaults.vault_password_file": "ANSIBLE_VAULT_PASSWORD_FILE",
-  "defaults.vault_identity_list": "ANSIBLE_VAULT_IDENTITY_LIST",
-  "defaults.ask_vault_pass": "ANSIBLE_ASK_VAULT_PASS",
-  "defaults.ask_pass": "ANSIBLE_ASK_PASS",
-  "defaults.transport": "ANSIBLE_TRANSPORT",
-  "defaults.forks": "ANSIBLE_FORKS",
-  "defaults.timeout": "ANSIBLE_TIMEOUT",
-  "defaults.host_key_checking": "ANSIBLE_HOST_KEY_CHECKING",
-  "defaults.force_handlers": "ANSIBLE_FORCE_HANDLERS",
-  "defaults.remote_port": "ANSIBLE_REMOTE_PORT",
-  "defaults.connection_password_file": "ANSIBLE_CONNECTION_PASSWORD_FILE",
-  "defaults.become_password_file": "ANSIBLE_BECOME_PASSWORD_FILE",
-  "defaults.hash_behaviour": "ANSIBLE_HASH_BEHAVIOUR",
-  "defaults.inject_facts_as_vars": "ANSIBLE_INJECT_FACT_VARS",
-  "defaults.private_role_vars": "ANSIBLE_PRIVATE_ROLE_VARS",
-  "privilege_escalation.become": "ANSIBLE_BECOME",
-  "privilege_escalation.become_user": "ANSIBLE_BECOME_USER",
-  "privilege_escalation.become_method": "ANSIBLE_BECOME_METHOD",
-  "privilege_escalation.become_flags": "ANSIBLE_BECOME_FLAGS",
-  "privilege_escalation.become_exe": "ANSIBLE_BECOME_EXE",
-  "privilege_escalation.become_ask_pass": "ANSIBLE_BECOME_ASK_PASS",
-  "sudo_become_plugin.user": "ANSIBLE_SUDO_USER",
-  "sudo_become_plugin.executable": "ANSIBLE_SUDO_EXE",
-  "sudo_become_plugin.flags": "ANSIBLE_SUDO_FLAGS",
-  "sudo_become_plugin.password": "ANSIBLE_SUDO_PASS",
-  "su_become_plugin.user": "ANSIBLE_SU_USER",
-  "su_become_plugin.executable": "ANSIBLE_SU_EXE",
-  "su_become_plugin.flags": "ANSIBLE_SU_FLAGS",
-  "su_become_plugin.password": "ANSIBLE_SU_PASS",
-  "ssh_connection.host_key_checking": "ANSIBLE_SSH_HOST_KEY_CHECKING",
-  "ssh_connection.timeout": "ANSIBLE_SSH_TIMEOUT",
-  "ssh_connection.ssh_args": "ANSIBLE_SSH_ARGS",
-  "ssh_connection.ssh_common_args": "ANSIBLE_SSH_COMMON_ARGS",
-  "ssh_connection.ssh_extra_args": "ANSIBLE_SSH_EXTRA_ARGS",
-  "ssh_connection.retries": "ANSIBLE_SSH_RETRIES",
-  "connection.retries": "",
-  "docker_connection.extra_cli_args": "",
-  "diff.always": "ANSIBLE_DIFF_ALWAYS",
-  "galaxy.ignore_certs": "ANSIBLE_GALAXY_IGNORE",
-  "galaxy.server": "ANSIBLE_GALAXY_SERVER",
-  "galaxy.server_list": "ANSIBLE_GALAXY_SERVER_LIST",
-  "provision.trusted_users": "PROVISION_TRUSTED_USERS",
-  "tags.run": "ANSIBLE_RUN_TAGS",
-  "tags.skip": "ANSIBLE_SKIP_TAGS",
-};
-
-/** Keys of one plugin, and the general variable that wins over them, unless their own is set. */
-const narrower: Readonly<Record<string, string>> = {
-  "ssh_connection.host_key_checking": "ANSIBLE_HOST_KEY_CHECKING",
-  "ssh_connection.timeout": "ANSIBLE_TIMEOUT",
-  ...Object.fromEntries(
-    ["sudo", "su"].flatMap((method) => [
-      [`${method}_become_plugin.user`, "ANSIBLE_BECOME_USER"],
-      [`${method}_become_plugin.executable`, "ANSIBLE_BECOME_EXE"],
-      [`${method}_become_plugin.flags`, "ANSIBLE_BECOME_FLAGS"],
-      [`${method}_become_plugin.password`, "ANSIBLE_BECOME_PASS"],
-    ]),
-  ),
-};
 
 /** `about`: the keys that concern the command. It is silent on others that have no effect. */
 export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {

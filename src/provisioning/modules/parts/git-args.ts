@@ -1,0 +1,76 @@
+/** The arguments of git, and the repository, folder and ssh that they name. */
+import type { z } from "zod";
+import { type GitLogin, gitLogin } from "../../../base/git-login.ts";
+import { shellQuote } from "../../../base/shell-quote.ts";
+import { defineArgs, flag, path, refused, text, wholeOrNo } from "../../module-kit/arguments.ts";
+import { hostPath } from "../../module-kit/host-path.ts";
+import type { ModuleContext } from "../../module-kit/module.ts";
+import { wrongVersion } from "./git-version.ts";
+
+export const args = defineArgs(
+  {
+    repo: text("The repository.", { required: true, aliases: ["name"] }),
+    dest: path("Where the checkout lies. Needed unless clone is false."),
+    version: text("A branch, a tag, a commit, or HEAD.", { default: "HEAD" }),
+    remote: text("What the repository is called in the checkout.", { default: "origin" }),
+    refspec: text("What else to fetch.", { emptyIsNone: true }),
+    clone: flag("Clone when there is nothing yet.", { default: true }),
+    update: flag("Fetch what is new.", { default: true }),
+    force: flag("Throw away what was changed in the checkout.", { default: false }),
+    depth: wholeOrNo("Only so many commits of history."),
+    single_branch: flag("Only the history of version.", { default: false }),
+    bare: flag("No checkout, only the repository.", { default: false }),
+    recursive: flag("Submodules too.", { default: true }),
+    track_submodules: flag("Submodules follow their branches.", { default: false }),
+    reference: path("A repository of the host to borrow objects from.", { emptyIsNone: true }),
+    verify_commit: flag("The commit must have a good signature.", { default: false }),
+    accept_hostkey: flag("Accept any host key.", { default: false }),
+    accept_newhostkey: flag("Accept the key of a host that is not known yet.", { default: false }),
+    key_file: path("Private key to log in with.", { emptyIsNone: true }),
+    ssh_opts: text("More options for ssh."),
+    executable: path("The git to use.", { emptyIsNone: true, default: "git" }),
+    archive: refused("is not made here: command: git -C DEST archive --output FILE VERSION"),
+    archive_prefix: refused("belongs to archive, which is not made here"),
+    separate_git_dir: refused("is not possible: the repository lies in dest"),
+    gpg_whitelist: refused("is not possible: verify_commit trusts the keys that the host's gpg trusts"),
+    gpg_allowlist: refused("is not possible: verify_commit trusts the keys that the host's gpg trusts"),
+    umask: text("umask of the checkout, in octal digits."),
+  },
+  {
+    exclusive: [],
+    check: (args) =>
+      args.accept_hostkey && args.accept_newhostkey
+        ? "only one of accept_hostkey, accept_newhostkey may be given"
+        : args.dest === undefined && args.clone
+          ? "dest must be given, unless clone is false"
+          : wrongVersion(args.version),
+  },
+);
+export type GitArgs = z.infer<typeof args>;
+
+/** Empty where only the repository is asked. */
+export const destOf = ({ dest }: GitArgs, context: ModuleContext): string =>
+  dest === undefined ? "" : hostPath(dest, context);
+
+/** An address is no path: only ~ at its start is expanded. */
+export const withHome = (given: GitArgs, context: ModuleContext): GitArgs =>
+  given.repo.startsWith("~") ? { ...given, repo: hostPath(given.repo, context) } : given;
+
+/** As a path, a repository of the host would be cloned by links, and depth would mean nothing. */
+export const repoOf = ({ repo }: GitArgs): GitLogin =>
+  gitLogin(repo.startsWith("/") ? `file://${repo}` : repo);
+
+export function sshCommand(given: GitArgs, context: ModuleContext): string {
+  const options = [
+    ...(given.key_file === undefined
+      ? []
+      : ["-i", shellQuote(hostPath(given.key_file, context)), "-o", "IdentitiesOnly=yes"]),
+    ...(given.accept_hostkey ? ["-o", "StrictHostKeyChecking=no"] : []),
+    ...(given.accept_newhostkey ? ["-o", "StrictHostKeyChecking=accept-new"] : []),
+    ...(given.ssh_opts === undefined ? [] : [given.ssh_opts]),
+  ];
+  // The task's own way to ssh stays, and gets the options.
+  const { GIT_SSH_COMMAND: command, GIT_SSH: program } = context.call?.environment ?? {};
+  const ssh = command ?? (program === undefined ? "ssh" : shellQuote(program));
+  return options.length === 0 ? "" : `${ssh} -o BatchMode=yes ${options.join(" ")}`;
+}

@@ -1,0 +1,189 @@
+import { safeTreesSh } from "../../host/safe-trees.ts";
+import type { Env, RunStep, Step } from "../../host/step.ts";
+import { modulePathSh } from "../../host/task-path.ts";
+import { cleanUpSh } from "../../module-kit/clean-up.ts";
+import { makeFolder } from "../../module-kit/copy-file.ts";
+import { folderOf, hostPath } from "../../module-kit/host-path.ts";
+import type { ModuleContext } from "../../module-kit/module.ts";
+import { destOf, type GitArgs, repoOf, sshCommand } from "./git-args.ts";
+import type { GitState } from "./git-state.ts";
+import { plainName, type Target } from "./git-version.ts";
+
+/** One git command after the other, with what they share: environment, umask. */
+function runner(given: GitArgs, context: ModuleContext) {
+  const ssh = sshCommand(given, context);
+  const { config } = repoOf(given);
+  const env: Env = {
+    GIT_TERMINAL_PROMPT: "0",
+    ...(ssh === "" ? {} : { GIT_SSH_COMMAND: ssh }),
+    ...(config === "" ? {} : { GIT_CONFIG_PARAMETERS: config }),
+  };
+  return (why: string, ...words: readonly string[]): RunStep => ({
+    do: "run",
+    why,
+    argv: [given.executable, ...words],
+    taskPath: "first",
+    env,
+    umask: given.umask,
+  });
+}
+
+/**
+ * $1 the folder, then the command that clones into it. git goes by the whole path, at each turn: where others can change
+ * names on the way, they could have it run a hook of theirs. So it clones elsewhere, and the checkout is moved.
+ * That is /var/tmp, which may be small: where it is another file system, rather the nearest folder above, on that of the
+ * checkout, that is ours and hands nothing down.
+ * What is moved inherits nothing. Where the folder hands down a group or an ACL, all is made anew in it, with the bits that
+ * git asks for: folders by mkdir, as cp would give them the umask's. A file with more names is also another repository's.
+ */
+const cloneSh = `${safeTreesSh}
+to=$1 start=$PWD; shift; if [ -d "$to" ]; then reach "$to/."; else reach "$to"; fi
+if ours; then cd -P -- "$start" && ${modulePathSh} && exec "$@"; fi
+near() { disk=$(stat -c %d .); [ "$disk" != "$(stat -c %d /var/tmp/.)" ] || return
+until ours; do [ "$PWD" != / ] && cd -P .. || return; done
+bequest .; [ -z "$l" ] && [ "$disk" = "$(stat -c %d .)" ] && mktemp -d "\${PWD%/}/.provision-XXXXXXXX"; }
+new=$(near 2>/dev/null || mktemp -d /var/tmp/provision-XXXXXXXX) || exit; cd -P -- "$start"
+${cleanUpSh('rm -rf -- "$new"')}
+for word do shift; [ "$word" != "$to" ] || word=$new/it; set -- "$@" "$word"; done
+${modulePathSh} "$@" || { code=$?; tell "the clone was made in \${new%/*}/, as others can change the way to $to" \\
+"fix: if space ran out, make room there; or clone into a folder that only root and who acts (become_user) can change"; exit $code; }
+grow "$to" "$start" && cd -P -- "$start" && reach "$to/."; private; trap 'clean; rm -rf -- "$new"' EXIT
+bequest .; if [ -z "$l" ]; then mv -- "$new/it" t && cd -P t && k=3; else mkdir t && cd -P t && k=3 &&
+(exec 8<.; cd -P "$new/it" && find . -type f -links 1 -exec chmod go=u {} + &&
+find . -type d ! -name . -exec sh -c 'cd -P /proc/self/fd/8/. && mkdir -- "$@"' sh {} +) && cp -RP -- "$new/it/." .; fi && settle :`;
+
+export function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): readonly Step[] {
+  const run = runner(given, context);
+  const dest = destOf(given, context);
+  const byCommit = target.commit === given.version || target.ref !== undefined;
+  const more = given.refspec ?? target.ref;
+  const isNamed = !byCommit && given.version !== "HEAD";
+  // A whole clone has the repository's default branch too, which --branch would leave out.
+  const isWhole = !(given.depth || given.single_branch);
+  const named = isNamed && !isWhole ? ["--branch", target.branch ?? plainName(given)] : [];
+  const switched =
+    isNamed && target.branch !== undefined
+      ? ["-B", target.branch, "--track", `refs/remotes/${given.remote}/${target.branch}`]
+      : [isNamed ? `refs/tags/${plainName(given)}` : target.commit];
+  const shallow = given.depth && !byCommit ? ["--depth", String(given.depth)] : [];
+  const flags = [
+    ...(given.bare ? ["--bare"] : ["--origin", given.remote]),
+    ...named,
+    ...shallow,
+    ...(given.single_branch ? ["--single-branch"] : []),
+    ...(given.reference === undefined ? [] : ["--reference", hostPath(given.reference, context)]),
+  ];
+  const { address } = repoOf(given);
+  const clone = run(`clone ${address}`, "clone", ...flags, "--", address, dest);
+  return [
+    makeFolder(folderOf(dest)),
+    { ...clone, taskPath: undefined, argv: ["sh", "-c", cloneSh, "sh", dest, ...clone.argv] },
+    ...(given.bare
+      ? [run("name the remote", "-C", dest, "config", `remote.${given.remote}.url`, repoOf(given).address)]
+      : []),
+    ...(more === undefined
+      ? []
+      : [run(`fetch ${more}`, "-C", dest, "fetch", ...shallow, given.remote, more)]),
+    ...(!given.bare && (byCommit || (isNamed && isWhole))
+      ? [run(`check out ${given.version}`, "-C", dest, "checkout", "--force", ...switched)]
+      : []),
+    ...afterSteps(given, target, context),
+  ];
+}
+
+/** A clone that was to be small does not get all the other branches with its first update. */
+function onlyRef(given: GitArgs, { refs }: GitState, { branch }: Target): string | undefined {
+  if (given.bare || !(given.depth || given.single_branch)) return undefined;
+  const [head, tag] = [`refs/heads/${branch}`, `refs/tags/${plainName(given)}`];
+  if (branch === undefined) return refs?.has(tag) === true ? `+${tag}:${tag}` : undefined;
+  return refs?.has(head) === true ? `+${head}:refs/remotes/${given.remote}/${branch}` : undefined;
+}
+
+export function updateSteps(
+  given: GitArgs,
+  state: GitState,
+  target: Target,
+  context: ModuleContext,
+): readonly Step[] {
+  const run = runner(given, context);
+  const dest = destOf(given, context);
+  const readdress =
+    state.url === repoOf(given).address
+      ? []
+      : [run("set the address", "-C", dest, "config", `remote.${given.remote}.url`, repoOf(given).address)];
+  // A commit that is no branch's last would not be among the few.
+  const depth =
+    given.depth && (target.commit !== given.version || given.refspec !== undefined)
+      ? ["--depth", String(given.depth)]
+      : [];
+  const only = onlyRef(given, state, target);
+  const heads = given.bare ? "+refs/heads/*:refs/heads/*" : `+refs/heads/*:refs/remotes/${given.remote}/*`;
+  const specs = [only ?? heads, ...[given.refspec ?? target.ref ?? []].flat()];
+  const fetch = run(
+    `fetch ${repoOf(given).address}`,
+    "-C",
+    dest,
+    "fetch",
+    ...(only !== undefined && given.depth ? [] : ["--tags"]),
+    "--force",
+    ...depth,
+    given.remote,
+    ...specs,
+  );
+  if (given.bare) return [...readdress, fetch];
+  // From the remote's branch a new one learns what it follows; one that is there keeps what it was told.
+  const start = state.localRefs.has(`refs/heads/${target.branch}`)
+    ? target.commit
+    : `refs/remotes/${given.remote}/${target.branch}`;
+  const checkout =
+    target.branch === undefined
+      ? ["checkout", "--force", target.commit, "--"]
+      : ["checkout", "--force", "-B", target.branch, start, "--"];
+  return [
+    ...readdress,
+    fetch,
+    run(`check out ${given.version}`, "-C", dest, ...checkout),
+    run("throw away local changes", "-C", dest, "reset", "--hard", target.commit, "--"),
+    ...(given.recursive
+      ? [run("tell submodules their addresses", "-C", dest, "submodule", "sync", "--recursive")]
+      : []),
+    ...afterSteps(
+      given,
+      target,
+      context,
+      given.force && state.isDirty && !state.head.startsWith(target.commit),
+    ),
+  ];
+}
+
+/** The steps whose output the result reads. */
+export const deeds = { submodules: "submodules", commit: "commit" } as const;
+
+function afterSteps(
+  given: GitArgs,
+  { annotatedTag, commit }: Target,
+  context: ModuleContext,
+  isForced = false,
+): readonly Step[] {
+  if (given.bare) return [];
+  const run = runner(given, context);
+  const dest = destOf(given, context);
+  const verify = annotatedTag === undefined ? ["verify-commit", "HEAD"] : ["verify-tag", annotatedTag];
+  const flags = [...(given.track_submodules ? ["--remote"] : []), ...(isForced ? ["--force"] : [])];
+  const update = run(
+    "update submodules",
+    "-C",
+    dest,
+    "submodule",
+    "update",
+    "--init",
+    "--recursive",
+    ...flags,
+  );
+  const readCommit = run("read the whole name of the commit", "-C", dest, "rev-parse", "HEAD");
+  return [
+    ...(given.recursive ? [{ ...update, deed: deeds.submodules }] : []),
+    ...(given.verify_commit ? [run("check the signature", "-C", dest, ...verify)] : []),
+    ...(commit.length < 40 ? [{ ...readCommit, deed: deeds.commit }] : []),
+  ];
+}
