@@ -201,6 +201,16 @@ describe("a play without facts", () => {
   });
 });
 
+test.each([
+  ["systemd: {name: ssh, state: started}", "\nU ssh"],
+  ["service: {name: ssh, state: started}", "\nU ssh"],
+  ["package: {name: curl}", "dpkg-query"],
+])("%s asks with the first message, before it is known what the host is", async (task, asked) => {
+  // The play ends before the task has its turn.
+  await run(play(`tasks: [{assert: {that: false}}, {${task}}]`));
+  expect(hosts.scripts).toContainEqual(expect.stringContaining(asked));
+});
+
 describe("a play with facts", () => {
   const gathering = (rest: string) => `- {hosts: all, ${rest}}\n`;
   const uses = say("{{ ansible_facts.module_setup }}");

@@ -5,6 +5,7 @@
  */
 import { fileAndLine, ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
+import type { HostFacts } from "../../host/host-facts.ts";
 import type { AnyModule, Module } from "../../module-kit/module.ts";
 import { metaOf, type Task } from "../../playbook/model.ts";
 import type { Variable } from "../../vars/variable.ts";
@@ -47,8 +48,8 @@ export function questionsAhead(request: LookAhead): readonly QuestionBy[] {
 }
 
 /**
- * From a play's start, while its host is contacted for the first time. Tasks that must know what the host is are not
- * among these.
+ * From a play's start, while its host is contacted for the first time. Tasks that must know who logs in are not among
+ * these.
  */
 export function questionsFromStart(
   play: PlayState,
@@ -59,6 +60,23 @@ export function questionsFromStart(
   if (!play.run.request.askAhead || machine.hasJobs) return [];
   return new Search({ play, host, machine, acts: false }).among(upcoming);
 }
+
+/** What a host is taken for before it has said what it is: else `service` and `package` would cost a round trip. */
+const usualHost: HostFacts = {
+  base: {
+    serviceManager: "systemd",
+    packageManager: "apt",
+    get uid(): never {
+      throw new NotContacted();
+    },
+    get user(): never {
+      throw new NotContacted();
+    },
+    get home(): never {
+      throw new NotContacted();
+    },
+  },
+};
 
 interface Viewpoint {
   readonly play: PlayState;
@@ -194,12 +212,14 @@ class Search {
     if (module.reads === "world") return "go on";
     // A question that hangs would have more time now than its task gives it.
     if ((prepared.timeoutMs ?? limits.stepTimeoutMs) < limits.aheadQuestionTimeoutMs) return "go on";
-    const context = moduleContext(point, prepared, this.#from.machine, variables);
-    const questions = module.ask(prepared.args, { ...context, round: 0, elapsedMs: 0 });
+    const { machine } = this.#from;
+    const context = moduleContext(point, prepared, machine, variables);
+    const facts = machine.isContacted ? context.facts : usualHost;
+    const questions = module.ask(prepared.args, { ...context, facts, round: 0, elapsedMs: 0 });
     const actingUser = actingUserOfTask(prepared);
     const open = questions.filter((question) => this.#isOpen({ actingUser, question }));
     const isDear = module.asksDearly === true && open.length > 0;
-    if (!isDear || this.#from.machine.ahead.admitsDear(module.name, questions))
+    if (!isDear || machine.ahead.admitsDear(module.name, questions))
       for (const question of open) this.#add({ actingUser, question });
     // A command without `creates` or `removes`, and a module of others, is executed for sure: answers to what follows
     // would be stale.
