@@ -23,8 +23,9 @@ export function hostNames(pattern: string, span: Span, variables: readonly strin
   if (pattern === "") throw inventoryError(span.file, span, "a host has an empty name");
   if (!host.includes("[")) {
     // A host with an address of its own may be called anything.
-    const isName = isIPv6(host) || variables.some((name) => /^ansible_(?:ssh_)?host$/.test(name));
-    if (address === undefined && host.includes(":") && !isName) throw badPort(pattern, span);
+    const hasAddress = variables.some((name) => /^ansible_(?:ssh_)?host$/.test(name));
+    if (address === undefined && host.includes(":") && !hasAddress && !isIPv6(host))
+      throw badPort(pattern, span);
     return { names: [host], port: checkedPort(address?.port, span) };
   }
   const expanded = expandRange(host);
