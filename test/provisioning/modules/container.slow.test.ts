@@ -6,8 +6,9 @@ import { afterAll, beforeAll, describe, test } from "vitest";
 import type { HostFacts } from "../../../src/provisioning/host/host-facts.ts";
 import { because } from "../../support/because.ts";
 import { docker, imageOf, systemdIsUpSh, systemdOptions } from "../../support/containers.ts";
+import { ContainerHost } from "./container-host.ts";
 import { lawCases, obey } from "./law-case.ts";
-import { LocalHost, localFacts } from "./local-host.ts";
+import { localFacts } from "./local-host.ts";
 
 /**
  * What changes more than a folder: packages, users, services, sources, mounts. In containers of the rehearsal's images,
@@ -65,6 +66,7 @@ describe.each(places)("$title", (place) => {
   const root = mkdtempSync(join(tmpdir(), "provision-law-"));
   let container = "";
   let isReady = true;
+  let host: ContainerHost;
 
   beforeAll(() => {
     if (image === undefined) return;
@@ -73,6 +75,9 @@ describe.each(places)("$title", (place) => {
     const { status } = spawnSync("docker", ["exec", container, "sh", "-c", place.ready]);
     isReady = status === 0;
     if (!isReady && place.needsMirror !== true) throw new Error(`the container is not ready: ${place.ready}`);
+    const facts = localFacts("/root");
+    const base = { ...facts.base, uid: 0, serviceManager: place.serviceManager };
+    host = new ContainerHost(container, { ...facts, base });
   }, readyLimitMs);
   afterAll(() => {
     if (container !== "") docker("rm", "-f", container);
@@ -85,11 +90,6 @@ describe.each(places)("$title", (place) => {
     .each([...lawCases(place.cases)])(`%s${why}`, (module, cases) => {
     test.for(cases.map((law, index) => ({ ...law, index })))("$claim", async (law, { skip }) => {
       if (!isReady) skip("the distribution's mirror does not answer");
-      const facts = localFacts("/root");
-      const host = new LocalHost({
-        shell: ["docker", "exec", "-i", container, "sh"],
-        facts: { ...facts, base: { ...facts.base, uid: 0, serviceManager: place.serviceManager } },
-      });
       const folder = `/case/${module}-${law.index}`;
       await obey(law, { host, module, folder, controllerFolder: join(root, `${module}-${law.index}`) });
     });

@@ -1,4 +1,4 @@
-/** A host for tests: modules' questions and steps on a real sh of this machine, or of a container. */
+/** A host for tests: modules' questions and steps on a real sh of this machine. */
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -26,18 +26,18 @@ export interface Ran {
 }
 
 interface LocalHostOptions {
-  /** What runs a script given on its stdin: ["dash"], ["docker", "exec", "-i", …, "sh"]. */
+  /** What runs a script given on its stdin: ["dash"], ["busybox", "sh"]. */
   readonly shell: readonly string[];
   readonly facts: HostFacts;
 }
 
-interface Output {
+export interface Output {
   readonly code: number;
   readonly stdout: Buffer;
   readonly stderr: Buffer;
 }
 
-const runLimitMs = 120_000;
+export const runLimitMs = 120_000;
 
 export class LocalHost {
   readonly #shell: readonly string[];
