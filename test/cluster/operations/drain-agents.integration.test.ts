@@ -41,7 +41,8 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await second.stop();
-  await cluster.stop({ keepTasks: false });
+  // Marathon would wait in vain for the task of the agent that has gone.
+  await cluster.stop({ keepTasks: true });
   killTasksIn(folder);
   rmSync(folder, { recursive: true, force: true });
 });

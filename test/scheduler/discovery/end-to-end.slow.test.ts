@@ -14,6 +14,10 @@ import { because } from "../../support/because.ts";
 import { startHaproxy, whyNoHaproxy } from "../../support/haproxy.ts";
 import { freePorts } from "../../support/zookeeper.ts";
 
+const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
+/** Each takes ten seconds, in which the old instance is drained. */
+const restarts = isLong ? 3 : 1;
+
 const serve = `require("http").createServer((_, answer) => answer.end(process.env.MESOS_TASK_ID)).listen(process.env.PORT)`;
 
 describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
@@ -43,7 +47,8 @@ describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
       haproxy: { frontPort, appIdPort, runAs: null, adminSocket: join(folder, "admin.sock"), taskPorts: [] },
       log: () => undefined,
     };
-    await new Bridge({ ...options, reload: ["true"] }).sync();
+    // Only its file is wanted: there is no HAProxy yet to wait for.
+    await new Bridge({ ...options, reload: ["true"], loadTimeoutMs: 0 }).sync();
     const proxy = startHaproxy(options.config);
     cleanups.push(() => proxy.stop());
     const bridge = runBridge({ ...options, reload: proxy.reloadCommand });
@@ -108,7 +113,7 @@ describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
     { of: "with a health check", healthChecks: [{ protocol: "HTTP", path: "/", intervalSeconds: 1 }] },
     { of: "without one", healthChecks: [] },
   ])(
-    "an app of one instance, $of, is restarted three times, and no request is lost",
+    "an app of one instance, $of, is restarted, and no request is lost",
     async ({ healthChecks }) => {
       const cmd = `exec ${process.execPath} -e '${serve}'`;
       const app = { id: "/one", cmd, cpus: 0.1, mem: 32, instances: 1, ports: [0], healthChecks };
@@ -124,7 +129,7 @@ describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
           seen.set(answer, (seen.get(answer) ?? 0) + 1);
         }
       })();
-      for (let restart = 0; restart < 3; restart += 1) {
+      for (let restart = 0; restart < restarts; restart += 1) {
         expect((await change("POST", "/v2/apps/one/restart", {})).status).toBe(200);
         await settled("one");
       }
@@ -132,7 +137,7 @@ describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
       await asking;
       const bad = [...seen].filter(([answer]) => !answer.startsWith("one."));
       expect(bad).toEqual([]);
-      expect(seen.size).toBe(4);
+      expect(seen.size).toBe(restarts + 1);
     },
     90_000,
   );
