@@ -15,10 +15,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }));
 /** Their programs take seconds to start. */
 export const isSlowModule = (module: string): boolean => module === "pip" || module === "npm";
 
-export function testLaw(
-  shell: readonly [string, ...string[]],
-  isChosen: (module: string) => boolean = () => true,
-): void {
+export function testLaw(shell: readonly [string, ...string[]], isChosen: (module: string) => boolean): void {
   const [program] = shell;
   const isMissing = spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0;
   describe.each([...lawCases("law")].filter(([module]) => isChosen(module)))("%s", (module, cases) => {

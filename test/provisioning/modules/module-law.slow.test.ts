@@ -6,13 +6,17 @@ import { lawCases, obey, whyNot } from "./law-case.ts";
 import { isSlowModule, root, testLaw } from "./law-in-shell.ts";
 import { LocalHost, localFacts } from "./local-host.ts";
 
+const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
+/** pip and npm take most of the time, and do the same whoever starts them: only the long tier tries them everywhere. */
+const isRepeated = (module: string): boolean => isLong || !isSlowModule(module);
+
 describe("under dash", () => testLaw(["dash"], isSlowModule));
-describe("under bash", () => testLaw(["bash"]));
-describe("under busybox", () => testLaw(["busybox", "sh"]));
+describe("under bash", () => testLaw(["bash"], isRepeated));
+describe("under busybox", () => testLaw(["busybox", "sh"], isRepeated));
 
 /** Where others can change names, all is done in other ways, and must come to the same. */
 describe.skipIf(because(whyNotRoot))("by root in a user's folder", () => {
-  describe.each([...lawCases("law")])("%s", (module, cases) => {
+  describe.each([...lawCases("law")].filter(([module]) => isRepeated(module)))("%s", (module, cases) => {
     const indexed = cases.map((law, index) => ({ ...law, index }));
     test.for(indexed)("$claim", async (law, { skip }) => {
       if (because(whyNot(law))) skip();

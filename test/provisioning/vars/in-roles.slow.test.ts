@@ -1,4 +1,7 @@
-/** Asks the real Ansible whether what in-roles.test.ts compares with is true. `-u` records its answers anew. */
+/**
+ * Asks the real Ansible whether what in-roles.test.ts compares with is true: for two topics, and with
+ * PROVISION_TEST_LONG=1 for all. `-u` records its answers anew.
+ */
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -16,6 +19,8 @@ import {
   variables,
 } from "./in-roles.ts";
 
+const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
+
 function ansible(templates: readonly string[]): readonly Answer[] {
   const run = spawnSync("/usr/bin/python3", [join(import.meta.dirname, "ansible-oracle.py")], {
     input: JSON.stringify({ templates, variables, folder, native: true }),
@@ -28,7 +33,7 @@ function ansible(templates: readonly string[]): readonly Answer[] {
 }
 
 describe.skipIf(because(whyNoAnsible))("the recordings of Ansible are true", () => {
-  test.each(topics)("%s", async (topic) => {
+  test.each(isLong ? topics : topics.slice(0, 2))("%s", async (topic) => {
     const lines = ansible(linesIn(`${topic}.txt`)).map(({ value, error }) =>
       JSON.stringify(error === undefined ? { value } : { error: "refused" }),
     );

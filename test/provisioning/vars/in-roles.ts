@@ -74,7 +74,7 @@ export function differences(topic: string, isChosen: (template: string) => boole
   const templates = linesIn(`${topic}.txt`);
   const theirs = linesIn(`${topic}.ansible.txt`).map((line) => JSON.parse(line) as Answer);
   if (theirs.length !== templates.length)
-    return [`${topic}: in-roles.slow.test.ts records new lines, with -u`];
+    return [`${topic}: in-roles.slow.test.ts records new lines, with PROVISION_TEST_LONG=1 and -u`];
   return templates.flatMap((template, index) => {
     if (!isChosen(template)) return [];
     const [wanted, own] = [theirs[index] ?? {}, ours(template)];

@@ -1,4 +1,7 @@
-/** Asks the real Ansible whether what template-files.test.ts compares with is true. `-u` records anew. */
+/**
+ * Asks the real Ansible whether what template-files.test.ts compares with is true: for two files, and with
+ * PROVISION_TEST_LONG=1 for all. `-u` records anew.
+ */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,10 +10,13 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { because, whyNoAnsible } from "../../support/because.ts";
 import { folder, names, recordingOf, variables } from "./template-files.ts";
 
+const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
+const asked = isLong ? names : names.slice(0, 2);
+
 const out = mkdtempSync(join(tmpdir(), "provision-templates-"));
 afterAll(() => rmSync(out, { recursive: true }));
 
-/** All of them at once: starting Ansible is what takes time. */
+/** In one run: Ansible takes seconds to start. */
 function ansible(): void {
   const playbook = join(out, "playbook.yml");
   const template = { src: `${folder}/{{ item }}`, dest: `${out}/{{ item }}` };
@@ -19,7 +25,7 @@ function ansible(): void {
     connection: "local",
     gather_facts: false,
     vars: variables,
-    tasks: [{ template, loop: names }],
+    tasks: [{ template, loop: asked }],
   };
   writeFileSync(playbook, JSON.stringify([play]));
   const run = spawnSync("ansible-playbook", ["-i", "localhost,", playbook], {
@@ -33,7 +39,7 @@ function ansible(): void {
 describe.skipIf(because(whyNoAnsible))("the recordings of Ansible are true", () => {
   beforeAll(ansible);
   // As JSON, so that no editor changes the ends of lines.
-  test.each(names)("%s", (name) =>
+  test.each(asked)("%s", (name) =>
     expect(`${JSON.stringify(readFileSync(join(out, name), "utf8"))}\n`).toMatchFileSnapshot(
       recordingOf(name),
     ),

@@ -14,7 +14,7 @@ import { type Cluster, hasEnded, startCluster } from "./cluster.ts";
 import { appOf } from "./random-app.ts";
 
 const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
-const apps = Number(process.env["PROVISION_TEST_APPS"] ?? (isLong ? 3_000 : 120));
+const apps = Number(process.env["PROVISION_TEST_APPS"] ?? (isLong ? 3_000 : 60));
 const appsAtOnce = 20;
 /** What was stored of odd apps must be read again. */
 const turnsBetweenRestarts = 5;
