@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
+import { LongFirst } from "./test/support/long-first.ts";
 
 interface Tier {
   readonly name: string;
@@ -12,9 +13,16 @@ interface Tier {
    * what stands at 0 behind all the rest.
    */
   readonly groupOrder: number;
+  /** Files at a time. Tiers of one place in the order must agree on it. */
+  readonly maxWorkers: number;
 }
 
-const tier = ({ name, include, exclude = [], testTimeout, groupOrder }: Tier) => ({
+/** Vitest would keep a core for itself, which it hardly uses. */
+const cores = Math.max(2, availableParallelism());
+/** Tests of real programs spend much of their time waiting: for a session to end, for a task to be drained. */
+const waitingWorkers = Math.max(3, cores);
+
+const tier = ({ name, include, exclude = [], testTimeout, groupOrder, maxWorkers }: Tier) => ({
   // As tests of other teams import it; theirs find the bundle.
   resolve: { alias: { provision: join(import.meta.dirname, "src/cluster/rehearsal/library.ts") } },
   test: {
@@ -26,10 +34,9 @@ const tier = ({ name, include, exclude = [], testTimeout, groupOrder }: Tier) =>
     // Vitest waits a second, which a busy machine takes for anything.
     expect: { poll: { timeout: 30_000 } },
     sequence: { groupOrder },
-    // Vitest would keep a core for itself, which it hardly uses.
-    ...(name === "rehearsal"
-      ? { fileParallelism: false }
-      : { maxWorkers: Math.max(2, availableParallelism()) }),
+    maxWorkers,
+    // Each file has a Node of its own, and so has each daemon that a test starts: they would all compile the same anew.
+    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, ".cache/compiled") },
   },
 });
 
@@ -42,12 +49,14 @@ const tier = ({ name, include, exclude = [], testTimeout, groupOrder }: Tier) =>
 export default defineConfig({
   test: {
     reporters: ["default", "./test/support/closing-line-reporter.ts"],
+    sequence: { sequencer: LongFirst },
     projects: [
       tier({
         name: "architecture",
         include: ["test/architecture.test.ts"],
         testTimeout: 10_000,
         groupOrder: 1,
+        maxWorkers: cores,
       }),
       tier({
         name: "unit",
@@ -55,24 +64,28 @@ export default defineConfig({
         exclude: ["test/**/*.{integration,slow}.test.ts", "test/rehearsal/**", "test/architecture.test.ts"],
         testTimeout: 60_000,
         groupOrder: 1,
+        maxWorkers: cores,
       }),
       tier({
         name: "integration",
         include: ["test/**/*.integration.test.ts"],
         testTimeout: 60_000,
         groupOrder: 2,
+        maxWorkers: waitingWorkers,
       }),
       tier({
         name: "slow",
         include: ["test/**/*.slow.test.ts"],
         testTimeout: 120_000,
         groupOrder: 2,
+        maxWorkers: waitingWorkers,
       }),
       tier({
         name: "rehearsal",
         include: ["test/rehearsal/**/*.test.ts"],
         testTimeout: 1_200_000,
         groupOrder: 3,
+        maxWorkers: 1,
       }),
     ],
   },

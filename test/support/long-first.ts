@@ -1,0 +1,27 @@
+/** A new clone knows no times yet, and vitest starts its smallest files last: also those that read hundreds of cases. */
+import { relative } from "node:path";
+import { BaseSequencer, type TestSpecification } from "vitest/node";
+
+/** One of these that starts last runs for a minute or more beside idle cores. */
+const longFiles = [
+  "test/provisioning/engine/side-by-side.integration.test.ts",
+  "test/scheduler/marathon/failover.slow.test.ts",
+  "test/provisioning/modules/container.slow.test.ts",
+  "test/scheduler/zookeeper/leader-election.slow.test.ts",
+  "test/provisioning/engine/side-by-side.slow.test.ts",
+  "test/provisioning/modules/databases.slow.test.ts",
+  "test/provisioning/modules/module-law.slow.test.ts",
+  "test/provisioning/transport/frames.slow.test.ts",
+  "test/provisioning/vars/bombs.slow.test.ts",
+];
+
+export class LongFirst extends BaseSequencer {
+  /** Tiers keep their order: vitest groups the files afterwards. */
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const placeOf = ({ moduleId }: TestSpecification): number => {
+      const place = longFiles.indexOf(relative(this.ctx.config.root, moduleId));
+      return place === -1 ? longFiles.length : place;
+    };
+    return (await super.sort(files)).toSorted((one, other) => placeOf(one) - placeOf(other));
+  }
+}
