@@ -9,50 +9,14 @@ import type { Handler, Payment } from "../state/handler-types.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { conditionsOf, type StatementContext } from "../state/statement-context.ts";
-import { isPartial, owesEarlier } from "./owed-handlers.ts";
 import { notesAwaiting } from "./owed-notes.ts";
 import { idOf, textOf } from "./owed-uses.ts";
 import { forgetCommand } from "./report-owed.ts";
-import { markNotified } from "./resolve-notify.ts";
 import { withHandedOver } from "./role-uses.ts";
+import { isOwnHandler, notifiersOf } from "./wait-for-notifiers.ts";
 
 /** Takes a host out of the rest of the handler, but for its `always`. */
 export const leftOwed: Stop = { why: "ended" };
-
-/** The chosen tasks so far that can notify this use of the handler, by what they register. */
-function notifiersOf(play: PlayState, host: HostState, handler: Handler): readonly (string | undefined)[] {
-  const id = idOf(play, handler);
-  return [...host.dues.notifiers].flatMap(([other, names]) => (idOf(play, other) === id ? [...names] : []));
-}
-
-/**
- * A host can forge a note, so a note must give it no new power. It can make a task that runs on it say "changed": so a
- * handler waits until one has run that can notify it. The toolkit's own wait only where tasks are left out.
- */
-export function waitForNotifiers(play: PlayState, host: HostState, isMidFlush = false): void {
-  const { onlyOwed, waiting } = host.dues;
-  for (const handler of onlyOwed) {
-    const isOwn = isOwnHandler(play, handler);
-    if ((isOwn && isMidFlush) || !owesEarlier(play, host, handler)) continue;
-    const waits = isOwn
-      ? isPartial(play.run) && notifiersOf(play, host, handler).length === 0
-      : !withHandedOver(host, [handler]).some((each) => hasNotifierRun(play, host, each));
-    if (waits) {
-      host.notified.delete(handler);
-      waiting.add(handler);
-    } else if (!isOwn && waiting.delete(handler)) markNotified(host, handler, Infinity, true);
-    for (const note of notesAwaiting(play, host, [handler])) note.lacksNotifier = waits;
-  }
-}
-
-/** A handler that another of its name overrules has that one's id, and no task can notify it. */
-const hasNotifierRun = (play: PlayState, host: HostState, handler: Handler): boolean =>
-  [...host.dues.notifiable].some(
-    (other) => other.span.file === handler.span.file && idOf(play, other) === idOf(play, handler),
-  );
-
-export const isOwnHandler = (play: PlayState, handler: Handler): boolean =>
-  play.run.request.isOwnRole?.(handler.role) === true;
 
 export const isUnrendered = (error: unknown): boolean =>
   isErrorOf(error, "undefined-variable") || isErrorOf(error, "bad-expression");

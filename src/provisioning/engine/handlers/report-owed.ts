@@ -53,7 +53,7 @@ const cameThrough = (host: HostState): boolean => host.tookPart && !host.isLost;
 function whyOwed(run: RunState, host: HostState, note: OwedNote): string {
   const written = host.writtenNotes.get(noteKey(note));
   if (written?.why !== undefined) return written.why;
-  if (isPartial(run)) return "no task that was chosen notifies. A whole run pays it; to give it up";
+  if (isPartial(run)) return "no task that was chosen notifies. A whole run may pay it; to give it up";
   if (written?.lacksNotifier === true)
     return "waits for a task that notifies it: none has run for this host. If it is due, do its work by hand; to give it up";
   if (written !== undefined) return "this run has not come to. To give it up";

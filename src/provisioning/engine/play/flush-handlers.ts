@@ -5,11 +5,12 @@
 
 import { ProvisionError } from "../../../base/errors.ts";
 import type { Block } from "../../playbook/model.ts";
-import { isOwnHandler, paying, waitForNotifiers } from "../handlers/only-owed.ts";
+import { paying } from "../handlers/only-owed.ts";
 import { owesEarlier, showOwed } from "../handlers/owed-handlers.ts";
 import { forgetOwed, notesAwaiting, paidBy } from "../handlers/owed-notes.ts";
 import { aroundHandlers } from "../handlers/play-handlers.ts";
 import { RoleUses, withHandedOver } from "../handlers/role-uses.ts";
+import { holdBackUnchosen, isOwnHandler, waitForNotifiers } from "../handlers/wait-for-notifiers.ts";
 import { forcesHandlers, wholeNumberOf } from "../scope/keyword-values.ts";
 import { handlerTitle } from "../scope/task-titles.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
@@ -38,6 +39,7 @@ export async function flushHandlers(
 ): Promise<void> {
   for (const host of hosts) {
     showOwed(play, host);
+    holdBackUnchosen(play, host);
     waitForNotifiers(play, host);
   }
   await forgetInVain(play, hosts);
@@ -143,7 +145,7 @@ async function onePass(
       for (const each of meant) host.dues.standsFor.delete(each);
       if (!unpaid.has(host)) paid.set(host, [...(paid.get(host) ?? []), ...paidBy(play, host, meant)]);
       // It may be the notifier that another one has waited for.
-      waitForNotifiers(play, host, true);
+      waitForNotifiers(play, host);
     }
   }
   if (!play.run.request.check) await Promise.all([...paid].map(([host, notes]) => forget(host, notes)));
