@@ -40,3 +40,15 @@ test("a plan begins with the missing modules of all plays and plainly included f
     'more.yml:1: task "acme.two.b": module "acme.two.b" is not installed (provision galaxy collection install acme.two',
   ]);
 });
+
+test("a plan does not miss a module that an included role brings", async () => {
+  const tasks = "[include_role: {name: far/r}, include_tasks: more.yml]";
+  const folder = folderWith({
+    "site.yml": `- {hosts: localhost, gather_facts: false, tasks: ${tasks}}\n`,
+    "far/r/tasks/main.yml": "[]\n",
+    "far/r/library/mine": "#!/bin/sh\n# WANT_JSON\n",
+    "more.yml": "- {mine: , when: false}\n- {acme.two.b: , when: false}\n",
+  });
+  const ran = await runHere(folder, ["plan", "localhost,", "site.yml", "-c", "local"], { HOME: folder });
+  expect([ran.code, (ran.text + ran.errors).match(/(?<=module ")[\w.]+/g)]).toEqual([0, ["acme.two.b"]]);
+});

@@ -3,6 +3,7 @@ import { ErrorCollector } from "../../../base/errors.ts";
 import {
   type Block,
   handlersOfImport,
+  type IncludeRole,
   type IncludeTasks,
   type Play,
   type Statement,
@@ -35,10 +36,10 @@ export const modulesIn = (statements: readonly Statement[]): ReadonlySet<string>
 export const modulesOf = (play: Play): ReadonlySet<string> => modulesIn(statementsOf(play));
 
 /** With those of files that are included by a plain name. What is wrong with such a file is told at its turn. */
-function* tasksIn(statements: readonly Statement[], seen: Set<string>): Generator<Task> {
+function* tasksIn(statements: readonly Statement[], seen: Set<string>): Generator<Task | IncludeRole> {
   for (const statement of singlesIn(statements)) {
-    if (statement.kind === "task") yield statement;
-    else if (statement.kind === "include-tasks") yield* tasksIn(includedBy(statement, seen), seen);
+    if (statement.kind === "include-tasks") yield* tasksIn(includedBy(statement, seen), seen);
+    else yield statement;
   }
 }
 
@@ -55,11 +56,17 @@ function includedBy(include: IncludeTasks, seen: Set<string>): readonly Statemen
 /** Warns of every task whose module or arguments there are not, before the first play: a plan may end early. */
 export async function tellMissing(run: RunState): Promise<void> {
   const statements = run.request.playbooks.flatMap(({ plays }) => plays.flatMap(statementsOf));
+  const readAtOnce = new Set(singlesIn(statements));
+  let isBehindRole = false;
   for (const task of tasksIn(statements, new Set())) {
+    isBehindRole ||= task.kind === "include-role";
+    if (task.kind === "include-role") continue;
     const title = task.name?.kind === "scalar" ? String(task.name.value) : task.module;
     const told = (state: string, fix: string | undefined): string =>
       `task "${title}": ${state}${fix === undefined ? "" : ` (${fix})`}`;
     for (const { state, fix, span } of task.unknownArguments) run.tell(told(state, fix), span);
+    // A file that is read at its turn knows the `library/` of the roles that were included by then.
+    if (isBehindRole && !readAtOnce.has(task) && !task.module.includes(".")) continue;
     await run.loadModules([task.module]);
     const module = run.module(task.module);
     if (module.kind === "controller" && module.missing !== undefined)
