@@ -193,21 +193,16 @@ test("modules that gather facts are named by the settings or a variable, and nev
   expect(shown(ran)).toEqual(["a: none", "a: usual", "a: usual", "a: other"]);
 });
 
-test.each(["free", "host_pinned"])(
-  "under %s the others do not wait for a host that is slow to answer",
-  async (strategy) => {
+describe("a host that is slow to answer", () => {
+  const family = "hostvars.mute.ansible_os_family";
+  async function besideIt(strategy: string, task: string) {
     const { commonStartMs } = limits;
     onTestFinished(() => void Object.assign(limits, { commonStartMs }));
     Object.assign(limits, { commonStartMs: 1 });
     const begun = Promise.withResolvers<void>();
     const ran = await runText({
       inventory: "mute ansible_connection=local\ngood ansible_connection=local\n",
-      playbook: `- hosts: all
-  strategy: ${strategy}
-  tasks:
-    - debug: {msg: begun}
-    - debug: {msg: "{{ hostvars.mute.ansible_os_family | default('unknown') }}"}
-`,
+      playbook: `- {hosts: all, strategy: ${strategy}, tasks: [{debug: {msg: begun}}, {${task}}]}\n`,
       request: { forks: 2 },
       onEvent: ({ type }) => type === "show" && setImmediate(begun.resolve),
       openSession: async (plan, signal) => {
@@ -216,9 +211,24 @@ test.each(["free", "host_pinned"])(
         throw new ProvisionError({ code: "connection-timeout", action: "connect", state: "it is silent" });
       },
     });
-    expect([shown(ran), ran.summary.exitCode]).toEqual([["good: begun", "good: unknown"], 4]);
-  },
-);
+    return [shown(ran).join().replaceAll("good: ", ""), ran.summary.exitCode];
+  }
+
+  test.each(["free", "host_pinned"])("holds no other under %s", async (strategy) => {
+    const task = `debug: {msg: "{{ ${family} | default('unknown') }}"}`;
+    expect(await besideIt(strategy, task)).toEqual(["begun,unknown", 4]);
+  });
+
+  test.each([
+    [`until: ${family} is undefined`, "x"],
+    [`retries: "{{ ${family} | default(1) }}"`, "x"],
+    [`retries: 1, delay: "{{ ${family} | default(0) }}"`, "x"],
+    [`loop: [1, 2], loop_control: {break_when: ${family} is undefined}`, "x"],
+    [`loop: [1, 2], loop_control: {pause: "{{ ${family} | default(0) }}"}`, "x,x"],
+  ])("is waited for where a keyword reads its facts: %s", async (keywords, said) => {
+    expect(await besideIt("free", `debug: {msg: x}, ${keywords}`)).toEqual([`begun,${said}`, 4]);
+  });
+});
 
 test.each([
   ["setup", ", timeout: 0.05", {}],

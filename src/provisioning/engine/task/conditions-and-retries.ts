@@ -6,6 +6,7 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import type { Condition, Task } from "../../playbook/model.ts";
+import type { SourceNode } from "../../source/node.ts";
 import { dropOmitted } from "../../vars/render.ts";
 import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
@@ -103,21 +104,25 @@ async function retried(
   loop: LoopProgress | undefined,
 ): Promise<TaskOutcome> {
   const { task, play } = work;
-  const variables = currentVariables();
-  const retries = Number((task.retries && dropOmitted(variables.value(task.retries))) ?? limits.untilRetries);
-  const delayMs =
-    1000 * Number((task.delay && dropOmitted(variables.value(task.delay))) ?? limits.untilDelayMs / 1000);
+  const reading = <T>(read: (variables: TaskVariables) => T): Promise<T> =>
+    withFacts(play, async () => read(currentVariables()));
+  const numberOf = (node: SourceNode | undefined, usual: number): Promise<number> =>
+    reading((variables) => Number((node && dropOmitted(variables.value(node))) ?? usual));
+  const retries = await numberOf(task.retries, limits.untilRetries);
+  const delayMs = 1000 * (await numberOf(task.delay, limits.untilDelayMs / 1000));
   // As in Ansible: with `retries: 0` the task runs once, and `until` is not looked at.
   if (!(retries > 0)) return attempted(work, currentVariables, loop);
   for (const attempts: Attempts = { count: 1 }; ; attempts.count++) {
     const attempt = attempts.count;
     const outcome = await attempted(work, currentVariables, loop, attempts);
     const counted = { ...outcome, attempts: attempt, result: { ...outcome.result, attempts: attempt } };
-    if (outcome.isMadeUp === true)
-      return isDoneAsMadeUp(work, currentVariables(), counted) ? counted : giveUp(counted, attempt, task);
+    if (outcome.isMadeUp === true) {
+      const holds = await reading((variables) => isDoneAsMadeUp(work, variables, counted));
+      return holds ? counted : giveUp(counted, attempt, task);
+    }
     const isLeftOut = outcome.wouldAct || (outcome.skipped && outcome.unsure);
     if (outcome.unreachable || isLeftOut || play.run.isInterrupted) return counted;
-    if (isDone(work, currentVariables(), counted)) return counted;
+    if (await reading((variables) => isDone(work, variables, counted))) return counted;
     if (play.run.request.check && (work.host.isUnsure || outcome.unsure)) return openInCheckMode(counted);
     if (attempt > retries) return giveUp(counted, attempt, task);
     const what = `attempt ${attempt} of ${retries + 1} was not enough, waiting ${delayMs / 1000} s`;

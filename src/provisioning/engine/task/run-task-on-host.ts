@@ -89,7 +89,9 @@ async function runLoop(work: HostTask, loop: Loop, reads: UnmadeReads): Promise<
   for (const [index, item] of items.entries()) {
     // After an interrupt, items that were done ahead of their turn are still told.
     if (play.run.isInterrupted && !done.has(index)) break;
-    if (index > 0 && loop.pause !== undefined) await play.run.pause(Number(outer().value(loop.pause)) * 1000);
+    const { pause } = loop;
+    if (index > 0 && pause !== undefined)
+      await play.run.pause(Number(await withFacts(play, async () => outer().value(pause))) * 1000);
     const vars = loopVariables(named, items, index);
     const seen = new Map([...set, ...vars]);
     if (task.register !== undefined && before !== undefined)
@@ -119,7 +121,7 @@ async function runLoop(work: HostTask, loop: Loop, reads: UnmadeReads): Promise<
     for (const [name, variable] of setBy(work, outcome)) set.set(name, variable);
     work.onItem(ended);
     if (outcome.unreachable && !(await triesNextItem(work, currentVariables))) break;
-    if (endsLoop(work, currentVariables, outcome)) break;
+    if (await withFacts(play, async () => endsLoop(work, currentVariables, outcome))) break;
   }
   return loopOutcome(outcomes);
 }
