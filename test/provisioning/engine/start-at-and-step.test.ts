@@ -51,3 +51,16 @@ test("--step runs what is agreed to, and asks no more after continue", async () 
 test("a task of a role is found by its own name too", async () => {
   expect(await run({ startAtTask: "prepare" })).toBe("one two three four");
 });
+
+test("hosts that go by themselves each begin at --start-at-task, and the next play at its first", async () => {
+  const tasks =
+    "[{debug: {msg: one}}, {include_tasks: more.yml, when: r.rc}, {name: 's{{ inventory_hostname }}', debug: {msg: two}}]";
+  const play = (more: string) =>
+    `- {hosts: all, gather_facts: false, strategy: host_pinned, tasks: ${more}}\n`;
+  const ran = await runWithoutHosts({
+    playbook: play(tasks) + play("[{debug: {msg: next}}]"),
+    inventory: "a\nb\n",
+    request: { startAtTask: "sa", forks: 1 },
+  });
+  expect([shown(ran), ran.summary.exitCode]).toEqual([["a: two", "b: two", "a: next", "b: next"], 0]);
+});

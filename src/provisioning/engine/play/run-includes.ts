@@ -104,8 +104,8 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
     if (statements === undefined) continue;
     for (const host of hosts) noteRole(play, point.around, host);
     // As Ansible counts: included files are tasks that are ok, included roles are not.
-    if (!play.run.startAtAndStep.waitsForStart && include.isAction !== true && statements !== emptyFile)
-      for (const host of hosts) host.count("ok");
+    if (include.isAction !== true && statements !== emptyFile)
+      for (const host of hosts) if (!play.run.startAtAndStep.isBeforeStart(host)) host.count("ok");
     const around = innerContext(include, point.around, vars);
     play.handlers = withEntries(play.handlers, importedHandlers(statements, around), load);
     await enterStatements(work, statements, { ...point, hosts: through, around });
@@ -277,7 +277,7 @@ async function inclusionsOf<Request>(
         );
         const isSkipped = wanted.length === 0;
         if (isSkipped) notePaid(host, point.around, include, true);
-        if (isSkipped && !play.run.startAtAndStep.waitsForStart) {
+        if (isSkipped && !play.run.startAtAndStep.isBeforeStart(host)) {
           if (reads.isOfMadeUp) tellUnsure(work, at, reads.told(skippedOutcome(unmetCondition)));
           else host.count("skipped");
         }
@@ -288,7 +288,7 @@ async function inclusionsOf<Request>(
         return { host, wanted, skipped: skipped.map(({ item }) => ({ host: host.name, item })) };
       } catch (error) {
         // Tasks before --start-at-task were not run, so what depends on their results is no failure.
-        if (play.run.startAtAndStep.waitsForStart && error instanceof ProvisionError)
+        if (play.run.startAtAndStep.isBeforeStart(host) && error instanceof ProvisionError)
           return { host, wanted: [] };
         const unsure = reads.ofError(error);
         if (unsure === undefined) failTask(work, at, error);

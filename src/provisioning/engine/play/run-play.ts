@@ -133,6 +133,7 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
   state.handlers = handlersOf(state);
   learnVariables(state, batch);
   state.strategy = strategyOf(state);
+  state.run.startAtAndStep.beginBatch(state.strategy === "linear" ? [] : batch);
   const sections = sectionsOf(state);
   for (const { statements, around } of sections) checkTags(state, around, statements);
   // Modules are read from disk while the hosts are connected to.
@@ -159,8 +160,8 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
         await withFacts(state, async () => readPlayVarsFiles(state, host, false));
     }
     await runHosts(hosts);
-    if (!state.run.startAtAndStep.waitsForStart)
-      for (const { host, status } of reached) if (!byModules.includes(host)) host.count(status);
+    for (const { host, status } of reached)
+      if (!byModules.includes(host) && !state.run.startAtAndStep.isBeforeStart(host)) host.count(status);
   });
   return endOfBatch(state, batches);
 }

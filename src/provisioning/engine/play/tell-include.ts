@@ -25,7 +25,7 @@ export async function tellInclude(
   const { around, hosts } = point;
   const [host] = hosts;
   const isAction = include.kind === "include-tasks" && include.isAction === true;
-  if (host === undefined || isAction || play.run.startAtAndStep.waitsForStart) return;
+  if (host === undefined || isAction || play.run.startAtAndStep.isBeforeStart(host)) return;
   const task = await withFacts(play, async () =>
     taskTitle(namedAs(include), variablesOf({ play, host, around, task: include })),
   );

@@ -49,7 +49,7 @@ export async function runTask(play: PlayState, task: Task, point: Point): Promis
   const title = await withFacts(play, async () =>
     taskTitle(task, variablesOf({ play, host: first, around, task })),
   );
-  if (task.module !== "meta" && !(await play.run.startAtAndStep.admits(title, task.role?.name))) return [];
+  if (task.module !== "meta" && !(await play.run.startAtAndStep.admits(first, task, title))) return [];
   await play.run.loadModules([task.module]);
   play.run.pauses.delete(task);
   return new TaskRun(play, task, point, title).run(first);
