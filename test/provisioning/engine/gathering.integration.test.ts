@@ -79,28 +79,32 @@ test("facts of a host that was not reached are undefined for the others, who go 
   expect(shown(ran)).toEqual(["up: unknown", "up: unknown"]);
 });
 
-test("facts that do not come within the play's gather_timeout are an error", async () => {
-  const { events } = await runText({
-    playbook: `- hosts: all
-  gather_timeout: 0.001
+test.each(["gather_timeout", "timeout"])(
+  "facts that are later than a play's %s are an error",
+  async (limit) => {
+    const { events } = await runText({
+      playbook: `- hosts: all
+  ${limit}: 0.001
   tasks:
     - debug: {msg: "{{ ansible_os_family }}"}
 `,
-    // However busy the controller is: the answer comes later than it looks for it.
-    openSession: async (plan, signal) =>
-      withShells(await openSession(plan, signal), (shell) => ({
-        user: shell.user,
-        exchange: (frames) =>
-          shell.exchange(
-            frames.map((frame) =>
-              frame.timeoutMs < 1_000 ? { ...frame, script: `sleep 60\n${frame.script}` } : frame,
+      // However busy the controller is: the answer comes later than it looks for it.
+      openSession: async (plan, signal) =>
+        withShells(await openSession(plan, signal), (shell) => ({
+          user: shell.user,
+          exchange: (frames) =>
+            shell.exchange(
+              frames.map((frame) =>
+                frame.timeoutMs < 1_000 ? { ...frame, script: `sleep 60\n${frame.script}` } : frame,
+              ),
             ),
-          ),
-      })),
-  });
-  const message = "Cannot gather facts: the host did not answer in time";
-  expect(events).toContainEqual(expect.objectContaining({ type: "connect", state: "failed", message }));
-});
+        })),
+    });
+    const message = "Cannot gather facts: the host did not answer in time";
+    expect(JSON.stringify(events)).toContain("the shorter of gather_timeout and timeout");
+    expect(events).toContainEqual(expect.objectContaining({ type: "connect", state: "failed", message }));
+  },
+);
 
 test("facts that a play may have changed are gathered anew by the next one", async () => {
   const play = `- hosts: all

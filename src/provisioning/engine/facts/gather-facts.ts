@@ -66,6 +66,7 @@ export function readFactsFrames(results: readonly (FrameResult | undefined)[], n
       code: "host-timeout",
       action: "gather facts",
       state: "the host did not answer in time",
+      why: "the shorter of gather_timeout and timeout (or task_timeout) counts, also for the scripts of facts.d",
     });
   }
   return readGatheredFacts(result, nowMs);
