@@ -30,7 +30,7 @@ export function processIo(): CliIo {
       return canAsk();
     },
     async prompt(question, options = {}) {
-      if (options.piped !== true || canAsk()) return await prompt(question, options);
+      if (options.piped !== true || canAsk()) return await prompt(question, options, signal);
       const line = await pipedLine(signal);
       if (line === undefined) throw noTerminal(question, options.otherwise);
       return line;
@@ -90,7 +90,7 @@ function interruptSignal(): AbortSignal {
   return controller.signal;
 }
 
-async function prompt(question: string, options: PromptOptions = {}): Promise<string> {
+async function prompt(question: string, options: PromptOptions, signal: AbortSignal): Promise<string> {
   const { hidden = false } = options;
   const { input, release } = await terminalInput(question, options);
   const { createInterface } = await import("node:readline");
@@ -102,7 +102,7 @@ async function prompt(question: string, options: PromptOptions = {}): Promise<st
     },
   });
   // The reader takes the terminal's echo away: a password that is typed at once must not be seen.
-  const reader = createInterface({ input, output: echo, terminal: true });
+  const reader = createInterface({ input, output: echo, terminal: true, signal });
   process.stderr.write(question);
   try {
     return await new Promise<string>((resolve, reject) => {
@@ -113,7 +113,8 @@ async function prompt(question: string, options: PromptOptions = {}): Promise<st
     });
   } catch (error) {
     process.stderr.write("\n");
-    process.emit("SIGINT", "SIGINT");
+    // After a signal this would be the second, which leaves no time for an orderly end.
+    if (!signal.aborted) process.emit("SIGINT", "SIGINT");
     throw error;
   } finally {
     reader.close();

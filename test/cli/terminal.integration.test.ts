@@ -29,6 +29,7 @@ interface Typed {
   readonly after: string;
   readonly keys: string;
   readonly laterMs?: number;
+  readonly first?: () => void;
 }
 
 function onTerminal(command: string, typed: readonly Typed[]): Promise<{ code: number; shown: string }> {
@@ -50,6 +51,7 @@ function onTerminal(command: string, typed: readonly Typed[]): Promise<{ code: n
       if (at < 0) return;
       from = at + next.after.length;
       const { keys, laterMs = 0 } = next;
+      next.first?.();
       setTimeout(() => child.stdin.write(keys), laterMs);
       waiting.shift();
     }
@@ -115,6 +117,19 @@ describe("on a terminal", () => {
     expect(shown).toContain("(a)bort it? ");
     expect(shown).toContain(`exit ${exit}\r\n${shown.split("\n")[0]}`);
     expect(shown.includes("behind")).toBe(exit === 0);
+  });
+
+  test("one SIGTERM ends a pause that waits for an answer, in order", async () => {
+    writeFileSync(
+      join(dir, "ended.yml"),
+      "- hosts: a\n  gather_facts: false\n  tasks:\n    - pause: {prompt: Go on}\n    - {name: behind, command: id}\n",
+    );
+    const command = `mkfifo asked; ${provision} hosts.ini ended.yml </dev/tty & : <asked; kill $!; wait $!`;
+    const { code, shown } = await onTerminal(command, [
+      { after: "Go on: ", keys: "", first: () => writeFileSync(join(dir, "asked"), "") },
+    ]);
+    expect([code, shown]).toEqual([130, expect.stringMatching(/interrupted\S* in \d/)]);
+    expect(shown).not.toContain("behind");
   });
 
   test.each([

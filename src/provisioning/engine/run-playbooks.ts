@@ -37,7 +37,10 @@ export async function runPlaybooks(
   };
   signal.addEventListener("abort", closeOnAbort, { once: true });
   try {
-    return summarize(run, startedAt, await runAll(run));
+    if (request.check) await tellMissing(run, "before");
+    const stopped = await runAll(run);
+    if (request.check && !run.isInterrupted) await tellMissing(run, "after");
+    return summarize(run, startedAt, stopped);
   } catch (error) {
     // After an interrupt shells are closed while they work, and their errors mean nothing.
     if (!run.isInterrupted) throw error;
@@ -51,7 +54,6 @@ export async function runPlaybooks(
 }
 
 async function runAll(run: RunState): Promise<string | undefined> {
-  if (run.request.check) await tellMissing(run);
   for (const playbook of run.request.playbooks) {
     // As in Ansible: the next playbook may count on what the one before did on every host.
     if (run.failures.size > 0 && !run.isInterrupted)

@@ -31,7 +31,7 @@ import { checkCondition, checkNode, checkTemplateFile, type MayHave } from "../v
 import { limits } from "./api/run-limits.ts";
 import type { RunRequest } from "./api/run-request.ts";
 import type { TagChoice } from "./api/tag-choice.ts";
-import { modulesIn, modulesOf } from "./play/modules-in-use.ts";
+import { modulesIn, modulesOf, rolesIn } from "./play/modules-in-use.ts";
 import { hasHosts, reachedIn, surelyReached } from "./play/refuse-sure-mistakes.ts";
 import type { StatementContext } from "./state/statement-context.ts";
 import type { UpcomingStatement } from "./state/upcoming-statements.ts";
@@ -168,7 +168,6 @@ class Checker {
   }
 
   #include(include: IncludeTasks | IncludeRole, way: Way): void {
-    if (include.mayFail === true) return;
     const named = include.kind === "include-tasks" ? include.file : include.roleName;
     const name = staticValue(named);
     const from = include.kind === "include-role" && include.tasksFrom ? staticValue(include.tasksFrom) : "";
@@ -178,16 +177,21 @@ class Checker {
     this.#includes.add(key);
     const applies = (name: string) => include.apply?.entries.some(({ key }) => key.value === name) === true;
     const inner = {
-      isOpen: way.isOpen && !applies("when"),
+      isOpen: way.isOpen && !applies("when") && include.mayFail !== true,
       hasDefaults: way.hasDefaults || applies("module_defaults"),
     };
     const load = (): readonly Statement[] => {
       if (include.kind === "include-tasks") return include.load(name);
-      const { role } = include.load({ role: name, ...(from === "" ? {} : { tasksFrom: from }) });
-      this.included.push({ statements: role.handlers, way: closed(inner) });
-      return role.tasks;
+      const roles = rolesIn(include.load({ role: name, ...(from === "" ? {} : { tasksFrom: from }) }));
+      // A dependency may have conditions of its own.
+      const aside = roles.flatMap((role) => [...(role === roles.at(-1) ? [] : role.tasks), ...role.handlers]);
+      this.included.push({ statements: aside, way: closed(inner) });
+      return roles.at(-1)?.tasks ?? [];
     };
-    const found = this.#attempt(way, () => (include.loop === undefined ? load() : unlessNamedByItem(load)));
+    const found =
+      include.mayFail === true
+        ? new ErrorCollector().attempt(load)
+        : this.#attempt(way, () => (include.loop === undefined ? load() : unlessNamedByItem(load)));
     if (found === undefined) return;
     this.included.push({ statements: found, way: inner });
     const around = this.#sure.get(include);

@@ -51,7 +51,7 @@ function outcomeOf(name: string, answer: PluginAnswer): ControllerOutcome {
   }
   const said = "json" in answer ? parseData(answer.json) : undefined;
   if (!isJsonObject(said)) return failed(`the installed Ansible got no result of the action "${name}"`);
-  const result = Object.fromEntries(Object.entries(said).filter(([key]) => !isInternal(key)));
+  const result = Object.fromEntries(Object.entries(said).filter(([key]) => !key.startsWith("_ansible_")));
   const { changed, rc = 0, ansible_facts: facts } = result;
   const hasFailed = Boolean(result["failed"] ?? (rc !== null && rc !== 0 && rc !== "0"));
   const learnt = isJsonObject(facts) ? [{ effect: "add-facts", facts } as const] : [];
@@ -71,8 +71,6 @@ function growthIn({ add_host: host, add_group: key, parent_groups: parents }: Js
 }
 
 const namesIn = (value: JsonValue | undefined): string[] => (Array.isArray(value) ? value.map(String) : []);
-
-const isInternal = (key: string): boolean => key === "invocation" || key.startsWith("_ansible_");
 
 /** It runs in check mode too: the plugin has been told, and knows what to leave out. */
 const commandOf = (name: string, { sh, stdin }: { sh: string; stdin: Uint8Array }): AnyModule =>

@@ -2,6 +2,7 @@
  * A module that others wrote, as the engine calls its own: it asks where Python is and whether the archive is there, and
  * plans one step that runs it. What the module finds and does is not known before: it acts at its turn, each time.
  */
+
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
@@ -16,6 +17,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { digestOf } from "../module-kit/digest.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { AnyModule, ModuleContext, Plan, TaskCall } from "../module-kit/module.ts";
+import { namesNoProgram } from "../module-kit/names-no-program.ts";
 import { refuse } from "../module-kit/plan.ts";
 import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { reprData } from "../python/repr.ts";
@@ -120,7 +122,7 @@ function callOf({ call }: ModuleContext): TaskCall {
 /** "auto" and its kin: the host's own. */
 function interpreterOf(language: string, call: TaskCall): string | undefined {
   const value = call.variable(`ansible_${language}_interpreter`);
-  return typeof value !== "string" || value === "" || /^auto(?:_|$)/.test(value) ? undefined : value;
+  return typeof value !== "string" || value === "" || namesNoProgram(value) ? undefined : value;
 }
 
 /** A first line that names a Python 3 by its path (that of a venv, say) counts before ansible_python_interpreter. */

@@ -75,8 +75,7 @@ function parsed(text: string): JsonObject | undefined {
   }
 }
 
-/** How it was called is nobody's business but the module's. */
-function completed({ invocation: _invocation, ...said }: JsonObject, code: number): JsonObject {
+function completed(said: JsonObject, code: number): JsonObject {
   const answer = withoutTakenNames(said);
   const { rc, stdout, stderr, changed } = answer;
   const failed =

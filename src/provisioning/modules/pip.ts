@@ -8,6 +8,7 @@ import { choice, defineArgs, field, flag, path, readList, text } from "../module
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
+import { namesNoProgram } from "../module-kit/names-no-program.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { distrustIn, vetFirstSh } from "../module-kit/vet-paths.ts";
 import { splitWords } from "../python/split-words.ts";
@@ -104,7 +105,7 @@ function environmentOf(given: PipArgs, context: ModuleContext): string | undefin
 /** One word: of `/usr/bin/env python3` the name. Undefined: the host's own. */
 function pythonOf({ call }: ModuleContext): string | undefined {
   const python = call?.variable("ansible_python_interpreter");
-  return typeof python === "string" && !/^auto(?:_|$)/.test(python)
+  return typeof python === "string" && !namesNoProgram(python)
     ? python.replace(/^\S*\benv +/, "")
     : undefined;
 }

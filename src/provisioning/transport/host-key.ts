@@ -4,6 +4,7 @@ import { appendFile, open, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
 import { makeFolder } from "../../base/make-folder.ts";
+import { reasonOf } from "../../base/system-error.ts";
 import { certificateIn, flawOf, type HostCertificate } from "./host-certificate.ts";
 import {
   fingerprint,
@@ -91,6 +92,8 @@ const principalOf = ({ hostKeyAlias, host }: SshSettings): string => (hostKeyAli
 interface Shown {
   readonly key: Buffer;
   readonly certificate: HostCertificate | undefined;
+  /** By a list that cannot be read here. */
+  readonly mayBeRevoked: boolean;
 }
 
 /** "unsafe": not the key that is known, but keys are not to be checked. No password may go there, as with OpenSSH. */
@@ -99,7 +102,11 @@ export type Trust = "trusted" | "unsafe";
 /** Resolves when the key or certificate is accepted; rejects with the reason otherwise. */
 export async function acceptHostKey(settings: SshSettings, bytes: Buffer): Promise<Trust> {
   const certificate = certificateIn(bytes);
-  const shown = { key: certificate?.key ?? bytes, certificate };
+  const key = certificate?.key ?? bytes;
+  const revoked = await revokedKeysOf(settings);
+  // As for ssh, these are refused also where host keys are not checked.
+  refuseRevoked(settings, { key, authority: certificate?.authority }, revoked ?? []);
+  const shown = { key, certificate, mayBeRevoked: revoked === undefined };
   if (settings.hostKeyChecking === "off") return trustUnchecked(settings, shown);
   const known = await judge(settings, shown);
   if (known) return "trusted";
@@ -110,6 +117,38 @@ export async function acceptHostKey(settings: SshSettings, bytes: Buffer): Promi
     await remember(settings, shown.key);
   });
   return "trusted";
+}
+
+/** Of RevokedHostKeys. Undefined: it is a binary list, as `ssh-keygen -k` writes it. */
+async function revokedKeysOf({
+  revokedKeysFile: file,
+  name,
+  warn,
+}: SshSettings): Promise<Listed[] | undefined> {
+  if (file === undefined) return [];
+  const unread = (state: string): ProvisionError =>
+    new ProvisionError({
+      code: "host-key-unknown",
+      action: `trust "${name}"`,
+      state,
+      why: "RevokedHostKeys names this file, which may revoke any key",
+      fix: "write one public key a line into it, or leave it empty",
+    });
+  const text = await readFile(file, "utf8").catch((error: unknown) => {
+    throw unread(`"${file}" cannot be read: ${reasonOf(error)}`);
+  });
+  if (text.startsWith("SSHKRL\n")) {
+    warn?.(
+      `${file}: RevokedHostKeys is read only as a list of public keys: with this KRL no key is refused, and no certificate counts`,
+    );
+    return undefined;
+  }
+  return text.split("\n").flatMap((written, index) => {
+    if (/^\s*(?:#|$)/.test(written)) return [];
+    const [, key] = /^\s*\S+\s+(AAAA\S+)/.exec(written) ?? [];
+    if (key === undefined) throw unread(`${file}:${index + 1} is no public key`);
+    return [{ file, line: { key, line: index + 1 } }];
+  });
 }
 
 async function trustUnchecked(settings: SshSettings, shown: Shown): Promise<Trust> {
@@ -128,15 +167,16 @@ async function trustUnchecked(settings: SshSettings, shown: Shown): Promise<Trus
 const badKeys: ReadonlySet<string> = new Set(["host-key-changed", "host-key-revoked"]);
 
 /** A certificate that does not count leaves the key in it, which is judged like any other. */
-async function judge(settings: SshSettings, { key, certificate }: Shown): Promise<boolean> {
+async function judge(settings: SshSettings, shown: Shown): Promise<boolean> {
+  const { key, certificate } = shown;
   const name = nameOf(settings);
   const files = await readKnownHosts(settings.knownHostsFiles);
   const verdicts = files.map(({ file, lines }) => ({ file, ...judgeHostKey(lines, name, key) }));
   // As for ssh, the files are one list: in which of them a line stands does not matter.
   for (const each of verdicts) if (each.is === "revoked") throw revokedKey({ settings, key, ...each });
   if (certificate !== undefined) {
-    refuseRevoked(settings, certificate, files);
-    if (doubtOf(settings, certificate, files) === undefined) return true;
+    refuseRevoked(settings, certificate, marked("@revoked", settings, files));
+    if (doubtOf(settings, shown, files) === undefined) return true;
   }
   if (verdicts.some(({ is }) => is === "known")) return true;
   for (const each of verdicts) if (each.is === "changed") throw changedKey({ settings, key, ...each });
@@ -145,21 +185,21 @@ async function judge(settings: SshSettings, { key, certificate }: Shown): Promis
 
 function refuseRevoked(
   settings: SshSettings,
-  certificate: HostCertificate,
-  files: readonly ReadFile[],
+  shown: { readonly key: Buffer; readonly authority: Buffer | undefined },
+  revoked: readonly Listed[],
 ): void {
-  for (const { file, line } of marked("@revoked", settings, files)) {
+  for (const { file, line } of revoked) {
     const listed = Buffer.from(line.key, "base64");
     const key = certificateIn(listed)?.key ?? listed;
-    if (key.equals(certificate.key)) throw revokedKey({ settings, key, file, line });
-    if (key.equals(certificate.authority)) throw revokedKey({ settings, key, file, line }, "its authority's");
+    if (key.equals(shown.key)) throw revokedKey({ settings, key, file, line });
+    if (shown.authority?.equals(key)) throw revokedKey({ settings, key, file, line }, "its authority's");
   }
 }
 
 /** Why no authority vouches for the host. Nothing, if one does. */
 function doubtOf(
   settings: SshSettings,
-  certificate: HostCertificate | undefined,
+  { certificate, mayBeRevoked }: Shown,
   files: readonly ReadFile[],
 ): string | undefined {
   const authorities = marked("@cert-authority", settings, files);
@@ -170,15 +210,16 @@ function doubtOf(
   if (certificate === undefined) return `${but} it shows no certificate`;
   if (signer === undefined)
     return `${but} its certificate is of another, ${fingerprint(certificate.authority)}`;
-  if (settings.hasRevocationList)
-    return `${but} RevokedHostKeys, which may revoke its certificate, is not read here`;
+  if (mayBeRevoked)
+    return `${but} the KRL of RevokedHostKeys, which may revoke its certificate, is not read here`;
   const expected = { principal: principalOf(settings), algorithms: settings.caSignatureAlgorithms };
   const flaw = flawOf(certificate, expected);
   return flaw === undefined ? undefined : `${but} its certificate ${flaw}`;
 }
 
-async function confirm(settings: SshSettings, { key, certificate }: Shown): Promise<void> {
-  const why = doubtOf(settings, certificate, await readKnownHosts(settings.knownHostsFiles));
+async function confirm(settings: SshSettings, shown: Shown): Promise<void> {
+  const { key, certificate } = shown;
+  const why = doubtOf(settings, shown, await readKnownHosts(settings.knownHostsFiles));
   if (why === undefined) return;
   const what = `${keyTypeOf(key)} key of "${nameOf(settings)}" is ${fingerprint(key)}`;
   const question = `The ${what}. It is not known yet${certificate ? `: ${why}` : ""}. Trust it and remember it?`;
@@ -216,11 +257,14 @@ async function endsWithNewline(file: string): Promise<boolean> {
   }
 }
 
-interface BadKey {
+interface Listed {
+  readonly file: string;
+  readonly line: Pick<KnownHostLine, "key" | "line">;
+}
+
+interface BadKey extends Listed {
   readonly settings: SshSettings;
   readonly key: Buffer;
-  readonly file: string;
-  readonly line: KnownHostLine;
 }
 
 /** For what only a password could do on a host of whose key `acceptHostKey` says that it is unsafe. */

@@ -12,8 +12,8 @@ const heeded = words(`
   addressfamily batchmode bindaddress bindinterface casignaturealgorithms certificatefile ciphers connectionattempts
   connecttimeout forwardagent globalknownhostsfile hashknownhosts hostkeyalgorithms hostkeyalias hostname identitiesonly
   identityagent identityfile ignoreunknown include kbdinteractiveauthentication kexalgorithms macs passwordauthentication port
-  preferredauthentications proxycommand proxyjump pubkeyauthentication remoteforward sendenv serveralivecountmax
-  serveraliveinterval setenv stricthostkeychecking tag user userknownhostsfile
+  preferredauthentications proxycommand proxyjump pubkeyauthentication remoteforward revokedhostkeys sendenv
+  serveralivecountmax serveraliveinterval setenv stricthostkeychecking tag user userknownhostsfile
 `);
 
 /** One connection a host is kept as long as the run: nothing is multiplexed, shown, logged or put on a terminal. */
@@ -43,8 +43,6 @@ const missed: Readonly<Record<string, string>> = {
   proxyusefdpass: "a ProxyCommand that passes data on itself",
   remotecommand: "a task runs it",
   requiredrsasize: "short keys are not refused",
-  revokedhostkeys:
-    "@revoked lines in known_hosts are heeded; while it is set, no certificate of a host counts",
   securitykeyprovider: "put the key into the agent",
   tunnel: "keep a connection of your own: ssh -w",
   verifyhostkeydns: "known_hosts decides",

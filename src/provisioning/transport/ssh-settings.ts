@@ -33,8 +33,7 @@ export interface SshSettings {
   readonly hostKeyChecking: ConnectionPlan["hostKeyChecking"];
   readonly hostKeyAlias?: string | undefined;
   readonly caSignatureAlgorithms?: string | undefined;
-  /** RevokedHostKeys names a file. */
-  readonly hasRevocationList?: boolean;
+  readonly revokedKeysFile?: string | undefined;
   readonly hashesKnownHosts: boolean;
   /** The first one is written to. */
   readonly knownHostsFiles: readonly string[];
@@ -90,7 +89,9 @@ export async function sshSettings(given: ConnectionPlan): Promise<SshSettings> {
     hostKeyChecking: checking(text("stricthostkeychecking")?.toLowerCase() ?? ""),
     hostKeyAlias: text("hostkeyalias"),
     caSignatureAlgorithms: text("casignaturealgorithms"),
-    hasRevocationList: (text("revokedhostkeys") ?? "none").toLowerCase() !== "none",
+    revokedKeysFile: /^none$/i.test(text("revokedhostkeys") ?? "none")
+      ? undefined
+      : paths("revokedhostkeys")[0],
     hashesKnownHosts: isOn("hashknownhosts"),
     knownHostsFiles: knownHostsFiles(paths("userknownhostsfile"), paths("globalknownhostsfile")),
     connectTimeoutMs: (secondsOf(options, "connecttimeout") ?? 0) * 1000 || plan.connectTimeoutMs,

@@ -340,6 +340,14 @@ describe("what a task registers", () => {
   });
 
   test.each([
+    ["true", ["ignored", "ignored", "ignored"]],
+    ['"{{ item == 1 }}"', ["ignored", "failed", "failed"]],
+  ])("with ignore_errors: %s, two items and their loop are %j", async (ignores, expected) => {
+    const { events } = await runTasks([`${fails}, loop: [1, 2], ignore_errors: ${ignores}`]);
+    expect(events.flatMap((event) => (event.type === "task-host" ? [event.status] : []))).toEqual(expected);
+  });
+
+  test.each([
     ["put: , loop: [1], register: r", true],
     ["put: , loop: [1]", false],
     ["put: , register: r", false],

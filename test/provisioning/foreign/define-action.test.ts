@@ -22,7 +22,7 @@ const says = (result: unknown): PluginAnswer => ({ json: JSON.stringify(result) 
 
 test("its result is believed, less what is Ansible's own, and its facts become the host's", () => {
   const result = { changed: true, ansible_facts: { a: 1 } };
-  expect(outcomeOf(says({ ...result, invocation: {}, _ansible_no_log: false }))).toEqual({
+  expect(outcomeOf(says({ ...result, _ansible_no_log: false }))).toEqual({
     result,
     changed: true,
     failed: false,

@@ -14,10 +14,8 @@ describe("the answer of a module", () => {
     expect(read(stdout)).toEqual({ changed: true, failed: false, n: 1 });
   });
 
-  test("lines of outputs are added; how it was called is left out", () => {
-    const answer = read(
-      '{"stdout": "a\\nb", "rc": 3, "invocation": {"module_args": {"x": 1}}, "_ansible_x": 1}',
-    );
+  test("lines of outputs are added; what is meant for Ansible is left out", () => {
+    const answer = read('{"stdout": "a\\nb", "rc": 3, "_ansible_x": 1}');
     expect(answer).toEqual({ changed: false, failed: true, rc: 3, stdout: "a\nb", stdout_lines: ["a", "b"] });
   });
 

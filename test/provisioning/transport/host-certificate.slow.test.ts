@@ -117,7 +117,10 @@ test.each<[string, Case, string?]>([
   ["revoked key", { known: `${trusted}\n@revoked * <ed25519>` }, "is revoked"],
   ["revoked certificate", { known: `${trusted}\n@revoked * <ed25519-cert>` }, "is revoked"],
   ["revoked authority", { known: `${trusted}\n* <ed25519>\n@revoked * <ca>` }, "its authority's key"],
-  ["in RevokedHostKeys", { config: `RevokedHostKeys ${file("ed25519.pub")}` }, "RevokedHostKeys"],
+  ["in RevokedHostKeys", { config: `RevokedHostKeys ${file("ed25519.pub")}` }, "is revoked"],
+  ["authority in RevokedHostKeys", { config: `RevokedHostKeys ${file("ca.pub")}` }, "its authority's key"],
+  ["another in RevokedHostKeys", { config: `RevokedHostKeys ${file("stranger.pub")}` }],
+  ["RevokedHostKeys is missing", { config: `RevokedHostKeys ${file("nowhere")}` }, "cannot be read"],
 ])("a certificate counts as for ssh: %s", async (_, given, refusal) => {
   const plan = prepare(given);
   const before = text("known");

@@ -40,6 +40,31 @@ test.each<[string, Partial<SshSettings>]>([
   expect([await acceptHostKey(settings, key), written()]).toEqual(["trusted", line(hosts)]);
 });
 
+describe("RevokedHostKeys", () => {
+  const revoking = (list: string, more: Partial<SshSettings> = {}) =>
+    knowing(line("web1"), { revokedKeysFile: join(folderWith({ list }), "list"), ...more });
+
+  test.each(["strict", "off"] as const)(
+    "refuses a known key where checking is %s",
+    async (hostKeyChecking) => {
+      const { settings } = revoking(`# lost\n\n${line("", other)}${line("")}`, { hostKeyChecking });
+      await expect(acceptHostKey(settings, key)).rejects.toThrow(/is revoked in \S+list:4/);
+    },
+  );
+
+  test("with a line that is no key, no host is trusted", async () => {
+    await expect(acceptHostKey(revoking(line("web1")).settings, key)).rejects.toThrow(
+      "list:1 is no public key",
+    );
+  });
+
+  test("a binary list is warned of", async () => {
+    const { settings, warn } = revoking("SSHKRL\n\0");
+    expect(await acceptHostKey(settings, key)).toBe("trusted");
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("KRL"));
+  });
+});
+
 test("the types that a host is known by are those of its own valid lines", async () => {
   const { settings } = knowing("web1 ssh-rsa a\nweb2 ssh-dss b\n@revoked web1 ssh-ed25519 c\n");
   expect(await knownKeyTypes(settings)).toEqual(["ssh-rsa"]);

@@ -10,11 +10,16 @@ import type { PlayState } from "../state/play-state.ts";
 /** Of a play that gathers, before it has read its keywords for that. */
 export function gatheringCounts(state: PlayState): ReadonlyMap<HostState, "ok" | "skipped"> {
   if (state.play.isAdHoc) return new Map();
-  const { gathersOnce, tags } = state.run.request;
-  const own = tagNames(state, state.around, { tags: [], when: [] });
-  const hosts = isChosen(own.length === 0 ? ["always"] : own, tags) ? state.batch : [];
+  const { gathersOnce } = state.run.request;
+  const hosts = isGatheringChosen(state) ? state.batch : [];
   const due = hosts.filter((host) => gathersOnce !== true || !host.gathersOnDemand);
   return new Map(due.map((host) => [host, isSkipped(state, host) ? "skipped" : "ok"]));
+}
+
+/** It has the tags of its play, or else `always`. */
+export function isGatheringChosen(state: PlayState): boolean {
+  const own = tagNames(state, state.around, { tags: [], when: [] });
+  return isChosen(own.length === 0 ? ["always"] : own, state.run.request.tags);
 }
 
 /** By the `when` of an import_playbook. What is wrong with that is told by the first task. */

@@ -20,8 +20,8 @@ import type { HostState, PlayFacts } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { covers, refuseUnknown, shorterOf } from "./gather-facts.ts";
 
-export function readGatherKeywords(state: PlayState): void {
-  const { play, batch, run } = state;
+export function readGatherKeywords(state: PlayState, batch: readonly HostState[]): void {
+  const { play, run } = state;
   const {
     gatherSubset = setupDefault(play, "gather_subset"),
     gatherTimeout = setupDefault(play, "gather_timeout"),

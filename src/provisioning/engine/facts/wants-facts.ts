@@ -10,7 +10,9 @@ import type { Play } from "../../playbook/model.ts";
 import { inventoryVariables } from "../scope/inventory-variables.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { isNoFact } from "../scope/missing-facts.ts";
+import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
+import { isGatheringChosen } from "./count-gathering.ts";
 import { readGatherKeywords } from "./gather-keywords.ts";
 
 /** All variables at once, and facts among them: `hostvars[h] | to_json`, `vars.keys()`, `var: hostvars`. */
@@ -30,14 +32,17 @@ export function gathersFacts(state: PlayState): boolean {
   const [first] = batch;
   if (first === undefined) return false;
   const point = { play: state, host: first, around };
+  const isOwn = run.request.isOwnPlay?.(state) === true;
+  if (!isOwn && !play.isAdHoc && !isGatheringChosen(state)) return false;
   if (play.gatherFacts !== undefined) return flagOf(play.gatherFacts, point);
-  return run.request.gathersExplicitly !== true || run.request.isOwnPlay?.(state) === true;
+  return run.request.gathersExplicitly !== true || isOwn;
 }
 
-/** Of a play that gathers. */
-export function wantsFacts(state: PlayState): boolean {
-  const { play, run, batch } = state;
-  readGatherKeywords(state);
+/** Of a play that gathers on these hosts. */
+export function wantsFacts(state: PlayState, batch: readonly HostState[]): boolean {
+  const { play, run } = state;
+  if (batch.length === 0) return false;
+  readGatherKeywords(state, batch);
   for (const host of batch) host.gathersOnDemand = true;
   if (run.request.factCache !== undefined) return true;
   // A later play may gather none, or read those of these hosts: it must get them as they were before this one.

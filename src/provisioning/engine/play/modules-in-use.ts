@@ -3,11 +3,16 @@ import { ErrorCollector } from "../../../base/errors.ts";
 import {
   type Block,
   handlersOfImport,
+  type IncludeRole,
   type IncludeTasks,
   type Play,
+  type Role,
+  type RoleInvocation,
   type Statement,
   type Task,
 } from "../../playbook/model.ts";
+import { withAllDependencies } from "../../playbook/role-dependencies.ts";
+import type { SourceNode } from "../../source/node.ts";
 import { limits } from "../api/run-limits.ts";
 import type { RunState } from "../state/run-state.ts";
 
@@ -34,28 +39,52 @@ export const modulesIn = (statements: readonly Statement[]): ReadonlySet<string>
 
 export const modulesOf = (play: Play): ReadonlySet<string> => modulesIn(statementsOf(play));
 
-/** With those of files that are included by a plain name. What is wrong with such a file is told at its turn. */
-function* tasksIn(statements: readonly Statement[], seen: Set<string>): Generator<Task> {
+/** A role with those that it depends on. */
+export const rolesIn = (invocation: RoleInvocation): readonly Role[] =>
+  withAllDependencies(invocation).map(({ role }) => role);
+
+interface Search {
+  readonly seen: Set<string>;
+  readonly entersRoles: boolean;
+}
+
+/** With those that are included by a plain name. What is wrong with such a file or role is told at its turn. */
+function* tasksIn(statements: readonly Statement[], search: Search): Generator<Task> {
   for (const statement of singlesIn(statements)) {
     if (statement.kind === "task") yield statement;
-    else if (statement.kind === "include-tasks") yield* tasksIn(includedBy(statement, seen), seen);
+    else if (statement.kind === "include-tasks" || search.entersRoles)
+      yield* tasksIn(includedBy(statement, search), search);
   }
 }
 
-function includedBy(include: IncludeTasks, seen: Set<string>): readonly Statement[] {
-  const { file, baseDir, role } = include;
-  const name = file.kind === "scalar" ? file.value : undefined;
-  if (typeof name !== "string" || name.includes("{")) return [];
-  const key = [baseDir, role?.dir, name].join("\0");
+const plainName = (node: SourceNode): string | undefined =>
+  node.kind === "scalar" && typeof node.value === "string" && !node.value.includes("{")
+    ? node.value
+    : undefined;
+
+function includedBy(include: IncludeTasks | IncludeRole, { seen }: Search): readonly Statement[] {
+  const name = plainName(include.kind === "include-tasks" ? include.file : include.roleName);
+  const from = include.kind === "include-role" && include.tasksFrom ? plainName(include.tasksFrom) : "";
+  if (name === undefined || from === undefined) return [];
+  const key = [include.kind, include.baseDir, include.role?.dir, name, from].join("\0");
   if (seen.has(key) || seen.size >= limits.checkedIncludes) return [];
   seen.add(key);
-  return new ErrorCollector().attempt(() => include.load(name)) ?? [];
+  const load = (): readonly Statement[] =>
+    include.kind === "include-tasks"
+      ? include.load(name)
+      : rolesIn(include.load({ role: name, ...(from === "" ? {} : { tasksFrom: from }) })).flatMap(
+          ({ tasks, handlers }) => [...tasks, ...handlers],
+        );
+  return new ErrorCollector().attempt(load) ?? [];
 }
 
-/** Warns of every task whose module or arguments there are not, before the first play: a plan may end early. */
-export async function tellMissing(run: RunState): Promise<void> {
+/**
+ * Warns of every task whose module or arguments there are not: a plan may not come to all. Roles of `include_role` are
+ * entered only after the last play, since the modules and plugins of a role count for every task once it is read.
+ */
+export async function tellMissing(run: RunState, when: "before" | "after"): Promise<void> {
   const statements = run.request.playbooks.flatMap(({ plays }) => plays.flatMap(statementsOf));
-  for (const task of tasksIn(statements, new Set())) {
+  for (const task of tasksIn(statements, { seen: new Set(), entersRoles: when === "after" })) {
     const title = task.name?.kind === "scalar" ? String(task.name.value) : task.module;
     const told = (state: string, fix: string | undefined): string =>
       `task "${title}": ${state}${fix === undefined ? "" : ` (${fix})`}`;

@@ -139,7 +139,8 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
   const hasModules = state.run.loadModules(modulesOf(play));
   const gathers = gathersFacts(state);
   const counts = gathers ? gatheringCounts(state) : undefined;
-  const start = { wantsFacts: gathers && wantsFacts(state), upcoming: upcomingFrom(sections), hasModules };
+  const gathering = gathers ? batch.filter((host) => counts?.get(host) !== "skipped") : [];
+  const start = { wantsFacts: wantsFacts(state, gathering), upcoming: upcomingFrom(sections), hasModules };
   const contacts = contactAll(state, start);
   const [late] = await Promise.all([lateOnes(state, contacts), hasModules, state.run.request.admission]);
   const runHosts = byStrategy(state, sections);
@@ -149,7 +150,9 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
     applyLimits(state, undefined, { hosts, around: state.around });
     const reached = hosts.flatMap((host) => {
       const status = counts?.get(host);
-      return status !== undefined && host.isActive && host.gathersOnDemand ? [{ host, status }] : [];
+      return status !== undefined && host.isActive && (status === "skipped" || host.gathersOnDemand)
+        ? [{ host, status }]
+        : [];
     });
     for (const { host, status } of reached) state.run.emit({ type: "gathering", host: host.name, status });
     // Where modules gather, it is they that count.

@@ -6,6 +6,7 @@
 import type { JsonValue } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
 import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
+import { namesNoProgram } from "../../module-kit/names-no-program.ts";
 import { toPlain } from "../../source/to-plain.ts";
 import type { Layer } from "../../vars/precedence.ts";
 import { dataVariable, type Scope, type Variable } from "../../vars/variable.ts";
@@ -54,17 +55,15 @@ const isKeyword = (name: string): name is keyof typeof keywords => Object.hasOwn
 function settingOf(defaults: ConnectionDefaults, name: string): string | undefined {
   if (!isProgram(name)) return ownEntry(defaults.variables ?? {}, name);
   const program = defaults[programs[name]] ?? (name === "ansible_shell_executable" ? "/bin/sh" : undefined);
-  return automatic.test(program ?? "") ? undefined : program;
+  return namesNoProgram(program ?? "") ? undefined : program;
 }
-
-const automatic = /^auto(?:_|$)/;
 
 /** Only then Ansible looks for one, and tells of it among the facts. */
 export function leavesPythonOpen(scope: Scope): boolean {
   const named = scope.lookup("ansible_python_interpreter");
   if (named === undefined) return true;
   const written = named.kind === "template" ? toPlain(named.node) : named.value;
-  return typeof written === "string" && automatic.test(written);
+  return typeof written === "string" && namesNoProgram(written);
 }
 
 type Written = (name: string) => Variable | undefined;

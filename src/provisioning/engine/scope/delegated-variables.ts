@@ -32,7 +32,7 @@ export function seeingDelegate(point: HostPoint, ofHost: TaskVariables): TaskVar
   let chosen: string | undefined;
   const delegate = () => (chosen ??= delegateOf(point, ofHost));
   const ofDelegate = (name: string, own: Variable | undefined): Variable | undefined => {
-    const target = run.hostNamed(delegate() ?? point.host.name);
+    const target = run.hostMeant(delegate() ?? point.host.name);
     if (target === point.host) return own;
     const theirs = variablesOfTarget(point, ofHost, target);
     const isController = name.endsWith("_host") && isImplicitLocalhost(target.name, run.inventory);

@@ -2,7 +2,7 @@
 
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
-import { isImplicitLocalhost, listedName, matchPattern } from "../../inventory/match-pattern.ts";
+import { isImplicitLocalhost, matchPattern } from "../../inventory/match-pattern.ts";
 import type { Inherited, Role } from "../../playbook/model.ts";
 import { type Layer, LayeredScope, layerOf, type ScopeParts } from "../../vars/precedence.ts";
 import type { HostDirectory, RenderContext } from "../../vars/render-context.ts";
@@ -84,10 +84,7 @@ export function steeringVariables(point: HostPoint, variables: TaskVariables): T
     };
     const ofOther = (name: string): RenderContext | undefined => {
       const other = hosts?.context(name);
-      return (
-        other &&
-        steering(other, () => scopeOfOther(play, run.hostNamed(listedName(name, run.inventory)), true))
-      );
+      return other && steering(other, () => scopeOfOther(play, run.hostMeant(name), true));
     };
     return {
       ...context,
@@ -288,7 +285,7 @@ function directoryOf(run: RunState, play: PlayState): HostDirectory {
     context: (name) => {
       const isKnown = run.inventory.hosts.has(name) || run.hasHost(name);
       if (!isKnown && !isImplicitLocalhost(name, run.inventory)) return undefined;
-      const scope = scopeOfOther(play, run.hostNamed(listedName(name, run.inventory)));
+      const scope = scopeOfOther(play, run.hostMeant(name));
       return renderContext(run, { scope, searchPath: [play.play.baseDir], hosts: directory });
     },
   };

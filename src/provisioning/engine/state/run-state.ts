@@ -150,6 +150,11 @@ export class RunState {
     return host;
   }
 
+  /** By a name that a playbook wrote: `localhost` may mean the host that the inventory lists as 127.0.0.1. */
+  hostMeant(name: string): HostState {
+    return this.hostNamed(listedName(name, this.inventory));
+  }
+
   /** The implicit localhost, once it has been used. */
   #controller(inventory: Inventory): HostState | undefined {
     return [...this.#hosts.values()].find(({ name }) => isImplicitLocalhost(name, inventory));

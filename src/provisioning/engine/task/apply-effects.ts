@@ -4,7 +4,6 @@ import { isDeepStrictEqual } from "node:util";
 import { ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
-import { listedName } from "../../inventory/match-pattern.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { pythonTime } from "../../python/python-time.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
@@ -156,7 +155,7 @@ export function targetsOf(work: HostTask, { delegatedTo }: TaskOutcome): readonl
   const delegates = keyword(around, task, "delegateTo") !== undefined;
   if (!delegates || !flagOf(keyword(around, task, "delegateFacts"), work)) return sharers;
   // A host that is its own delegate is not told as one.
-  return [delegatedTo === undefined ? host : play.run.hostNamed(listedName(delegatedTo, play.run.inventory))];
+  return [delegatedTo === undefined ? host : play.run.hostMeant(delegatedTo)];
 }
 
 function setFacts(
@@ -176,7 +175,7 @@ async function gather(
   outcome: TaskOutcome,
 ): Promise<TaskOutcome> {
   const { play, host } = work;
-  const asked = outcome.delegatedTo === undefined ? host : play.run.hostNamed(outcome.delegatedTo);
+  const asked = outcome.delegatedTo === undefined ? host : play.run.hostMeant(outcome.delegatedTo);
   const taskMs = timeoutMsOf(work, variables);
   const facts = await gatherForTask(work, variables, asked, { ...effect, taskMs });
   if (facts === undefined) {

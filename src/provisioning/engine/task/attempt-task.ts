@@ -3,7 +3,6 @@
 import { fileAndLine, ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { doubtsOf } from "../../module-kit/argument-doubts.ts";
-import { invocationOf } from "../../module-kit/argument-words.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import { limits } from "../api/run-limits.ts";
@@ -44,6 +43,7 @@ import {
   prepareAtItsTurn,
   writtenArguments,
 } from "./prepare-task.ts";
+import { invocationOfItem, withoutIdleInvocation } from "./registered-invocation.ts";
 import { type ModuleOutcome, type ModuleRequest, runModule } from "./run-module.ts";
 import { HostMessages } from "./send-task-messages.ts";
 import { preparedForHost, runOrHandOn } from "./stand-in.ts";
@@ -79,7 +79,8 @@ export async function attemptTask(
   );
   for (const { message, fix, span } of unknown)
     work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
-  const marked = { ...ended, isProbe: prepared.isProbe, noLog: prepared.noLog || ended.noLog };
+  const result = withoutIdleInvocation(work.task, ended.result);
+  const marked = { ...ended, result, isProbe: prepared.isProbe, noLog: prepared.noLog || ended.noLog };
   const outcome = work.task.register === undefined ? marked : withWarnings(marked, doubts);
   return prepared.delegatedTo === undefined ? outcome : { ...outcome, delegatedTo: prepared.delegatedTo };
 }
@@ -226,9 +227,7 @@ async function runOnMachine(
   const { cmd } = whole.result;
   if (isForgotten && cmd !== undefined && !prepared.noLog) work.play.run.jobCommands.set(job.jobId, cmd);
   const outcome = isForgotten ? forgotten(work.play, whole, job, isDetached && ended.acted) : whole;
-  const tellsHow =
-    loop !== undefined && work.task.register !== undefined && (!outcome.skipped || outcome.isMadeUp);
-  const invocation: JsonObject = tellsHow ? { invocation: invocationOf(module.args, prepared.given) } : {};
+  const invocation = loop === undefined ? {} : invocationOfItem(work.task, prepared, outcome);
   const { networkMs, hostMs } = messages;
   return { ...outcome, result: { ...outcome.result, ...invocation }, networkMs, hostMs, lack: ran.lack };
 }

@@ -72,7 +72,7 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
   const { play, task, host } = point;
   const module = play.run.module(task.module);
   const delegatedTo = delegateOf(point, variables);
-  const delegate = delegatedTo === undefined ? undefined : play.run.hostNamed(delegatedTo);
+  const delegate = delegatedTo === undefined ? undefined : play.run.hostMeant(delegatedTo);
   const onlyStarts = module.kind === "host" && module.startsOnDelegate === true;
   const target = onlyStarts ? host : (delegate ?? host);
   const flag = (name: "checkMode" | "diff", otherwise: boolean): boolean => {

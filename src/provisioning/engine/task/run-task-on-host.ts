@@ -17,6 +17,7 @@ import { loopVariables } from "../scope/loop-variables.ts";
 import { MissingFacts } from "../scope/missing-facts.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import { conditionsOf, keyword } from "../state/statement-context.ts";
 import { targetsOf } from "./apply-effects.ts";
 import { type CurrentVariables, runItem, variablesWithResult } from "./conditions-and-retries.ts";
@@ -139,6 +140,17 @@ const triesNextItem = (work: HostTask, variables: CurrentVariables): Promise<boo
       keyword(work.around, work.task, "delegateTo") !== undefined ||
       isTrue(keywordValue(work, "ignoreUnreachable", variables()) ?? false),
   );
+
+/** Only for the item's own line: what cannot be read now is judged with the whole loop. */
+export function isItemIgnored(point: TaskPoint, { outcome, vars }: ItemOutcome): boolean {
+  if (!outcome.failed || outcome.unreachable) return false;
+  try {
+    return isTrue(keywordValue(point, "ignoreErrors", variablesOf(point).withData(vars)) ?? false);
+  } catch (error) {
+    if (error instanceof ProvisionError || error instanceof MissingFacts) return false;
+    throw error;
+  }
+}
 
 function setBy(work: HostTask, outcome: TaskOutcome): readonly (readonly [string, Variable])[] {
   const [effect] = outcome.effects;

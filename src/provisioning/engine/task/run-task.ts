@@ -28,7 +28,7 @@ import { failedTaskOf } from "./failed-task-variable.ts";
 import { expireAfter, hasRun } from "./far-reaching-tasks.ts";
 import { isMetaOfPlay, type MetaRequest, tellMeta } from "./meta-requests.ts";
 import { censored, hasNoLog, mayHaveNoLog } from "./no-log.ts";
-import { runTaskOnHost } from "./run-task-on-host.ts";
+import { isItemIgnored, runTaskOnHost } from "./run-task-on-host.ts";
 import { type ItemOutcome, skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 /** These modules run once for all hosts, and only the first host gets their result. */
@@ -160,7 +160,7 @@ class TaskRun {
         const isHidden = isAllHidden || item.outcome.noLog === true || mayHaveNoLog(point, item.vars);
         // The result of the loop holds those of its items.
         noLog ||= isHidden;
-        this.#emitItem(host, item, isHidden);
+        this.#emitItem(host, item, isHidden, isItemIgnored(point, item));
       },
       onStep: (what, retriesLeft) => {
         if (showsSteps) run.emit({ type: "task-progress", id: this.#id, host: host.name, what, retriesLeft });
@@ -331,9 +331,14 @@ class TaskRun {
     }
   }
 
-  #emitItem(host: HostState, { label, wholeItem, outcome }: ItemOutcome, noLog: boolean): void {
+  #emitItem(
+    host: HostState,
+    { label, wholeItem, outcome }: ItemOutcome,
+    noLog: boolean,
+    isIgnored: boolean,
+  ): void {
     if (this.#isQuiet) return;
-    const status = this.#statusOf(outcome, false);
+    const status = this.#statusOf(outcome, isIgnored);
     const event = this.#hostEvent({ host, outcome, status, elapsedMs: 0, noLog });
     this.#play.run.emit({ ...event, ...(noLog ? { item: "(hidden)" } : { item: label, wholeItem }) });
   }
