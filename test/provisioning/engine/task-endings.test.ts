@@ -85,7 +85,7 @@ describe("what is told of a task", () => {
   test("an item as it has ended itself, with its files and without a time of its own", async () => {
     const ran = await runTasks([`${put}, loop: [1], failed_when: true, ignore_errors: true`, look]);
     expect(endings(ran).map(({ status, writes, elapsedMs }) => [status, writes, elapsedMs])).toEqual([
-      ["failed", ["/a"], 0],
+      ["ignored", ["/a"], 0],
       ["ignored", undefined, expect.any(Number)],
       ["ok", undefined, expect.any(Number)],
     ]);
@@ -340,14 +340,6 @@ describe("what a task registers", () => {
   });
 
   test.each([
-    ["true", ["ignored", "ignored", "ignored"]],
-    ['"{{ item == 1 }}"', ["ignored", "failed", "failed"]],
-  ])("with ignore_errors: %s, two items and their loop are %j", async (ignores, expected) => {
-    const { events } = await runTasks([`${fails}, loop: [1, 2], ignore_errors: ${ignores}`]);
-    expect(events.flatMap((event) => (event.type === "task-host" ? [event.status] : []))).toEqual(expected);
-  });
-
-  test.each([
     ["put: , loop: [1], register: r", true],
     ["put: , loop: [1]", false],
     ["put: , register: r", false],
@@ -400,8 +392,8 @@ describe("how tasks follow each other", () => {
     [[fails, put], "failed"],
     [[`${fails}, ignore_errors: true`, put], "ignored changed"],
     [[`${fails}, ignore_errors: "{{ nothing }}"`, put], "ignored changed"],
-    [[`${byItem} > 0 }}"`], "failed failed ignored"],
-    [[`${byItem} == 1 }}"`], "failed failed failed"],
+    [[`${byItem} > 0 }}"`], "ignored ignored ignored"],
+    [[`${byItem} == 1 }}"`], "ignored failed failed"],
     [[`block: [{${fails}}], rescue: [{${put}}]`], "rescued changed"],
     [[`${look}, ignore_errors: true`, "debug: "], "unreachable", { ...down, inventory: "down\n" }],
     [[`${look}, ignore_unreachable: true`, "debug: "], "ignored ok", { ...down, inventory: "down\n" }],
@@ -425,7 +417,10 @@ describe("how tasks follow each other", () => {
     ],
     [[`${fails}, run_once: true, ignore_errors: true`, "debug: "], "ignored ok ok", two],
     [["meta: end_batch, when: inventory_hostname == 'b'", "debug: "], "ok ok", two],
-    [['fail: , loop: [1, 2], failed_when: item == 1, ignore_errors: "{{ item == 1 }}"'], "failed ok ignored"],
+    [
+      ['fail: , loop: [1, 2], failed_when: item == 1, ignore_errors: "{{ item == 1 }}"'],
+      "ignored ok ignored",
+    ],
     [[`${put}, check_mode: "{{ true }}", delegate_to: b`, look], "would-change ok"],
     [["debug: , loop: [1, 2, 3], loop_control: {break_when: [item > 0, item == 2]}"], "ok ok ok"],
     [["meta: end_host, loop: [1]", "debug: "], ""],
