@@ -37,7 +37,9 @@ function sorted(
 
 function notesOf(module: AnyModule): string[] {
   const freeForm = module.freeForm === undefined ? [] : [`Free-form text is \`${module.freeForm}\`.`];
-  if (module.kind === "controller") return [...freeForm, "Acts on the controller; the host is not asked."];
+  // One with a note says itself what it has to do with the host.
+  if (module.kind === "controller")
+    return [...freeForm, module.note ?? "Acts on the controller; the host is not asked."];
   return [
     ...(module.note === undefined ? [] : [module.note]),
     ...freeForm,

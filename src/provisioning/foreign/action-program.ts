@@ -19,17 +19,27 @@ def adapt_actions():
         usual_environment(self, whole)
         there = getattr(self._connection, 'environment', {})
         return self._connection._shell.env_prefix(**{k: v for k, v in whole.items() if there.get(k) != v})
-    def execute_module(self, *args, wrap_async=False, **named):
+    def execute_module(self, *args, **named):
+        result = run_module(self, *args, **named)
+        # The plugin may make any words of it, or raise.
+        python = (self._used_interpreter or '').lstrip('#!').strip()
+        is_missed = result.get('rc') == 127 and 'module_stderr' in result and 'python' in python
+        self._connection.missed = python if is_missed else None
+        return result
+    def run_module(self, *args, wrap_async=False, **named):
         if not wrap_async: return usual_module(self, *args, **named)
         # It asks after its job itself, to take back rules that lock us out: so the job must be one of Ansible.
         if self._task.action.endswith('.iptables_state'):
             self._connection.always_pipeline_modules = False
             return usual_module(self, *args, wrap_async=True, **named)
         shell = self._connection._shell
-        def as_job(*args, **named):
+        def as_job(environment, shebang, *args, **named):
+            command = type(shell).build_module_command(shell, environment, shebang, *args, **named)
+            # Without its Python it fails now, and not as a job that nobody may look at.
+            if 'python' in (shebang or '') and self._connection.exec_command('%s %s -V' % (environment, shebang.lstrip('#!')))[0] == 127: return command
             folder, shell.tmpdir = shell.tmpdir, None
             ending = 'trap %s EXIT; ' % quote('rm -rf ' + quote(folder)) if folder else ''
-            return JOB + ending + type(shell).build_module_command(shell, *args, **named)
+            return JOB + ending + command
         shell.build_module_command = as_job
         try: return dict(usual_module(self, *args, **named), **self._connection.job)
         finally: del shell.build_module_command
@@ -59,6 +69,7 @@ def connection(context, told, variables, templar):
         transport = _load_name = kind
         ansible_name = kind if '.' in kind else 'ansible.builtin.' + kind
         has_pipelining = always_pipeline_modules = True
+        missed = None
         environment, job = {k: v for k, v in told['environment'].items() if k != 'PATH'}, {}
         def _connect(self): return self
         def close(self): pass
@@ -180,10 +191,14 @@ def act(name, given, options, variables):
     except Exception as error:
         # Ansible's own ways to fail or to skip a task.
         result = getattr(error, 'result_contribution', None) or getattr(error, 'result', None)
-        if not result: raise
-        result = dict({'msg': str(error)}, **result)
+        if not result and not action._connection.missed: raise
+        result = dict({'msg': str(error)}, **(result or {'failed': True}))
     # A job removes its own folder.
     action.cleanup(force=True)
     # No module's answer reaches this attribute.
-    return {'json': json.dumps(plain(result)), 'python': getattr(action, '_discovered_interpreter', None) or None}
+    found, missed = getattr(action, '_discovered_interpreter', None) or None, action._connection.missed
+    if not missed: return {'json': json.dumps(plain(result)), 'python': found}
+    # Where it has found none, Ansible tries one all the same.
+    is_found = missed in (found, there.get('ansible_facts', {}).get('discovered_interpreter_python'))
+    return {'json': json.dumps(plain(result)), 'missed': {'given': None if is_found else missed, 'host': str(task.delegate_to or variables['inventory_hostname'])}}
 `.trim();

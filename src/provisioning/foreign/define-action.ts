@@ -11,6 +11,7 @@ import { defineControllerModule, defineModule } from "../module-kit/define-modul
 import type { AnyModule, ControllerOutcome, Effect } from "../module-kit/module.ts";
 import type { PluginAnswer } from "../vars/plugins.ts";
 import type { FoundModule } from "./find-module.ts";
+import { lacksPython } from "./lacks-python.ts";
 import { lacksAnsible, refusingModule } from "./missing-module.ts";
 import { everyCode } from "./read-answer.ts";
 
@@ -58,7 +59,10 @@ function outcomeOf(name: string, answer: PluginAnswer): ControllerOutcome {
   const effects = [...learnt, ...(hasFailed || result["skipped"] === true ? [] : growthIn(result))];
   const hidden = said["_ansible_no_log"] ? { noLog: true } : {};
   const python = ("python" in answer && answer.python) || undefined;
-  return { result, changed: Boolean(changed), failed: hasFailed, effects, python, ...hidden };
+  const missed = hasFailed && "missed" in answer ? answer.missed : undefined;
+  const lack = missed && lacksPython({ ...missed, lacksPackage: /^ansible\.\w+\.package$/.test(name) });
+  const told = lack && { why: lack.refused, fix: lack.fix, lacksPython: true };
+  return { result, changed: Boolean(changed), failed: hasFailed, effects, python, ...hidden, ...told };
 }
 
 /** Only the plugin can have said so: Ansible takes these keys out of what a module on the host answers. */

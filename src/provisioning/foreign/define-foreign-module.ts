@@ -26,6 +26,7 @@ import { ansibleVersion, type FoundModule } from "./find-module.ts";
 import { guardedPaths } from "./guarded-paths.ts";
 import { askPlaces, bringArchive, type HostPlaces, readPlaces } from "./host-places.ts";
 import { livePythonArgv, programArgv, pythonArgv } from "./host-program.ts";
+import { lacksPython } from "./lacks-python.ts";
 import { lacksAnsible, refusingModule } from "./missing-module.ts";
 import { moduleFiles } from "./module-files.ts";
 import { argumentsMark, type ModuleStyle, styleOf } from "./module-style.ts";
@@ -66,7 +67,7 @@ export function defineForeignModule(found: FoundModule, builtIn?: AnyModule): An
       const call = callOf(context);
       if (distrust !== undefined) return refuse(distrust);
       if (style.kind === "powershell") return refuse("it is written for Windows");
-      if (host.python === undefined && needsPython(style)) return withoutPython(style, call);
+      if (host.python === undefined && needsPython(style)) return withoutPython(style, context);
       const bring = host.hasArchive ? [] : bringArchive(host.folder, archive.name, archive.bytes());
       const src = broughtSource(args, host.folder, context);
       if (src !== undefined && "refused" in src) return refuse(src);
@@ -214,17 +215,9 @@ function internals(name: string, version: string, temp: string, context: ModuleC
   };
 }
 
-function withoutPython(style: ModuleStyle, call: TaskCall): Plan {
-  const { given, language } = pythonOf(style, call);
-  // The usual one is installed, not looked for elsewhere.
-  const isUsual = given === "/usr/bin/python3" && language !== "python";
-  if (given !== undefined && !isUsual)
-    return refuse(
-      `there is no "${given}" on the host`,
-      `set ansible_${language}_interpreter to a Python that is there`,
-    );
-  return refuse(
-    "there is no Python 3 on the host, and the module is written in it",
-    `a task before it, for ${call.target}: {package: {name: python3}, become: true}`,
-  );
+function withoutPython(style: ModuleStyle, context: ModuleContext): Plan {
+  const call = callOf(context);
+  const lacksPackage = !["apt", "dnf"].includes(context.facts.base.packageManager);
+  const lack = lacksPython({ ...pythonOf(style, call), host: call.target, lacksPackage });
+  return { ...refuse(lack), lacksPython: true };
 }

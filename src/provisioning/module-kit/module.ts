@@ -266,6 +266,8 @@ export interface Plan {
   readonly registers?: JsonObject | undefined;
   /** With `fail`: see Refusal. */
   readonly isForAnsible?: boolean;
+  /** With `fail`: the host has no Python for it. */
+  readonly lacksPython?: boolean;
   /** The steps of this round only look or prepare (slurp, an upload that is compared): not a change. */
   readonly unchanged?: boolean;
   /** Seen only now: a round before that was told as `unchanged` has changed something (an image was pulled). */
@@ -292,6 +294,8 @@ export interface ControllerModule<Args = never> {
   readonly kind: "controller";
   readonly name: string;
   readonly summary: string;
+  /** See HostModule. */
+  readonly note?: string;
   readonly args: z.ZodType<Args>;
   readonly freeForm?: string;
   readonly example: string;
@@ -331,6 +335,8 @@ export interface ControllerOutcome {
   readonly noLog?: boolean;
   /** What an action plugin has found when it looked for Python on the host. */
   readonly python?: string | undefined;
+  /** See Plan. */
+  readonly lacksPython?: boolean;
   /** An action plugin is not done yet: it goes on with the result of this module, which takes no arguments. */
   readonly onHost?: {
     /** Absent: it waits for its connection to be closed. */

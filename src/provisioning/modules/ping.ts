@@ -9,6 +9,7 @@ export default defineModule({
   kind: "host",
   name: "ping",
   summary: "Asks the host for a sign of life.",
+  note: "It needs no Python, so unlike Ansible's it does not fail where there is none: a task that installs Python only after such a failure is skipped. Ask by `raw: command -v python3` instead.",
   args: defineArgs({ data: text('What to answer; "crash" fails.', { default: "pong" }) }),
   example: "- name: is it there\n  ping:\n",
   reads: "world",

@@ -5,6 +5,7 @@ export default defineControllerModule({
   kind: "controller",
   name: "setup",
   summary: "Learns the facts of a host.",
+  note: "It needs no Python, so unlike Ansible's it does not fail where there is none: a task that installs Python only after such a failure is skipped. Ask by `raw: command -v python3` instead.",
   args: defineArgs({
     gather_subset: list(
       "Which facts: all, min, hardware, network, virtual, …; all and !name for all but these.",

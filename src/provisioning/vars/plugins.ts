@@ -28,8 +28,12 @@ export interface PluginCall {
 }
 
 export type PluginAnswer =
-  /** `python`: what an action has found when it looked for that on the host. */
-  | { readonly json: string; readonly python?: string | null }
+  /** `python`: what an action has found when it looked for that on the host. `missed`: the one that was not there. */
+  | {
+      readonly json: string;
+      readonly python?: string | null;
+      readonly missed?: { readonly given: string | null; readonly host: string };
+    }
   | { readonly wants: "variables" }
   /**
    * An action waits for `rc`, `stdout` and `stderr` of a command. `isJob`: the `async` of the task is meant for it.

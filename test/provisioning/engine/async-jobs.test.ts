@@ -8,12 +8,20 @@ import {
   withJob,
 } from "../../../src/provisioning/engine/task/async-jobs.ts";
 
-type Outcome = Parameters<typeof withJob>[0] & Parameters<typeof forgotten>[1];
+type Outcome = Parameters<typeof withJob>[0] & Parameters<typeof forgotten>[2];
 const outcome = (more: object = {}) =>
   ({ acted: true, changed: true, failed: false, result: { rc: 0 }, ...more }) as unknown as Outcome;
 const job = (isForgotten: boolean) => ({ jobId: "j", folder: "/jobs", isForgotten }) as TaskJob;
 const noOutput = { stdout: "", stdout_lines: [], stderr: "", stderr_lines: [] };
-const newPlay = () => ({ run: { endedJobs: new Map() } }) as Parameters<typeof forgotten>[0];
+const newPlay = () => ({ run: { endedJobs: new Map() } }) as Parameters<typeof endedJobOf>[0];
+const forget = (play: ReturnType<typeof newPlay>, ended: Outcome, isDetached: boolean) =>
+  forgotten(
+    { play, task: { register: "r" } } as never,
+    { module: {} } as never,
+    ended,
+    { ...job(true), isDetached },
+    ended,
+  );
 const status = (play: ReturnType<typeof newPlay>, mode = "status") =>
   endedJobOf(play, { module: { name: "async_status" }, args: { jid: "j", mode } } as Parameters<
     typeof endedJobOf
@@ -36,7 +44,7 @@ test("a job that is forgotten has only started, whatever came of it: async_statu
   const play = newPlay();
   const result = { changed: false, failed: true, msg: "no" };
   const started = { changed: true, failed: false, started: 1, finished: 0 };
-  expect(forgotten(play, outcome({ failed: true, result }), job(true), false)).toMatchObject({
+  expect(forget(play, outcome({ failed: true, result }), false)).toMatchObject({
     changed: true,
     failed: false,
     skipped: false,
@@ -59,9 +67,10 @@ test("a job that is forgotten has only started, whatever came of it: async_statu
 
 test("one that goes on is the host's to tell of, and fails where it could not be started", () => {
   const play = newPlay();
-  expect([false, true].map((failed) => forgotten(play, outcome({ failed }), job(true), true).failed)).toEqual(
-    [false, true],
-  );
+  expect([false, true].map((failed) => forget(play, outcome({ failed }), true).failed)).toEqual([
+    false,
+    true,
+  ]);
   expect(status(play)).toBeUndefined();
 });
 

@@ -5,8 +5,12 @@ import type { FoundModule } from "../../../src/provisioning/foreign/find-module.
 import type { ControllerOutcome } from "../../../src/provisioning/module-kit/module.ts";
 import type { PluginAnswer } from "../../../src/provisioning/vars/plugins.ts";
 
-function outcomeOf(answer: PluginAnswer, places: object = { ansible: "/ansible" }): ControllerOutcome {
-  const action = defineAction({ name: "greet", companion: "greet.py", places } as FoundModule);
+function outcomeOf(
+  answer: PluginAnswer,
+  places: object = { ansible: "/ansible" },
+  name = "greet",
+): ControllerOutcome {
+  const action = defineAction({ name, companion: "greet.py", places } as FoundModule);
   if (action.kind !== "controller") throw new Error("an action runs on the controller");
   const context = {
     host: "a",
@@ -92,4 +96,13 @@ test("a command of an action gets its input, may end with any code, and is shown
     },
   ]);
   expect(outcomeOf(says({ my_ansible_x: 1 })).result).toEqual({ my_ansible_x: 1 });
+});
+
+test("`package` is not advised where it is the one that lacks Python", () => {
+  const answer = { ...says({ failed: true }), missed: { given: null, host: "a" } };
+  expect(outcomeOf(answer)).toMatchObject({
+    why: expect.stringContaining("no Python 3"),
+    fix: expect.stringContaining("{package:"),
+  });
+  expect(outcomeOf(answer, undefined, "ansible.builtin.package").fix).toContain("{raw:");
 });

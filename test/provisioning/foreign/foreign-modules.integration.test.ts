@@ -10,9 +10,11 @@ import {
   failures,
   inNewFolders,
   outcomes,
+  type PlaybookRun,
   type PlaybookText,
   runText,
   shown,
+  warnings,
 } from "../../support/run-playbook.ts";
 import { makeKey, type Sshd, startSshd } from "../transport/sshd.ts";
 
@@ -245,12 +247,55 @@ test("a module that is nowhere to be had fails the task that reaches it, and no 
   expect(failures(ran)).toEqual(['module "x.y.z" is not installed']);
 });
 
-test("a host without Python: the task says what to type", async () => {
-  const ran = await run("    - {name: it, echo: {}}\n", {
-    files,
+describe.skipIf(because(whyNoAnsible))("a host without Python", () => {
+  const action = (body: string) =>
+    `from ansible.plugins.action import ActionBase\nclass ActionModule(ActionBase):\n    def run(self, tmp=None, task_vars=None):\n        return ${body}\n`;
+  const host = {
+    files: {
+      ...files,
+      "action_plugins/wrap.py": action(
+        "self._execute_module('echo', {}, task_vars=task_vars, wrap_async=bool(self._task.async_val))",
+      ),
+      "action_plugins/raises.py": action("self._execute_remote_stat('/', task_vars, False)"),
+      "action_plugins/lists.py": action("dict(failed=True, msg=['one', 'two'], module_stderr='why')"),
+    },
     inventory: "a ansible_connection=local ansible_python_interpreter=/no/python\n",
+  };
+  const lack = 'there is no "/no/python" on the host, and the module is written in Python';
+  const ignored = (...tasks: string[]) =>
+    tasks.map((task) => `    - {${task}, ignore_errors: true}\n`).join("");
+  const told = ({ events }: PlaybookRun) =>
+    events.flatMap((event) => (event.type === "task-host" && event.failure ? [event.failure] : []));
+
+  test("each way to a module says what to type, and other failures of actions say their own", async () => {
+    const job = "async: 9, poll: 0";
+    const tasks = [
+      "echo: {}",
+      `echo: {}, ${job}`,
+      "wrap: {}",
+      `wrap: {}, ${job}`,
+      "wrap: {}, async: 9",
+      "raises: {}",
+    ];
+    expect(told(await run(ignored(...tasks, "lists: {}"), host))).toMatchObject([
+      ...tasks.map(() => ({ message: lack, fix: expect.stringContaining("for a: {") })),
+      { message: '["one","two"]', stderr: "why" },
+    ]);
   });
-  expect(failures(ran)).toEqual(['there is no "/no/python" on the host']);
+
+  test("nor can an environment of pip be made, which a job that nobody can ask after warns of", async () => {
+    const pip = 'pip: {name: x, virtualenv: "{{ d }}/v"}';
+    const ran = await run(ignored(pip, `${pip}, async: 9, poll: 0`), host);
+    // Where there is a virtualenv, that speaks of an interpreter.
+    expect(told(ran)).toMatchObject([{ stderr: expect.stringMatching(/python3-venv|interpreter/) }]);
+    expect(warnings(ran)).toEqual([expect.stringContaining("the job has failed already on a: Cannot make")]);
+  });
+
+  test.each(["echo", "wrap"])("a plan is unsure of %s behind a change, and warns once", async (name) => {
+    const tasks = `    - copy: {dest: "{{ d }}/x", content: x}\n${`    - ${name}: {}\n`.repeat(2)}`;
+    const ran = await run(tasks, { ...host, request: { check: true } });
+    expect([ran.summary.exitCode, warnings(ran)]).toEqual([0, [expect.stringContaining(lack)]]);
+  });
 });
 
 test("a fact that would steer the connection is warned of", async () => {
@@ -314,6 +359,8 @@ describe.skipIf(because(whyNoAnsible))("odd modules and hosts", () => {
     - debug: {msg: "{{ r.rc is defined }} {{ r.msg }}"}\n`,
       { files: { "library/m.py": named } },
     );
-    expect(shown(ran)).toEqual(['a: False there is no "/no" on the host']);
+    expect(shown(ran)).toEqual([
+      'a: False there is no "/no" on the host, and the module is written in Python',
+    ]);
   });
 });

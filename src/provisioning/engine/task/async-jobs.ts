@@ -159,9 +159,22 @@ export function withJob(
  * What a task registers for a job that nobody waits for: that it was started. The result of a job that has ended with
  * its task is kept for async_status.
  */
-export function forgotten(play: PlayState, outcome: TaskOutcome, job: TaskJob, goesOn: boolean): TaskOutcome {
-  const { jobId } = job;
-  if (goesOn && outcome.failed) return outcome;
+export function forgotten(
+  { play, task }: TaskPoint,
+  { module, noLog, target }: PreparedTask,
+  outcome: TaskOutcome,
+  { jobId, isDetached }: TaskJob,
+  { acted, lack }: ModuleOutcome,
+): TaskOutcome {
+  const goesOn = isDetached && acted;
+  // A module of others that cannot be started is no job, and one of ours may yet be handed on to such a one.
+  const isNoJob = (module.judgesItself === true && !acted) || (lack && task.findStandIn?.()) !== undefined;
+  if (outcome.failed && (goesOn || isNoJob)) return outcome;
+  // Without its id nobody can ask.
+  if (outcome.failed && task.register === undefined) {
+    const why = noLog || outcome.failure === undefined ? "" : `: ${outcome.failure.message}`;
+    play.run.tell(`the job has failed already on ${target.name}${why}`, task.span);
+  }
   if (!goesOn) play.run.endedJobs.set(jobId, outcome.result);
   const { results_file = "" } = outcome.result;
   const { failure: _failure, message: _message, ...rest } = outcome;

@@ -5,7 +5,6 @@ import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { doubtsOf } from "../../module-kit/argument-doubts.ts";
 import { invocationOf } from "../../module-kit/argument-words.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
-import type { Task } from "../../playbook/model.ts";
 import { limits } from "../api/run-limits.ts";
 import { reachMachine } from "../handlers/owed-handlers.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
@@ -34,7 +33,7 @@ import {
   withCommand,
   withJob,
 } from "./async-jobs.ts";
-import { asActionSays, asItSays, warningsIn, withLostHost } from "./foreign-result.ts";
+import { asActionSays, asItSays, failureIn, warningsIn, withLostHost } from "./foreign-result.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import {
   actingUserOfTask,
@@ -48,6 +47,7 @@ import { type ModuleOutcome, type ModuleRequest, runModule } from "./run-module.
 import { HostMessages } from "./send-task-messages.ts";
 import { preparedForHost, runOrHandOn } from "./stand-in.ts";
 import { emptyOutcome, type TaskOutcome } from "./task-outcome.ts";
+import { unsureFailure } from "./unsure-failure.ts";
 
 export async function attemptTask(
   work: HostTask,
@@ -136,6 +136,12 @@ async function runOnController(
   const changed = ended.changed ?? false;
   const failed = ended.failed ?? false;
   const message = messageOf(ended.result);
+  const unsaid = `"${task.module}" failed`;
+  const isItsOwn = module.judgesItself === true && ended.why === undefined;
+  const said = isItsOwn ? failureIn(ended.result, unsaid) : { message: ended.why ?? message ?? unsaid };
+  const failure = { ...said, fix: ended.fix };
+  if (ended.lacksPython && prepared.check && prepared.target.isUnsure)
+    return unsureFailure(work, prepared, { failure, result: {}, lacksPython: true });
   return {
     ...emptyOutcome,
     changed,
@@ -145,9 +151,7 @@ async function runOnController(
     noLog: ended.noLog,
     quiet: ended.quiet,
     ...(module.judgesItself === true ? asActionSays(ended.result, prepared) : {}),
-    ...(failed
-      ? { failure: { message: ended.why ?? message ?? `"${task.module}" failed`, fix: ended.fix } }
-      : {}),
+    ...(failed ? { failure } : {}),
     message: failed ? undefined : message,
   };
 }
@@ -225,7 +229,7 @@ async function runOnMachine(
   const isForgotten = job?.isForgotten === true && !prepared.check;
   const { cmd } = whole.result;
   if (isForgotten && cmd !== undefined && !prepared.noLog) work.play.run.jobCommands.set(job.jobId, cmd);
-  const outcome = isForgotten ? forgotten(work.play, whole, job, isDetached && ended.acted) : whole;
+  const outcome = isForgotten ? forgotten(work, prepared, whole, job, ran) : whole;
   const tellsHow =
     loop !== undefined && work.task.register !== undefined && (!outcome.skipped || outcome.isMadeUp);
   const invocation: JsonObject = tellsHow ? { invocation: invocationOf(module.args, prepared.given) } : {};
@@ -318,7 +322,7 @@ function outcomeOf(
   const leftOut = leftOutOutcome(prepared, ended);
   if (leftOut !== undefined) return leftOut;
   // A package that check mode did not install may be missing here.
-  if (isUnsure && failed && !ended.acted) return unsureFailure(point.task, ended);
+  if (isUnsure && failed && !ended.acted) return unsureFailure(point, prepared, ended);
   // A request that was not sent, a port that was not waited for: a real run would have an answer.
   const isUnanswered =
     isSkipped &&
@@ -376,21 +380,6 @@ function leftOutOutcome(prepared: PreparedTask, ended: ModuleOutcome): TaskOutco
 
 const learntFacts = ({ ansible_facts: facts }: JsonObject): TaskOutcome["effects"] =>
   isJsonObject(facts) ? [{ effect: "add-facts", facts }] : [];
-
-/** The failure may come of a change that check mode did not make (rule: unsure in check mode). */
-function unsureFailure(task: Task, { failure, result, foreseen }: ModuleOutcome): TaskOutcome {
-  const { failedWhen, ignoreErrors } = task;
-  // Who reckons with a failure tells it by its keys.
-  const isExpected = failedWhen !== undefined || ignoreErrors !== undefined;
-  const message = `cannot be told without the changes before it: ${failure?.message ?? "it would fail now"}`;
-  return {
-    ...emptyOutcome,
-    unsure: true,
-    failsNow: failedWhen === undefined || undefined,
-    message,
-    result: { ...(!isExpected && foreseen), ...result, changed: false, failed: false, msg: message },
-  };
-}
 
 function messageOf(result: JsonObject): string | undefined {
   const { msg } = result;

@@ -51,12 +51,15 @@ export const warningsIn = ({ warnings, deprecations }: JsonObject): string[] =>
     .flatMap((each) => (Array.isArray(each) ? (each as readonly JsonValue[]) : []))
     .map((each) => (isJsonObject(each) ? `deprecated: ${saidText(each["msg"])}` : saidText(each)));
 
-function failureIn(result: JsonObject): ShownFailure {
+export function failureIn(
+  result: JsonObject,
+  unsaid = "the module failed and does not say why",
+): ShownFailure {
   const { msg, rc, stderr: own, module_stderr: said } = result;
   // The result of a job always has a stderr, empty where the module broke down.
   const stderr = own || (said ?? own);
   return {
-    message: saidText(msg).trim() || "the module failed and does not say why",
+    message: saidText(msg).trim() || unsaid,
     ...(typeof rc === "number" && rc !== 0 ? { code: rc } : {}),
     ...(typeof stderr === "string" ? { stderr } : {}),
   };

@@ -92,6 +92,8 @@ export interface ModuleOutcome {
   readonly failure: ShownFailure | undefined;
   /** The failure, if Ansible's module may do without what is missing. */
   readonly lack?: ShownFailure | undefined;
+  /** See Plan. */
+  readonly lacksPython?: boolean;
 }
 
 export const runModule = (request: ModuleRequest, host: ModuleHost): Promise<ModuleOutcome> =>
@@ -308,6 +310,7 @@ class ModuleRun {
       diffs: this.#plans.flatMap(({ diffs }) => diffs.filter(isShown)),
       failure,
       ...this.#lack(failure),
+      ...(this.#plans.at(-1)?.lacksPython && { lacksPython: true }),
     };
   }
 
