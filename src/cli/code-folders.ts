@@ -1,6 +1,6 @@
 /** The folders whose `library/`, `collections/` and `…_plugins/` count for a command. */
 import { existsSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { isOurs } from "../base/named-place.ts";
 import { statPath } from "../base/stat-path.ts";
 import type { ModuleSearch } from "../provisioning/foreign/find-module.ts";
@@ -25,6 +25,21 @@ export function inventoryPluginFolders(
   if (named.length > 0) return named;
   const beside = sources.map((source) => dirname(resolve(cwd, source)));
   return [...beside.filter((folder) => existsSync(join(folder, "site.yml"))), cwd].filter(isOwnFolder);
+}
+
+/** The ansible.cfg of a project that is run from another folder, by somebody who has chosen no other. */
+export function unreadConfig(
+  folders: readonly string[],
+  { file }: AnsibleConfig,
+  io: CliIo,
+): string | undefined {
+  if (io.env["ANSIBLE_CONFIG"] !== undefined || existsSync(join(io.cwd, "ansible.cfg"))) return undefined;
+  const found = folders
+    .flatMap((folder) => [folder, dirname(folder)])
+    .filter(isOwnFolder)
+    .map((folder) => join(folder, "ansible.cfg"))
+    .find((each) => existsSync(each));
+  return found === undefined || found === file ? undefined : relative(io.cwd, found);
 }
 
 type Counts = (folder: string) => boolean;

@@ -1,8 +1,10 @@
 /** `provision docs [MODULE]`: what modules there are, and what one takes, from the modules themselves. */
+import { dirname } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { foldLines } from "../base/fold-lines.ts";
 import { nearest } from "../base/nearest.ts";
+import { shellWords } from "../base/shell-quote.ts";
 import type { CliIo } from "./io.ts";
 import type { ModuleDocs } from "./module-docs.ts";
 import { type OptionSpec, parseOptions } from "./parse-options.ts";
@@ -36,13 +38,26 @@ export async function docsCommand(argv: readonly string[], io: CliIo): Promise<n
     io.stdout(listing(await docs.allModuleDocs(), io.columns));
     return exitCodes.fine;
   }
-  const names = parsed.rest.map((given) => resolveModule(given) ?? unknownModule(given, moduleNames));
+  const names: string[] = [];
+  for (const given of parsed.rest)
+    names.push(resolveModule(given) ?? (await unknownModule(given, moduleNames, io)));
   const pages = await Promise.all(names.map(docs.moduleDocs));
   io.stdout(pages.map((page) => pageOf(page, io.columns, docs)).join("\n"));
   return exitCodes.fine;
 }
 
-function unknownModule(given: string, names: readonly string[]): never {
+/** As a task of a playbook in this folder would find it. */
+async function moduleOfOthers(name: string, io: CliIo) {
+  const { findModule } = await import("../provisioning/foreign/find-module.ts");
+  const { foreignPlaces } = await import("../provisioning/foreign/places.ts");
+  const { quietConfig } = await import("./code-folders.ts");
+  const config = quietConfig(io);
+  const near = [config.playbookDir ?? io.cwd];
+  const search = findModule(name, { near, collections: [] }, foreignPlaces(config, io.env));
+  return search !== undefined && "found" in search ? search.found : undefined;
+}
+
+async function unknownModule(given: string, names: readonly string[], io: CliIo): Promise<never> {
   const near = nearest(given.slice(given.lastIndexOf(".") + 1), names);
   if (/^(?!ansible\.builtin\.)\w+\.\w+\.\w/.test(given))
     throw new ProvisionError({
@@ -51,6 +66,19 @@ function unknownModule(given: string, names: readonly string[]): never {
       state: `"${given}" is not built in`,
       why: "a module of an installed collection runs all the same, but its page is not here",
       fix: near === undefined ? `ansible-doc ${given}` : `ansible-doc ${given}, or provision docs ${near}`,
+    });
+  const found = await moduleOfOthers(given, io);
+  if (found !== undefined)
+    throw new ProvisionError({
+      code: "unknown-module",
+      action: "show a module",
+      state: `"${given}" is not built in`,
+      why: `${found.file} runs all the same, but its page is not here`,
+      fix: shellWords([
+        "ansible-doc",
+        ...(found.name.includes(".") ? [] : ["-M", dirname(found.file)]),
+        found.name,
+      ]),
     });
   throw new ProvisionError({
     code: "unknown-module",

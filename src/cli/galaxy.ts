@@ -1,10 +1,12 @@
 /** `provision galaxy install`: roles and collections of others, where playbooks find them. */
 
 import { existsSync, readFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { ProvisionError, type Span } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { hideUrlPasswords } from "../base/hide-url-passwords.ts";
+import { shellWords } from "../base/shell-quote.ts";
+import { statPath } from "../base/stat-path.ts";
 import { stripControls } from "../base/strip-controls.ts";
 import { reasonOf } from "../base/system-error.ts";
 import { GalaxyServer } from "../provisioning/galaxy/galaxy-server.ts";
@@ -120,6 +122,17 @@ export async function galaxyCommand(argv: readonly string[], io: CliIo): Promise
   const locate = (path: string): string => resolve(io.cwd, path);
   const named = (name: string): Requirement =>
     kind === "collection" ? collectionNamed(name, locate) : roleNamed(name, locate);
+  // A server would be asked for the role "yml" of the author "requirements".
+  const isList = (name: string): boolean =>
+    /\.ya?ml$/.test(name) &&
+    (basename(name).startsWith("requirements.") || statPath(locate(name))?.isFile() === true);
+  const meant = names.find(isList);
+  if (meant !== undefined)
+    throw badUsage(
+      `"${meant}" stands where a role or collection is named`,
+      "a list of them stands behind -r",
+      `provision galaxy ${kind === undefined ? "" : `${kind} `}install -r ${shellWords([meant])}`,
+    );
   const files = options.all("requirements").map((file) => resolve(io.cwd, file));
   const wanted = [
     ...(files.length + names.length === 0 ? usualFiles(io) : files)

@@ -202,9 +202,13 @@ async function refuseMisspeltVerb(first: string, argv: readonly string[], io: Cl
   const { existsSync } = await import("node:fs");
   const { resolve } = await import("node:path");
   if (existsSync(resolve(io.cwd, first))) return;
+  const file = [first, `playbooks/${first}`]
+    .flatMap((stem) => ["yml", "yaml", "ini"].map((ending) => `${stem}.${ending}`))
+    .find((name) => existsSync(resolve(io.cwd, name)));
+  const bare = first.replace(/^ansible-/, "");
   const near = argv.some((word) => /^-[ma]/.test(word))
     ? `task ${first}`
-    : (ownEntry(otherVerbs, first.replace(/^ansible-/, "")) ?? nearest(first, Object.keys(verbs)));
+    : (file ?? ownEntry(otherVerbs, bare) ?? nearest(bare, Object.keys(verbs)));
   throw new ProvisionError({
     code: "bad-usage",
     action: "read the command line",
@@ -230,6 +234,15 @@ const otherVerbs: Readonly<Record<string, string>> = {
   adhoc: "task",
   console: "exec",
   doc: "docs",
+  install: "galaxy install",
+  role: "galaxy role",
+  collection: "galaxy collection",
+  encrypt: "vault encrypt",
+  encrypt_string: "vault encrypt_string",
+  decrypt: "vault decrypt",
+  rekey: "vault rekey",
+  view: "vault view",
+  edit: "vault edit",
 };
 
 async function version(io: CliIo): Promise<string> {

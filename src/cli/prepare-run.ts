@@ -6,6 +6,7 @@ import { join, resolve } from "node:path";
 import { systemClock } from "../base/clock.ts";
 import { ErrorCollector, ProvisionError } from "../base/errors.ts";
 import { SecretMask } from "../base/secret-mask.ts";
+import { shellWords } from "../base/shell-quote.ts";
 import type { Warn } from "../base/warn.ts";
 import { limits } from "../provisioning/engine/api/run-limits.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
@@ -28,6 +29,7 @@ import {
   isOwnFolder,
   modulesWhere,
   pluginsWhere,
+  unreadConfig,
 } from "./code-folders.ts";
 import { connectionOf } from "./connection-defaults.ts";
 import { readExtraVars } from "./extra-vars.ts";
@@ -106,6 +108,10 @@ async function loadRun(
   const { options, io } = fields;
   const warn = warnOn(io);
   const folders = fields.folders?.(sources, config) ?? configuredFolders(config);
+  const unread = fields.namesUnused === true ? unreadConfig(folders, config, io) : undefined;
+  const configFix =
+    unread && `run it in the folder of ${unread}, or with ANSIBLE_CONFIG=${shellWords([unread])}`;
+  if (unread !== undefined) warn(`${unread} is not read from here (${configFix})`, undefined);
   const usual = foreignPlaces(config, io.env);
   const pluginFolders = inventoryPluginFolders(folders, sources, io.cwd);
   const reload = (): Promise<Inventory> =>
@@ -136,6 +142,7 @@ async function loadRun(
     env: io.env,
     groups: () => hostsByGroup(inventory),
     warn,
+    configFix,
     ...rolePlaces(io, config, places),
     ...vaults.decrypt,
   };

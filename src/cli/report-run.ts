@@ -83,9 +83,11 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
       io.signal,
     );
     const playbooks = request.playbooks.map(({ file }) => file);
-    const tookPart = summary.recap.map(({ host }) => host);
+    // A run that was cut short has not shown that a host is well again.
+    const tookPart = io.signal.aborted ? [] : summary.recap.map(({ host }) => host);
     if (summary.exitCode === 0 && isNothing()) io.stderr(noneLeft(request.limit ?? []));
-    rememberFailed(io, { playbooks, sources }, { failed: summary.failedHosts, tookPart });
+    // Who looks before he tries again still needs the list.
+    if (!request.check) rememberFailed(io, { playbooks, sources }, { failed: summary.failedHosts, tookPart });
     return summary;
   } catch (error) {
     log?.tellError(error);

@@ -225,3 +225,18 @@ test("--offline installs what lies here and asks no server; a keyring is not pas
   );
   expect((await galaxy("collection install ./c --keyring k")).errors).toContain("not verified");
 });
+
+test.each([
+  ["{src: 'git+file://DIR/repo', version: v9}", "fix: name one that this lists: git ls-remote"],
+  ["{src: ./web.tgz}", 'fix: write "wep.tgz" instead of "web.tgz"'],
+  ["{src: ./nowhere}", "fix: write its path from where you stand"],
+  ["{src: ./wep.tgz}", "fix: name a whole tar archive"],
+  ["{src: 'http://me:hunter2@127.0.0.1:1/a.tgz'}", "Cannot download"],
+])("%s fails with its place: %s", async (line, said) => {
+  execFileSync("git", ["init", "--quiet", join(dir, "repo")], { stdio: "pipe" });
+  write({ "r.yml": `- ${line.replace("DIR", dir)}\n`, "wep.tgz": "cut" });
+  const { errors } = await galaxy("install -r r.yml");
+  expect(errors).toMatch(/^r\.yml:1:3: /);
+  expect(errors).toContain(said);
+  expect(errors).not.toContain("hunter2");
+});

@@ -69,3 +69,31 @@ test("show_custom_stats prints what set_stats has noted", async () => {
     'stats of b: {"own":3}',
   ]);
 });
+
+test.each([
+  ["site -l a", "fix: provision site.yml -l a"],
+  ["db", "fix: provision playbooks/db.yml"],
+  ["install -r r.yml", "fix: provision galaxy install -r r.yml"],
+  ["ansible-galaxy list", "fix: provision galaxy list"],
+  ["encrypt x", "fix: provision vault encrypt x"],
+  ["galaxy install r.yml --offline", "fix: provision galaxy install -r r.yml"],
+  [
+    "galaxy role install requirements.yaml --offline",
+    "fix: provision galaxy role install -r requirements.yaml",
+  ],
+  ["docs stamp", "library/stamp.py runs all the same"],
+])("%s is told: %s", async (words, said) => {
+  const files = { "site.yml": "[]", "playbooks/db.yml": "[]", "r.yml": "[]", "library/stamp.py": "" };
+  expect(await provision(words, files)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
+});
+
+test.each(["p/site.yml", "p/playbooks/site.yml"])(
+  "the ansible.cfg of %s is missed from above",
+  async (file) => {
+    const files = { [file]: "- {hosts: web, roles: [a.b]}", "p/ansible.cfg": "[defaults]\nroles_path = x\n" };
+    const { errors } = await provision(`-i inventories/prod ${file}`, files);
+    expect(errors).toMatch(/p\/ansible.cfg is not read from here[\s\S]*fix: .*ANSIBLE_CONFIG=p\/ansible.cfg/);
+    const chosen = await provision(`-i inventories/prod ${file}`, { "ansible.cfg": "" });
+    expect(chosen.errors).not.toContain("p/ansible.cfg");
+  },
+);

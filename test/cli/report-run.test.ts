@@ -208,6 +208,20 @@ describe("hosts that failed", () => {
     expect(lastRequest()?.limit).toEqual(["b"]);
   });
 
+  test("stay so through a plan, and through a run that is cut short", async () => {
+    const more = withHome();
+    await played("site.yml", failing("b"), more);
+    await played("site.yml --check", failing("a"), more);
+    const stop = new AbortController();
+    const stopped = () => {
+      stop.abort();
+      return failing()();
+    };
+    await played("site.yml", stopped, { ...more, signal: stop.signal });
+    await played("site.yml -l @failed", failing(), more);
+    expect(lastRequest()?.limit).toEqual(["b"]);
+  });
+
   test("and cannot be read are not said to be none", () => {
     const io = capturedIo({ cwd: dir, env: { XDG_STATE_HOME: join(dir, "site.yml") } });
     expect(() => resolveFailed(io, ["site.yml"], ["a,"])).toThrow("ENOTDIR");

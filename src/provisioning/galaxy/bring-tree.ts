@@ -5,13 +5,15 @@
 import { createHash } from "node:crypto";
 import { createWriteStream } from "node:fs";
 import { copyFile, cp, lstat, mkdir, readdir, readlink, realpath, rm } from "node:fs/promises";
-import { dirname, join, relative, resolve } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { ProvisionError } from "../../base/errors.ts";
 import { gitLogin } from "../../base/git-login.ts";
 import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
+import { nearest } from "../../base/nearest.ts";
 import { ProgramFailed, runProgram } from "../../base/run-program.ts";
+import { shellWords } from "../../base/shell-quote.ts";
 import { statPath } from "../../base/stat-path.ts";
 import { reasonOf } from "../../base/system-error.ts";
 import { bodyOf, get, type Network } from "./get.ts";
@@ -43,6 +45,7 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
   const tree = join(options.workFolder, "tree");
   await mkdir(tree);
   if (origin.from === "folder") {
+    await refuseMissing("copy", origin.path);
     if (statPath(origin.path)?.isDirectory() === false)
       throw failed(`copy ${origin.path}`, "it is no folder");
     await cp(origin.path, tree, { recursive: true, verbatimSymlinks: true }).catch((error: unknown) => {
@@ -63,6 +66,16 @@ export async function standingAlone(folder: string, options: Pick<BringOptions, 
   const root = await realpath(folder);
   await keepHarmless(root, root, options, true);
   return root;
+}
+
+async function refuseMissing(verb: string, path: string): Promise<void> {
+  if (statPath(path) !== undefined) return;
+  const near = nearest(basename(path), await readdir(dirname(path)).catch(() => []));
+  const fix =
+    near === undefined
+      ? "write its path from where you stand, or from the file that names it"
+      : `write "${near}" instead of "${basename(path)}"`;
+  throw failed(`${verb} ${path}`, "there is no such file or folder", fix);
 }
 
 const goesUp = (path: string): boolean => path.split("/").includes("..");
@@ -101,13 +114,16 @@ async function fromGit(
   });
   const take = keepsGit ? ["checkout", "--quiet"] : ["archive", `--output=${archive}`];
   await git("-C", clone, ...take, version, "--").catch((error: unknown) => {
-    throw failed(`bring "${version}" of ${shown}`, said(error));
+    const action = `bring "${version}" of ${shown}`;
+    if (!/not a valid object name|invalid reference/i.test(said(error))) throw failed(action, said(error));
+    const fix = `name one that this lists: ${shellWords(["git", "ls-remote", "--heads", "--tags", shown])}`;
+    throw failed(action, "it has no branch, tag or commit of that name", fix);
   });
   if (!keepsGit) await unpack(archive, tree, signal);
 }
 
 async function archiveOf(address: string, options: BringOptions): Promise<string> {
-  if (!/^https?:\/\//.test(address)) return address;
+  if (!/^https?:\/\//.test(address)) return refuseMissing("unpack", address).then(() => address);
   const file = join(options.workFolder, "archive.tar");
   const shown = hideUrlPasswords(address);
   const hash = createHash("sha256");
@@ -138,12 +154,14 @@ async function archiveOf(address: string, options: BringOptions): Promise<string
 export const networkReason = (error: unknown): string =>
   reasonOf(error instanceof Error && error.cause instanceof Error ? error.cause : error);
 
+const wholeTar = "name a whole tar archive, as .tar.gz is one; if it is cut short, fetch it anew";
+
 /** GNU tar makes links that lead out only when all files are written, so that none is written through them. */
 async function unpack(archive: string, tree: string, signal: AbortSignal): Promise<void> {
   const args = ["--extract", "--file", archive, "--directory", tree];
   await runProgram("tar", [...args, "--no-same-owner", "--no-same-permissions"], { signal }).catch(
     (error: unknown) => {
-      throw failed(`unpack ${archive}`, said(error));
+      throw failed(`unpack ${archive}`, said(error), error instanceof ProgramFailed ? wholeTar : undefined);
     },
   );
 }
@@ -177,8 +195,8 @@ async function keepHarmless(
 const strange = (name: string, what: string): ProvisionError =>
   failed("take what came", `"${name}" in it is ${what}`);
 
-export const failed = (action: string, state: string): ProvisionError =>
-  new ProvisionError({ code: "transfer-failed", action, state });
+export const failed = (action: string, state: string, fix?: string): ProvisionError =>
+  new ProvisionError({ code: "transfer-failed", action, state, fix });
 
 /** Git says first what is wrong, and in the end the same of every address. */
 const said = (error: unknown): string =>

@@ -19,6 +19,7 @@ import {
 } from "./collection-files.ts";
 import { type Artifact, fits, type GalaxyServer, unknownAt } from "./galaxy-server.ts";
 import {
+  atPlaceOf,
   collectionNamed,
   locator,
   type Requirement,
@@ -88,7 +89,7 @@ export async function install(wanted: readonly Requirement[], given: InstallOpti
     const key = `${kind} ${name} ${kind === "role" ? "" : version}`;
     if (done.has(key) || isOfServer(requirement)) continue;
     done.add(key);
-    await attempt(options, async () => {
+    const work = async (): Promise<void> => {
       const isNamed = wanted.includes(requirement);
       if (!isNamed) await refuseOtherFolders(requirement);
       const further =
@@ -101,7 +102,8 @@ export async function install(wanted: readonly Requirement[], given: InstallOpti
               options,
             );
       if (options.withDependencies) queue.push(...further);
-    });
+    };
+    await attempt(options, () => atPlaceOf(requirement, work));
   }
   await installChosen(queue.filter(isOfServer), settled, options);
 }

@@ -2,6 +2,7 @@
 import { dirname, resolve } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { expandHome } from "../../base/expand-home.ts";
+import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
 import { nearest } from "../../base/nearest.ts";
 import { keyOf, nodeAt, readList, readText, wrongShape } from "../playbook/read-values.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
@@ -31,6 +32,18 @@ export interface RequirementsReader {
   readonly cwd: string;
   exists(path: string): boolean;
   read(path: string, span?: Span): string;
+}
+
+/** What goes wrong in bringing it is told with the place that asks for it. */
+export async function atPlaceOf({ span }: Requirement, work: () => Promise<void>): Promise<void> {
+  try {
+    await work();
+  } catch (error) {
+    if (!(error instanceof ProvisionError) || error.span !== undefined || span === undefined) throw error;
+    // An address in the line may hold a password.
+    const sourceLine = hideUrlPasswords(span.sourceLine ?? "");
+    throw new ProvisionError({ ...error, span: { ...span, sourceLine }, cause: error.cause }, error.also);
+  }
 }
 
 /** Makes a path whole. */

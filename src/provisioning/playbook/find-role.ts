@@ -148,11 +148,12 @@ function unknownRole(name: string, span: Span, context: LoadContext): ProvisionE
     span,
     why: `looked in ${[...(isFull ? collectionFolders(context) : []), ...folders].join(", ")}`,
     fix:
-      listed !== undefined
+      context.options.configFix ??
+      (listed !== undefined
         ? `provision galaxy install -r ${shellWords([listed])}`
         : near !== undefined
           ? `write "${near}" instead of "${name}"`
-          : otherwise,
+          : otherwise),
   });
 }
 

@@ -31,6 +31,8 @@ export interface LoadOptions {
   /** Hosts by group, for the same. */
   readonly groups?: () => JsonValue;
   readonly warn?: Warn | undefined;
+  /** The project's ansible.cfg, which may say where roles are, is not read: what to type so that it is. */
+  readonly configFix?: string | undefined;
 }
 
 /** Reads a list of tasks: load-statements.ts. */

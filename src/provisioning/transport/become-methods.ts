@@ -177,7 +177,11 @@ export function becomeFailed(failure: BecomeFailure): ProvisionError {
   const reason = reasons.find(({ when }) => when.test(stderr));
   const heard = stderr.trim().split("\n").slice(-3).join("; ");
   const wrong = askedAgain ? `${become.method} refused the password` : undefined;
-  const fix = askedAgain ? reasons[0]?.fix : reason?.fix;
+  const isWrong = askedAgain || (failure.passwordSent && reason === reasons[0]);
+  const whose = become.method === "su" ? `"${become.user}"` : "the login user";
+  const fix = isWrong
+    ? `give that of ${whose}: in ansible_become_password if that is set, as it counts before -K; else by -K`
+    : reason?.fix;
   return new ProvisionError({
     code: "become-failed",
     action: `become "${become.user}" on "${host}"`,

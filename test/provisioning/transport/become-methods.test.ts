@@ -80,6 +80,14 @@ describe("becoming another user", () => {
     );
   });
 
+  test("who has given a password is not told to give one", () => {
+    for (const askedAgain of [true, false])
+      expect(refused("Authentication failure", { passwordSent: true, askedAgain }).fix).toMatch(
+        /^give that of the login user: /,
+      );
+    expect(refused("a password is required").fix).toMatch(/^run again with -K/);
+  });
+
   test("an unknown refusal is quoted", () => {
     expect(refused("something\nodd").state).toBe("sudo ended: 'something; odd'");
   });
