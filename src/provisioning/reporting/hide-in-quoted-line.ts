@@ -1,4 +1,4 @@
-/** A line of a user's file as an error may show it: what stands behind a key that names a password is starred out. */
+/** A line of a user's file as an error may show it: the password of an address, or behind a key that names one, is starred out. */
 
 const keys =
   /!vault(\s)\s*(?=["'\w])|(?<![A-Za-z])(?:password|passwd|passphrase|passwort|pass|secret|token|api_?key)["']?(?!\s+==|==[\s"'])\s*([:=])\s*/gi;
@@ -7,6 +7,7 @@ const values: Readonly<Record<string, RegExp>> = {
   "=": /"[^"]*"?|'[^']*'?|\S+/y,
   ":": /"[^"]*"?|'[^']*'?|[^,}\n]+/y,
 };
+const ofAddress = /(?<=:\/\/[^\s/:@"']{0,256}:)[^\s/"'{}]+(?=@)/g;
 const harmless = /^["']?(?:\{\{|!|[|>][-+]?\s*$|(?:true|false|yes|no|null|~)["']?$)/i;
 /** Shorter ones are hidden where they stand, but not looked for elsewhere. */
 const shortestElsewhere = 4;
@@ -24,7 +25,10 @@ export const wordsOfValues = (line: string): readonly string[] =>
 
 export function hideInQuotedLine(line: string): HiddenLine {
   const found: string[] = [];
-  let shown = line;
+  let shown = line.replace(ofAddress, (password) => {
+    if (password.length >= shortestElsewhere) found.push(password);
+    return "*".repeat(password.length);
+  });
   for (const { 0: key, 1: isVault, 2: written, index } of line.matchAll(keys)) {
     const sign = isVault === undefined ? (written ?? ":") : ":";
     const start = index + key.length;

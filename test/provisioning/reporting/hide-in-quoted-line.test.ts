@@ -107,3 +107,12 @@ describe("a line that an error quotes", () => {
     }
   });
 });
+
+test.each([
+  ["repo: https://ann:s3@cret@git.example/a.git", "repo: https://ann:*******@git.example/a.git", ["s3@cret"]],
+  ["url: redis://:sesame@db:6379", "url: redis://:******@db:6379", ["sesame"]],
+  ["url: https://ann:{{pw}}@web/", "url: https://ann:{{pw}}@web/", []],
+  ["url: http://web:8080/a@b", "url: http://web:8080/a@b", []],
+])("the password of an address is hidden: %s", (written, line, found) => {
+  expect(hideInQuotedLine(written)).toEqual({ line, found });
+});
