@@ -11,6 +11,13 @@ const shortestPart = 8;
 
 const linesOf = (text: string): string[] => text.split("\n").map((line) => line.trim());
 
+/** Where a quoted text next breaks off, as we or a database server mark it; or -1. */
+function cutIn(text: string, from: number): number {
+  const mark = /…|\.\.\./g;
+  mark.lastIndex = from;
+  return mark.exec(text)?.index ?? -1;
+}
+
 export class SecretMask {
   readonly #sources: readonly ReadonlySet<string>[];
   #taken = 0;
@@ -104,9 +111,9 @@ export class SecretMask {
   #placesIn(text: string): [start: number, end: number][] {
     const places: [number, number][] = [];
     if (this.isEmpty) return places;
-    let cut = text.indexOf("…");
+    let cut = cutIn(text, 0);
     for (let at = 0; at + shortestSecret <= text.length; at++) {
-      if (cut >= 0 && cut < at) cut = text.indexOf("…", at);
+      if (cut >= 0 && cut < at) cut = cutIn(text, at);
       // A message may quote only the beginning of a value.
       const end = this.#forms.endAt(text, at, cut - at >= shortestSecret ? cut : -1);
       if (end === at) continue;

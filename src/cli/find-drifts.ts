@@ -16,6 +16,7 @@ import { defaultPlaybook } from "./default-playbook.ts";
 import type { CliIo } from "./io.ts";
 import { isOwnRole } from "./own-role.ts";
 import type { Prepared } from "./prepare-run.ts";
+import { maskOf } from "./report-run.ts";
 
 const leastMs = 2_000;
 
@@ -75,7 +76,7 @@ interface Check {
 }
 
 async function check(
-  { request, inventory, load }: Prepared,
+  { request, inventory, load, vaults }: Prepared,
   { hosts, io, emit, signal, budgetMs }: Check,
 ): Promise<RunSummary> {
   const { environment } = request;
@@ -92,6 +93,7 @@ async function check(
       ...request,
       environment: { ...environment, openSession },
       playbooks: [{ ...site, plays }],
+      mask: maskOf({ request, vaults }),
       limit: hosts,
       check: true,
       diff: false,

@@ -101,7 +101,7 @@ export const beforeRun = <T>(prepared: Prepared, io: CliIo, work: () => Promise<
   loggingErrors({ config: prepared.config, io, mask: () => maskOf(prepared) }, work);
 
 /** Passwords of options are known from the start; vault values as they are opened, those of tasks as they are read. */
-function maskOf({ request, vaults }: Prepared): SecretMask {
+export function maskOf({ request, vaults }: Pick<Prepared, "request" | "vaults">): SecretMask {
   const { password, becomePassword } = request.connection;
   const fixed = [password, becomePassword].filter((each) => each !== undefined);
   return new SecretMask(new Set(fixed), vaults.secrets, request.secrets ?? new Set());

@@ -53,3 +53,7 @@ test.each([
   const shown = [secret, JSON.stringify(secret), JSON.stringify(stripControls(secret))].map(stripControls);
   expect(shown.map(hide)).toEqual(["********", '"********"', '"********"']);
 });
+
+test("the beginning of a secret that a server breaks off with dots is hidden", () => {
+  expect(new SecretMask(new Set(["long-passphrase"])).hide("near 'long-pass...'")).toBe("near '********...'");
+});

@@ -51,8 +51,18 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
     await rm(join(tree, ".git"), { recursive: true, force: true });
   } else if (origin.from === "git") await fromGit(origin.url, tree, options);
   else await unpack(await archiveOf(origin.address, options), tree, options.signal);
-  await keepHarmless(tree, tree, options);
+  await keepHarmless(tree, tree, options).catch((error: unknown) => {
+    throw error instanceof ProvisionError ? error : failed("take what came", reasonOf(error));
+  });
   return join(tree, subfolder);
+}
+
+/** Node removes no path that is longer than the system takes at once, and nothing in a folder that came closed. */
+export async function removeTree(folder: string): Promise<void> {
+  const sh = 'chmod -R u+rwx -- "$1"; rm -rf -- "$1"';
+  await rm(folder, { recursive: true, force: true }).catch(() =>
+    runProgram("sh", ["-c", sh, "sh", folder], {}),
+  );
 }
 
 /**

@@ -6,7 +6,7 @@ import { ProvisionError } from "../../base/errors.ts";
 import { statPath } from "../../base/stat-path.ts";
 import type { SourceNode } from "../source/node.ts";
 import { entryOf } from "../source/to-plain.ts";
-import { bringTree, failed, type KnownOrigin, standingAlone } from "./bring-tree.ts";
+import { bringTree, failed, type KnownOrigin, removeTree, standingAlone } from "./bring-tree.ts";
 import { type Candidate, chooseVersions, suits, type Wish } from "./choose-versions.ts";
 import {
   collectionRoots,
@@ -18,6 +18,7 @@ import {
   removeIgnored,
 } from "./collection-files.ts";
 import { type Artifact, fits, type GalaxyServer, unknownAt } from "./galaxy-server.ts";
+import { refuseLocalDependency } from "./local-dependencies.ts";
 import {
   collectionNamed,
   locator,
@@ -81,6 +82,7 @@ export async function install(wanted: readonly Requirement[], given: InstallOpti
   };
   const queue: Wish[] = [...wanted];
   const done = new Set<string>();
+  const neededBy = new Map<Requirement, Requirement>();
   const settled: Settled = new Map();
   for (const requirement of queue) {
     if (queue.length > mostRequirements) throw tooMany();
@@ -90,7 +92,9 @@ export async function install(wanted: readonly Requirement[], given: InstallOpti
     done.add(key);
     await attempt(options, async () => {
       const isNamed = wanted.includes(requirement);
+      const by = neededBy.get(requirement);
       if (!isNamed) await refuseOtherFolders(requirement);
+      if (by !== undefined) refuseLocalDependency(requirement, by, wanted, options.rolesPath[0]);
       const further =
         kind === "role"
           ? await installRole(requirement, isNamed, options)
@@ -100,6 +104,7 @@ export async function install(wanted: readonly Requirement[], given: InstallOpti
               settled,
               options,
             );
+      for (const each of further) neededBy.set(each, requirement);
       if (options.withDependencies) queue.push(...further);
     });
   }
@@ -330,7 +335,7 @@ async function inWorkFolder<T>(folder: string, work: (workFolder: string) => Pro
   try {
     return await work(workFolder);
   } finally {
-    await rm(workFolder, { recursive: true, force: true });
+    await removeTree(workFolder);
   }
 }
 

@@ -12,9 +12,16 @@ export function secretsOf(schema: z.ZodType, args: unknown): readonly string[] {
     .map((name) => given[name])
     .filter((value): value is string => typeof value === "string" && value !== "");
   const headers = isJsonObject(given.headers) ? given.headers : {};
-  const inUrls = Object.values(given).flatMap(urlPasswords);
-  return [...named, ...connectionPasswords(given), ...inUrls, ...secretHeaders(headers)];
+  const inUrls = Object.values(given).flat().flatMap(urlPasswords);
+  const ofLibpq = Object.entries(isJsonObject(given.connect_params) ? given.connect_params : {})
+    .filter(([name, value]) => isLibpqSecret(name) && value !== null && value !== "")
+    .map(([, value]) => String(value));
+  return [...named, ...connectionPasswords(given), ...inUrls, ...ofLibpq, ...secretHeaders(headers)];
 }
+
+/** Of the parameters by which PostgreSQL's clients connect. */
+export const isLibpqSecret = (name: string): boolean =>
+  /^(?:(?:ssl)?password|oauth_client_secret|scram_\w+_key)$/.test(name);
 
 /** add_host and set_fact take variables, and show them before any connection has read them. */
 const connectionPasswords = (given: JsonObject): readonly string[] =>

@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import type { JsonValue } from "../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import { choice, defineArgs, flag, map, raw, refused, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -197,11 +197,22 @@ function workFor(given: Given, state: UserState): readonly Work[] {
 const sessionValue = (value: JsonValue): string =>
   typeof value === "boolean" || typeof value === "number" ? String(Number(value)) : mysqlText(String(value));
 
+/** All at once, and then back to how our quoting is read (sql-text.ts): a variable may have changed that. */
+function variablesSql(variables: JsonObject): readonly string[] {
+  const all = Object.entries(variables).map(
+    ([name, value]) => `SESSION ${mysqlName(name)} = ${sessionValue(value)}`,
+  );
+  if (all.length === 0) return [];
+  return [
+    `SET ${all.join(", ")}`,
+    "SET NAMES utf8mb4",
+    "SET SESSION sql_mode = REPLACE(@@SESSION.sql_mode, 'NO_BACKSLASH_ESCAPES', ',')",
+  ];
+}
+
 const sessionSql = ({ sql_log_bin, session_vars = {}, force_context }: Given): readonly string[] => [
   ...(sql_log_bin ? [] : ["SET SESSION sql_log_bin = 0"]),
-  ...Object.entries(session_vars).map(
-    ([name, value]) => `SET SESSION ${mysqlName(name)} = ${sessionValue(value)}`,
-  ),
+  ...variablesSql(session_vars),
   ...(force_context ? ["USE mysql"] : []),
 ];
 

@@ -19,6 +19,7 @@ import { readPrivileges } from "./parts/postgresql-privileges.ts";
 import {
   attributeOf,
   attributes,
+  forPsql,
   items,
   type RoleState,
   readRole,
@@ -26,7 +27,7 @@ import {
   roleRemoval,
   roleStatements,
 } from "./parts/postgresql-role.ts";
-import { injectionProblem, trustInput } from "./parts/postgresql-trust.ts";
+import { injectionProblem, looksSmuggled, trustInput } from "./parts/postgresql-trust.ts";
 import { postgresqlText } from "./parts/sql-text.ts";
 
 /** Templates that join lists leave empty items, and some twice. */
@@ -78,6 +79,9 @@ const args = defineArgs(
       const privileges = readPrivileges(priv ?? "", db);
       if ("refused" in privileges) return { message: privileges.refused, fix: privileges.fix };
       const texts = ["user", "password", "priv", "expires", "groups", "comment", "session_role"] as const;
+      const sql = given.quote_configuration_values ? [] : Object.values(given.configuration);
+      if (!given.trust_input && sql.some((value) => String(value).includes(";")))
+        return looksSmuggled("configuration");
       return injectionProblem(given, texts) ?? loginProblem(given);
     },
   },
@@ -106,8 +110,7 @@ function plan(given: Given, state: State): Plan {
     steps.push(postgresqlStep(`${why} the role ${given.user}`, command, given, databaseOf(given)));
   const found = `SELECT 1 FROM pg_roles WHERE rolname = ${postgresqlText(given.user)}`;
   if (create !== undefined) run("make", { sh: unlessDone, words: [`${found};`], statements: [create.sql] });
-  if (rest.length > 0)
-    run("change", { sh: "sql", statements: ["BEGIN", ...rest.map(({ sql }) => sql), "COMMIT"] });
+  if (rest.length > 0) run("change", { sh: "sql", statements: ["BEGIN", ...rest.map(forPsql), "COMMIT"] });
   // psql exits with 3 when the server refuses.
   if (isRemoved(given, state))
     run("remove", {

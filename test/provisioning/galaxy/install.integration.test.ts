@@ -100,6 +100,11 @@ describe("galaxy install", () => {
   });
 
   test.each([
+    [
+      "a path that is too long",
+      "p=$(printf '%0200d/' $(seq 15)); mkdir -p r/$p x/$p; mv x r/$p; trap 'rm -rf r' EXIT",
+      /take what came/,
+    ],
     ["a FIFO", "mkfifo r/files/x", /neither file nor folder/],
     ["no role", "rm -r r/tasks", /neither meta\/main.yml nor tasks/],
   ])("an archive with %s is refused, and leaves nothing", async (_, harm, error) => {

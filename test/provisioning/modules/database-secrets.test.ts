@@ -27,6 +27,7 @@ test.each<[string, JsonObject, string]>([
   ["postgresql_db", { name: "a" }, postgresql],
   ["postgresql_db", { name: "a", state: "dump", target: "/x" }, postgresql],
   ["postgresql_db", { name: "a", connect_params: { password: "new-secret" } }, postgresql],
+  ["postgresql_db", { name: "a", connect_params: { sslpassword: "new-secret" } }, postgresql],
   ["postgresql_user", { name: "a", password: "new-secret" }, postgresql],
 ])("%s %j shows no password: not in an argv, nor in what is told of it", async (name, given, said) => {
   const module = await loadModule(name);

@@ -32,7 +32,7 @@ describe("priv", () => {
 
   test("takes columns one by one", () => {
     expect(plain(wanted("shop.orders:SELECT (b, `A`),UPDATE(b)"))).toEqual({
-      "`shop`.`orders`": ["SELECT (`A`)", "SELECT (`B`)", "UPDATE (`B`)"],
+      "`shop`.`orders`": ["SELECT (`A`)", "SELECT (`b`)", "UPDATE (`b`)"],
     });
   });
 
@@ -64,7 +64,7 @@ test("SHOW GRANTS is read: names in backticks, options behind the account, no ro
   ];
   expect(plain(readGrants(lines))).toEqual({
     "*.*": ["REPLICATION CLIENT"],
-    "`x ON ``y`.`z TO`": ["GRANT", "INSERT (`A, B`)", "INSERT (`C`)", "SELECT"],
+    "`x ON ``y`.`z TO`": ["GRANT", "INSERT (`a, b`)", "INSERT (`c`)", "SELECT"],
     "`shop`.*": ["ALL"],
     "PROCEDURE `shop`.`p`": ["EXECUTE"],
   });
@@ -99,6 +99,23 @@ describe("what lies between is granted and revoked", () => {
       "GRANT SELECT ON `a`.* TO bob",
     ]);
     expect(sql("a.*:SELECT", "a.*:ALL")).toEqual(["GRANT ALL ON `a`.* TO bob"]);
+  });
+
+  test("a column is the same in any case, and is spelled as in its grant", () => {
+    expect(sql("a.t:SELECT(c,Dd)", "a.t:SELECT(C),UPDATE(dD)")).toEqual([
+      "REVOKE SELECT (`Dd`) ON `a`.`t` FROM bob",
+      "GRANT UPDATE (`Dd`) ON `a`.`t` TO bob",
+    ]);
+    expect(sql("a.t:SELECT(c)", "a.t:SELECT(C)", "subtract")).toEqual([
+      "REVOKE SELECT (`c`) ON `a`.`t` FROM bob",
+    ]);
+  });
+
+  test("a column that goes with its table is given again", () => {
+    expect(sql("a.t:SELECT,SELECT(c)", "a.t:SELECT(c)")).toEqual([
+      "REVOKE SELECT ON `a`.`t` FROM bob",
+      "GRANT SELECT (`c`) ON `a`.`t` TO bob",
+    ]);
   });
 
   test("GRANT alone needs USAGE", () => {

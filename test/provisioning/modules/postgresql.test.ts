@@ -143,3 +143,11 @@ describe("postgresql_db", () => {
     ]);
   });
 });
+
+test.each<JsonObject>([
+  { configuration: { a: "1; COPY" }, quote_configuration_values: false, trust_input: false },
+  { configuration: { a: "\0" } },
+  { connect_params: { sslpassword: "a\nhost=b" } },
+])("postgresql_user refuses %j", async (args) => {
+  expect(await isTaken("postgresql_user", { name: "u", ...args })).toBe(false);
+});

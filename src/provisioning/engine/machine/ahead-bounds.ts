@@ -6,6 +6,8 @@ import { isFramed } from "./question-frames.ts";
 
 export class AheadBounds {
   readonly #answers: AnswerStore;
+  /** What tasks have told the machine at their turn: it is no secret to it any more (rule: secrets wait). */
+  readonly told = new Set<string>();
   readonly #givenUp = new Set<string>();
   #window: number = limits.aheadTasks;
   /** What tasks of dear modules were asked ahead for already. */

@@ -209,6 +209,8 @@ function told<T>({ run }: PlayState, host: HostState, work: () => T): T {
 function becomeAtFirst(point: HostPoint, variables: TaskVariables): Become | undefined {
   try {
     const become = becomeOf(point, variables);
+    // Where facts are gathered that is the first task. Else one before it may stop the host (rule: secrets wait).
+    if (become?.password !== undefined && !point.host.gathersOnDemand) return undefined;
     return become?.user === "root" ? become : undefined;
   } catch (error) {
     // This is a hint only: a task that becomes somebody tells what is wrong.

@@ -14,6 +14,7 @@ import { questionKey } from "../machine/answer-store.ts";
 import { type Machine, NotContacted } from "../machine/machine.ts";
 import type { QuestionBy } from "../machine/message-types.ts";
 import { NotExpanded } from "../machine/shell-expansion.ts";
+import { connectionOf } from "../scope/connection-plan.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
 import { MissingFacts } from "../scope/missing-facts.ts";
 import { hasChosenTags } from "../scope/render-and-choose-tags.ts";
@@ -29,6 +30,7 @@ import { type SingleStatement, type Upcoming, upcomingStatements } from "../stat
 import { meetsServers } from "./far-reaching-tasks.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { actingUserOfTask, moduleContext, prepareTask } from "./prepare-task.ts";
+import { secretsAtStake } from "./secrets-in-questions.ts";
 
 export interface LookAhead {
   readonly work: HostTask;
@@ -98,6 +100,8 @@ class Search {
   readonly #unknown = new Set<string>();
   /** Tasks and items that are still looked at. */
   #left: number;
+  /** The task whose turn it is, while its further items are looked at. */
+  #atTurn: TaskPoint | undefined;
 
   constructor(from: Viewpoint) {
     this.#from = from;
@@ -109,7 +113,9 @@ class Search {
     if (inBulks) this.#left = Math.max(window, limits.bulkItems);
     // Also for the next items: each sees the result of the one before it.
     this.#noteRegistered(work.task);
+    this.#atTurn = work;
     if (loop !== undefined && this.#itemsBehind(work, loop) === "stop") return this.#found;
+    this.#atTurn = undefined;
     this.#left = window;
     return this.among(work.upcoming);
   }
@@ -219,12 +225,25 @@ class Search {
     const actingUser = actingUserOfTask(prepared);
     const open = questions.filter((question) => this.#isOpen({ actingUser, question }));
     const isDear = module.asksDearly === true && open.length > 0;
-    if (!isDear || machine.ahead.admitsDear(module.name, questions))
+    const tells = open.length === 0 ? [] : secretsAtStake(point, prepared, open);
+    if (tells.some((secret) => !machine.ahead.told.has(secret)) && !this.#isSureToCome(point, variables))
+      this.#noteBarrier(point, "its questions may hold a secret, so they wait for its turn");
+    else if (!isDear || machine.ahead.admitsDear(module.name, questions))
       for (const question of open) this.#add({ actingUser, question });
     // A command without `creates` or `removes`, and a module of others, is executed for sure: answers to what follows
     // would be stale.
     const acts = module.alwaysActs === true && (questions.length === 0 || module.judgesItself === true);
     return acts ? this.#barrier(point, alwaysActs) : "go on";
+  }
+
+  /** An item that fails does not end its loop, so those behind it come to this machine all the same (rule: secrets wait). */
+  #isSureToCome(point: TaskPoint, variables: TaskVariables): boolean {
+    const { play, machine } = this.#from;
+    return (
+      point === this.#atTurn &&
+      point.task.loop?.breakWhen.length === 0 &&
+      play.run.machines.ifEntered(connectionOf(point, variables)) === machine
+    );
   }
 
   #isOpen(asked: QuestionBy): boolean {

@@ -11,6 +11,7 @@ import { OwedNotes } from "../handlers/owed-notes.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { Reply } from "../machine/message-types.ts";
+import { isFramed } from "../machine/question-frames.ts";
 import type { RsyncDelegate } from "../machine/relay-rsync.ts";
 import { isLostConnection } from "../machine/steps-after-lost-reply.ts";
 import { DeadlinePassed, msUntil } from "../machine/task-deadline.ts";
@@ -20,6 +21,7 @@ import type { TaskJob } from "./async-jobs.ts";
 import { bulkBehind, foundAt, type NotifyingBulk } from "./bulk-items.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import type { Acted, Action, Asked, Lost, ModuleHost } from "./run-module.ts";
+import { secretsSent } from "./secrets-in-questions.ts";
 import { takenSteps } from "./step-failure.ts";
 
 export interface TaskAttempt {
@@ -74,7 +76,7 @@ export class HostMessages implements ModuleHost {
 
   async #ask(questions: readonly Question[]): Promise<Answers> {
     const { machine, actingUser, stepTimeoutMs, deadline } = this.#attempt;
-    const ahead = this.#questionsAhead(false, undefined);
+    const ahead = this.#questionsAhead(questions, false, undefined);
     const reply = await machine.send({
       actingUser,
       steps: [],
@@ -121,7 +123,7 @@ export class HostMessages implements ModuleHost {
       found: (path) => foundAt(path, asked),
       bulk,
       own: [...questions, ...(bulk?.items ?? []).flatMap(({ after }) => after)],
-      ahead: this.#questionsAhead(true, bulk),
+      ahead: this.#questionsAhead(questions, true, bulk),
       stepTimeoutMs,
       // The time of the items behind is not this one's.
       deadline: bulk === undefined ? deadline : undefined,
@@ -129,8 +131,12 @@ export class HostMessages implements ModuleHost {
     });
   }
 
-  #questionsAhead(acts: boolean, bulk: NotifyingBulk | undefined) {
+  #questionsAhead(own: readonly Question[], acts: boolean, bulk: NotifyingBulk | undefined) {
     const { work, machine, loop } = this.#attempt;
+    // Ports and addresses are asked by the controller, and no shell gets the environment for them.
+    const framed = own.filter(isFramed);
+    if (acts || framed.length > 0)
+      for (const secret of secretsSent(work, this.#attempt, framed)) machine.ahead.told.add(secret);
     const last = bulk?.items.at(-1);
     return questionsAhead({
       work,

@@ -23,7 +23,7 @@ const synonyms: Readonly<Record<string, string>> = {
 const bare = (name: string): string =>
   name.trim().replace(/^`(.*)`$/s, (_, inner: string) => inner.replaceAll("``", "`"));
 
-/** One for each column; their case means nothing. */
+/** One for each column. */
 function privilegesIn(text: string): readonly string[] {
   const parts = text.match(/(?:`(?:[^`]|``)*`|\((?:`(?:[^`]|``)*`|[^`)])*\)|[^,`(])+/g) ?? [];
   return parts.flatMap((part) => {
@@ -32,7 +32,7 @@ function privilegesIn(text: string): readonly string[] {
     const name = synonyms[given] ?? given;
     if (name === "" || name === "USAGE") return [];
     const each = columns?.match(/(?:`(?:[^`]|``)*`|[^,`])+/g);
-    return each?.map((column) => `${name} (${mysqlName(bare(column).toUpperCase())})`) ?? [name];
+    return each?.map((column) => `${name} (${mysqlName(bare(column))})`) ?? [name];
   });
 }
 
@@ -122,9 +122,20 @@ function changeAt(have: ReadonlySet<string>, want: ReadonlySet<string>, mode: Pr
     return { grant: [], revoke: [...other].filter(isMeant) };
   }
   const hasThemAll = mode === "append" && have.has("ALL");
-  const grant = without(want, have).filter((name) => isOption(name) || !hasThemAll);
   const extra = mode === "append" ? [] : without(have, want);
-  return { grant, revoke: want.has("ALL") ? extra.filter(isOption) : extra };
+  const revoke = want.has("ALL") ? extra.filter(isOption) : extra;
+  // What is taken for a table is taken for its columns too.
+  const kept = new Set([...have].filter((name) => !revoke.includes(name.replace(columnPart, ""))));
+  return { grant: without(want, kept).filter((name) => isOption(name) || !hasThemAll), revoke };
+}
+
+const columnPart = / \(.*/s;
+
+/** A column is the same in any case, but MariaDB finds its grant only by the spelling that it was given with. */
+function spelledAs(have: ReadonlySet<string>, want: ReadonlySet<string>): ReadonlySet<string> {
+  const columns = [...have, ...want].flatMap((name) => columnPart.exec(name)?.[0] ?? []);
+  const first = (column: string) => columns.find((each) => each.toLowerCase() === column.toLowerCase());
+  return new Set([...want].map((name) => name.replace(columnPart, (column) => first(column) ?? column)));
 }
 
 /** `keepsOthers`: what stands at places that the task does not name stays. */
@@ -135,10 +146,10 @@ export function changesOf(
 ): readonly GrantChange[] {
   const others = mode === "replace" && !keepsOthers ? [...current.keys()] : [];
   return [...new Set([...others, ...wanted.keys()])]
-    .map((place) => ({
-      place,
-      ...changeAt(current.get(place) ?? none, wanted.get(place) ?? none, mode),
-    }))
+    .map((place) => {
+      const have = current.get(place) ?? none;
+      return { place, ...changeAt(have, spelledAs(have, wanted.get(place) ?? none), mode) };
+    })
     .filter(({ grant, revoke }) => grant.length + revoke.length > 0);
 }
 

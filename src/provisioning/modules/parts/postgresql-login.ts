@@ -10,6 +10,7 @@ import type { ScriptAnswer, ScriptQuestion } from "../../host/question.ts";
 import { tempSh } from "../../host/steady-folder.ts";
 import type { Step } from "../../host/step.ts";
 import { bytesOf, linesSaid, textOf } from "../../module-kit/answers.ts";
+import { isLibpqSecret } from "../../module-kit/argument-secrets.ts";
 import { choice, map, path, text, whole } from "../../module-kit/arguments.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
 import { distrustIn, vetFirstSh } from "../../module-kit/vet-paths.ts";
@@ -70,32 +71,60 @@ function parametersOf(login: PostgresqlLogin, database: string | undefined): Rea
   );
 }
 
-/** libpq cannot read a password file's line that goes on in the next one. */
-export const loginProblem = (login: PostgresqlLogin): string | undefined =>
-  /[\n\r]/.test(parametersOf(login, undefined).get("password") ?? "")
-    ? "login_password has a line break, which PostgreSQL's clients cannot send"
-    : undefined;
+/** Secrets that libpq takes from no variable. They go into a service's file, unless the task names a service of its own. */
+const ofService = (parameters: ReadonlyMap<string, string>): ReadonlyMap<string, string> =>
+  new Map(
+    [...parameters].filter(
+      ([name]) => name !== "password" && isLibpqSecret(name) && !parameters.has("service"),
+    ),
+  );
+
+const hasNul = (value: unknown): boolean =>
+  typeof value === "object" && value !== null
+    ? Object.entries(value).flat().some(hasNul)
+    : String(value).includes("\0");
+
+/** `login`: all arguments of the task. */
+export function loginProblem(login: PostgresqlLogin): string | undefined {
+  // psql would lose the rest of that line, with the quote that ends the value.
+  if (hasNul(login)) return "an argument has a NUL character, which PostgreSQL cannot keep";
+  const parameters = parametersOf(login, undefined);
+  // libpq cannot read a line of its files that goes on in the next one.
+  if (/[\n\r]/.test(parameters.get("password") ?? ""))
+    return "login_password has a line break, which PostgreSQL's clients cannot send";
+  const [odd] = [...ofService(parameters)].find(([, value]) => /[\n\r]|\s$/.test(value)) ?? [];
+  return odd && `${odd} has a line break or ends with a blank, which PostgreSQL's clients read from no file`;
+}
 
 interface Connection {
   /** Host, port and user: Debian's psql picks its version by these. */
   readonly words: readonly string[];
   /** As a line of a password file holds it. */
   readonly password: string;
+  /** Lines of a service's file. */
+  readonly service: string;
   readonly isLocal: boolean;
 }
 
 function connectionOf(login: PostgresqlLogin, database: string | undefined): Connection {
   const parameters = parametersOf(login, database);
   const get = (name: string): string => parameters.get(name) ?? "";
-  const others = [...parameters].filter(([name]) => !["host", "port", "user", "password"].includes(name));
+  const hidden = ofService(parameters);
+  const apart = ["host", "port", "user", "password", ...hidden.keys()];
+  const others = [...parameters].filter(([name]) => !apart.includes(name));
   const info = others.map(([name, value]) => `${name}='${value.replaceAll(/[\\']/g, "\\$&")}'`).join(" ");
   return {
     words: [get("host"), get("port"), get("user"), info],
     password: get("password").replaceAll(/[\\:]/g, "\\$&"),
+    service: [...hidden].map(([name, value]) => `${name}=${value}`).join("\n"),
     isLocal: /^(|localhost|127\..*|::1|[/@].*)$/.test(get("host")),
   };
 }
 
+/**
+ * One file serves for the password and the service: libpq passes over the lines of the other. The owner of a database sets
+ * its search_path, and with that would choose what our operators and functions run.
+ */
 const clientSh = `[ -z "$1" ] || export PGHOST="$1"
 [ -z "$2" ] || export PGPORT="$2"
 export PGUSER="\${3:-\${PGUSER:-postgres}}"; info=$4; shift 4
@@ -103,14 +132,20 @@ own=; ${cleanUpSh('[ -z "$own" ] || rm -f -- "$own"')}
 ${tempSh}
 if [ -n "$password" ]; then own=$(temp) && printf '*:*:*:*:%s\\n' "$password" >"$own" || exit 9
 unset PGPASSWORD; export PGPASSFILE="$own"; fi
-sql() { PGCLIENTENCODING=UTF8 psql -XqAtw -v ON_ERROR_STOP=1 -d "$info"; }`;
+if [ -n "$service" ]; then
+[ -z "$PGSERVICE" ] || { echo 'PGSERVICE does not go with sslpassword and its kin: write "service" into connect_params' >&2; exit 9; }
+own=\${own:-$(temp)} && printf '[provision]\\n%s\\n' "$service" >>"$own" || exit 9
+export PGSERVICEFILE="$own"; info="$info service=provision"; fi
+sql() { { echo 'SET search_path = pg_catalog, pg_temp;'; cat; } | PGCLIENTENCODING=UTF8 psql -XqAtw -v ON_ERROR_STOP=1 -d "$info"; }`;
 
-/** $1 the password, $2 SQL. */
+/** $1 the password, $2 SQL, $7 the service. */
 const askSh = `command -v psql >/dev/null || exit 7
-password=$1 asked=$2; shift 2; ${clientSh}
+password=$1 asked=$2 service=$7; shift 2; ${clientSh}
 printf '%s\\n' "$asked" | sql`;
 
-const loginSh = `IFS= read -r password; ${clientSh}`;
+/** On stdin stand the password and, if there is one, the service up to an empty line. */
+const loginSh = (service: string): string =>
+  `IFS= read -r password; service=${service && `$(while IFS= read -r line && [ -n "$line" ]; do printf '%s\\n' "$line"; done)`}\n${clientSh}`;
 
 const asRole = ({ session_role }: PostgresqlLogin): string =>
   session_role === undefined ? "" : `SET ROLE ${postgresqlName(session_role)};\n`;
@@ -121,13 +156,13 @@ export function askPostgresql(
   login: PostgresqlLogin,
   database: string | undefined,
 ): ScriptQuestion {
-  const { words, password, isLocal } = connectionOf(login, database);
+  const { words, password, service, isLocal } = connectionOf(login, database);
   const parameters = parametersOf(login, database);
   const files = ["sslrootcert", "sslcert", "sslkey"].map((name) => parameters.get(name));
   return {
     of: "script",
     sh: vetFirstSh({ files }) + askSh,
-    args: [password, asRole(login) + sql, ...words],
+    args: [password, asRole(login) + sql, ...words, ...(service === "" ? [] : [service])],
     ...(isLocal ? {} : { atItsTurn: true }),
   };
 }
@@ -169,13 +204,13 @@ export function postgresqlStep(
   login: PostgresqlLogin,
   database: string | undefined,
 ): Step {
-  const { words: place, password } = connectionOf(login, database);
+  const { words: place, password, service } = connectionOf(login, database);
   const sql = statements.map((statement) => `${statement};\n`).join("");
   return {
     do: "run",
     why,
-    argv: ["sh", "-c", `${loginSh}\n${sh}`, "sh", ...place, ...words],
-    stdin: bytesOf(`${password}\n${sql === "" ? "" : asRole(login)}${sql}`),
+    argv: ["sh", "-c", `${loginSh(service)}\n${sh}`, "sh", ...place, ...words],
+    stdin: bytesOf(`${password}\n${service && `${service}\n\n`}${sql === "" ? "" : asRole(login)}${sql}`),
     okCodes,
   };
 }

@@ -94,7 +94,14 @@ export const items = (value: JsonValue | undefined): readonly JsonValue[] =>
 export interface Statement {
   readonly sql: string;
   readonly shown: string;
+  /** A part of it is the task's own SQL. */
+  readonly isUnquoted?: boolean;
 }
+
+/** psql would obey a backslash or a :name in the task's own SQL. What \gexec gets, it passes on unread. */
+export const forPsql = ({ sql, isUnquoted }: Statement): string =>
+  isUnquoted === true ? `SELECT ${postgresqlText(sql)} \\gexec\n` : sql;
+
 const plain = (sql: string): Statement => ({ sql, shown: sql });
 
 const together = (words: string, parts: readonly Statement[]): Statement => ({
@@ -143,8 +150,10 @@ function settings(wanted: WantedRole, { role }: RoleState): readonly Statement[]
     .map(([name, value]) => [name, String(value)] as const)
     .filter(([name, value]) => current.get(name) !== value)
     .map(([name, value]) => {
-      const sql = wanted.quote_configuration_values ? postgresqlText(value) : value;
-      return plain(`${alter} SET ${postgresqlName(name)} TO ${sql}`);
+      const start = `${alter} SET ${postgresqlName(name)} TO`;
+      return wanted.quote_configuration_values
+        ? plain(`${start} ${postgresqlText(value)}`)
+        : { ...plain(`${start} ${value}`), isUnquoted: true };
     });
   const others = wanted.reset_unspecified_configuration ? [...current.keys()] : [];
   const reset = others.filter((name) => !Object.hasOwn(wanted.configuration, name));

@@ -17,9 +17,10 @@ export function injectionProblem<Given extends { readonly trust_input: boolean }
 ): ArgumentProblem | undefined {
   if (given.trust_input) return undefined;
   const odd = names.find((name) => [given[name] ?? []].flat().some((each) => smuggled.test(String(each))));
-  if (odd === undefined) return undefined;
-  return {
-    message: `"${odd}" looks like SQL, and is potentially dangerous`,
-    fix: "if it is meant so, leave out trust_input: false",
-  };
+  return odd === undefined ? undefined : looksSmuggled(odd);
 }
+
+export const looksSmuggled = (name: string): ArgumentProblem => ({
+  message: `"${name}" looks like SQL, and is potentially dangerous`,
+  fix: "if it is meant so, leave out trust_input: false",
+});

@@ -179,6 +179,7 @@ describe("MySQL", () => {
 });
 
 describe("PostgreSQL", () => {
+  const path = "SET search_path = pg_catalog, pg_temp;";
   const psql = `echo "$PGHOST,$PGPORT,$PGUSER,$PGPASSWORD,$PGCLIENTENCODING"; cat \${PGPASSFILE:+"$PGPASSFILE"} -`;
   const login = {
     login_host: "db",
@@ -193,10 +194,20 @@ describe("PostgreSQL", () => {
   test("questions and steps give psql the place by its environment, and the password by a file that goes", () => {
     const t = scratch({ psql });
     t.env.PGPASSWORD = "other";
-    const wanted = printed("db,5433,ann,,UTF8", "*:*:*:*: a\\:b\\\\c\\:", 'SET ROLE "boss";', "A;");
+    const wanted = printed("db,5433,ann,,UTF8", "*:*:*:*: a\\:b\\\\c\\:", path, 'SET ROLE "boss";', "A;");
     expect(t.ask(askPostgresql("A;", login, "shop"))).toEqual(wanted);
     expect(t.act(postgresqlStep("", { sh: "sql", statements: ["A"] }, login, "shop"))).toEqual(wanted);
     const call = "psql|-XqAtw|-v|ON_ERROR_STOP=1|-d|dbname='shop' sslmode='require' options='it\\'s\\\\'";
+    expect([t.calls(), t.tree("tmp")]).toEqual([[call, call], {}]);
+  });
+
+  test("the passphrase of a key goes by the file of a service", () => {
+    const t = scratch({ psql: 'cat "$PGSERVICEFILE" -' });
+    const withKey = { ssl_mode: "require", connect_params: { sslpassword: " it's" } };
+    const wanted = printed("[provision]", "sslpassword= it's", path, "A;");
+    expect(t.act(postgresqlStep("", { sh: "sql", statements: ["A"] }, withKey, undefined))).toEqual(wanted);
+    expect(t.ask(askPostgresql("A;", withKey, undefined))).toEqual(wanted);
+    const call = "psql|-XqAtw|-v|ON_ERROR_STOP=1|-d|sslmode='require' service=provision";
     expect([t.calls(), t.tree("tmp")]).toEqual([[call, call], {}]);
   });
 
@@ -206,10 +217,10 @@ describe("PostgreSQL", () => {
     const question = askPostgresql("A;", { ssl_mode: "prefer", ca_cert: "" }, undefined);
     expect(t.ask(question)).toEqual({ ...silent, code: 7 });
     t.standIn("bin/psql", psql);
-    expect(t.ask(question)).toEqual(printed(",,postgres,,UTF8", "A;"));
+    expect(t.ask(question)).toEqual(printed(",,postgres,,UTF8", path, "A;"));
     Object.assign(t.env, { PGHOST: "h", PGPORT: "1", PGUSER: "u", PGPASSWORD: "p" });
     expect([t.ask(question), t.calls()[0]]).toEqual([
-      printed("h,1,u,p,UTF8", "A;"),
+      printed("h,1,u,p,UTF8", path, "A;"),
       "psql|-XqAtw|-v|ON_ERROR_STOP=1|-d|sslmode='prefer'",
     ]);
   });
@@ -218,7 +229,9 @@ describe("PostgreSQL", () => {
     ["SELECT 1", 0],
     ["SELECT 0", 3],
   ])("a refused statement after which %s ends with %i", (check, code) => {
-    const t = scratch({ psql: 'read -r verb what; [ "$verb" = SELECT ] || exit 3; echo "$what"' });
+    const t = scratch({
+      psql: 'read -r path; read -r verb what; [ "$verb" = SELECT ] || exit 3; echo "$what"',
+    });
     expect(
       t.act(
         postgresqlStep(

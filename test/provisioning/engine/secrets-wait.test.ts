@@ -1,0 +1,60 @@
+/** What a host is told before a task's turn (rule: secrets wait). */
+import { expect, test } from "vitest";
+import { SecretMask } from "../../../src/base/secret-mask.ts";
+import { madeUp, runTasks, type World } from "../../support/table-hosts.ts";
+
+const look = (path: string, more = ""): string => `look: {path: "/${path}"}, ${more}`;
+const modules = {
+  // As a client's option file would, it writes its argument in a way of its own.
+  login: madeUp({
+    ask: ({ add = "" }) => [{ of: "script", sh: "x", args: [[...add].join("\\")] }],
+    plan: () => ({ steps: [], diffs: [] }),
+  }),
+};
+async function trips(tasks: readonly string[], keywords = "", request: World["request"] = {}) {
+  const mask = new SecretMask(new Set(["hush"]));
+  return (await runTasks(tasks, { modules, request: { mask, ...request } }, keywords)).trips;
+}
+const password = "become: true, vars: {ansible_become_password: pw}";
+
+test.each([
+  look("hush"),
+  look("b", "no_log: true"),
+  look("b", "environment: {A: b}"),
+  look("b", password),
+  look("{{ item }}", "loop: [b, c], no_log: true"),
+  "login: {add: hush}",
+  "login: {add: 'http://u:p@h'}",
+  "login: {add: x, connect_params: {sslpassword: p}}",
+  "login: {name: ['git+http://u:p@h']}",
+])("a host that is stopped hears nothing of %s", async (task) => {
+  for (const gate of ["assert: {that: false}", "debug: {msg: '{{ x }}'}", look("a", "failed_when: true")])
+    expect(await trips([look("a"), gate, task, look("z")])).toEqual(["ahead /a /z"]);
+  expect(await trips([look("a", "until: true, failed_when: true"), task])).toEqual(["ask /a"]);
+});
+
+test.each<[string, string[], string, string[]]>([
+  ["a play's environment", [look("a"), look("b")], "environment: {A: b}", ["ask /a | ahead /b"]],
+  [
+    "but not for another value",
+    [look("a"), look("b", "environment: {A: c}"), look("c")],
+    "environment: {A: b}",
+    ["ask /a | ahead /c", "ask /b"],
+  ],
+  ["a value of a vault", [look("hush/a"), look("hush/b")], "", ["ask /hush/a | ahead /hush/b"]],
+  ["the password of become", [look("a"), look("b")], password, ["ask /a | ahead /b(root)"]],
+  ["a loop", [look("{{ item }}", "loop: [a, b, c], no_log: true")], "", ["ask /a | ahead /b /c"]],
+  [
+    "but not one that may end early",
+    [look("{{ item }}", "loop: [a, hush], loop_control: {break_when: true}")],
+    "",
+    ["ahead /a"],
+  ],
+  ["nor what a file shall hold", ["look: {path: /a, add: hush}"], "", ["ahead /a"]],
+])("waiting is paid once: %s", async (_, tasks, keywords, wanted) => {
+  expect(await trips(tasks, keywords)).toEqual(wanted);
+});
+
+test("no_log of the toolkit's roles holds no question back", async () => {
+  expect(await trips([look("a", "no_log: true")], "", { isOwnRole: () => true })).toEqual(["ahead /a"]);
+});

@@ -1,0 +1,25 @@
+import { expect, test } from "vitest";
+import { refuseLocalDependency } from "../../../src/provisioning/galaxy/local-dependencies.ts";
+import { roleNamed } from "../../../src/provisioning/galaxy/requirements.ts";
+
+const role = (src: string) => roleNamed(src, (path) => path);
+const check = (src: string, by: string) => () =>
+  refuseLocalDependency(role(src), role(by), [role("/named")], "/roles");
+
+test.each([
+  "/own/c",
+  "/own/c.tar.gz",
+  "file:///own/c.tgz",
+  "git+file:///own/c",
+  "git+../c",
+  "/roles/a.webs/c",
+])("only what lay on this machine may depend on %s", (src) => {
+  for (const by of ["a.web", "https://h/web.tgz", "git@h:web.git"])
+    expect(check(src, by)).toThrow("is on this machine");
+  for (const by of ["/web", "git+file:///web"]) expect(check(src, by)).not.toThrow();
+});
+
+test.each(["a.base", "git@h:c.git", "https://h/c.tgz", "/named", "/roles/a.web/c"])(
+  "anything may depend on %s",
+  (src) => expect(check(src, "a.web")).not.toThrow(),
+);
