@@ -3,6 +3,7 @@ import { LiveShell } from "../../../src/provisioning/transport/live-shell.ts";
 import type { Frame, FrameResult, Session } from "../../../src/provisioning/transport/session.ts";
 import type { ShellConnection } from "../../../src/provisioning/transport/shell-connection.ts";
 import { runText } from "../../support/run-playbook.ts";
+import { LoggingHosts } from "./logging-hosts.ts";
 
 const silent: FrameResult = {
   skipped: false,
@@ -41,3 +42,19 @@ test("after the first question that it leaves open, it is asked no further one",
   });
   expect([summary.exitCode, asked.length]).toEqual([4, 1]);
 });
+
+test.each([
+  ["{}", true],
+  ["{ansible_become_password: pw}", false],
+])(
+  "with %s root's shell is opened before a task needs it: %s (rule: secrets wait)",
+  async (vars, isOpened) => {
+    const hosts = new LoggingHosts();
+    await runText({
+      inventory: "a\n",
+      playbook: `- {hosts: all, gather_facts: false, become: true, vars: ${vars}, tasks: [{fail: }, {ping: }]}\n`,
+      openSession: hosts.openSession,
+    });
+    expect(hosts.log.includes("a root shell")).toBe(isOpened);
+  },
+);

@@ -102,7 +102,7 @@ describe("galaxy install", () => {
   test.each([
     [
       "a path that is too long",
-      "p=$(printf '%0200d/' $(seq 15)); mkdir -p r/$p x/$p; mv x r/$p; trap 'rm -rf r' EXIT",
+      "p=$(printf '%0200d/' $(seq 15)); mkdir -p r/$p; ln -s $p r/s; tar cf r.tar r; mkdir -p r/s/$p; tar rf r.tar r/s/$p; rm -rf r; exit",
       /take what came/,
     ],
     ["a FIFO", "mkfifo r/files/x", /neither file nor folder/],
