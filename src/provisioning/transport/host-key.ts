@@ -180,7 +180,19 @@ async function judge(settings: SshSettings, shown: Shown): Promise<boolean> {
   }
   if (verdicts.some(({ is }) => is === "known")) return true;
   for (const each of verdicts) if (each.is === "changed") throw changedKey({ settings, key, ...each });
-  return false;
+  return isKnownWithoutPort(settings, key, files);
+}
+
+/**
+ * As for ssh, where nothing is listed for this port: sshd may have moved. Another key there says nothing, as a second
+ * server may listen on this port.
+ */
+function isKnownWithoutPort(settings: SshSettings, key: Buffer, files: readonly ReadFile[]): boolean {
+  const name = principalOf(settings);
+  if (name === nameOf(settings)) return false;
+  const verdicts = files.map(({ file, lines }) => ({ file, ...judgeHostKey(lines, name, key) }));
+  for (const each of verdicts) if (each.is === "revoked") throw revokedKey({ settings, key, ...each });
+  return verdicts.some(({ is }) => is === "known");
 }
 
 function refuseRevoked(

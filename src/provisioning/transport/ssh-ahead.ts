@@ -7,7 +7,7 @@
 import type { Duplex } from "node:stream";
 import type { Client, ParsedKey } from "ssh2";
 import { limits } from "./limits.ts";
-import { isCertified, logInCertified } from "./ssh-certificates.ts";
+import { isCertified, isOnToken, logInCertified } from "./ssh-certificates.ts";
 
 interface Protocol {
   authPK(user: string, key: unknown, algorithm: string | undefined, sign?: Signer): void;
@@ -40,7 +40,7 @@ export function signAtOnce(client: Client): void {
   protocol.authPK = (user, key, algorithm, sign) => {
     const isOurs = sign === undefined && isPrivate(key) && algorithm !== "ssh-rsa";
     const signer = isOurs ? signerOf(key, algorithm) : sign;
-    if (isCertified(key)) logInCertified(protocol, { user, key, algorithm, sign: signer });
+    if (isCertified(key) || isOnToken(key)) logInCertified(protocol, { user, key, algorithm, sign: signer });
     else ask.call(protocol, user, key, algorithm, signer);
   };
 }

@@ -1,9 +1,10 @@
 /** What a login is tried with, in order, and how that is told when nothing fits. */
 import { readFile } from "node:fs/promises";
-import { homedir } from "node:os";
 import type { AnyAuthMethod, ParsedKey, SignCallback, SigningRequestOptions } from "ssh2";
 import type { Ssh2 } from "./load-ssh2.ts";
-import { certificatesOfAgent, certified, isCertified, readCertificate } from "./ssh-certificates.ts";
+import { type AgentKey, keysOfAgent } from "./ssh-agent.ts";
+import { certified, isCertified, readCertificate } from "./ssh-certificates.ts";
+import { loadKey, publicKeyOf, shown } from "./ssh-key-files.ts";
 import type { Late } from "./ssh-late.ts";
 import type { SshSettings } from "./ssh-settings.ts";
 
@@ -19,31 +20,20 @@ export interface LoginPlan {
   readonly leftOut: readonly string[];
 }
 
-const shown = (path: string): string => path.replace(homedir(), "~");
-
 export async function planLogin(
   ssh2: Ssh2,
   settings: SshSettings,
   late: Late = (callback) => callback,
 ): Promise<LoginPlan> {
   const { user: username, password, logins } = settings;
-  const leftOut: string[] = [];
-  const keys: { file: string; key: ParsedKey }[] = [];
-  for (const file of settings.identityFiles) {
-    const key = await loadKey(ssh2, file, settings);
-    if (typeof key === "string") leftOut.push(key);
-    else keys.push({ file, key });
-  }
+  const keys = logins.includes("publickey") ? await planKeys(ssh2, settings, late) : undefined;
   const attempts: Readonly<Record<string, readonly Attempt[]>> = {
-    publickey: [
-      ...(await Promise.all(keys.map((each) => attemptsOf(each, settings)))).flat(),
-      ...(settings.agent === undefined ? [] : [agentAttempt(ssh2, settings, settings.agent, { keys, late })]),
-    ],
+    publickey: keys?.attempts ?? [],
     password:
       password === undefined ? [] : [{ label: "password", method: { type: "password", username, password } }],
     "keyboard-interactive": password === undefined ? [] : [answering(username, password)],
   };
-  return { attempts: logins.flatMap((login) => attempts[login] ?? []), leftOut };
+  return { attempts: logins.flatMap((login) => attempts[login] ?? []), leftOut: keys?.leftOut ?? [] };
 }
 
 const answering = (username: string, password: string): Attempt => ({
@@ -55,95 +45,81 @@ const answering = (username: string, password: string): Attempt => ({
   },
 });
 
+/**
+ * A hardened sshd allows two or three tries (MaxAuthTries), so no key is tried twice, and the order counts. It is that
+ * of ssh: files whose key the agent holds, the agent's other keys, the other files. But files that the user has named
+ * do not wait behind a full agent.
+ */
+async function planKeys(ssh2: Ssh2, settings: SshSettings, late: Late): Promise<LoginPlan> {
+  const { agent, user: username } = settings;
+  const inAgent = agent === undefined ? [] : await keysOfAgent(ssh2, agent, settings.connectTimeoutMs);
+  const byAgent: ByAgent = (label, held) => ({
+    label,
+    method: { type: "agent", username, agent: agentWith(ssh2, held, late) },
+  });
+  const [both, inFiles, leftOut]: [Attempt[], Attempt[], string[]] = [[], [], []];
+  let others = [...inAgent].sort((a, b) => Number(isCertified(b.key)) - Number(isCertified(a.key)));
+  for (const file of settings.identityFiles) {
+    const plain = inAgent.length === 0 ? undefined : await publicKeyOf(file);
+    const isHeld = inAgent.some((each) => plain?.equals(each.plain));
+    // No passphrase is asked for a key that the agent holds.
+    const key = await loadKey(ssh2, file, isHeld ? { ...settings, askSecret: undefined } : settings);
+    const own = typeof key === "string" ? undefined : key;
+    const held = others.filter((each) => (own?.getPublicSSH() ?? plain)?.equals(each.plain));
+    others = others.filter((each) => !held.includes(each));
+    if (typeof key === "string" && !isHeld) leftOut.push(key);
+    else
+      (held.length > 0 ? both : inFiles).push(...(await attemptsOf({ file, own, held, byAgent }, settings)));
+  }
+  const rest = settings.identitiesOnly ? [] : others.map((held) => byAgent("agent", held));
+  return {
+    attempts: [...both, ...(settings.namedIdentities ? [inFiles, rest] : [rest, inFiles]).flat()],
+    leftOut,
+  };
+}
+
+type ByAgent = (label: string, held: AgentKey) => Attempt;
+
 interface KeyFile {
   readonly file: string;
-  readonly key: ParsedKey;
+  /** The private key, where it can be read. */
+  readonly own: ParsedKey | undefined;
+  /** What the agent has of it: the key, and certificates. */
+  readonly held: readonly AgentKey[];
+  readonly byAgent: ByAgent;
 }
 
-/** With its certificates first: those that are named, and the one that lies beside it. */
-async function attemptsOf({ file, key }: KeyFile, settings: SshSettings): Promise<readonly Attempt[]> {
+/** With its certificates first: those that are named, the one that lies beside it, the agent's. */
+async function attemptsOf({ file, own, held, byAgent }: KeyFile, settings: SshSettings): Promise<Attempt[]> {
   const { user: username, certificateFiles } = settings;
-  const label = `key "${shown(file)}"`;
+  const name = `key "${shown(file)}"`;
+  const signer = held.find(({ key }) => !isCertified(key));
+  const plain = own ?? signer?.key;
+  const attempt = (label: string, key: ParsedKey): Attempt =>
+    own === undefined && signer !== undefined
+      ? byAgent(label, { ...signer, key })
+      : { label, method: { type: "publickey", username, key } };
   const attempts: Attempt[] = [];
+  let certificates = held.filter(({ key }) => isCertified(key));
   for (const path of new Set([...certificateFiles, `${file}-cert.pub`])) {
     const blob = readCertificate(await readFile(path, "utf8").catch(() => ""));
-    const own = blob && certified(key, blob);
-    if (own !== undefined)
-      attempts.push({
-        label: `${label} with certificate "${shown(path)}"`,
-        method: { type: "publickey", username, key: own },
-      });
+    const key = blob && plain && certified(plain, blob);
+    if (key === undefined) continue;
+    attempts.push(attempt(`${name} with certificate "${shown(path)}"`, key));
+    certificates = certificates.filter((each) => !each.key.getPublicSSH().equals(key.getPublicSSH()));
   }
-  return [...attempts, { label, method: { type: "publickey", username, key } }];
+  attempts.push(...certificates.map((each) => byAgent(`${name} with the agent's certificate`, each)));
+  return plain === undefined ? attempts : [...attempts, attempt(name, plain)];
 }
 
-interface ForAgent {
-  readonly keys: readonly KeyFile[];
-  readonly late: Late;
+/** For ssh2: an agent that has this one key. */
+function agentWith(ssh2: Ssh2, { key, sign }: AgentKey, late: Late): InstanceType<Ssh2["OpenSSHAgent"]> {
+  const agent = new ssh2.OpenSSHAgent("");
+  agent.getIdentities = (answer) => queueMicrotask(() => late(answer)(undefined, [key]));
+  agent.sign = ((_key: ParsedKey, bytes: Buffer, options: SigningRequestOptions, give: SignCallback) =>
+    sign(bytes, options, late(give))) as typeof agent.sign;
+  return agent;
 }
-
-function agentAttempt(ssh2: Ssh2, settings: SshSettings, socket: string, { keys, late }: ForAgent): Attempt {
-  const agent = new ssh2.OpenSSHAgent(socket);
-  const wanted = new Set(keys.map(({ key }) => key.getPublicSSH().toString("base64")));
-  const all = agent.getIdentities.bind(agent);
-  const sign = agent.sign.bind(agent);
-  agent.sign = ((key: ParsedKey, bytes: Buffer, options: SigningRequestOptions, give: SignCallback) =>
-    sign(key, bytes, options, late(give))) as typeof agent.sign;
-  agent.getIdentities = (callback) => {
-    const answer = late(callback);
-    all((error, identities = []) => {
-      certificatesOfAgent(ssh2, socket).then(
-        (certificates) => {
-          const every = [...certificates, ...identities];
-          const isWanted = (each: unknown): boolean => wanted.has(publicPart(ssh2, each));
-          answer(error, settings.identitiesOnly ? every.filter(isWanted) : every);
-        },
-        (failure: Error) => answer(failure),
-      );
-    });
-  };
-  return { label: "agent", method: { type: "agent", username: settings.user, agent } };
-}
-
-/** Of a certificate: that of its key. */
-function publicPart(ssh2: Ssh2, identity: unknown): string {
-  const key = isCertified(identity)
-    ? (Object.getPrototypeOf(identity) as ParsedKey)
-    : ssh2.parseKey(identity as Buffer);
-  return key instanceof Error ? "" : key.getPublicSSH().toString("base64");
-}
-
-/** A key is read, and its passphrase asked for, once for all hosts. */
-const loaded = new Map<string, Promise<ParsedKey | string>>();
-
-function loadKey(ssh2: Ssh2, file: string, settings: SshSettings): Promise<ParsedKey | string> {
-  const known = loaded.get(file);
-  if (known) return known;
-  const key = readKey(ssh2, file, settings);
-  loaded.set(file, key);
-  return key;
-}
-
-async function readKey(ssh2: Ssh2, file: string, { askSecret, namedIdentities }: SshSettings) {
-  let text: Buffer;
-  try {
-    text = await readFile(file);
-  } catch (error) {
-    const why =
-      (error as NodeJS.ErrnoException).code === "ENOENT" ? "does not exist" : (error as Error).message;
-    return namedIdentities ? `key "${shown(file)}" ${why}` : `key "${shown(file)}"`;
-  }
-  const first = firstKey(ssh2.parseKey(text));
-  if (!(first instanceof Error)) return first;
-  if (!/passphrase|encrypted/i.test(first.message))
-    return `key "${shown(file)}" cannot be read: ${first.message}`;
-  if (!askSecret) return `key "${shown(file)}" needs a passphrase`;
-  const opened = firstKey(ssh2.parseKey(text, await askSecret(`Passphrase for "${shown(file)}"`)));
-  return opened instanceof Error ? `the passphrase for key "${shown(file)}" is wrong` : opened;
-}
-
-const firstKey = (parsed: ParsedKey | ParsedKey[] | Error): ParsedKey | Error =>
-  Array.isArray(parsed) ? (parsed[0] ?? new Error("it holds no key")) : parsed;
 
 /** For a host that does not show its known key. */
 export function withoutPassword({ attempts, leftOut }: LoginPlan): LoginPlan {

@@ -3,9 +3,7 @@
  * certificate, and the login message is written here, as RFC 4252 has it and OpenSSH's PROTOCOL.certkeys changes it.
  */
 import { createRequire } from "node:module";
-import { connect } from "node:net";
 import type { ParsedKey } from "ssh2";
-import type { Ssh2 } from "./load-ssh2.ts";
 
 export const certificateSuffix = "-cert-v01@openssh.com";
 
@@ -15,6 +13,14 @@ export interface CertifiedKey extends ParsedKey {
 
 export const isCertified = (key: unknown): key is CertifiedKey =>
   typeof key === "object" && key !== null && "isCertified" in key;
+
+/** A key on a FIDO token, which ssh2 knows as little: its login is written here too. */
+interface TokenKey extends ParsedKey {
+  readonly tokenType: string;
+}
+
+export const isOnToken = (key: unknown): key is TokenKey =>
+  typeof key === "object" && key !== null && "tokenType" in key;
 
 /** A line of id-cert.pub → what it certifies. */
 export function readCertificate(text: string): Buffer | undefined {
@@ -66,50 +72,11 @@ export class StringReader {
   }
 }
 
-function stringOf(content: Buffer | string): Buffer {
+export function stringOf(content: Buffer | string): Buffer {
   const bytes = Buffer.from(content);
   const length = Buffer.alloc(4);
   length.writeUInt32BE(bytes.length);
   return Buffer.concat([length, bytes]);
-}
-
-const requestIdentities = 11;
-const mostAnswerBytes = 1024 * 1024;
-
-/** Certificates that only the agent has: ssh2 leaves them out of what it lists. */
-export function certificatesOfAgent(ssh2: Ssh2, socketPath: string): Promise<readonly CertifiedKey[]> {
-  return new Promise((resolve) => {
-    let answer = Buffer.alloc(0);
-    const socket = connect(socketPath);
-    const end = (): void => {
-      socket.destroy();
-      resolve(keysIn(ssh2, answer));
-    };
-    socket.once("error", end).once("close", end);
-    socket.on("data", (bytes: Buffer) => {
-      answer = Buffer.concat([answer, bytes]);
-      const isWhole = answer.length >= 4 && answer.length >= 4 + answer.readUInt32BE(0);
-      if (isWhole || answer.length > mostAnswerBytes) end();
-    });
-    socket.write(Buffer.from([0, 0, 0, 1, requestIdentities]));
-  });
-}
-
-/** Length, type and count, then blob and comment of each. */
-function keysIn(ssh2: Ssh2, answer: Buffer): readonly CertifiedKey[] {
-  if (answer.length < 9) return [];
-  const reader = new StringReader(answer.subarray(9));
-  return Array.from({ length: Math.min(answer.readUInt32BE(5), 1000) }, () => {
-    const blob = reader.next();
-    reader.next();
-    return blob;
-  }).flatMap((blob) => {
-    if (!new StringReader(blob).next().toString().endsWith(certificateSuffix)) return [];
-    const key = ssh2.parseKey(plainKeyIn(blob));
-    const own =
-      key instanceof Error ? undefined : certified(Array.isArray(key) ? (key[0] as ParsedKey) : key, blob);
-    return own === undefined ? [] : [own];
-  });
 }
 
 interface Protocol {
@@ -130,7 +97,7 @@ interface Internals {
 
 export interface CertifiedLogin {
   readonly user: string;
-  readonly key: CertifiedKey;
+  readonly key: CertifiedKey | TokenKey;
   /** Of the signature, where an RSA key leaves a choice. */
   readonly algorithm: string | undefined;
   /** Absent: the server is asked whether the key would do. */
@@ -152,7 +119,7 @@ export function logInCertified(
     stringOf("ssh-connection"),
     stringOf("publickey"),
     Buffer.from([sign === undefined ? 0 : 1]),
-    stringOf(algorithm + certificateSuffix),
+    stringOf(isOnToken(key) ? key.tokenType : algorithm + certificateSuffix),
     stringOf(key.getPublicSSH()),
   ]);
   const send = (payload: Buffer): void => {
@@ -168,6 +135,7 @@ export function logInCertified(
     return;
   }
   sign(Buffer.concat([stringOf(protocol._kex.sessionID), request]), (signature) => {
+    if (isOnToken(key)) return send(Buffer.concat([request, stringOf(signature)]));
     const converted = internals.convertSignature(signature, key.type);
     send(Buffer.concat([request, stringOf(Buffer.concat([stringOf(algorithm), stringOf(converted)]))]));
   });

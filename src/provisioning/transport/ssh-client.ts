@@ -23,6 +23,7 @@ import { connectWithCertificates } from "./ssh-certified-hosts.ts";
 import { forward } from "./ssh-forward.ts";
 import { holdJump } from "./ssh-jumps.ts";
 import { lateFor } from "./ssh-late.ts";
+import { hearWaysLeft, preferSha512 } from "./ssh-login-answers.ts";
 import {
   broken,
   DroppedError,
@@ -96,7 +97,7 @@ const passing: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 async function route(settings: SshSettings, plan: ConnectionPlan, signal?: AbortSignal): Promise<Dialled> {
-  const { host, port, proxyCommand, localAddress } = settings;
+  const { host, port, proxyCommand } = settings;
   if (settings.jumps.length > 0) {
     const held = await holdJump(settings, plan, (ofJump, jumpPlan) => connectSsh(ofJump, jumpPlan, signal));
     const dial = (abort: AbortSignal): Promise<Duplex> => forward(held.client, { host, port }, abort);
@@ -104,28 +105,45 @@ async function route(settings: SshSettings, plan: ConnectionPlan, signal?: Abort
   }
   if (proxyCommand !== undefined)
     return { address: `${host}:${port}`, dial: () => commandStream(proxyCommand) };
-  const address = await addressOf(settings, signal);
+  const addresses = await addressesOf(settings, signal);
   const dial = async (abort: AbortSignal): Promise<Duplex> => {
-    const socket = await dialDirectly(address, port, abort, localAddress);
+    const socket = await dialInTurn(addresses, settings, abort);
     (socket as Socket).setNoDelay(true);
     gatherWrites(socket);
     return socket;
   };
-  return { address: `${address}:${port}`, dial };
+  return { address: `${addresses[0]}:${port}`, dial };
+}
+
+/** A name may have several addresses, and sshd listen on one of them (AddressFamily inet). They share the time. */
+async function dialInTurn(
+  addresses: readonly string[],
+  { port, localAddress, connectTimeoutMs }: SshSettings,
+  abort: AbortSignal,
+): Promise<Duplex> {
+  for (const address of addresses.slice(0, -1)) {
+    const share = AbortSignal.any([
+      abort,
+      AbortSignal.timeout(Math.ceil(connectTimeoutMs / addresses.length)),
+    ]);
+    const socket = await dialDirectly(address, port, share, localAddress).catch(() => abort.throwIfAborted());
+    if (socket) return socket;
+  }
+  return dialDirectly(addresses.at(-1) ?? "", port, abort, localAddress);
 }
 
 /** The system's resolver cannot be interrupted, and asks each silent name server for seconds. */
-async function addressOf(settings: SshSettings, signal?: AbortSignal): Promise<string> {
+async function addressesOf(settings: SshSettings, signal?: AbortSignal): Promise<string[]> {
   const timeout = AbortSignal.timeout(settings.connectTimeoutMs);
-  const found = lookup(settings.host, { family: settings.family }).catch((error: unknown) => {
+  const found = lookup(settings.host, { family: settings.family, all: true }).catch((error: unknown) => {
     throw unresolved(settings, error);
   });
-  const { address } = await unlessAborted(found, signal ? AbortSignal.any([signal, timeout]) : timeout).catch(
+  const all = await unlessAborted(found, signal ? AbortSignal.any([signal, timeout]) : timeout).catch(
     (error: unknown) => {
       throw error === timeout.reason ? unresolvedInTime(settings) : error;
     },
   );
-  return address;
+  return all.map(({ address }) => address);
 }
 
 async function commandStream(command: string): Promise<Duplex> {
@@ -146,7 +164,11 @@ async function connectOnce(
   const login = await planLogin(ssh2, settings, lateFor(client));
   const types = await knownKeyTypes(settings);
   const timer = new AbortController();
-  const deadline = pausableTimer(settings.connectTimeoutMs, () => timer.abort(timedOut(settings)));
+  const deadline = pausableTimer(settings.connectTimeoutMs, (connectTimeoutMs) =>
+    timer.abort(timedOut({ ...settings, connectTimeoutMs })),
+  );
+  // As for ssh, ConnectTimeout does not cover the login.
+  client.once("handshake", () => deadline.renew(Math.max(settings.connectTimeoutMs, limits.loginTimeoutMs)));
   const abort = timer.signal;
   const passOn = (): void => timer.abort(signal?.reason);
   if (signal?.aborted === true) passOn();
@@ -173,11 +195,12 @@ async function connectOnce(
 interface Deadline {
   /** While a human is asked. */
   paused<T>(work: () => Promise<T>): Promise<T>;
+  renew(ms: number): void;
   stop(): void;
 }
 
-function pausableTimer(ms: number, onTimeout: () => void): Deadline {
-  let timer = setTimeout(onTimeout, ms);
+function pausableTimer(ms: number, onTimeout: (afterMs: number) => void): Deadline {
+  let timer = setTimeout(onTimeout, ms, ms);
   let isStopped = false;
   return {
     paused: async (work) => {
@@ -185,8 +208,12 @@ function pausableTimer(ms: number, onTimeout: () => void): Deadline {
       try {
         return await work();
       } finally {
-        if (!isStopped) timer = setTimeout(onTimeout, ms);
+        if (!isStopped) timer = setTimeout(onTimeout, ms, ms);
       }
+    },
+    renew: (longer) => {
+      clearTimeout(timer);
+      if (!isStopped) timer = setTimeout(onTimeout, longer, longer);
     },
     stop: () => {
       isStopped = true;
@@ -237,8 +264,12 @@ function handshake({ client, settings, sock, abort, types, deadline, ...planned 
       greeted = true;
     });
     client.on("error", (error: Error & { level?: string }) => {
+      // An agent that does not sign: ssh2 goes on with the next key.
+      if (error.level === "agent") return;
       const isOfExchange = error.level === "handshake";
-      if (error.level === "client-authentication") end(loginFailed(settings, tried, login.leftOut));
+      const hasNoMoreTries = tried.length > 0 && /^too many authentication failures/i.test(error.message);
+      if (error.level === "client-authentication" || hasNoMoreTries)
+        end(loginFailed(settings, tried, login.leftOut));
       else if (isOfExchange && /signature/.test(error.message)) end(forged(settings, error));
       else end(greeted || isOfExchange ? broken(settings, error) : new DroppedError(error.message));
     });
@@ -254,6 +285,8 @@ function handshake({ client, settings, sock, abort, types, deadline, ...planned 
       );
     });
     let waiting = [...login.attempts];
+    let heard: readonly string[] | undefined;
+    let hasAskedWithout = false;
     const config: ConnectConfig = {
       sock,
       username: settings.user,
@@ -291,17 +324,26 @@ function handshake({ client, settings, sock, abort, types, deadline, ...planned 
       authHandler: (left, _partial, next) => {
         // Likewise its "send your login", at which the password would leave in the clear.
         if (!greeted) return end(tooEarly(settings));
-        const at = waiting.findIndex(({ method }) => isOffered(method.type, left));
-        const attempt = waiting[at];
+        const attempt = waiting.find(({ method }) => isOffered(method.type, heard ?? left));
+        // A host may want no login at all. Where there is a password, its answer also saves tries with keys.
+        if (!hasAskedWithout && (attempt === undefined || settings.password !== undefined)) {
+          hasAskedWithout = true;
+          return next({ type: "none", username: settings.user });
+        }
         if (attempt === undefined) return next(false as never);
-        waiting.splice(0, at + 1);
-        tried.push(attempt.label);
+        // What is not offered now may be after this step (AuthenticationMethods password,publickey).
+        waiting = waiting.filter((each) => each !== attempt);
+        if (tried.at(-1) !== attempt.label) tried.push(attempt.label);
         next(attempt.method);
       },
     };
     connectWithCertificates(client, config);
     boundHost(client);
     signAtOnce(client);
+    preferSha512(client);
+    hearWaysLeft(client, (left) => {
+      heard = left;
+    });
     leaveKeysUnproven(client);
   });
 }

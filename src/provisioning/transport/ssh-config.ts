@@ -145,13 +145,16 @@ class Reading {
   }
 }
 
-/** 500 hosts read the same files once. */
-const parsed = new Map<string, readonly ConfigLine[]>();
+/** Read for every host, since a play may write to them, but taken apart only when they have changed. */
+const parsed = new Map<string, { readonly text: string; readonly lines: readonly ConfigLine[] }>();
 
 function linesOf(file: string): readonly ConfigLine[] {
-  const known = parsed.get(file) ?? parseConfigLines(textOf(file), { file });
-  parsed.set(file, known);
-  return known;
+  const text = textOf(file);
+  const known = parsed.get(file);
+  if (known?.text === text) return known.lines;
+  const lines = parseConfigLines(text, { file });
+  parsed.set(file, { text, lines });
+  return lines;
 }
 
 function textOf(file: string): string {

@@ -50,9 +50,35 @@ export async function holdJump(
 }
 
 async function connectJump(plan: ConnectionPlan, connect: Connect): Promise<Client> {
-  const client = await connect(await sshSettings(plan), plan);
+  const client = await connect(await settingsOfJump(plan), plan);
   client.on("error", () => undefined);
   return client;
+}
+
+/**
+ * ssh reaches a jump host by ssh_config alone. Here the key and the options of the host behind it count as well, but
+ * they must take nothing away: a bastion is often entered with the usual key, and known in the usual file.
+ */
+async function settingsOfJump(plan: ConnectionPlan): Promise<SshSettings> {
+  const given = await sshSettings(plan);
+  const own = await sshSettings({
+    ...plan,
+    privateKeyFile: undefined,
+    sshOptions: undefined,
+    warn: undefined,
+  });
+  const both = (first: readonly string[], then: readonly string[]): string[] => [
+    ...new Set([...first, ...then]),
+  ];
+  return {
+    ...given,
+    identityFiles: both(own.identityFiles, given.identityFiles),
+    namedIdentities: own.namedIdentities,
+    identitiesOnly: own.identitiesOnly,
+    agent: own.agent ?? given.agent,
+    logins: both(own.logins, given.logins),
+    knownHostsFiles: both(given.knownHostsFiles, own.knownHostsFiles),
+  };
 }
 
 interface Passed {

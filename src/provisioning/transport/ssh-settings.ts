@@ -181,7 +181,7 @@ function wayOf(options: SshOptions, names: TokenValues): Pick<SshSettings, "jump
   const jump = options.text("proxyjump");
   const command = options.whole("proxycommand");
   if (jump !== undefined && jump.toLowerCase() !== "none")
-    return { jumps: jump.split(",").map((each) => each.trim()) };
+    return { jumps: jump.split(",").map((each) => expandCommand(each.trim(), names)) };
   if (command === undefined || command.toLowerCase() === "none") return { jumps: [] };
   const throughSsh = jumpIn(command);
   if (throughSsh !== undefined) return { jumps: [expandCommand(throughSsh, names)] };
@@ -239,7 +239,7 @@ function knownHostsFiles(ofUser: readonly string[], ofAll: readonly string[]): r
 }
 
 function identities(named: readonly string[]): Pick<SshSettings, "identityFiles" | "namedIdentities"> {
-  const usual = ["id_ed25519", "id_ecdsa", "id_rsa"].map((name) => join(homedir(), ".ssh", name));
+  const usual = ["id_rsa", "id_ecdsa", "id_ed25519"].map((name) => join(homedir(), ".ssh", name));
   const wanted = named.filter((file) => file !== "none");
   return {
     identityFiles: named.length > 0 ? wanted : usual.filter((file) => existsSync(file)),

@@ -34,11 +34,28 @@ function knowing(text: string | undefined, more: Partial<SshSettings> = {}) {
 test.each<[string, Partial<SshSettings>]>([
   ["web1", {}],
   ["[web1]:2222", { port: 2222 }],
+  ["web1", { port: 2222 }],
   ["alias", { port: 2222, hostKeyAlias: "alias" }],
 ])("a key that is listed for %s is trusted with %j", async (hosts, more) => {
   const { settings, written } = knowing(line(hosts), more);
   expect([await acceptHostKey(settings, key), written()]).toEqual(["trusted", line(hosts)]);
 });
+
+test.each<[string, string, Partial<SshSettings>?]>([
+  ["host-key-unknown", line("web1", other)],
+  ["host-key-unknown", line("[web1]:3")],
+  ["host-key-unknown", line("web1"), { hostKeyAlias: "alias" }],
+  ["host-key-unknown", line("[web1]:2"), { port: 22 }],
+  ["host-key-changed", line("web1") + line("[web1]:2", other)],
+  ["host-key-revoked", line("web1") + line("@revoked web1"), { hostKeyChecking: "accept-new" }],
+])(
+  "a line without the port vouches only for its key, where the port has none: %s (%#)",
+  async (code, text, more) => {
+    await expect(acceptHostKey(knowing(text, { port: 2, ...more }).settings, key)).rejects.toMatchObject({
+      code,
+    });
+  },
+);
 
 describe("RevokedHostKeys", () => {
   const revoking = (list: string, more: Partial<SshSettings> = {}) =>

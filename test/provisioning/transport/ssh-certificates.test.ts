@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { Duplex } from "node:stream";
 import ssh2Module, { type Client, type ParsedKey } from "ssh2";
 import { describe, expect, test, vi } from "vitest";
-import { loadSsh2, type Ssh2 } from "../../../src/provisioning/transport/load-ssh2.ts";
+import { loadSsh2 } from "../../../src/provisioning/transport/load-ssh2.ts";
+import { keysOfAgent } from "../../../src/provisioning/transport/ssh-agent.ts";
 import { signAtOnce } from "../../../src/provisioning/transport/ssh-ahead.ts";
 import { planLogin } from "../../../src/provisioning/transport/ssh-auth.ts";
 import {
-  certificatesOfAgent,
   certified,
   isCertified,
   readCertificate,
@@ -78,7 +78,7 @@ const listing = (...blobs: readonly Buffer[]): Buffer =>
 
 describe("an agent", () => {
   test.each([1, 4, 9, -30])(
-    "is asked for its certificates, and may answer in two pieces (%d)",
+    "is asked for its keys and certificates, and may answer in two pieces (%d)",
     async (cut) => {
       const answer = listing(
         rsa.certificate,
@@ -87,8 +87,12 @@ describe("an agent", () => {
         ecdsa.certificate,
       );
       const { socket, heard } = playAgent([answer.subarray(0, cut), answer.subarray(cut)]);
-      const keys = await certificatesOfAgent(ssh2, "/agent");
-      expect(keys.map((key) => key.getPublicSSH())).toEqual([rsa.certificate, ecdsa.certificate]);
+      const keys = await keysOfAgent(ssh2, "/agent", 5000);
+      expect(keys.map(({ key }) => key.getPublicSSH())).toEqual([
+        rsa.certificate,
+        rsa.key.getPublicSSH(),
+        ecdsa.certificate,
+      ]);
       expect(connect).toHaveBeenLastCalledWith("/agent");
       expect([heard, socket.destroyed]).toEqual([[strings(Buffer.of(11))], true]);
     },
@@ -98,22 +102,19 @@ describe("an agent", () => {
     ["refuses", [strings(Buffer.of(5))]],
     ["says nothing in four bytes", [number(0)]],
     ["hangs up", [null]],
+    ["is silent", []],
     ["is not there", [new Error("ENOENT")]],
     ["never ends", [Buffer.concat([number(2 ** 31), Buffer.alloc(1024 * 1024)])]],
     ["promises more than it has", [strings(Buffer.concat([Buffer.of(12), number(2 ** 32 - 1)]))]],
   ])("that %s has none", async (_what, pieces) => {
     playAgent(pieces);
-    expect(await certificatesOfAgent(ssh2, "/agent")).toEqual([]);
+    expect(await keysOfAgent(ssh2, "/agent", 50)).toEqual([]);
   });
 });
 
 describe("a login", () => {
   /** With the key "id", and these files beside it. */
-  async function planned(
-    files: Readonly<Record<string, string>>,
-    more: Partial<SshSettings> = {},
-    parts = ssh2,
-  ) {
+  async function planned(files: Readonly<Record<string, string>>, more: Partial<SshSettings> = {}) {
     const folder = folderWith({ id: rsa.text, ...files });
     const settings: Partial<SshSettings> = {
       user: "ann",
@@ -124,7 +125,7 @@ describe("a login", () => {
       ),
       ...more,
     };
-    return (await planLogin(parts, settings as SshSettings)).attempts;
+    return (await planLogin(ssh2, settings as SshSettings)).attempts;
   }
 
   test("is tried with a key's named certificates, the one beside it, and then the key alone", async () => {
@@ -138,28 +139,15 @@ describe("a login", () => {
   });
 
   test.each([
-    [false, [ecdsa.certificate, rsa.certificate, ecdsa.key.getPublicSSH(), rsa.key.getPublicSSH()]],
-    [true, [rsa.certificate, rsa.key.getPublicSSH()]],
-  ])(
-    "takes the agent's certificates before its keys, with IdentitiesOnly %s",
-    async (identitiesOnly, offered) => {
-      playAgent([listing(ecdsa.certificate, rsa.certificate)]);
-      class OpenSSHAgent extends ssh2.OpenSSHAgent {
-        override getIdentities(answer: (error: undefined, keys: ParsedKey[]) => void): void {
-          answer(undefined, [ecdsa.key, rsa.key]);
-        }
-      }
-      const parts = { ...ssh2, OpenSSHAgent } as unknown as Ssh2;
-      const [, { method } = expect.fail("no agent is tried")] = await planned(
-        {},
-        { agent: "/agent", identitiesOnly },
-        parts,
-      );
-      const { agent } = method as unknown as { agent: OpenSSHAgent };
-      const keys = await new Promise<ParsedKey[]>((resolve) => agent.getIdentities((_, all) => resolve(all)));
-      expect(keys.map((key) => key.getPublicSSH())).toEqual(offered);
-    },
-  );
+    [false, ['key "id" with the agent\'s certificate', 'key "id"', "agent", "agent"]],
+    [true, ['key "id" with the agent\'s certificate', 'key "id"']],
+  ])("takes the file's key first, and once, with IdentitiesOnly %s", async (identitiesOnly, labels) => {
+    playAgent([
+      listing(ecdsa.key.getPublicSSH(), rsa.key.getPublicSSH(), ecdsa.certificate, rsa.certificate),
+    ]);
+    const attempts = await planned({}, { agent: "/agent", identitiesOnly, connectTimeoutMs: 5000 });
+    expect(attempts.map(({ label }) => label.replace(/"[^" ]*\//g, '"'))).toEqual(labels);
+  });
 });
 
 describe("the message that logs in", () => {

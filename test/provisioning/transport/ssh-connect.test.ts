@@ -40,7 +40,7 @@ vi.mock("../../../src/provisioning/transport/ssh-auth.ts", async (real) => ({
 }));
 vi.mock("../../../src/provisioning/transport/ssh-jumps.ts");
 vi.mock("node:child_process", () => ({ spawn: vi.fn() }));
-vi.mock("node:dns/promises", () => ({ lookup: vi.fn(async (address: string) => ({ address })) }));
+vi.mock("node:dns/promises", () => ({ lookup: vi.fn(async (address: string) => [{ address }]) }));
 vi.mock("node:net", async (real) => ({ ...(await real<object>()), connect: vi.fn() }));
 vi.mock("node:timers/promises", () => ({ setTimeout: vi.fn() }));
 
@@ -397,11 +397,11 @@ describe("forwarding", () => {
 test("the name is looked up in its family, dialled from the address that is set, and asked for life every ten seconds", async () => {
   const algorithms = { cipher: ["aes128-ctr" as const] };
   vi.mocked(algorithmsOf).mockReturnValue(algorithms);
-  vi.mocked(lookup).mockResolvedValue({ address: "fd00::1", family: 6 } as never);
+  vi.mocked(lookup).mockResolvedValue([{ address: "fd00::1", family: 6 }] as never);
   const server = vi.fn(ready);
   const { client, dial } = connecting(server, { host: "db", port: 2222, family: 6, localAddress: "fd00::2" });
   await client;
-  expect(vi.mocked(lookup).mock.calls).toEqual([["db", { family: 6 }]]);
+  expect(vi.mocked(lookup).mock.calls).toEqual([["db", { family: 6, all: true }]]);
   expect(dial.mock.calls).toEqual([["fd00::1", 2222, expect.any(AbortSignal), "fd00::2"]]);
   expect(server.mock.lastCall?.[1]).toMatchObject({
     username: "ann",
@@ -410,6 +410,43 @@ test("the name is looked up in its family, dialled from the address that is set,
     keepaliveCountMax: 3,
     algorithms,
   });
+});
+
+test("with a password the host is asked for its ways first, and a key may come after it", async () => {
+  const sent: string[] = [];
+  const server: Server = (client, { authHandler }) => {
+    client.emit("handshake");
+    for (const left of [null, ["password"], ["publickey"]])
+      (authHandler as (...words: unknown[]) => void)(left, false, ({ type }: { type: string }) =>
+        sent.push(type),
+      );
+    client.emit("error", new Error("Too many authentication failures"));
+  };
+  const { end } = connecting(server, { password: "x" });
+  expect([await end, sent]).toEqual([
+    expect.stringMatching(/refused password, agent$/),
+    ["none", "password", "agent"],
+  ]);
+});
+
+test("each address of a name is tried, until one answers", async () => {
+  vi.mocked(lookup).mockResolvedValue(
+    ["::1", "10.0.0.1", "10.0.0.2"].map((address) => ({ address })) as never,
+  );
+  const { end, dial } = connecting(ready);
+  dial.mockRejectedValueOnce({ code: "ECONNREFUSED" });
+  expect([await end, dial.mock.calls.map(([address]) => address)]).toEqual([
+    "connected",
+    ["::1", "10.0.0.1"],
+  ]);
+});
+
+test("a login has more time than the way to the host", async () => {
+  const { end, socket } = connecting((client) => client.emit("handshake"), { connectTimeoutMs: 1000 });
+  await vi.advanceTimersByTimeAsync(59_999);
+  expect(socket.destroyed).toBe(false);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(await end).toContain("no answer within 60 s");
 });
 
 test("a silent host has its whole time, and an interrupt does not wait for a name server", async () => {

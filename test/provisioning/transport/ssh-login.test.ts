@@ -53,11 +53,11 @@ describe("a login", () => {
     return { tried: login.attempts.map(({ label }) => without(label)), leftOut: login.leftOut.map(without) };
   };
 
-  test("is tried with each key, the agent and the password, in the order of ssh's option", async () => {
+  test("is tried with each key and the password, in the order of ssh's option", async () => {
     const all = { identityFiles: [good], agent: "/run/agent", password: "x" };
     const logins = ["keyboard-interactive", "publickey", "password"];
     expect(await labels({ ...all, logins })).toEqual({
-      tried: ["keyboard-interactive", 'key "good"', "agent", "password"],
+      tried: ["keyboard-interactive", 'key "good"', "password"],
       leftOut: [],
     });
     expect((await labels({ ...all, logins: ["password"] })).tried).toEqual(["password"]);
@@ -261,7 +261,7 @@ test("a jump host gets the options of the way, and nothing that is said of the h
       jumps: [],
       remoteForwards: [],
       environment: {},
-      identityFiles: ["/my", "user", "key"],
+      identityFiles: expect.arrayContaining(["/my", "user", "key"]),
       connectAttempts: 4,
     }),
   );
@@ -274,7 +274,7 @@ test("each way logs in as the user, and keys that are left out stay told without
     loadSsh2(),
     await settingsOf({ identityFiles, namedIdentities: false, agent: "/a", password: "x" }),
   );
-  expect(login.attempts.map(({ method }) => method.username)).toEqual(["ann", "ann", "ann", "ann"]);
+  expect(login.attempts.map(({ method }) => method.username)).toEqual(["ann", "ann", "ann"]);
   expect(withoutPassword(login).leftOut).toEqual([
     expect.stringMatching(/^key ".*\/usual"$/),
     expect.stringMatching(/^the password/),

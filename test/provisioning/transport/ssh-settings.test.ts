@@ -399,7 +399,7 @@ test("each SendEnv counts, and the first SetEnv", async () => {
 });
 
 test("the usual keys are tried in their order, and the agent may be named by a variable", async () => {
-  const keys = ["id_ed25519", "id_ecdsa", "id_rsa"];
+  const keys = ["id_rsa", "id_ecdsa", "id_ed25519"];
   const home = folderWith({
     ...Object.fromEntries(keys.map((name) => [`.ssh/${name}`, ""])),
     ".ssh/config": "User own",

@@ -1,0 +1,73 @@
+/** Files of keys to log in with. They are read for each login: a play may have made or replaced one. */
+import { createPrivateKey } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { homedir } from "node:os";
+import type { ParsedKey } from "ssh2";
+import type { Ssh2 } from "./load-ssh2.ts";
+import { StringReader } from "./ssh-certificates.ts";
+import type { SshSettings } from "./ssh-settings.ts";
+
+export const shown = (path: string): string => path.replace(homedir(), "~");
+
+const textOf = (file: string): Promise<string> => readFile(file, "utf8").catch(() => "");
+
+/** As far as it can be told without a passphrase. The file may be the public key itself, or only that may be there. */
+export async function publicKeyOf(file: string): Promise<Buffer | undefined> {
+  const text = await textOf(file);
+  const [, body] = /-----BEGIN OPENSSH PRIVATE KEY-----([^-]+)/.exec(text) ?? [];
+  if (body === undefined) return publicKeyIn(text) ?? publicKeyIn(await textOf(`${file}.pub`));
+  const reader = new StringReader(Buffer.from(body, "base64").subarray("openssh-key-v1\0".length));
+  const [_cipher, _kdf, _kdfOptions, _count] = [reader.next(), reader.next(), reader.next(), reader.take(4)];
+  return reader.next();
+}
+
+function publicKeyIn(text: string): Buffer | undefined {
+  const [, blob] = /^\s*[\w@.-]+ (AAAA\S+)/.exec(text) ?? [];
+  return blob === undefined ? undefined : Buffer.from(blob, "base64");
+}
+
+/** A key is taken apart, and its passphrase asked for, once for all hosts. */
+const loaded = new Map<string, Promise<ParsedKey | string>>();
+
+/** The key, or why it is left out. */
+export async function loadKey(
+  ssh2: Ssh2,
+  file: string,
+  { askSecret, namedIdentities }: Pick<SshSettings, "askSecret" | "namedIdentities">,
+): Promise<ParsedKey | string> {
+  const name = `key "${shown(file)}"`;
+  const text = await readFile(file, "utf8").catch((error: NodeJS.ErrnoException) => error);
+  if (typeof text !== "string")
+    return namedIdentities ? `${name} ${text.code === "ENOENT" ? "does not exist" : text.message}` : name;
+  const open = async (): Promise<ParsedKey | string> => {
+    const first = parse(ssh2, text);
+    if (!(first instanceof Error))
+      return first.isPrivateKey() ? first : `${name} is a public key, which no agent holds`;
+    if (!/passphrase|encrypted/i.test(first.message) && !text.includes("BEGIN ENCRYPTED"))
+      return `${name} cannot be read: ${first.message}`;
+    if (!askSecret) return `${name} needs a passphrase`;
+    const opened = parse(ssh2, text, await askSecret(`Passphrase for "${shown(file)}"`));
+    return opened instanceof Error ? `the passphrase for ${name} is wrong` : opened;
+  };
+  // That nobody could be asked does not hold for those who can ask.
+  const asked = `asked ${file}\n${text}`;
+  const id = askSecret === undefined ? `${file}\n${text}` : asked;
+  const key = loaded.get(asked) ?? loaded.get(id) ?? open();
+  loaded.set(id, key);
+  return key;
+}
+
+function parse(ssh2: Ssh2, text: string, passphrase?: string): ParsedKey | Error {
+  const parsed: ParsedKey | ParsedKey[] | Error = ssh2.parseKey(text, passphrase);
+  if (Array.isArray(parsed)) return parsed[0] ?? new Error("it holds no key");
+  if (!(parsed instanceof Error) || !/-----BEGIN (?!OPENSSH)/.test(text)) return parsed;
+  // What OpenSSL writes (PKCS #8, or parameters before the key), ssh2 reads only in its older form.
+  try {
+    const key = createPrivateKey({ key: text, passphrase: passphrase ?? "" });
+    return ssh2.parseKey(
+      key.export({ type: key.asymmetricKeyType === "ec" ? "sec1" : "pkcs1", format: "pem" }),
+    );
+  } catch {
+    return parsed;
+  }
+}
