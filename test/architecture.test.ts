@@ -200,7 +200,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   "provisioning/module-kit/http-request.ts": "Node",
   "provisioning/source/parse-yaml.ts": "the package yaml",
   "provisioning/transport/network.ts": "Node",
-  "provisioning/transport/ssh-auth.ts": "the package ssh2",
+  "provisioning/transport/ssh-key-files.ts": "the package ssh2",
   "provisioning/transport/ssh-client.ts": "the package ssh2",
   "provisioning/transport/ssh-forward.ts": "the package ssh2",
   "provisioning/vars/expressions/locate-faults.ts": "V8",

@@ -75,7 +75,8 @@ function changed(settings: SshSettings, { kind, wish, usual }: Wish): readonly s
   const offered = usual ?? constants[`DEFAULT_${constantOf[kind]}`] ?? [];
   const sign = /^[+^-]/.exec(wish)?.[0];
   const names = wish.slice(sign?.length ?? 0).split(",");
-  const here = names.filter((name) => supported.includes(name) || offered.includes(name));
+  const available = [...new Set([...offered, ...supported])];
+  const here = [...new Set(names.flatMap((pattern) => available.filter((name) => fits(pattern, name))))];
   const rest = offered.filter((name) => !names.some((pattern) => fits(pattern, name)));
   const all =
     sign === "-" ? rest : sign === "+" ? [...rest, ...here] : sign === "^" ? [...here, ...rest] : here;

@@ -162,7 +162,8 @@ async function connectOnce(
   const ssh2 = loadSsh2();
   const client = new ssh2.Client();
   const login = await planLogin(ssh2, settings, lateFor(client));
-  const types = await knownKeyTypes(settings);
+  // Before the dial: a wish that cannot be met would leave the socket open.
+  const algorithms = algorithmsOf(settings, await knownKeyTypes(settings));
   const timer = new AbortController();
   const deadline = pausableTimer(settings.connectTimeoutMs, (connectTimeoutMs) =>
     timer.abort(timedOut({ ...settings, connectTimeoutMs })),
@@ -181,7 +182,7 @@ async function connectOnce(
     });
     if (abort.aborted) sock.destroy();
     abort.throwIfAborted();
-    await handshake({ client, settings, sock, abort, login, types, deadline });
+    await handshake({ client, settings, sock, abort, login, algorithms, deadline });
     return client;
   } catch (error) {
     client.destroy();
@@ -228,11 +229,11 @@ interface Handshake {
   readonly sock: Duplex;
   readonly abort: AbortSignal;
   readonly login: Awaited<ReturnType<typeof planLogin>>;
-  readonly types: readonly string[];
+  readonly algorithms: ReturnType<typeof algorithmsOf>;
   readonly deadline: Deadline;
 }
 
-function handshake({ client, settings, sock, abort, types, deadline, ...planned }: Handshake): Promise<void> {
+function handshake({ client, settings, sock, abort, deadline, ...planned }: Handshake): Promise<void> {
   return new Promise((resolve, reject) => {
     let { login } = planned;
     const tried: string[] = [];
@@ -294,7 +295,7 @@ function handshake({ client, settings, sock, abort, types, deadline, ...planned 
       keepaliveInterval: settings.aliveIntervalMs ?? limits.keepaliveIntervalMs,
       keepaliveCountMax: settings.aliveCountMax ?? limits.keepaliveCountMax,
       // With compression, which a host could insist on, ssh2 throws at each write to a lost connection.
-      algorithms: { ...algorithmsOf(settings, types), compress: ["none"] },
+      algorithms: { ...planned.algorithms, compress: ["none"] },
       ...(settings.forwardsAgent && settings.agent !== undefined
         ? { agent: settings.agent, agentForward: true }
         : {}),

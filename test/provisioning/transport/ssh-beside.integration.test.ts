@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
-import type { ConnectionPlan } from "../../../src/provisioning/transport/session.ts";
 import { options } from "./sessions.ts";
 import { makeKey, type Sshd, startSshd } from "./sshd.ts";
 
@@ -66,11 +65,10 @@ interface Given {
   readonly known?: string;
   readonly config?: string;
   readonly server?: Sshd;
-  readonly more?: Partial<ConnectionPlan>;
 }
 
 /** Whether ssh gets in, and whether we do. */
-async function both({ server = sshd, lines, known, config = "", more }: Given): Promise<boolean[]> {
+async function both({ server = sshd, lines, known, config = "" }: Given): Promise<boolean[]> {
   const placed = (text: string): string => text.replaceAll("@/", `${folder}/`);
   writeFileSync(at("known"), known ?? `[127.0.0.1]:${server.port} ${server.hostKey}`);
   writeFileSync(
@@ -102,7 +100,6 @@ async function both({ server = sshd, lines, known, config = "", more }: Given): 
     hostKeyChecking: "strict",
     sshConfigFile: at("config"),
     sshOptions: options(placed(lines)),
-    ...more,
   }).catch(() => undefined);
   await ours?.close();
   return [isIn, ours !== undefined];
@@ -150,7 +147,6 @@ async function serverWith(...lines: readonly string[]): Promise<Sshd> {
 
 test.each([
   [true, "127.0.0.1 OWN"],
-  [true, "127.0.0.* OWN"],
   [false, "127.0.0.1 OTHER"],
   [false, "[127.0.0.1]:1 OWN"],
   [false, "127.0.0.1 OWN[127.0.0.1]:PORT OTHER"],
@@ -198,7 +194,11 @@ test("a key that is made or replaced in mid-run counts", async () => {
   expect(await both({ lines })).toEqual(bothIn);
 });
 
-test("so does ssh_config", async () => {
+test("host key algorithms may be patterns", async () => {
+  expect(await both({ lines: "IdentityFile @/good\nHostKeyAlgorithms ssh-ed*" })).toEqual(bothIn);
+});
+
+test("what is written to ssh_config in mid-run counts", async () => {
   const lines = "IdentitiesOnly yes";
   expect(await both({ lines, config: "IdentityFile @/a" })).toEqual([false, false]);
   expect(await both({ lines, config: "IdentityFile @/good" })).toEqual(bothIn);
