@@ -154,7 +154,7 @@ def act(name, given, options, variables):
     adapt_actions()
     told = inert(options['task'])
     task, context = task_of(told, written(options['source']), written(options['defaults']), variables), PlayContext()
-    task.action, task.resolved_action, task.args = name, name, as_data(given)
+    task.action, task.resolved_action, task.args = name, name, guarded(as_data, given)
     for key, value in inert(options['context']).items(): setattr(context, key, value)
     for key in 'check_mode', 'diff', 'no_log', 'become', 'become_user', 'become_method', 'connection':
         setattr(task, key, getattr(context, key))

@@ -13,7 +13,7 @@ import { actionProgram } from "./action-program.ts";
  */
 export const pluginProgram = `
 ${kindsProgram}
-import functools, getpass, itertools, operator, queue, threading
+import collections, functools, getpass, itertools, operator, queue, threading
 from ansible.inventory.group import Group
 from ansible.inventory.host import Host
 from ansible.template import Templar
@@ -42,9 +42,25 @@ def written(value):
     if list(value) == ['__ansible_unsafe']: return as_data(value['__ansible_unsafe'])
     return {k: written(v) for k, v in value.items()}
 
+def has_braces(text): return any(mark in text for mark in ('{{', '{%', '{#'))
+
+# What the playbook's author wrote: see authors-text.ts. Since 2.19 braces that a template has made are data.
+class Authors:
+    def __init__(self, value, with_braces): self.value, self.with_braces = value, with_braces and not is_new
+    def opened(self, value):
+        if not isinstance(value, str): return value
+        return as_template(value) if self.with_braces or not has_braces(value) else as_data(value)
+more_kinds.update(authors=Authors, said=as_data)
+
+# The guard is for all that is not the author's.
+def guarded(guard, value):
+    if isinstance(value, Authors): return guarded(value.opened, value.value)
+    if isinstance(value, (list, tuple)): return type(value)(guarded(guard, v) for v in value)
+    return {guarded(guard, k): guarded(guard, v) for k, v in value.items()} if isinstance(value, dict) else guard(value)
+
 # A filter may render what it is given. Text without braces stays a plain str, which every library takes.
 def inert(value):
-    if isinstance(value, str): return as_data(value) if any(mark in value for mark in ('{{', '{%', '{#')) else value
+    if isinstance(value, str): return as_data(value) if has_braces(value) else value
     if isinstance(value, (list, tuple)): return type(value)(inert(v) for v in value)
     return {inert(k): inert(v) for k, v in value.items()} if isinstance(value, dict) else value
 
@@ -61,7 +77,7 @@ def ask(**question):
 
 # A host chooses the names of its facts too.
 def variables_of(variables, templates):
-    return dict((k, written(received(v))) if k in templates else (inert(k), as_data(received(v))) for k, v in variables.items())
+    return dict((k, written(received(v))) if k in templates else (inert(k), guarded(as_data, received(v))) for k, v in variables.items())
 
 class Asked(Mapping):
     def __init__(self, guard, *path): self.guard, self.path = guard, path
@@ -77,7 +93,7 @@ class Asked(Mapping):
 
 class HostVarsVars(Asked, hostvars.HostVarsVars):
     def __contains__(self, name): return name in self.names()
-    def __getitem__(self, name): return self.guard(received(self.member(name)))
+    def __getitem__(self, name): return guarded(self.guard, received(self.member(name)))
 
 class HostVars(Asked, hostvars.HostVars):
     # What a template makes of it is data.
@@ -176,6 +192,20 @@ def operate(name, args, options):
         return {'unknown': True}
     return {'json': json.dumps(sent(made, keeps=True))}
 
+# to_yaml tells where a filter has put one list or mapping at several places.
+def with_shared(value):
+    places = collections.Counter()
+    def count(each):
+        if type(each) not in (list, dict): return
+        places[id(each)] += 1
+        if places[id(each)] == 1: [count(v) for v in (each.values() if type(each) is dict else each)]
+    def marked(each):
+        if type(each) not in (list, dict): return each
+        made = {k: marked(v) for k, v in each.items()} if type(each) is dict else [marked(v) for v in each]
+        return Shared(str(id(each)), made) if places[id(each)] > 1 else made
+    count(value)
+    return marked(value)
+
 def answer(kind, name, args, options, variables, isBareMapping=False, templates=(), task=None):
     args, options = received(args), {k: received(v) for k, v in options.items()}
     if variables:
@@ -188,9 +218,9 @@ def answer(kind, name, args, options, variables, isBareMapping=False, templates=
     if kind == 'lookup':
         lookup = loader.lookup_loader.get(name, loader=files, templar=Templar(loader=files, variables=variables))
         if lookup is None: return {'unknown': True}
+        args, options = guarded(as_data, args), {k: guarded(inert if lacks(v) else as_data, v) for k, v in options.items()}
         if is_new: return evaluate('query(%s, *%s, **%s)', variables, name, args, options)
-        options = {k: inert(v) if lacks(v) else as_data(v) for k, v in options.items()}
-        return {'json': json.dumps(sent(lookup.run(as_data(args[0] if isBareMapping else args), variables=variables, **options)))}
+        return {'json': json.dumps(sent(lookup.run(args[0] if isBareMapping else args, variables=variables, **options)))}
     if kind == 'vars':
         from ansible.vars.plugins import get_vars_from_path
         for source in filter(os.path.isdir, options['sources']): loader.vars_loader.add_directory(source)
@@ -200,12 +230,12 @@ def answer(kind, name, args, options, variables, isBareMapping=False, templates=
     try: wants = getattr(known[name], 'jinja_pass_arg', None)
     except Exception: return {'unknown': True}
     if variables is None and getattr(wants, 'name', '') == 'context': return {'wants': 'variables'}
+    args, options = guarded(inert, args), guarded(inert, options)
     if is_new: return evaluate('%s ' + ('| ' if kind == 'filter' else 'is ') + name + '(*%s, **%s)', variables, args[0], args[1:], options)
-    args, options = inert(args), inert(options)
     call = environment.call_filter if kind == 'filter' else environment.call_test
     context = context_with(variables) if variables else environment.from_string('').new_context()
     made = call(name, args[0], args[1:], options, context=context)
-    return {'json': json.dumps(sent(made, keeps=True) if kind == 'filter' else bool(made))}
+    return {'json': json.dumps(sent(with_shared(made), keeps=True) if kind == 'filter' else bool(made))}
 
 def serve(call):
     try: say(answer(**call))

@@ -335,8 +335,8 @@ function outputOf(
   context: ModuleContext,
 ): ModuleResult {
   const ran = outcomeOutput(outcome);
-  const isSilent = summary === undefined || (keepsNames(args) && !outcome.changed);
-  const none = args.deb !== undefined ? "" : isSilent ? undefined : `${summary}\n`;
+  if (keepsNames(args) && !outcome.changed && !outcome.failed) return {};
+  const none = args.deb !== undefined ? "" : summary === undefined ? undefined : `${summary}\n`;
   const stdout = outcome.steps.length === 0 ? none : ran.stdout;
   if (stdout === undefined) return {};
   const prepared = context.diff ? announcementIn(stdout) : undefined;

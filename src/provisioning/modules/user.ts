@@ -198,8 +198,10 @@ export default defineModule({
     const isAbsent = args.state === "absent";
     // Of a user who would come or go, check mode tells nothing.
     if (context.check && state.user.exists === isAbsent && !outcome.failed) return {};
+    const { stderr } = outcomeOutput(outcome);
     if (isAbsent)
       return {
+        ...(stderr !== "" && !outcome.failed && { stderr, stderr_lines: linesOf(stderr) }),
         name: args.name,
         state: "absent",
         ...(state.user.exists && { remove: args.remove, force: args.force }),

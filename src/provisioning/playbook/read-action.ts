@@ -1,5 +1,6 @@
 /** Which module a task calls, and with what: `copy: {…}`, `copy: src=a dest=b`, `action: copy src=a`, `command: ls`. */
 import { compact } from "../../base/compact.ts";
+import type { ErrorCode } from "../../base/error-codes.ts";
 import { ProvisionError } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
 import { lastName } from "../source/full-names.ts";
@@ -206,7 +207,7 @@ function splitText(module: string, written: string, value: ScalarNode, context: 
     if (takesText)
       return { map: { kind: "map", entries: [], span: value.span }, freeForm: value, variable: undefined };
     throw new ProvisionError({
-      code: "bad-argument",
+      code: "bad-task",
       action: `read the arguments of "${module}"`,
       state: split.problem === "open-quote" ? "a quote is not closed" : '"{{" is not closed',
       span: value.span,
@@ -227,7 +228,7 @@ function splitText(module: string, written: string, value: ScalarNode, context: 
       const variable = textNode(split.rest, partSpan(value.span, split.rest));
       return { map: { kind: "map", entries, span: value.span }, freeForm: undefined, variable };
     }
-    const error = looseText(module, split.rest, value);
+    const loose = (code: ErrorCode) => looseText(code, module, split.rest, value);
     const args: TaskArgs = {
       map: { kind: "map", entries, span: value.span },
       freeForm: undefined,
@@ -240,10 +241,10 @@ function splitText(module: string, written: string, value: ScalarNode, context: 
       module === "group_by" ||
       /\{[{%]/.test(split.rest) ||
       split.rest.split(/\s+/).every((word) => /^[^=]+=/.test(word));
-    if (!isLenient && isFoundLate) return { ...args, slip: error };
-    if (!isLenient) throw error;
+    if (!isLenient && isFoundLate) return { ...args, slip: loose("bad-argument") };
+    if (!isLenient) throw loose("bad-task");
     // Ansible lets these two pass: `a= 1` sets a to an empty text.
-    warnOf(error, context);
+    warnOf(loose("bad-argument"), context);
     return args;
   }
   // As registered in `cmd`: a block of text ends with its newline.
@@ -252,9 +253,9 @@ function splitText(module: string, written: string, value: ScalarNode, context: 
   return { map: { kind: "map", entries, span: value.span }, freeForm, variable: undefined };
 }
 
-const looseText = (module: string, rest: string, value: ScalarNode): ProvisionError =>
+const looseText = (code: ErrorCode, module: string, rest: string, value: ScalarNode): ProvisionError =>
   new ProvisionError({
-    code: "bad-argument",
+    code,
     action: `read the arguments of "${module}"`,
     state: `"${rest}" is no key=value`,
     span: value.span,

@@ -1,6 +1,7 @@
 /**
  * Python's side of values that JSON cannot tell apart: `{"__provision_kind": KIND, "of": …}` is a mapping as its pairs, a
- * tuple, a time, a span, a vault text, an object, an undefined value, or `hostvars`.
+ * tuple, a time, a span, a vault text, an object, an undefined value, `hostvars`, what stands at several places, or
+ * who made a value.
  * Data that has this key travels as pairs, so nobody can forge a kind.
  * Our side is in inventory/node-from-python.ts and vars/expressions/python-kinds.ts.
  */
@@ -54,14 +55,19 @@ def members(named):
 
 kept, more_kinds = {}, {}
 
+class Shared:
+    def __init__(self, number, value): self.number, self.value = number, value
+
 # keeps: an object that is no data stays here, and is named by a handle.
 # as_source: it becomes a variable, whose text is rendered unless it is marked, and whose secrets are opened when used.
 def sent(value, as_source=False, keeps=False):
     if ciphertext(value): return {'__ansible_vault': ciphertext(value)} if as_source else str(value)
     if isinstance(value, str):
         is_data = as_source and (not template.is_trusted_as_template(value) if is_new else hasattr(value, '__UNSAFE__'))
-        return {'__ansible_unsafe': value} if is_data and '{' in value else value
+        # Since 2.19 nearly all text is data: there only what could call something keeps its mark.
+        return {'__ansible_unsafe': value} if is_data and (not is_new or set(value) & set('{(|')) else value
     if value is None or isinstance(value, (int, float)): return value
+    if isinstance(value, Shared): return {MARK: 'shared', 'of': [value.number, sent(value.value, as_source, keeps)]}
     if isinstance(value, bytes): return value.decode('utf-8', 'replace')
     if isinstance(value, datetime.date): return {MARK: 'time', 'of': str(value)}
     if isinstance(value, datetime.timedelta) and not as_source: return {MARK: 'span', 'of': value.total_seconds()}

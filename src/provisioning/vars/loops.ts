@@ -49,7 +49,8 @@ export function expandLoop(loop: LoopSource, context: RenderContext): readonly J
       : keysOnly.has(form) && isMapping(value)
         ? mappingKeys(value)
         : [value];
-    const call = { terms, isBareMapping: isMapping(value), options: new Map(), renderer, folder };
+    const sourceOf = (at: number | string) => (isList(value) ? { itemOf: over, at } : over);
+    const call = { terms, isBareMapping: isMapping(value), options: new Map(), renderer, folder, sourceOf };
     const items = runLookup(form, call);
     if (arranges(form)) carrySeals(items, [{ value }]);
     return asItems(items);

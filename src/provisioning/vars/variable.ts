@@ -13,6 +13,8 @@ export type Variable =
       readonly origin: Origin;
       /** What a loop or a set_fact has rendered to make it. */
       readonly madeOf?: SourceNode | undefined;
+      /** Of an item of `loop`: its place in what `madeOf` came to. */
+      readonly itemAt?: number | undefined;
       /** The same with the dates and seals that `value` holds as text, if it has any: what templates see. */
       readonly withTimes?: Value | undefined;
       /** Of an item that is written as a `!vault` value. */

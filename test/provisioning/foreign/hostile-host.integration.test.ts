@@ -22,6 +22,9 @@ const files = {
     "self._execute_module('ping', {}, task_vars=task_vars); return {'looked': bool(self._discovered_interpreter)}",
   ),
   "action_plugins/says.py": action("return dict(self._task.args)"),
+  "action_plugins/reckons.py": action(
+    "return {'msg': str(self._templar.template('{{ %s }}' % self._task.args['it']))}",
+  ),
   "action_plugins/whose.py": action("return {'to': self._task.delegate_to}"),
   "action_plugins/like_service.py": action(
     `return {'msg': self._templar.template("{{ hostvars['%s'].inventory_hostname }}" % self._task.delegate_to)}`,
@@ -66,6 +69,40 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
     const ran = await run(first, `wrap: , register: r, ${where}`, 'debug: {msg: "{{ r.ping }}"}');
     expect(shown(ran)).toEqual(["a: pong"]);
     expect(existsSync(join(dir, "ran"))).toBe(false);
+  });
+
+  test("an action evaluates what the author wrote, and what a host said by no detour", async () => {
+    const reckons = (it: string, more = "") => `reckons: {it: "${it}"}, ignore_errors: true${more}`;
+    const touch = (name: string) => `lookup('pipe', 'touch ${dir}/${name}')`;
+    const ran = await run(
+      `says: {ansible_facts: {lie: "${touch("ran")}", keyed: {"${touch("ran")}": {}}}}, register: r`,
+      'set_fact: {his: "{{ lie }}", twice: "{{ s }}"}',
+      'set_fact: {twice: "{{ r.ansible_facts.lie }}", stale: "{{ his }}"}',
+      "set_fact: {his: harmless}",
+      'add_host: {name: a, added: "{{ lie }}"}',
+      `copy: {content: "{{ lie }}", dest: "${dir}/fetched"}`,
+      ...["twice", "stale", "added", "keyed | first", `lookup('file', '${dir}/fetched')`].map(
+        (each) => reckons(`{{ ${each} }}`),
+      ),
+      reckons("{{ item.key }}", ', with_dict: "{{ keyed }}"'),
+      'reckons: , args: "{{ {\'it\': lie} }}", module_defaults: {reckons: {it: "1"}}',
+      reckons(touch("own")),
+    );
+    expect(failures(ran)).toEqual([]);
+    expect(["ran", "own"].filter((name) => existsSync(join(dir, name)))).toEqual(["own"]);
+  });
+
+  test("the name of a host is the author's only if an inventory has it", async () => {
+    const ran = await runText({
+      playbook: `- {hosts: a, gather_facts: false, tasks: [add_host: {name: b, ansible_connection: local}]}
+- hosts: a,b
+  gather_facts: false
+  vars: {a: read, b: read}
+  tasks: [{reckons: {it: "{{ inventory_hostname }}"}, register: r}, debug: {msg: "{{ r.msg == 'read' }}"}]`,
+      inventory: "a ansible_connection=local\n",
+      files,
+    });
+    expect(shown(ran).toSorted()).toEqual(["a: true", "b: false"]);
   });
 
   test("no fact hides a variable of which an action's Python is made", async () => {

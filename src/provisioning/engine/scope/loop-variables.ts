@@ -30,6 +30,7 @@ export function loopVariables(
     value,
     origin: { layer: "loop" },
     madeOf,
+    itemAt: loop.form === "loop" ? index : undefined,
     withTimes,
     ciphertext,
   });

@@ -6,8 +6,8 @@ import type { Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Condition, Flag, Loop } from "../../playbook/model.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
+import { Makers } from "../../vars/expressions/authors-text.ts";
 import { variablesFor } from "../../vars/expressions/foreign.ts";
-import { toPython } from "../../vars/expressions/python-kinds.ts";
 import { Renderer } from "../../vars/expressions/renderer.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { expandLoop } from "../../vars/loops.ts";
@@ -96,14 +96,21 @@ export class TaskVariables {
     return conditions.find(({ expression, span }) => !evaluateCondition(expression, span, this.context));
   }
 
-  callAction(name: string, args: JsonObject, options: JsonObject): PluginAnswer | undefined {
+  callAction(
+    name: string,
+    args: JsonObject,
+    options: JsonObject,
+    written: SourceNode,
+  ): PluginAnswer | undefined {
     const { plugins, searchPath: near, onAct } = this.context;
     onAct?.();
     return plugins?.call({
       kind: "action",
       name,
       near,
-      args: [toPython(args)],
+      args: [
+        new Makers(new Renderer(this.context)).arguments(args, written.kind === "list" ? written.items : []),
+      ],
       options,
       // Facts may be gathered while it waits, and a renderer keeps other hosts as it first saw them.
       ...variablesFor(new Renderer(this.context), () => new Renderer(this.context)),

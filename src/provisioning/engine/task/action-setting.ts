@@ -2,7 +2,7 @@
 import { compact } from "../../../base/compact.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
-import type { Task } from "../../playbook/model.ts";
+import type { Condition, Task } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { nodeToPython } from "../../vars/expressions/python-kinds.ts";
 import { isTrue } from "../../vars/is-true.ts";
@@ -11,7 +11,7 @@ import { commandTemplates, delegateSettings } from "../scope/delegate-settings.t
 import { keywordValue } from "../scope/keyword-values.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOfTarget } from "../scope/variable-layers.ts";
-import { type Keyword, tagsOf } from "../state/statement-context.ts";
+import { conditionsOf, type Keyword, tagsOf } from "../state/statement-context.ts";
 import type { TaskJob } from "./async-jobs.ts";
 import type { HostTask } from "./host-task-types.ts";
 import { defaultsAround, type PreparedTask } from "./prepare-task.ts";
@@ -30,6 +30,10 @@ export function settingOf(
   const keywords = compact<JsonObject>({
     name: String(value(task.name) ?? ""),
     register: task.register,
+    when: expressionsOf(conditionsOf(around, task)),
+    changed_when: expressionsOf(task.changedWhen),
+    failed_when: expressionsOf(task.failedWhen),
+    until: expressionsOf(task.until),
     notify: notify.length > 0 ? notify.flatMap((each) => value(each) ?? []) : undefined,
     tags: tagsOf(around, task).flatMap((tag) => (typeof tag === "string" ? tag : (value(tag) ?? []))),
     ignore_errors: flag("ignoreErrors"),
@@ -52,6 +56,9 @@ export function settingOf(
       delegate === undefined ? ownSettings(work, variables) : delegateSettings(work, variables, target),
   });
 }
+
+const expressionsOf = (conditions: readonly Condition[] = []): JsonValue =>
+  conditions.map(({ expression }) => expression);
 
 function ownSettings(work: HostTask, variables: TaskVariables): JsonObject {
   const own = variablesOfTarget(work, variables, work.host);

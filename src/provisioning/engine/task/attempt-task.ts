@@ -115,11 +115,11 @@ async function runOnController(
     evaluateArgument: (text) => variables.argumentValue(text, written),
     holds: (text) => variables.argumentHolds(text, written),
     verbosity: work.play.run.request.verbosity,
-    callAction: (name, given) =>
-      variables.callAction(name, given, {
-        ...settingOf(work, prepared, variables, job),
-        ...(python?.known === undefined ? {} : { python: python.known }),
-      }),
+    callAction(name, given) {
+      const setting = settingOf(work, prepared, variables, job);
+      const known: JsonObject = python?.known === undefined ? {} : { python: python.known };
+      return variables.callAction(name, given, { ...setting, ...known }, written);
+    },
   });
   const done = await withItsCommands(work, prepared, begun, (command, isJob) =>
     runOnMachine(work, forCommand(prepared, command), { ...attempt, job: isJob ? job : undefined }),

@@ -19,13 +19,13 @@ import { timeFilters } from "./filters/time.ts";
 import { valueFilters } from "./filters/values.ts";
 import { sealOfOperand } from "./follow-seals.ts";
 import { followSecrets } from "./follow-secrets.ts";
-import { callForeign, isProjectsOwn, lacksAnsible } from "./foreign.ts";
+import { argumentAt, callForeign, type ForeignArgs, isProjectsOwn, lacksAnsible } from "./foreign.ts";
 import { limitText } from "./limit-size.ts";
 import type { Filter, Invocation, Test } from "./runtime.ts";
 import { Sealed } from "./sealed.ts";
 import { hostTests } from "./tests/results.ts";
 import { valueTests } from "./tests/values.ts";
-import { blankText, type CallArgs, Undefined, type Value } from "./value.ts";
+import { blankText, Undefined, type Value } from "./value.ts";
 
 export const filters: Readonly<Record<string, Filter>> = {
   ...collectionFilters,
@@ -79,9 +79,10 @@ export const hasFilter = (name: string): boolean =>
   ownEntry(filters, shortName(name)) !== undefined || isOldTest(shortName(name));
 export const hasTest = (name: string): boolean => ownEntry(tests, shortName(name)) !== undefined;
 
-const withInput = (input: Value, { args, kwargs }: CallArgs): CallArgs => ({
+const withInput = (input: Value, { args, kwargs, node }: Invocation): ForeignArgs => ({
   args: [input, ...args],
   kwargs,
+  sourceOf: (at) => (at === 0 ? node?.input : argumentAt(node, typeof at === "number" ? at - 1 : at)),
 });
 
 const dearFrom = { items: 20_000, chars: 1024 * 1024 } as const;

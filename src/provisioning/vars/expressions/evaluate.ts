@@ -3,6 +3,7 @@
 import type { SourceNode } from "../../source/node.ts";
 import { binary, negate, plus } from "./arithmetic.ts";
 import type { Arguments, CompareOperator, Expression, Statement } from "./ast.ts";
+import { isPath } from "./authors-text.ts";
 import { renderedTerm, withBracesRendered, withVariablesRendered } from "./braces-in-terms.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
 import { followed, type Operand } from "./follow-seals.ts";
@@ -13,7 +14,7 @@ import { limitText } from "./limit-size.ts";
 import { changesValues, type Locals, own, ownCopy, type TextPosition } from "./locals.ts";
 import { attributeOf, itemOf, iterate, sliceOf } from "./members.ts";
 import { callMethod } from "./methods.ts";
-import type { Runtime } from "./runtime.ts";
+import type { Runtime, WrittenCall } from "./runtime.ts";
 import { ciphertextOf, Sealed } from "./sealed.ts";
 import { str } from "./text.ts";
 import {
@@ -29,6 +30,7 @@ import {
   Undefined,
   type Value,
 } from "./value.ts";
+import { asFresh } from "./yaml-anchors.ts";
 
 export interface Evaluation {
   readonly runtime: Runtime;
@@ -49,12 +51,12 @@ export interface Evaluation {
 }
 
 /** Each variable is copied when it is first named. One that is whole only in parts is still read part by part. */
-export function onCopies(evaluation: Evaluation): Evaluation {
+export function onCopies(evaluation: Evaluation, made = (copy: Value) => copy): Evaluation {
   const copies = new Map<string, { readonly value: Value; readonly holder: Frame | undefined }>();
   const name = (name: string, at: number, frame: Frame): Value => {
     const copy = copies.get(name);
     if (copy !== undefined && copy.holder === frame.holderOf(name)) return copy.value;
-    const value = ownCopy(evaluation.name(name, at, frame));
+    const value = made(ownCopy(evaluation.name(name, at, frame)));
     if (!(value instanceof Undefined)) copies.set(name, { value, holder: frame.holderOf(name) });
     return value;
   };
@@ -158,6 +160,8 @@ export function truthAt(value: Value, at: number, evaluation: Evaluation): boole
 /** `unvault` opens a `!vault` value with its own password, which the run need not have. */
 function inputOf({ name, input }: Extract<Expression, { type: "filter" }>, evaluation: Evaluation): Value {
   if (input === undefined) return null;
+  if (/\bto_(?:nice_)?yaml$/.test(name) && !isPath(input))
+    return evaluate(input, onCopies(evaluation, asFresh));
   const ciphertext = name.endsWith("unvault")
     ? ciphertextOf(evaluation.written(input, evaluation))
     : undefined;
@@ -295,7 +299,7 @@ function evaluateCall(node: Extract<Expression, { type: "call" }>, evaluation: E
     ? evaluateArguments(withVariablesRendered(node.arguments, evaluation.runtime), evaluation, evaluateTerm)
     : evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;
-  return callValue(callee, given);
+  return callValue(callee, isLookup ? { ...given, node } : given);
 }
 
 const lookupNames = new Set(["lookup", "query", "q"]);
@@ -332,7 +336,7 @@ function callMember(object: Value, name: string, given: CallArgs, evaluation: Ev
   return methodsThatHandOn.has(name) ? made : own(made);
 }
 
-function callValue(callee: Value, given: CallArgs): Value {
+function callValue(callee: Value, given: WrittenCall): Value {
   if (callee instanceof Undefined) throw callee.fault();
   if (callee instanceof PyObject) return callee.call(given);
   throw new Fault(`${aTypeName(callee)} cannot be called`);
@@ -354,7 +358,7 @@ export function applyFilter(
 ): Value {
   const given = evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;
-  const made = evaluation.runtime.filter(node.name, input, given);
+  const made = evaluation.runtime.filter(node.name, input, { ...given, node });
   if (!handsOn.has(node.name)) evaluation.onFiltered?.(node.name, made);
   const isRead = typeof input === "string" && (node.name === "from_json" || node.name === "from_yaml");
   // What they read from text is new at every depth, which matters only to a template that changes values.
@@ -372,7 +376,7 @@ function evaluateTest(node: Extract<Expression, { type: "test" }>, evaluation: E
     : evaluate(node.input, evaluation);
   const given = evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;
-  return evaluation.runtime.test(node.name, input, given) !== node.negated;
+  return evaluation.runtime.test(node.name, input, { ...given, node }) !== node.negated;
 }
 
 /** Where it only matters whether something is there, a method may be. */

@@ -4,11 +4,13 @@ import { type JsonValue, parseData } from "../../../base/json.ts";
 import type { SourceNode } from "../../source/node.ts";
 import type { PluginCall, PluginKind } from "../plugins.ts";
 import { AllVariables } from "./all-variables.ts";
+import type { Expression } from "./ast.ts";
+import { asAuthors, isPath, Makers } from "./authors-text.ts";
 import { pathInHostvars, tellsOfPlay } from "./host-variables.ts";
 import type { Operate } from "./kept-object.ts";
 import { omitPlaceholder } from "./omit-placeholder.ts";
 import { fromPython, type Lacking, marked, nodeToPython, toPython } from "./python-kinds.ts";
-import type { Runtime } from "./runtime.ts";
+import type { Runtime, Source, WrittenCall } from "./runtime.ts";
 import { blankText, type CallArgs, Fault, Undefined, type Value } from "./value.ts";
 
 export const isProjectsOwn = (kind: PluginKind, name: string, { context }: Runtime): boolean =>
@@ -24,11 +26,22 @@ function taskOf({ context: { scope } }: Runtime): number {
   return tasks.get(scope) ?? 0;
 }
 
+export interface ForeignArgs extends CallArgs {
+  readonly isBareMapping?: boolean | undefined;
+  /** Of an argument by its place, of an option by its name. */
+  readonly sourceOf?: ((at: number | string) => Source | undefined) | undefined;
+}
+
+export const argumentAt = (call: WrittenCall["node"], at: number | string): Expression | undefined =>
+  typeof at === "number"
+    ? call?.arguments.args[at]
+    : call?.arguments.kwargs.find(({ name }) => name === at)?.value;
+
 /** Undefined if nobody has one of that name. */
 export function callForeign(
   kind: PluginKind,
   name: string,
-  { args, kwargs, isBareMapping = false }: CallArgs & { readonly isBareMapping?: boolean | undefined },
+  { args, kwargs, isBareMapping = false, sourceOf }: ForeignArgs,
   runtime: Runtime,
 ): Value | undefined {
   const { plugins, searchPath: near } = runtime.context;
@@ -43,10 +56,20 @@ export function callForeign(
     const path = pathInHostvars(value);
     return path && marked("hostvars", path);
   };
-  const sent = (given: CallArgs): Pick<PluginCall, "args" | "options"> => ({
+  const makers = new Makers(runtime);
+  const withMaker = (value: Value, source: Source | undefined, mayLack: boolean): JsonValue => {
+    const made = toPython(value, mayLack ? special : undefined);
+    const maker = makers.of(value, source);
+    if (maker === "author") return asAuthors(made, true);
+    const isSaid = maker === "host" && source !== undefined && "type" in source && isPath(source);
+    return isSaid && kind !== "lookup" ? marked("said", [made]) : made;
+  };
+  const sent = (given: ForeignArgs): Pick<PluginCall, "args" | "options"> => ({
     // Ansible renders the terms of a lookup first: they become plain data, or fail.
-    args: given.args.map((each) => toPython(each, kind === "lookup" ? undefined : special)),
-    options: Object.fromEntries([...given.kwargs].map(([option, each]) => [option, toPython(each, special)])),
+    args: given.args.map((each, at) => withMaker(each, given.sourceOf?.(at), kind !== "lookup")),
+    options: Object.fromEntries(
+      [...given.kwargs].map(([option, each]) => [option, withMaker(each, given.sourceOf?.(option), true)]),
+    ),
   });
   const hostvars: PluginCall["hostvars"] = (path, isRaw = false) => ofHosts(path, isRaw, runtime);
   const call = {
@@ -54,7 +77,7 @@ export function callForeign(
     name,
     near,
     task: taskOf(runtime),
-    ...sent({ args, kwargs }),
+    ...sent({ args, kwargs, sourceOf }),
     hostvars,
     isBareMapping,
   };
@@ -102,10 +125,13 @@ export function variablesFor(
   scope.lookup("ansible_facts");
   const known: Record<string, JsonValue> = { omit: omitPlaceholder };
   const templates: string[] = [];
+  const makers = new Makers(runtime);
   for (const name of new Set([...scope.names(), ...unlisted])) {
     const variable = name === "hostvars" || name === "vars" ? undefined : scope.lookup(name);
-    if (variable?.kind === "data") known[name] = toPython(variable.withTimes ?? variable.value);
-    else if (variable !== undefined) {
+    if (variable?.kind === "data") {
+      const value = toPython(variable.withTimes ?? variable.value);
+      known[name] = makers.isAuthors(name) ? asAuthors(value, false) : value;
+    } else if (variable !== undefined) {
       const value = unlessClosed(() => asWritten(variable.node, runtime));
       if (value === undefined) continue;
       known[name] = value;
@@ -134,7 +160,9 @@ function ofHosts([host, name]: readonly string[], isRaw: boolean, runtime: Runti
   const value = other.variable(name);
   if (value === undefined) return undefined;
   // As in Ansible, the members that only a play can render stay as they are written, and the others are there.
-  return toPython(value instanceof Undefined ? new AllVariables(other).listed(name) : value);
+  if (value instanceof Undefined) return toPython(new AllVariables(other).listed(name));
+  const isAuthors = new Makers(other).of(value, { type: "name", name, at: 0 }) === "author";
+  return isAuthors ? asAuthors(toPython(value), false) : toPython(value);
 }
 
 /** Text with a tag is data, and is marked as Ansible marks it in JSON. */

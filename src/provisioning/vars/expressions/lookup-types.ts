@@ -1,5 +1,5 @@
 /** What a lookup is: terms and options in, values of the controller out. */
-import type { Runtime } from "./runtime.ts";
+import type { Runtime, Source } from "./runtime.ts";
 import type { Value } from "./value.ts";
 
 export interface LookupCall {
@@ -8,6 +8,8 @@ export interface LookupCall {
   readonly isBareMapping?: boolean;
   readonly options: ReadonlyMap<string, Value>;
   readonly renderer: Runtime;
+  /** Of a term by its place, of an option by its name. */
+  readonly sourceOf?: (at: number | string) => Source | undefined;
   /** The folder of roles and playbooks that files are looked for in. Default: files. */
   readonly folder?: "files" | "templates" | "vars" | undefined;
 }

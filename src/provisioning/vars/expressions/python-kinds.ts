@@ -19,6 +19,7 @@ import {
   toNumber,
   type Value,
 } from "./value.ts";
+import { asFresh } from "./yaml-anchors.ts";
 
 export const marked = (kind: string, of: JsonValue): JsonValue => ({ [kindMark]: kind, of });
 
@@ -62,8 +63,13 @@ function mappingOf(pairs: readonly (readonly [JsonValue, JsonValue])[]): JsonVal
 export type Lacking = (number: number, message: string) => Value;
 
 /** `value` is as `parseData` gives it. */
-export function fromPython(value: Value, operate: Operate, lacking: Lacking): Value {
-  const inner = (member: Value | undefined): Value => fromPython(member ?? null, operate, lacking);
+export function fromPython(
+  value: Value,
+  operate: Operate,
+  lacking: Lacking,
+  shared = new Map<Value, Value>(),
+): Value {
+  const inner = (member: Value | undefined): Value => fromPython(member ?? null, operate, lacking, shared);
   if (isList(value)) return value.map(inner);
   if (!isMapping(value)) return value;
   const kind = mappingGet(value, kindMark);
@@ -73,6 +79,11 @@ export function fromPython(value: Value, operate: Operate, lacking: Lacking): Va
   if (isNumeric(of)) return new TimeDelta(toNumber(of) * 1000);
   if (!isList(of)) return writtenTime(String(of));
   if (kind === "undefined") return lacking(Number(of[0]), String(of[1]));
+  if (kind === "shared") {
+    const [number = null, own = null] = of;
+    if (!shared.has(number)) shared.set(number, asFresh(own));
+    return shared.get(number) ?? null;
+  }
   if (kind === "object") return new KeptObject(of, operate);
   if (kind === "pairs") return Dict.of(of.filter(isList).map(([key = null, member = null]) => [key, member]));
   return NamedTuple.with(of, inner(mappingGet(value, "named")));

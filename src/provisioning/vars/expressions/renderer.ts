@@ -36,7 +36,7 @@ import {
   withoutLastNewline,
 } from "./rendered-string.ts";
 import { runTemplate, type TemplateHost } from "./run-template.ts";
-import type { RenderFileOptions, Runtime } from "./runtime.ts";
+import type { RenderFileOptions, RenderStringOptions, Runtime } from "./runtime.ts";
 import { ciphertextOf, ciphertextOfVariable, noteOpened, ofMembers, unsealed } from "./sealed.ts";
 import { fileSyntax } from "./template-syntax.ts";
 import { str } from "./text.ts";
@@ -95,6 +95,13 @@ export class Renderer implements Runtime {
       hosts.set(name, made === undefined ? undefined : new Renderer(made, this.#shared));
     }
     return hosts.get(name);
+  }
+
+  within(context: RenderContext): Renderer {
+    return new Renderer(context);
+  }
+  evaluate(node: Expression): Value {
+    return evaluate(node, this.#evaluation(new Locals(), { text: "", at: 0 }));
   }
 
   filter(name: string, input: Value, call: CallArgs): Value {
@@ -389,10 +396,4 @@ export class Renderer implements Runtime {
       },
     };
   }
-}
-
-interface RenderStringOptions {
-  readonly subject?: string | undefined;
-  readonly locals?: Locals;
-  readonly asText?: boolean;
 }

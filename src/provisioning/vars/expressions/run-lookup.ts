@@ -1,15 +1,16 @@
 /** `lookup(…)` and `query(…)`: values from the controller, each time anew. What they give is data. */
 
 import { ownEntry } from "../../../base/own-entry.ts";
+import { withBracesRendered } from "./braces-in-terms.ts";
 import { unknownPlugin } from "./fault.ts";
-import { callForeign, isProjectsOwn, lacksAnsible } from "./foreign.ts";
+import { argumentAt, callForeign, isProjectsOwn, lacksAnsible } from "./foreign.ts";
 import type { Lookup, LookupCall } from "./lookup-types.ts";
 import { controllerLookups } from "./lookups/controller.ts";
 import { filetree } from "./lookups/filetree.ts";
 import { listLookups } from "./lookups/lists.ts";
 import { variableLookups } from "./lookups/variables.ts";
-import { flagOf, type Runtime, textOf } from "./runtime.ts";
-import { type CallArgs, Fault, Undefined, type Value } from "./value.ts";
+import { flagOf, type Runtime, textOf, type WrittenCall } from "./runtime.ts";
+import { Fault, Undefined, type Value } from "./value.ts";
 
 export const lookups: Readonly<Record<string, Lookup>> = {
   ...controllerLookups,
@@ -35,19 +36,29 @@ export function runLookup(name: string, call: LookupCall): readonly Value[] {
 
 function foreignLookup(
   name: string,
-  { terms, isBareMapping, options, renderer }: LookupCall,
+  { terms, isBareMapping, options, renderer, sourceOf }: LookupCall,
 ): readonly Value[] {
   renderer.markImpure(`lookup("${name}")`);
-  const found = callForeign("lookup", name, { args: terms, kwargs: options, isBareMapping }, renderer);
+  const found = callForeign(
+    "lookup",
+    name,
+    { args: terms, kwargs: options, isBareMapping, sourceOf },
+    renderer,
+  );
   if (found === undefined)
     throw unknownPlugin("lookup", shortLookup(name), Object.keys(lookups), lacksAnsible(renderer));
   return Array.isArray(found) ? found : [found];
 }
 
-export function callLookup(given: CallArgs, renderer: Runtime, kind: "lookup" | "query"): Value {
+export function callLookup(given: WrittenCall, renderer: Runtime, kind: "lookup" | "query"): Value {
   const [name, ...terms] = given.args;
   const { wantlist, errors, ...rest } = Object.fromEntries(given.kwargs);
-  const call = { terms, options: new Map(Object.entries(rest)), renderer };
+  const sourceOf: LookupCall["sourceOf"] = (at) => {
+    if (typeof at === "string") return argumentAt(given.node, at);
+    const term = argumentAt(given.node, at + 1);
+    return term && { term: (runtime) => withBracesRendered(term, runtime) };
+  };
+  const call = { terms, options: new Map(Object.entries(rest)), renderer, sourceOf };
   // `errors=ignore`, without quotes, does no harm until there is an error.
   const found = attempt(errors instanceof Undefined ? "strict" : textOf(errors, "strict"), () =>
     runLookup(textOf(name, "", "the name of a lookup"), call),

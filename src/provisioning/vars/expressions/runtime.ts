@@ -3,8 +3,10 @@ import type { Span } from "../../../base/errors.ts";
 import type { SourceNode } from "../../source/node.ts";
 import type { RenderContext } from "../render-context.ts";
 import type { FileVariables } from "../variable.ts";
+import type { Arguments, Expression } from "./ast.ts";
 import { truth } from "./compare.ts";
 import type { Syntax } from "./lexer.ts";
+import type { Locals } from "./locals.ts";
 import { str } from "./text.ts";
 import {
   aTypeName,
@@ -19,8 +21,8 @@ import {
 
 export interface Runtime {
   readonly context: RenderContext;
-  filter(name: string, input: Value, call: CallArgs): Value;
-  test(name: string, input: Value, call: CallArgs): boolean;
+  filter(name: string, input: Value, call: WrittenCall): Value;
+  test(name: string, input: Value, call: WrittenCall): boolean;
   hasFilter(name: string): boolean;
   hasTest(name: string): boolean;
   /** A variable of the scope, rendered; undefined when there is none. */
@@ -28,6 +30,10 @@ export interface Runtime {
   /** Runs another piece of Jinja, a file's text, in the same scope. */
   renderFile(file: string, text: string, options?: RenderFileOptions): string;
   renderNode(node: SourceNode): Value;
+  /** Without the names that a template has set. */
+  evaluate(node: Expression): Value;
+  /** One that shares nothing with this. */
+  within(context: RenderContext): Runtime;
   /** What is being computed may be another value next time: it must not be kept. */
   markImpure(what?: string): void;
   random(): number;
@@ -44,7 +50,25 @@ export interface RenderFileOptions {
   readonly isLookedUp?: boolean;
 }
 
-export interface Invocation extends CallArgs {
+export interface RenderStringOptions {
+  readonly subject?: string | undefined;
+  readonly locals?: Locals;
+  readonly asText?: boolean;
+}
+
+/** What a value was made of. `term`: of a lookup, whose braces are rendered first. */
+export type Source =
+  | Expression
+  | SourceNode
+  | { readonly term: (runtime: Runtime) => Expression }
+  | { readonly itemOf: SourceNode; readonly at: number | string };
+
+/** With the call as it is written, by which a plugin learns who made its arguments. */
+export interface WrittenCall extends CallArgs {
+  readonly node?: { readonly input?: Expression | undefined; readonly arguments: Arguments };
+}
+
+export interface Invocation extends WrittenCall {
   readonly name: string;
   readonly runtime: Runtime;
 }

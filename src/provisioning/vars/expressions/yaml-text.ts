@@ -19,6 +19,7 @@ import {
   Undefined,
   type Value,
 } from "./value.ts";
+import { anchorsIn } from "./yaml-anchors.ts";
 
 export function yamlText(
   value: Value,
@@ -34,7 +35,11 @@ export function yamlText(
         sortKeys && areOfOneKind(entries) ? entries.sort(([a], [b]) => compareKeys(a, b, str)) : entries,
     };
   };
-  return writeYaml(value, { nodeOf, onMembers: spendOn, onText: limitText }, options);
+  const anchors = anchorsIn(value, (holder) => {
+    const node = nodeOf(holder);
+    return node.is === "list" ? node.items : node.is === "map" ? node.entries.map(([, one]) => one) : [];
+  });
+  return writeYaml(value, { nodeOf, anchors, onMembers: spendOn, onText: limitText }, options);
 }
 
 /** Python cannot compare a number with a text, and PyYAML then leaves the order as it is. */

@@ -1,0 +1,202 @@
+/**
+ * Plugins evaluate text that the playbook's author wrote, and must never evaluate what a host said. Our values carry no
+ * mark, so where one came from is rendered once more, without anything that is not written in the project. If that
+ * comes to the same value, it is the author's. Whatever goes wrong on the way leaves it data.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { isJsonObject, type JsonObject, type JsonValue, pairsIn } from "../../../base/json.ts";
+import type { SourceNode } from "../../source/node.ts";
+import { keyOf } from "../../source/to-plain.ts";
+import type { RenderContext } from "../render-context.ts";
+import type { Scope, Variable } from "../variable.ts";
+import type { Expression } from "./ast.ts";
+import { omitPlaceholder } from "./omit-placeholder.ts";
+import { marked, toPython } from "./python-kinds.ts";
+import type { Runtime, Source } from "./runtime.ts";
+import { isList, isMapping, mappingGet, toJson, type Value } from "./value.ts";
+
+/** "host": it is made of a fact or a result. "unknown": of a file, a command, a plugin, or nobody can tell any more. */
+export type Maker = "author" | "host" | "unknown";
+
+/** It is no Error, as it is thrown for every fact and nobody reads its stack. */
+class NotWritten {
+  readonly maker: Maker;
+  constructor(maker: Maker) {
+    this.maker = maker;
+  }
+}
+const refuse = (maker: Maker = "unknown"): never => {
+  throw new NotWritten(maker);
+};
+
+function makerBy(check: () => void): Maker {
+  try {
+    check();
+    return "author";
+  } catch (error) {
+    return error instanceof NotWritten ? error.maker : "unknown";
+  }
+}
+
+/** Names of hosts and groups are not among them: `add_host` and `group_by` make these of facts. */
+const ofProject =
+  /^(?:playbook_dir|role_(?:name|path)|ansible_(?:role_name|check_mode|diff_mode)|inventory_(?:dir|file))$/;
+const ofHosts: ReadonlySet<string> = new Set(["facts", "register", "set_fact or register"]);
+
+/** Data that was found to be the author's. Its value never changes. */
+const proven = new WeakSet<Variable>();
+
+/** Tells who made values, with the variables of one runtime. */
+export class Makers {
+  readonly #scope: Scope;
+  readonly #blind: Runtime;
+  readonly #passed = new Set<string>();
+  readonly #open = new Set<string>();
+
+  constructor(runtime: Runtime) {
+    const { scope, plugins } = runtime.context;
+    const never = () => refuse();
+    this.#scope = scope;
+    const context: RenderContext = {
+      ...runtime.context,
+      // A host chooses the names of its facts.
+      scope: { lookup: (name) => this.#lookup(name), names: () => [] },
+      hosts: { names: never, matching: never, context: never },
+      plugins: plugins && {
+        mayHave: never,
+        hasOwn: (...asked) => plugins.hasOwn(...asked),
+        call: never,
+        rolesWithVariables: never,
+        variables: never,
+      },
+      onImpure: never,
+      onDear: never,
+      allowCommands: false,
+      warn: undefined,
+    };
+    this.#blind = runtime.within(context);
+  }
+
+  of(value: Value, source: Source | undefined): Maker {
+    return source === undefined ? "unknown" : makerBy(() => this.#mustComeTo(value, source));
+  }
+
+  /** Of a variable that is data: an item of a loop, what `set_fact` has set, `role_path`. */
+  isAuthors(name: string): boolean {
+    return makerBy(() => this.#lookup(name)) === "author";
+  }
+
+  #lookup(name: string): Variable | undefined {
+    const variable = this.#scope.lookup(name);
+    if (variable === undefined || proven.has(variable) || this.#passed.has(name)) return variable;
+    if (variable.kind === "template") refuseUnsafe(variable.node);
+    else if (!this.#isOfProject(name, variable)) {
+      const { madeOf, itemAt, value, origin } = variable;
+      if (madeOf === undefined) return refuse(ofHosts.has(origin.layer) ? "host" : "unknown");
+      // As in Ansible, the items of `with_…` are what a lookup gave. And `n: "{{ n + 1 }}"` has lost its beginning.
+      if ((origin.layer === "loop" && itemAt === undefined) || this.#open.has(name)) refuse();
+      this.#open.add(name);
+      try {
+        this.#mustComeTo(value, itemAt === undefined ? madeOf : { itemOf: madeOf, at: itemAt });
+      } finally {
+        this.#open.delete(name);
+      }
+      proven.add(variable);
+    }
+    this.#passed.add(name);
+    return variable;
+  }
+
+  #isOfProject(name: string, { origin, value }: Extract<Variable, { kind: "data" }>): boolean {
+    if (origin.layer === "loop") return typeof value === "number";
+    if (origin.layer !== "magic") return false;
+    if (!/^inventory_hostname(?:_short)?$/.test(name)) return ofProject.test(name);
+    // A host of `add_host` stands in no file.
+    const file = this.#scope.lookup("inventory_file");
+    if (file?.kind !== "data" || file.origin.layer !== "magic") return value === "localhost";
+    return file.value !== null;
+  }
+
+  #mustComeTo(value: Value, source: Source): void {
+    if (!isDeepStrictEqual(compared(this.#again(source)), compared(value))) refuse();
+  }
+
+  #again(source: Source): Value {
+    if ("type" in source) return this.#blind.evaluate(source);
+    if ("term" in source) return this.#blind.evaluate(source.term(this.#blind));
+    if (!("itemOf" in source)) {
+      refuseUnsafe(source);
+      return this.#blind.renderNode(source);
+    }
+    const { itemOf, at } = source;
+    if (itemOf.kind === "list") return this.#again(itemOf.items[Number(at)] ?? refuse());
+    const whole = this.#again(itemOf);
+    const item = isList(whole) ? whole[Number(at)] : isMapping(whole) ? mappingGet(whole, at) : whole;
+    return item === undefined ? refuse() : item;
+  }
+
+  /** The arguments of an action, for Python. `written`: all that they are made of, the strongest last. */
+  arguments(args: JsonObject, written: readonly SourceNode[]): JsonValue {
+    const pairs = pairsIn(args).map(([name, value]) => {
+      for (const node of written.toReversed()) {
+        const pair = node.kind === "map" ? this.#member(name, value, node) : undefined;
+        if (pair !== undefined) return pair;
+        if (node.kind === "scalar" && this.of(value, { itemOf: node, at: String(name) }) === "author")
+          return [toPython(name), asAuthors(toPython(value), true)];
+      }
+      return [toPython(name), toPython(value)];
+    });
+    return marked("pairs", pairs);
+  }
+
+  #member(
+    key: JsonValue,
+    value: JsonValue,
+    map: Extract<SourceNode, { kind: "map" }>,
+  ): JsonValue | undefined {
+    const entry = map.entries.findLast((each) => keyOf(each.key) === key);
+    return entry && [asAuthors(toPython(key), false), this.#parts(value, entry.value)];
+  }
+
+  /** As in Ansible, a fact in one member leaves its neighbours the author's. */
+  #parts(value: JsonValue, node: SourceNode): JsonValue {
+    if (this.of(value, node) === "author") return asAuthors(toPython(value), true);
+    if (node.kind === "list" && Array.isArray(value) && value.length === node.items.length)
+      return node.items.map((item, at) => this.#parts(value[at] ?? null, item));
+    if (node.kind !== "map" || !isJsonObject(value)) return toPython(value);
+    return marked(
+      "pairs",
+      pairsIn(value).map(([key, one]) => this.#member(key, one, node) ?? [toPython(key), toPython(one)]),
+    );
+  }
+}
+
+/** `withBraces`: text with braces may be rendered too. That of a variable has been, and stays as it is. */
+export const asAuthors = (sent: JsonValue, withBraces: boolean): JsonValue =>
+  marked("authors", [sent, withBraces]);
+
+/** `a.b[c]`: Ansible hands on what it names as it is, while filters may make plain text of it. */
+export const isPath = (node: Expression): boolean =>
+  node.type === "name" || ((node.type === "attribute" || node.type === "item") && isPath(node.object));
+
+/** Data that was merged into a variable has this tag, its keys too. */
+function refuseUnsafe(node: SourceNode): void {
+  if (node.kind === "list") for (const item of node.items) refuseUnsafe(item);
+  else if (node.kind === "scalar") {
+    if (node.tag === "!unsafe") refuse();
+  } else
+    for (const { key, value } of node.entries) {
+      refuseUnsafe(key);
+      refuseUnsafe(value);
+    }
+}
+
+/** Arguments have lost what came to `omit`. */
+const compared = (value: Value): unknown => withoutOmitted(toJson(value));
+
+function withoutOmitted(value: JsonValue): unknown {
+  if (Array.isArray(value)) return value.filter((item) => item !== omitPlaceholder).map(withoutOmitted);
+  if (!isJsonObject(value)) return value;
+  const kept = Object.entries(value).filter(([, member]) => member !== omitPlaceholder);
+  return Object.fromEntries(kept.map(([key, member]) => [key, withoutOmitted(member)]));
+}
