@@ -109,6 +109,7 @@ test("listings leave out rescue and always, and have the play's tags as written 
 test.each([
   ["- hosts: [", 4],
   ["a: b", 4],
+  [play("debug: msg=two words"), 4],
   ["- {tasks: []}", 4],
   [play("{command: a, shell: b}"), 4],
   ["- {hosts: all, roles: [broken]}", 4],

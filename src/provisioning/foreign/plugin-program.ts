@@ -50,7 +50,7 @@ class Authors:
     def opened(self, value):
         if not isinstance(value, str): return value
         return as_template(value) if self.with_braces or not has_braces(value) else as_data(value)
-more_kinds.update(authors=Authors, said=as_data)
+more_kinds['authors'] = Authors
 
 # The guard is for all that is not the author's.
 def guarded(guard, value):
@@ -206,8 +206,9 @@ def with_shared(value):
     count(value)
     return marked(value)
 
-def answer(kind, name, args, options, variables, isBareMapping=False, templates=(), task=None):
-    args, options = received(args), {k: received(v) for k, v in options.items()}
+def answer(kind, name, args, options, variables, isBareMapping=False, templates=(), task=None, authors=(), said=()):
+    def given(at, value): return Authors(value, True) if at in authors else guarded(as_data, value) if at in said else value
+    args, options = [given(*each) for each in enumerate(received(args))], {k: given(k, received(v)) for k, v in options.items()}
     if variables:
         variables = variables_of(variables, templates)
         variables['hostvars'] = HostVars(as_data)

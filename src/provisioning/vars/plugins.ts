@@ -14,6 +14,10 @@ export interface PluginCall {
   /** The arguments. For a filter or a test, the first is what it is applied to. */
   readonly args: readonly JsonValue[];
   readonly options: JsonObject;
+  /** Places of arguments, and names of options, that the playbook's author wrote: the plugin may evaluate them. */
+  readonly authors?: readonly (number | string)[];
+  /** Those that are a fact or a result. A filter gets them as unsafe text, even without braces. */
+  readonly said?: readonly (number | string)[];
   /** A lookup gets its one argument itself, not a list of it. */
   readonly isBareMapping?: boolean;
   /** Null where the plugin may need none. If it does, it answers that it wants them. */

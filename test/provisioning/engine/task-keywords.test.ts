@@ -359,7 +359,7 @@ describe("an action plugin", () => {
     };
     const task = expect.objectContaining({ action: "plugin", line: 2 });
     const source = expect.objectContaining({ plugin: { a: 1 } });
-    expect(called.mock.calls).toEqual([
+    expect(called.mock.calls.map((call) => call.slice(0, 3))).toEqual([
       ["name", { a: 1, check: context.check_mode }, { context, task, source, defaults: [], settings: {} }],
     ]);
   });

@@ -81,8 +81,8 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
       "set_fact: {his: harmless}",
       'add_host: {name: a, added: "{{ lie }}"}',
       `copy: {content: "{{ lie }}", dest: "${dir}/fetched"}`,
-      ...["twice", "stale", "added", "keyed | first", `lookup('file', '${dir}/fetched')`].map(
-        (each) => reckons(`{{ ${each} }}`),
+      ...["twice", "stale", "added", "keyed | first", `lookup('file', '${dir}/fetched')`].map((each) =>
+        reckons(`{{ ${each} }}`),
       ),
       reckons("{{ item.key }}", ', with_dict: "{{ keyed }}"'),
       'reckons: , args: "{{ {\'it\': lie} }}", module_defaults: {reckons: {it: "1"}}',

@@ -83,7 +83,7 @@ result = [[sent(v) for v in values], [sent(v, True) for v in values[:4]], [repr(
       ],
       [
         { __ansible_vault: "closed" },
-        { k: [{ __ansible_unsafe: "{a}" }, "b", "{c}"] },
+        { k: [{ __ansible_unsafe: "{a}" }, { __ansible_unsafe: "b" }, "{c}"] },
         "1 day, 0:00:00.500000",
         [1],
       ],

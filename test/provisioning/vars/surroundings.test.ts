@@ -459,7 +459,7 @@ describe("a plugin", () => {
       ["a"],
       ["port", "bad", "facts", "ansible_facts"],
       undefined,
-      "80",
+      { __provision_kind: "authors", of: ["80", false] },
       "{{ gone }}",
       undefined,
     ]);

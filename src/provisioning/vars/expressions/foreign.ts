@@ -56,20 +56,11 @@ export function callForeign(
     const path = pathInHostvars(value);
     return path && marked("hostvars", path);
   };
-  const makers = new Makers(runtime);
-  const withMaker = (value: Value, source: Source | undefined, mayLack: boolean): JsonValue => {
-    const made = toPython(value, mayLack ? special : undefined);
-    const maker = makers.of(value, source);
-    if (maker === "author") return asAuthors(made, true);
-    const isSaid = maker === "host" && source !== undefined && "type" in source && isPath(source);
-    return isSaid && kind !== "lookup" ? marked("said", [made]) : made;
-  };
-  const sent = (given: ForeignArgs): Pick<PluginCall, "args" | "options"> => ({
+  const sent = (given: ForeignArgs): Pick<PluginCall, "args" | "options" | "authors" | "said"> => ({
     // Ansible renders the terms of a lookup first: they become plain data, or fail.
-    args: given.args.map((each, at) => withMaker(each, given.sourceOf?.(at), kind !== "lookup")),
-    options: Object.fromEntries(
-      [...given.kwargs].map(([option, each]) => [option, withMaker(each, given.sourceOf?.(option), true)]),
-    ),
+    args: given.args.map((each) => toPython(each, kind === "lookup" ? undefined : special)),
+    options: Object.fromEntries([...given.kwargs].map(([option, each]) => [option, toPython(each, special)])),
+    ...whoMade(given, runtime),
   });
   const hostvars: PluginCall["hostvars"] = (path, isRaw = false) => ofHosts(path, isRaw, runtime);
   const call = {
@@ -110,6 +101,23 @@ export function callForeign(
     return "json" in said ? fromPython(parseData(said.json), operate, lacking) : undefined;
   };
   return fromPython(parseData(answer.json), operate, lacking);
+}
+
+function whoMade(
+  { args, kwargs, sourceOf }: ForeignArgs,
+  runtime: Runtime,
+): Pick<PluginCall, "authors" | "said"> {
+  const makers = new Makers(runtime);
+  const authors: (number | string)[] = [];
+  const said: (number | string)[] = [];
+  for (const [at, value] of [...args.entries(), ...kwargs]) {
+    const source = sourceOf?.(at);
+    if (source === undefined) continue;
+    const maker = makers.of(value, source);
+    if (maker === "author") authors.push(at);
+    else if (maker === "host" && "type" in source && isPath(source)) said.push(at);
+  }
+  return { authors, said };
 }
 
 /** Ansible always has them among its variables. Here they are known by name, and not listed. */

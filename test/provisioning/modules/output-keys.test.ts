@@ -1,0 +1,22 @@
+/** Conditions ask whether a result has `stdout` or `stderr`. */
+import { expect, test } from "vitest";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
+import { contextOf } from "./answering-host.ts";
+import { planned } from "./tried.ts";
+
+test("user tells what userdel has remarked", async () => {
+  const { result } = await planned("user", { name: "a", state: "absent", remove: true }, { "user a": {} });
+  expect(result({ ends: { stderr: Buffer.from("no mail\n") } })).toMatchObject({ stderr_lines: ["no mail"] });
+  expect(result()).not.toHaveProperty("stderr");
+});
+
+test("apt has no output where it has only marked a package as wanted", async () => {
+  const apt = await loadModule("apt");
+  if (apt.kind !== "host") throw new Error("apt asks a host");
+  const args = { name: "bash" };
+  const step = { do: "run", why: "keep bash", argv: ["apt-mark", "manual", "bash"] } as const;
+  const result = { ok: true, code: 0, stdout: Buffer.from("set\n"), stderr: Buffer.alloc(0), elapsedMs: 1 };
+  const outcome = { changed: false, failed: false, steps: [{ step, result }] };
+  const told = apt.result?.({}, outcome, apt.args.parse(args), contextOf({ claim: "", args }));
+  expect(Object.keys(told ?? {}).filter((key) => key.startsWith("std"))).toEqual([]);
+});
