@@ -1,5 +1,6 @@
 /** Decides whether a host's key is accepted, asking and remembering as the plan says. */
 
+import { createHash } from "node:crypto";
 import { appendFile, open, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
@@ -16,7 +17,7 @@ import {
   listedName,
   parseKnownHosts,
 } from "./known-hosts.ts";
-import { certificateSuffix } from "./ssh-certificates.ts";
+import { certificateSuffix, stringOf } from "./ssh-certificates.ts";
 import type { SshSettings } from "./ssh-settings.ts";
 
 /** One question on the terminal, and one line in the file, at a time. */
@@ -92,7 +93,7 @@ const principalOf = ({ hostKeyAlias, host }: SshSettings): string => (hostKeyAli
 interface Shown {
   readonly key: Buffer;
   readonly certificate: HostCertificate | undefined;
-  /** By a list that cannot be read here. */
+  /** By a list whose part on certificates is not read here. */
   readonly mayBeRevoked: boolean;
 }
 
@@ -103,7 +104,7 @@ export type Trust = "trusted" | "unsafe";
 export async function acceptHostKey(settings: SshSettings, bytes: Buffer): Promise<Trust> {
   const certificate = certificateIn(bytes);
   const key = certificate?.key ?? bytes;
-  const revoked = await revokedKeysOf(settings);
+  const revoked = await revokedKeysOf(settings, key);
   // As for ssh, these are refused also where host keys are not checked.
   refuseRevoked(settings, { key, authority: certificate?.authority }, revoked ?? []);
   const shown = { key, certificate, mayBeRevoked: revoked === undefined };
@@ -119,12 +120,9 @@ export async function acceptHostKey(settings: SshSettings, bytes: Buffer): Promi
   return "trusted";
 }
 
-/** Of RevokedHostKeys. Undefined: it is a binary list, as `ssh-keygen -k` writes it. */
-async function revokedKeysOf({
-  revokedKeysFile: file,
-  name,
-  warn,
-}: SshSettings): Promise<Listed[] | undefined> {
+/** Of RevokedHostKeys. Undefined: it is a binary list, as `ssh-keygen -k` writes it, and the key is not in it. */
+async function revokedKeysOf(settings: SshSettings, shown: Buffer): Promise<Listed[] | undefined> {
+  const { revokedKeysFile: file, name, warn } = settings;
   if (file === undefined) return [];
   const unread = (state: string): ProvisionError =>
     new ProvisionError({
@@ -134,13 +132,16 @@ async function revokedKeysOf({
       why: "RevokedHostKeys names this file, which may revoke any key",
       fix: "write one public key a line into it, or leave it empty",
     });
-  const text = await readFile(file, "utf8").catch((error: unknown) => {
+  const bytes = await readFile(file).catch((error: unknown) => {
     throw unread(`"${file}" cannot be read: ${reasonOf(error)}`);
   });
+  const text = bytes.toString();
   if (text.startsWith("SSHKRL\n")) {
-    warn?.(
-      `${file}: RevokedHostKeys is read only as a list of public keys: with this KRL no key is refused, and no certificate counts`,
-    );
+    // A key stands in it whole or as a hash (OpenSSH's PROTOCOL.krl). Serial numbers of certificates are not read.
+    const forms = [shown, ...["sha1", "sha256"].map((hash) => createHash(hash).update(shown).digest())];
+    if (forms.some((form) => bytes.includes(stringOf(form))))
+      throw revokedKey({ settings, key: shown, file });
+    warn?.(`${file}: of this KRL in RevokedHostKeys only keys are read, so no certificate of a host counts`);
     return undefined;
   }
   return text.split("\n").flatMap((written, index) => {
@@ -298,9 +299,12 @@ const changedKey = ({ settings, key, file, line }: BadKey): ProvisionError =>
     fix: `if you know why, type: ssh-keygen -f ${file} -R '${nameOf(settings)}'`,
   });
 
-const revokedKey = ({ settings, key, file, line }: BadKey, whose = "its"): ProvisionError =>
+const revokedKey = (
+  { settings, key, file, line }: Omit<BadKey, "line"> & Partial<Listed>,
+  whose = "its",
+): ProvisionError =>
   new ProvisionError({
     code: "host-key-revoked",
     action: `trust "${settings.name}"`,
-    state: `${whose} key ${fingerprint(key)} is revoked in ${file}:${line.line}`,
+    state: `${whose} key ${fingerprint(key)} is revoked in ${file}${line ? `:${line.line}` : ""}`,
   });

@@ -38,6 +38,8 @@ export const limits = {
   connectsInFlight: 8,
   /** From an accepted host key to the login: sshd may ask a name server or a directory, a token waits for a finger. */
   loginTimeoutMs: 60_000,
+  /** So long an agent that did not answer is left alone, or each host would wait for it in its turn. */
+  silentAgentMs: 300_000,
   /** From saying goodbye to the connection being gone. */
   closeTimeoutMs: 1000,
   /** The least that a host may name as a channel's largest packet. OpenSSH names 32 KiB. */

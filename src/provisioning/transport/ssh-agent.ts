@@ -16,9 +16,33 @@ export interface AgentKey {
 const [requestIdentities, identitiesAnswer, signRequest, signAnswer] = [11, 12, 13, 14];
 const mostAnswerBytes = 1024 * 1024;
 
+/** Hosts that come together share one question; a later one asks anew, as a play may have added a key. */
+const asked = new Map<string, Promise<readonly AgentKey[]>>();
+
 /** An agent that is gone or silent has none: the login goes on without it. */
-export async function keysOfAgent(ssh2: Ssh2, path: string, timeoutMs: number): Promise<readonly AgentKey[]> {
-  const answer = await ask(path, Buffer.of(requestIdentities), timeoutMs);
+export function keysOfAgent(
+  ssh2: Ssh2,
+  path: string,
+  timeoutMs: number,
+  warn?: (message: string) => void,
+): Promise<readonly AgentKey[]> {
+  const forget = (): void => void asked.delete(path);
+  const keys =
+    asked.get(path) ??
+    ask(path, Buffer.of(requestIdentities), timeoutMs).then((answer) => {
+      if (answer !== undefined) {
+        forget();
+        return keysIn(ssh2, path, answer);
+      }
+      warn?.(`the agent at ${path} does not answer: logins go on without its keys`);
+      setTimeout(forget, limits.silentAgentMs).unref();
+      return [];
+    });
+  asked.set(path, keys);
+  return keys;
+}
+
+function keysIn(ssh2: Ssh2, path: string, answer: Buffer): readonly AgentKey[] {
   if (answer.length < 5 || answer[0] !== identitiesAnswer) return [];
   const reader = new StringReader(answer.subarray(5));
   return Array.from({ length: Math.min(answer.readUInt32BE(1), 1000) }).flatMap(() => {
@@ -57,15 +81,15 @@ function tokenKey(ssh2: Ssh2, path: string, blob: Buffer): AgentKey | undefined 
   const sign: AgentKey["sign"] = (bytes, _how, give) => {
     const request = Buffer.concat([Buffer.of(signRequest), stringOf(blob), stringOf(bytes), Buffer.alloc(4)]);
     ask(path, request, limits.loginTimeoutMs).then((answer) => {
-      if (answer[0] === signAnswer) give(null, new StringReader(answer.subarray(1)).next());
+      if (answer?.[0] === signAnswer) give(null, new StringReader(answer.subarray(1)).next());
       else give(new Error("the agent has not signed"));
     }, give);
   };
   return { key: key as ParsedKey, plain: blob, sign };
 }
 
-/** What has come of the answer, without its length. */
-function ask(path: string, request: Buffer, timeoutMs: number): Promise<Buffer> {
+/** What has come of the answer, without its length. Undefined: the time is up. */
+function ask(path: string, request: Buffer, timeoutMs: number): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     let answer = Buffer.alloc(0);
     const socket = connect(path);
@@ -74,7 +98,10 @@ function ask(path: string, request: Buffer, timeoutMs: number): Promise<Buffer> 
       socket.destroy();
       resolve(answer.subarray(4));
     };
-    const late = setTimeout(end, timeoutMs);
+    const late = setTimeout(() => {
+      resolve(undefined);
+      end();
+    }, timeoutMs);
     socket.once("error", end).once("close", end);
     socket.on("data", (bytes: Buffer) => {
       answer = Buffer.concat([answer, bytes]);

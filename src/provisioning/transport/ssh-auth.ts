@@ -4,7 +4,7 @@ import type { AnyAuthMethod, ParsedKey, SignCallback, SigningRequestOptions } fr
 import type { Ssh2 } from "./load-ssh2.ts";
 import { type AgentKey, keysOfAgent } from "./ssh-agent.ts";
 import { certified, isCertified, readCertificate } from "./ssh-certificates.ts";
-import { loadKey, publicKeyOf, shown } from "./ssh-key-files.ts";
+import { loadKey, openedLate, publicKeyOf, shown } from "./ssh-key-files.ts";
 import type { Late } from "./ssh-late.ts";
 import type { SshSettings } from "./ssh-settings.ts";
 
@@ -51,31 +51,39 @@ const answering = (username: string, password: string): Attempt => ({
  * do not wait behind a full agent.
  */
 async function planKeys(ssh2: Ssh2, settings: SshSettings, late: Late): Promise<LoginPlan> {
-  const { agent, user: username } = settings;
-  const inAgent = agent === undefined ? [] : await keysOfAgent(ssh2, agent, settings.connectTimeoutMs);
+  const { identityFiles, spare, user: username, connectTimeoutMs, warn } = settings;
+  const agents = [...new Set([settings.agent, spare?.agent])].filter((path) => path !== undefined);
+  const inAgent = (
+    await Promise.all(agents.map((path) => keysOfAgent(ssh2, path, connectTimeoutMs, warn)))
+  ).flat();
   const byAgent: ByAgent = (label, held) => ({
     label,
     method: { type: "agent", username, agent: agentWith(ssh2, held, late) },
   });
-  const [both, inFiles, leftOut]: [Attempt[], Attempt[], string[]] = [[], [], []];
-  let others = [...inAgent].sort((a, b) => Number(isCertified(b.key)) - Number(isCertified(a.key)));
-  for (const file of settings.identityFiles) {
-    const plain = inAgent.length === 0 ? undefined : await publicKeyOf(file);
+  const [both, named, usualHeld, usual]: [Attempt[], Attempt[], Attempt[], Attempt[]] = [[], [], [], []];
+  const leftOut: string[] = [];
+  let others = inAgent.sort((a, b) => Number(isCertified(b.key)) - Number(isCertified(a.key)));
+  for (const file of new Set([...identityFiles, ...(spare?.identityFiles ?? [])])) {
+    const isSpare = !identityFiles.includes(file);
+    const plain = inAgent.length === 0 && !isSpare ? undefined : await publicKeyOf(file);
     const isHeld = inAgent.some((each) => plain?.equals(each.plain));
-    // No passphrase is asked for a key that the agent holds.
-    const key = await loadKey(ssh2, file, isHeld ? { ...settings, askSecret: undefined } : settings);
+    const spared = isSpare && !isHeld && plain ? openedLate(ssh2, file, plain, settings) : undefined;
+    // No passphrase is asked for a key that the agent holds, nor yet for one that may not be needed.
+    const key = await loadKey(
+      ssh2,
+      file,
+      isHeld || spared ? { ...settings, askSecret: undefined } : settings,
+    );
     const own = typeof key === "string" ? undefined : key;
     const held = others.filter((each) => (own?.getPublicSSH() ?? plain)?.equals(each.plain));
     others = others.filter((each) => !held.includes(each));
-    if (typeof key === "string" && !isHeld) leftOut.push(key);
-    else
-      (held.length > 0 ? both : inFiles).push(...(await attemptsOf({ file, own, held, byAgent }, settings)));
+    if (typeof key === "string" && !isHeld && !spared) leftOut.push(key);
+    const [ifHeld, ifNot] = settings.namedIdentities && !isSpare ? [both, named] : [usualHeld, usual];
+    const attempts = await attemptsOf({ file, own, held: spared ? [spared] : held, byAgent }, settings);
+    (held.length > 0 ? ifHeld : ifNot).push(...attempts);
   }
   const rest = settings.identitiesOnly ? [] : others.map((held) => byAgent("agent", held));
-  return {
-    attempts: [...both, ...(settings.namedIdentities ? [inFiles, rest] : [rest, inFiles]).flat()],
-    leftOut,
-  };
+  return { attempts: [both, named, usualHeld, rest, usual].flat(), leftOut };
 }
 
 type ByAgent = (label: string, held: AgentKey) => Attempt;
@@ -128,4 +136,4 @@ export function withoutPassword({ attempts, leftOut }: LoginPlan): LoginPlan {
   return { attempts: kept, leftOut: [...leftOut, "the password, for the host's key is not the known one"] };
 }
 
-const isByPassword = (type: string): boolean => type === "password" || type === "keyboard-interactive";
+export const isByPassword = (type: string): boolean => type === "password" || type === "keyboard-interactive";

@@ -17,7 +17,7 @@ import { dialDirectly, unlessAborted } from "./network.ts";
 import type { ConnectionPlan } from "./session.ts";
 import { gatherWrites, leaveKeysUnproven, signAtOnce } from "./ssh-ahead.ts";
 import { algorithmsOf } from "./ssh-algorithms.ts";
-import { planLogin, withoutPassword } from "./ssh-auth.ts";
+import { isByPassword, planLogin, withoutPassword } from "./ssh-auth.ts";
 import { boundHost } from "./ssh-bounds.ts";
 import { connectWithCertificates } from "./ssh-certified-hosts.ts";
 import { forward } from "./ssh-forward.ts";
@@ -121,15 +121,20 @@ async function dialInTurn(
   { port, localAddress, connectTimeoutMs }: SshSettings,
   abort: AbortSignal,
 ): Promise<Duplex> {
-  for (const address of addresses.slice(0, -1)) {
-    const share = AbortSignal.any([
-      abort,
-      AbortSignal.timeout(Math.ceil(connectTimeoutMs / addresses.length)),
-    ]);
-    const socket = await dialDirectly(address, port, share, localAddress).catch(() => abort.throwIfAborted());
-    if (socket) return socket;
+  const failures: NodeJS.ErrnoException[] = [];
+  for (const [at, address] of addresses.entries()) {
+    const shareMs = Math.ceil(connectTimeoutMs / addresses.length);
+    const share =
+      at === addresses.length - 1 ? abort : AbortSignal.any([abort, AbortSignal.timeout(shareMs)]);
+    try {
+      return await dialDirectly(address, port, share, localAddress);
+    } catch (error) {
+      abort.throwIfAborted();
+      failures.push(error as NodeJS.ErrnoException);
+    }
   }
-  return dialDirectly(addresses.at(-1) ?? "", port, abort, localAddress);
+  // An address that has answered says more than one to which no way leads, as with IPv6 in many networks.
+  throw failures.find(({ code }) => code === "ECONNREFUSED" || code === "ECONNRESET") ?? failures.at(-1);
 }
 
 /** The system's resolver cannot be interrupted, and asks each silent name server for seconds. */
@@ -269,8 +274,10 @@ function handshake({ client, settings, sock, abort, deadline, ...planned }: Hand
       if (error.level === "agent") return;
       const isOfExchange = error.level === "handshake";
       const hasNoMoreTries = tried.length > 0 && /^too many authentication failures/i.test(error.message);
+      const untried = hasNoMoreTries ? [...new Set(waiting.map(({ label }) => label))].join(", ") : "";
+      const cutOff = untried === "" ? [] : [`${untried}, for it allows no more tries`];
       if (error.level === "client-authentication" || hasNoMoreTries)
-        end(loginFailed(settings, tried, login.leftOut));
+        end(loginFailed(settings, tried, [...login.leftOut, ...cutOff]));
       else if (isOfExchange && /signature/.test(error.message)) end(forged(settings, error));
       else end(greeted || isOfExchange ? broken(settings, error) : new DroppedError(error.message));
     });
@@ -326,8 +333,9 @@ function handshake({ client, settings, sock, abort, deadline, ...planned }: Hand
         // Likewise its "send your login", at which the password would leave in the clear.
         if (!greeted) return end(tooEarly(settings));
         const attempt = waiting.find(({ method }) => isOffered(method.type, heard ?? left));
-        // A host may want no login at all. Where there is a password, its answer also saves tries with keys.
-        if (!hasAskedWithout && (attempt === undefined || settings.password !== undefined)) {
+        // A host may want no login at all. Where keys stand before a password, its answer may also save their tries.
+        const maySave = settings.password !== undefined && tried.length === 0;
+        if (!hasAskedWithout && (attempt === undefined || (maySave && !isByPassword(attempt.method.type)))) {
           hasAskedWithout = true;
           return next({ type: "none", username: settings.user });
         }

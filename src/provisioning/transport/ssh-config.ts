@@ -2,7 +2,7 @@
  * What ssh_config and options of ssh's command line say of one host. There is one reader for both: options are lines that
  * stand before the files. Of an option the first value found counts; keys, certificates and the like add up.
  */
-import { globSync, readFileSync } from "node:fs";
+import { globSync, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
@@ -149,17 +149,18 @@ class Reading {
 const parsed = new Map<string, { readonly text: string; readonly lines: readonly ConfigLine[] }>();
 
 function linesOf(file: string): readonly ConfigLine[] {
-  const text = textOf(file);
   const known = parsed.get(file);
+  const text = textOf(file, known?.text);
   if (known?.text === text) return known.lines;
   const lines = parseConfigLines(text, { file });
   parsed.set(file, { text, lines });
   return lines;
 }
 
-function textOf(file: string): string {
+/** A pipe, as of `-F <(…)`, gives its text only once. */
+function textOf(file: string, before: string | undefined): string {
   try {
-    return readFileSync(file, "utf8");
+    return before === undefined || statSync(file).isFile() ? readFileSync(file, "utf8") : before;
   } catch (error) {
     throw badFile(file, reasonOf(error), error);
   }

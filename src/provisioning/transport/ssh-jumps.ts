@@ -72,8 +72,8 @@ async function settingsOfJump(plan: ConnectionPlan): Promise<SshSettings> {
   ];
   return {
     ...given,
-    identityFiles: both(own.identityFiles, given.identityFiles),
-    namedIdentities: own.namedIdentities,
+    identityFiles: both(own.namedIdentities ? own.identityFiles : [], given.identityFiles),
+    spare: { identityFiles: own.identityFiles, agent: given.agent },
     identitiesOnly: own.identitiesOnly,
     agent: own.agent ?? given.agent,
     logins: both(own.logins, given.logins),

@@ -1,15 +1,26 @@
 /** Files of keys to log in with. They are read for each login: a play may have made or replaced one. */
 import { createPrivateKey } from "node:crypto";
-import { readFile } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import { homedir } from "node:os";
 import type { ParsedKey } from "ssh2";
 import type { Ssh2 } from "./load-ssh2.ts";
+import type { AgentKey } from "./ssh-agent.ts";
 import { StringReader } from "./ssh-certificates.ts";
 import type { SshSettings } from "./ssh-settings.ts";
 
 export const shown = (path: string): string => path.replace(homedir(), "~");
 
-const textOf = (file: string): Promise<string> => readFile(file, "utf8").catch(() => "");
+/** A pipe, as of `--private-key <(…)`, gives its text only once. */
+const piped = new Map<string, Promise<string>>();
+
+async function read(file: string): Promise<string> {
+  if ((await stat(file)).isFile()) return readFile(file, "utf8");
+  const text = piped.get(file) ?? readFile(file, "utf8");
+  piped.set(file, text);
+  return text;
+}
+
+const textOf = (file: string): Promise<string> => read(file).catch(() => "");
 
 /** As far as it can be told without a passphrase. The file may be the public key itself, or only that may be there. */
 export async function publicKeyOf(file: string): Promise<Buffer | undefined> {
@@ -36,7 +47,7 @@ export async function loadKey(
   { askSecret, namedIdentities }: Pick<SshSettings, "askSecret" | "namedIdentities">,
 ): Promise<ParsedKey | string> {
   const name = `key "${shown(file)}"`;
-  const text = await readFile(file, "utf8").catch((error: NodeJS.ErrnoException) => error);
+  const text = await read(file).catch((error: NodeJS.ErrnoException) => error);
   if (typeof text !== "string")
     return namedIdentities ? `${name} ${text.code === "ENOENT" ? "does not exist" : text.message}` : name;
   const open = async (): Promise<ParsedKey | string> => {
@@ -55,6 +66,25 @@ export async function loadKey(
   const key = loaded.get(asked) ?? loaded.get(id) ?? open();
   loaded.set(id, key);
   return key;
+}
+
+/** A locked key as if an agent held it: its passphrase is asked for only once a host has said that it would do. */
+export function openedLate(
+  ssh2: Ssh2,
+  file: string,
+  plain: Buffer,
+  settings: SshSettings,
+): AgentKey | undefined {
+  const key = ssh2.parseKey(plain);
+  if (key instanceof Error || settings.askSecret === undefined) return undefined;
+  const sign: AgentKey["sign"] = (bytes, { hash }, give) => {
+    loadKey(ssh2, file, settings).then((own) => {
+      const signature = typeof own === "string" ? new Error(own) : own.sign(bytes, hash);
+      if (signature instanceof Error) give(signature);
+      else give(null, signature);
+    }, give);
+  };
+  return { key, plain, sign };
 }
 
 function parse(ssh2: Ssh2, text: string, passphrase?: string): ParsedKey | Error {

@@ -25,6 +25,8 @@ export interface SshSettings {
   readonly namedIdentities: boolean;
   readonly identitiesOnly: boolean;
   readonly agent?: string | undefined;
+  /** Of a jump host, which may take other keys than those named for the host behind it: they come after these. */
+  readonly spare?: { readonly identityFiles: readonly string[]; readonly agent: string | undefined };
   readonly forwardsAgent: boolean;
   /** Ways to log in, by ssh's names, in the order in which they are tried. */
   readonly logins: readonly string[];

@@ -2,12 +2,12 @@
 import { execFile, execFileSync, spawn } from "node:child_process";
 import { createHash, generateKeyPairSync, sign } from "node:crypto";
 import { once } from "node:events";
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
 import { options } from "./sessions.ts";
 import { makeKey, type Sshd, startSshd } from "./sshd.ts";
@@ -217,4 +217,81 @@ test("a jump host is entered and known as for ssh, whatever is said of the host 
   const config = `Host gate\nHostName 127.0.0.1\nPort ${sshd.port}\nHostKeyAlias gate\nIdentityAgent @/agent`;
   const lines = "ProxyJump %r@gate\nIdentityFile @/old-rsa\nIdentitiesOnly yes\nUserKnownHostsFile @/inner";
   expect(await both({ lines, config, known: `gate ${sshd.hostKey}` })).toEqual(bothIn);
+});
+
+test.each([
+  [false, "key: OWN"],
+  [false, "sha1: OWN"],
+  [false, "sha256: OWN"],
+  [true, "key: OTHER"],
+])("a host is trusted (%s) with a binary list of revoked keys, made of %s", async (isIn, text) => {
+  const other = readFileSync(at("a.pub"), "utf8");
+  writeFileSync(at("spec"), text.replace("OWN", sshd.hostKey).replace("OTHER", other));
+  keygen("-q", "-k", "-f", "krl", "spec");
+  expect(await both({ lines: "IdentityFile @/good\nRevokedHostKeys @/krl" })).toEqual([isIn, isIn]);
+});
+
+describe("a jump host that takes", () => {
+  /** How often a passphrase is asked for. Ours alone: ssh gives a jump host nothing of the command line. */
+  async function jump(lines: string, usualKey: string, behind = sshd): Promise<number> {
+    const home = mkdtempSync(at("home"));
+    mkdirSync(join(home, ".ssh"));
+    copyFileSync(at(usualKey), join(home, ".ssh/id_ed25519"));
+    const known = [sshd, behind].map(({ port, hostKey }) => `[127.0.0.1]:${port} ${hostKey}`);
+    writeFileSync(join(home, ".ssh/known_hosts"), known.join(""));
+    const { HOME } = process.env;
+    vi.stubEnv("HOME", home).stubEnv("SSH_AUTH_SOCK", at("agent"));
+    onTestFinished(() => void vi.stubEnv("HOME", HOME).stubEnv("SSH_AUTH_SOCK", ""));
+    const askSecret = vi.fn(async () => "pass phrase");
+    const session = await openSession({
+      name: "web1",
+      connection: "ssh",
+      host: "127.0.0.1",
+      port: behind.port,
+      user: "root",
+      connectTimeoutMs: 5000,
+      hostKeyChecking: "strict",
+      sshConfigFile: "none",
+      sshOptions: options(`ProxyJump root@127.0.0.1:${sshd.port}\n${lines.replaceAll("@/", `${folder}/`)}`),
+      askSecret,
+    });
+    await session.close();
+    return askSecret.mock.calls.length;
+  }
+
+  test("the key of the host behind it gets that before a full agent's", async () => {
+    await agentWith("a", "b");
+    expect(await jump("IdentityFile @/good", "c")).toBe(0);
+  });
+
+  test("that key has no passphrase asked for the usual one", async () => {
+    expect(await jump("IdentityFile @/old-rsa", "locked")).toBe(0);
+  });
+
+  test("a key of the agent that is named for the host behind it gets that", async () => {
+    await Promise.all([agentWith("a"), agentWithToken(true)]);
+    expect(await jump("IdentityAgent @/token", "c")).toBe(0);
+  });
+
+  test.each(["good", "rsa", "ec"])("only the usual key (%s) has its passphrase asked for", async (key) => {
+    copyFileSync(at(key), at("usual"));
+    keygen("-p", "-a", "1", "-N", "pass phrase", "-f", "usual");
+    const onlyBehind = await startSshd([readFileSync(at("a.pub"), "utf8")]);
+    onTestFinished(() => onlyBehind.stop());
+    expect(await jump("IdentityFile @/a", "usual", onlyBehind)).toBe(1);
+  });
+});
+
+test("a key and a configuration that come through pipes serve every host", async () => {
+  const url = new URL("../../../src/provisioning/transport/open-session.ts", import.meta.url);
+  const script = `
+    const { openSession } = await import("${url}");
+    const [sshConfigFile, privateKeyFile] = process.argv.slice(1);
+    const plan = { connection: "ssh", host: "web", user: "root", connectTimeoutMs: 5000, hostKeyChecking: "strict" };
+    for (const name of ["one", "two"]) await (await openSession({ ...plan, name, sshConfigFile, privateKeyFile })).close();
+    console.log("both");`;
+  writeFileSync(at("known"), `[127.0.0.1]:${sshd.port} ${sshd.hostKey}`);
+  writeFileSync(at("config"), `HostName 127.0.0.1\nPort ${sshd.port}\nUserKnownHostsFile ${at("known")}`);
+  const words = ["-c", '"$0" -e "$1" <(cat config) <(cat good)', process.execPath, script];
+  expect((await promisify(execFile)("bash", words, { cwd: folder })).stdout).toBe("both\n");
 });

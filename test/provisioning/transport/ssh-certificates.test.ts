@@ -106,9 +106,26 @@ describe("an agent", () => {
     ["is not there", [new Error("ENOENT")]],
     ["never ends", [Buffer.concat([number(2 ** 31), Buffer.alloc(1024 * 1024)])]],
     ["promises more than it has", [strings(Buffer.concat([Buffer.of(12), number(2 ** 32 - 1)]))]],
-  ])("that %s has none", async (_what, pieces) => {
+  ])("that %s has none", async (what, pieces) => {
     playAgent(pieces);
-    expect(await keysOfAgent(ssh2, "/agent", 50)).toEqual([]);
+    expect(await keysOfAgent(ssh2, `/${what}`, 50)).toEqual([]);
+  });
+
+  test("is asked once by hosts that come together, and anew by a later one", async () => {
+    const ask = () => keysOfAgent(ssh2, "/agent", 5000);
+    const { heard } = playAgent([listing(rsa.certificate)]);
+    expect([(await Promise.all([ask(), ask(), ask()])).flat().length, heard.length]).toEqual([3, 1]);
+    playAgent([listing()]);
+    expect(await ask()).toEqual([]);
+  });
+
+  test("that was silent is warned of, and not waited for by the next host", async () => {
+    const warn = vi.fn();
+    playAgent([]);
+    await keysOfAgent(ssh2, "/stuck", 10, warn);
+    const { heard } = playAgent([]);
+    await keysOfAgent(ssh2, "/stuck", 10, warn);
+    expect([heard, warn.mock.calls]).toEqual([[], [[expect.stringContaining("/stuck")]]]);
   });
 });
 

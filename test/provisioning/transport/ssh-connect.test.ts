@@ -18,6 +18,7 @@ import {
   signAtOnce,
 } from "../../../src/provisioning/transport/ssh-ahead.ts";
 import { algorithmsOf } from "../../../src/provisioning/transport/ssh-algorithms.ts";
+import { planLogin } from "../../../src/provisioning/transport/ssh-auth.ts";
 import { connectSsh, isUnsafe } from "../../../src/provisioning/transport/ssh-client.ts";
 import { forward, forwardBack, forwardSocket } from "../../../src/provisioning/transport/ssh-forward.ts";
 import { holdJump } from "../../../src/provisioning/transport/ssh-jumps.ts";
@@ -33,10 +34,10 @@ vi.mock("../../../src/provisioning/transport/network.ts", async (real) => ({
 }));
 vi.mock("../../../src/provisioning/transport/ssh-auth.ts", async (real) => ({
   ...(await real<object>()),
-  planLogin: async () => ({
+  planLogin: vi.fn(async () => ({
     attempts: ["none", "agent", "publickey", "password"].map((type) => ({ label: type, method: { type } })),
     leftOut: [],
-  }),
+  })),
 }));
 vi.mock("../../../src/provisioning/transport/ssh-jumps.ts");
 vi.mock("node:child_process", () => ({ spawn: vi.fn() }));
@@ -424,9 +425,31 @@ test("with a password the host is asked for its ways first, and a key may come a
   };
   const { end } = connecting(server, { password: "x" });
   expect([await end, sent]).toEqual([
-    expect.stringMatching(/refused password, agent$/),
+    expect.stringMatching(
+      /refused password, agent; not tried: none, publickey, for it allows no more tries$/,
+    ),
     ["none", "password", "agent"],
   ]);
+});
+
+test("a password that no key stands before is sent without a round trip to ask", async () => {
+  const method = { type: "password", username: "ann", password: "x" } as const;
+  vi.mocked(planLogin).mockResolvedValue({ attempts: [{ label: "password", method }], leftOut: [] });
+  const next = vi.fn();
+  const server: Server = (client, { authHandler }) => {
+    client.emit("handshake");
+    (authHandler as (...words: unknown[]) => void)(null, false, next);
+    client.emit("ready");
+  };
+  await connected(server, { password: "x" });
+  expect(next.mock.calls).toEqual([[method]]);
+});
+
+test("of several addresses, the one that refuses is told of, not one to which no way leads", async () => {
+  vi.mocked(lookup).mockResolvedValue([{ address: "10.0.0.1" }, { address: "fd00::1" }] as never);
+  const { end, dial } = connecting({ code: "ENETUNREACH" });
+  dial.mockRejectedValueOnce({ code: "ECONNREFUSED" });
+  expect(await end).toContain("nothing listens");
 });
 
 test("each address of a name is tried, until one answers", async () => {

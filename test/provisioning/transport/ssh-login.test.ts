@@ -98,6 +98,10 @@ describe("a login", () => {
     expect(askSecret).toHaveBeenCalledWith('Passphrase for "~/mistyped"');
   });
 
+  test("tries a file once that is named twice", async () => {
+    expect((await labels({ identityFiles: [good, good] })).tried).toEqual(['key "good"']);
+  });
+
   test("by password sends that", async () => {
     const { attempts } = await planLogin(
       loadSsh2(),
