@@ -345,6 +345,22 @@ describe("a plugin", () => {
   }
   const giving = (value: JsonValue) => plugged(() => ({ json: JSON.stringify(value) }));
 
+  test("who made its arguments is found out once, not for each call or each item of a loop", () => {
+    const { calls, plugins } = giving(1);
+    const hasOwn = vi.spyOn(plugins, "hasOwn");
+    const renderings = () => hasOwn.mock.calls.filter(([, name]) => name === "sort").length;
+    const context = contextOf({ templates: { dear: "{{ ['b', 'a', 'c'] | sort }}" } }, { plugins });
+    renderText("{% for n in range(3) %}{{ dear[0] | own }}{% endfor %}", span, context);
+    expect(renderings()).toBe(2);
+    const ofLoop = { kind: "data", origin: { layer: "loop" }, madeOf: nodeOf("{{ dear }}") } as const;
+    for (const [itemAt, value] of ["a", "b", "lie"].entries()) {
+      const scope = inFrontOf(context.scope, new Map([["item", { ...ofLoop, itemAt, value }]]));
+      renderText("{{ item | own }}", span, { ...context, scope });
+      expect(renderings()).toBe(value === "lie" ? 4 : 3);
+    }
+    expect(calls.map(({ authors }) => authors)).toEqual([[0], [0], [0], [0], [0], []]);
+  });
+
   test.each<[string, JsonValue]>([
     ["[(1, 2)]", [marked("tuple", [1, 2])]],
     ["{'a': (1,)}", { a: marked("tuple", [1]) }],

@@ -6,7 +6,7 @@ import type { Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Condition, Flag, Loop } from "../../playbook/model.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
-import { Makers } from "../../vars/expressions/authors-text.ts";
+import { makersOf } from "../../vars/expressions/authors-text.ts";
 import { variablesFor } from "../../vars/expressions/foreign.ts";
 import { Renderer } from "../../vars/expressions/renderer.ts";
 import { isTrue } from "../../vars/is-true.ts";
@@ -109,7 +109,7 @@ export class TaskVariables {
       name,
       near,
       args: [
-        new Makers(new Renderer(this.context)).arguments(args, written.kind === "list" ? written.items : []),
+        makersOf(new Renderer(this.context)).arguments(args, written.kind === "list" ? written.items : []),
       ],
       options,
       // Facts may be gathered while it waits, and a renderer keeps other hosts as it first saw them.

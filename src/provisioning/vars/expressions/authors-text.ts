@@ -13,7 +13,7 @@ import type { Expression } from "./ast.ts";
 import { omitPlaceholder } from "./omit-placeholder.ts";
 import { marked, toPython } from "./python-kinds.ts";
 import type { Runtime, Source } from "./runtime.ts";
-import { isList, isMapping, mappingGet, toJson, type Value } from "./value.ts";
+import { isList, isMapping, mappingEntries, mappingGet, toJson, type Value } from "./value.ts";
 
 /** "host": it is made of a fact or a result. "unknown": of a file, a command, a plugin, or nobody can tell any more. */
 export type Maker = "author" | "host" | "unknown";
@@ -46,12 +46,27 @@ const ofHosts: ReadonlySet<string> = new Set(["facts", "register", "set_fact or 
 /** Data that was found to be the author's. Its value never changes. */
 const proven = new WeakSet<Variable>();
 
+/** What a list was last found to be. Each item of a loop has a scope of its own, and must not render them all again. */
+const lastFound = new WeakMap<SourceNode, Value>();
+
+const byScope = new WeakMap<Scope, Makers>();
+
+/** One for a scope, so that a template that calls a plugin many times renders its variables once more, and not each time. */
+export function makersOf(runtime: Runtime): Makers {
+  const makers = byScope.get(runtime.context.scope) ?? new Makers(runtime);
+  byScope.set(runtime.context.scope, makers);
+  return makers;
+}
+
+type Send = (value: Value) => JsonValue;
+
 /** Tells who made values, with the variables of one runtime. */
-export class Makers {
+class Makers {
   readonly #scope: Scope;
   readonly #blind: Runtime;
   readonly #passed = new Set<string>();
   readonly #open = new Set<string>();
+  readonly #found = new Map<Source, Value | NotWritten>();
 
   constructor(runtime: Runtime) {
     const { scope, plugins } = runtime.context;
@@ -93,8 +108,10 @@ export class Makers {
     else if (!this.#isOfProject(name, variable)) {
       const { madeOf, itemAt, value, origin } = variable;
       if (madeOf === undefined) return refuse(ofHosts.has(origin.layer) ? "host" : "unknown");
-      // As in Ansible, the items of `with_…` are what a lookup gave. And `n: "{{ n + 1 }}"` has lost its beginning.
-      if ((origin.layer === "loop" && itemAt === undefined) || this.#open.has(name)) refuse();
+      // As in Ansible, the items of `with_…` are unsafe, whatever they were made of.
+      if (origin.layer === "loop" && itemAt === undefined) refuse("host");
+      // `n: "{{ n + 1 }}"` has lost its beginning.
+      if (this.#open.has(name)) refuse();
       this.#open.add(name);
       try {
         this.#mustComeTo(value, itemAt === undefined ? madeOf : { itemOf: madeOf, at: itemAt });
@@ -108,7 +125,8 @@ export class Makers {
   }
 
   #isOfProject(name: string, { origin, value }: Extract<Variable, { kind: "data" }>): boolean {
-    if (origin.layer === "loop") return typeof value === "number";
+    // No words come with a number.
+    if (typeof value === "number") return true;
     if (origin.layer !== "magic") return false;
     if (!/^inventory_hostname(?:_short)?$/.test(name)) return ofProject.test(name);
     // A host of `add_host` stands in no file.
@@ -118,10 +136,23 @@ export class Makers {
   }
 
   #mustComeTo(value: Value, source: Source): void {
-    if (!isDeepStrictEqual(compared(this.#again(source)), compared(value))) refuse();
+    if ("itemOf" in source && isSame(itemIn(lastFound.get(source.itemOf), source.at), value)) return;
+    if (!isSame(this.#again(source), value)) refuse();
   }
 
   #again(source: Source): Value {
+    let found = this.#found.get(source);
+    try {
+      found ??= this.#render(source);
+    } catch (error) {
+      if (!(error instanceof NotWritten)) throw error;
+      found = error;
+    }
+    this.#found.set(source, found);
+    return found instanceof NotWritten ? refuse(found.maker) : found;
+  }
+
+  #render(source: Source): Value {
     if ("type" in source) return this.#blind.evaluate(source);
     if ("term" in source) return this.#blind.evaluate(source.term(this.#blind));
     if (!("itemOf" in source)) {
@@ -131,15 +162,44 @@ export class Makers {
     const { itemOf, at } = source;
     if (itemOf.kind === "list") return this.#again(itemOf.items[Number(at)] ?? refuse());
     const whole = this.#again(itemOf);
-    const item = isList(whole) ? whole[Number(at)] : isMapping(whole) ? mappingGet(whole, at) : whole;
+    lastFound.set(itemOf, whole);
+    const item = itemIn(whole, at);
     return item === undefined ? refuse() : item;
+  }
+
+  /** Of a source whose maker is the host: whether it hands on his value. `packages[ansible_os_family]` only chooses by it. */
+  namesSaid(source: Source | undefined): source is Expression {
+    if (source === undefined || !("type" in source) || !isPath(source)) return false;
+    const stem = stemOf(source);
+    if (stem === source) return true;
+    return (
+      (this.#writtenAt(stem)?.kind ?? "scalar") === "scalar" && makerBy(() => this.#again(stem)) === "host"
+    );
+  }
+
+  /** What a path names, for Python: where that is written as a list or mapping, with the author's members marked. */
+  named(value: Value, path: Expression, send: Send): JsonValue {
+    const node = this.#writtenAt(path);
+    return node === undefined ? send(value) : this.#parts(value, node, send);
+  }
+
+  #writtenAt(path: Expression): SourceNode | undefined {
+    if (path.type === "name") {
+      const variable = this.#scope.lookup(path.name);
+      if (variable?.kind !== "data") return variable?.node;
+      const { origin, madeOf, itemAt } = variable;
+      return origin.layer === "loop" ? memberAt(madeOf, itemAt) : madeOf;
+    }
+    if (path.type === "attribute") return memberAt(this.#writtenAt(path.object), path.name);
+    if (path.type !== "item" || path.key.type !== "constant") return undefined;
+    return memberAt(this.#writtenAt(path.object), path.key.value);
   }
 
   /** The arguments of an action, for Python. `written`: all that they are made of, the strongest last. */
   arguments(args: JsonObject, written: readonly SourceNode[]): JsonValue {
     const pairs = pairsIn(args).map(([name, value]) => {
       for (const node of written.toReversed()) {
-        const pair = node.kind === "map" ? this.#member(name, value, node) : undefined;
+        const pair = node.kind === "map" ? this.#member(name, value, node, toPython) : undefined;
         if (pair !== undefined) return pair;
         if (node.kind === "scalar" && this.of(value, { itemOf: node, at: String(name) }) === "author")
           return [toPython(name), asAuthors(toPython(value), true)];
@@ -149,26 +209,34 @@ export class Makers {
     return marked("pairs", pairs);
   }
 
-  #member(
-    key: JsonValue,
-    value: JsonValue,
-    map: Extract<SourceNode, { kind: "map" }>,
-  ): JsonValue | undefined {
-    const entry = map.entries.findLast((each) => keyOf(each.key) === key);
-    return entry && [asAuthors(toPython(key), false), this.#parts(value, entry.value)];
+  #member(key: Value, value: Value, map: SourceNode, send: Send): JsonValue | undefined {
+    const node = memberAt(map, key);
+    return node && [asAuthors(toPython(key), false), this.#parts(value, node, send)];
   }
 
   /** As in Ansible, a fact in one member leaves its neighbours the author's. */
-  #parts(value: JsonValue, node: SourceNode): JsonValue {
-    if (this.of(value, node) === "author") return asAuthors(toPython(value), true);
-    if (node.kind === "list" && Array.isArray(value) && value.length === node.items.length)
-      return node.items.map((item, at) => this.#parts(value[at] ?? null, item));
-    if (node.kind !== "map" || !isJsonObject(value)) return toPython(value);
+  #parts(value: Value, node: SourceNode, send: Send): JsonValue {
+    if (this.of(value, node) === "author") return asAuthors(send(value), true);
+    if (node.kind === "list" && isList(value) && value.length === node.items.length)
+      return node.items.map((item, at) => this.#parts(value[at] ?? null, item, send));
+    if (node.kind !== "map" || !isMapping(value)) return send(value);
     return marked(
       "pairs",
-      pairsIn(value).map(([key, one]) => this.#member(key, one, node) ?? [toPython(key), toPython(one)]),
+      mappingEntries(value).map(
+        ([key, one]) => this.#member(key, one, node, send) ?? [toPython(key), send(one)],
+      ),
     );
   }
+}
+
+function memberAt(node: SourceNode | undefined, at: Value | undefined): SourceNode | undefined {
+  if (node?.kind === "list") return typeof at === "number" ? node.items[at] : undefined;
+  return node?.kind === "map" ? node.entries.findLast(({ key }) => keyOf(key) === at)?.value : undefined;
+}
+
+function itemIn(whole: Value | undefined, at: number | string): Value | undefined {
+  if (whole === undefined) return undefined;
+  return isList(whole) ? whole[Number(at)] : isMapping(whole) ? mappingGet(whole, at) : whole;
 }
 
 /** `withBraces`: text with braces may be rendered too. That of a variable has been, and stays as it is. */
@@ -178,6 +246,13 @@ export const asAuthors = (sent: JsonValue, withBraces: boolean): JsonValue =>
 /** `a.b[c]`: Ansible hands on what it names as it is, while filters may make plain text of it. */
 export const isPath = (node: Expression): boolean =>
   node.type === "name" || ((node.type === "attribute" || node.type === "item") && isPath(node.object));
+
+/** A path up to its first key that is computed. */
+function stemOf(path: Expression): Expression {
+  if (path.type !== "attribute" && path.type !== "item") return path;
+  const stem = stemOf(path.object);
+  return stem === path.object && (path.type === "attribute" || path.key.type === "constant") ? path : stem;
+}
 
 /** Data that was merged into a variable has this tag, its keys too. */
 function refuseUnsafe(node: SourceNode): void {
@@ -192,7 +267,8 @@ function refuseUnsafe(node: SourceNode): void {
 }
 
 /** Arguments have lost what came to `omit`. */
-const compared = (value: Value): unknown => withoutOmitted(toJson(value));
+const isSame = (found: Value | undefined, value: Value): boolean =>
+  found !== undefined && isDeepStrictEqual(withoutOmitted(toJson(found)), withoutOmitted(toJson(value)));
 
 function withoutOmitted(value: JsonValue): unknown {
   if (Array.isArray(value)) return value.filter((item) => item !== omitPlaceholder).map(withoutOmitted);

@@ -30,7 +30,7 @@ import {
   Undefined,
   type Value,
 } from "./value.ts";
-import { asFresh } from "./yaml-anchors.ts";
+import { asFresh, freshCopy } from "./yaml-anchors.ts";
 
 export interface Evaluation {
   readonly runtime: Runtime;
@@ -51,12 +51,12 @@ export interface Evaluation {
 }
 
 /** Each variable is copied when it is first named. One that is whole only in parts is still read part by part. */
-export function onCopies(evaluation: Evaluation, made = (copy: Value) => copy): Evaluation {
+export function onCopies(evaluation: Evaluation, copyOf: typeof freshCopy = ownCopy): Evaluation {
   const copies = new Map<string, { readonly value: Value; readonly holder: Frame | undefined }>();
   const name = (name: string, at: number, frame: Frame): Value => {
     const copy = copies.get(name);
     if (copy !== undefined && copy.holder === frame.holderOf(name)) return copy.value;
-    const value = made(ownCopy(evaluation.name(name, at, frame)));
+    const value = copyOf(evaluation.name(name, at, frame), name);
     if (!(value instanceof Undefined)) copies.set(name, { value, holder: frame.holderOf(name) });
     return value;
   };
@@ -161,7 +161,11 @@ export function truthAt(value: Value, at: number, evaluation: Evaluation): boole
 function inputOf({ name, input }: Extract<Expression, { type: "filter" }>, evaluation: Evaluation): Value {
   if (input === undefined) return null;
   if (/\bto_(?:nice_)?yaml$/.test(name) && !isPath(input))
-    return evaluate(input, onCopies(evaluation, asFresh));
+    // A template that changes values has copies already, and `pop` must reach these.
+    return evaluate(
+      input,
+      onCopies(evaluation, changesValues(evaluation.position.text) ? asFresh : freshCopy),
+    );
   const ciphertext = name.endsWith("unvault")
     ? ciphertextOf(evaluation.written(input, evaluation))
     : undefined;

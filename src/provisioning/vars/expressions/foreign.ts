@@ -5,7 +5,7 @@ import type { SourceNode } from "../../source/node.ts";
 import type { PluginCall, PluginKind } from "../plugins.ts";
 import { AllVariables } from "./all-variables.ts";
 import type { Expression } from "./ast.ts";
-import { asAuthors, isPath, Makers } from "./authors-text.ts";
+import { asAuthors, makersOf } from "./authors-text.ts";
 import { pathInHostvars, tellsOfPlay } from "./host-variables.ts";
 import type { Operate } from "./kept-object.ts";
 import { omitPlaceholder } from "./omit-placeholder.ts";
@@ -56,12 +56,11 @@ export function callForeign(
     const path = pathInHostvars(value);
     return path && marked("hostvars", path);
   };
-  const sent = (given: ForeignArgs): Pick<PluginCall, "args" | "options" | "authors" | "said"> => ({
-    // Ansible renders the terms of a lookup first: they become plain data, or fail.
-    args: given.args.map((each) => toPython(each, kind === "lookup" ? undefined : special)),
-    options: Object.fromEntries([...given.kwargs].map(([option, each]) => [option, toPython(each, special)])),
-    ...whoMade(given, runtime),
-  });
+  // Ansible renders the terms of a lookup first: they become plain data, or fail.
+  const sent = (given: ForeignArgs) =>
+    sentOf(given, runtime, (each, at) =>
+      toPython(each, kind === "lookup" && typeof at === "number" ? undefined : special),
+    );
   const hostvars: PluginCall["hostvars"] = (path, isRaw = false) => ofHosts(path, isRaw, runtime);
   const call = {
     kind,
@@ -103,21 +102,29 @@ export function callForeign(
   return fromPython(parseData(answer.json), operate, lacking);
 }
 
-function whoMade(
+/** Arguments and options for Python, and who made them. */
+function sentOf(
   { args, kwargs, sourceOf }: ForeignArgs,
   runtime: Runtime,
-): Pick<PluginCall, "authors" | "said"> {
-  const makers = new Makers(runtime);
+  send: (value: Value, at: number | string) => JsonValue,
+): Pick<PluginCall, "args" | "options" | "authors" | "said"> {
+  const makers = makersOf(runtime);
   const authors: (number | string)[] = [];
   const said: (number | string)[] = [];
-  for (const [at, value] of [...args.entries(), ...kwargs]) {
+  const one = (value: Value, at: number | string): JsonValue => {
     const source = sourceOf?.(at);
-    if (source === undefined) continue;
     const maker = makers.of(value, source);
     if (maker === "author") authors.push(at);
-    else if (maker === "host" && "type" in source && isPath(source)) said.push(at);
-  }
-  return { authors, said };
+    if (maker !== "host" || !makers.namesSaid(source)) return send(value, at);
+    said.push(at);
+    return makers.named(value, source, (part) => send(part, at));
+  };
+  return {
+    args: args.map(one),
+    options: Object.fromEntries([...kwargs].map(([name, each]) => [name, one(each, name)])),
+    authors,
+    said,
+  };
 }
 
 /** Ansible always has them among its variables. Here they are known by name, and not listed. */
@@ -133,7 +140,7 @@ export function variablesFor(
   scope.lookup("ansible_facts");
   const known: Record<string, JsonValue> = { omit: omitPlaceholder };
   const templates: string[] = [];
-  const makers = new Makers(runtime);
+  const makers = makersOf(runtime);
   for (const name of new Set([...scope.names(), ...unlisted])) {
     const variable = name === "hostvars" || name === "vars" ? undefined : scope.lookup(name);
     if (variable?.kind === "data") {
@@ -169,7 +176,7 @@ function ofHosts([host, name]: readonly string[], isRaw: boolean, runtime: Runti
   if (value === undefined) return undefined;
   // As in Ansible, the members that only a play can render stay as they are written, and the others are there.
   if (value instanceof Undefined) return toPython(new AllVariables(other).listed(name));
-  const isAuthors = new Makers(other).of(value, { type: "name", name, at: 0 }) === "author";
+  const isAuthors = makersOf(other).of(value, { type: "name", name, at: 0 }) === "author";
   return isAuthors ? asAuthors(toPython(value), false) : toPython(value);
 }
 

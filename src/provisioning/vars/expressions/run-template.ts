@@ -20,6 +20,7 @@ import { spend } from "./render-budget.ts";
 import { sealOfItem } from "./sealed.ts";
 import { str } from "./text.ts";
 import { aTypeName, Fault, isList, PyObject, Undefined, type Value } from "./value.ts";
+import { withOwnAnchors } from "./yaml-anchors.ts";
 
 interface LoadedTemplate {
   readonly template: Template;
@@ -51,7 +52,8 @@ export function runTemplate(
   output = new Output(),
 ): Output {
   const evaluation = { ...given, frame: new Frame(template.body) };
-  new Runner(evaluation, host, output, registerBlocks(template, evaluation, undefined)).template(template);
+  const blocks = registerBlocks(template, evaluation, undefined);
+  withOwnAnchors(() => new Runner(evaluation, host, output, blocks).template(template));
   return output;
 }
 
