@@ -161,12 +161,11 @@ function stateSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {
   if (goal.state !== "restarted") return [];
   // No sleep here: a stop takes along the units that require this one, and a start does not bring them back.
   if (unit.manager === "systemd") return [command(goal, unit, runs ? "restart" : "start")];
-  if (runs && goal.sleep === undefined) return [command(goal, unit, "restart")];
   const sleep: Step = { do: "run", why: `wait ${goal.sleep} s`, argv: ["sleep", String(goal.sleep)] };
   const stop = command(goal, unit, "stop");
-  // A script that knows no status seems stopped while its daemon runs; and one that has nothing to stop may fail.
+  // Not every script knows restart, or a true status; and one that has nothing to stop may fail.
   const tryStop = { ...stop, argv: ["sh", "-c", '"$@" || true', "sh", ...stop.argv] };
-  return [runs ? stop : tryStop, ...(goal.sleep ? [sleep] : []), command(goal, unit, "start")];
+  return [tryStop, ...(goal.sleep ? [sleep] : []), command(goal, unit, "start")];
 }
 
 export function serviceResult(goal: ServiceGoal, unit: UnitAnswer): ModuleResult {

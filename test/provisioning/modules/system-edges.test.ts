@@ -214,7 +214,7 @@ describe("services", () => {
   test("an init script is restarted with a pause and its words, and found by its pattern", async () => {
     const args = { name: "u", state: "restarted", sleep: 3, args: " -a  -b", pattern: "ud" };
     expect(await stepsOf("sysvinit", args, { "script 1": { stdout: "7 ud\n" } })).toEqual([
-      "service u stop -a -b",
+      `sh -c '"$@" || true' sh service u stop -a -b`,
       "sleep 3",
       "service u start -a -b",
     ]);
@@ -222,6 +222,12 @@ describe("services", () => {
     const off = { name: "u", enabled: false, runlevels: ["3"] };
     expect(await stepsOf("sysvinit", off, says("enabled", "level 3"))).toEqual(["update-rc.d u disable 3"]);
     expect((await tried("sysvinit", off, { "script 0": { code: 9 } })).fail).toContain('no init script "u"');
+  });
+
+  test("an init script that runs is stopped and started, as it may know no restart", async () => {
+    const args = { name: "u", state: "restarted", pattern: "ud" };
+    const steps = await stepsOf("sysvinit", args, { "script 1": { stdout: "7 ud\n" } });
+    expect(steps.map((step) => step.split(" ").at(-1))).toEqual(["stop", "start"]);
   });
 
   test("service_facts joins units, their files and scripts", async () => {
