@@ -44,6 +44,8 @@ def adapt_actions():
         try: return dict(usual_module(self, *args, **named), **self._connection.job)
         finally: del shell.build_module_command
     ActionBase._compute_environment_string, ActionBase._execute_module = environment_string, execute_module
+    usual_command = ActionBase._low_level_execute_command
+    ActionBase._low_level_execute_command = lambda self, *args, **named: inert(usual_command(self, *args, **named))
     usual_option = ActionBase.get_shell_option
     # The host is asked only when the folder is needed: many actions never go there.
     def shell_option(self, option, default=None):

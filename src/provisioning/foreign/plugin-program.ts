@@ -1,3 +1,4 @@
+import { cachedFactsProgram } from "../python/cached-facts-program.ts";
 import { kindsProgram } from "../python/kinds-program.ts";
 import { actionProgram } from "./action-program.ts";
 
@@ -13,6 +14,7 @@ import { actionProgram } from "./action-program.ts";
  */
 export const pluginProgram = `
 ${kindsProgram}
+${cachedFactsProgram}
 import collections, functools, getpass, itertools, operator, queue, threading
 from ansible.inventory.group import Group
 from ansible.inventory.host import Host
@@ -41,6 +43,8 @@ def written(value):
     if not isinstance(value, dict): return value
     if list(value) == ['__ansible_unsafe']: return as_data(value['__ansible_unsafe'])
     return {k: written(v) for k, v in value.items()}
+
+more_kinds['data'] = as_data
 
 def has_braces(text): return any(mark in text for mark in ('{{', '{%', '{#'))
 
@@ -146,8 +150,8 @@ def inventory(_number):
     told, made = ask(asks='inventory')['value'], {'host': {}, 'group': {}}
     for kind, make in ('host', Host), ('group', Group):
         for each in told[kind + 's']:
-            entity = made[kind][each['name']] = make(each['name'])
-            entity.vars.update({k: written(received(v)) for k, v in each['vars'].items()})
+            entity = made[kind][each['name']] = make(inert(each['name']))
+            entity.vars.update({inert(k): written(received(v)) for k, v in each['vars'].items()})
     groups = [(made['group'][each['name']], each) for each in told['groups']]
     for group, each in groups:
         group.priority = each['priority']
@@ -158,7 +162,7 @@ def inventory(_number):
     return made
 
 def entity_of(kind, name, number):
-    return inventory(number)[kind].get(name) or (Group if kind == 'group' else Host)(name)
+    return inventory(number)[kind].get(name) or (Group if kind == 'group' else Host)(inert(name))
 
 def evaluate(form, variables, *values):
     given = []

@@ -1,3 +1,4 @@
+import { cachedFactsProgram } from "../python/cached-facts-program.ts";
 import { kindsProgram } from "../python/kinds-program.ts";
 
 /**
@@ -7,7 +8,9 @@ import { kindsProgram } from "../python/kinds-program.ts";
  */
 export const pluginInventoryProgram = `
 ${kindsProgram}
+${cachedFactsProgram}
 from ansible.inventory.manager import InventoryManager
+from ansible.plugins.inventory import Constructable
 from ansible.utils.collection_loader import AnsibleCollectionConfig
 sources, (secrets, folders, only_for), before = sys.argv[1:-1], json.load(sys.stdin), {}
 for folder in folders: loader.add_all_plugin_dirs(folder)
@@ -16,6 +19,16 @@ use_vault([name for name, _ in secrets], lambda at: secrets[at][1])
 if only_for and not any(plugin and plugin.verify_file(sources[-1]) for plugin in map(loader.inventory_loader.get, only_for)):
     say({})
     sys.exit()
+
+# What is made here may say how a host is reached, and which secrets it gets: a fact counts only where no variable has its name.
+def variables_first(usual):
+    def construct(self, rules, variables, host, *args, **options):
+        if rules and getattr(self, 'NAME', '') == 'constructed' and hasattr(self, 'get_all_host_vars'):
+            variables = {**variables, **self.get_all_host_vars(self.inventory.hosts[host], self.loader, self.inventory.processed_sources)}
+        return usual(self, rules, variables, host, *args, **options)
+    return construct
+for step in '_set_composite_vars', '_add_host_to_composed_groups', '_add_host_to_keyed_groups':
+    setattr(Constructable, step, variables_first(getattr(Constructable, step)))
 
 def variables(entity):
     own = {k: v for k, v in entity.vars.items() if k not in ('inventory_file', 'inventory_dir')}

@@ -1,7 +1,7 @@
 /**
  * Python's side of values that JSON cannot tell apart: `{"__provision_kind": KIND, "of": …}` is a mapping as its pairs, a
- * tuple, a time, a span, a vault text, an object, an undefined value, `hostvars`, what stands at several places, or
- * who made a value.
+ * tuple, a time, a span, a vault text, an object, an undefined value, `hostvars`, what stands at several places, a key
+ * that is data, or who made a value.
  * Data that has this key travels as pairs, so nobody can forge a kind.
  * Our side is in inventory/node-from-python.ts and vars/expressions/python-kinds.ts.
  */
@@ -72,8 +72,8 @@ def sent(value, as_source=False, keeps=False):
     if isinstance(value, datetime.date): return {MARK: 'time', 'of': str(value)}
     if isinstance(value, datetime.timedelta) and not as_source: return {MARK: 'span', 'of': value.total_seconds()}
     if isinstance(value, Mapping):
-        pairs = [(sent(k), sent(v, as_source, keeps)) for k, v in value.items()]
-        is_plain = all(isinstance(k, str) and not k.isdigit() and k != MARK for k, _ in pairs)
+        pairs = [(sent(k, as_source and isinstance(k, str)), sent(v, as_source, keeps)) for k, v in value.items()]
+        is_plain = all(isinstance(k, str) and not k.isdigit() and k not in (MARK, '__ansible_vault') for k, _ in pairs)
         return dict(pairs) if is_plain else {MARK: 'pairs', 'of': pairs}
     if keeps and hasattr(type(value), '_undefined_message'): return {MARK: 'undefined', 'of': [getattr(value._undefined_exception, 'lacked', -1), value._undefined_message]}
     if keeps and not isinstance(value, (Iterator, MappingView, Sequence, Set)):

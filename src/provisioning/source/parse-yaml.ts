@@ -167,7 +167,7 @@ class Conversion {
     }
     if (isMap(node)) {
       const pairs = node.items.map(({ key, value }) => ({
-        key: this.#key(key, span),
+        key: this.#key(key, span, tag === "!unsafe" ? tag : undefined),
         value: this.#item(value, node, tag),
         merges: isScalar(key) && key.source === "<<" && key.type === Scalar.PLAIN,
       }));
@@ -253,8 +253,8 @@ class Conversion {
     );
   }
 
-  #key(key: unknown, parent: Span): ScalarNode {
-    const node = key === null || key === undefined ? undefined : this.convert(key as Node, undefined);
+  #key(key: unknown, parent: Span, tag: KeptTag | undefined): ScalarNode {
+    const node = key === null || key === undefined ? undefined : this.convert(key as Node, tag);
     if (node === undefined) return { kind: "scalar", value: null, span: parent };
     if (node.kind === "scalar")
       return this.#keysAreText && isScalar(key) && typeof node.value !== "string"

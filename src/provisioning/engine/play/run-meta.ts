@@ -1,6 +1,8 @@
 /** `meta:` actions. They concern the order of the play, so they are carried out when all hosts have come to them. */
+
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import type { MetaAction } from "../../module-kit/meta-actions.ts";
+import { saveFactsToCache } from "../facts/save-facts-to-cache.ts";
 import { forgiveFatal } from "../state/halt-play.ts";
 import type { HostState, Stop } from "../state/host-state.ts";
 import type { Point, RunStatements } from "../state/hosts-at-statement.ts";
@@ -75,9 +77,13 @@ async function applyOne(
       forgiveFatal(play);
       for (const host of play.batch) host.stop = afterClearing(host.stop);
       return;
-    case "refresh_inventory":
+    case "refresh_inventory": {
+      // An inventory plugin may group by them.
+      const { factCache } = play.run.request;
+      if (factCache !== undefined) for (const host of play.run.hosts()) saveFactsToCache(factCache, host);
       await play.run.refreshInventory();
       return;
+    }
     case "reset_connection":
       await Promise.all(hosts.map(({ name }) => play.run.machines.reset(name)));
       return;

@@ -46,12 +46,15 @@ export function toPython(value: Value, special?: (value: Value) => JsonValue | u
 export function nodeToPython(node: SourceNode, ofTagged: (node: ScalarNode) => JsonValue): JsonValue {
   if (node.kind === "list") return node.items.map((item) => nodeToPython(item, ofTagged));
   if (node.kind === "map")
-    return mappingOf(node.entries.map(({ key, value }) => [keyOf(key), nodeToPython(value, ofTagged)]));
+    return mappingOf(node.entries.map(({ key, value }) => [keyToPython(key), nodeToPython(value, ofTagged)]));
   const { value } = node;
   if (node.tag !== undefined) return ofTagged(node);
   if (node.time === true) return toPython(writtenTime(String(value)));
   return node.float === true && typeof value === "number" ? asFloat(value) : toData(value);
 }
+
+const keyToPython = (key: ScalarNode): JsonValue =>
+  key.tag === "!unsafe" ? marked("data", [keyOf(key)]) : keyOf(key);
 
 /** Objects put keys of digits first. */
 function mappingOf(pairs: readonly (readonly [JsonValue, JsonValue])[]): JsonValue {

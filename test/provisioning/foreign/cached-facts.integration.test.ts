@@ -1,0 +1,80 @@
+/** What a host has said earlier, on its ways into plugins of a real Ansible and back. */
+import { chownSync } from "node:fs";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { runCommandLine } from "../../../src/cli/main.ts";
+import { because, whyNoAnsible } from "../../support/because.ts";
+import { capturedIo } from "../../support/captured-io.ts";
+import { folderWith } from "../written-files.ts";
+
+const evil = "{{ 7 * 191 }}";
+afterEach(() => void vi.unstubAllEnvs());
+
+async function played(dir: string): Promise<string> {
+  const cache = { ANSIBLE_CACHE_PLUGIN: "jsonfile", ANSIBLE_CACHE_PLUGIN_CONNECTION: `${dir}/cache` };
+  for (const [name, value] of Object.entries(cache)) vi.stubEnv(name, value);
+  const io = capturedIo({ cwd: dir, env: { HOME: dir, ...cache } });
+  await runCommandLine("-i hosts -i made.yml -c local play.yml".split(" "), io);
+  return io.output() + io.errors();
+}
+const play = (...tasks: readonly string[]): string =>
+  `- hosts: h\n  gather_facts: false\n  tasks:\n${tasks.map((task) => `    - ${task}\n`).join("")}`;
+
+describe.skipIf(because(whyNoAnsible))("cached facts", () => {
+  test("are data for plugins, and so is what they make of them", async () => {
+    const names = ["text", "key", "again", "forged", "jump", "found", "loaded"];
+    const said = await played(
+      folderWith({
+        hosts: "h bastion=ours\n",
+        "cache/h": JSON.stringify({
+          role: evil,
+          keys: { [evil]: 1 },
+          closed: { __ansible_vault: evil },
+          bastion: "theirs",
+        }),
+        "made.yml": `plugin: constructed
+compose: {text: role, key: keys | list, whole: keys, again: keys | to_json, forged: closed, jump: bastion}
+keyed_groups: [{key: role, prefix: r}, {key: key, prefix: k}]
+groups: {fooled: role | int == 1337 or bastion == 'theirs'}`,
+        "vars_plugins/v.py": `from ansible.plugins.vars import BaseVarsPlugin
+from ansible.plugins.loader import cache_loader
+from ansible.vars.fact_cache import FactCache
+class VarsModule(BaseVarsPlugin):
+    def get_vars(self, loader, path, entities):
+        return {'found': FactCache()['h']['role'], 'loaded': cache_loader.get('jsonfile').get('h')['role']}`,
+        "action_plugins/a.py": `from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        out = self._low_level_execute_command('echo "${evil}"')['stdout_lines']
+        return {'made': self._templar.template([*task_vars['whole'], *task_vars['tagged'], *out])}`,
+        "play.yml": play(
+          `{a: {}, register: a, vars: {tagged: !unsafe {"${evil}": 1}}}`,
+          `debug: {msg: "${names.map((name) => `${name}={{ ${name} }}`).join(" ")} {{ group_names }} {{ a.made | join }}"}`,
+        ),
+      }),
+    );
+    expect(said).not.toMatch(/1337|fooled/);
+    expect(said).toContain(`text=${evil} key=['${evil}']`);
+    expect(said).toContain(`forged={'__ansible_vault': '${evil}'} jump=ours found=${evil} loaded=${evil}`);
+    expect(said).toContain(`['k____7___191___', 'r____7___191___'] ${evil.repeat(3)}`);
+  });
+
+  test("of this run count at refresh_inventory, and those of another user never", async () => {
+    const dir = folderWith({
+      hosts: "h\nother\n",
+      "cache/other": '{"role": "db"}',
+      "made.yml": "plugin: constructed\nkeyed_groups: [{key: role, prefix: r}]",
+      "play.yml": play(
+        'debug: {msg: "before {{ groups.r_db | default([]) }}"}',
+        "set_fact: {role: web, cacheable: true}",
+        "meta: refresh_inventory",
+        'debug: {msg: "after {{ group_names }}"}',
+      ),
+    });
+    // Only root can give a file away.
+    const isRoot = process.getuid?.() === 0;
+    if (isRoot) chownSync(`${dir}/cache/other`, 12345, 12345);
+    const said = await played(dir);
+    expect(said).toContain(isRoot ? "before []" : "before ['other']");
+    expect(said).toContain("after ['r_web']");
+  });
+});
