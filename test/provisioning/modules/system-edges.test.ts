@@ -225,8 +225,8 @@ describe("services", () => {
   });
 
   test("an init script that runs is stopped and started, as it may know no restart", async () => {
-    const args = { name: "u", state: "restarted", pattern: "ud" };
-    const steps = await stepsOf("sysvinit", args, { "script 1": { stdout: "7 ud\n" } });
+    const unit = { manager: "sysvinit", exists: true, active: "active" };
+    const steps = await stepsOf("service", { name: "u", state: "restarted" }, { "unit u": unit });
     expect(steps.map((step) => step.split(" ").at(-1))).toEqual(["stop", "start"]);
   });
 
