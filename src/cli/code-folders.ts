@@ -61,6 +61,7 @@ export function modulesWhere(modules: ForeignModules, counts: Counts): ModuleCat
     miss: modules.miss,
     find: (name, search) => modules.find(name, within(search)),
     beside: (name, search) => modules.beside(name, within(search)),
+    hasLookup: (name, search) => modules.hasLookup(name, within(search)),
   };
 }
 

@@ -273,7 +273,14 @@ function runOn(hosts: Hosts, text: World & { playbook: string; folder: string })
   }
   const resolve = (name: string) => (name in modules ? name : catalogue.resolve(name));
   const find = (name: string) => (`ansibles.${name}` in modules ? `ansibles.${name}` : undefined);
-  const foreign = { find, useRole() {}, beside: () => undefined, takes: () => true, miss: String };
+  const foreign = {
+    find,
+    useRole() {},
+    beside: () => undefined,
+    hasLookup: () => false,
+    takes: () => true,
+    miss: String,
+  };
   if (text.owes !== undefined) {
     const note = { playbook: playbookKey(join(folder, "play.yml")), role: "", handler: text.owes };
     hosts.notes = `/notes ${JSON.stringify(note)}\n`;

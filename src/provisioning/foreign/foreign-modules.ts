@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import type { AnyModule } from "../module-kit/module.ts";
 import { loadModule, resolveModule } from "../modules/index.ts";
 import { isAction } from "./companions.ts";
+import { hasLookup } from "./find-lookup.ts";
 import {
   type FoundModule,
   findInNamed,
@@ -67,6 +68,9 @@ export class ForeignModules {
     if ("found" in found) return this.#note(found.found);
     return this.miss(name, found.gone);
   };
+
+  hasLookup = (name: string, search: ModuleSearch): boolean =>
+    hasLookup(name, { ...search, used: [...this.usedRoles] }, this.#places, this.#roles);
 
   /** Whether the module that `find` has named declares all these arguments, and needs no part on the controller. */
   takes = (name: string, names: readonly string[]): boolean => {

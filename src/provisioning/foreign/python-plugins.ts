@@ -8,6 +8,7 @@ import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "
 import { ProvisionError } from "../../base/errors.ts";
 import { type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import type { Warn } from "../../base/warn.ts";
+import { withoutBuiltin } from "../source/full-names.ts";
 import type { PluginAnswer, PluginCall, PluginKind, Plugins, VariablesWanted } from "../vars/plugins.ts";
 import type { VaultSecret } from "../vars/vault/vault.ts";
 import { type RolesWithCode, rolesBeside } from "./find-module.ts";
@@ -121,7 +122,8 @@ export class PythonPlugins implements Plugins {
     const { ansible } = this.#places;
     if (ansible === undefined || !/^\w+(?:\.\w+)*$/.test(name)) return false;
     if (kind === "filter" && leftToAnsible.includes(name)) return true;
-    const [namespace = "", collection = "", plugin] = name.split(".");
+    const short = withoutBuiltin(name);
+    const [namespace = "", collection = "", plugin] = short.split(".");
     if (plugin !== undefined)
       return this.#collections(near)
         .map((each) => join(each, namespace, collection))
@@ -132,8 +134,9 @@ export class PythonPlugins implements Plugins {
         );
     // Many were Ansible's own once, and are known by their short names still.
     const isAnsibles =
-      existsSync(join(ansible, "plugins", kind, `${name}.py`)) ||
-      routeIn(join(ansible, "config/ansible_builtin_runtime.yml"), kind, name).redirect !== undefined;
+      existsSync(join(ansible, "plugins", kind, `${short}.py`)) ||
+      routeIn(join(ansible, "config/ansible_builtin_runtime.yml"), kind, short).redirect !== undefined;
+    if (short !== name) return isAnsibles;
     const beside = this.#folders(near).map((folder) => join(folder, `${kind}_plugins`));
     return isAnsibles || [...beside, ...this.#places.plugins[kind]].some(hasPython);
   }

@@ -12,7 +12,7 @@ import type { SourceNode } from "../source/node.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
 import { isVaultText, readableText } from "../source/readable-text.ts";
 import type { Layer, ScopeParts } from "../vars/precedence.ts";
-import type { ModuleCatalogue, Role, Statement } from "./model.ts";
+import type { ModuleCatalogue, ModuleSearch, Role, Statement } from "./model.ts";
 
 export interface LoadOptions {
   readonly catalogue: ModuleCatalogue;
@@ -107,6 +107,12 @@ export const warnOf = ({ message, fix, span }: ProvisionError, { options }: Load
 
 /** Where relative paths of a task start: the role's folder, or the playbook's. */
 export const baseDirOf = (context: LoadContext): string => context.role?.dir ?? context.playbookDir;
+
+/** Where the modules and plugins of a task are looked for. */
+export const searchOf = ({ role, playbookDir, collections }: LoadContext): ModuleSearch => ({
+  near: [...(role === undefined ? [] : [role.dir]), playbookDir],
+  collections,
+});
 
 export const isFile = (path: string): boolean => statPath(path)?.isFile() === true;
 export const isFolder = (path: string): boolean => statPath(path)?.isDirectory() === true;

@@ -3,7 +3,7 @@ import { ProvisionError } from "../../base/errors.ts";
 import { isPlainName } from "../../base/is-plain-name.ts";
 import { isNull, type MapEntry, type MapNode } from "../source/node.ts";
 import { lookups, shortLookup } from "../vars/expressions/run-lookup.ts";
-import type { LoadContext } from "./load-context.ts";
+import { type LoadContext, searchOf } from "./load-context.ts";
 import type { Loop } from "./model.ts";
 import { isNearOurs } from "./near-names.ts";
 import { keyOf, nodeAt, readConditions, readFlag, readMap, readText, unknownKeyword } from "./read-values.ts";
@@ -28,11 +28,13 @@ function formOf(key: string): string {
 }
 
 /** Every lookup can stand behind `with_`. */
-function refuseUnknownForm(entry: MapEntry, { options }: LoadContext): void {
+function refuseUnknownForm(entry: MapEntry, context: LoadContext): void {
   const form = formOf(keyOf(entry));
   if (form === "loop" || Object.hasOwn(lookups, form)) return;
-  // A lookup of others, unless it is a slip of the pen.
-  if (options.catalogue.foreign !== undefined && !isNearOurs(form, Object.keys(lookups))) return;
+  const { foreign } = context.options.catalogue;
+  // A lookup of others, unless it is a slip of the pen: nearly one of ours, and nobody has it.
+  if (foreign !== undefined && !isNearOurs(form, Object.keys(lookups))) return;
+  if (foreign?.hasLookup(form, searchOf(context))) return;
   throw unknownKeyword("a task", entry, ["loop", ...Object.keys(lookups).map((each) => `with_${each}`)]);
 }
 

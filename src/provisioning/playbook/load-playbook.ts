@@ -224,7 +224,6 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
   );
   errors.attempt(() => checkChoice("order", nodeAt(map, "order"), orders));
   const inherited = readInherited(map, outer);
-  checkModuleDefaults(inherited.moduleDefaults, outer);
   const named = nodeAt(map, "collections");
   const collections = named === undefined ? [] : readNames("collections", named);
   const around = collectionAround(outer.playbookDir);
@@ -247,6 +246,10 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
   const hosts = hostsOf(map);
   const user = nodeAt(map, "user");
   if (user !== undefined && nodeAt(map, "remote_user") !== undefined) errors.add(twoUsers(user));
+  const varsPrompt = loadPrompts(nodeAt(map, "vars_prompt"), context);
+  // Roles first: module_defaults and pre_tasks may name their modules.
+  const roles = expandRoles(map, context);
+  checkModuleDefaults(inherited.moduleDefaults, outer);
   return {
     kind: "play",
     remoteUser: user,
@@ -259,10 +262,9 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
     strategy: nodeAt(map, "strategy"),
     serial: nodeAt(map, "serial"),
     ...optionalOf(map),
-    varsPrompt: loadPrompts(nodeAt(map, "vars_prompt"), context),
+    varsPrompt,
     varsFiles,
-    // Roles first: pre_tasks may use their modules.
-    roles: expandRoles(map, context),
+    roles,
     preTasks: statements("pre_tasks"),
     tasks: statements("tasks"),
     postTasks: statements("post_tasks"),

@@ -295,6 +295,8 @@ interface ForeignCatalogue {
   /** Of `library/` beside a role in use or the playbook, or of ansible.cfg, which counts before what is built in. */
   beside(name: string, search: ModuleSearch): string | undefined;
   find(name: string, search: ModuleSearch): string | undefined;
+  /** Whether a project, a role, a collection or the installed Ansible has a lookup of this name. */
+  hasLookup(name: string, search: ModuleSearch): boolean;
   /** Whether the module that `find` has named has all these arguments. */
   takes(name: string, names: readonly string[]): boolean;
   /** Nowhere to be had: the task that reaches it fails. */

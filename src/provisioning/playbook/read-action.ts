@@ -3,11 +3,12 @@ import { compact } from "../../base/compact.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { ProvisionError } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
-import { lastName } from "../source/full-names.ts";
+import { ownEntry } from "../../base/own-entry.ts";
+import { lastName, withoutBuiltin } from "../source/full-names.ts";
 import type { MapEntry, MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues, withoutContinuations } from "../source/split-key-values.ts";
-import { type LoadContext, warnOf } from "./load-context.ts";
-import type { ModuleSearch, TaskArgs } from "./model.ts";
+import { type LoadContext, searchOf, warnOf } from "./load-context.ts";
+import type { TaskArgs } from "./model.ts";
 import { isNearOurs, isOfOthers } from "./near-names.ts";
 import {
   entryOf,
@@ -104,15 +105,10 @@ export function moduleNamed(name: string, context: LoadContext) {
   return (
     catalogue.foreign?.beside(own, search) ??
     catalogue.resolve(name) ??
-    // Ansible's folder of modules has pages of documentation for these.
-    (Object.hasOwn(elsewhere, lastName(name)) ? undefined : catalogue.foreign?.find(own, search))
+    // Ansible's folder of modules has a page of documentation for it.
+    (withoutBuiltin(name) === "import_playbook" ? undefined : catalogue.foreign?.find(own, search))
   );
 }
-
-const searchOf = ({ role, playbookDir, collections }: LoadContext): ModuleSearch => ({
-  near: [...(role === undefined ? [] : [role.dir]), playbookDir],
-  collections,
-});
 
 /** Who names a module in full does not mean the one that `library/` has of its last name. */
 function ansiblesOwn(module: string, context: LoadContext): string | undefined {
@@ -323,7 +319,8 @@ function missingModule(candidates: readonly MapEntry[], context: LoadContext): M
 
 function mayBeMissing(name: string, context: LoadContext): boolean {
   const short = lastName(name);
-  if (context.options.catalogue.foreign === undefined || Object.hasOwn(elsewhere, short)) return false;
+  if (context.options.catalogue.foreign === undefined || Object.hasOwn(elsewhere, withoutBuiltin(name)))
+    return false;
   return isOfOthers(name) || (/^\w[\w-]*$/.test(short) && !isMisspeltKeyword(short, context));
 }
 
@@ -334,19 +331,17 @@ function unknownModule(name: string, node: SourceNode, context: LoadContext): st
 }
 
 function moduleError(name: string, node: SourceNode, context: LoadContext): ProvisionError {
-  const short = lastName(name);
-  const near = nearest(short, context.options.catalogue.names);
+  const misplaced = ownEntry(elsewhere, withoutBuiltin(name));
+  const near = nearest(lastName(name), context.options.catalogue.names);
   return new ProvisionError({
     code: "unknown-module",
     action: "read a task",
     state: `there is no module "${name}"`,
     span: node.span,
     why:
-      elsewhere[short]?.why ??
+      misplaced?.why ??
       "it is not built in (provision docs lists those), nor found in library/ or a collection",
-    fix:
-      elsewhere[short]?.fix ??
-      (near === undefined ? "provision docs" : `write "${near}" instead of "${name}"`),
+    fix: misplaced?.fix ?? (near === undefined ? "provision docs" : `write "${near}" instead of "${name}"`),
   });
 }
 

@@ -345,11 +345,40 @@ describe("plugins", () => {
     ["filter", "other", false],
     ["filter", "a.c.f", false],
     ["lookup", "any", true],
+    ["lookup", "ansible.builtin.dig", true],
+    ["lookup", "ansible.builtin.own", false],
     ["lookup", "no name", false],
   ] as const)("there may be a %s %s: %s", (kind, name, may) => {
     const { places, near } = project(files);
     expect(new PythonPlugins(places).mayHave(kind, name, near)).toBe(may);
     expect(new PythonPlugins({ ...places, ansible: undefined }).mayHave(kind, name, near)).toBe(false);
+  });
+
+  test.each([
+    ["ev", "play/lookup_plugins/ev.py", true],
+    ["ev", "play/roles/web/lookup_plugins/ev.py", true],
+    ["ev", "play/roles/beside/lookup_plugins/ev.py", true],
+    ["ev", "far/lookup_plugins/ev.py", true],
+    ["ev", "configured/ev.py", true],
+    ["ev", "ansible/plugins/lookup/ev.py", true],
+    ["moved", "", true],
+    ["ansible.legacy.ev", "play/lookup_plugins/ev.py", true],
+    ["ansible.builtin.ev", "ansible/plugins/lookup/ev.py", true],
+    ["community.general.ev", "shared/community/general/plugins/lookup/ev.py", true],
+    ["a.b.ev", "play/collections/ansible_collections/a/b/plugins/lookup/ev.py", true],
+    ["ansible.builtin.ev", "play/lookup_plugins/ev.py", false],
+    ["community.general.ev", "play/lookup_plugins/ev.py", false],
+    ["ev", "play/lookup_plugins/other.py", false],
+    ["ev", "unused/lookup_plugins/ev.py", false],
+  ])("there is a lookup %s, with %j: %s", (name, file, has) => {
+    const { dir, places, search } = project({
+      [file || "README"]: "",
+      "ansible/config/ansible_builtin_runtime.yml": routes("lookup", { moved: "a.b.moved" }),
+    });
+    const plugins = { ...places.plugins, lookup: [join(dir, "configured")] };
+    const modules = new ForeignModules({ ...places, plugins });
+    modules.useRole(join(dir, "far"));
+    expect(modules.hasLookup(name, search)).toBe(has);
   });
 
   test("a project's own are known by the look of their files, also where no Ansible is there to run them", () => {

@@ -299,7 +299,9 @@ describe("beside an installed Ansible", () => {
   const foreign = {
     useRole: () => undefined,
     beside: (name: string) => (name === "mine" ? "library mine" : undefined),
-    find: (name: string) => (/^(theirs|hosts|stat|fetch)$/.test(name) ? `their ${name}` : undefined),
+    find: (name: string) =>
+      /^(theirs|import_playbook|roles|a\.b\.hosts|stat|fetch)$/.test(name) ? `their ${name}` : undefined,
+    hasLookup: () => false,
     takes: (_module: string, names: readonly string[]) => names.join() === "newer",
     miss: (name: string) => `missing ${name}`,
   };
@@ -333,6 +335,10 @@ describe("beside an installed Ansible", () => {
     ["qq+qqqq: ", 'refused: there is no module "qq+qqqq"'],
     ["action: qq+qqqq", 'refused: there is no module "qq+qqqq"'],
     ["hosts: a", 'refused: there is no module "hosts"'],
+    ["import_playbook: a", 'refused: there is no module "import_playbook"'],
+    ["roles: ", "their roles"],
+    ["a.b.hosts: ", "their a.b.hosts"],
+    ["a.c.hosts: ", "missing a.c.hosts"],
     ["whn: a", 'refused: there is no keyword "whn"'],
     ["set_fact: a= 1", "set_fact"],
     ["add_host: name=a b", "add_host"],

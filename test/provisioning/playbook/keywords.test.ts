@@ -659,7 +659,14 @@ describe("a role", () => {
 
   test("has its own library/ asked before the playbook's, by the short name of a legacy module", () => {
     const beside = vi.fn(() => "own");
-    const foreign = { useRole: vi.fn(), beside, find: vi.fn(), takes: vi.fn(), miss: vi.fn() };
+    const foreign = {
+      useRole: vi.fn(),
+      beside,
+      find: vi.fn(),
+      hasLookup: vi.fn(),
+      takes: vi.fn(),
+      miss: vi.fn(),
+    };
     const { baseDir } = load(
       site("roles: [r]", { "roles/r/tasks/main.yml": "[ansible.legacy.x: ]" }),
       () => ({ catalogue: { ...catalogue, foreign } }),

@@ -163,6 +163,7 @@ describe("beside modules of others", () => {
     collections: [],
     library: [],
     actionPlugins: [],
+    plugins: { lookup: [] },
     ansible: undefined,
   } as unknown as ForeignPlaces;
   const taskOf = (task: string, files: Files = {}, keywords = "name: x") =>
@@ -183,6 +184,19 @@ describe("beside modules of others", () => {
     expect(refusalFrom(() => taskOf("ping: , with_itmes: []")).fix).toBe(
       'write "with_items" instead of "with_itmes"',
     );
+  });
+
+  test("a lookup that exists is no slip, and excuses no other name", () => {
+    const files = { "lookup_plugins/ev.py": "" };
+    expect(taskOf("ping: , with_ev: []", files).loop?.form).toBe("ev");
+    expect(refusalFrom(() => taskOf("ping: , with_itmes: []", files)).fix).toContain("with_items");
+  });
+
+  test("module_defaults of a play may name a module that one of its roles brings", () => {
+    const files = { "far/r/library/pingg.py": "" };
+    const defaults = "module_defaults: {pingg: {a: 1}}";
+    expect(taskOf("pingg: ", files, `${defaults}, roles: [far/r]`).module).toBe("pingg");
+    expect(refusalFrom(() => taskOf("ping: ", files, defaults)).fix).toBe('write "ping" instead of "pingg"');
   });
 
   test("a role in use replaces a module for later tasks, which takes free text as before", () => {
