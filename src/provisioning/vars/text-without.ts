@@ -6,6 +6,7 @@ export function textWithout(names: readonly string[], written: unknown): string 
   return JSON.stringify(written, function (this: { kind?: unknown }, name: string, value: unknown) {
     const isData = data.has(this) || (this.kind === "data" && name === "value");
     if (isData) data.add(value);
-    return !isData && names.includes(name) ? undefined : value;
+    // An item is the same wherever it stands in its loop.
+    return !isData && (name === "itemAt" || names.includes(name)) ? undefined : value;
   });
 }
