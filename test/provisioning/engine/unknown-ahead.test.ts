@@ -49,6 +49,7 @@ test.each([
     value: "x",
     origin: { layer: "loop" },
     madeOf: isSo ? over : undefined,
+    itemAt: form === "loop" ? 0 : undefined,
   });
 });
 
