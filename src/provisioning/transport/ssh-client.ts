@@ -274,7 +274,10 @@ function handshake({ client, settings, sock, abort, deadline, ...planned }: Hand
       if (error.level === "agent") return;
       const isOfExchange = error.level === "handshake";
       const hasNoMoreTries = tried.length > 0 && /^too many authentication failures/i.test(error.message);
-      const untried = hasNoMoreTries ? [...new Set(waiting.map(({ label }) => label))].join(", ") : "";
+      const left = waiting.map(({ label }) =>
+        label === "agent" && tried.includes(label) ? "the agent's other keys" : label,
+      );
+      const untried = hasNoMoreTries ? [...new Set(left)].join(", ") : "";
       const cutOff = untried === "" ? [] : [`${untried}, for it allows no more tries`];
       if (error.level === "client-authentication" || hasNoMoreTries)
         end(loginFailed(settings, tried, [...login.leftOut, ...cutOff]));

@@ -432,6 +432,17 @@ test("with a password the host is asked for its ways first, and a key may come a
   ]);
 });
 
+test("a host that allows fewer tries than the agent has keys is told as that", async () => {
+  const attempts = [1, 2].map(() => ({ label: "agent", method: { type: "agent" } }));
+  vi.mocked(planLogin).mockResolvedValueOnce({ attempts, leftOut: [] } as never);
+  const { end } = connecting((client, { authHandler }) => {
+    client.emit("handshake");
+    (authHandler as (...words: unknown[]) => void)(null, false, () => undefined);
+    client.emit("error", new Error("Too many authentication failures"));
+  });
+  expect(await end).toMatch(/refused agent; not tried: the agent's other keys, for it allows no more tries$/);
+});
+
 test("a password that no key stands before is sent without a round trip to ask", async () => {
   const method = { type: "password", username: "ann", password: "x" } as const;
   vi.mocked(planLogin).mockResolvedValue({ attempts: [{ label: "password", method }], leftOut: [] });
