@@ -114,7 +114,8 @@ function command(goal: ServiceGoal, unit: UnitAnswer, verb: string): Extract<Ste
     unit.manager === "systemd"
       ? ["systemctl", ...(goal.flags ?? []), verb, verb === "enable" ? goal.name : unitName(goal.name)]
       : ["service", goal.name, verb, ...words];
-  return { do: "run", why: `${verb} ${goal.name}`, argv };
+  const step = { do: "run", why: `${verb} ${goal.name}`, argv } as const;
+  return unit.manager === "systemd" ? { ...step, failsAs: `Unable to ${verb} service ${goal.name}` } : step;
 }
 
 function maskSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {

@@ -2,12 +2,12 @@ import type { z } from "zod";
 import type { UnitAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { moduleProgramSh } from "../host/task-path.ts";
-import { namedLines } from "../module-kit/answers.ts";
+import { namedLines, textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import type { Answered, Asking, ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
-import { refuse } from "../module-kit/plan.ts";
+import { refuse, told } from "../module-kit/plan.ts";
 import {
   doubtfulMask,
   planService,
@@ -77,14 +77,17 @@ type Answers = Answered<ReturnType<typeof ask>>;
 interface SystemdState {
   readonly unit: UnitAnswer | undefined;
   readonly isOffline: boolean;
+  /** What systemctl said, if it did not reach the user's own systemd. */
+  readonly noBus: string | undefined;
 }
 
-const read = (answers: Answers, args: SystemdArgs): SystemdState => ({
-  unit: readUnit(answers, args),
+const read = (answers: Answers): SystemdState => ({
+  unit: readUnit(answers),
   isOffline: answers.place !== undefined && namedLines(answers.place).has("offline"),
+  noBus: answers.scoped && /^Failed to (?:connect to|get D-Bus) .*/m.exec(textOf(answers.scoped.stderr))?.[0],
 });
 
-function readUnit({ unit, scoped }: Answers, args: SystemdArgs): UnitAnswer | undefined {
+function readUnit({ unit, scoped }: Answers): UnitAnswer | undefined {
   if (scoped === undefined) return unit;
   const said = namedLines(scoped);
   // What a generator made (of a container's file, say) can be neither enabled nor disabled.
@@ -95,8 +98,8 @@ function readUnit({ unit, scoped }: Answers, args: SystemdArgs): UnitAnswer | un
   return {
     manager: "systemd",
     exists:
-      args.scope === "user"
-        ? ["loaded", "masked"].includes(properties.LoadState ?? "")
+      properties.LoadState !== undefined
+        ? ["loaded", "masked"].includes(properties.LoadState)
         : !["unknown", "not-found"].includes(enabled),
     active: (properties.ActiveState ?? "inactive") as UnitAnswer["active"],
     enabled: enabled as UnitAnswer["enabled"],
@@ -130,12 +133,16 @@ function daemonSteps(args: SystemdArgs, context: ModuleContext): readonly Step[]
   ];
 }
 
-function plan(args: SystemdArgs, { unit, isOffline }: SystemdState, context: ModuleContext): Plan {
+function plan(args: SystemdArgs, { unit, isOffline, noBus }: SystemdState, context: ModuleContext): Plan {
   if (isOffline)
     return planUnit({ ...args, state: undefined, daemon_reload: false, daemon_reexec: false }, unit, context);
-  return needsDaemon(args) && !isBooted(context)
-    ? refuse("this host is not run by systemd (module service takes both)")
-    : planUnit(args, unit, context);
+  if (needsDaemon(args) && !isBooted(context))
+    return refuse("this host is not run by systemd (module service takes both)");
+  if (noBus === undefined || (!needsDaemon(args) && unit?.enabled !== "unknown"))
+    return planUnit(args, unit, context);
+  const { user } = context.facts.base;
+  const fix = `as root, before this task: loginctl enable-linger ${user} (it needs dbus and libpam-systemd)`;
+  return refuse(told(`the systemd of "${user}" cannot be reached: ${noBus}`, noBus, { fix }));
 }
 
 function planUnit(args: SystemdArgs, state: UnitAnswer | undefined, context: ModuleContext): Plan {

@@ -350,6 +350,16 @@ else ${prints("up.service    enabled  enabled", "m.service static -", "n.service
     ]);
   });
 
+  test.each<Texts>([{ state: "stopped" }, { enabled: "yes" }])(
+    "systemd of a user that does not run is no missing unit: %j",
+    async (goal) => {
+      const said = "Failed to connect to bus: No such file or directory";
+      const host = machine({}, { systemctl: `echo '${said}' >&2; exit 1`, id: "echo 7" });
+      const { plan } = await host.ask("systemd", { name: "a", scope: "user", ...goal });
+      expect(plan).toMatchObject({ registers: { msg: said }, fix: expect.stringContaining("enable-linger") });
+    },
+  );
+
   test("systemd of all users has no properties to ask for", async () => {
     const host = machine({}, { systemctl: "echo not-found; exit 4" });
     const { plan } = await host.ask("systemd", { name: "a", scope: "global", enabled: true });

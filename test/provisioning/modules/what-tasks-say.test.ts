@@ -943,6 +943,12 @@ test.each<[string, JsonObject, Answers, object, More?]>([
   ],
   [
     "systemd",
+    { name: "a", state: "started" },
+    { "unit a": { active: "inactive" } },
+    { steps: [{ failsAs: "Unable to start service a" }] },
+  ],
+  [
+    "systemd",
     { name: "a", scope: "user", state: "started", daemon_reload: true },
     says("property LoadState=loaded"),
     { steps: Array(2).fill({ env: { XDG_RUNTIME_DIR: "/run/user/7" } }) },
