@@ -15,7 +15,7 @@ import type { Channel } from "./channel.ts";
 import type { Dial } from "./dial.ts";
 import { limits } from "./limits.ts";
 import { LiveShell } from "./live-shell.ts";
-import { ChannelProgram } from "./program.ts";
+import { ChannelProgram, type Launched } from "./program.ts";
 import {
   becomesNonRoot,
   type ConnectionPlan,
@@ -58,6 +58,8 @@ export class BaseSession implements Session {
   readonly #spooled = new Set<string>();
   /** Those of others, beside the shells. */
   readonly #programs = new Set<Program>();
+  /** The users for whom sudo has asked for a terminal. */
+  readonly #onTerminal = new Set<string | undefined>();
   #roundTrips = 0;
   #isClosed = false;
   #isRoot: boolean | undefined;
@@ -84,6 +86,7 @@ export class BaseSession implements Session {
       taken: (file) => {
         if (this.#spooled.delete(file)) dropSpooled(file);
       },
+      needsTerminal: () => this.#onTerminal.add(user?.user),
     });
     this.#shells.set(key, { become: user, live });
     live.open();
@@ -106,10 +109,14 @@ export class BaseSession implements Session {
     return this.#isRoot;
   }
 
-  async #connect(become: Become | null, kill: readonly string[]): Promise<ShellConnection> {
+  async #launch(become: Become | null): Promise<Launched> {
     if (this.#isClosed) throw this.#gone();
-    const launch = launchOf(become);
-    const channel = await this.#parts.openChannel(launch);
+    const launch = launchOf(become, this.#onTerminal.has(become?.user));
+    return { launch, channel: await this.#parts.openChannel(launch) };
+  }
+
+  async #connect(become: Become | null, kill: readonly string[]): Promise<ShellConnection> {
+    const { channel, launch } = await this.#launch(become);
     const { name: host, trustedUsers } = this.#parts.plan;
     return new ShellConnection(channel, { host, become, launch, kill, trustedUsers });
   }
@@ -164,12 +171,16 @@ export class BaseSession implements Session {
     if (this.#isClosed) throw this.#gone();
     this.#roundTrips += 1;
     const user = this.#isSelf(become) && (await this.#isReallyRoot()) ? null : become;
-    const launch = launchOf(user);
-    const channel = await this.#parts.openChannel(launch);
+    const { channel, launch } = await this.#launch(user);
+    const onTerminal = (): Promise<Launched> => {
+      this.#roundTrips += 1;
+      this.#onTerminal.add(user?.user);
+      return this.#launch(user);
+    };
     const { name: host, trustedUsers } = this.#parts.plan;
     const prepare =
       trustSh(trustedUsers) + (user === null ? "" : `${systemFirstSh}; `) + (script.prepare ?? ":");
-    return new ChannelProgram(channel, { ...script, prepare, launch, become: user, host });
+    return new ChannelProgram(channel, { ...script, prepare, launch, become: user, host, onTerminal });
   }
 
   async http(request: HttpRequest, env: Env = {}): Promise<HttpAnswer> {

@@ -4,6 +4,7 @@ import { ProvisionError } from "../../base/errors.ts";
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { splitWords } from "../python/split-words.ts";
 import { withoutBuiltin } from "../source/full-names.ts";
+import { offTerminal, onTerminal } from "./own-terminal.ts";
 
 const becomeMethods = ["sudo", "su", "doas"] as const;
 export type BecomeMethod = (typeof becomeMethods)[number];
@@ -45,12 +46,23 @@ export interface Launch {
 const shell = "/bin/sh";
 const word = "provision";
 
-export function launchOf(become: Become | null): Launch {
+export function launchOf(become: Become | null, hasTerminal = false): Launch {
   if (become === null) return { command: `exec ${shell}` };
-  return launchers[become.method](become);
+  const launch = launchers[become.method](become, hasTerminal);
+  return hasTerminal ? { ...launch, command: onTerminal(launch.command) } : launch;
 }
 
-const launchers: Readonly<Record<BecomeMethod, (become: Become) => Launch>> = { sudo, su, doas };
+const toldShell = (hasTerminal: boolean): readonly string[] =>
+  hasTerminal ? [shell, "-c", offTerminal([shell, "-s", word])] : [shell, "-s", word];
+
+const readyShellSh = (ready: string, hasTerminal: boolean): string =>
+  `printf '%s\\n' ${ready}; ${hasTerminal ? offTerminal([shell]) : `exec ${shell}`}`;
+
+const launchers: Readonly<Record<BecomeMethod, (become: Become, hasTerminal: boolean) => Launch>> = {
+  sudo,
+  su,
+  doas,
+};
 
 /** Of `become_exe` and `become_flags`. What has a blank in it stands in quotes, as in Ansible. */
 export function becomeWords(text: string): readonly string[] {
@@ -60,16 +72,16 @@ export function becomeWords(text: string): readonly string[] {
   throw new ProvisionError({ code: "bad-argument", action, state: split.refused, fix: split.fix });
 }
 
-function sudo({ user, password, flags, exe = "sudo" }: Become): Launch {
+function sudo({ user, password, flags, exe = "sudo" }: Become, hasTerminal: boolean): Launch {
   const given = flags ?? ["-H"];
   if (password === undefined)
     return {
-      command: `exec ${shellWords([...becomeWords(exe), ...given, "-n", "-u", user, "--", shell, "-s", word])}`,
+      command: `exec ${shellWords([...becomeWords(exe), ...given, "-n", "-u", user, "--", ...toldShell(hasTerminal)])}`,
       word,
     };
   const text = `[provision ${randomBytes(12).toString("hex")}] password:`;
   const ready = randomBytes(16).toString("hex");
-  const inner = `printf '%s\\n' ${ready}; exec ${shell}`;
+  const inner = readyShellSh(ready, hasTerminal);
   // Ansible's usual flags, which people copy and add to, forbid the question that the password answers.
   const asking = given.flatMap((flag) =>
     /^(?:-n|--non-interactive)$/.test(flag) ? [] : flag.replace(/^(-[AEHPSbiks]*)n/, "$1"),
@@ -79,8 +91,8 @@ function sudo({ user, password, flags, exe = "sudo" }: Become): Launch {
 }
 
 /** doas takes a password from a terminal alone, so it is never let ask. */
-function doas({ user, flags = [], exe = "doas" }: Become): Launch {
-  const words = [...becomeWords(exe), ...flags, "-n", "-u", user, "--", shell, "-s", word];
+function doas({ user, flags = [], exe = "doas" }: Become, hasTerminal: boolean): Launch {
+  const words = [...becomeWords(exe), ...flags, "-n", "-u", user, "--", ...toldShell(hasTerminal)];
   return { command: `exec ${shellWords(words)}`, word };
 }
 
@@ -89,7 +101,7 @@ const ownShellSh = (user: string): string =>
   `_s=$(command -p getent passwd ${shellQuote(user)} 2>/dev/null); case $_s in *:/*sh) SHELL=\${_s##*:};; esac; `;
 
 /** su's prompt is the system's own and in its language, but always the last thing on a line of its own. */
-function su({ user, password, flags = [], exe = "su" }: Become): Launch {
+function su({ user, password, flags = [], exe = "su" }: Become, hasTerminal: boolean): Launch {
   const ready = randomBytes(16).toString("hex");
   const [program = "", ...rest] = becomeWords(exe);
   // In `sudo su` it is sudo that asks, and it has no terminal to do so.
@@ -98,7 +110,7 @@ function su({ user, password, flags = [], exe = "su" }: Become): Launch {
   // A login is asked for to have the start-up files of the user's own shell read, such as .bash_profile.
   const hasShell = given.some((flag) => /^(?:-|--login|--shell(?:=.*)?|-[fmpP]*[ls].*)$/.test(flag));
   const keepsEnvironment = given.some((flag) => /^(?:--preserve-environment|-[fP]*[mp].*)$/.test(flag));
-  const inner = `${hasShell || keepsEnvironment ? "" : ownShellSh(user)}printf '%s\\n' ${ready}; exec ${shell}`;
+  const inner = `${hasShell || keepsEnvironment ? "" : ownShellSh(user)}${readyShellSh(ready, hasTerminal)}`;
   const command = `exec ${shellWords([program, ...asking, ...given, user, ...(hasShell ? [] : ["-s", shell]), "-c", inner])}`;
   return password === undefined
     ? { command, ready }
@@ -120,14 +132,21 @@ export interface BecomeFailure {
   readonly askedAgain: boolean;
 }
 
+/** sudo has run nothing, and may on a terminal. */
+export class NoTerminal extends ProvisionError {}
+
+/** In check mode a task before may be the one to make him. */
+export class NoSuchUser extends ProvisionError {}
+
 interface Reason {
   readonly when: RegExp;
   readonly state: (failure: BecomeFailure) => string;
   readonly fix?: string;
+  readonly kind?: typeof ProvisionError;
 }
 
 /** By sshd's words and sudo's. It keeps out who comes by key, too. */
-export const expiredPassword: Required<Reason> = {
+export const expiredPassword: Reason = {
   when: /password (has|is) expired/i,
   state: () => "the password of the login user has expired",
   fix: "log in there by ssh, which asks for a new password; or as root on its console: chage -d $(date +%F) USER",
@@ -159,12 +178,14 @@ const reasons: readonly Reason[] = [
   {
     when: /must have a tty/,
     state: () => "sudo there works on terminals only (requiretty)",
-    fix: 'add "Defaults !requiretty" to the sudoers file of that host',
+    fix: 'install "script" of util-linux there, which gives it one (Debian: bsdutils, Fedora: util-linux-script); or add "Defaults !requiretty" to its sudoers file',
+    kind: NoTerminal,
   },
   {
     when: /unknown user|user \S+ (does not exist|not found)|No passwd entry/,
     state: ({ become }) => `the host has no user "${become.user}"`,
     fix: "a task before it makes one: user: {name: …}",
+    kind: NoSuchUser,
   },
   {
     when: /not found|No such file/,
@@ -182,7 +203,7 @@ export function becomeFailed(failure: BecomeFailure): ProvisionError {
   const fix = isWrong
     ? `give that of ${whose}: in ansible_become_password if that is set, as it counts before -K; else by -K`
     : reason?.fix;
-  return new ProvisionError({
+  return new (reason?.kind ?? ProvisionError)({
     code: "become-failed",
     action: `become "${become.user}" on "${host}"`,
     state: wrong ?? reason?.state(failure) ?? `${become.method} ended: ${shellQuote(heard)}`,

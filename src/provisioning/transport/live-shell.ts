@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { ProvisionError } from "../../base/errors.ts";
+import { NoTerminal } from "./become-methods.ts";
 import { limits } from "./limits.ts";
 import type { Frame, FrameResult, Shell, ShellProcess } from "./session.ts";
 import type { ShellConnection } from "./shell-connection.ts";
@@ -14,6 +15,8 @@ export interface LiveShellEvents {
   message(): void;
   /** A script has taken that file of the controller. */
   taken(file: string): void;
+  /** sudo has said so: the next connection is to have one. */
+  needsTerminal(): void;
 }
 
 export class LiveShell implements Shell {
@@ -81,13 +84,8 @@ export class LiveShell implements Shell {
     const results: FrameResult[] = [];
     let succeeded = true;
     while (results.length < frames.length) {
-      const connection = await this.#connected();
       const rest = frames.slice(results.length);
-      this.#events.message();
-      const outcome = await connection.send(rest, succeeded, (pid) => {
-        this.#park(connection);
-        return this.#killShell(pid);
-      });
+      const { connection, outcome } = await this.#orOnTerminal(() => this.#send(rest, succeeded));
       succeeded &&= outcome.results.every((result, i) => isSuccess(result, rest[i]));
       results.push(...outcome.results);
       this.#tellTaken(rest, outcome.results);
@@ -98,6 +96,27 @@ export class LiveShell implements Shell {
       if (isInVain) break;
     }
     return results;
+  }
+
+  async #send(frames: readonly Frame[], succeeded: boolean) {
+    const connection = await this.#connected();
+    this.#events.message();
+    const outcome = await connection.send(frames, succeeded, (pid) => {
+      this.#park(connection);
+      return this.#killShell(pid);
+    });
+    return { connection, outcome };
+  }
+
+  /** Only a shell that never said its first word fails so, and it has run no frame. */
+  async #orOnTerminal<T>(send: () => Promise<T>): Promise<T> {
+    try {
+      return await send();
+    } catch (error) {
+      if (!(error instanceof NoTerminal)) throw error;
+      this.#events.needsTerminal();
+      return send();
+    }
   }
 
   #tellTaken(frames: readonly Frame[], results: readonly FrameResult[]): void {
@@ -123,12 +142,14 @@ export class LiveShell implements Shell {
 
   /** By the first words of a new shell, which takes its place. */
   async #killShell(kill: string): Promise<void> {
-    this.#connection = undefined;
-    this.#kill.push(kill);
-    const connection = await this.#connected();
     // Its answer means that what hung was killed: after an interrupt everything is closed at once.
     const question: Frame = { kind: "ask", script: ":", timeoutMs: limits.shellOpenTimeoutMs };
-    await connection.send([question], true, (pid) => this.#killShell(pid));
+    await this.#orOnTerminal(async () => {
+      this.#connection = undefined;
+      this.#kill.push(kill);
+      const connection = await this.#connected();
+      await connection.send([question], true, (pid) => this.#killShell(pid));
+    });
     await sleep(limits.lateWordsMs);
   }
 

@@ -6,15 +6,22 @@ import { ProvisionError } from "../../base/errors.ts";
 import { decodeHostText, encodeHostText } from "../../base/host-text.ts";
 import { newNonce } from "../host/compile-questions.ts";
 import type { Become } from "./become-methods.ts";
-import { becomeFailed, isAsked, type Launch } from "./become-methods.ts";
+import { becomeFailed, isAsked, type Launch, NoTerminal } from "./become-methods.ts";
 import type { Channel } from "./channel.ts";
 import { limits } from "./limits.ts";
 import type { Program, ProgramScript } from "./session.ts";
+
+export interface Launched {
+  readonly channel: Channel;
+  readonly launch: Launch;
+}
 
 interface ProgramPlan extends ProgramScript {
   readonly launch: Launch;
   readonly become: Become | null;
   readonly host: string;
+  /** The second try, where sudo wants a terminal. */
+  readonly onTerminal?: (() => Promise<Launched>) | undefined;
 }
 
 interface Ending {
@@ -24,8 +31,8 @@ interface Ending {
 
 export class ChannelProgram implements Program {
   readonly ready: Promise<void>;
-  readonly #channel: Channel;
-  readonly #plan: ProgramPlan;
+  #channel: Channel;
+  #plan: ProgramPlan;
   readonly #hello = newNonce();
   readonly #go = newNonce();
   readonly #ended: Promise<Ending>;
@@ -54,12 +61,36 @@ export class ChannelProgram implements Program {
     this.#ended = this.#endedNow.promise;
     // The waiting side may come later than the failure.
     this.ready.catch(() => undefined);
-    channel.listen({
+    this.#listen();
+  }
+
+  #listen(): void {
+    this.#channel.listen({
       stdout: (bytes) => this.#onStdout(bytes),
       stderr: (bytes) => this.#onStderr(bytes),
-      closed: (code, why) => this.#onClosed(code, why),
+      closed: (code, why) => this.#onChannelClosed(code, why),
     });
-    if (plan.launch.ready === undefined) this.#start();
+    if (this.#plan.launch.ready === undefined) this.#start();
+  }
+
+  #onChannelClosed(code: number | null, why: string): void {
+    const { onTerminal } = this.#plan;
+    if (onTerminal === undefined || !(this.#failure({ code, why }, "") instanceof NoTerminal)) {
+      this.#onClosed(code, why);
+      return;
+    }
+    this.#stderr = [];
+    this.#stderrBytes = 0;
+    this.#passwordSent = false;
+    onTerminal().then(
+      ({ channel, launch }) => {
+        this.#channel = channel;
+        this.#plan = { ...this.#plan, launch, onTerminal: undefined };
+        if (this.#ending) channel.close();
+        else this.#listen();
+      },
+      (error: unknown) => this.#onClosed(null, String(error)),
+    );
   }
 
   #start(): void {

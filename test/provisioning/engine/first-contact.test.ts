@@ -35,7 +35,7 @@ test("after the first question that it leaves open, it is asked no further one",
     return { results: [silent], retire: { kill: "1" } };
   };
   const connect = async () => ({ send, close() {} }) as unknown as ShellConnection;
-  const shell = new LiveShell("root", connect, { message() {}, taken() {} });
+  const shell = new LiveShell("root", connect, { message() {}, taken() {}, needsTerminal() {} });
   const { summary } = await runText({
     playbook: "- hosts: all\n  tasks: [{debug: {msg: never}}]\n",
     openSession: async () => ({ ...hanging, shell: async () => shell }) as Session,

@@ -28,6 +28,7 @@ function live() {
       told.messages += 1;
     },
     taken: (file) => void told.taken.push(file),
+    needsTerminal: vi.fn(),
   });
   return { hosts, told, shell };
 }
@@ -225,6 +226,7 @@ test("a shell that cannot be opened tells that to the first message, and the nex
   const shell = new LiveShell("root", () => Promise.reject(`try ${++tries}`), {
     message: vi.fn(),
     taken: vi.fn(),
+    needsTerminal: vi.fn(),
   });
   shell.open();
   await elapse(0);

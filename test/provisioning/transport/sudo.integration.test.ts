@@ -17,7 +17,7 @@ const canNest = spawnSync("unshare", ["-m", "mount", "--bind", "/etc/passwd", "/
 const opened: BaseSession[] = [];
 beforeAll(() => {
   const hash = String(spawnSync("openssl", ["passwd", "-6", "right horse"]).stdout).trim();
-  const users = ["asker", "free", "nobody2", "tty", "pty"];
+  const users = ["asker", "free", "nobody2", "tty", "pty", "ttypty"];
   const entry = (name: string, i: number): string =>
     `${name}:x:${6000 + i}:6000::/tmp:/bin/${name === "nobody2" ? "bash" : "sh"}\n`;
   writeFileSync(join(folder, "passwd"), readFileSync("/etc/passwd", "utf8") + users.map(entry).join(""));
@@ -25,13 +25,14 @@ beforeAll(() => {
   writeFileSync(join(folder, "shadow"), readFileSync("/etc/shadow", "utf8") + shadow, { mode: 0o640 });
   const rules = [
     "Defaults !use_pty",
-    "Defaults:tty requiretty",
-    "Defaults:pty use_pty",
+    "Defaults:tty,ttypty requiretty",
+    "Defaults:pty,ttypty use_pty",
     "Defaults timestamp_timeout=0",
   ];
   const grants = [
     "asker ALL=(ALL) ALL",
     "pty ALL=(ALL) ALL",
+    "ttypty ALL=(ALL) ALL",
     "free ALL=(ALL) NOPASSWD: ALL",
     "tty ALL=(ALL) NOPASSWD: ALL",
   ];
@@ -44,11 +45,11 @@ afterEach(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-function login(user: string, home = "."): BaseSession {
+function login(user: string, home = ".", prepare = ":"): BaseSession {
   const binds = ["passwd", "shadow", "sudoers"]
     .map((name) => `mount --bind ${folder}/${name} /etc/${name}`)
     .join(" && ");
-  const drop = `cd ${home} && exec setpriv --reuid=${user} --regid=6000 --clear-groups "$@"`;
+  const drop = `cd ${home} && ${prepare} && exec setpriv --reuid=${user} --regid=6000 --clear-groups "$@"`;
   const session = shellSession(["/bin/sh"], ["unshare", "-m", "sh", "-c", `${binds} && ${drop}`, "sh"], user);
   opened.push(session);
   return session;
@@ -59,6 +60,7 @@ async function idOf(user: string, become: Partial<Become>): Promise<string[]> {
     await shell.exchange([step("id -un"), ask("echo $HOME; cat"), step("cat", { stdin: Buffer.from("in") })]),
   );
 }
+const runs = (pid: number): boolean => /\) [^Z]/.test(String(spawnSync("cat", [`/proc/${pid}/stat`]).stdout));
 const asRoot = ["0:root\n|", "0:/root\n|", "0:in|"];
 
 describe.skipIf(because(!canNest && "they need to mount"))("sudo", () => {
@@ -94,37 +96,102 @@ describe.skipIf(because(!canNest && "they need to mount"))("sudo", () => {
     expect(await where(null)).toEqual([`0:${home}\n|`]);
   });
 
-  test.each(["asker", "pty"])("a file is sent as the other user, password and all (%s)", async (user) => {
-    const session = login(user);
-    const become: Become = { user: "root", method: "sudo", password: "right horse" };
-    const path = join(folder, `sent-by-${user}`);
-    const shell = await session.shell(become);
-    const frames = [
-      ask(`umask 077; cat >${path}`, streaming(Buffer.alloc(300_000, 65))),
-      ask(`stat -c '%U %a %s' ${path}`),
-    ];
-    expect(brief(await shell.exchange(frames))).toEqual(["0:|", "0:root 600 300000\n|"]);
-  });
+  test.each(["asker", "pty", "tty", "ttypty"])(
+    "a file is sent as the other user, password and all (%s)",
+    async (user) => {
+      const session = login(user);
+      const become: Become = { user: "root", method: "sudo", password: "right horse" };
+      const path = join(folder, `sent-by-${user}`);
+      const shell = await session.shell(become);
+      const frames = [
+        ask(`umask 077; cat >${path}`, streaming(Buffer.alloc(300_000, 65))),
+        ask(`stat -c '%U %a %s' ${path}`),
+      ];
+      expect(brief(await shell.exchange(frames))).toEqual(["0:|", "0:root 600 300000\n|"]);
+    },
+  );
 
-  test.each(["asker", "pty"])("a program of the other user has the caller's streams (%s)", async (user) => {
-    const become: Become = { user: "root", method: "sudo", password: "right horse" };
-    const program = await login(user).program({ script: "id -un; exec cat" }, become);
-    await program.ready;
-    await program.write(Buffer.from("exit 7\n"));
-    program.end();
-    const heard: Uint8Array[] = [];
-    for await (const chunk of program.output()) heard.push(chunk);
-    expect([Buffer.concat(heard).toString(), await program.code()]).toEqual(["root\nexit 7\n", 0]);
-  });
+  test.each(["asker", "pty", "tty", "ttypty"])(
+    "a program of the other user has the caller's streams (%s)",
+    async (user) => {
+      const become: Become = { user: "root", method: "sudo", password: "right horse" };
+      const program = await login(user).program({ script: "id -un; exec cat" }, become);
+      await program.ready;
+      await program.write(Buffer.from("exit 7\n"));
+      program.end();
+      const heard: Uint8Array[] = [];
+      for await (const chunk of program.output()) heard.push(chunk);
+      expect([Buffer.concat(heard).toString(), await program.code()]).toEqual(["root\nexit 7\n", 0]);
+    },
+  );
 
   test.each([
     ["asker", {}, "sudo wants a password"],
     ["asker", { password: "wrong" }, "sudo refused the password"],
     ["nobody2", { password: "right horse" }, "the login user may not use sudo"],
-    ["tty", {}, "sudo there works on terminals only (requiretty)"],
+    ["ttypty", {}, "sudo wants a password"],
+    ["ttypty", { password: "wrong" }, "sudo refused the password"],
+    ["tty", { exe: "setsid -w sudo" }, "sudo there works on terminals only (requiretty)"],
     ["free", { user: "no-such-user" }, 'the host has no user "no-such-user"'],
   ])("%s with %j: %s", async (user, become, state) => {
     await expect(idOf(user, become)).rejects.toMatchObject({ code: "become-failed", state });
+  });
+
+  describe.each<[string, Become]>([
+    ["tty", { user: "root", method: "sudo" }],
+    ["ttypty", { user: "root", method: "sudo", password: "right horse" }],
+  ])("under requiretty (%s)", (user, become) => {
+    test("a second try costs one round trip, once, and tasks have pipes and no terminal", async () => {
+      const session = login(user, ".", "export SHELL=/bin/false");
+      const shell = await session.shell(become);
+      const frames = [step("id -un; echo no >&2; exit 3"), ask("(: </dev/tty) 2>/dev/null || echo none")];
+      for (const roundTrips of [2, 3]) {
+        expect(brief(await shell.exchange(frames))).toEqual(["3:root\n|no\n", "0:none\n|"]);
+        expect(session.roundTrips).toBe(roundTrips);
+        await session.retireShells("all");
+      }
+    });
+
+    test.each<Partial<Become>>([{ flags: ["-i"] }, { method: "su", exe: "sudo su -" }])(
+      "with %j",
+      async (more) => {
+        const shell = await login(user).shell({ ...become, ...more });
+        expect(brief(await shell.exchange([step("id -un")]))).toEqual(["0:root\n|"]);
+      },
+    );
+
+    test("a program's exit code comes through", async () => {
+      const program = await login(user).program({ script: "exit 7" }, become);
+      expect(await program.code()).toBe(7);
+    });
+
+    test("an interrupt ends the command, and what an earlier shell left behind outlives its terminal", async () => {
+      const session = login(user);
+      const shell = await session.shell(become);
+      const [left] = await shell.exchange([step("sleep 60 >/dev/null 2>&1 & echo $! $PPID")]);
+      const [daemon = 0, parent = 0] = String(Buffer.from(left?.stdout ?? []))
+        .split(" ")
+        .map(Number);
+      onTestFinished(() => void process.kill(daemon));
+      await session.retireShells("all");
+      await expect.poll(() => runs(parent)).toBe(false);
+      const file = join(folder, `pid-of-${user}`);
+      const ended = shell.exchange([step(`sleep 60 & echo $! >${file}.new; mv ${file}.new ${file}; wait`)]);
+      await expect.poll(() => existsSync(file)).toBe(true);
+      session.interrupt();
+      expect(brief(await ended)).toEqual(["T:"]);
+      await expect.poll(() => runs(Number(readFileSync(file, "utf8")))).toBe(false);
+      expect(runs(daemon)).toBe(true);
+    });
+  });
+
+  test("under requiretty a host without script is told what to install", async () => {
+    const session = login("tty", ".", 'mount --bind /bin/false "$(command -v script)"');
+    const shell = await session.shell({ user: "root", method: "sudo" });
+    await expect(shell.exchange([ask(":")])).rejects.toMatchObject({
+      state: "sudo there works on terminals only (requiretty)",
+      fix: expect.stringContaining('install "script"'),
+    });
   });
 
   test("a file is sent as whom su makes one", async () => {

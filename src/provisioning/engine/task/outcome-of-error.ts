@@ -4,6 +4,7 @@ import type { ErrorCode } from "../../../base/error-codes.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { systemProblem } from "../../../base/system-error.ts";
+import { NoSuchUser } from "../../transport/become-methods.ts";
 import { DivisionByZero } from "../../vars/expressions/fault.ts";
 import { faultOf } from "../../vars/expressions/locate-faults.ts";
 import type { HostTask } from "./host-task-types.ts";
@@ -33,17 +34,25 @@ function toldBy(error: ProvisionError): JsonObject {
 const ofUnmadeResults: ReadonlySet<ErrorCode> = new Set(["undefined-variable", "bad-expression"]);
 
 /**
- * A task that depends on a result which check mode did not make is neither failed nor skipped, but unsure (rule:
- * unsure in check mode).
+ * A task that depends on a result or a user which check mode did not make is neither failed nor skipped, but unsure
+ * (rule: unsure in check mode).
  */
 export function unsureOutcomeOf(
   { play, host }: Pick<HostTask, "play" | "host">,
   error: unknown,
   seen: ReadonlySet<string> = new Set(),
 ): TaskOutcome | undefined {
+  if (play.run.request.check && host.isUnsure && error instanceof NoSuchUser)
+    return {
+      ...unsureOutcome(`cannot be told without the changes before it: ${error.message}`),
+      failsNow: true,
+    };
   if (!play.run.request.check || host.unmadeResults.size === 0) return undefined;
   if (!(error instanceof ProvisionError) || !ofUnmadeResults.has(error.code)) return undefined;
-  const message = dependsOn(seen.size === 0 ? host.unmadeResults.keys() : seen);
+  return unsureOutcome(dependsOn(seen.size === 0 ? host.unmadeResults.keys() : seen));
+}
+
+function unsureOutcome(message: string): TaskOutcome {
   const result = { changed: false, failed: false, skipped: true, msg: message };
   return { ...emptyOutcome, unsure: true, message, result };
 }

@@ -1,0 +1,23 @@
+import { expect, test } from "vitest";
+import { because } from "../../support/because.ts";
+import { runText } from "../../support/run-playbook.ts";
+
+const as = "become: true, become_method: su, become_user: provisionnouser";
+const makes = "{user: {name: provisionnouser}}";
+
+test.skipIf(because(process.getuid?.() !== 0 && "su asks others for a password")).each([
+  [
+    [
+      makes,
+      `{stat: {path: /}, register: r, ${as}}`,
+      "{debug: {msg: '{{ r.stat.exists }}'}}",
+      `{file: {path: ~/x, state: touch}, ${as}}`,
+    ],
+    ["would-change", "unsure", "unsure", "unsure"],
+  ],
+  [[`{ping: {}, ${as}}`, makes], ["failed"]],
+])("in a plan, a user who is missing is unsure only behind a change: %j", async (tasks, statuses) => {
+  const playbook = `- {hosts: all, gather_facts: false, tasks: [${tasks.join(", ")}]}`;
+  const { events } = await runText({ playbook, request: { check: true } });
+  expect(events.flatMap((event) => (event.type === "task-host" ? [event.status] : []))).toEqual(statuses);
+});
