@@ -16,8 +16,14 @@ export const settings: Readonly<Record<string, string>> = {
   "defaults.test_plugins": "ANSIBLE_TEST_PLUGINS",
   "defaults.lookup_plugins": "ANSIBLE_LOOKUP_PLUGINS",
   "defaults.playbook_dir": "ANSIBLE_PLAYBOOK_DIR",
-  // The Ansible that calls inventory plugins reads it by itself.
+  // The Ansible that calls inventory plugins reads these by itself.
   "defaults.inventory_plugins": "",
+  "defaults.cache_plugins": "",
+  "inventory.cache": "",
+  "inventory.cache_plugin": "",
+  "inventory.cache_connection": "",
+  "inventory.cache_prefix": "",
+  "inventory.cache_timeout": "",
   "defaults.executable": "ANSIBLE_EXECUTABLE",
   "defaults.interpreter_python": "ANSIBLE_PYTHON_INTERPRETER",
   // It has no variable.

@@ -12,7 +12,7 @@ import { Settings } from "./ansible-config-values.ts";
 import type { FactCacheSettings } from "./fact-cache.ts";
 import type { CliIo } from "./io.ts";
 import { type Callback, callbackNamed } from "./stdout-callback.ts";
-import { nameUnused } from "./unused-settings.ts";
+import { tellUnused } from "./unused-settings.ts";
 
 export interface AnsibleConfig {
   readonly file?: string | undefined;
@@ -105,8 +105,7 @@ export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
   const callback = values.get("defaults.stdout_callback")?.text;
   if (callbackNamed(callback) !== undefined) values.delete("defaults.stdout_callback");
   const unused = [...values.keys()].filter((key) => !isKnown(key));
-  const named = nameUnused(unused, Object.keys(settings), about);
-  if (named.length > 0) io.stderr(`${file}: not used here: ${named.join(", ")}\n`);
+  for (const line of tellUnused(unused, Object.keys(settings), about)) io.stderr(`${file}: ${line}\n`);
   dropTrust(values, file, io);
   for (const [key, name] of [...Object.entries(narrower), ...Object.entries(settings)]) {
     const text = io.env[name];

@@ -59,6 +59,7 @@ export function modulesWhere(modules: ForeignModules, counts: Counts): ModuleCat
     useRole: modules.useRole,
     takes: modules.takes,
     miss: modules.miss,
+    deprecations: modules.deprecations,
     find: (name, search) => modules.find(name, within(search)),
     beside: (name, search) => modules.beside(name, within(search)),
     hasLookup: (name, search) => modules.hasLookup(name, within(search)),

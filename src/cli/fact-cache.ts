@@ -6,6 +6,8 @@ import { isJsonObject, type JsonObject, pythonJson } from "../base/json.ts";
 import { holdFile, holdFolder, isOurs } from "../base/named-place.ts";
 import type { Warn } from "../base/warn.ts";
 import type { FactCache } from "../provisioning/engine/api/run-request.ts";
+import type { Inventory } from "../provisioning/inventory/inventory.ts";
+import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 
 export interface FactCacheSettings {
   readonly folder: string;
@@ -13,7 +15,28 @@ export interface FactCacheSettings {
   readonly keptMs: number;
 }
 
-/** `isFlushed`: --flush-cache. */
+interface Reach {
+  readonly inventory: Inventory;
+  readonly limit: readonly string[];
+  readonly cwd: string;
+}
+
+/** --flush-cache: the facts are gone for later runs too. Those of hosts outside the limit stay: this run cannot gather them. */
+export function flushedCache(
+  settings: FactCacheSettings,
+  { inventory, limit, cwd }: Reach,
+  warn: Warn,
+): FactCache {
+  const isOfAll = limit.length === 0;
+  const cache = factCache(settings, isOfAll, warn);
+  const hosts = isOfAll
+    ? [...inventory.hosts.keys(), "localhost"]
+    : matchPattern(limit, inventory, { cwd, onUnmatched: () => undefined });
+  for (const host of hosts) cache.write(host, undefined);
+  return cache;
+}
+
+/** `isFlushed`: nothing is read, also of hosts that join the inventory later. */
 export function factCache(
   { folder, prefix, keptMs }: FactCacheSettings,
   isFlushed: boolean,

@@ -33,7 +33,7 @@ import {
 } from "./code-folders.ts";
 import { connectionOf } from "./connection-defaults.ts";
 import { readExtraVars } from "./extra-vars.ts";
-import { factCache } from "./fact-cache.ts";
+import { factCache, flushedCache } from "./fact-cache.ts";
 import { resolveFailed } from "./failed-hosts.ts";
 import { beginsOnController, usualInventory } from "./inventory-source.ts";
 import { answeredByPipe, type CliIo, warnOn } from "./io.ts";
@@ -114,7 +114,7 @@ async function loadRun(
   if (unread !== undefined) warn(`${unread} is not read from here (${configFix})`, undefined);
   const usual = foreignPlaces(config, io.env);
   const pluginFolders = inventoryPluginFolders(folders, sources, io.cwd);
-  const reload = (): Promise<Inventory> =>
+  const readInventory = (isFresh: boolean): Promise<Inventory> =>
     loadInventory(sources, {
       cwd: io.cwd,
       warn,
@@ -122,9 +122,10 @@ async function loadRun(
       ...vaults.decrypt,
       vaultSecrets: vaults.passwords,
       pluginFolders,
+      isFresh,
       needsPluginKey: (name) => needsPluginKey(name, withFolders(usual, pluginFolders)),
     });
-  const inventory = await reload();
+  const inventory = await readInventory(options.has("flush-cache"));
   const given = options.all("module-path").flatMap((text) => text.split(":"));
   const library = [...given.map((folder) => resolve(io.cwd, folder)), ...usual.library];
   const places = withFolders({ ...usual, library }, folders);
@@ -200,7 +201,11 @@ async function loadRun(
     },
     configFile: config.file,
     playbookDir: config.playbookDir,
-    factCache: config.factCache && factCache(config.factCache, options.has("flush-cache"), warn),
+    factCache:
+      config.factCache &&
+      (options.has("flush-cache")
+        ? flushedCache(config.factCache, { inventory, limit, cwd: io.cwd }, warn)
+        : factCache(config.factCache, false, warn)),
     verbosity: options.count("verbose"),
     askAhead: !options.has("no-ask-ahead"),
     connection: connection ?? (await connectionOf(options, io, config)),
@@ -209,7 +214,7 @@ async function loadRun(
     openVault: vaults.open,
     openVaultFile: vaults.openFile,
     secrets: new Set(),
-    reloadInventory: reload,
+    reloadInventory: () => readInventory(true),
     environment: {
       clock: systemClock,
       openSession,

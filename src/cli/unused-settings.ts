@@ -1,12 +1,36 @@
 /** What is said of the keys of ansible.cfg that have no effect here. */
 import { nearest } from "../base/nearest.ts";
 
-/** Those that the command is `about`, and those that look like a slip. */
-export const nameUnused = (
+/** Filters, lookups and inventory plugins read the file by themselves, and nobody knows beforehand which keys. */
+export function tellUnused(
   unused: readonly string[],
   known: readonly string[],
   about: RegExp,
-): readonly string[] =>
+): readonly string[] {
+  const ours = new Set(known.map(sectionOf));
+  const isOfPlugin = (key: string): boolean =>
+    !ofMachinery.test(sectionOf(key)) && nearest(sectionOf(key), ours) === undefined;
+  const line = (head: string, keys: readonly string[]): readonly string[] => {
+    const named = nameUnused(keys, known, about);
+    return named.length === 0 ? [] : [`${head}: ${named.join(", ")}`];
+  };
+  return [
+    ...line(
+      "not used here",
+      unused.filter((key) => !isOfPlugin(key)),
+    ),
+    ...line("left to the plugins that read them", unused.filter(isOfPlugin)),
+  ];
+}
+
+const sectionOf = (key: string): string => key.slice(0, key.indexOf("."));
+
+/** Sections of Ansible itself, and of the kinds of plugins that are never called. */
+const ofMachinery =
+  /^(?:colors|selinux|jinja2|accelerate|powershell|galaxy_server|inventory_plugins|callback_.*|.*_(?:connection|become_plugin))$/;
+
+/** Those that the command is `about`, and those that look like a slip. */
+const nameUnused = (unused: readonly string[], known: readonly string[], about: RegExp): readonly string[] =>
   unused.flatMap((key) => {
     const near = nearSetting(key, known);
     if (near !== undefined) return `${key} (is ${near} meant?)`;

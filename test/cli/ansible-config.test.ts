@@ -237,9 +237,9 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
 
 describe.each(settings)("%s.%s, or $%s, as %j", (section, key, name, text, understood) => {
   test("is read from ansible.cfg", () => {
-    const { config, io } = read({ cfg: `[other]\nx = 1\n[${section}]\n${key.toUpperCase()}: ${text}\n` });
+    const { config, io } = read({ cfg: `[colors]\nx = 1\n[${section}]\n${key.toUpperCase()}: ${text}\n` });
     expect(config).toMatchObject(understood);
-    expect(io.errors()).toBe(`${work}/ansible.cfg: not used here: other.x\n`);
+    expect(io.errors()).toBe(`${work}/ansible.cfg: not used here: colors.x\n`);
   });
 
   test.skipIf(text.includes(";") || name === "")("is read from the environment, which wins", () => {
@@ -329,7 +329,7 @@ describe("ansible.cfg", () => {
   });
 
   test("may have keys with dashes and dots, which are not used", () => {
-    expect(read({ cfg: "[other]\na-b.c = 1\n" }).io.errors()).toContain("not used here: other.a-b.c\n");
+    expect(read({ cfg: "[colors]\na-b.c = 1\n" }).io.errors()).toContain("not used here: colors.a-b.c\n");
   });
 
   test("asks only within a section whether another key is meant", () => {
@@ -553,4 +553,12 @@ describe("trusted_users of the file", () => {
     expect(config.trustedUsers).toEqual(users);
     expect(io.errors().includes("trusted_users is not heeded")).toBe(users.length === 0);
   });
+});
+
+test("what plugins read by themselves is not called unused", () => {
+  const cfg =
+    "[inventory]\ncache=1\ncache_plugin=jsonfile\n[cmdb]\nurl=x\n[default]\nforks=1\n[callback_a]\nb=1\n";
+  expect(read({ cfg }).io.errors().replaceAll(`${work}/ansible.cfg: `, "")).toBe(
+    "not used here: default.forks, callback_a.b\nleft to the plugins that read them: cmdb.url\n",
+  );
 });

@@ -1,7 +1,7 @@
 /** What somebody meets who comes with an Ansible project. */
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { makeFolder } from "../../src/base/make-folder.ts";
 import { runHere } from "../support/run-here.ts";
 import { inNewFolders } from "../support/run-playbook.ts";
@@ -97,3 +97,50 @@ test.each(["p/site.yml", "p/playbooks/site.yml"])(
     expect(chosen.errors).not.toContain("p/ansible.cfg");
   },
 );
+
+const byFile = "provision galaxy install -r requirements.yml";
+describe.each([
+  "- {hosts: web, roles: [acme.tools.motd]}",
+  "- import_playbook: acme.tools.hello",
+  "- {hosts: web, tasks: [acme.tools.stamp: ]}",
+])("the collection that %s lacks", (site) => {
+  test.each([
+    ["collections: [vendor/acme-tools-1.2.0.tar.gz]", byFile],
+    ["collections:\n- git+file:///srv/ours.git", `${byFile}; if that does not bring acme.tools`],
+    ["collections: [a.b]\nroles: [git+file:///srv/r.git]", "provision galaxy collection install acme.tools"],
+  ])("with the requirements %j: %s", async (listed, fix) => {
+    const { errors } = await provision("site.yml --syntax-check", {
+      "site.yml": site,
+      "requirements.yml": listed,
+    });
+    expect(errors).toContain(`fix: ${fix}`);
+  });
+});
+
+test("what a collection has deprecated is warned of with its place, under each name on the way", async () => {
+  const tools = "collections/ansible_collections/acme/tools";
+  const { code, errors } = await provision("site.yml --syntax-check", {
+    "site.yml": "- hosts: web\n  collections: [acme.tools]\n  tasks:\n  - acme.tools.new:\n  - older:\n",
+    [`${tools}/plugins/modules/new.py`]: "",
+    [`${tools}/meta/runtime.yml`]: `plugin_routing:
+  modules:
+    older:
+      deprecation:
+        warning_text: >-
+          Use
+          old.
+        removal_version: 2.0.0
+      redirect: acme.tools.old
+    old:
+      redirect: acme.tools.new
+      deprecation:
+        removal_date: "2030-01-01"`,
+  });
+  expect([code, errors.match(/site\.yml:\d+: module .*/g)]).toEqual([
+    0,
+    [
+      'site.yml:5: module "acme.tools.older" is deprecated (to be removed: 2.0.0): Use old.',
+      'site.yml:5: module "acme.tools.old" is deprecated (to be removed: 2030-01-01)',
+    ],
+  ]);
+});

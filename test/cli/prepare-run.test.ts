@@ -250,6 +250,19 @@ test("facts of the cache are a run's, unless it is flushed", async () => {
   expect(read).toEqual([{ os: "x" }, undefined]);
 });
 
+test.each([
+  ["--flush-cache", [undefined, undefined]],
+  ["--flush-cache -l one", [undefined, { os: "x" }]],
+])("%s removes the facts of the hosts within the limit, for later runs too", async (flush, left) => {
+  const env = { ANSIBLE_CACHE_PLUGIN: "jsonfile", ANSIBLE_CACHE_PLUGIN_CONNECTION: "facts" };
+  const cacheOf = async (words: string) => (await requestOf(`-i one,two ${words}`.trim(), { env })).factCache;
+  const hosts = ["one", "two"];
+  const usual = await cacheOf("");
+  for (const host of hosts) usual?.write(host, { os: "x" });
+  const caches = [await cacheOf(flush), usual];
+  expect(caches.map((cache) => hosts.map((host) => cache?.read(host)))).toEqual([left, left]);
+});
+
 test("a question of a play hides what is typed where the play says so", async () => {
   const prompt = vi.fn<CliIo["prompt"]>(async () => "x");
   await (await requestOf("", { prompt, canAsk: true })).prompt?.("Secret: ", true);

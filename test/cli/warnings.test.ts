@@ -21,6 +21,7 @@ const imports = (keyword: string): Files => ({
   "site.yml": `- {import_playbook: other.yml, ${keyword}}`,
   "other.yml": plain,
 });
+const strategy = (name: string): Files => ({ "ansible.cfg": `[defaults]\nstrategy = ${name}\n` });
 const cache = (kind: string): Files => ({ "ansible.cfg": `[defaults]\nfact_caching = ${kind}\n` });
 
 async function told(files: Files): Promise<string> {
@@ -39,6 +40,8 @@ async function told(files: Files): Promise<string> {
 
 test.each<[string, Files, Files]>([
   ["is not used here: jsonfile is", cache("memory"), cache("redis")],
+  ['"mitogen_free" runs as free', strategy("free"), strategy("mitogen_free")],
+  ["no debugger opens", strategy("linear"), strategy("debug")],
   ['all.yaml" is not read', { "group_vars/all.yml": "a: 1" }, { "group_vars/all.yaml": "a: 2" }],
   ["has no effect on an import", imports("tags: x"), imports("become: true")],
   ["a mapping, which is always true", site("debug: {}, when: {}"), site("debug: {}, when: {a: b}")],

@@ -275,6 +275,7 @@ function runOn(hosts: Hosts, text: World & { playbook: string; folder: string })
   const find = (name: string) => (`ansibles.${name}` in modules ? `ansibles.${name}` : undefined);
   const foreign = {
     find,
+    deprecations: () => [],
     useRole() {},
     beside: () => undefined,
     hasLookup: () => false,

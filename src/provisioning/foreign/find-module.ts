@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, parse } from "node:path";
 import { statPath } from "../../base/stat-path.ts";
 import { collectionIn, type ForeignPlaces, foldersIn } from "./places.ts";
-import { routeIn } from "./routing.ts";
+import { type Route, routeIn } from "./routing.ts";
 
 export interface ModuleSearch {
   /** Folders whose `library/` counts: the role, then the playbook. */
@@ -28,7 +28,10 @@ export interface FoundModule {
   readonly companion?: string;
 }
 
-export type Search = { readonly found: FoundModule } | { readonly gone: string } | undefined;
+export type Search =
+  | { readonly found: FoundModule; readonly deprecations?: readonly string[] }
+  | { readonly gone: string }
+  | undefined;
 
 /** By a folder of roles, those of them that bring code. Kept for a run: to look anew for each task takes seconds. */
 export type RolesWithCode = Map<string, readonly string[]>;
@@ -201,8 +204,12 @@ function findByFullName(name: string, places: ForeignPlaces, redirects = 0): Sea
     const own = !isCore && existsSync(action) ? action : undefined;
     const companion = routed === undefined ? own : routed === target ? undefined : routed;
     const moved = findByFullName(target, places, redirects + 1);
-    if (companion === undefined || moved === undefined || "gone" in moved) return moved;
-    return { found: { ...moved.found, name, file: own ?? runtime, pythonName: "", companion } };
+    if (moved === undefined || "gone" in moved) return moved;
+    const found =
+      companion === undefined
+        ? moved.found
+        : { ...moved.found, name, file: own ?? runtime, pythonName: "", companion };
+    return { found, ...deprecated(name, route, moved.deprecations) };
   }
   const file = fileIn(
     join(folder, isCore ? "modules" : "plugins/modules", ...rest.slice(0, -1)),
@@ -212,7 +219,18 @@ function findByFullName(name: string, places: ForeignPlaces, redirects = 0): Sea
   const either = file ?? (!isCore && existsSync(action) ? action : routed && runtime);
   if (either === undefined) return undefined;
   const found = inPackage({ name, file: either, folder, rest, isCore, places });
-  return { found: routed === undefined ? found : { companion: routed, ...found } };
+  return {
+    found: routed === undefined ? found : { companion: routed, ...found },
+    ...deprecated(name, route),
+  };
+}
+
+/** `further`: of the names that it leads to. */
+function deprecated(name: string, { deprecation }: Route, further?: readonly string[]) {
+  if (deprecation === undefined) return further && { deprecations: further };
+  const { removal, text } = deprecation;
+  const said = `module "${name}" is deprecated${removal && ` (to be removed: ${removal})`}${text && `: ${text}`}`;
+  return { deprecations: [said, ...(further ?? [])] };
 }
 
 interface InPackage {

@@ -1,5 +1,6 @@
 /** The modules of others that playbooks name, by names that no two of them share. Each is read when a task uses it. */
 import { readFileSync } from "node:fs";
+import type { CollectionAdvice } from "../../base/collection-advice.ts";
 import type { AnyModule } from "../module-kit/module.ts";
 import { loadModule, resolveModule } from "../modules/index.ts";
 import { isAction } from "./companions.ts";
@@ -17,7 +18,9 @@ import {
 import { isInGroup, modulesOfGroup } from "./module-groups.ts";
 import type { ForeignPlaces } from "./places.ts";
 
-type Known = { readonly found: FoundModule } | { readonly missing: string; readonly why?: string };
+type Known =
+  | { readonly found: FoundModule }
+  | { readonly missing: string; readonly why?: string; readonly advice?: CollectionAdvice };
 
 /** Or in the place of one that is. Behind a name may stand its file. */
 const isBuiltIn = (name: string): boolean => resolveModule(name.replace(/ .*/s, "")) !== undefined;
@@ -29,6 +32,7 @@ export class ForeignModules {
   readonly #groups = new Map<string, readonly string[] | undefined>();
   readonly #named = new Map<string, string | undefined>();
   readonly #loadedNames = new Map<string, string>();
+  readonly #deprecations = new Map<string, readonly string[]>();
   readonly #roles: RolesWithCode = new Map();
   /** Those with code. */
   readonly usedRoles = new Set<string>();
@@ -65,9 +69,17 @@ export class ForeignModules {
   find = (name: string, search: ModuleSearch): string | undefined => {
     const found = findModule(name, { ...search, used: [...this.usedRoles] }, this.#places, this.#roles);
     if (found === undefined) return undefined;
-    if ("found" in found) return this.#note(found.found);
-    return this.miss(name, found.gone);
+    if ("gone" in found) {
+      this.#known.set(name, { missing: name, why: found.gone });
+      return name;
+    }
+    const module = this.#note(found.found);
+    if (found.deprecations !== undefined) this.#deprecations.set(`${name} ${module}`, found.deprecations);
+    return module;
   };
+
+  deprecations = (name: string, module: string): readonly string[] =>
+    this.#deprecations.get(`${name} ${module}`) ?? [];
 
   hasLookup = (name: string, search: ModuleSearch): boolean =>
     hasLookup(name, { ...search, used: [...this.usedRoles] }, this.#places, this.#roles);
@@ -111,8 +123,8 @@ export class ForeignModules {
   }
 
   /** Its task is refused when it is reached. */
-  miss = (name: string, why?: string): string => {
-    this.#known.set(name, { missing: name, why });
+  miss = (name: string, advice?: CollectionAdvice): string => {
+    this.#known.set(name, { missing: name, advice });
     return name;
   };
 
@@ -134,7 +146,7 @@ export class ForeignModules {
       return defineForeignModule(known.found, builtIn === undefined ? undefined : await loadModule(builtIn));
     }
     const { missingModule } = await import("./missing-module.ts");
-    return missingModule(known.missing, known.why, this.#places);
+    return missingModule(known.missing, known.why, this.#places, known.advice);
   }
 
   /** Two playbooks may each have a module of one name, and the short name of one that is built in is taken. */

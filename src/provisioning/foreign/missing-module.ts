@@ -1,14 +1,20 @@
 /** A module that is nowhere to be had: only the task that reaches it fails, and says what to install. */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync } from "node:fs";
+import { join, parse } from "node:path";
 import { z } from "zod";
+import type { CollectionAdvice } from "../../base/collection-advice.ts";
+import { nearest } from "../../base/nearest.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import { defineControllerModule } from "../module-kit/define-module.ts";
 import type { AnyModule } from "../module-kit/module.ts";
 import type { ForeignPlaces } from "./places.ts";
 
-export const missingModule = (name: string, gone: string | undefined, places: ForeignPlaces): AnyModule =>
-  refusingModule(name, whyMissing(name, gone, places));
+export const missingModule = (
+  name: string,
+  gone: string | undefined,
+  places: ForeignPlaces,
+  advice?: CollectionAdvice,
+): AnyModule => refusingModule(name, whyMissing(name, gone, places, advice));
 
 export const lacksAnsible = (need: string): Refusal => ({
   refused: `${need}, which is not installed`,
@@ -27,7 +33,12 @@ export function refusingModule(name: string, missing: Refusal): AnyModule {
   });
 }
 
-function whyMissing(name: string, gone: string | undefined, places: ForeignPlaces): Refusal {
+function whyMissing(
+  name: string,
+  gone: string | undefined,
+  places: ForeignPlaces,
+  advice?: CollectionAdvice,
+): Refusal {
   if (gone !== undefined) return { refused: `module "${name}" has been removed: ${gone}` };
   const [namespace = "", collection, module] = name.split(".");
   const isCore = module === undefined || namespace === "ansible";
@@ -42,13 +53,31 @@ function whyMissing(name: string, gone: string | undefined, places: ForeignPlace
       fix: `put it into library/${name}.py beside the playbook, or install its collection: provision galaxy collection install NAME`,
     };
   const full = `${namespace}.${collection}`;
+  if (places.ansible !== undefined && /^ansible\.(?:builtin|legacy)$/.test(full))
+    return {
+      refused: `module "${name}" is not built in, and the Ansible in ${places.ansible} does not have it`,
+      fix: `${orSlip(module, join(places.ansible, "modules"))}put a newer Ansible first on the PATH: pipx install ansible-core`,
+    };
+  const byName = `provision galaxy collection install ${full}`;
+  const { install = byName, upgrade = `${byName} --upgrade` } = advice ?? {};
   const folder = places.collections
     .map((each) => join(each, namespace, collection ?? ""))
     .find((each) => existsSync(each));
-  if (folder !== undefined) return { refused: `collection "${full}" in ${folder} has no module "${name}"` };
+  if (folder !== undefined)
+    return {
+      refused: `collection "${full}" in ${folder} has no module "${name}"`,
+      fix: `${orSlip(module, join(folder, "plugins/modules"))}get a newer collection: ${upgrade}`,
+    };
   const besides = places.ansible === undefined ? "; its modules need Ansible: apt-get install ansible" : "";
   return {
     refused: `module "${name}" is not installed`,
-    fix: `provision galaxy collection install ${full}${besides}`,
+    fix: install + besides,
   };
+}
+
+/** A near name may as well be the forerunner of a module that is too new, so both ways are told. */
+function orSlip(module: string, folder: string): string {
+  const names = existsSync(folder) ? readdirSync(folder).map((file) => parse(file).name) : [];
+  const near = nearest(module, names);
+  return near === undefined ? "" : `write "${near}" if that is meant, or `;
 }

@@ -16,6 +16,8 @@ export interface Route {
   readonly action?: string;
   /** It is gone: why, and what to use. */
   readonly tombstone?: string;
+  /** It will go: in which version or on which day, and what to use. Either may be empty. */
+  readonly deprecation?: { readonly removal: string; readonly text: string };
 }
 
 export function routeIn(
@@ -29,7 +31,19 @@ export function routeIn(
   const redirect = /(?:^|[{,])\s*redirect:\s*["']?([\w.]+)/m.exec(entry)?.[1];
   const grave = below(entry, "tombstone");
   const action = /(?:^|[{,])\s*action_plugin:\s*["']?([\w.]+)/m.exec(entry)?.[1];
-  return { redirect, action, tombstone: grave === undefined ? undefined : warningIn(grave) };
+  const old = below(`${entry}\n`, "deprecation");
+  return {
+    redirect,
+    action,
+    tombstone: grave === undefined ? undefined : textAt(grave, "warning_text"),
+    deprecation:
+      old === undefined
+        ? undefined
+        : {
+            removal: textAt(old, "removal_version") || textAt(old, "removal_date"),
+            text: textAt(old, "warning_text"),
+          },
+  };
 }
 
 /** The modules of a group of `module_defaults`, and the groups that it takes in. Undefined: the file has no such group. */
@@ -69,7 +83,7 @@ function sectionOf(file: string, kind: string): string {
 }
 
 const inBraces =
-  /\b(?:plugin_routing|modules|module_utils|action|inventory|filter|test|lookup)["']?:\s*\{\s*[^\s}]|[{,]\s*tombstone:/;
+  /\b(?:plugin_routing|modules|module_utils|action|inventory|filter|test|lookup)["']?:\s*\{\s*[^\s}]|[{,]\s*(?:tombstone|deprecation):|\b(?:tombstone|deprecation): *\{/;
 
 const hasAlias = /: +\*[\w-]+ *$/m;
 
@@ -86,8 +100,8 @@ function asLines(text: string, file: string, kind: string): string {
   return isJsonObject(routing) ? `${lines(routing[kind] ?? {}, "")}\n` : "";
 }
 
-const warningIn = (grave: string): string =>
-  (/warning_text:\s*([\s\S]*)/.exec(grave)?.[1] ?? "").replace(/\s+/g, " ").replace(/^['"]|['"]? *$/g, "");
+const textAt = (lines: string, key: string): string =>
+  (below(`${lines}\n`, key) ?? "").replace(/\s+/g, " ").replace(/^ (?:[>|][-+]? |['"])?|['"]? *$/g, "");
 
 /** The lines that are indented deeper than `key:`. */
 function below(text: string, key: string): string | undefined {

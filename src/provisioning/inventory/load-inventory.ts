@@ -35,6 +35,8 @@ export interface LoadInventoryOptions {
   readonly enabledPlugins?: readonly string[];
   /** Of those, the ones that never do. */
   readonly needsPluginKey?: (plugin: string) => boolean;
+  /** Plugins do not answer from their caches, and fill them anew. */
+  readonly isFresh?: boolean;
   readonly warn?: Warn | undefined;
   /** What is no letter, digit or _ in the name of a group becomes _. */
   readonly validGroupNames?: boolean;

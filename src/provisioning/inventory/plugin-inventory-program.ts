@@ -3,7 +3,8 @@ import { kindsProgram } from "../python/kinds-program.ts";
 
 /**
  * Has the installed Ansible read the sources that it is given, and prints what an inventory script would. The vault's ids
- * and passwords come on stdin, the folders of the playbooks, and the plugins of which one must want the last source, if any.
+ * and passwords come on stdin, the folders of the playbooks, the plugins of which one must want the last source, if any,
+ * and whether plugins may answer from their caches.
  * Of variables it tells only those that the last source has set: the others we have read ourselves, with their places.
  */
 export const pluginInventoryProgram = `
@@ -12,7 +13,7 @@ ${cachedFactsProgram}
 from ansible.inventory.manager import InventoryManager
 from ansible.plugins.inventory import Constructable
 from ansible.utils.collection_loader import AnsibleCollectionConfig
-sources, (secrets, folders, only_for), before = sys.argv[1:-1], json.load(sys.stdin), {}
+sources, (secrets, folders, only_for, may_recall), before = sys.argv[1:-1], json.load(sys.stdin), {}
 for folder in folders: loader.add_all_plugin_dirs(folder)
 if folders: AnsibleCollectionConfig.playbook_paths = folders
 use_vault([name for name, _ in secrets], lambda at: secrets[at][1])
@@ -49,7 +50,7 @@ class Watched(InventoryManager):
         return is_read
 
 left = iter(sources[1:])
-try: inventory = Watched(loader=files, sources=sources)
+try: inventory = Watched(loader=files, sources=sources, cache=may_recall)
 except Exception as error: sys.exit(str(error))
 groups = {
     name: {'hosts': [h.name for h in group.hosts], 'children': [g.name for g in group.child_groups], 'vars': changed(group)}

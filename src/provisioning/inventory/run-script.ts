@@ -23,6 +23,7 @@ interface PluginSettings {
   readonly vaultSecrets?: readonly VaultSecret[];
   readonly pluginFolders?: readonly string[];
   readonly enabledPlugins?: readonly string[];
+  readonly isFresh?: boolean;
   readonly warn?: Warn | undefined;
   readonly needsPluginKey?: (plugin: string) => boolean;
 }
@@ -59,7 +60,7 @@ export async function runInventoryPlugin(
   file: string,
   before: readonly string[],
   builder: InventoryBuilder,
-  { vaultSecrets: secrets = [], pluginFolders = [], enabledPlugins = [] }: PluginSettings,
+  { vaultSecrets: secrets = [], pluginFolders = [], enabledPlugins = [], isFresh = false }: PluginSettings,
   onlyFor: readonly string[] = [],
 ): Promise<boolean> {
   const sources = [...before, file];
@@ -71,7 +72,7 @@ export async function runInventoryPlugin(
     program: python,
     args: ["-c", pluginInventoryProgram, ...sources],
     env: { ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: "1", ...enabled },
-    stdin: JSON.stringify([passwords, pluginFolders, onlyFor]),
+    stdin: JSON.stringify([passwords, pluginFolders, onlyFor, !isFresh]),
     nodeOf: nodeFromPython,
     byHand: [
       "ansible-inventory",

@@ -1,13 +1,14 @@
 /** A role's name → its folder: beside the playbook, on the roles path, or in a collection (`namespace.collection.role`). */
-import { readdirSync, readFileSync, realpathSync } from "node:fs";
+import { readdirSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
-import { basename, isAbsolute, join, relative, resolve, sep } from "node:path";
+import { basename, isAbsolute, join, resolve, sep } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { expandHome } from "../../base/expand-home.ts";
 import { nearest } from "../../base/nearest.ts";
 import { refusePlantedAt } from "../../base/refuse-planted-at.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import { findYaml, isFile, isFolder, type LoadContext } from "./load-context.ts";
+import { collectionAdvice, requirementsNaming } from "./requirements-advice.ts";
 
 export interface FoundRole {
   readonly dir: string;
@@ -86,7 +87,7 @@ function collectionFolders({ playbookDir, options }: Pick<LoadContext, "playbook
 }
 
 /** NAMESPACE.COLLECTION.ROLE; a role in a folder of roles/ has that folder's name before its own. */
-const fullRoleName = /^\w+\.\w+\.\w+(?:\.\w+)*$/;
+export const fullRoleName = /^\w+\.\w+\.\w+(?:\.\w+)*$/;
 
 /** By its full name, or by its last part in one of the collections that the play names. */
 function collectionRole(name: string, context: LoadContext): FoundRole | undefined {
@@ -130,14 +131,21 @@ const fullName = (dir: string): string | undefined => {
   return collection === undefined ? undefined : `${collection}.${dir.slice(dir.lastIndexOf(sep) + 1)}`;
 };
 
+/** What to type for a role or playbook of a collection that is not found. */
+export function howToGet(name: string, context: LoadContext): string {
+  const [namespace = "", collection = ""] = name.split(".");
+  const { install, upgrade } = collectionAdvice(`${namespace}.${collection}`, context);
+  const isThere = collectionFolders(context).some((folder) => isFolder(join(folder, namespace, collection)));
+  return isThere ? `check the name, or get a newer collection: ${upgrade}` : install;
+}
+
 function unknownRole(name: string, span: Span, context: LoadContext): ProvisionError {
   const folders = roleFolders(context);
   const isFull = fullRoleName.test(name);
   const near = nearest(name, folders.flatMap(listFolders));
-  const [namespace = "", collection = ""] = name.split(".");
-  const listed = requirementsNaming(isFull ? `${namespace}.${collection}` : name, context);
+  const listed = isFull ? undefined : requirementsNaming(name, context);
   const otherwise = isFull
-    ? `provision galaxy collection install ${namespace}.${collection}`
+    ? howToGet(name, context)
     : /^[\w-]+\.[\w-]+$/.test(name)
       ? `provision galaxy install ${name}`
       : `put it at ${join("roles", name, "tasks/main.yml")} beside the playbook`;
@@ -155,21 +163,6 @@ function unknownRole(name: string, span: Span, context: LoadContext): ProvisionE
           ? `write "${near}" instead of "${name}"`
           : otherwise),
   });
-}
-
-/** The project's list of requirements in which the name stands, alone or at the end of an address. */
-function requirementsNaming(name: string, { playbookDir, options }: LoadContext): string | undefined {
-  const { cwd = playbookDir } = options;
-  const namesIt = (file: string): boolean =>
-    readFileSync(file, "utf8")
-      .split(/[\s"',/{}[\]]+/)
-      .some((word) => word.replace(/\.(?:git|tar\.gz)$/, "") === name);
-  const file = [cwd, playbookDir]
-    .flatMap((folder) =>
-      ["", "roles", "collections"].flatMap((part) => findYaml(join(folder, part), "requirements") ?? []),
-    )
-    .find(namesIt);
-  return file && relative(cwd, file);
 }
 
 const listFolders = (folder: string): string[] =>

@@ -9,7 +9,7 @@ import { withoutBuiltin } from "../source/full-names.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
 import { checkModuleDefaults } from "./check-arguments.ts";
-import { collectionAround, collectionPlaybook } from "./find-role.ts";
+import { collectionAround, collectionPlaybook, fullRoleName, howToGet } from "./find-role.ts";
 import { importedName, knowing } from "./import-names.ts";
 import { freshContext, isFile, type LoadContext, type LoadOptions, readYamlFile } from "./load-context.ts";
 import { loadFactModules } from "./load-fact-modules.ts";
@@ -168,6 +168,15 @@ function importPlaybook(map: MapNode, value: SourceNode, context: LoadContext): 
   const { vars, tags, when } = readInherited(map, context);
   const { path, params } = importedPath(value, context, vars);
   const file = collectionPlaybook(path, context) ?? resolve(context.fileDir, path);
+  if (!isFile(file) && fullRoleName.test(path) && !/\.ya?ml$/.test(path)) {
+    throw new ProvisionError({
+      code: "missing-file",
+      action: 'read "import_playbook"',
+      state: `there is no playbook "${path}", in a collection or as a file`,
+      span: value.span,
+      fix: context.options.configFix ?? howToGet(path, context),
+    });
+  }
   if (context.importing.includes(file) || !isFile(file)) {
     throw new ProvisionError({
       code: context.importing.includes(file) ? "bad-task" : "missing-file",

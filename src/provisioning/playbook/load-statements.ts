@@ -130,6 +130,8 @@ function loadTask(written: MapNode, context: LoadContext): Task {
   const candidates = map.entries.filter((entry) => !isTaskKeyword(entry));
   const { action, module: named, args, isLocal, slip } = readAction(map, candidates, context);
   const module = newerModule(named, args, context) ?? named;
+  for (const said of context.options.catalogue.foreign?.deprecations(action, named) ?? [])
+    context.options.warn?.(said, map.span);
   for (const entry of candidates) {
     if (keyOf(entry) === action) continue;
     const isArgument = context.options.catalogue.argumentNames(module)?.includes(keyOf(entry)) === true;

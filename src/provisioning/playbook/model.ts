@@ -2,6 +2,8 @@
  * Plays, blocks, tasks, handlers and roles as loaded: every keyword checked, every value still a template with its
  * place. Filled in by playbook/load-*.ts, run by engine/.
  */
+
+import type { CollectionAdvice } from "../../base/collection-advice.ts";
 import type { ProvisionError, Span } from "../../base/errors.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { MapNode, ScalarNode, SourceNode } from "../source/node.ts";
@@ -300,7 +302,9 @@ interface ForeignCatalogue {
   /** Whether the module that `find` has named has all these arguments. */
   takes(name: string, names: readonly string[]): boolean;
   /** Nowhere to be had: the task that reaches it fails. */
-  miss(name: string): string;
+  miss(name: string, advice?: CollectionAdvice): string;
+  /** What collections say against the name by which `find` has come to the module. */
+  deprecations(name: string, module: string): readonly string[];
 }
 
 export interface ModuleSearch {

@@ -1,4 +1,5 @@
 /** Which module a task calls, and with what: `copy: {…}`, `copy: src=a dest=b`, `action: copy src=a`, `command: ls`. */
+
 import { compact } from "../../base/compact.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { ProvisionError } from "../../base/errors.ts";
@@ -22,6 +23,7 @@ import {
   unknownKeyword,
   wrongShape,
 } from "./read-values.ts";
+import { collectionAdvice } from "./requirements-advice.ts";
 import { everyTaskKeyword } from "./task-keywords.ts";
 
 export interface Action {
@@ -326,8 +328,9 @@ function mayBeMissing(name: string, context: LoadContext): boolean {
 
 function unknownModule(name: string, node: SourceNode, context: LoadContext): string {
   const { foreign } = context.options.catalogue;
-  if (foreign !== undefined && mayBeMissing(name, context)) return foreign.miss(name);
-  throw moduleError(name, node, context);
+  if (foreign === undefined || !mayBeMissing(name, context)) throw moduleError(name, node, context);
+  const collection = /^(\w+\.\w+)\./.exec(name)?.[1];
+  return foreign.miss(name, collection === undefined ? undefined : collectionAdvice(collection, context));
 }
 
 function moduleError(name: string, node: SourceNode, context: LoadContext): ProvisionError {

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -6,7 +6,8 @@ import { missingModule } from "../../../src/provisioning/foreign/missing-module.
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
 
 const collections = mkdtempSync(join(tmpdir(), "collections-"));
-mkdirSync(join(collections, "community/general"), { recursive: true });
+mkdirSync(join(collections, "community/general/plugins/modules"), { recursive: true });
+writeFileSync(join(collections, "community/general/plugins/modules/git_config.py"), "");
 afterAll(() => rmSync(collections, { recursive: true }));
 
 const places = (ansible?: string): ForeignPlaces => ({
@@ -31,8 +32,10 @@ test.each([
     undefined,
     undefined,
     `general" in ${collections}/community/general has no module`,
-    undefined,
+    "install community.general --upgrade",
   ],
+  ["ansible.builtin.dnf5", undefined, "/ansible", "/ansible does not have it", "pipx install ansible-core"],
+  ["community.general.git_confg", undefined, "/ansible", "has no module", 'write "git_config"'],
   ["community.crypto.x", undefined, "/ansible", "is not installed", "install community.crypto"],
 ])("%s (gone: %s, Ansible in %s): %s", (name, gone, ansible, refused, fix) => {
   const module = missingModule(name, gone, places(ansible));
@@ -46,7 +49,7 @@ test.each([
   [
     "community.general.x",
     `collection "community.general" in ${collections}/community/general has no module "community.general.x"`,
-    undefined,
+    "get a newer collection: provision galaxy collection install community.general --upgrade",
   ],
   [
     "acme.tools.x",

@@ -252,6 +252,34 @@ class VarsModule(BaseVarsPlugin):
       expect(said).not.toContain("range");
     });
 
+    test("a plugin's cache counts, but not for --flush-cache and refresh_inventory, which fill it anew", async () => {
+      const cloud = `DOCUMENTATION = '{name: cloud, extends_documentation_fragment: [inventory_cache], options: {plugin: {}}}'
+from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable
+class InventoryModule(BaseInventoryPlugin, Cacheable):
+    NAME = 'cloud'
+    def parse(self, inventory, loader, path, cache=True):
+        super().parse(inventory, loader, path)
+        self._read_config_data(path)
+        if not cache or not self._cache.get('k'): self._cache['k'] = open('${dir}/machine').read()
+        inventory.add_host(self._cache['k'].strip())
+`;
+      const show = `{${say("'is_' ~ groups.all | join")}}`;
+      const site = (tasks: string) => `- {hosts: localhost, gather_facts: false, tasks: [${tasks}]}`;
+      const make = (name: string) => `{shell: echo ${name} > ${dir}/machine}`;
+      const files = {
+        machine: "a",
+        "inventory_plugins/cloud.py": cloud,
+        "cloud.yml": `{plugin: cloud, cache: true, cache_plugin: jsonfile, cache_connection: ${dir}/kept}`,
+        "grow.yml": site(`${show}, ${make("b")}, {meta: refresh_inventory}, ${show}, ${make("c")}`),
+        "show.yml": site(show),
+      };
+      await run([], { folder: dir, files });
+      let said = "";
+      for (const words of ["grow.yml", "show.yml", "show.yml --flush-cache"])
+        said += await typed("", `-i cloud.yml ${words}`);
+      expect(said.match(/\bis_\w+/g)).toEqual(["is_a", "is_b", "is_b", "is_c"]);
+    });
+
     test("lies in playbook_dir for status, as does what says how hosts are reached", async () => {
       const files = {
         ...project,

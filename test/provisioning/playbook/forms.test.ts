@@ -297,6 +297,7 @@ describe("a role", () => {
 
 describe("beside an installed Ansible", () => {
   const foreign = {
+    deprecations: () => [],
     useRole: () => undefined,
     beside: (name: string) => (name === "mine" ? "library mine" : undefined),
     find: (name: string) =>

@@ -660,6 +660,7 @@ describe("a role", () => {
   test("has its own library/ asked before the playbook's, by the short name of a legacy module", () => {
     const beside = vi.fn(() => "own");
     const foreign = {
+      deprecations: () => [],
       useRole: vi.fn(),
       beside,
       find: vi.fn(),

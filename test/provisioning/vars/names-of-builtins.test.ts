@@ -113,8 +113,8 @@ describe("a plugin", () => {
     const { calls, more } = only("lookup", "theirs", false);
     const origin = { layer: "test" };
     const variables: Record<string, Variable> = {
-      ansible_facts: { kind: "data", value: 1, origin },
-      environment: { kind: "data", value: 2, origin },
+      ansible_facts: { kind: "data", value: "a", origin },
+      environment: { kind: "data", value: "b", origin },
       ansible_timeout: { kind: "data", value: 3, origin },
       day: { kind: "data", value: "2026-01-02", withTimes: writtenTime("2026-01-02"), origin },
       secret: { kind: "template", node: { kind: "scalar", value: "x", tag: "!vault", span }, origin },
@@ -131,9 +131,10 @@ describe("a plugin", () => {
       },
     });
     expect(calls[0]?.variables).toEqual({
-      ansible_facts: 1,
-      environment: 2,
-      ansible_timeout: 3,
+      ansible_facts: "a",
+      environment: "b",
+      // A number brings no words of a host.
+      ansible_timeout: { __provision_kind: "authors", of: [3, false] },
       day: { __provision_kind: "time", of: "2026-01-02" },
       omit: expect.any(String),
       ansible_search_path: ["/role"],

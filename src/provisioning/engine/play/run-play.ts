@@ -213,7 +213,12 @@ function strategyOf(state: PlayState): PlayState["strategy"] {
       ? (usual ?? "linear")
       : hostVariables(state, first).text(play.strategy);
   // Mitogen's strategies have the same order of tasks. They differ in how tasks are sent.
-  switch (bareChoice(strategy)) {
+  const bare = bareChoice(strategy);
+  if (bare === "debug" || /mitogen_(?:linear|free|host_pinned)$/.test(strategy)) {
+    const instead = bare === "debug" ? "linear, and no debugger opens" : bare;
+    run.tell(`strategy plugins are not called: "${strategy}" runs as ${instead}`, play.strategy?.span);
+  }
+  switch (bare) {
     case "linear":
     case "debug":
       return "linear";
