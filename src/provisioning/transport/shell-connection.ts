@@ -31,7 +31,7 @@ export interface ShellOptions {
   readonly host: string;
   readonly become: Become | null;
   readonly launch: Launch;
-  /** What the shell's first words kill: "PID", or "-GROUP PID" (after "--" dash reads no group). */
+  /** What the shell's first words kill: "PID", or "-GROUP PID" with the command that it runs. */
   readonly kill: readonly string[];
   readonly trustedUsers?: readonly string[];
 }

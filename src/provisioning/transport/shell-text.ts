@@ -6,6 +6,7 @@ import { shellQuote } from "../../base/shell-quote.ts";
 import { printfFormat } from "../host/printf-format.ts";
 import { trustSh } from "../host/safe-paths.ts";
 import { systemFirstSh } from "../host/task-path.ts";
+import { endCommandSh } from "./end-command.ts";
 import type { Frame, ShellProcess, StreamedInput } from "./session.ts";
 
 /**
@@ -91,12 +92,8 @@ const whole = (lines: string): string => `{ ${lines.trimEnd()}\n}\n`;
 export const endOfShell = ({ pid, startedAt }: ShellProcess): string =>
   `read -r _t </proc/${pid}/stat && set -- \${_t##*) } && [ "\${20}" = ${startedAt} ] && kill -KILL ${pid}\nexit 0`;
 
-/** A group may clear up before it goes, for half a second: a busy host needs more than a tenth for it. */
-function killing(target: string): string {
-  const [group = ""] = target.split(" ");
-  const ending = `kill -TERM ${target} 2>/dev/null; for _t in 1 2 3 4 5; do kill -0 ${group} 2>/dev/null || break; sleep 0.1 2>/dev/null; done\n`;
-  return `${group.startsWith("-") ? ending : ""}kill -KILL ${target} 2>/dev/null\n`;
-}
+const killing = (target: string): string =>
+  target.startsWith("-") ? endCommandSh(target) : `kill -KILL ${target} 2>/dev/null\n`;
 
 /** What leaves for a shell, one after the other: text, or the pieces of a file for the frame of that id. */
 export type Part = Uint8Array | { readonly id: number; readonly stream: StreamedInput };

@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
+import { afterAll, afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import type { BaseSession } from "../../../src/provisioning/transport/base-session.ts";
 import { limits } from "../../../src/provisioning/transport/limits.ts";
 import type { Shell } from "../../../src/provisioning/transport/session.ts";
@@ -160,6 +160,44 @@ export function testFrames({ argv }: TestShell): void {
     ]);
     expect(brief(results)).toEqual(["T:before\n", "S", "0:after\n|"]);
     expect(isRunning(mark)).toBe(false);
+  });
+
+  test("what finished frames have left running outlives an interrupt, and nothing of the running one does", async () => {
+    const mark = (n: number): string => `6${n}.${process.pid}${argv[0]?.length}`;
+    const file = (name: string): string => join(folder, `${name}-${argv[0]}`);
+    const until = (name: string): string => `until [ -e ${file(name)} ]; do sleep 0.05; done`;
+    const quiet = ">/dev/null 2>&1";
+    onTestFinished(() => void spawnSync("pkill", ["-f", `slee[p] ${mark(0).replace("60", "6.")}`]));
+    await shell.exchange([
+      step(`nohup sleep ${mark(1)} ${quiet} &`),
+      // These two fork while the last frame runs, and one of them is gone by its end.
+      step(`(${until("go")}; sleep ${mark(2)} & wait) ${quiet} &`),
+      step(`(${until("go")}; sleep ${mark(3)} &) ${quiet} &`),
+    ]);
+    const ended = shell.exchange([
+      step(`(sleep ${mark(4)} &); nohup sleep ${mark(5)} ${quiet} &
+(trap '' TERM; sleep ${mark(6)}; :) ${quiet} &
+(trap 'touch ${file("cleared")}; exit' TERM; touch ${file("go")}; sleep ${mark(7)} & wait) ${quiet}`),
+    ]);
+    const running = (): number[] =>
+      [1, 2, 3, 4, 5, 6, 7].filter((n) => spawnSync("pgrep", ["-fx", `sleep ${mark(n)}`]).status === 0);
+    await expect.poll(running).toHaveLength(7);
+    session.interrupt();
+    expect(brief(await ended)).toEqual(["T:"]);
+    await expect.poll(running).toEqual([1, 2, 3]);
+    expect(existsSync(file("cleared"))).toBe(true);
+  });
+
+  test("a step is ended also when its shell is dead already", async () => {
+    const mark = (n: number): string => `5${n}.${process.pid}${argv[0]?.length}`;
+    const [left] = await shell.exchange([step(`sleep ${mark(1)} >/dev/null 2>&1 & echo $!`)]);
+    onTestFinished(() => void spawnSync("kill", [String(Buffer.from(left?.stdout ?? [])).trim()]));
+    const ended = shell.exchange([step(`kill -9 $$; sleep ${mark(2)} >/dev/null 2>&1; :`)]);
+    await expect.poll(() => isRunning(mark(2))).toBe(true);
+    session.interrupt();
+    await ended;
+    await expect.poll(() => isRunning(mark(2))).toBe(false);
+    expect(isRunning(mark(1))).toBe(true);
   });
 
   test("a shell that dies in the middle is a lost connection, and the next message has a new one", async () => {

@@ -1,6 +1,7 @@
 /** A user's shell stays there for the engine, whatever becomes of the connections behind it. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { launchOf } from "../../../src/provisioning/transport/become-methods.ts";
+import { endCommandSh } from "../../../src/provisioning/transport/end-command.ts";
 import { LiveShell } from "../../../src/provisioning/transport/live-shell.ts";
 import { ShellConnection } from "../../../src/provisioning/transport/shell-connection.ts";
 import { ScriptedHost } from "./scripted-host.ts";
@@ -73,7 +74,7 @@ describe("a frame that hangs", () => {
       step("last", { onlyAfterSuccess: true }),
     ]);
     await elapse(100);
-    expect(hosts[1]?.written).toMatch(/^\{ kill -TERM -40 42 .*\nkill -KILL -40 42 /);
+    expect(hosts[1]?.written).toContain(`{ ${endCommandSh("-40 42")}}`);
     expect(hosts[0]?.isClosed).toBe(false);
     hosts[1]?.marks("end 1 0");
     await elapse(49);
@@ -162,7 +163,7 @@ describe("a daemon that holds a step's output", () => {
     await elapse(50);
     shell.interrupt();
     await elapse(0);
-    expect(hosts[2]?.written).toMatch(/^\{ kill -TERM -40 42 /);
+    expect(hosts[2]?.written).toContain(`{ ${endCommandSh("-40 42")}}`);
     hosts[2]?.marks("end 1 0");
     await elapse(50);
     expect(brief(await sent)).toEqual(["0:|", "T:"]);

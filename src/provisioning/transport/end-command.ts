@@ -1,0 +1,43 @@
+/**
+ * Ends a shell and the command that it runs. Its process group also holds what finished tasks have left running, and
+ * a group for each command is not to be had: without a terminal dash has no job control, and setsid would cost each a program.
+ * So the two are told apart only now, by /proc. Of the group go the shell's descendants and whoever writes to the command's
+ * output or the shell's (the Python that runs modules does), with their descendants. The time of birth would not do: a
+ * start script of an earlier task may leave its daemon behind at any time.
+ */
+
+/**
+ * $1 the group, $2 the shell. `frames` are the shell and its subshells around a step, which hold its streams as 5 and 6,
+ * also when the shell is dead. Who is found is stopped, or it could fork behind the search; but not the shell and those
+ * above it, since su and sudo would stop with it, and may be out of reach.
+ */
+const ofCommandSh = `group=$1 shell=$2 found= above=
+member() { read -r line </proc/$1/stat && set -- \${line##*) } && parent=$2 && [ "$3" = $group ]; }
+among() { case " $2 " in *" $1 "*) ;; *) return 1;; esac; }
+piped() { [ -p $1 ] || [ -S $1 ]; }
+belongs() {
+if piped /proc/$1/fd/5 && piped /proc/$1/fd/6 && [ /proc/$1/fd/2 -ef /proc/$1/fd/6 ]; then frames="$frames $1"; return; fi
+among $1 "$before" || among "$parent" "$shell $found" && return
+for out in /proc/$1/fd/1 /proc/$1/fd/2; do piped $out || continue
+for frame in $frames; do for n in 0 1 2; do [ $out -ef /proc/$frame/fd/$n ] && return; done; done; done; return 1; }
+search() { before=$found found= frames=$shell round=0
+while [ $((round += 1)) -le 20 ]; do known=$found
+for p in $(grep -ls ") . [0-9]* $group " /proc/[0-9]*/stat); do p=\${p#/proc/}; p=\${p%/stat}
+! among $p "$shell $above $found" && member $p && belongs $p && { kill -STOP $p; found="$found $p"; }; done
+[ "$found" != "$known" ] || break; done; }
+lives() { for p in $shell $found; do kill -0 $p && return; done; }
+p=$shell; while member $p; do p=$parent; above="$above $p"; done
+search; kill -TERM $shell $found; kill -CONT $found
+for t in 1 2 3 4 5; do lives || break; sleep 0.1; done
+search; kill -KILL $shell $found`;
+
+/**
+ * `target`: "-GROUP PID". They may clear up before they go, for half a second: a busy host needs more than a tenth for it.
+ * Without /proc the whole group goes.
+ */
+export function endCommandSh(target: string): string {
+  const [group = ""] = target.split(" ");
+  return `( if [ -r /proc/$$/stat ]; then set -- ${target.slice(1)}; ${ofCommandSh}
+else kill -TERM ${target}; for t in 1 2 3 4 5; do kill -0 ${group} || break; sleep 0.1; done; kill -KILL ${target}
+fi ) 2>/dev/null\n`;
+}
