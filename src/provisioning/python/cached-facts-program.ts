@@ -1,3 +1,5 @@
+import { noFacts } from "./no-facts.ts";
+
 /**
  * For programs that run Ansible's plugins, behind kinds-program.ts. A plugin may open the cache of facts by itself, as
  * `constructed` does, and would take what hosts have said for templates. Since 2.19 that is data anyway, and Ansible
@@ -5,6 +7,7 @@
  */
 export const cachedFactsProgram = `
 def guard_cached_facts():
+    import re
     from ansible.utils.unsafe_proxy import wrap_var
     usual_cache, usual_unsafe = loader.cache_loader.get, template.AnsibleContext._is_unsafe
     # A host can write what Ansible's JSON takes for a vault text, and that carries no mark.
@@ -12,6 +15,10 @@ def guard_cached_facts():
         if ciphertext(value) is not None: return {'__ansible_vault': ciphertext(value)}
         if isinstance(value, Mapping): return {k: unforged(v) for k, v in value.items()}
         return [unforged(v) for v in value] if isinstance(value, list) else value
+    # An earlier version, or another program, may have kept names that no host may set.
+    def allowed(facts):
+        if not isinstance(facts, Mapping): return facts
+        return {k: v for k, v in facts.items() if not re.match(${JSON.stringify(noFacts.source)}, str(k))}
     def only_ours(cache):
         load, keys = cache._load, cache.keys
         def load_ours(path):
@@ -30,7 +37,7 @@ def guard_cached_facts():
         # An inventory plugin's cache of what it has found comes with options.
         if cache is None or options: return cache
         read = cache.get
-        cache.get = lambda host: wrap_var(unforged(read(host)))
+        cache.get = lambda host: wrap_var(allowed(unforged(read(host))))
         if hasattr(cache, '_load'): only_ours(cache)
         return cache
     # What is made of a mapping is data also if only its keys are.

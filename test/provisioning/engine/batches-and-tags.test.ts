@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { isChosen } from "../../../src/provisioning/engine/api/tag-choice.ts";
 import { batchSizes, inBatches, inOrder } from "../../../src/provisioning/engine/play/serial-batches.ts";
-import { isNoFact } from "../../../src/provisioning/engine/scope/missing-facts.ts";
 import type { HostState } from "../../../src/provisioning/engine/state/host-state.ts";
 import type { PlayState } from "../../../src/provisioning/engine/state/play-state.ts";
+import { isNoFact } from "../../../src/provisioning/python/no-facts.ts";
 
 describe("serial", () => {
   test.each([

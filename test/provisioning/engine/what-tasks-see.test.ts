@@ -226,6 +226,14 @@ describe("facts of an earlier run", () => {
     expect(kept).toEqual({ ...had, os: "new" });
   });
 
+  test("are kept without the names that no host may set", async () => {
+    const kept: unknown[] = [];
+    const factCache = { read: () => cached, write: (_host: string, facts: unknown) => void kept.push(facts) };
+    const tasks = `{set_fact: {ansible_ssh_common_args: x, role_path: y, cacheable: true}}, ${show("mine")}`;
+    await seen(play(`tasks: [${tasks}]`), { request: { factCache } });
+    expect(kept).toContainEqual({ ansible_os: "x", ansible_local: { k: 1 }, mine: 2 });
+  });
+
   test("are gone after clear_facts", async () => {
     const tasks = `{meta: clear_facts}, ${show("ansible_os; ansible_facts | length; 'ansible_facts' in hostvars.a | list")}`;
     expect(await seen(play(`tasks: [${tasks}]`), { request })).toBe("- 0 True");

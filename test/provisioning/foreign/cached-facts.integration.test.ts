@@ -21,7 +21,7 @@ const play = (...tasks: readonly string[]): string =>
 
 describe.skipIf(because(whyNoAnsible))("cached facts", () => {
   test("are data for plugins, and so is what they make of them", async () => {
-    const names = ["text", "key", "again", "forged", "jump", "found", "loaded"];
+    const names = ["text", "key", "again", "forged", "jump", "found", "loaded", "steers"];
     const said = await played(
       folderWith({
         hosts: "h bastion=ours\n",
@@ -30,9 +30,13 @@ describe.skipIf(because(whyNoAnsible))("cached facts", () => {
           keys: { [evil]: 1 },
           closed: { __ansible_vault: evil },
           bastion: "theirs",
+          ansible_ssh_common_args: "fooled",
+          ansible_python_interpreter: "fooled",
+          ansible_ssh_host_key_rsa_public: "AAAA",
         }),
         "made.yml": `plugin: constructed
-compose: {text: role, key: keys | list, whole: keys, again: keys | to_json, forged: closed, jump: bastion}
+compose: {text: role, key: keys | list, whole: keys, again: keys | to_json, forged: closed, jump: bastion,
+  steers: "[ansible_ssh_common_args | default('-'), ansible_python_interpreter | default('-'), ansible_ssh_host_key_rsa_public] | join"}
 keyed_groups: [{key: role, prefix: r}, {key: key, prefix: k}]
 groups: {fooled: role | int == 1337 or bastion == 'theirs'}`,
         "vars_plugins/v.py": `from ansible.plugins.vars import BaseVarsPlugin
@@ -53,6 +57,7 @@ class ActionModule(ActionBase):
       }),
     );
     expect(said).not.toMatch(/1337|fooled/);
+    expect(said).toContain("steers=--AAAA");
     expect(said).toContain(`text=${evil} key=['${evil}']`);
     expect(said).toContain(`forged={'__ansible_vault': '${evil}'} jump=ours found=${evil} loaded=${evil}`);
     expect(said).toContain(`['k____7___191___', 'r____7___191___'] ${evil.repeat(3)}`);
