@@ -138,7 +138,7 @@ async function withHosts<T>(use: (hosts: Hosts) => Promise<T>): Promise<T> {
         Object.fromEntries(
           Object.entries(world.snapshot()).map(([name, text]) => [
             name,
-            text.replaceAll(world.d, "D").replaceAll(/^(?:start|restart|status)\n/gm, ""),
+            text.replaceAll(world.d, "D").replaceAll(/^(?:start|stop|status)\n/gm, ""),
           ]),
         ),
     });

@@ -42,7 +42,7 @@ const initScript = `#!/bin/sh
 # Default-Start: 2 3 4 5
 # Default-Stop: 0 1 6
 ### END INIT INFO
-case $1 in start) touch /run/pvsvc;; stop) rm -f /run/pvsvc;; restart) touch /run/pvsvc;; status) [ -e /run/pvsvc ] || exit 3; exit 0;; esac
+case $1 in start) touch /run/pvsvc;; stop) rm -f /run/pvsvc;; status) [ -e /run/pvsvc ] || exit 3; exit 0;; esac
 echo "$1" >>/run/pvsvc.log
 `;
 /** $1 folder of the case, $2 the machine's name, $3 its id. */

@@ -157,10 +157,12 @@ describe("a connection that ends in the middle (rule: lost message)", () => {
 `,
           inventory: "a ansible_host=one\n",
           extraVars: [`d=${world.d}`],
-          openSession: losing("restart", { count: 0 }, world.openSession),
+          openSession: losing("pvsvc stop", { count: 0 }, world.openSession),
         });
         expect(failures(ran)[0]).toContain("nobody knows");
-        expect(world.snapshot()["one"]).toContain("restart\n1\n");
+        const { one = "" } = world.snapshot();
+        expect(one).toContain("stop\nstart\n1\n");
+        expect(one.match(/^stop$/gm)).toHaveLength(1);
       } finally {
         world.remove();
       }
