@@ -19,6 +19,7 @@ import {
 } from "./known-hosts.ts";
 import { certificateSuffix, stringOf } from "./ssh-certificates.ts";
 import type { SshSettings } from "./ssh-settings.ts";
+import { isWholeKrl } from "./whole-krl.ts";
 
 /** One question on the terminal, and one line in the file, at a time. */
 let turn: Promise<unknown> = Promise.resolve();
@@ -124,19 +125,24 @@ export async function acceptHostKey(settings: SshSettings, bytes: Buffer): Promi
 async function revokedKeysOf(settings: SshSettings, shown: Buffer): Promise<Listed[] | undefined> {
   const { revokedKeysFile: file, name, warn } = settings;
   if (file === undefined) return [];
-  const unread = (state: string): ProvisionError =>
+  const unread = (
+    state: string,
+    fix = "write one public key a line into it, or leave it empty",
+  ): ProvisionError =>
     new ProvisionError({
       code: "host-key-unknown",
       action: `trust "${name}"`,
       state,
       why: "RevokedHostKeys names this file, which may revoke any key",
-      fix: "write one public key a line into it, or leave it empty",
+      fix,
     });
   const bytes = await readFile(file).catch((error: unknown) => {
     throw unread(`"${file}" cannot be read: ${reasonOf(error)}`);
   });
   const text = bytes.toString();
   if (text.startsWith("SSHKRL\n")) {
+    if (!isWholeKrl(bytes))
+      throw unread(`"${file}" is cut off or damaged`, "fetch it again, or make it anew with ssh-keygen -k");
     // A key stands in it whole or as a hash (OpenSSH's PROTOCOL.krl). Serial numbers of certificates are not read.
     const forms = [shown, ...["sha1", "sha256"].map((hash) => createHash(hash).update(shown).digest())];
     if (forms.some((form) => bytes.includes(stringOf(form))))
@@ -230,6 +236,9 @@ function doubtOf(
   return flaw === undefined ? undefined : `${but} its certificate ${flaw}`;
 }
 
+const ofJump =
+  "for a jump host only ssh_config counts, not host_key_checking or the options of hosts behind it";
+
 async function confirm(settings: SshSettings, shown: Shown): Promise<void> {
   const { key, certificate } = shown;
   const why = doubtOf(settings, shown, await readKnownHosts(settings.knownHostsFiles));
@@ -241,7 +250,7 @@ async function confirm(settings: SshSettings, shown: Shown): Promise<void> {
     code: "host-key-unknown",
     action: `trust "${settings.name}"`,
     state: `its ${what}, which is not in "${settings.knownHostsFiles[0] ?? "known_hosts"}"`,
-    why,
+    why: settings.spare === undefined ? why : `${why}; ${ofJump}`,
     fix: `compare the fingerprint, then run again with --accept-new-host-keys`,
   });
 }

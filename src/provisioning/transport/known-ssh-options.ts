@@ -11,7 +11,8 @@ const words = (text: string): ReadonlySet<string> => new Set(text.trim().split(/
 const heeded = words(`
   addressfamily batchmode bindaddress bindinterface casignaturealgorithms certificatefile ciphers connectionattempts
   connecttimeout forwardagent globalknownhostsfile hashknownhosts hostkeyalgorithms hostkeyalias hostname identitiesonly
-  identityagent identityfile ignoreunknown include kbdinteractiveauthentication kexalgorithms macs passwordauthentication port
+  identityagent identityfile ignoreunknown include kbdinteractiveauthentication kexalgorithms macs
+  nohostauthenticationforlocalhost passwordauthentication port
   preferredauthentications proxycommand proxyjump pubkeyauthentication remoteforward revokedhostkeys sendenv
   serveralivecountmax serveraliveinterval setenv stricthostkeychecking tag user userknownhostsfile
 `);
@@ -38,7 +39,6 @@ const missed: Readonly<Record<string, string>> = {
   knownhostscommand: "UserKnownHostsFile takes a file",
   localcommand: "run it before",
   localforward: "keep a connection of your own: ssh -L",
-  nohostauthenticationforlocalhost: "known_hosts decides",
   pkcs11provider: "put the key into the agent: ssh-add -s",
   proxyusefdpass: "a ProxyCommand that passes data on itself",
   remotecommand: "a task runs it",

@@ -154,6 +154,8 @@ export interface ConnectionPlan {
   readonly isTimeoutGiven?: boolean;
   /** "strict" is everybody's default: options of ssh and ssh_config may say otherwise. */
   readonly hostKeyChecking: "strict" | "accept-new" | "off";
+  /** --accept-new-host-keys holds for jump hosts, whatever a variable says of the host behind them. */
+  readonly acceptsNewJumps?: boolean;
   /** Instead of ~/.ssh/config and /etc/ssh/ssh_config; "none" for neither. */
   readonly sshConfigFile?: string;
   /** Lines of ssh_config that count before what this plan says, and behind it, but before the files. */

@@ -2,7 +2,8 @@
 import { readFile } from "node:fs/promises";
 import type { AnyAuthMethod, ParsedKey, SignCallback, SigningRequestOptions } from "ssh2";
 import type { Ssh2 } from "./load-ssh2.ts";
-import { type AgentKey, keysOfAgent } from "./ssh-agent.ts";
+import { type AgentKey, keysOfAgent, meantFor } from "./ssh-agent.ts";
+import type { Proof } from "./ssh-agent-binding.ts";
 import { certified, isCertified, readCertificate } from "./ssh-certificates.ts";
 import { loadKey, openedLate, publicKeyOf, shown } from "./ssh-key-files.ts";
 import type { Late } from "./ssh-late.ts";
@@ -24,9 +25,10 @@ export async function planLogin(
   ssh2: Ssh2,
   settings: SshSettings,
   late: Late = (callback) => callback,
+  proof: Proof = () => Buffer.alloc(0),
 ): Promise<LoginPlan> {
   const { user: username, password, logins } = settings;
-  const keys = logins.includes("publickey") ? await planKeys(ssh2, settings, late) : undefined;
+  const keys = logins.includes("publickey") ? await planKeys(ssh2, settings, late, proof) : undefined;
   const attempts: Readonly<Record<string, readonly Attempt[]>> = {
     publickey: keys?.attempts ?? [],
     password:
@@ -50,15 +52,16 @@ const answering = (username: string, password: string): Attempt => ({
  * of ssh: files whose key the agent holds, the agent's other keys, the other files. But files that the user has named
  * do not wait behind a full agent.
  */
-async function planKeys(ssh2: Ssh2, settings: SshSettings, late: Late): Promise<LoginPlan> {
+async function planKeys(ssh2: Ssh2, settings: SshSettings, late: Late, proof: Proof): Promise<LoginPlan> {
   const { identityFiles, spare, user: username, connectTimeoutMs, warn } = settings;
   const agents = [...new Set([settings.agent, spare?.agent])].filter((path) => path !== undefined);
   const inAgent = (
     await Promise.all(agents.map((path) => keysOfAgent(ssh2, path, connectTimeoutMs, warn)))
   ).flat();
+  const login = { late, proof, isMeant: meantFor(proof) };
   const byAgent: ByAgent = (label, held) => ({
     label,
-    method: { type: "agent", username, agent: agentWith(ssh2, held, late) },
+    method: { type: "agent", username, agent: agentWith(ssh2, held, login) },
   });
   const [both, named, usualHeld, usual]: [Attempt[], Attempt[], Attempt[], Attempt[]] = [[], [], [], []];
   const leftOut: string[] = [];
@@ -120,12 +123,24 @@ async function attemptsOf({ file, own, held, byAgent }: KeyFile, settings: SshSe
   return plain === undefined ? attempts : [...attempts, attempt(name, plain)];
 }
 
-/** For ssh2: an agent that has this one key. */
-function agentWith(ssh2: Ssh2, { key, sign }: AgentKey, late: Late): InstanceType<Ssh2["OpenSSHAgent"]> {
+interface Login {
+  readonly late: Late;
+  readonly proof: Proof;
+  readonly isMeant: ReturnType<typeof meantFor>;
+}
+
+/** For ssh2: an agent that has this one key, if it is meant for the host. */
+function agentWith(
+  ssh2: Ssh2,
+  held: AgentKey,
+  { late, proof, isMeant }: Login,
+): InstanceType<Ssh2["OpenSSHAgent"]> {
   const agent = new ssh2.OpenSSHAgent("");
-  agent.getIdentities = (answer) => queueMicrotask(() => late(answer)(undefined, [key]));
+  agent.getIdentities = (answer) => {
+    isMeant(held).then((is) => late(answer)(undefined, is ? [held.key] : []), late(answer));
+  };
   agent.sign = ((_key: ParsedKey, bytes: Buffer, options: SigningRequestOptions, give: SignCallback) =>
-    sign(bytes, options, late(give))) as typeof agent.sign;
+    held.sign(bytes, options, late(give), proof)) as typeof agent.sign;
   return agent;
 }
 

@@ -15,6 +15,8 @@ import { loadSsh2 } from "./load-ssh2.ts";
 import { started } from "./local-channel.ts";
 import { dialDirectly, unlessAborted } from "./network.ts";
 import type { ConnectionPlan } from "./session.ts";
+import { lentAgent } from "./ssh-agent.ts";
+import { keepProof, proofOf } from "./ssh-agent-binding.ts";
 import { gatherWrites, leaveKeysUnproven, signAtOnce } from "./ssh-ahead.ts";
 import { algorithmsOf } from "./ssh-algorithms.ts";
 import { isByPassword, planLogin, withoutPassword } from "./ssh-auth.ts";
@@ -166,7 +168,7 @@ async function connectOnce(
 ): Promise<Client> {
   const ssh2 = loadSsh2();
   const client = new ssh2.Client();
-  const login = await planLogin(ssh2, settings, lateFor(client));
+  const login = await planLogin(ssh2, settings, lateFor(client), proofOf(client));
   // Before the dial: a wish that cannot be met would leave the socket open.
   const algorithms = algorithmsOf(settings, await knownKeyTypes(settings));
   const timer = new AbortController();
@@ -298,6 +300,7 @@ function handshake({ client, settings, sock, abort, deadline, ...planned }: Hand
     let waiting = [...login.attempts];
     let heard: readonly string[] | undefined;
     let hasAskedWithout = false;
+    const lent = settings.forwardsAgent ? (settings.agentToLend ?? settings.agent) : undefined;
     const config: ConnectConfig = {
       sock,
       username: settings.user,
@@ -306,11 +309,12 @@ function handshake({ client, settings, sock, abort, deadline, ...planned }: Hand
       keepaliveCountMax: settings.aliveCountMax ?? limits.keepaliveCountMax,
       // With compression, which a host could insist on, ssh2 throws at each write to a lost connection.
       algorithms: { ...planned.algorithms, compress: ["none"] },
-      ...(settings.forwardsAgent && settings.agent !== undefined
-        ? { agent: settings.agent, agentForward: true }
-        : {}),
+      ...(lent === undefined
+        ? {}
+        : { agent: lentAgent(loadSsh2(), lent, proofOf(client), lateFor(client)), agentForward: true }),
       hostVerifier: (key: Buffer, callback: (valid: boolean) => void) => {
         const verify = lateFor(client)(callback);
+        keepProof(client, key);
         // When keys are exchanged anew: a certificate that has expired meanwhile ends no connection.
         if (accepted?.equals(key)) return verify(true);
         verdict = deadline

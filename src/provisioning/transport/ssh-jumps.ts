@@ -57,7 +57,8 @@ async function connectJump(plan: ConnectionPlan, connect: Connect): Promise<Clie
 
 /**
  * ssh reaches a jump host by ssh_config alone. Here the key and the options of the host behind it count as well, but
- * they must take nothing away: a bastion is often entered with the usual key, and known in the usual file.
+ * they must take nothing away: a bastion is often entered with the usual key. In whether it is trusted they have no say:
+ * who poses as a bastion can pose as every unchecked host behind it.
  */
 async function settingsOfJump(plan: ConnectionPlan): Promise<SshSettings> {
   const given = await sshSettings(plan);
@@ -77,7 +78,13 @@ async function settingsOfJump(plan: ConnectionPlan): Promise<SshSettings> {
     identitiesOnly: own.identitiesOnly,
     agent: own.agent ?? given.agent,
     logins: both(own.logins, given.logins),
-    knownHostsFiles: both(given.knownHostsFiles, own.knownHostsFiles),
+    hostKeyChecking: own.hostKeyChecking,
+    knownHostsFiles: own.knownHostsFiles,
+    hashesKnownHosts: own.hashesKnownHosts,
+    revokedKeysFile: own.revokedKeysFile,
+    caSignatureAlgorithms: own.caSignatureAlgorithms,
+    confirmHostKey: own.confirmHostKey,
+    algorithms: { ...given.algorithms, serverHostKey: own.algorithms.serverHostKey },
   };
 }
 
@@ -127,6 +134,7 @@ function planOfJump({ jumps }: SshSettings, plan: ConnectionPlan): ConnectionPla
     name: jump,
     host: host.replace(/^\[|\]$/g, ""),
     password: undefined,
+    hostKeyChecking: plan.acceptsNewJumps || plan.hostKeyChecking === "accept-new" ? "accept-new" : "strict",
     user,
     port: port === undefined ? undefined : Number(port),
     sshOptions: { before: [...way, ...first.map(shared)], behind: behind.map(shared) },

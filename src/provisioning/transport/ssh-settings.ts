@@ -28,6 +28,8 @@ export interface SshSettings {
   /** Of a jump host, which may take other keys than those named for the host behind it: they come after these. */
   readonly spare?: { readonly identityFiles: readonly string[]; readonly agent: string | undefined };
   readonly forwardsAgent: boolean;
+  /** Where ForwardAgent names another than the one that logs in. */
+  readonly agentToLend?: string | undefined;
   /** Ways to log in, by ssh's names, in the order in which they are tried. */
   readonly logins: readonly string[];
   readonly jumps: readonly string[];
@@ -85,7 +87,7 @@ export async function sshSettings(given: ConnectionPlan): Promise<SshSettings> {
     certificateFiles: paths("certificatefile"),
     identitiesOnly: isOn("identitiesonly"),
     agent: agentOf(text("identityagent"), names),
-    forwardsAgent: !isNo(text("forwardagent") ?? "no"),
+    ...lending(text("forwardagent") ?? "no", names),
     logins: loginsOf(options),
     ...wayOf(options, names),
     hostKeyChecking: checking(text("stricthostkeychecking")?.toLowerCase() ?? ""),
@@ -119,6 +121,9 @@ export async function sshSettings(given: ConnectionPlan): Promise<SshSettings> {
     confirmHostKey: asks ? plan.confirmHostKey : undefined,
     askSecret: asks ? plan.askSecret : undefined,
     warn: plan.warn,
+    ...(isOn("nohostauthenticationforlocalhost") && isLoopback(names, options)
+      ? { hostKeyChecking: "off", knownHostsFiles: [] }
+      : {}),
   };
 }
 
@@ -205,6 +210,13 @@ function jumpIn(command: string): string | undefined {
   return `${user === undefined ? "" : `${user}@`}${host}${port === undefined ? "" : `:${port}`}`;
 }
 
+/** Behind a jump host or a command, such an address is not this machine's. */
+function isLoopback(names: TokenValues, options: SshOptions): boolean {
+  const { jumps, proxyCommand } = wayOf(options, names);
+  const isDirect = jumps.length === 0 && proxyCommand === undefined;
+  return isDirect && names.alias === undefined && /^(localhost|127(\.\d+){3}|::1)$/i.test(names.host);
+}
+
 function loginsOf(options: SshOptions): readonly string[] {
   const usual = "publickey,password,keyboard-interactive";
   const isOff = (keyword: string): boolean => isNo(options.text(keyword) ?? "");
@@ -256,6 +268,12 @@ function agentOf(configured: string | undefined, names: TokenValues): string | u
   return configured.startsWith("$")
     ? process.env[configured.replace(/^\$\{?|\}$/g, "")]
     : expandPath(configured, names);
+}
+
+function lending(word: string, names: TokenValues): Pick<SshSettings, "forwardsAgent" | "agentToLend"> {
+  if (/^(yes|true|no|false)$/i.test(word)) return { forwardsAgent: !isNo(word) };
+  const agentToLend = agentOf(word, names) || undefined;
+  return { forwardsAgent: agentToLend !== undefined, agentToLend };
 }
 
 function checking(configured: string): SshSettings["hostKeyChecking"] {

@@ -1,5 +1,5 @@
 /** Ports that drop packets: every way to one ends at its own time limit, not when a kernel or an sshd gives up. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
@@ -50,11 +50,11 @@ test.each([
   ["directly", () => ({})],
   [
     "behind a jump host",
-    () => ({
-      sshOptions: options(
-        `UserKnownHostsFile ${join(folder, "known")}\nProxyJump root@127.0.0.1:${sshd.port}`,
-      ),
-    }),
+    () => {
+      const sshConfigFile = join(folder, "config");
+      writeFileSync(sshConfigFile, `UserKnownHostsFile ${join(folder, "known")}`);
+      return { sshConfigFile, sshOptions: options(`ProxyJump root@127.0.0.1:${sshd.port}`) };
+    },
   ],
 ])("ssh there, %s", async (_, way) => {
   await expect(open({ ...way(), port: dropping.port, connectTimeoutMs: 1000 })).rejects.toMatchObject({

@@ -76,7 +76,7 @@ describe("RevokedHostKeys", () => {
   });
 
   test("a binary list is warned of", async () => {
-    const { settings, warn } = revoking("SSHKRL\n\0");
+    const { settings, warn } = revoking(`SSHKRL\n\0\0\0\0\x01${"\0".repeat(32)}`);
     expect(await acceptHostKey(settings, key)).toBe("trusted");
     expect(warn).toHaveBeenCalledWith(expect.stringContaining("KRL"));
   });

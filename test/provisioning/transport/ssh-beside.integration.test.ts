@@ -231,6 +231,38 @@ test.each([
   expect(await both({ lines: "IdentityFile @/good\nRevokedHostKeys @/krl" })).toEqual([isIn, isIn]);
 });
 
+test("a binary list that is cut off or damaged lets no host in", async () => {
+  writeFileSync(
+    at("spec"),
+    `serial: 1-900\nserial: 2000\nserial: 2002\nserial: 99999\nid: x\nsha1: ${authorized[0]}`,
+  );
+  keygen("-q", "-k", "-s", "ca.pub", "-f", "krl", "spec");
+  const whole = readFileSync(at("krl"));
+  const changed = (place: number): Buffer => Buffer.from(whole).fill(9, place, place + 1);
+  const lists = [whole, whole.subarray(0, 30), whole.subarray(0, -1), changed(11), changed(44)];
+  for (const list of lists) {
+    writeFileSync(at("krl"), list);
+    const isIn = list === whole;
+    expect(await both({ lines: "IdentityFile @/good\nRevokedHostKeys @/krl" })).toEqual([isIn, isIn]);
+  }
+});
+
+test.each([
+  [true, "known", ""],
+  [false, "unknown", ""],
+  [false, "changed", ""],
+  [true, "changed", "StrictHostKeyChecking no"],
+])(
+  "a host that is not checked is reached (%s) by a jump host whose key is %s, with %j",
+  async (isIn, key, own) => {
+    const keys: Record<string, string> = { known: `gate ${sshd.hostKey}`, changed: `gate ${authorized[0]}` };
+    const config = `Host gate\nHostName 127.0.0.1\nPort ${sshd.port}\nHostKeyAlias gate\nIdentityFile @/good\n${own}`;
+    const lines =
+      "ProxyJump root@gate\nIdentityFile @/good\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null";
+    expect(await both({ lines, config, known: keys[key] ?? "" })).toEqual([isIn, isIn]);
+  },
+);
+
 describe("a jump host that takes", () => {
   /** How often a passphrase is asked for. Ours alone: ssh gives a jump host nothing of the command line. */
   async function jump(lines: string, usualKey: string, behind = sshd): Promise<number> {

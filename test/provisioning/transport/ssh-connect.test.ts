@@ -67,7 +67,9 @@ function connecting(
     destroy = destroy;
     connect = (config: ConnectConfig) => typeof server === "function" && server(this, config);
   }
-  vi.mocked(loadSsh2).mockReturnValue({ Client: Played } as unknown as ReturnType<typeof loadSsh2>);
+  vi.mocked(loadSsh2).mockReturnValue({ Client: Played, OpenSSHAgent: class {} } as unknown as ReturnType<
+    typeof loadSsh2
+  >);
   const settings: Partial<SshSettings> = {
     name: "web",
     host: "127.0.0.1",
@@ -287,7 +289,7 @@ test("the agent is lent only where that is asked for, and the user's keep-alive 
     await connected(server, { forwardsAgent, agent: "/a", aliveIntervalMs: 7, aliveCountMax: 8 });
   expect(configs.map(({ agent, agentForward }) => [agent, agentForward])).toEqual([
     [undefined, undefined],
-    ["/a", true],
+    [expect.objectContaining({ getStream: expect.any(Function) }), true],
   ]);
   expect(configs[0]).toMatchObject({ keepaliveInterval: 7, keepaliveCountMax: 8 });
 });

@@ -205,17 +205,35 @@ describe("a jump host", () => {
     await expect(hold(way(9))).rejects.toThrow("more than 8 jump hosts");
   });
 
-  test("may be a URL whose user has an @, and keeps options whose names only begin like the host's own", async () => {
+  test("may be a URL whose user has an @, and gets no command of the host behind it", async () => {
     const { made, hold } = jumping();
-    (await hold("ProxyJump ssh://bob@lan@gate:23/\nProxyCommand nc\nUserKnownHostsFile /k")).release();
-    const { user, host, port, proxyCommand, knownHostsFiles = [] } = made[0]?.settings ?? {};
-    expect([user, host, port, proxyCommand, knownHostsFiles[0]]).toEqual([
-      "bob@lan",
-      "gate",
-      23,
+    (await hold("ProxyJump ssh://bob@lan@gate:23/\nProxyCommand nc\nConnectionAttempts 3")).release();
+    const { user, host, port, proxyCommand, connectAttempts } = made[0]?.settings ?? {};
+    expect([user, host, port, proxyCommand, connectAttempts]).toEqual(["bob@lan", "gate", 23, undefined, 3]);
+  });
+
+  test.each<[Partial<ConnectionPlan>, string, string]>([
+    [{ hostKeyChecking: "off" }, "", "strict"],
+    [{ hostKeyChecking: "off" }, "StrictHostKeyChecking accept-new", "accept-new"],
+    [{}, "StrictHostKeyChecking no", "off"],
+    [{ hostKeyChecking: "accept-new" }, "", "accept-new"],
+    [{ hostKeyChecking: "off", acceptsNewJumps: true }, "", "accept-new"],
+    [{}, "NoHostAuthenticationForLocalhost yes", "strict"],
+    [{}, "NoHostAuthenticationForLocalhost yes\nHostName 127.0.0.1", "off"],
+    [{}, "NoHostAuthenticationForLocalhost yes\nHostName 127.0.0.1\nProxyCommand nc", "strict"],
+  ])("is checked by its own ssh_config, and by our option (%j, %j): %s", async (more, own, checking) => {
+    const { made, hold } = jumping();
+    const sshConfigFile = write("own", `Host gate\n${own}\nRevokedHostKeys /r\n`);
+    const lax =
+      "StrictHostKeyChecking no\nRevokedHostKeys none\nUserKnownHostsFile /k\nHostKeyAlgorithms ssh-rsa";
+    (await hold(`ProxyJump gate\n${lax}`, { ...more, sshConfigFile })).release();
+    const { hostKeyChecking, revokedKeysFile, knownHostsFiles, algorithms } = made[0]?.settings ?? {};
+    expect([hostKeyChecking, revokedKeysFile, algorithms?.serverHostKey]).toEqual([
+      checking,
+      "/r",
       undefined,
-      "/k",
     ]);
+    expect(knownHostsFiles).not.toContain("/k");
   });
 
   test("is not shared with those who log in to it as another user", async () => {

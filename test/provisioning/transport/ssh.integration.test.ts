@@ -98,9 +98,9 @@ describe("connecting", () => {
 
   test("two jump hosts, one after the other, carry a session", async () => {
     const jump = `root@127.0.0.1:${sshd.port}`;
-    const behind = {
-      sshOptions: options(`UserKnownHostsFile ${knownHosts}\nProxyJump ${jump},${jump}`),
-    };
+    const sshConfigFile = `${knownHosts}.config`;
+    writeFileSync(sshConfigFile, `UserKnownHostsFile ${knownHosts}`);
+    const behind = { sshConfigFile, sshOptions: options(`ProxyJump ${jump},${jump}`) };
     expect(await Promise.all([who(behind), who(behind)])).toEqual([asRoot, asRoot]);
     for (const session of opened.splice(0)) await session.close();
     expect(await who(behind)).toEqual(asRoot);

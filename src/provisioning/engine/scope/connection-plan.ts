@@ -126,6 +126,7 @@ function connectionPlan(request: ConnectionRequest): ConnectionPlan {
       seconds === undefined ? (defaults.timeoutMs ?? limits.connectTimeoutMs) : timeoutMs(name, seconds),
     isTimeoutGiven: seconds !== undefined || defaults.timeoutMs !== undefined,
     hostKeyChecking: hostKeyChecking(request, text),
+    acceptsNewJumps: defaults.hostKeyChecking === "accept-new" || undefined,
     sshConfigFile: ssh.configFile ?? defaults.sshConfigFile,
     sshOptions: ssh.options,
     confirmHostKey: defaults.confirmHostKey,
