@@ -164,12 +164,15 @@ async function trustUnchecked(settings: SshSettings, shown: Shown): Promise<Trus
     return "trusted";
   } catch (error) {
     if (!(error instanceof ProvisionError) || !badKeys.has(error.code)) throw error;
+    if (isJump(settings) && settings.bearsFailedForwards !== true) throw error;
     const { state, fix } = error;
     const used = "host keys are not checked, so it is used all the same, but no password is sent to it";
     settings.warn?.(`${settings.name}: ${state}; ${used}${fix === undefined ? "" : `; ${fix}`}`);
     return "unsafe";
   }
 }
+
+const isJump = ({ spare }: SshSettings): boolean => spare !== undefined;
 
 const badKeys: ReadonlySet<string> = new Set(["host-key-changed", "host-key-revoked"]);
 
@@ -250,7 +253,7 @@ async function confirm(settings: SshSettings, shown: Shown): Promise<void> {
     code: "host-key-unknown",
     action: `trust "${settings.name}"`,
     state: `its ${what}, which is not in "${settings.knownHostsFiles[0] ?? "known_hosts"}"`,
-    why: settings.spare === undefined ? why : `${why}; ${ofJump}`,
+    why: isJump(settings) ? `${why}; ${ofJump}` : why,
     fix: `compare the fingerprint, then run again with --accept-new-host-keys`,
   });
 }

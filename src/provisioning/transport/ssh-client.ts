@@ -309,9 +309,9 @@ function handshake({ client, settings, sock, abort, deadline, ...planned }: Hand
       keepaliveCountMax: settings.aliveCountMax ?? limits.keepaliveCountMax,
       // With compression, which a host could insist on, ssh2 throws at each write to a lost connection.
       algorithms: { ...planned.algorithms, compress: ["none"] },
-      ...(lent === undefined
-        ? {}
-        : { agent: lentAgent(loadSsh2(), lent, proofOf(client), lateFor(client)), agentForward: true }),
+      ...(lent
+        ? { agent: lentAgent(loadSsh2(), lent, proofOf(client), lateFor(client)), agentForward: true }
+        : {}),
       hostVerifier: (key: Buffer, callback: (valid: boolean) => void) => {
         const verify = lateFor(client)(callback);
         keepProof(client, key);

@@ -79,6 +79,7 @@ async function settingsOfJump(plan: ConnectionPlan): Promise<SshSettings> {
     agent: own.agent ?? given.agent,
     logins: both(own.logins, given.logins),
     hostKeyChecking: own.hostKeyChecking,
+    bearsFailedForwards: own.bearsFailedForwards,
     knownHostsFiles: own.knownHostsFiles,
     hashesKnownHosts: own.hashesKnownHosts,
     revokedKeysFile: own.revokedKeysFile,

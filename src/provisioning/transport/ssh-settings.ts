@@ -35,6 +35,8 @@ export interface SshSettings {
   readonly jumps: readonly string[];
   readonly proxyCommand?: string | undefined;
   readonly hostKeyChecking: ConnectionPlan["hostKeyChecking"];
+  /** ExitOnForwardFailure no: only then ssh goes through an unchecked jump host whose key has changed. */
+  readonly bearsFailedForwards?: boolean | undefined;
   readonly hostKeyAlias?: string | undefined;
   readonly caSignatureAlgorithms?: string | undefined;
   readonly revokedKeysFile?: string | undefined;
@@ -91,6 +93,7 @@ export async function sshSettings(given: ConnectionPlan): Promise<SshSettings> {
     logins: loginsOf(options),
     ...wayOf(options, names),
     hostKeyChecking: checking(text("stricthostkeychecking")?.toLowerCase() ?? ""),
+    bearsFailedForwards: isNo(text("exitonforwardfailure") ?? "") || undefined,
     hostKeyAlias: text("hostkeyalias"),
     caSignatureAlgorithms: text("casignaturealgorithms"),
     revokedKeysFile: /^none$/i.test(text("revokedhostkeys") ?? "none")

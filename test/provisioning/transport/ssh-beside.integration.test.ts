@@ -251,7 +251,9 @@ test.each([
   [true, "known", ""],
   [false, "unknown", ""],
   [false, "changed", ""],
-  [true, "changed", "StrictHostKeyChecking no"],
+  [true, "unknown", "StrictHostKeyChecking no"],
+  [false, "changed", "StrictHostKeyChecking no"],
+  [true, "changed", "StrictHostKeyChecking no\nExitOnForwardFailure no"],
 ])(
   "a host that is not checked is reached (%s) by a jump host whose key is %s, with %j",
   async (isIn, key, own) => {
