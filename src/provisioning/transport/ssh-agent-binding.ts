@@ -44,23 +44,32 @@ function proofOfStranger(): Buffer {
 const [success, extension] = [6, 27];
 const mostAnswerBytes = 1024 * 1024;
 
+/** Agents that have taken a binding. */
+const binding = new Set<string>();
+
 /**
  * An agent that does not know of binding refuses or hangs up, and is used without. But a host can also sign so that ssh2
  * agrees and the agent does not, and would then pass for a user of this machine: it is bound as a stranger instead.
  */
 export async function boundSocket(path: string, proof: Proof, use: "login" | "forwarded"): Promise<Socket> {
   const isForwarded = use === "forwarded";
-  let socket = await connected(path);
   for (const each of isForwarded ? [proof, proofOfStranger] : [proof]) {
+    const socket = await connected(path);
     const name = stringOf("session-bind@openssh.com");
     const request = Buffer.concat([Buffer.of(extension), name, each(), Buffer.of(Number(isForwarded))]);
     const answer = await answerOf(socket, request, limits.loginTimeoutMs);
     // A host can keep the agent busy, so silence does not say that it knows no binding.
     if (answer === undefined) throw new Error(`the agent at ${path} does not answer`);
-    if (socket.destroyed) socket = await connected(path);
-    else if (answer[0] === success) break;
+    if (answer[0] === success) {
+      binding.add(path);
+      return socket;
+    }
+    // Some agents lose their place in a message that they do not know.
+    socket.destroy();
   }
-  return socket;
+  // A locked agent refuses everything, and a host can lock it, connect and unlock it.
+  if (isForwarded && binding.has(path)) throw new Error(`the agent at ${path} takes no binding now`);
+  return connected(path);
 }
 
 async function connected(path: string): Promise<Socket> {

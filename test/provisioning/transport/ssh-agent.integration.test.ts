@@ -57,6 +57,15 @@ test("a host whose signature the agent does not take does not pass for a user of
   expect((await answerOf(socket, Buffer.of(11), 5000))?.readUInt32BE(1)).toBe(1);
 });
 
+test("nor does a host that locks the agent before it connects anew", async () => {
+  const connecting = async () => boundSocket(agent, () => Buffer.from("no proof"), "forwarded");
+  const agent = await agentWith("locking", "id");
+  const socket = await connecting();
+  onTestFinished(() => void socket.destroy());
+  await answerOf(socket, Buffer.concat([Buffer.of(22), stringOf("word")]), 5000);
+  await expect(connecting()).rejects.toThrow("takes no binding now");
+});
+
 test("ForwardAgent lends the agent that it names, not the one that logs in", async () => {
   const [own, lent] = [await agentWith("agent", "id", "other"), await agentWith("lent", "other")];
   expect(await said(`IdentityAgent ${own}\nForwardAgent ${lent}`, count)).toBe("0:1\n|");

@@ -103,11 +103,10 @@ test("what is thrown at an agent's late answer ends that connection alone", asyn
   const folder = mkdtempSync(join(tmpdir(), "provision-agent-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const agent = join(folder, "socket");
+  const held = ssh2.utils.parseKey(newKey()) as ParsedKey;
   const server = createServer((socket) => {
     const protocol = new ssh2.AgentProtocol(false);
-    protocol.on("identities", (asked) =>
-      protocol.getIdentitiesReply(asked, [ssh2.utils.parseKey(newKey()) as ParsedKey]),
-    );
+    protocol.on("identities", (asked) => protocol.getIdentitiesReply(asked, [held]));
     protocol.on("sign", (asked) => protocol.signReply(asked, Buffer.from("no signature")));
     socket
       .on("error", () => undefined)
