@@ -151,4 +151,4 @@ export function withoutPassword({ attempts, leftOut }: LoginPlan): LoginPlan {
   return { attempts: kept, leftOut: [...leftOut, "the password, for the host's key is not the known one"] };
 }
 
-export const isByPassword = (type: string): boolean => type === "password" || type === "keyboard-interactive";
+const isByPassword = (type: string): boolean => type === "password" || type === "keyboard-interactive";

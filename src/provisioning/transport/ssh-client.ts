@@ -19,7 +19,7 @@ import { lentAgent } from "./ssh-agent.ts";
 import { keepProof, proofOf } from "./ssh-agent-binding.ts";
 import { gatherWrites, leaveKeysUnproven, signAtOnce } from "./ssh-ahead.ts";
 import { algorithmsOf } from "./ssh-algorithms.ts";
-import { isByPassword, planLogin, withoutPassword } from "./ssh-auth.ts";
+import { planLogin, withoutPassword } from "./ssh-auth.ts";
 import { boundHost } from "./ssh-bounds.ts";
 import { connectWithCertificates } from "./ssh-certified-hosts.ts";
 import { forward } from "./ssh-forward.ts";
@@ -340,9 +340,9 @@ function handshake({ client, settings, sock, abort, deadline, ...planned }: Hand
         // Likewise its "send your login", at which the password would leave in the clear.
         if (!greeted) return end(tooEarly(settings));
         const attempt = waiting.find(({ method }) => isOffered(method.type, heard ?? left));
-        // A host may want no login at all. Where keys stand before a password, its answer may also save their tries.
-        const maySave = settings.password !== undefined && tried.length === 0;
-        if (!hasAskedWithout && (attempt === undefined || (maySave && !isByPassword(attempt.method.type)))) {
+        // A host may want no login at all. Where there is a password, its answer also saves tries: one that is sent
+        // before the host takes it uses up a try, and is gone when its turn comes.
+        if (!hasAskedWithout && (attempt === undefined || settings.password !== undefined)) {
           hasAskedWithout = true;
           return next({ type: "none", username: settings.user });
         }

@@ -445,7 +445,7 @@ test("a host that allows fewer tries than the agent has keys is told as that", a
   expect(await end).toMatch(/refused agent; not tried: the agent's other keys, for it allows no more tries$/);
 });
 
-test("a password that no key stands before is sent without a round trip to ask", async () => {
+test("a password that no key stands before is not sent before the host has said that it takes one", async () => {
   const method = { type: "password", username: "ann", password: "x" } as const;
   vi.mocked(planLogin).mockResolvedValue({ attempts: [{ label: "password", method }], leftOut: [] });
   const next = vi.fn();
@@ -455,7 +455,7 @@ test("a password that no key stands before is sent without a round trip to ask",
     client.emit("ready");
   };
   await connected(server, { password: "x" });
-  expect(next.mock.calls).toEqual([[method]]);
+  expect(next.mock.calls).toEqual([[{ type: "none", username: "ann" }]]);
 });
 
 test("of several addresses, the one that refuses is told of, not one to which no way leads", async () => {
