@@ -16,6 +16,7 @@ interface Jump {
 }
 type Connect = (settings: SshSettings, plan: ConnectionPlan) => Promise<Client>;
 
+const ofWay = "ProxyJump";
 const jumpClients = new Map<string, Jump>();
 
 /** The last of the jump hosts; those before it are the way there. */
@@ -65,7 +66,8 @@ async function settingsOfJump(plan: ConnectionPlan): Promise<SshSettings> {
   const own = await sshSettings({
     ...plan,
     privateKeyFile: undefined,
-    sshOptions: undefined,
+    // The way there stays: behind another jump host, "localhost" is not this machine.
+    sshOptions: { before: plan.sshOptions?.before?.filter(({ from }) => from === ofWay) ?? [] },
     warn: undefined,
   });
   const both = (first: readonly string[], then: readonly string[]): string[] => [
@@ -128,7 +130,7 @@ function planOfJump({ jumps }: SshSettings, plan: ConnectionPlan): ConnectionPla
   if (!match) throw badJump(plan.name, jump);
   const [, user, host = "", port] = match;
   const before = jumps.slice(0, -1);
-  const way = before.length === 0 ? [] : [{ from: "ProxyJump", text: `ProxyJump ${before.join(",")}` }];
+  const way = before.length === 0 ? [] : [{ from: ofWay, text: `ProxyJump ${before.join(",")}` }];
   const { before: first = [], behind = [] } = plan.sshOptions ?? {};
   return {
     ...plan,

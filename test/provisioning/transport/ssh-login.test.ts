@@ -236,6 +236,13 @@ describe("a jump host", () => {
     expect(knownHostsFiles).not.toContain("/k");
   });
 
+  test("is checked though it is called localhost, if it lies behind another", async () => {
+    const { made, hold } = jumping();
+    const sshConfigFile = write("own", "NoHostAuthenticationForLocalhost yes\n");
+    (await hold("ProxyJump gate,localhost:2222", { sshConfigFile })).release();
+    expect(made[0]?.settings).toMatchObject({ host: "localhost", hostKeyChecking: "strict" });
+  });
+
   test("is not shared with those who log in to it as another user", async () => {
     const { made, hold } = jumping();
     for (const held of [await hold("ProxyJump a@gate"), await hold("ProxyJump b@gate")]) held.release();
