@@ -14,7 +14,7 @@ describe("logging in", () => {
   test.each([
     ["rsa", []],
     ["ecdsa", []],
-    ["rsa", ["PubkeyAcceptedAlgorithms rsa-sha2-256"]],
+    ["rsa", ["PubkeyAcceptedAlgorithms rsa-sha2-512"]],
     ["ed25519", ["MaxAuthTries 1"]],
   ])("a key of kind %s does where sshd has %j", async (type, options) => {
     const file = join(folder, `key-${type}-${options.length}`);
