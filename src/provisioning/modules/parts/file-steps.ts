@@ -245,6 +245,8 @@ const fields: Readonly<Record<string, string>> = { Y: "4" };
 
 /** A time in strptime's letters, of which only the year has a fixed length, as touch -t wants it. */
 function parseTime(given: string, format: string): string | undefined {
+  // Most tasks name no time, and each item of a loop would have a pattern made for nothing.
+  if (given === "") return undefined;
   const names: string[] = [];
   const pattern = format.replace(/%([YmdHMS])|[\\^$.*+?()[\]{}|]/g, (part, letter: string | undefined) => {
     if (letter === undefined) return `\\${part}`;
