@@ -1,23 +1,9 @@
 /** Tasks outlive their agent: whoever throws its folder away ends them too. */
-import { readdirSync, readFileSync } from "node:fs";
-
-/** The leaders of the sessions that the agents with their work below a folder started. */
-export const supervisorsIn = (folder: string): number[] =>
-  readdirSync("/proc")
-    .filter((name) => /^\d+$/.test(name) && commandLine(name).includes(folder))
-    .map(Number);
+import { processesWith } from "./processes-with.ts";
 
 /** With all that they run. */
 export function killTasksIn(folder: string): void {
-  for (const pid of supervisorsIn(folder)) killGroup(pid);
-}
-
-function commandLine(pid: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, "utf8");
-  } catch {
-    return "";
-  }
+  for (const pid of processesWith(folder)) killGroup(pid);
 }
 
 function killGroup(pid: number): void {

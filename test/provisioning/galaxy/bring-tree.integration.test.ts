@@ -18,6 +18,7 @@ import {
 import { collectionRoots } from "../../../src/provisioning/galaxy/collection-files.ts";
 import { GalaxyServer } from "../../../src/provisioning/galaxy/galaxy-server.ts";
 import { get } from "../../../src/provisioning/galaxy/get.ts";
+import { processesWith } from "../../support/processes-with.ts";
 import { folderWith } from "../written-files.ts";
 
 const network = { env: {}, signal: new AbortController().signal };
@@ -312,10 +313,10 @@ test.each(["ann", ""])(
       heard.add(headers.authorization);
       response.writeHead(401, { "WWW-Authenticate": "Basic" }).end();
     });
-    let processes = "";
+    const telling: number[] = [];
     const own = await serving(({ url = "", headers }, response) => {
       const file = join(repo, ".git", url.replace(/\?.*/, ""));
-      processes ||= execFileSync("ps", ["-eww", "-o", "args"], { encoding: "utf8" });
+      telling.push(...processesWith("PLUGH"));
       if (url.startsWith("/moved")) response.writeHead(302, { Location: other + url }).end();
       else if (headers.authorization !== `Basic ${btoa(`${user}:it's@PLUGH`)}`)
         response.writeHead(401, { "WWW-Authenticate": "Basic" }).end();
@@ -329,7 +330,8 @@ test.each(["ann", ""])(
       { from: "git", url },
       { ...network, workFolder: folderWith({}), keepsGit: true },
     );
-    expect(processes + readFileSync(join(tree, ".git/config"), "utf8")).not.toContain("PLUGH");
+    expect(telling).toEqual([]);
+    expect(readFileSync(join(tree, ".git/config"), "utf8")).not.toContain("PLUGH");
     await expect(bring({ from: "git", url: `${url}/moved` })).rejects.toThrow("Cannot bring");
     expect([...heard]).toEqual(user === "" ? [] : [undefined]);
   },

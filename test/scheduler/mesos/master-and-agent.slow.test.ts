@@ -1,13 +1,5 @@
 import { execFileSync } from "node:child_process";
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -22,6 +14,7 @@ import { fixedLeader, soleMaster } from "../../../src/scheduler/mesos/daemon/coo
 import { type RunningMaster, runMaster } from "../../../src/scheduler/mesos/master/run-master.ts";
 import { encodeCheckChange, markIn } from "../../../src/scheduler/mesos/protocol/check-change.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
+import { processesWith } from "../../support/processes-with.ts";
 import { TestFramework } from "./test-framework.ts";
 
 let folder: string;
@@ -87,18 +80,7 @@ async function waitUntil(isSo: () => boolean | Promise<boolean>, timeoutMs = 60_
 }
 
 /** The leaders of the sessions that this test's agent started. */
-function supervisors(): number[] {
-  return readdirSync("/proc")
-    .filter((name) => /^\d+$/.test(name))
-    .filter((pid) => {
-      try {
-        return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(folder);
-      } catch {
-        return false;
-      }
-    })
-    .map(Number);
-}
+const supervisors = (): number[] => processesWith(folder);
 
 function killGroup(pid: number): void {
   try {

@@ -17,8 +17,9 @@ import {
   type RunningMaster,
   runMaster,
 } from "../../../src/scheduler/mesos/master/run-master.ts";
-import { killTasksIn, supervisorsIn } from "../../support/kill-tasks.ts";
+import { killTasksIn } from "../../support/kill-tasks.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
+import { processesWith } from "../../support/processes-with.ts";
 
 export class StageCluster {
   readonly folder = mkdtempSync(join(tmpdir(), "provision-mesos-"));
@@ -86,7 +87,7 @@ export class StageCluster {
 
   /** The leaders of the sessions that these agents started. */
   supervisors(): number[] {
-    return supervisorsIn(this.folder);
+    return processesWith(this.folder);
   }
 }
 
