@@ -23,7 +23,7 @@ import type { AnyModule, Module, Plan } from "../../src/provisioning/module-kit/
 import { catalogue, loadModule } from "../../src/provisioning/modules/index.ts";
 import { loadPlaybook } from "../../src/provisioning/playbook/load-playbook.ts";
 import type { Become } from "../../src/provisioning/transport/become-methods.ts";
-import type { Frame, Session } from "../../src/provisioning/transport/session.ts";
+import type { ConnectionPlan, Frame, Session } from "../../src/provisioning/transport/session.ts";
 import { lostConnection } from "./lost-connections.ts";
 import { eventsOf, newFolder, type PlaybookRun, type PlaybookText, runText } from "./run-playbook.ts";
 
@@ -127,6 +127,8 @@ class Hosts {
   readonly acts: string[] = [];
   readonly messages: (Message & { readonly host: string })[] = [];
   readonly gatherings: Gathering[] = [];
+  /** The user of each connection. */
+  readonly logins: (string | undefined)[] = [];
   /** The engine's own scripts, behind the name of the user who ran them. */
   readonly scripts: string[] = [];
   readonly paths: Record<string, string | Partial<PathStat>>;
@@ -232,7 +234,7 @@ class Hosts {
 }
 
 export type TableRun = PlaybookRun &
-  Pick<Hosts, "trips" | "acts" | "messages" | "gatherings" | "scripts" | "paths">;
+  Pick<Hosts, "trips" | "acts" | "messages" | "gatherings" | "logins" | "scripts" | "paths">;
 
 export async function onTableHosts(playbook: string, world: World = {}): Promise<TableRun> {
   const hosts = new Hosts(world);
@@ -289,7 +291,10 @@ function runOn(hosts: Hosts, text: World & { playbook: string; folder: string })
   const options = { catalogue: { ...catalogue, resolve, foreign }, rolesPath: [] };
   const environment = {
     clock: { now: () => hosts.nowMs, monotonic: () => hosts.nowMs },
-    openSession: async ({ host }: { readonly host: string }) => hosts.open(host),
+    openSession: async ({ host, user }: ConnectionPlan) => {
+      hosts.logins.push(user);
+      return hosts.open(host);
+    },
     loadModule: async (name: string) => modules[name] ?? loadModule(name),
     isInGroup: (module: string, group: string) => group === `of_${module}`,
     random: () => 0.1234567895,

@@ -1,5 +1,6 @@
 /** Facts of a host, gathered with the first message, when an expression touches one, or by the module setup. */
 
+import { withKnownFacts } from "../scope/missing-facts.ts";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { nearest } from "../../../base/nearest.ts";
@@ -88,7 +89,8 @@ export async function bringingFacts<T>(host: HostState, connect: () => Promise<T
 /** For an expression that touched a fact of this host, or a play that will. */
 export async function gatherOnDemand(play: PlayState, host: HostState): Promise<void> {
   const { run } = play;
-  const machine = await bringingFacts(host, () => run.machines.connected(host.name, planAtPlay(play, host)));
+  const plan = withKnownFacts(() => planAtPlay(play, host));
+  const machine = await bringingFacts(host, () => run.machines.connected(host.name, plan));
   if (host.factKinds !== undefined) return;
   const request = host.playFacts ?? allFacts;
   const results = await machine.run(request.actingUser, factsFrames(request));

@@ -30,13 +30,12 @@ export function readGatherKeywords(state: PlayState, batch: readonly HostState[]
   const { gatherDefaults = {}, isOwnPlay } = run.request;
   const isOwn = isOwnPlay?.(state) === true;
   const usual = isOwn ? { ...gatherDefaults, subset: "" } : gatherDefaults;
-  for (const host of batch) {
+  // All is read before a host's facts are marked as old: the keywords of the next host may name them.
+  const wishes = batch.map((host) => {
     const variables = hostVariables(state, host);
     const named = namesIn(gatherSubset === undefined ? (usual.subset ?? "") : variables.value(gatherSubset));
     refuseUnknown(named, gatherSubset?.span);
     const subset = withEarlier(named, host);
-    const hasGathered = host.playFacts !== undefined && covers(host.factKinds, subset);
-    if (run.request.gathersOnce === true && hasGathered) continue;
     const seconds = Number(gatherTimeout === undefined ? usual.timeout : variables.value(gatherTimeout));
     const request: PlayFacts = {
       subset,
@@ -44,9 +43,15 @@ export function readGatherKeywords(state: PlayState, batch: readonly HostState[]
       timeoutMs: shorterOf(seconds > 0 ? seconds * 1000 : undefined, playTimeoutMs(state, host, variables)),
       factPath: factPath === undefined ? usual.factPath : variables.text(factPath),
     };
+    return { host, request, looksForPython: leavesPythonOpen(variables.context.scope) };
+  });
+  for (const { host, request, looksForPython } of wishes) {
+    const { subset } = request;
+    const hasGathered = host.playFacts !== undefined && covers(host.factKinds, subset);
+    if (run.request.gathersOnce === true && hasGathered) continue;
     const isElsewhere = host.playFacts?.factPath !== request.factPath;
     host.playFacts = request;
-    host.looksForPython ||= leavesPythonOpen(variables.context.scope);
+    host.looksForPython ||= looksForPython;
     const isByAnother = host.factsBy !== request.actingUser.key;
     if (isByAnother) host.facts = withoutUser(host.facts, subset);
     // Facts that an earlier play did not ask for, or asked as another user, are gathered when they are touched.

@@ -1,5 +1,6 @@
 /** Includes that cannot be carried out: counted, shown and, where a task would be, forgiven. */
 
+import { withKnownFacts } from "../scope/missing-facts.ts";
 import { fileAndLine } from "../../../base/errors.ts";
 import type { IncludeRole, IncludeTasks } from "../../playbook/model.ts";
 import { setVariable } from "../../vars/variable.ts";
@@ -82,7 +83,7 @@ export function namedAs(include: FailedInclude["include"]): Parameters<typeof ta
 }
 
 const titleOf = ({ play, include }: FailedInclude, host: HostState): string =>
-  taskTitle(namedAs(include), hostVariables(play, host));
+  withKnownFacts(() => taskTitle(namedAs(include), hostVariables(play, host)));
 
 function tellFailure(
   { play, include }: FailedInclude,

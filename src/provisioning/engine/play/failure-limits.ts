@@ -1,4 +1,5 @@
 /** Failures of some hosts that end the play for all. */
+import { withFacts } from "../facts/retry-with-facts.ts";
 import type { Inherited } from "../../playbook/model.ts";
 import { flagOf, maxFailPercentage } from "../scope/keyword-values.ts";
 import { haltPlay } from "../state/halt-play.ts";
@@ -12,12 +13,12 @@ import { keyword } from "../state/statement-context.ts";
  * that were not reached are fatal, but no part of the percentage. `isForAll`: one host did the statement for all (a
  * pause, add_host), so the others must not go on as if it had been done.
  */
-export function applyLimits(
+export async function applyLimits(
   play: PlayState,
   statement: Inherited | undefined,
   { hosts, around }: Pick<Point, "hosts" | "around">,
   isForAll = false,
-): void {
+): Promise<void> {
   const down = hosts.filter(isDown);
   const [first] = down;
   if (first === undefined) return;
@@ -25,8 +26,8 @@ export function applyLimits(
   const isFatal =
     fatal === undefined
       ? play.run.request.anyErrorsFatal === true
-      : flagOf(fatal, { play, host: first, around });
-  const limit = maxFailPercentage(play);
+      : await withFacts(play, async () => flagOf(fatal, { play, host: first, around }));
+  const limit = await withFacts(play, async () => maxFailPercentage(play));
   if (play.strategy !== "linear" && !play.run.request.isOwnPlay?.(play)) {
     if (isFatal || limit !== undefined)
       play.run.tell(

@@ -27,7 +27,7 @@ import { networkMountsScript, readNetworkMounts } from "../machine/network-mount
 import { becomeOf } from "../scope/become.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
 import { flagOf } from "../scope/keyword-values.ts";
-import { MissingFacts } from "../scope/missing-facts.ts";
+import { MissingFacts, withKnownFacts } from "../scope/missing-facts.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { HostState, PlayFacts } from "../state/host-state.ts";
@@ -171,17 +171,14 @@ export async function lateOnes(
 async function contact(play: PlayState, host: HostState, start: Start): Promise<void> {
   const { upcoming, hasModules, wantsFacts } = start;
   const point = { play, host, around: play.around, task: undefined };
-  const variables = variablesOf(point);
-  host.firstContact.become = becomeAtFirst(point, variables);
+  host.firstContact.become = becomeAtFirst(point, variablesOf(point));
   host.firstContact.askAhead = async (machine) => {
     await hasModules;
     return questionsFromStart(play, host, machine, upcoming);
   };
   const asker = host.gathersOnDemand ? "play" : "ahead";
-  const plan =
-    asker === "ahead"
-      ? connectionOf(point, variables)
-      : told(play, host, () => connectionOf(point, variables));
+  const readPlan = () => withKnownFacts(() => connectionOf(point, variablesOf(point)));
+  const plan = asker === "ahead" ? readPlan() : told(play, host, readPlan);
   const connect = () => play.run.machines.connected(host.name, plan, asker);
   reachMachine(play, host, await (wantsFacts ? bringingFacts(host, connect) : connect()));
   if (!wantsFacts || host.factKinds !== undefined) return;
@@ -242,7 +239,7 @@ function refuse(play: PlayState, host: HostState, { unreachable, result }: TaskO
   const { run, around } = play;
   // Its facts stay unknown: others that look for them in `hostvars` must not be lost with it.
   host.gathersOnDemand = false;
-  if (flagOf(play.play.ignoreUnreachable, { play, host, around })) {
+  if (withKnownFacts(() => flagOf(play.play.ignoreUnreachable, { play, host, around }))) {
     // Each task tries to connect anew.
     host.count("ignored");
     return;

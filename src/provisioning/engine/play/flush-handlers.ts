@@ -3,6 +3,7 @@
  * it was notified (rule: handlers at the flush).
  */
 
+import { withFacts } from "../facts/retry-with-facts.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { Block } from "../../playbook/model.ts";
 import { paying } from "../handlers/only-owed.ts";
@@ -43,7 +44,8 @@ export async function flushHandlers(
     waitForNotifiers(play, host);
   }
   await forgetInVain(play, hosts);
-  const forced = forcesHandlers(play) ? hosts.filter((host) => isForced(play, host)) : [];
+  const forces = await withFacts(play, async () => forcesHandlers(play));
+  const forced = forces ? hosts.filter((host) => isForced(play, host)) : [];
   const stops = new Map<HostState, Stop | undefined>(forced.map((host) => [host, host.stop]));
   for (const host of forced) host.stop = undefined;
   const run: RunHandler = (handler, wave, around) =>
@@ -129,8 +131,8 @@ async function onePass(
     if (rolling === undefined) await run(due);
     else {
       const point = { play, host: first, around, task: handler };
-      const size = wholeNumberOf(rolling, point, "rolling");
-      const title = handlerTitle(handler, variablesOf(point));
+      const size = await withFacts(play, async () => wholeNumberOf(rolling, point, "rolling"));
+      const title = await withFacts(play, async () => handlerTitle(handler, variablesOf(point)));
       await inWaves(play, { hosts: due, size, title, work: run });
     }
     for (const [host, twins] of sameToAnsible) {

@@ -1,4 +1,5 @@
 /** Modules that gather facts besides setup (`facts_modules`) run before the first task of a play that gathers. */
+import { withFacts } from "../facts/retry-with-facts.ts";
 import { namesIn } from "../facts/gather-keywords.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -15,7 +16,7 @@ export async function runFactModules(
   const { run, play, around } = state;
   const modulesOf = (host: HostState): string =>
     namesIn(hostVariables(state, host).get("ansible_facts_modules") ?? run.request.factsModules ?? []).join();
-  for (const [modules, hosts] of Map.groupBy(batch, modulesOf)) {
+  for (const [modules, hosts] of await withFacts(state, async () => Map.groupBy(batch, modulesOf))) {
     const tasks = play.factTasks?.(namesIn(modules)) ?? [];
     if (tasks.length === 0) continue;
     await run.loadModules(modulesIn(tasks));

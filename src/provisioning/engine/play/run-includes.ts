@@ -2,6 +2,7 @@
  * include_tasks and include_role, which are read at their turn. Hosts that include the same with the same variables go
  * through it together.
  */
+import { runsOnce } from "../task/runs-once.ts";
 import { compact } from "../../../base/compact.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import { exitCodes } from "../../../base/exit-codes.ts";
@@ -98,7 +99,7 @@ export async function runIncludedTasks(work: IncludeWork<IncludeTasks>, point: P
   );
   if (skipped.length > 0 || loaded.some(({ statements }) => statements !== undefined))
     await tellInclude(play, include, point, { skipped, files });
-  applyLimits(play, include, point, isOnce);
+  await applyLimits(play, include, point, isOnce);
   const load = play.handlers.length;
   for (const { statements, vars, hosts, through } of loaded) {
     if (statements === undefined) continue;
@@ -134,7 +135,7 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
   }));
   if (skipped.length > 0 || loaded.some(({ invocation }) => invocation !== undefined))
     await tellInclude(play, include, point, { skipped, files: [] });
-  applyLimits(play, include, point, isOnce);
+  await applyLimits(play, include, point, isOnce);
   const uses = loaded.flatMap(({ invocation: read, ...each }) => {
     if (read === undefined) return [];
     const invocation = { ...read, once: signatureAmongTasks(read.role, each.request.load, include) };
@@ -260,10 +261,7 @@ async function inclusionsOf<Request>(
   const { play, include } = work;
   const [first] = point.hosts;
   if (first === undefined || !hasChosenTags(play, point.around, include)) return {};
-  const once = keyword(point.around, include, "runOnce");
-  const isOnce = await withFacts(play, async () =>
-    flagOf(once, { play, host: first, around: point.around, task: include }),
-  );
+  const isOnce = await runsOnce({ play, host: first, around: point.around, task: include });
   // In a block that is run once, each of the included tasks is run once, for all hosts.
   const isShared = isOnce && include.runOnce === undefined;
   const perHost = await Promise.all(
@@ -291,7 +289,7 @@ async function inclusionsOf<Request>(
         if (play.run.startAtAndStep.isBeforeStart(host) && error instanceof ProvisionError)
           return { host, wanted: [] };
         const unsure = reads.ofError(error);
-        if (unsure === undefined) failTask(work, at, error);
+        if (unsure === undefined) await withFacts(play, async () => failTask(work, at, error));
         else tellUnsure(work, at, unsure);
         return { host, wanted: [] };
       }

@@ -55,7 +55,7 @@ export async function runPlay(
   const whole = startPlayState(start);
   // `serial` may name a variable of a role or of a file.
   if (play.serial !== undefined) learnVariables(whole, [first]);
-  const batches = batchesOf(whole, first, allHosts);
+  const batches = await withFacts(whole, async () => batchesOf(whole, first, allHosts));
   const title = titleOf(playBeforeHosts(run, play, playVars));
   for (const [index, places] of batches.entries()) {
     const batch = places.filter(({ isLost }) => !isLost);
@@ -132,23 +132,24 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
   }
   state.handlers = handlersOf(state);
   learnVariables(state, batch);
-  state.strategy = strategyOf(state);
+  state.strategy = await withFacts(state, async () => strategyOf(state));
   state.run.startAtAndStep.beginBatch(state.strategy === "linear" ? [] : batch);
   const sections = sectionsOf(state);
   for (const { statements, around } of sections) checkTags(state, around, statements);
-  // Modules are read from disk while the hosts are connected to.
-  const hasModules = state.run.loadModules(modulesOf(play));
-  const gathers = gathersFacts(state);
+  const gathers = await withFacts(state, async () => gathersFacts(state));
   const counts = gathers ? gatheringCounts(state) : undefined;
   const gathering = gathers ? batch.filter((host) => counts?.get(host) !== "skipped") : [];
-  const start = { wantsFacts: wantsFacts(state, gathering), upcoming: upcomingFrom(sections), hasModules };
+  const wants = await withFacts(state, async () => wantsFacts(state, gathering));
+  // Modules are read from disk while the hosts are connected to.
+  const hasModules = state.run.loadModules(modulesOf(play));
+  const start = { wantsFacts: wants, upcoming: upcomingFrom(sections), hasModules };
   const contacts = contactAll(state, start);
   const [late] = await Promise.all([lateOnes(state, contacts), hasModules, state.run.request.admission]);
   const runHosts = byStrategy(state, sections);
   const groups = [batch.filter((host) => !late.has(host)), ...[...late].map((host) => [host])];
   await forEachAtMost(groups.length, groups, async (hosts) => {
     await Promise.all(hosts.map((host) => contacts.get(host)));
-    applyLimits(state, undefined, { hosts, around: state.around });
+    await applyLimits(state, undefined, { hosts, around: state.around });
     const reached = hosts.flatMap((host) => {
       const status = counts?.get(host);
       return status !== undefined && host.isActive && (status === "skipped" || host.gathersOnDemand)

@@ -3,6 +3,7 @@
  * with their rescue and always, are gone through here. One task on its hosts is task/run-task.ts.
  */
 
+import { withFacts } from "../facts/retry-with-facts.ts";
 import type { Block, Statement, Task } from "../../playbook/model.ts";
 import { setVariable } from "../../vars/variable.ts";
 import { leftOwed } from "../handlers/only-owed.ts";
@@ -73,14 +74,15 @@ function runStatement(play: PlayState, statement: Statement, point: Point): Prom
 async function runTaskWithin(play: PlayState, task: Task, point: Point): Promise<void> {
   const metas = await runTask(play, task, point);
   if (metas.length > 0) await applyMeta(play, metas, point, runStatements);
-  applyLimits(play, task, point, isForFirstHost(play, task));
+  await applyLimits(play, task, point, isForFirstHost(play, task));
 }
 
 async function runBlock(play: PlayState, block: Block, point: Point): Promise<void> {
   const { hosts, around } = point;
   const [first] = hosts;
-  if (block.rolling === undefined || first === undefined) return runOnce(play, block, point);
-  const size = wholeNumberOf(block.rolling, { play, host: first, around }, "rolling");
+  const { rolling } = block;
+  if (rolling === undefined || first === undefined) return runOnce(play, block, point);
+  const size = await withFacts(play, async () => wholeNumberOf(rolling, { play, host: first, around }, "rolling"));
   const work = (wave: readonly HostState[]): Promise<void> => runOnce(play, block, { ...point, hosts: wave });
   await inWaves(play, { hosts, size, title: block.name, work });
 }

@@ -70,6 +70,10 @@ async function attempted(
   );
 }
 
+/** `delegate_facts` is read only now. If it needs facts, the task must not run again for them. */
+const applied = (work: HostTask, variables: CurrentVariables, outcome: TaskOutcome): Promise<TaskOutcome> =>
+  withFacts(work.play, () => applyEffects(work, outcome, variables()));
+
 /** The result is made whole before the task is judged. */
 async function withFindings(
   work: HostTask,
@@ -79,7 +83,7 @@ async function withFindings(
   const { effects, failed, skipped } = outcome;
   if (failed || skipped || effects.length === 0) return outcome;
   if (!effects.every((effect) => isFinding(work, effect))) return withGrowthForetold(work, outcome);
-  return { ...(await applyEffects(work, outcome, variables())), effects: [] };
+  return { ...(await applied(work, variables, outcome)), effects: [] };
 }
 
 /** Variables that a task sets are seen by the next item already. */
@@ -92,7 +96,7 @@ async function settled(
   if (outcome.failed && work.task.changedWhen === undefined && outcome.effects.some(isGrowth))
     return { ...outcome, changed: false, result: { ...outcome.result, changed: false } };
   if (outcome.failed || outcome.skipped || outcome.effects.length === 0) return outcome;
-  const done = await applyEffects(work, outcome, variables());
+  const done = await applied(work, variables, outcome);
   if (work.task.changedWhen === undefined) return done;
   const { changed } = outcome;
   return { ...done, changed, result: { ...done.result, changed } };

@@ -44,7 +44,7 @@ export async function runTaskOnHost(work: HostTask): Promise<TaskOutcome> {
     layer.clear();
     for (const [name, variable] of entries) layer.set(name, variable);
   }
-  noteUnmade(work, outcome);
+  await withFacts(work.play, async () => noteUnmade(work, outcome));
   return outcome;
 }
 
@@ -78,7 +78,7 @@ async function runLoop(work: HostTask, loop: Loop, reads: UnmadeReads): Promise<
   );
   if (items === undefined) return reads.told(skippedOutcome(unmetCondition));
   if (items.length === 0) return reads.told(loopOutcome([]));
-  const named = outer().named(loop);
+  const named = await withFacts(play, async () => outer().named(loop));
   const outcomes: ItemOutcome[] = [];
   const done = new Map<number, DoneItem>();
   const mayBeDone = new Map<number, LostSteps>();

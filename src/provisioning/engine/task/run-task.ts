@@ -3,6 +3,7 @@
  * returns (rule: lockstep).
  */
 
+import { runsOnce } from "./runs-once.ts";
 import pLimit, { type LimitFunction } from "p-limit";
 import { fileAndLine, ProvisionError } from "../../../base/errors.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
@@ -82,7 +83,7 @@ class TaskRun {
     const { hosts, around } = this.#point;
     const startedAt = run.clock.monotonic();
     // As in Ansible, run_once says nothing to a meta action.
-    const once = this.#task.module !== "meta" && (await this.#asked("runOnce", first));
+    const once = this.#task.module !== "meta" && (await runsOnce({ play: this.#play, host: first, around, task: this.#task }));
     if (once && this.#play.inStep === undefined)
       run.tell("run_once counts only under strategy linear: every host runs this task", this.#task.span);
     const group = once || isForFirstHost(this.#play, this.#task) ? [first] : hosts;
@@ -202,7 +203,7 @@ class TaskRun {
   }
 
   #asked(
-    name: "runOnce" | "ignoreErrors" | "ignoreUnreachable",
+    name: "ignoreErrors" | "ignoreUnreachable",
     host: HostState,
     item: JsonObject = {},
   ): Promise<boolean> {
