@@ -19,6 +19,7 @@ export const settings: Readonly<Record<string, string>> = {
   // The Ansible that calls inventory plugins reads these by itself.
   "defaults.inventory_plugins": "",
   "defaults.cache_plugins": "",
+  "inventory_plugins.use_extra_vars": "",
   "inventory.cache": "",
   "inventory.cache_plugin": "",
   "inventory.cache_connection": "",

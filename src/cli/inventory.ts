@@ -90,6 +90,7 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
     ...(playbook === undefined ? [] : [dirname(resolve(io.cwd, playbook))]),
   ];
   const pluginFolders = inventoryPluginFolders(folders, sources, io.cwd);
+  const extraVars = readExtraVars(given.all("extra-vars"), io.cwd, decrypt.decrypt, warn);
   const inventory = await loadInventory(sources, {
     cwd: io.cwd,
     warn,
@@ -97,6 +98,7 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
     ...decrypt,
     vaultSecrets: passwords,
     pluginFolders,
+    extraVars,
     needsPluginKey: (name) => needsPluginKey(name, withFolders(foreignPlaces(config, io.env), pluginFolders)),
   });
   const layers = new HostLayers(inventory, {
@@ -108,7 +110,6 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
       (folder) => folders.includes(folder) || isOwnFolder(folder),
     ),
   });
-  const extraVars = readExtraVars(given.all("extra-vars"), io.cwd, decrypt.decrypt, warn);
   const view = new InventoryView({
     inventory,
     layers,

@@ -114,6 +114,7 @@ async function loadRun(
   if (unread !== undefined) warn(`${unread} is not read from here (${configFix})`, undefined);
   const usual = foreignPlaces(config, io.env);
   const pluginFolders = inventoryPluginFolders(folders, sources, io.cwd);
+  const extraVars = readExtraVars(options.all("extra-vars"), io.cwd, vaults.decrypt.decrypt, warn);
   const readInventory = (isFresh: boolean): Promise<Inventory> =>
     loadInventory(sources, {
       cwd: io.cwd,
@@ -123,6 +124,7 @@ async function loadRun(
       vaultSecrets: vaults.passwords,
       pluginFolders,
       isFresh,
+      extraVars,
       needsPluginKey: (name) => needsPluginKey(name, withFolders(usual, pluginFolders)),
     });
   const inventory = await readInventory(options.has("flush-cache"));
@@ -133,7 +135,6 @@ async function loadRun(
     for (const folder of folders.map((each) => join(each, "callback_plugins")).filter(hasPython))
       warn(`the plugins in ${folder} are not called: --json tells a program how a run goes`, undefined);
   const foreign = new ForeignModules(places);
-  const extraVars = readExtraVars(options.all("extra-vars"), io.cwd, vaults.decrypt.decrypt, warn);
   let hereCounts = folders.includes(io.cwd) || isOwnFolder(io.cwd);
   const counts = (folder: string): boolean => hereCounts || folder !== io.cwd;
   const loading: LoadOptions = {

@@ -27,7 +27,7 @@ const sectionOf = (key: string): string => key.slice(0, key.indexOf("."));
 
 /** Sections of Ansible itself, and of the kinds of plugins that are never called. */
 const ofMachinery =
-  /^(?:colors|selinux|jinja2|accelerate|powershell|galaxy_server|inventory_plugins|callback_.*|.*_(?:connection|become_plugin))$/;
+  /^(?:colors|selinux|jinja2|accelerate|powershell|galaxy_server|callback_.*|.*_(?:connection|become_plugin))$/;
 
 /** Those that the command is `about`, and those that look like a slip. */
 const nameUnused = (unused: readonly string[], known: readonly string[], about: RegExp): readonly string[] =>

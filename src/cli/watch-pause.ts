@@ -2,7 +2,8 @@
  * Ctrl-C during a timed pause asks whether to go on. It is read as a key: as a signal it would also end the processes
  * that hold the connections.
  */
-import { readFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
 
 const ctrlC = "\u0003";
 const aborts = ["a", ctrlC, "\u0004"];
@@ -15,8 +16,10 @@ export async function watchPause(
 ): Promise<void> {
   const { stdin, stdout, stderr } = process;
   const cut = new AbortController();
-  // Behind a pipe a pager may be reading the keys.
-  if (!(stdin.isTTY && stdout.isTTY && stderr.isTTY) || !isInForeground()) return await wait(cut.signal);
+  const isPiped = !(stdout.isTTY && stderr.isTTY);
+  if (!stdin.isTTY || !isInForeground() || (isPiped && !areKeysFree())) return await wait(cut.signal);
+  // In a log nobody would see the question.
+  const say = (text: string) => (stderr.isTTY ? stderr.write(text) : writeFileSync("/dev/tty", text));
   const goesOn = Promise.withResolvers<boolean>();
   const giveUp = (): void => goesOn.resolve(false);
   const hear = (keys: Buffer | string): void => {
@@ -31,15 +34,24 @@ export async function watchPause(
     await wait(cut.signal);
     if (!cut.signal.aborted || stop.aborted) return;
     const release = await hold();
-    stderr.write("The pause is cut short: (c)ontinue the run, or (a)bort it? ");
+    say("The pause is cut short: (c)ontinue the run, or (a)bort it? ");
     const isWanted = await goesOn.promise;
-    stderr.write("\n");
+    say("\n");
     release?.();
     if (!isWanted && !stop.aborted) process.emit("SIGINT", "SIGINT");
   } finally {
     stop.removeEventListener("abort", giveUp);
     stdin.off("data", hear).pause().setRawMode(false).off("end", giveUp).off("error", giveUp);
   }
+}
+
+/** Behind a pipe a pager may be reading them, or sudo a password: these have changed the terminal's mode. */
+function areKeysFree(): boolean {
+  const { status, stdout } = spawnSync("stty", ["-a"], {
+    stdio: ["inherit", "pipe", "ignore"],
+    encoding: "utf8",
+  });
+  return status === 0 && !/\s-(?:icanon|echo)\s/.test(stdout);
 }
 
 /** A job in the background is stopped when it touches the terminal. Without /proc we cannot tell, and do not. */

@@ -107,6 +107,7 @@ describe.each([
   test.each([
     ["collections: [vendor/acme-tools-1.2.0.tar.gz]", byFile],
     ["collections:\n- git+file:///srv/ours.git", `${byFile}; if that does not bring acme.tools`],
+    ["collections:\n# - acme.tools\n- a.b", "provision galaxy collection install acme.tools"],
     ["collections: [a.b]\nroles: [git+file:///srv/r.git]", "provision galaxy collection install acme.tools"],
   ])("with the requirements %j: %s", async (listed, fix) => {
     const { errors } = await provision("site.yml --syntax-check", {
@@ -144,3 +145,13 @@ test("what a collection has deprecated is warned of with its place, under each n
     ],
   ]);
 });
+
+test.each(["yum: name= a", "yum: {nmae: a}", "ansible.builtin.yum: {name: a, state: odd}", "yum: [a]"])(
+  "the error of %s calls the module as the task does",
+  async (task) => {
+    const { errors } = await provision("site.yml --syntax-check", {
+      "site.yml": `- hosts: web\n  tasks:\n  - ${task}\n`,
+    });
+    expect([errors.includes('"yum"'), errors.includes("dnf")], errors).toEqual([true, false]);
+  },
+);

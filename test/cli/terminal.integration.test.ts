@@ -119,6 +119,21 @@ describe("on a terminal", () => {
     expect(shown.includes("behind")).toBe(exit === 0);
   });
 
+  test.each([
+    ["asks, also where the output goes through a pipe", "", true],
+    ["ends the run where a pager has the keys", "stty -icanon;", false],
+  ])("Ctrl-C in a pause %s", async (_what, before, asks) => {
+    writeFileSync(
+      join(dir, "piped.yml"),
+      "- hosts: a\n  gather_facts: false\n  tasks:\n    - pause: {minutes: 5, prompt: Waiting}\n    - {name: behind, command: id}\n",
+    );
+    const { shown } = await onTerminal(`${before} ${provision} hosts.ini piped.yml 2>&1 | cat`, [
+      { after: "Waiting", keys: ctrlC, laterMs: 1000 },
+      { after: "(a)bort it? ", keys: "c" },
+    ]);
+    expect([shown.includes("(a)bort it? "), shown.includes("behind")]).toEqual([asks, asks]);
+  });
+
   test("one SIGTERM ends a pause that waits for an answer, in order", async () => {
     writeFileSync(
       join(dir, "ended.yml"),

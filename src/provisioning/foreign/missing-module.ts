@@ -47,16 +47,16 @@ function whyMissing(
       refused: `module "${name}" is not built in, and no Ansible is installed to take it from`,
       fix: "apt-get install ansible",
     };
-  if (module === undefined)
+  const full = `${namespace}.${collection}`;
+  if (module === undefined || full === "ansible.legacy")
     return {
       refused: `module "${name}" is neither built in nor installed`,
-      fix: `put it into library/${name}.py beside the playbook, or install its collection: provision galaxy collection install NAME`,
+      fix: `put it into library/${module ?? name}.py beside the playbook, or install its collection: provision galaxy collection install NAME`,
     };
-  const full = `${namespace}.${collection}`;
-  if (places.ansible !== undefined && /^ansible\.(?:builtin|legacy)$/.test(full))
+  if (places.ansible !== undefined && full === "ansible.builtin")
     return {
       refused: `module "${name}" is not built in, and the Ansible in ${places.ansible} does not have it`,
-      fix: `${orSlip(module, join(places.ansible, "modules"))}put a newer Ansible first on the PATH: pipx install ansible-core`,
+      fix: `${orSlip(full, module, join(places.ansible, "modules"))}put a newer Ansible first on the PATH: pipx install ansible-core`,
     };
   const byName = `provision galaxy collection install ${full}`;
   const { install = byName, upgrade = `${byName} --upgrade` } = advice ?? {};
@@ -66,7 +66,7 @@ function whyMissing(
   if (folder !== undefined)
     return {
       refused: `collection "${full}" in ${folder} has no module "${name}"`,
-      fix: `${orSlip(module, join(folder, "plugins/modules"))}get a newer collection: ${upgrade}`,
+      fix: `${orSlip(full, module, join(folder, "plugins/modules"))}get a newer collection: ${upgrade}`,
     };
   const besides = places.ansible === undefined ? "; its modules need Ansible: apt-get install ansible" : "";
   return {
@@ -76,8 +76,8 @@ function whyMissing(
 }
 
 /** A near name may as well be the forerunner of a module that is too new, so both ways are told. */
-function orSlip(module: string, folder: string): string {
+function orSlip(collection: string, module: string, folder: string): string {
   const names = existsSync(folder) ? readdirSync(folder).map((file) => parse(file).name) : [];
   const near = nearest(module, names);
-  return near === undefined ? "" : `write "${near}" if that is meant, or `;
+  return near === undefined ? "" : `write "${collection}.${near}" if that is meant, or `;
 }

@@ -22,11 +22,9 @@ from ansible.template import Templar
 from ansible.vars import hostvars
 from jinja2 import Undefined, UndefinedError
 if is_new:
-    as_template, as_data = template.trust_as_template, lambda value: value
     environment = Templar(loader=files)._engine.environment
 else:
-    from ansible.utils.unsafe_proxy import wrap_var as as_data
-    as_template, environment = str, Templar(loader=files, variables={}).environment
+    environment = Templar(loader=files, variables={}).environment
 near, waiting, numbers = set(), {}, itertools.count()
 
 # The result of an action is JSON, as that of a module.
@@ -36,15 +34,6 @@ def plain(value):
     if value is None or isinstance(value, (str, int, float)): return value
     if isinstance(value, bytes): return value.decode('utf-8', 'replace')
     return [plain(v) for v in value] if hasattr(value, '__iter__') else str(value)
-
-def written(value):
-    if isinstance(value, str): return as_template(value)
-    if isinstance(value, list): return [written(v) for v in value]
-    if not isinstance(value, dict): return value
-    if list(value) == ['__ansible_unsafe']: return as_data(value['__ansible_unsafe'])
-    return {k: written(v) for k, v in value.items()}
-
-more_kinds['data'] = as_data
 
 def has_braces(text): return any(mark in text for mark in ('{{', '{%', '{#'))
 

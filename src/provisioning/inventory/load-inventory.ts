@@ -10,6 +10,7 @@ import { isNull, type SourceNode } from "../source/node.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
 import type { DecryptText } from "../source/readable-text.ts";
 import { isVaultText, readableText } from "../source/readable-text.ts";
+import type { Variable } from "../vars/variable.ts";
 import type { VaultSecret } from "../vars/vault/vault.ts";
 import { hostNames } from "./host-names.ts";
 import type { Inventory } from "./inventory.ts";
@@ -37,6 +38,8 @@ export interface LoadInventoryOptions {
   readonly needsPluginKey?: (plugin: string) => boolean;
   /** Plugins do not answer from their caches, and fill them anew. */
   readonly isFresh?: boolean;
+  /** For plugins with `use_extra_vars`. */
+  readonly extraVars?: ReadonlyMap<string, Variable>;
   readonly warn?: Warn | undefined;
   /** What is no letter, digit or _ in the name of a group becomes _. */
   readonly validGroupNames?: boolean;

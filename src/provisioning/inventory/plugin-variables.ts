@@ -44,7 +44,7 @@ export function inventoryForPlugins({ hosts, groups }: Inventory): JsonValue {
 }
 
 /** A vault text stays closed until a plugin looks at it. */
-function asWritten(vars: ReadonlyMap<string, Variable>): Record<string, JsonValue> {
+export function asWritten(vars: ReadonlyMap<string, Variable>): Record<string, JsonValue> {
   const written = (variable: Variable): JsonValue =>
     variable.kind === "data"
       ? { __ansible_unsafe: toPython(variable.value) }

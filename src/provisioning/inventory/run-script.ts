@@ -1,16 +1,18 @@
 import { execFile } from "node:child_process";
 import type { Span } from "../../base/errors.ts";
-import { isJsonObject, type JsonObject, pairsIn, parseData } from "../../base/json.ts";
+import { isJsonObject, type JsonObject, pairsIn, parseData, pythonJson } from "../../base/json.ts";
 import type { Warn } from "../../base/warn.ts";
 import { installedAnsible } from "../python/installed-ansible.ts";
 import { fromJson } from "../source/from-json.ts";
 import type { SourceNode } from "../source/node.ts";
+import type { Variable } from "../vars/variable.ts";
 import type { VaultSecret } from "../vars/vault/vault.ts";
 import type { InventoryBuilder } from "./inventory-builder.ts";
 import { inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
 import { nodeFromPython } from "./node-from-python.ts";
 import { pluginInventoryProgram } from "./plugin-inventory-program.ts";
+import { asWritten } from "./plugin-variables.ts";
 
 /** Runs an executable inventory with --list (and --host where it has no _meta) and tells the builder what it prints. */
 export async function runInventoryScript(file: string, builder: InventoryBuilder): Promise<void> {
@@ -24,6 +26,7 @@ interface PluginSettings {
   readonly pluginFolders?: readonly string[];
   readonly enabledPlugins?: readonly string[];
   readonly isFresh?: boolean;
+  readonly extraVars?: ReadonlyMap<string, Variable>;
   readonly warn?: Warn | undefined;
   readonly needsPluginKey?: (plugin: string) => boolean;
 }
@@ -60,9 +63,11 @@ export async function runInventoryPlugin(
   file: string,
   before: readonly string[],
   builder: InventoryBuilder,
-  { vaultSecrets: secrets = [], pluginFolders = [], enabledPlugins = [], isFresh = false }: PluginSettings,
+  settings: PluginSettings,
   onlyFor: readonly string[] = [],
 ): Promise<boolean> {
+  const { vaultSecrets: secrets = [], pluginFolders = [], enabledPlugins = [], isFresh = false } = settings;
+  const extra = asWritten(settings.extraVars ?? new Map());
   const sources = [...before, file];
   const passwords = secrets.map((secret) => [secret.id, Buffer.from(secret.password()).toString("base64")]);
   const enabled =
@@ -72,7 +77,7 @@ export async function runInventoryPlugin(
     program: python,
     args: ["-c", pluginInventoryProgram, ...sources],
     env: { ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: "1", ...enabled },
-    stdin: JSON.stringify([passwords, pluginFolders, onlyFor, !isFresh]),
+    stdin: pythonJson([passwords, pluginFolders, onlyFor, !isFresh, extra]),
     nodeOf: nodeFromPython,
     byHand: [
       "ansible-inventory",

@@ -193,6 +193,8 @@ export interface ModuleContext extends SourceContext {
   /** `base` speaks of the user who acts. */
   readonly facts: HostFacts;
   readonly check: boolean;
+  /** Check mode has left out changes of earlier tasks on this host. */
+  readonly isUnsure?: boolean;
   /** Diffs will be shown: only then are old contents asked for. */
   readonly diff: boolean;
   /** Later tasks see the result. Not known yet when questions are asked ahead. */
@@ -266,7 +268,7 @@ export interface Plan {
   readonly registers?: JsonObject | undefined;
   /** With `fail`: see Refusal. */
   readonly isForAnsible?: boolean;
-  /** With `fail`: the host has no Python for it. */
+  /** If it fails, then because the host has no Python for it. */
   readonly lacksPython?: boolean;
   /** The steps of this round only look or prepare (slurp, an upload that is compared): not a change. */
   readonly unchanged?: boolean;

@@ -167,6 +167,7 @@ export default defineEditor<IniArgs>({
   summary: "Sets or removes options in an INI file.",
   differences: [
     "A last line without an end is ended before another is added, so that two lines do not become one.",
+    "Blanks around a section's name do not count, as in newer versions of community.general: `b ` finds `[b]`.",
   ],
   args,
   hasOneDiff: true,

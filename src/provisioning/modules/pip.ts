@@ -72,6 +72,7 @@ const inEnvironmentSh = `${modulePathSh}; PATH=$1/bin:$PATH; shift\nexec "$@"`;
 interface PipState {
   readonly distrust: string | undefined;
   readonly found: "yes" | "no" | "no environment" | "no folder";
+  readonly lacksPython: boolean;
   /** How it is called. */
   readonly pip: readonly string[];
   /** Lines name==version. */
@@ -141,6 +142,7 @@ function read(
   return {
     distrust: distrustIn(look),
     found: findings[look.code] ?? "yes",
+    lacksPython: linesSaid(look).includes("no python"),
     pip: namedLines(look).all("word"),
     installed: linesSaid(look).filter((line) => /^\S+==/.test(line)),
     isUnlisted: look.code !== 0,
@@ -184,8 +186,10 @@ const wantsNothing = (given: PipArgs): boolean =>
 function plan(given: PipArgs, state: PipState, context: ModuleContext): Plan {
   if (state.distrust !== undefined) return refuse(state.distrust);
   if (state.found === "no folder") return refuse(`there is no folder "${given.chdir}" on the host`);
-  if (state.found === "no") return withoutPip(given);
-  if (state.found === "no environment") return inNewEnvironment(given, context);
+  // A plan does not warn of it: the task that brings pip brings Python too.
+  const lack = state.lacksPython && !context.check && { lacksPython: true };
+  if (state.found === "no") return { ...withoutPip(given), ...lack };
+  if (state.found === "no environment") return { ...inNewEnvironment(given, context), ...lack };
   const isDone = state.before !== undefined;
   if (isDone && !context.check) return nothing;
   const steps = [pipStep(given, state.pip, context)];

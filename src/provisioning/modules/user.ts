@@ -192,7 +192,7 @@ export default defineModule({
   failsWith: ["name", "rc"],
   ask: (args, context) => ask(withHostPaths(args, context)),
   read,
-  plan: (args, state, context) => planUser(withHostPaths(args, context), state),
+  plan: (args, state, context) => planUser(withHostPaths(args, context), state, context.isUnsure),
   result(state, outcome, given, context) {
     const args = withHostPaths(given, context);
     const isAbsent = args.state === "absent";

@@ -1,6 +1,8 @@
 /** Argument names that a module does not know. */
+
 import { ProvisionError } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
+import { calledAs } from "../source/full-names.ts";
 import type { MapNode } from "../source/node.ts";
 import { type LoadContext, warnOf } from "./load-context.ts";
 import type { TaskArgs } from "./model.ts";
@@ -21,7 +23,8 @@ export function checkModuleDefaults(defaults: MapNode | undefined, context: Load
       const names = catalogue.argumentNames(module) ?? [];
       const entries = value.entries.filter((entry) => nearest(keyOf(entry), names) !== undefined);
       const args: TaskArgs = { map: { ...value, entries }, freeForm: undefined, variable: undefined };
-      for (const error of unknownArguments("module_defaults", module, args, context)) warnOf(error, context);
+      for (const error of unknownArguments("module_defaults", module, args, context, calledAs(module, name)))
+        warnOf(error, context);
     }
     // Groups and modules of collections may not be installed, which is no mistake.
     if (module !== undefined || name.startsWith("group/") || name.includes(".")) continue;
@@ -51,14 +54,15 @@ export function unknownArguments(
   module: string,
   args: TaskArgs,
   context: LoadContext,
+  called = module,
 ): readonly ProvisionError[] {
   const names = context.options.catalogue.argumentNames(module);
   if (names === undefined || context.options.catalogue.passesOver(module)) return [];
   const list = names.slice(0, shownNames).join(", ");
   const why =
     names.length === 0
-      ? `"${module}" takes none`
-      : `"${module}" takes ${list}${names.length > shownNames ? ", …" : ""}`;
+      ? `"${called}" takes none`
+      : `"${called}" takes ${list}${names.length > shownNames ? ", …" : ""}`;
   return args.map.entries
     .filter((entry) => !names.includes(keyOf(entry)))
     .map((entry) => {
@@ -66,10 +70,10 @@ export function unknownArguments(
       return new ProvisionError({
         code: "unknown-argument",
         action: task === "module_defaults" ? `read "${task}"` : `read task "${task}"`,
-        state: `module "${module}" has no argument "${name}"`,
+        state: `module "${called}" has no argument "${name}"`,
         span: entry.key.span,
         why,
-        fix: mended(name, nearest(name, names), module),
+        fix: mended(name, nearest(name, names), called),
       });
     });
 }

@@ -2,6 +2,7 @@
  * A list of tasks → statements. import_tasks and import_role become blocks here, so that tags, `when` and vars reach what
  * they import; include_tasks and include_role stay, and load at their turn.
  */
+import { calledAs } from "../source/full-names.ts";
 import { isNull, type MapEntry, type MapNode, type SourceNode } from "../source/node.ts";
 import { checkModuleDefaults, unknownArguments } from "./check-arguments.ts";
 import { knowing } from "./import-names.ts";
@@ -130,13 +131,14 @@ function loadTask(written: MapNode, context: LoadContext): Task {
   const candidates = map.entries.filter((entry) => !isTaskKeyword(entry));
   const { action, module: named, args, isLocal, slip } = readAction(map, candidates, context);
   const module = newerModule(named, args, context) ?? named;
+  const called = calledAs(module, action);
   for (const said of context.options.catalogue.foreign?.deprecations(action, named) ?? [])
     context.options.warn?.(said, map.span);
   for (const entry of candidates) {
     if (keyOf(entry) === action) continue;
     const isArgument = context.options.catalogue.argumentNames(module)?.includes(keyOf(entry)) === true;
     context.errors.add(
-      isArgument ? strayArgument(module, entry) : unknownKeyword("a task", entry, everyTaskKeyword),
+      isArgument ? strayArgument(called, entry) : unknownKeyword("a task", entry, everyTaskKeyword),
     );
   }
   const name = nameAt(map);
@@ -146,7 +148,7 @@ function loadTask(written: MapNode, context: LoadContext): Task {
   const mayFail = context.mayFail || inherited.ignoreErrors !== undefined || outcome.failedWhen !== undefined;
   const mistake = slip ?? args.slip;
   const unknown = [
-    ...(mistake === undefined ? unknownArguments(shown, module, args, context) : [mistake]),
+    ...(mistake === undefined ? unknownArguments(shown, module, args, context, called) : [mistake]),
     ...slips,
   ];
   if (!mayFail) for (const error of unknown) context.errors.note(error);

@@ -5,7 +5,7 @@ import type { ErrorCode } from "../../base/error-codes.ts";
 import { ProvisionError } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
 import { ownEntry } from "../../base/own-entry.ts";
-import { lastName, withoutBuiltin } from "../source/full-names.ts";
+import { calledAs, lastName, withoutBuiltin } from "../source/full-names.ts";
 import type { MapEntry, MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues, withoutContinuations } from "../source/split-key-values.ts";
 import { type LoadContext, searchOf, warnOf } from "./load-context.ts";
@@ -62,7 +62,7 @@ export function readAction(map: MapNode, candidates: readonly MapEntry[], contex
     module,
     isLocal: false,
     slip,
-    args: withArgs(readArgs(module, value, context), map),
+    args: withArgs(readArgs({ module, written }, value, context), map),
   };
 }
 
@@ -76,8 +76,8 @@ function readOldAction(entry: MapEntry, map: MapNode, context: LoadContext): Act
       /^\s*(\S*)\s*(.*)$/s.exec(ofThisHost(readText("module", named))) ?? [];
     const module = moduleNamed(written, context) ?? unknownModule(written, named, context);
     const own = value.entries.filter((inner) => !["module", "args"].includes(keyOf(inner)));
-    const inText = readArgs(module, textNode(text, named.span), context);
-    const beside = readArgs(module, nodeAt(value, "args") ?? textNode("", named.span), context);
+    const inText = readArgs({ module, written }, textNode(text, named.span), context);
+    const beside = readArgs({ module, written }, nodeAt(value, "args") ?? textNode("", named.span), context);
     const entries = [...own, ...inText.map.entries, ...beside.map.entries];
     const args = { ...inText, ...compact<Partial<TaskArgs>>(beside), map: { ...value, entries } };
     return { action: written, module, isLocal, args: withArgs(args, map) };
@@ -93,7 +93,7 @@ function readOldAction(entry: MapEntry, map: MapNode, context: LoadContext): Act
     module,
     isLocal,
     args: withArgs(
-      readArgs(module, { ...value, value: rest, span: partSpan(value.span, rest) }, context),
+      readArgs({ module, written }, { ...value, value: rest, span: partSpan(value.span, rest) }, context),
       map,
     ),
   };
@@ -146,15 +146,20 @@ export const ofThisHost = (text: string): string =>
     (_all, kind: string) => (kind === "pkg" ? "package" : "service"),
   );
 
-function readArgs(loaded: string, value: SourceNode, context: LoadContext): TaskArgs {
+function readArgs(
+  { module: loaded, written }: { readonly module: string; readonly written: string },
+  value: SourceNode,
+  context: LoadContext,
+): TaskArgs {
   // A `command` of `library/` takes free text as the one that it replaces.
   const module = /^ansible\.legacy\.(\w+)/.exec(loaded)?.[1] ?? loaded;
+  const called = calledAs(module, written);
   const empty: MapNode = { kind: "map", entries: [], span: value.span };
   if (value.kind === "map") return { map: value, freeForm: undefined, variable: undefined };
   if (value.kind === "list") {
     if (context.options.catalogue.takesFreeForm(module))
       return { map: empty, freeForm: value, variable: undefined };
-    throw wrongShape(module, "mapping", value, "a mapping of arguments");
+    throw wrongShape(called, "mapping", value, "a mapping of arguments");
   }
   if (value.value === null) return { map: empty, freeForm: undefined, variable: undefined };
   const text = String(value.value);
@@ -164,7 +169,7 @@ function readArgs(loaded: string, value: SourceNode, context: LoadContext): Task
   const takesText = context.options.catalogue.takesFreeForm(module);
   if (module === "set_fact" && wholeTemplate.test(text)) return asOneVariable(value, context);
   if (!takesText && wholeTemplate.test(text)) return { map: empty, freeForm: undefined, variable: value };
-  const args = splitText(module, text, value, context);
+  const args = splitText({ module, called }, text, value, context);
   return value.tag === "!unsafe" ? asUnsafe(args) : args;
 }
 
@@ -193,7 +198,12 @@ const commandItself: ReadonlySet<string> = new Set(["cmd", "argv", "free_form", 
 /** Ansible takes them out of the text of `raw` too, where they have no effect. */
 const ofCommands = ["creates", "removes", "chdir", "warn", "stdin", "stdin_add_newline", "strip_empty_ends"];
 
-function splitText(module: string, written: string, value: ScalarNode, context: LoadContext): TaskArgs {
+function splitText(
+  { module, called }: { readonly module: string; readonly called: string },
+  written: string,
+  value: ScalarNode,
+  context: LoadContext,
+): TaskArgs {
   const text = withoutContinuations(written);
   const { catalogue } = context.options;
   const takesText = catalogue.takesFreeForm(module);
@@ -206,7 +216,7 @@ function splitText(module: string, written: string, value: ScalarNode, context: 
       return { map: { kind: "map", entries: [], span: value.span }, freeForm: value, variable: undefined };
     throw new ProvisionError({
       code: "bad-task",
-      action: `read the arguments of "${module}"`,
+      action: `read the arguments of "${called}"`,
       state: split.problem === "open-quote" ? "a quote is not closed" : '"{{" is not closed',
       span: value.span,
       why: "arguments in one line are written as key=value, with quotes around values that hold blanks",
@@ -226,7 +236,7 @@ function splitText(module: string, written: string, value: ScalarNode, context: 
       const variable = textNode(split.rest, partSpan(value.span, split.rest));
       return { map: { kind: "map", entries, span: value.span }, freeForm: undefined, variable };
     }
-    const loose = (code: ErrorCode) => looseText(code, module, split.rest, value);
+    const loose = (code: ErrorCode) => looseText(code, called, split.rest, value);
     const args: TaskArgs = {
       map: { kind: "map", entries, span: value.span },
       freeForm: undefined,

@@ -5,6 +5,15 @@ import type { CollectionAdvice } from "../../base/collection-advice.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import { findYaml, type LoadContext } from "./load-context.ts";
 
+/** Without comments. A file that cannot be read must not end a run for the sake of advice. */
+function entriesOf(file: string): string {
+  try {
+    return readFileSync(file, "utf8").replace(/(?<=^|\s)#.*/g, "");
+  } catch {
+    return "";
+  }
+}
+
 function requirementsWhere(
   fits: (text: string) => boolean,
   { playbookDir, options }: LoadContext,
@@ -14,7 +23,7 @@ function requirementsWhere(
     .flatMap((folder) =>
       ["", "roles", "collections"].flatMap((part) => findYaml(join(folder, part), "requirements") ?? []),
     )
-    .find((each) => fits(readFileSync(each, "utf8")));
+    .find((each) => fits(entriesOf(each)));
   return file && relative(cwd, file);
 }
 

@@ -8,7 +8,7 @@
 export const kindMark = "__provision_kind";
 
 /**
- * It begins every program that runs Ansible's plugins, and leaves `files`, `say`, `sent`, `received` and `use_vault`.
+ * It begins every program that runs Ansible's plugins, and leaves `files`, `say`, `sent`, `received`, `written` and `use_vault`.
  * Python looks for what is imported in the current folder first, which may be anybody's: that ends before the first import.
  */
 export const kindsProgram = String.raw`
@@ -54,6 +54,20 @@ def members(named):
         if isinstance(member, list) and not callable(member[0]) and not isinstance(member[0], type(named)): yield name, member[0]
 
 kept, more_kinds = {}, {}
+
+if is_new: as_template, as_data = template.trust_as_template, lambda value: value
+else:
+    from ansible.utils.unsafe_proxy import wrap_var as as_data
+    as_template = str
+
+def written(value):
+    if isinstance(value, str): return as_template(value)
+    if isinstance(value, list): return [written(v) for v in value]
+    if not isinstance(value, dict): return value
+    if list(value) == ['__ansible_unsafe']: return as_data(value['__ansible_unsafe'])
+    return {k: written(v) for k, v in value.items()}
+
+more_kinds['data'] = as_data
 
 class Shared:
     def __init__(self, number, value): self.number, self.value = number, value

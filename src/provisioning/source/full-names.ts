@@ -5,3 +5,7 @@ export const withoutBuiltin = (name: string): string => name.replace(/^ansible\.
 
 /** `ufw` of `community.general.ufw`. */
 export const lastName = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
+
+/** What errors call a module: one that is built in may have several names (`yum`, `dnf`), and the task knows one. */
+export const calledAs = (module: string, written: string): string =>
+  /^\w+$/.test(module) ? lastName(written) : module;

@@ -7,20 +7,21 @@
  */
 
 /**
- * $1 the group, $2 the shell. `frames` are the shell and its subshells around a step, which hold its streams as 5 and 6,
+ * $1 the group, $2 the shell. Frames are the shell and its subshells around a step, which hold its streams as 5 and 6,
  * also when the shell is dead. Who is found is stopped, or it could fork behind the search; but not the shell and those
- * above it, since su and sudo would stop with it, and may be out of reach.
+ * above it, since su and sudo would stop with it, and may be out of reach. Open files are known by their links alone: a test
+ * of the file itself would never return from a dead NFS mount.
  */
 const ofCommandSh = `group=$1 shell=$2 found= above=
 member() { read -r line </proc/$1/stat && set -- \${line##*) } && parent=$2 && [ "$3" = $group ]; }
 among() { case " $2 " in *" $1 "*) ;; *) return 1;; esac; }
-piped() { [ -p $1 ] || [ -S $1 ]; }
+piped() { [ -h /proc/$1/fd/$2 ] && pipe=$(readlink /proc/$1/fd/$2) && case $pipe in pipe:*|socket:*) ;; *) return 1;; esac; }
+frame() { for n in 0 1 2; do ! piped $1 $n || streams="$streams $pipe"; done; }
 belongs() {
-if piped /proc/$1/fd/5 && piped /proc/$1/fd/6 && [ /proc/$1/fd/2 -ef /proc/$1/fd/6 ]; then frames="$frames $1"; return; fi
+if piped $1 5 && piped $1 6 && sixth=$pipe && piped $1 2 && [ "$pipe" = "$sixth" ]; then frame $1; return; fi
 among $1 "$before" || among "$parent" "$shell $found" && return
-for out in /proc/$1/fd/1 /proc/$1/fd/2; do piped $out || continue
-for frame in $frames; do for n in 0 1 2; do [ $out -ef /proc/$frame/fd/$n ] && return; done; done; done; return 1; }
-search() { before=$found found= frames=$shell round=0
+for n in 1 2; do piped $1 $n && among "$pipe" "$streams" && return; done; return 1; }
+search() { before=$found found= streams= round=0; frame $shell
 while [ $((round += 1)) -le 20 ]; do known=$found
 for p in $(grep -ls ") . [0-9]* $group " /proc/[0-9]*/stat); do p=\${p#/proc/}; p=\${p%/stat}
 ! among $p "$shell $above $found" && member $p && belongs $p && { kill -STOP $p; found="$found $p"; }; done

@@ -1,6 +1,13 @@
 /** The Jinja in a value, a text or a file, evaluated with the variables that are seen there. */
 import { ProvisionError, type Span } from "../../base/errors.ts";
-import { isJsonObject, type JsonObject, type JsonValue, objectOfPairs, pairsIn } from "../../base/json.ts";
+import {
+  Float,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  objectOfPairs,
+  pairsIn,
+} from "../../base/json.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { bareValue, holds, renderedHolds, renderedValue } from "./conditions.ts";
 import type { Syntax } from "./expressions/lexer.ts";
@@ -74,9 +81,19 @@ export const evaluateCondition = (
 export const evaluateArgument = (text: string, args: SourceNode, context: RenderContext): boolean =>
   text === "" || run(context, (renderer) => renderedHolds(renderer, text, args), args.span);
 
-/** The same for an expression: `var` of `debug`. */
+/** The same for an expression: `var` of `debug`. As in braces, only a name alone comes to a number. */
 export const valueOfArgument = (text: string, args: SourceNode, context: RenderContext): JsonValue =>
-  run(context, (renderer) => toData(renderedValue(renderer, text, args)), args.span);
+  run(
+    context,
+    (renderer) => {
+      const value = renderedValue(renderer, text, args);
+      const isNumber = typeof value === "number" || value instanceof Float;
+      return isNumber && context.settings?.native !== true && /\W/.test(text.trim())
+        ? str(value)
+        : toData(value);
+    },
+    args.span,
+  );
 
 export interface TemplateFileRequest {
   readonly text: string;

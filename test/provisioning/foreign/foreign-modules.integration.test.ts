@@ -283,12 +283,17 @@ describe.skipIf(because(whyNoAnsible))("a host without Python", () => {
     ]);
   });
 
-  test("nor can an environment of pip be made, which a job that nobody can ask after warns of", async () => {
+  test("nor can an environment of pip be made, also by a job that nobody waits for", async () => {
     const pip = 'pip: {name: x, virtualenv: "{{ d }}/v"}';
     const ran = await run(ignored(pip, `${pip}, async: 9, poll: 0`), host);
     // Where there is a virtualenv, that speaks of an interpreter.
-    expect(told(ran)).toMatchObject([{ stderr: expect.stringMatching(/python3-venv|interpreter/) }]);
-    expect(warnings(ran)).toEqual([expect.stringContaining("the job has failed already on a: Cannot make")]);
+    const failure = { stderr: expect.stringMatching(/python3-venv|interpreter/) };
+    expect(told(ran)).toMatchObject([failure, failure]);
+  });
+
+  test("a job that has failed at once, and that nobody can ask after, is warned of", async () => {
+    const ran = await run(ignored("pip: {name: x, chdir: /no/folder}, async: 9, poll: 0"), host);
+    expect(warnings(ran)).toEqual([expect.stringContaining("the job has failed already on a: there is no")]);
   });
 
   test.each(["echo", "wrap"])("a plan is unsure of %s behind a change, and warns once", async (name) => {

@@ -35,7 +35,14 @@ test.each([
     "install community.general --upgrade",
   ],
   ["ansible.builtin.dnf5", undefined, "/ansible", "/ansible does not have it", "pipx install ansible-core"],
-  ["community.general.git_confg", undefined, "/ansible", "has no module", 'write "git_config"'],
+  [
+    "community.general.git_confg",
+    undefined,
+    "/ansible",
+    "has no module",
+    'write "community.general.git_config"',
+  ],
+  ["ansible.legacy.mine", undefined, "/ansible", "nor installed", "library/mine.py"],
   ["community.crypto.x", undefined, "/ansible", "is not installed", "install community.crypto"],
 ])("%s (gone: %s, Ansible in %s): %s", (name, gone, ansible, refused, fix) => {
   const module = missingModule(name, gone, places(ansible));

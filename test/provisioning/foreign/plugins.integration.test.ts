@@ -1,6 +1,6 @@
 /** Plugins in Python on the controller, called by a real Ansible. */
 
-import { chmodSync } from "node:fs";
+import { chmodSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { ProvisionError } from "../../../src/base/errors.ts";
 import { runCommandLine } from "../../../src/cli/main.ts";
@@ -260,7 +260,9 @@ class InventoryModule(BaseInventoryPlugin, Cacheable):
     def parse(self, inventory, loader, path, cache=True):
         super().parse(inventory, loader, path)
         self._read_config_data(path)
-        if not cache or not self._cache.get('k'): self._cache['k'] = open('${dir}/machine').read()
+        if not cache or not self._cache.get('k'):
+            self._cache['k'] = open('${dir}/machine').read()
+            print('asked', file=open('${dir}/asked', 'a'))
         inventory.add_host(self._cache['k'].strip())
 `;
       const show = `{${say("'is_' ~ groups.all | join")}}`;
@@ -270,14 +272,31 @@ class InventoryModule(BaseInventoryPlugin, Cacheable):
         machine: "a",
         "inventory_plugins/cloud.py": cloud,
         "cloud.yml": `{plugin: cloud, cache: true, cache_plugin: jsonfile, cache_connection: ${dir}/kept}`,
+        "groups.yml": "plugin: constructed",
         "grow.yml": site(`${show}, ${make("b")}, {meta: refresh_inventory}, ${show}, ${make("c")}`),
         "show.yml": site(show),
       };
       await run([], { folder: dir, files });
       let said = "";
       for (const words of ["grow.yml", "show.yml", "show.yml --flush-cache"])
-        said += await typed("", `-i cloud.yml ${words}`);
+        said += await typed("", `-i cloud.yml -i groups.yml ${words}`);
       expect(said.match(/\bis_\w+/g)).toEqual(["is_a", "is_b", "is_b", "is_c"]);
+      // Not once more for the source behind it.
+      expect(readFileSync(`${dir}/asked`, "utf8")).toBe("asked\n".repeat(3));
+    });
+
+    test("with use_extra_vars it sees those of -e, and else none", async () => {
+      const made = (name: string, uses: boolean) =>
+        `{plugin: constructed, use_extra_vars: ${uses}, compose: {${name}: "(n + 1) ~ stage"}}`;
+      const files = {
+        "with.yml": made("seen", true),
+        "without.yml": made("unseen", false),
+        "extra.yml": "{n: 1, base: prod, stage: '{{ base }}'}",
+        "show.yml": `- {hosts: all, gather_facts: false, tasks: [{${say("'is_' ~ seen ~ (unseen is defined)")}}]}`,
+      };
+      await run([], { folder: dir, files });
+      const words = "-c local -i a, -i with.yml -i without.yml -e @extra.yml show.yml";
+      expect(await typed("", words)).toContain("is_2prodFalse");
     });
 
     test("lies in playbook_dir for status, as does what says how hosts are reached", async () => {

@@ -1,6 +1,5 @@
 /** Facts of a host, gathered with the first message, when an expression touches one, or by the module setup. */
 
-import { withKnownFacts } from "../scope/missing-facts.ts";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { nearest } from "../../../base/nearest.ts";
@@ -17,6 +16,7 @@ import { becomeOf } from "../scope/become.ts";
 import { connectionOf, planOf } from "../scope/connection-plan.ts";
 import { leavesPythonOpen } from "../scope/default-connection-variables.ts";
 import { environmentOf } from "../scope/environment.ts";
+import { withKnownFacts } from "../scope/missing-facts.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import { hostVariables, steeringVariables } from "../scope/variable-layers.ts";
 import type { HostState, PlayFacts } from "../state/host-state.ts";

@@ -1,12 +1,12 @@
 /** Includes that cannot be carried out: counted, shown and, where a task would be, forgiven. */
 
-import { withKnownFacts } from "../scope/missing-facts.ts";
 import { fileAndLine } from "../../../base/errors.ts";
 import type { IncludeRole, IncludeTasks } from "../../playbook/model.ts";
 import { setVariable } from "../../vars/variable.ts";
 import type { TaskStatus } from "../api/events.ts";
 import { leaveFailed, leaveUnrendered } from "../handlers/only-owed.ts";
 import { flagOf } from "../scope/keyword-values.ts";
+import { withKnownFacts } from "../scope/missing-facts.ts";
 import { taskTitle } from "../scope/task-titles.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";

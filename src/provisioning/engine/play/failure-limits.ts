@@ -1,6 +1,7 @@
 /** Failures of some hosts that end the play for all. */
-import { withFacts } from "../facts/retry-with-facts.ts";
+
 import type { Inherited } from "../../playbook/model.ts";
+import { withFacts } from "../facts/retry-with-facts.ts";
 import { flagOf, maxFailPercentage } from "../scope/keyword-values.ts";
 import { haltPlay } from "../state/halt-play.ts";
 import type { HostState } from "../state/host-state.ts";

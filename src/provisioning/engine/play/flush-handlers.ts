@@ -3,9 +3,9 @@
  * it was notified (rule: handlers at the flush).
  */
 
-import { withFacts } from "../facts/retry-with-facts.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { Block } from "../../playbook/model.ts";
+import { withFacts } from "../facts/retry-with-facts.ts";
 import { paying } from "../handlers/only-owed.ts";
 import { owesEarlier, showOwed } from "../handlers/owed-handlers.ts";
 import { forgetOwed, notesAwaiting, paidBy } from "../handlers/owed-notes.ts";

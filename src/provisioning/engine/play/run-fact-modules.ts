@@ -1,6 +1,7 @@
 /** Modules that gather facts besides setup (`facts_modules`) run before the first task of a play that gathers. */
-import { withFacts } from "../facts/retry-with-facts.ts";
+
 import { namesIn } from "../facts/gather-keywords.ts";
+import { withFacts } from "../facts/retry-with-facts.ts";
 import { hostVariables } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";

@@ -2,7 +2,7 @@
  * include_tasks and include_role, which are read at their turn. Hosts that include the same with the same variables go
  * through it together.
  */
-import { runsOnce } from "../task/runs-once.ts";
+
 import { compact } from "../../../base/compact.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import { exitCodes } from "../../../base/exit-codes.ts";
@@ -32,7 +32,6 @@ import { limits } from "../api/run-limits.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { notePaid } from "../handlers/only-owed.ts";
 import { importedHandlers, includedHandlers, unknownAmong, withEntries } from "../handlers/play-handlers.ts";
-import { flagOf } from "../scope/keyword-values.ts";
 import { itemsUnlessSkipped } from "../scope/loop-items.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
 import { checkTags, hasChosenTags } from "../scope/render-and-choose-tags.ts";
@@ -43,14 +42,9 @@ import type { HostPoint, Point, RunStatements } from "../state/hosts-at-statemen
 import { importedRoles } from "../state/imported-role-vars.ts";
 import type { PlayState } from "../state/play-state.ts";
 import { noteRole, noteRoleEnd, withoutRole } from "../state/roles-done.ts";
-import {
-  conditionsOf,
-  enter,
-  enterRole,
-  keyword,
-  type StatementContext,
-} from "../state/statement-context.ts";
+import { conditionsOf, enter, enterRole, type StatementContext } from "../state/statement-context.ts";
 import { mayHaveNoLog } from "../task/no-log.ts";
+import { runsOnce } from "../task/runs-once.ts";
 import { skippedOutcome, unmetCondition } from "../task/task-outcome.ts";
 import { UnmadeReads } from "../task/unmade-results.ts";
 import { failInclude, failTask, tellUnsure } from "./fail-include.ts";

@@ -3,9 +3,9 @@
  * with their rescue and always, are gone through here. One task on its hosts is task/run-task.ts.
  */
 
-import { withFacts } from "../facts/retry-with-facts.ts";
 import type { Block, Statement, Task } from "../../playbook/model.ts";
 import { setVariable } from "../../vars/variable.ts";
+import { withFacts } from "../facts/retry-with-facts.ts";
 import { leftOwed } from "../handlers/only-owed.ts";
 import { wholeNumberOf } from "../scope/keyword-values.ts";
 import { renewPlayVarsFiles } from "../scope/read-vars-files.ts";
@@ -82,7 +82,9 @@ async function runBlock(play: PlayState, block: Block, point: Point): Promise<vo
   const [first] = hosts;
   const { rolling } = block;
   if (rolling === undefined || first === undefined) return runOnce(play, block, point);
-  const size = await withFacts(play, async () => wholeNumberOf(rolling, { play, host: first, around }, "rolling"));
+  const size = await withFacts(play, async () =>
+    wholeNumberOf(rolling, { play, host: first, around }, "rolling"),
+  );
   const work = (wave: readonly HostState[]): Promise<void> => runOnce(play, block, { ...point, hosts: wave });
   await inWaves(play, { hosts, size, title: block.name, work });
 }

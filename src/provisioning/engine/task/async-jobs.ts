@@ -164,12 +164,12 @@ export function forgotten(
   { module, noLog, target }: PreparedTask,
   outcome: TaskOutcome,
   { jobId, isDetached }: TaskJob,
-  { acted, lack }: ModuleOutcome,
+  { acted, lack, lacksPython }: ModuleOutcome,
 ): TaskOutcome {
   const goesOn = isDetached && acted;
   // A module of others that cannot be started is no job, and one of ours may yet be handed on to such a one.
   const isNoJob = (module.judgesItself === true && !acted) || (lack && task.findStandIn?.()) !== undefined;
-  if (outcome.failed && (goesOn || isNoJob)) return outcome;
+  if (outcome.failed && (goesOn || isNoJob || lacksPython)) return outcome;
   // Without its id nobody can ask.
   if (outcome.failed && task.register === undefined) {
     const why = noLog || outcome.failure === undefined ? "" : `: ${outcome.failure.message}`;

@@ -14,7 +14,7 @@ import { detailsOfIssues, wordsOfIssues } from "../../module-kit/argument-words.
 import { textNames } from "../../module-kit/arguments.ts";
 import type { AnyModule, ModuleContext, TaskCall } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
-import { lastName } from "../../source/full-names.ts";
+import { calledAs, lastName } from "../../source/full-names.ts";
 import type { SourceNode } from "../../source/node.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import { omitPlaceholder } from "../../vars/expressions/omit-placeholder.ts";
@@ -229,7 +229,7 @@ function objectOf(value: JsonValue, task: Task): JsonObject {
   if (isJsonObject(value)) return value;
   throw new ProvisionError({
     code: "bad-argument",
-    action: `read the arguments of "${task.module}"`,
+    action: `read the arguments of "${calledAs(task.module, task.action)}"`,
     state: `they are ${JSON.stringify(value)}`,
     span: task.span,
     why: "arguments are a mapping of names to values; in key=value, a value with blanks needs quotes",
@@ -248,13 +248,14 @@ interface Issue {
 export function badArguments(task: Task, title: string, issues: readonly Issue[]): ProvisionError {
   // What seems to be missing besides was most likely given under the wrong name.
   const unknown = issues.some(({ code }) => code === "unrecognized_keys") ? task.unknownArguments : [];
+  const called = calledAs(task.module, task.action);
   const others = issues.map((issue) => {
     const name = String(issue.path[0] ?? issue.keys?.[0] ?? "");
     const { fix } = (issue.params ?? {}) as Pick<ArgumentProblem, "fix">;
     const isUnknown = issue.code === "unrecognized_keys";
     const ofArgument = isUnknown
-      ? `module "${task.module}" has no argument "${name}"`
-      : `argument "${name}" of "${task.module}" ${issue.message}`;
+      ? `module "${called}" has no argument "${name}"`
+      : `argument "${name}" of "${called}" ${issue.message}`;
     return new ProvisionError({
       code: isUnknown ? "unknown-argument" : "bad-argument",
       action: `read task "${title}"`,
@@ -319,6 +320,7 @@ export function moduleContext(
       },
     },
     check,
+    isUnsure: check && prepared.target.isUnsure,
     diff,
     sources: readSources(requests ?? {}, search, variables),
     now: point.play.run.startedAtMs,

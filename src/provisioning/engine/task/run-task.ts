@@ -3,7 +3,6 @@
  * returns (rule: lockstep).
  */
 
-import { runsOnce } from "./runs-once.ts";
 import pLimit, { type LimitFunction } from "p-limit";
 import { fileAndLine, ProvisionError } from "../../../base/errors.ts";
 import { forEachAtMost } from "../../../base/for-each-at-most.ts";
@@ -30,6 +29,7 @@ import { expireAfter, hasRun } from "./far-reaching-tasks.ts";
 import { isMetaOfPlay, type MetaRequest, tellMeta } from "./meta-requests.ts";
 import { censored, hasNoLog, mayHaveNoLog } from "./no-log.ts";
 import { isItemIgnored, runTaskOnHost } from "./run-task-on-host.ts";
+import { runsOnce } from "./runs-once.ts";
 import { type ItemOutcome, skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 /** These modules run once for all hosts, and only the first host gets their result. */
@@ -83,7 +83,9 @@ class TaskRun {
     const { hosts, around } = this.#point;
     const startedAt = run.clock.monotonic();
     // As in Ansible, run_once says nothing to a meta action.
-    const once = this.#task.module !== "meta" && (await runsOnce({ play: this.#play, host: first, around, task: this.#task }));
+    const once =
+      this.#task.module !== "meta" &&
+      (await runsOnce({ play: this.#play, host: first, around, task: this.#task }));
     if (once && this.#play.inStep === undefined)
       run.tell("run_once counts only under strategy linear: every host runs this task", this.#task.span);
     const group = once || isForFirstHost(this.#play, this.#task) ? [first] : hosts;

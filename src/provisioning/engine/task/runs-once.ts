@@ -14,6 +14,9 @@ export async function runsOnce(point: HostPoint): Promise<boolean> {
   const value = await withFacts(play, async () => keywordValue(point, "runOnce", variablesOf(point)));
   const isMeant = isTrue(value);
   if (isMeant || typeof value !== "string" || value === "") return isMeant;
-  play.run.tell("run_once is a text, and any text counts as true: only one host runs this (| bool?)", node.span);
+  play.run.tell(
+    "run_once is a text, and any text counts as true: only one host runs this (| bool?)",
+    node.span,
+  );
   return true;
 }

@@ -24,6 +24,7 @@ while True:
 
 /** $1 a virtual environment, $2 the pip that was asked for, $3 the Python of the host, $4 the folder. */
 const findSh = `cd -- "$4" || exit 6; ${modulePathSh}; y=
+if [ -n "$3" ]; then command -v "$3"; else command -v python3 || command -v python; fi >/dev/null || echo no python
 if [ -n "$1" ]; then [ -e "$1/bin/activate" ] || exit 5; y=$1/bin/python
   for p in "$1/bin/pip3" "$1/bin/pip"; do [ ! -x "$p" ] || { set -- "$p"; break; }; done; [ $# = 1 ] || exit 7
 elif [ -n "$2" ]; then command -v "$2" >/dev/null || exit 7; set -- "$2"
@@ -33,7 +34,7 @@ fi
 export LC_ALL=C PIP_DISABLE_PIP_VERSION_CHECK=1`;
 /**
  * Prints "word …" for each word by which pip is called, name==version of what is installed, and "incomplete NAME". A
- * Python before 3.8 leaves the list to pip. Code 5: no environment, 6: no folder, 7: no pip.
+ * Python before 3.8 leaves the list to pip. "no python": the host lacks its own. Code 5: no environment, 6: no folder, 7: no pip.
  */
 export const listPackagesSh = `${findSh}; printf 'word %s\\n' "$@"
 if [ -n "$y" ] && "$y" -c '${listPython}' 2>/dev/null; then exit 0; fi

@@ -104,7 +104,8 @@ const run = (why: string, argv: readonly string[]): Step => ({ do: "run", why, a
 const noGroup = (name: string) =>
   told(`there is no group "${name}" on the host`, `Group ${name} does not exist`);
 
-export function planUser(args: UserArgs, state: UserState): Plan {
+/** `mayGetGroups`: a plan has left out tasks that may make them. The user is to change either way. */
+export function planUser(args: UserArgs, state: UserState, mayGetGroups = false): Plan {
   const { name } = args;
   if (state.distrust !== "") return refuse(state.distrust);
   if (args.state === "absent") {
@@ -112,12 +113,11 @@ export function planUser(args: UserArgs, state: UserState): Plan {
     const steps = state.user.exists ? [run(`remove the user ${name}`, ["userdel", ...flags, name])] : [];
     return { steps, diffs: [] };
   }
-  if (args.group !== undefined && state.groupName === "") {
-    return refuse(noGroup(args.group));
-  }
-  const [unknown] = state.unknownGroups;
-  if (unknown !== undefined) return refuse(noGroup(unknown));
-  const main = state.user.exists ? modify(args, state) : create(args, state);
+  const unknown = args.group !== undefined && state.groupName === "" ? args.group : state.unknownGroups[0];
+  if (unknown !== undefined && !mayGetGroups) return refuse(noGroup(unknown));
+  const main = (state.user.exists ? modify(args, state) : create(args, state)).map((step) =>
+    unknown === undefined ? step : { ...step, why: `${step.why}, once there is a group "${unknown}"` },
+  );
   const steps = [
     ...main,
     ...passwordSteps(args, state),
@@ -196,7 +196,7 @@ function differences(args: UserArgs, state: UserState): readonly Difference[] {
   compare("uid", user.uid, args.uid, ["-u", String(args.uid), ...unique]);
   // Several groups may have one number.
   if (args.group !== undefined && state.groupId !== String(user.gid)) {
-    compare("group", user.primaryGroup, state.groupName, ["-g", args.group]);
+    compare("group", user.primaryGroup, state.groupName || args.group, ["-g", args.group]);
   }
   const groups = wantedGroups(args, state);
   if (groups !== undefined) {

@@ -1,0 +1,14 @@
+/** A user of a group that the plan would make first. */
+import { expect, test } from "vitest";
+import { planned } from "./tried.ts";
+
+const lacksGroup = { "script 0": { stdout: "host web1\n" } };
+
+test.each([
+  [true, ['make the user carol, once there is a group "admins"'], undefined],
+  [false, [], 'there is no group "admins" on the host'],
+])("behind changes that were left out: %s", async (isUnsure, steps, fail) => {
+  const context = { check: true, isUnsure };
+  const { plan } = await planned("user", { name: "carol", group: "admins" }, lacksGroup, { context });
+  expect([plan.steps.slice(0, 1).map(({ why }) => why), plan.fail]).toEqual([steps, fail]);
+});
