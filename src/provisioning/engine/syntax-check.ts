@@ -351,7 +351,7 @@ const unavailable = (task: Task, { refused, fix }: Refusal): ProvisionError =>
   });
 
 const titleOf = (task: Task): string =>
-  task.name?.kind === "scalar" ? String(task.name.value) : task.module;
+  task.name?.kind === "scalar" ? String(task.name.value) : task.action;
 
 /** Undefined if anything in it is a template, or encrypted. */
 function staticValue(node: SourceNode): JsonValue | undefined {

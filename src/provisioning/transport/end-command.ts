@@ -15,16 +15,19 @@
 const ofCommandSh = `group=$1 shell=$2 found= above=
 member() { read -r line </proc/$1/stat && set -- \${line##*) } && parent=$2 && [ "$3" = $group ]; }
 among() { case " $2 " in *" $1 "*) ;; *) return 1;; esac; }
-piped() { [ -h /proc/$1/fd/$2 ] && pipe=$(readlink /proc/$1/fd/$2) && case $pipe in pipe:*|socket:*) ;; *) return 1;; esac; }
+look() { members= links=/proc/$shell/fd/[012]
+for p in $(grep -ls ") . [0-9]* $group " /proc/[0-9]*/stat); do p=\${p#/proc/}; p=\${p%/stat}
+members="$members $p" links="$links /proc/$p/fd/[01256]"; done
+pipes=$(QUOTING_STYLE=literal ls -dln $links | sed -n 's|.* /proc/\\([0-9]*\\)/fd/\\(.\\) -> [a-z]*:\\[\\([0-9]*\\)]$|\\1/\\2=\\3|p'); }
+piped() { for pipe in $pipes; do case $pipe in $1/$2=*) pipe=\${pipe#*=}; return 0;; esac; done; return 1; }
 frame() { for n in 0 1 2; do ! piped $1 $n || streams="$streams $pipe"; done; }
 belongs() {
 if piped $1 5 && piped $1 6 && sixth=$pipe && piped $1 2 && [ "$pipe" = "$sixth" ]; then frame $1; return; fi
 among $1 "$before" || among "$parent" "$shell $found" && return
 for n in 1 2; do piped $1 $n && among "$pipe" "$streams" && return; done; return 1; }
-search() { before=$found found= streams= round=0; frame $shell
-while [ $((round += 1)) -le 20 ]; do known=$found
-for p in $(grep -ls ") . [0-9]* $group " /proc/[0-9]*/stat); do p=\${p#/proc/}; p=\${p%/stat}
-! among $p "$shell $above $found" && member $p && belongs $p && { kill -STOP $p; found="$found $p"; }; done
+search() { before=$found found= streams= round=0
+while [ $((round += 1)) -le 20 ]; do known=$found; look; frame $shell
+for p in $members; do ! among $p "$shell $above $found" && member $p && belongs $p && { kill -STOP $p; found="$found $p"; }; done
 [ "$found" != "$known" ] || break; done; }
 lives() { for p in $shell $found; do kill -0 $p && return; done; }
 p=$shell; while member $p; do p=$parent; above="$above $p"; done
