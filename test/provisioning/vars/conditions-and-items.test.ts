@@ -92,7 +92,7 @@ describe("a condition", () => {
 
 test("an expression in an argument is filled in as a condition is", () => {
   const from = nodeOf(["{{ word }} + 1", "{{ evil }}"]);
-  expect(valueOfArgument("n + 1", from, context)).toBe(3);
+  expect(valueOfArgument("n + 1", from, context)).toBe("3");
   expect(valueOfArgument("{{ evil }}", from, context)).toBe("n > 0 or n");
 });
 

@@ -24,17 +24,18 @@ while True:
 
 /** $1 a virtual environment, $2 the pip that was asked for, $3 the Python of the host, $4 the folder. */
 const findSh = `cd -- "$4" || exit 6; ${modulePathSh}; y=
-if [ -n "$3" ]; then command -v "$3"; else command -v python3 || command -v python; fi >/dev/null || echo no python
-if [ -n "$1" ]; then [ -e "$1/bin/activate" ] || exit 5; y=$1/bin/python
+own=$3; lack() { { command -v "\${own:-python3}" || command -v "\${own:-python}"; } >/dev/null || echo no python; exit $1; }
+if [ -n "$1" ]; then [ -e "$1/bin/activate" ] || lack 5; y=$1/bin/python
   for p in "$1/bin/pip3" "$1/bin/pip"; do [ ! -x "$p" ] || { set -- "$p"; break; }; done; [ $# = 1 ] || exit 7
-elif [ -n "$2" ]; then command -v "$2" >/dev/null || exit 7; set -- "$2"
+elif [ -n "$2" ]; then command -v "$2" >/dev/null || lack 7; set -- "$2"
 else for p in "$3" /usr/bin/python3 python3; do [ -n "$p" ] && "$p" -c '${leaveFolderPython}; import pip' 2>/dev/null && break; p=; done
-  if [ -n "$p" ]; then y=$p; set -- "$p" -m pip; else p=$(command -v pip3 || command -v pip) || exit 7; set -- "$p"; fi
+  if [ -n "$p" ]; then y=$p; set -- "$p" -m pip; else p=$(command -v pip3 || command -v pip) || lack 7; set -- "$p"; fi
 fi
 export LC_ALL=C PIP_DISABLE_PIP_VERSION_CHECK=1`;
 /**
  * Prints "word …" for each word by which pip is called, name==version of what is installed, and "incomplete NAME". A
- * Python before 3.8 leaves the list to pip. "no python": the host lacks its own. Code 5: no environment, 6: no folder, 7: no pip.
+ * Python before 3.8 leaves the list to pip. Code 5: no environment, 6: no folder, 7: no pip; with 5 and 7 it
+ * says "no python" if that is missing too.
  */
 export const listPackagesSh = `${findSh}; printf 'word %s\\n' "$@"
 if [ -n "$y" ] && "$y" -c '${listPython}' 2>/dev/null; then exit 0; fi
