@@ -49,11 +49,11 @@ describe("an argument that is a condition", () => {
 });
 
 test.each<[string, JsonValue]>([
-  ["n + 1", 3],
+  ["n + 1", "3"],
   ["{{ rule }}", true],
   ["{{ word }}", 2],
   ["{{ evil }}", "n > 0 or n"],
-  ["{{ said }} + n", 11],
+  ["{{ said }} + n", "11"],
 ])("an argument that is the expression %s is %j", (template, wanted) => {
   expect(valueOfArgument(rendered(template), argument(template), context)).toEqual(wanted);
 });
