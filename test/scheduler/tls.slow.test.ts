@@ -504,7 +504,7 @@ describe.skipIf(because(whyNoZooKeeper))("a cluster that goes back to plain text
     // Whoever leads already, may write before that.
     await after.setData("/old/state/app", Buffer.from("2"));
     takeOverNodes(after, "/old", (line) => expect.fail(line));
-    await vi.waitFor(async () => expect((await after.getAcl("/")).acl).toEqual(openAcl));
+    await expect.poll(async () => (await after.getAcl("/")).acl).toEqual(openAcl);
     for (const path of ["/old", "/old/state", "/old/state/app"])
       expect((await after.getAcl(path)).acl).toEqual(openAcl);
     await Promise.all([before.close(), after.close()]);

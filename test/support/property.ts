@@ -10,4 +10,16 @@ const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
 if (told !== undefined) fc.configureGlobal({ seed: Number(told) });
 else if (!isLong) fc.configureGlobal({ seed: 1 });
 
+/**
+ * Gives what a property calls at the start of each sample: it ends the search once the time is over. The option
+ * interruptAfterTimeLimit would cut a sample off, and fails the test where a busy machine has not got through the first.
+ */
+export function searchingFor(limitMs: number): () => void {
+  let endsAt: number | undefined;
+  return () => {
+    endsAt ??= performance.now() + limitMs;
+    if (performance.now() > endsAt) throw new fc.PreconditionFailure(true);
+  };
+}
+
 export default fc;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { because } from "../../support/because.ts";
 import { isUnnoticed } from "../../support/lost-connections.ts";
-import fc from "../../support/property.ts";
+import fc, { searchingFor } from "../../support/property.ts";
 import { randomLosses, randomPlaybook } from "../../support/random-playbooks.ts";
 import { end } from "../../support/run-random.ts";
 import { canMakeWorlds } from "../../support/small-world.ts";
@@ -14,15 +14,14 @@ import { canMakeWorlds } from "../../support/small-world.ts";
 const isLong = process.env["PROVISION_TEST_LONG"] !== undefined;
 const timeLimitMs = isLong ? 300_000 : 8_000;
 const most = isLong ? 12 : 7;
-const bounds = {
-  numRuns: 100_000,
-  interruptAfterTimeLimit: timeLimitMs,
-};
+const bounds = { numRuns: 100_000 };
 
 describe.skipIf(because(!canMakeWorlds() && "they need namespaces of their own"))("random playbooks", () => {
   test("asking ahead gives the same result as one by one", { timeout: timeLimitMs * 4 }, async () => {
+    const endIfLate = searchingFor(timeLimitMs);
     await fc.assert(
       fc.asyncProperty(randomPlaybook(most), async (each) => {
+        endIfLate();
         expect(await end(each, true)).toEqual(await end(each, false));
       }),
       bounds,
@@ -32,8 +31,10 @@ describe.skipIf(because(!canMakeWorlds() && "they need namespaces of their own")
   test("a connection that is lost is told, or makes no difference at all", {
     timeout: timeLimitMs * 4,
   }, async () => {
+    const endIfLate = searchingFor(timeLimitMs);
     await fc.assert(
       fc.asyncProperty(randomPlaybook(most), randomLosses, async (each, losses) => {
+        endIfLate();
         const lost = await end(each, true, losses);
         if (isUnnoticed(lost)) expect(lost).toEqual(await end(each, false));
         else expect(lost.exit).toBe(4);

@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import fc from "../../support/property.ts";
+import fc, { searchingFor } from "../../support/property.ts";
 import { newFolder, outcomes, runText } from "../../support/run-playbook.ts";
 
 const { constantFrom: oneOf } = fc;
@@ -144,15 +144,16 @@ const timeLimitMs = Number(process.env["LOOPS_MS"] ?? (isLong ? 600_000 : 10_000
 
 test("a loop in few messages ends as one by one", { timeout: timeLimitMs * 4 }, async () => {
   let runs = 0;
+  const endIfLate = searchingFor(timeLimitMs);
   await fc.assert(
     fc.asyncProperty(cases, async (each) => {
+      endIfLate();
       runs++;
       expect(await end(each, true)).toEqual(await end(each, false));
     }),
     {
       examples: found.map((each) => [each]),
       numRuns: 100_000,
-      interruptAfterTimeLimit: timeLimitMs,
     },
   );
   console.log(`${runs} loops`);

@@ -210,8 +210,8 @@ class ActionModule(ActionBase):
 });
 
 describe("modules in other languages", () => {
-  const inSh = `#!/bin/sh\n. "$1"\nprintf '{"changed": true, "said": "%s"}' "$text"\n`;
-  const inJson = `#!/bin/sh\n# WANT_JSON\nprintf '{"changed": false, "told": %s}' "$(cat "$1")"\n`;
+  const inSh = `#!/bin/sh\n. "$1"\nprintf '{"changed": true, "said": "%s", "file": "%s"}' "$text" "$1"\n`;
+  const inJson = `#!/bin/sh\n# WANT_JSON\nprintf '{"changed": false, "told": %s, "file": "%s"}' "$(cat "$1")" "$1"\n`;
 
   test("get a file with key=value, or JSON, and nothing of it stays", async () => {
     const ran = await run(
@@ -223,9 +223,9 @@ describe("modules in other languages", () => {
       { files: { "library/old": inSh, "library/json.sh": inJson } },
     );
     expect(shown(ran)).toEqual(["a: r.said: it's $HOME", "a: 1 two"]);
-    // Other tests have theirs there for a moment.
-    const left = () => spawnSync("sh", ["-c", "ls /dev/shm/provision.* 2>/dev/null"]).stdout.toString();
-    await vi.waitFor(() => expect(left()).toBe(""), { timeout: 20_000 });
+    // Other tests have theirs in the same folder, and one that was killed leaves its own.
+    const given = JSON.stringify(ran.events).match(/\/dev\/shm\/provision\.\w+/g) ?? [];
+    expect([new Set(given).size, given.filter((file) => existsSync(file))]).toEqual([2, []]);
   });
 
   test("check mode does not run them: nobody knows whether they heed it", async () => {

@@ -141,6 +141,8 @@ test("proxies of the environment are used, unless no_proxy names the address", a
       upstream.write(head);
       upstream.pipe(client).pipe(upstream);
     });
+    // Either end may hang up while the other still says its goodbye of TLS.
+    for (const socket of [client, upstream]) socket.on("error", () => undefined);
   });
   const proxy = await listening(proxyServer);
   const env = { http_proxy: `http://user:pw@127.0.0.1:${proxy}`, HTTPS_PROXY: `127.0.0.1:${proxy}` };

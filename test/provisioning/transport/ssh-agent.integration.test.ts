@@ -75,6 +75,8 @@ test.each(["refuses", "hangs up"])("an agent that %s at a binding logs in and is
   const real = await agentWith("agent", "id");
   const old = createServer((socket) => {
     const behind = connect(real);
+    // Whoever asked may be gone when the agent answers.
+    for (const each of [socket, behind]) each.on("error", () => undefined);
     behind.pipe(socket).on("close", () => behind.destroy());
     socket.on("data", (bytes: Buffer) => {
       if (!bytes.includes("session-bind@")) behind.write(bytes);

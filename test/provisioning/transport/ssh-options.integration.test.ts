@@ -9,8 +9,9 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { openSession } from "../../../src/provisioning/transport/open-session.ts";
 import type { ConnectionPlan, Session } from "../../../src/provisioning/transport/session.ts";
+import { freePorts } from "../../support/zookeeper.ts";
 import { ask, brief, options } from "./sessions.ts";
-import { freePort, makeKey, type Sshd, startSshd } from "./sshd.ts";
+import { makeKey, type Sshd, startSshd } from "./sshd.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "provision-options-"));
 const file = (name: string): string => join(folder, name);
@@ -127,7 +128,7 @@ describe("with a plain key", () => {
     const server = createServer((_, response) => response.end("from here")).listen(0, "127.0.0.1");
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
-    const there = await freePort();
+    const [there] = await freePorts(1);
     const session = await open(plain(`RemoteForward ${there} 127.0.0.1:${port}`));
     const script = `exec 3<>/dev/tcp/127.0.0.1/${there}; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; tail -n1 <&3`;
     expect(await said(session, `bash -c "${script.replaceAll('"', '\\"')}"`)).toEqual(["0:from here|"]);

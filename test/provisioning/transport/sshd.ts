@@ -20,7 +20,7 @@ export function makeKey(file: string, type = "ed25519", passphrase = ""): string
   return readFileSync(`${file}.pub`, "utf8");
 }
 
-export function freePort(): Promise<number> {
+function freePort(): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once("error", reject);

@@ -104,6 +104,8 @@ export async function startCluster(): Promise<Cluster> {
       `--zk=${zk("marathon")}`,
       "--hostname=127.0.0.1",
       `--http_port=${marathonPort}`,
+      // The HAProxy of hostile-apps.slow.test.ts listens on the usual ones, from 10000 on.
+      "--local_port_min=15000",
     ),
     daemon("haproxy-bridge", `--config=${bridge}`),
   ];

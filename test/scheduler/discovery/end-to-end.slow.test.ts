@@ -25,6 +25,8 @@ describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
   let cluster: RunningStandalone;
   let front: number;
   let service: number;
+  /** Those that a Marathon gives by itself are the same in every cluster on this machine. */
+  let otherService: number;
 
   beforeAll(async () => {
     const folder = await mkdtemp(join(tmpdir(), "provision-end-to-end-"));
@@ -39,8 +41,8 @@ describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
       log: () => undefined,
     });
     cleanups.push(() => cluster.stop({ keepTasks: false }));
-    const [frontPort = 0, appIdPort = 0, servicePort = 0] = await freePorts(3);
-    [front, service] = [frontPort, servicePort];
+    const [frontPort = 0, appIdPort = 0, servicePort = 0, otherPort = 0] = await freePorts(4);
+    [front, service, otherService] = [frontPort, servicePort, otherPort];
     const options: Omit<BridgeOptions, "reload"> = {
       marathons: [cluster.marathon.url],
       config: join(folder, "haproxy.cfg"),
@@ -51,6 +53,8 @@ describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
     await new Bridge({ ...options, reload: ["true"], loadTimeoutMs: 0 }).sync();
     const proxy = startHaproxy(options.config);
     cleanups.push(() => proxy.stop());
+    // The signal for a reload ends a HAProxy that is only just starting.
+    while ((await ask(front)) !== "status 503") await pause(20);
     const bridge = runBridge({ ...options, reload: proxy.reloadCommand });
     cleanups.push(() => bridge.stop());
   });
@@ -116,7 +120,7 @@ describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
     "an app of one instance, $of, is restarted, and no request is lost",
     async ({ healthChecks }) => {
       const cmd = `exec ${process.execPath} -e '${serve}'`;
-      const app = { id: "/one", cmd, cpus: 0.1, mem: 32, instances: 1, ports: [0], healthChecks };
+      const app = { id: "/one", cmd, cpus: 0.1, mem: 32, instances: 1, ports: [otherService], healthChecks };
       await change("PUT", "/v2/apps/one?force=true", app);
       await settled("one");
       const host = "one.example.com";

@@ -136,12 +136,7 @@ async function timesChosen(adminSocket: string, id: string): Promise<number> {
 }
 
 async function reachable(url: string): Promise<void> {
-  for (let left = 200; left > 0; left--) {
-    const answer = await requestBytes({ url, timeoutMs: 5_000 }).catch(() => undefined);
-    if (answer?.status === 200) return;
-    await pause(20);
-  }
-  throw new Error(`${url} does not answer`);
+  await expect.poll(async () => (await requestBytes({ url, timeoutMs: 5_000 })).status).toBe(200);
 }
 
 const ask = async (port: number, host = "www.example.com"): Promise<string> => {

@@ -116,8 +116,9 @@ interface Ports {
 
 const appOf = (own: Ports): fc.Arbitrary<JsonObject> => {
   const port = fc.oneof(
-    fc.constantFrom(0, 0, own.neighbour, own.front, own.appIds, 22, 80, 65_535),
-    fc.integer({ min: 1, max: 65_535 }),
+    fc.constantFrom(0, 0, own.neighbour, own.front, own.appIds, 1, 22, 80, 65_535),
+    // HAProxy does listen there: no other test has these, and the kernel gives them to nobody.
+    fc.integer({ min: 23_000, max: 26_999 }),
   );
   const path = fc.constantFrom(
     "/",

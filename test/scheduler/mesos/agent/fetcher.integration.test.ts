@@ -296,7 +296,7 @@ describe.skipIf(because(whyNotRoot))("as root", () => {
         "the disk is full",
       );
     } finally {
-      execFileSync("umount", [sandbox]);
+      execFileSync("umount", ["--lazy", sandbox]);
     }
   });
 });

@@ -109,7 +109,8 @@ test.skipIf(because(!canMount() && "they need to mount"))(
       );
       expect(read("stdout")).toMatch(/^begin\n(.*\n)*.*end\n$/);
     } finally {
-      execFileSync("umount", [base]);
+      // Lazily: the writer of the logs removes its pipes first, and ends then.
+      execFileSync("umount", ["--lazy", base]);
     }
   },
 );

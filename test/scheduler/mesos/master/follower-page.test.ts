@@ -76,7 +76,7 @@ test("the page of a framework that only an agent speaks of may load no answers a
   };
   const headers = { "Content-Type": "application/json" };
   const link = await openCall({ url: url + agentLinkPath, headers, body: JSON.stringify(hello) });
-  await vi.waitFor(async () => expect(await (await fetch(`${url}/state`)).text()).toContain("made-up"));
+  await expect.poll(async () => (await fetch(`${url}/state`)).text()).toContain("made-up");
   const answer = await fetch(`${url}/state?jsonp=steal`, { headers: { Referer: "http://evil.example/" } });
   link.destroy();
   expect(answer.status).toBe(403);
