@@ -15,6 +15,7 @@ interface Tier {
   readonly groupOrder: number;
   /** Files at a time. Tiers of one place in the order must agree on it. */
   readonly maxWorkers: number;
+  readonly setupFiles?: string[];
 }
 
 /** Vitest would keep a core for itself, which it hardly uses. */
@@ -22,7 +23,15 @@ const cores = Math.max(2, availableParallelism());
 /** Tests of real programs spend much of their time waiting: for a session to end, for a task to be drained. */
 const waitingWorkers = Math.max(3, cores);
 
-const tier = ({ name, include, exclude = [], testTimeout, groupOrder, maxWorkers }: Tier) => ({
+const tier = ({
+  name,
+  include,
+  exclude = [],
+  testTimeout,
+  groupOrder,
+  maxWorkers,
+  setupFiles = [],
+}: Tier) => ({
   // As tests of other teams import it; theirs find the bundle.
   resolve: { alias: { provision: join(import.meta.dirname, "src/cluster/rehearsal/library.ts") } },
   test: {
@@ -35,6 +44,7 @@ const tier = ({ name, include, exclude = [], testTimeout, groupOrder, maxWorkers
     expect: { poll: { timeout: 30_000 } },
     sequence: { groupOrder },
     maxWorkers,
+    setupFiles,
     // Each file has a Node of its own, and so has each daemon that a test starts: they would all compile the same anew.
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, ".cache/compiled") },
   },
@@ -72,6 +82,7 @@ export default defineConfig({
         testTimeout: 60_000,
         groupOrder: 2,
         maxWorkers: waitingWorkers,
+        setupFiles: ["./test/support/end-plugins.ts"],
       }),
       tier({
         name: "slow",
@@ -79,6 +90,7 @@ export default defineConfig({
         testTimeout: 120_000,
         groupOrder: 2,
         maxWorkers: waitingWorkers,
+        setupFiles: ["./test/support/end-plugins.ts"],
       }),
       tier({
         name: "rehearsal",
