@@ -1,7 +1,7 @@
 /** ansible.cfg: the keys in common use are read, the others are named once and ignored. */
 
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { readBounded } from "../base/read-bounded.ts";
 import type { ConnectionDefaults, GatherDefaults } from "../provisioning/engine/api/run-request.ts";
 import type { ServerSettings } from "../provisioning/galaxy/galaxy-server.ts";
 import type { LoadInventoryOptions } from "../provisioning/inventory/load-inventory.ts";
@@ -101,7 +101,9 @@ export interface AnsibleConfig {
 export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
   const file = findConfig(io);
   const values =
-    file === undefined ? new Map<string, Setting>() : parseConfig(readFileSync(file, "utf8"), file, isKnown);
+    file === undefined
+      ? new Map<string, Setting>()
+      : parseConfig(readBounded(file).toString(), file, isKnown);
   const callback = values.get("defaults.stdout_callback")?.text;
   if (callbackNamed(callback) !== undefined) values.delete("defaults.stdout_callback");
   const unused = [...values.keys()].filter((key) => !isKnown(key));

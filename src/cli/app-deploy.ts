@@ -1,12 +1,12 @@
 /** `provision app deploy FILE…`: apps of all files in one deployment, then each group in its own. */
 
-import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import type { z } from "zod";
 import { compact } from "../base/compact.ts";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { fileFix } from "../base/file-fix.ts";
+import { readBoundedAsync } from "../base/read-bounded.ts";
 import { statPath } from "../base/stat-path.ts";
 import { stripControls } from "../base/strip-controls.ts";
 import {
@@ -120,7 +120,7 @@ const withoutWarnings = (call: AppCall): AppCall => ({
 });
 
 async function readOne(file: string, io: CliIo): Promise<readonly Said[]> {
-  const bytes = file === "-" ? await io.readStdin() : await readFile(pathOf(file, io));
+  const bytes = file === "-" ? await io.readStdin() : await readBoundedAsync(pathOf(file, io));
   return readAppFile(readableText(bytes, file), file, io.env, (text, span) =>
     io.stderr(`warning: ${stripControls(`${file}:${span?.line}: ${text}`)}\n`),
   );

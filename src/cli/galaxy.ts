@@ -1,10 +1,11 @@
 /** `provision galaxy install`: roles and collections of others, where playbooks find them. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { ProvisionError, type Span } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { hideUrlPasswords } from "../base/hide-url-passwords.ts";
+import { readBounded } from "../base/read-bounded.ts";
 import { shellWords } from "../base/shell-quote.ts";
 import { statPath } from "../base/stat-path.ts";
 import { stripControls } from "../base/strip-controls.ts";
@@ -232,7 +233,7 @@ function usualFiles(io: CliIo): string[] {
 
 function read(path: string, span?: Span): string {
   try {
-    return readFileSync(path, "utf8");
+    return readBounded(path).toString();
   } catch (error) {
     throw new ProvisionError({
       code: "missing-file",

@@ -7,7 +7,6 @@ import {
   fchownSync,
   fsyncSync,
   openSync,
-  readFileSync,
   renameSync,
   rmSync,
   statSync,
@@ -17,13 +16,18 @@ import { basename, dirname, join, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { fileFix } from "../base/file-fix.ts";
 import { holdFolder, realPlace } from "../base/named-place.ts";
+import { readBounded } from "../base/read-bounded.ts";
 import { systemProblem } from "../base/system-error.ts";
+
+/** Backups are read so too, and archives that are to be vaults. */
+const mostBytes = 512 * 1024 * 1024;
 
 export function readFileBytes(name: string, cwd: string): Uint8Array {
   try {
-    return readFileSync(resolve(cwd, name));
+    return readBounded(resolve(cwd, name), mostBytes);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
+    if (code === "EFBIG") throw cause;
     if (code === "EISDIR")
       throw new ProvisionError({
         code: "bad-usage",

@@ -1,5 +1,7 @@
 /** What must be known of a host before a module of others runs there: its Python, and where archives lie. */
+
 import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
+import { oursSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
 import { modulePathSh } from "../host/task-path.ts";
 import { namedLines } from "../module-kit/answers.ts";
@@ -26,12 +28,23 @@ const roomKilobytes = 8192;
 const ownSh = `own() { case $(stat -c %u:%A -- "$1" 2>/dev/null) in "$u":d$2*) ;; *) false;; esac; }`;
 
 /**
+ * closed HOME: prints its path without links, if no other user can change a name on the way to the archives. They are
+ * written, run and imported from by their whole path, and modules keep files beside them: no look at one would last until
+ * its use. A user's own group is nobody else while it lists no other member.
+ */
+const closedSh = `closed() ( exec 2>/dev/null; cd -P -- "$1" && [ -O . ] || exit; ${oursSh}
+set -- .; for x in .provision .provision/modules; do if [ -e $x ] || [ -L $x ]; then set -- "$@" $x; fi; done
+case $(stat -c %A "$@") in *d????w*) x=$(id -un); case $(getent group "$x") in ''|*:|*:"$x") ;; *) exit 1;; esac;; esac
+firm "$@" && ours && printf '%s\\n' "$PWD" )`;
+
+/**
  * sudo may leave root with the home of somebody else, and a task may name one where all can write (HOME: /tmp). Who has no
- * home of his own, or no room there, gets a folder beside those of others; if one of them has taken its name, one with a
+ * home to himself, or no room there, gets a folder beside those of others; if one of them has taken its name, one with a
  * name that nobody can guess. An archive counts while it has the checksum that it had when it came.
  */
 const searchSh = `u=$(id -u); ${ownSh}
-home() { [ -n "$h" ] && own "$h/." '???????-'; }
+${closedSh}
+home() { [ -n "$h" ] && h=$(closed "$h"); }
 h=$HOME; home || { h=$(getent passwd "$u" | cut -d: -f6); home; } || h=
 d=$h/.provision/modules
 look() { own "$d" && [ -f "$d/$a" ] && [ -s "$d/$a" ] && [ -f "$d/$a.sum" ] || return; read -r s <"$d/$a.sum"; [ "$s" = "$(cksum <"$d/$a" 2>/dev/null)" ] && has=1; }
@@ -42,10 +55,11 @@ d=/tmp/.provision-$u; if [ -e "$d" ] || [ -L "$d" ]; then d=$(mktemp -u "$d-XXXX
 
 /**
  * The search starts four programs, and each task asks anew. So a shell notes that it has found an archive whole in the home,
- * and believes that until the archive is written to. Nobody else can make such a note: it holds the shell's secret, _m.
+ * and believes that until the archive is written to. Nobody else can make such a note: it holds the shell's secret, _m,
+ * and the folder's path without links.
  */
-const isNotedSh = `[ -O "$HOME" ] && [ -O "$d" ] && [ ! -L "$d" ] && [ -s "$d/$a" ] && [ -f "$d/$a.seen" ] &&
-[ "$d/$a.seen" -nt "$d/$a" ] && read -r s <"$d/$a.seen" && [ "$s" = "$_m $d" ]`;
+const isNotedSh = `[ -O "$HOME" ] && [ -O "$d" ] && [ -f "$d/$a.seen" ] && read -r s <"$d/$a.seen" && [ "\${s%% *}" = "$_m" ] &&
+[ -n "$_m" ] && [ "\${s#* }" -ef "$d" ] && d=\${s#* } && [ ! -L "$d" ] && [ -s "$d/$a" ] && [ "$d/$a.seen" -nt "$d/$a" ]`;
 const noteSh = `[ -z "$has" ] || [ -z "$_m" ] || { umask 077; printf '%s\\n' "$_m $d" >"$d/$a.seen"; } 2>/dev/null`;
 
 const sh = `a=$1 d=$HOME/.provision/modules has=

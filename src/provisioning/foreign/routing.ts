@@ -2,8 +2,9 @@
  * Where a module or a part of one has moved to. Collections say so in `meta/runtime.yml`, of which some are 10,000 lines
  * long: only the lines of the one name are read.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { isJsonObject, type JsonValue } from "../../base/json.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
 import { toPlain } from "../source/to-plain.ts";
 import type { PluginKind } from "../vars/plugins.ts";
@@ -70,7 +71,7 @@ export function groupIn(
 }
 
 const textOf = (file: string): string =>
-  existsSync(file) ? readFileSync(file, "utf8").replaceAll("\r\n", "\n") : "";
+  existsSync(file) ? readBounded(file).toString().replaceAll("\r\n", "\n") : "";
 
 function sectionOf(file: string, kind: string): string {
   const known = sections.get(`${file} ${kind}`);

@@ -4,8 +4,8 @@
  */
 import { createHash } from "node:crypto";
 import { createWriteStream } from "node:fs";
-import { copyFile, cp, lstat, mkdir, readdir, readlink, realpath, rm } from "node:fs/promises";
-import { basename, dirname, join, relative, resolve } from "node:path";
+import { copyFile, cp, lstat, mkdir, readdir, readlink, realpath, rm, symlink } from "node:fs/promises";
+import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { ProvisionError } from "../../base/errors.ts";
@@ -190,7 +190,14 @@ async function keepHarmless(
       const target = await readlink(path);
       // Behind a name, ".." may be the parent of what another link leads to.
       const isUnsure = goesUp(target.replace(/^(?:\.{1,2}\/+)*(?:\.{1,2}$)?/, ""));
-      if (isUnsure || goesUp(relative(tree, resolve(dirname(path), target)))) {
+      const meant = resolve(folder, target);
+      const isInside = !isUnsure && !goesUp(relative(tree, meant));
+      // One that goes out and comes back does so by the names of folders, which are others once the tree is moved.
+      const leaves = isAbsolute(target) || goesUp(join(dirname(name), target));
+      if (isInside && leaves && statPath(meant) !== undefined) {
+        await rm(path);
+        await symlink(relative(folder, meant) || ".", path);
+      } else if (!isInside || leaves) {
         const file = copies && statPath(path)?.isFile() ? await realpath(path) : undefined;
         await rm(path);
         if (file !== undefined) await copyFile(file, path);

@@ -1,9 +1,11 @@
 /** What a collection says of itself, and where it lies. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { boundedRegexps } from "../../base/bounded-regexp.ts";
 import { ProvisionError } from "../../base/errors.ts";
 import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { fnmatch } from "../python/fnmatch.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
@@ -28,10 +30,18 @@ export const isCollection = (folder: string): boolean =>
 /** galaxy.yml stays in any case: it says who the collection is. */
 export async function removeIgnored(root: string, patterns: readonly RegExp[], within = ""): Promise<void> {
   if (patterns.length === 0) return;
-  for (const entry of await readdir(join(root, within), { withFileTypes: true })) {
+  const entries = await readdir(join(root, within), { withFileTypes: true });
+  const paths = entries.map(({ name }) => join(within, name));
+  // A stranger chose both the patterns and the names.
+  const ignored = boundedRegexps(
+    patterns.map(({ source }) => source),
+    paths.join("").length,
+    () => new Set(paths.filter((path) => patterns.some((pattern) => pattern.test(path)))),
+  );
+  if ("refused" in ignored) throw failed('follow "build_ignore" of galaxy.yml', ignored.refused);
+  for (const entry of entries) {
     const path = join(within, entry.name);
-    if (!manifests.includes(path) && patterns.some((pattern) => pattern.test(path)))
-      await rm(join(root, path), { recursive: true });
+    if (!manifests.includes(path) && ignored.made.has(path)) await rm(join(root, path), { recursive: true });
     else if (entry.isDirectory()) await removeIgnored(root, patterns, path);
   }
 }
@@ -95,4 +105,4 @@ function textAt(map: MapNode, key: string): string | undefined {
 }
 
 export const readYaml = (file: string): SourceNode | undefined =>
-  existsSync(file) ? parseYaml(readFileSync(file, "utf8"), file) : undefined;
+  existsSync(file) ? parseYaml(readBounded(file).toString(), file) : undefined;

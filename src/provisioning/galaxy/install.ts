@@ -2,6 +2,7 @@
 import { existsSync, lstatSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
+import { endedBySignals } from "../../base/ended-by-signals.ts";
 import { ProvisionError } from "../../base/errors.ts";
 import { statPath } from "../../base/stat-path.ts";
 import type { SourceNode } from "../source/node.ts";
@@ -127,9 +128,11 @@ const isOfServer = ({ kind, origin }: Requirement): boolean =>
 const tooMany = (): ProvisionError => failed("install all of it", `it is over ${mostRequirements} things`);
 
 async function attempt(options: InstallOptions, work: () => Promise<unknown>): Promise<void> {
+  options.signal.throwIfAborted();
   try {
     await work();
   } catch (error) {
+    options.signal.throwIfAborted();
     if (!(error instanceof ProvisionError) || !options.ignoreErrors) throw error;
     options.tellError(error);
   }
@@ -229,7 +232,8 @@ async function installRole(role: Requirement, isNamed: boolean, options: Course)
     return [];
   }
   refuseWithinOthers(folder, name);
-  return inWorkFolder(folder, async (workFolder) => {
+  const target = join(folder, name);
+  await inWorkFolder(folder, async (workFolder) => {
     const found = await located(role, options);
     const { version } = found;
     const tree = await bring(found, workFolder, options, options.keepsGit);
@@ -239,11 +243,10 @@ async function installRole(role: Requirement, isNamed: boolean, options: Course)
     // It may have come as a link, to the configuration of the clone.
     await rm(join(root, installInfo), { force: true, recursive: true });
     await writeFile(join(root, installInfo), info);
-    const target = join(folder, name);
     await moveTo(target, root, workFolder);
     options.tell(`${name}${shown(version)} is installed: ${target}`);
-    return roleDependencies(target, options.reader);
   });
+  return options.withDependencies ? endedBySignals(() => roleDependencies(target, options.reader)) : [];
 }
 
 /** A stranger's role names what it depends on: `web/library` would put code into another role, or wherever a link leads. */
@@ -386,7 +389,7 @@ function mayBeElsewhere(node: SourceNode): boolean {
 /** Those that a Galaxy server or an address has; the others come with the playbook. */
 function roleDependencies(role: string, reader: RequirementsReader): Requirement[] {
   const file = ["yml", "yaml"].map((ending) => join(role, `meta/requirements.${ending}`)).find(existsSync);
-  const named = file === undefined ? [] : readRequirements(file, reader);
+  const named = file === undefined ? [] : readRequirements(file, reader, true);
   const meta = readYaml(join(role, "meta/main.yml")) ?? readYaml(join(role, "meta/main.yaml"));
   const list = meta?.kind === "map" ? entryOf(meta, "dependencies") : undefined;
   const items = list?.kind === "list" ? list.items.filter(mayBeElsewhere) : [];

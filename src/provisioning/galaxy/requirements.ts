@@ -7,6 +7,7 @@ import { nearest } from "../../base/nearest.ts";
 import { keyOf, nodeAt, readList, readText, wrongShape } from "../playbook/read-values.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
+import { unquoted } from "../source/unquoted.ts";
 
 /** Where a role or collection comes from. */
 export type Origin =
@@ -55,16 +56,21 @@ export const locator =
   (path) =>
     [reader.cwd, folder].map((from) => resolve(from, path)).find(reader.exists) ?? resolve(reader.cwd, path);
 
-/** An old file is a list of roles, a new one has them below `roles`, and collections below `collections`. */
-export function readRequirements(file: string, reader: RequirementsReader): Requirement[] {
+/**
+ * An old file is a list of roles, a new one has them below `roles`, and collections below `collections`. `isOfRole`: a
+ * stranger wrote it, who must not choose which files of this machine are read, and quoted in errors.
+ */
+export function readRequirements(file: string, reader: RequirementsReader, isOfRole = false): Requirement[] {
   const node = parseYaml(reader.read(file), file);
   const locate = locator(reader, dirname(file));
-  if (node.kind === "list") return rolesOf(node, locate, reader);
-  if (node.kind !== "map") throw wrongShape("requirements", "mapping", node, "roles and collections");
+  const ofIncludes = isOfRole ? undefined : reader;
+  if (node.kind === "list") return rolesOf(node, locate, ofIncludes);
+  if (node.kind !== "map")
+    throw wrongShape("requirements", "mapping", unquoted(node), "roles and collections");
   for (const entry of node.entries) refuseKey(keyOf(entry), ["roles", "collections"], entry.key.span);
   const [roles, collections] = [nodeAt(node, "roles"), nodeAt(node, "collections")];
   return [
-    ...(roles === undefined ? [] : rolesOf(roles, locate, reader)),
+    ...(roles === undefined ? [] : rolesOf(roles, locate, ofIncludes)),
     ...(collections === undefined
       ? []
       : readList("collections", collections).items.map((item) => collectionOf(item, locate))),
@@ -74,12 +80,21 @@ export function readRequirements(file: string, reader: RequirementsReader): Requ
 function rolesOf(
   node: SourceNode,
   locate: Locate,
-  reader: RequirementsReader,
+  reader: RequirementsReader | undefined,
   including: readonly string[] = [],
 ): Requirement[] {
   return readList("roles", node).items.flatMap((item) => {
     const included = item.kind === "map" ? nodeAt(item, "include") : undefined;
     if (included === undefined) return [roleOf(item, locate)];
+    if (reader === undefined)
+      throw new ProvisionError({
+        code: "bad-keyword",
+        action: 'read "include"',
+        state: "it stands in the requirements of a role",
+        span: included.span,
+        why: "a role does not choose which files of this machine are read",
+        fix: "name what it needs in your own requirements; --no-deps installs just what is named",
+      });
     const file = locate(readText("include", included));
     if (including.includes(file))
       throw new ProvisionError({
@@ -89,7 +104,7 @@ function rolesOf(
         span: included.span,
       });
     const roles = parseYaml(reader.read(file, included.span), file);
-    return rolesOf(roles, locator(reader, dirname(file)), reader, [...including, file]);
+    return rolesOf(unquoted(roles), locator(reader, dirname(file)), reader, [...including, file]);
   });
 }
 

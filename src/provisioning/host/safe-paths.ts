@@ -53,6 +53,8 @@ const ours = `
 ours() { x=$PWD; set --; while [ -n "$x" ]; do set -- "$x" "$@"; x=\${x%/*}; done
 firm / "$@" && { [ ! -k . ] || { T=$PWD u=-; return 1; }; }; }`;
 
+export const oursSh = `${firm}${ours}`;
+
 /** reach PATH [follow]: goes to its folder d, where n is its name; with follow, those of what it leads to. */
 const reach = `
 reach() { case $1 in /*) ;; *) set -- "./$1" "$2";; esac

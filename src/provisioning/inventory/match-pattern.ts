@@ -1,7 +1,7 @@
-import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { statPath } from "../../base/stat-path.ts";
 import { fnmatch } from "../python/fnmatch.ts";
 import { pythonRegExp } from "../python/regexp.ts";
@@ -118,7 +118,10 @@ function fromFile(term: string, options: MatchOptions): readonly string[] {
   const { span, action = "choose hosts" } = options;
   const file = fileOf(term, options);
   try {
-    const lines = readFileSync(file, "utf8").match(/\S(?:.*\S)?/g) ?? [];
+    const lines =
+      readBounded(file)
+        .toString()
+        .match(/\S(?:.*\S)?/g) ?? [];
     const patterns = lines.filter((line) => !line.startsWith("#"));
     // No pattern at all means every host: who has commented out the last line means none.
     return patterns.length === 0 ? lines : patterns;

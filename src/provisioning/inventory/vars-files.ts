@@ -1,14 +1,16 @@
 /** group_vars/ and host_vars/ beside an inventory or a playbook: found as Ansible finds them, read with their places. */
 
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { statPath } from "../../base/stat-path.ts";
 import type { Warn } from "../../base/warn.ts";
 import type { SourceNode } from "../source/node.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
 import { type DecryptText, isVaultText, readableText } from "../source/readable-text.ts";
 import { keyText } from "../source/to-plain.ts";
+import { unquoted } from "../source/unquoted.ts";
 import { usualEndings, varsFilesIn } from "../source/vars-files-in.ts";
 import type { VarsFile } from "./inventory.ts";
 import { inventoryError } from "./inventory-errors.ts";
@@ -77,7 +79,7 @@ export function findVarsFiles(
 
 /** Reads one file of variables: a map, or nothing. */
 export function readVarsFile(path: string, decrypt?: DecryptText, warn?: Warn): VarsFile {
-  const text = readableText(readFileSync(path), path);
+  const text = readableText(readBounded(path), path);
   const root = parseYaml(clearText(text, path, decrypt), path, warn);
   const vars = new Map<string, SourceNode>();
   if (root.kind === "scalar" && root.value === null) return { path, vars };
@@ -87,7 +89,7 @@ export function readVarsFile(path: string, decrypt?: DecryptText, warn?: Warn): 
       code: "bad-yaml",
       action: `read variables of "${path}"`,
       state: `the file holds ${root.kind === "list" ? "a list" : "text"}`,
-      span: root.span,
+      span: unquoted(root).span,
       why: "a file of variables is a map: name: value",
       fix: mapFix(root),
     });

@@ -2,11 +2,12 @@
  * What the loader carries with it: where it is, whose file it reads, and where errors go. All errors of a load are
  * collected, so a user sees them at once.
  */
-import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { ErrorCollector, ProvisionError, type Span } from "../../base/errors.ts";
 import type { JsonValue } from "../../base/json.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { statPath } from "../../base/stat-path.ts";
+import { reasonOf } from "../../base/system-error.ts";
 import type { Warn } from "../../base/warn.ts";
 import type { SourceNode } from "../source/node.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
@@ -119,13 +120,13 @@ export const isFolder = (path: string): boolean => statPath(path)?.isDirectory()
 
 function readBytes(file: string): Uint8Array {
   try {
-    return readFileSync(file);
+    return readBounded(file);
   } catch (cause) {
     if (!(cause instanceof Error && "code" in cause)) throw cause;
     throw new ProvisionError({
       code: "missing-file",
       action: `read "${file}"`,
-      state: `${cause.code}`,
+      state: cause.code === "EFBIG" ? reasonOf(cause) : `${cause.code}`,
       cause,
     });
   }

@@ -37,6 +37,8 @@ import { withAllDependencies } from "./role-dependencies.ts";
 
 export type { LoadOptions } from "./load-context.ts";
 
+import { unquoted } from "../source/unquoted.ts";
+
 const playOnly = [
   "name",
   "hosts",
@@ -95,7 +97,7 @@ function loadPlays(file: string, context: LoadContext): Play[] {
   }
   if (node.kind === "map" && !node.entries.some((entry) => playKeywords.has(keyOf(entry))))
     throw noPlaybook(file, node);
-  if (node.kind !== "list") throw wrongShape("a playbook", "plays", node);
+  if (node.kind !== "list") throw wrongShape("a playbook", "plays", unquoted(node));
   return node.items.flatMap((item) => context.errors.attempt(() => loadEntry(item, context)) ?? []);
 }
 

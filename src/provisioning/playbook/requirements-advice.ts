@@ -1,7 +1,7 @@
 /** What to type for a role or collection that is missing. The project's requirements know best where it comes from. */
-import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { CollectionAdvice } from "../../base/collection-advice.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import { findYaml, type LoadContext } from "./load-context.ts";
 
@@ -14,7 +14,7 @@ function requirementsWhere(
     .flatMap((folder) =>
       ["", "roles", "collections"].flatMap((part) => findYaml(join(folder, part), "requirements") ?? []),
     )
-    .find((each) => fits(readFileSync(each, "utf8")));
+    .find((each) => fits(readBounded(each).toString()));
   return file && relative(cwd, file);
 }
 

@@ -2,6 +2,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { isAbsolute, relative } from "node:path";
 import { ProvisionError, type Span } from "../../base/errors.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { stripControls } from "../../base/strip-controls.ts";
 import { systemProblem } from "../../base/system-error.ts";
 import { type Palette, palette } from "./colour.ts";
@@ -111,7 +112,7 @@ export function isDecrypted({ file, sourceLine }: Span): boolean {
 
 function readLine(file: string, line: number): string | undefined {
   try {
-    return readFileSync(file, "utf8").split("\n")[line - 1];
+    return statSync(file).isFile() ? readBounded(file).toString().split("\n")[line - 1] : undefined;
   } catch {
     // Only the excerpt is lost: the error itself names the place.
     return undefined;

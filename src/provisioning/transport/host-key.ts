@@ -1,10 +1,11 @@
 /** Decides whether a host's key is accepted, asking and remembering as the plan says. */
 
 import { createHash } from "node:crypto";
-import { appendFile, open, readFile } from "node:fs/promises";
+import { appendFile, open } from "node:fs/promises";
 import { dirname } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
 import { makeFolder } from "../../base/make-folder.ts";
+import { readBoundedAsync } from "../../base/read-bounded.ts";
 import { reasonOf } from "../../base/system-error.ts";
 import { certificateIn, flawOf, type HostCertificate } from "./host-certificate.ts";
 import {
@@ -46,7 +47,7 @@ interface KeptLines {
 const kept = new Map<string, KeptLines>();
 
 async function linesOf(file: string): Promise<readonly KnownHostLine[]> {
-  const text = await readFile(file, "utf8").catch(absent);
+  const text = await readBoundedAsync(file).then(String).catch(absent);
   const known = kept.get(file);
   if (known?.text === text) return known.lines;
   const lines = parseKnownHosts(text);
@@ -136,7 +137,7 @@ async function revokedKeysOf(settings: SshSettings, shown: Buffer): Promise<List
       why: "RevokedHostKeys names this file, which may revoke any key",
       fix,
     });
-  const bytes = await readFile(file).catch((error: unknown) => {
+  const bytes = await readBoundedAsync(file).catch((error: unknown) => {
     throw unread(`"${file}" cannot be read: ${reasonOf(error)}`);
   });
   const text = bytes.toString();

@@ -1,6 +1,6 @@
 /** What a login is tried with, in order, and how that is told when nothing fits. */
-import { readFile } from "node:fs/promises";
 import type { AnyAuthMethod, ParsedKey, SignCallback, SigningRequestOptions } from "ssh2";
+import { readBoundedAsync } from "../../base/read-bounded.ts";
 import type { Ssh2 } from "./load-ssh2.ts";
 import { type AgentKey, keysOfAgent, meantFor } from "./ssh-agent.ts";
 import type { Proof } from "./ssh-agent-binding.ts";
@@ -113,7 +113,11 @@ async function attemptsOf({ file, own, held, byAgent }: KeyFile, settings: SshSe
   const attempts: Attempt[] = [];
   let certificates = held.filter(({ key }) => isCertified(key));
   for (const path of new Set([...certificateFiles, `${file}-cert.pub`])) {
-    const blob = readCertificate(await readFile(path, "utf8").catch(() => ""));
+    const blob = readCertificate(
+      await readBoundedAsync(path)
+        .then(String)
+        .catch(() => ""),
+    );
     const key = blob && plain && certified(plain, blob);
     if (key === undefined) continue;
     attempts.push(attempt(`${name} with certificate "${shown(path)}"`, key));

@@ -2,12 +2,13 @@
  * What ssh_config and options of ssh's command line say of one host. There is one reader for both: options are lines that
  * stand before the files. Of an option the first value found counts; keys, certificates and the like add up.
  */
-import { globSync, readFileSync, statSync } from "node:fs";
+import { globSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
 import { expandHome } from "../../base/expand-home.ts";
 import { ownName } from "../../base/own-name.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { reasonOf } from "../../base/system-error.ts";
 import { type ConfigLine, parseConfigLines } from "./ssh-config-lines.ts";
 import { isForHost, isMatched } from "./ssh-match.ts";
@@ -160,7 +161,7 @@ function linesOf(file: string): readonly ConfigLine[] {
 /** A pipe, as of `-F <(…)`, gives its text only once. */
 function textOf(file: string, before: string | undefined): string {
   try {
-    return before === undefined || statSync(file).isFile() ? readFileSync(file, "utf8") : before;
+    return before === undefined || statSync(file).isFile() ? readBounded(file).toString() : before;
   } catch (error) {
     throw badFile(file, reasonOf(error), error);
   }

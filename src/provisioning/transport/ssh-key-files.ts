@@ -1,8 +1,9 @@
 /** Files of keys to log in with. They are read for each login: a play may have made or replaced one. */
 import { createPrivateKey } from "node:crypto";
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { homedir } from "node:os";
 import type { ParsedKey } from "ssh2";
+import { readBoundedAsync } from "../../base/read-bounded.ts";
 import type { Ssh2 } from "./load-ssh2.ts";
 import type { AgentKey } from "./ssh-agent.ts";
 import { StringReader } from "./ssh-certificates.ts";
@@ -14,8 +15,8 @@ export const shown = (path: string): string => path.replace(homedir(), "~");
 const piped = new Map<string, Promise<string>>();
 
 async function read(file: string): Promise<string> {
-  if ((await stat(file)).isFile()) return readFile(file, "utf8");
-  const text = piped.get(file) ?? readFile(file, "utf8");
+  if ((await stat(file)).isFile()) return readBoundedAsync(file).then(String);
+  const text = piped.get(file) ?? readBoundedAsync(file).then(String);
   piped.set(file, text);
   return text;
 }

@@ -89,7 +89,8 @@ export async function sshSettings(given: ConnectionPlan): Promise<SshSettings> {
     certificateFiles: paths("certificatefile"),
     identitiesOnly: isOn("identitiesonly"),
     agent: agentOf(text("identityagent"), names),
-    ...lending(text("forwardagent") ?? "no", names),
+    // Without an agent of its own, ssh lends no other either.
+    ...lending(text("identityagent") === "none" ? "no" : (text("forwardagent") ?? "no"), names),
     logins: loginsOf(options),
     ...wayOf(options, names),
     hostKeyChecking: checking(text("stricthostkeychecking")?.toLowerCase() ?? ""),

@@ -1,5 +1,14 @@
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -85,4 +94,45 @@ test("where the name in /tmp is taken, another is made up, and found again", () 
   expect(other).toMatch(new RegExp(`^${usual}-\\w{10}$`));
   mkdirSync(own + other, { mode: 0o700 });
   expect(folderOf(own, room(0, 90_000))).toBe(other);
+});
+
+/** The names of the folders' user and group, and the group's line. */
+const named = (names: string, line: string) =>
+  `stat() { if [ "$2" = %U:%G ]; then echo ${names}; else command stat "$@"; fi; }; getent() { [ "$1" = group ] && echo "${line}"; }`;
+
+test.each(["above", "above/home", "above/home/.provision", "above/home/.provision/modules"])(
+  "where a group may write to %s, archives lie there only if that is the user's own",
+  (open) => {
+    const root = folderWith({ "above/home/.provision/modules/x": "" });
+    chmodSync(join(root, open), 0o2775);
+    const folderIf = (names: string) => folderOf(`${root}/above/home`, named(names, "app:x:7:"));
+    expect(["app:app", "app:web"].map(folderIf)).toEqual(["/.provision/modules", usual]);
+  },
+);
+
+test("a user's own group is others once it has another member", () => {
+  const own = folderWith({});
+  const folderIf = (mode: number) => {
+    chmodSync(own, mode);
+    return folderOf(own, named("app:app", "app:x:7:eve"));
+  };
+  expect([0o755, 0o775].map(folderIf)).toEqual(["/.provision/modules", usual]);
+});
+
+test("a home behind a link is used by its own path, and searched once", () => {
+  const root = folderWith({
+    "own/.provision/modules/a": "x",
+    "own/.provision/modules/a.sum": "12738659 1\n",
+  });
+  utimesSync(`${root}/own/.provision/modules/a`, 1, 1);
+  symlinkSync("own", `${root}/link`);
+  const { sh, args } = askPlaces("a", undefined);
+  const ask = (made: string) =>
+    String(
+      execFileSync("sh", ["-c", `_m=m; ${made}${sh}`, "sh", ...args], {
+        env: { ...process.env, HOME: `${root}/link` },
+      }),
+    );
+  for (const made of ["", "id() { false; }; "])
+    expect(ask(made)).toContain(`folder ${root}/own/.provision/modules\n`);
 });

@@ -43,6 +43,12 @@ const trees: Readonly<Record<string, Record<string, string>>> = {
   "a.sly 1": { "tasks/main.yml": "", "meta/requirements.yml": "collections: ['http://x/lib.tgz']" },
   "http://x/lib.tgz": { "galaxy.yml": collection("lib", "3.0.0") },
   "a.greedy 1": { "meta/main.yml": "dependencies: [{src: /etc, name: loot}]" },
+  "a.nosy 1": { "tasks/main.yml": "", "meta/requirements.yml": "- include: own" },
+  "a.nosier 1": { "tasks/main.yml": "", "meta/requirements.yml": "roles: [{include: own}]" },
+  "a.slow 1.0.0": {
+    "galaxy.yml": `{namespace: a, name: slow, version: 1.0.0, build_ignore: ['${"*a".repeat(9)}*b']}`,
+    ["a".repeat(60)]: "",
+  },
   "a.empty 1": { README: "" },
   "a.tools 1.0.0": { "MANIFEST.json": `{collection_info: ${collection("tools", "1.0.0", "{a.lib: '*'}")}}` },
   "a.tools 2.0.0": { "galaxy.yml": collection("tools", "2.0.0") },
@@ -392,4 +398,20 @@ test("a dependency by address replaces a collection only if that is asked for", 
 
 test("a folder that a role depends on is not copied unless it is a role", async () => {
   await expect(courseOf([want("role", "a.greedy")])).rejects.toThrow("/etc is no role");
+});
+
+test.each(["a.nosy", "a.nosier"])("%s, a role, includes no file of this machine", async (name) => {
+  writeFileSync(join(folder, "own"), "- acme.base");
+  await expect(courseOf([want("role", name)])).rejects.toThrow("it stands in the requirements of a role");
+});
+
+test("a pattern of build_ignore has a limit of time", async () => {
+  await expect(courseOf([want("collection", "a.slow")])).rejects.toThrow("its repetitions multiply");
+});
+
+test("a signal is no error to be ignored", async () => {
+  const stop = new AbortController();
+  const more = { ignoreErrors: true, signal: stop.signal, tell: () => stop.abort(new Error("stopped")) };
+  await expect(courseOf([want("role", "a.web")], more)).rejects.toThrow("stopped");
+  expect(readdirSync(join(folder, "roles"))).toEqual(["a.web"]);
 });

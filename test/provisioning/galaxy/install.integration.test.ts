@@ -89,6 +89,18 @@ describe("galaxy install", () => {
     expect(sh("cd .ansible/roles/r; ls; cat shared")).toBe("meta\nshared\ntasks\ntheirs");
   });
 
+  test("a link that goes out of a role and comes back by the archive's names stays within, or is left out", async () => {
+    write({ "t/vars/all/tasks/main.yml": "[]\n", "t/vars/all/both": "theirs" });
+    write({ "vars/all/both": "mine", "vars/all/secret": "mine" });
+    sh(
+      "cd t; for n in both secret; do ln -s ../../../vars/all/$n vars/all/tasks; done; tar cf ../r.tar vars",
+    );
+    expect((await galaxy("install", "-p", "roles", "./r.tar")).stdout).toContain(
+      '"tasks/secret" is left out',
+    );
+    expect(sh("cd roles/r/tasks; ls; cat both")).toBe("both\nmain.yml\ntheirs");
+  });
+
   test("a role may lie in a folder, but neither in another role nor behind a link", async () => {
     write({ "r/tasks/main.yml": "[]\n", "out/a": "" });
     sh("tar czf r.tar.gz r");

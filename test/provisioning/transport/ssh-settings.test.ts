@@ -138,6 +138,7 @@ describe("ssh settings", () => {
   test.each<[string, Partial<SshSettings>]>([
     ["", { forwardsAgent: false, family: 0, logins: ["publickey", "password", "keyboard-interactive"] }],
     ["ForwardAgent yes", { forwardsAgent: true }],
+    ["ForwardAgent /run/agent\nIdentityAgent none", { forwardsAgent: false }],
     ["ForwardAgent no", { forwardsAgent: false }],
     ["AddressFamily inet", { family: 4 }],
     ["AddressFamily inet6", { family: 6 }],

@@ -1,14 +1,15 @@
 /** Files of variables: `vars_files` of a play, and whatever else names such files. Vaults are opened. */
-import { readFileSync } from "node:fs";
 import { basename, isAbsolute, join, resolve } from "node:path";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { expandHome } from "../../../base/expand-home.ts";
 import { fileFix } from "../../../base/file-fix.ts";
+import { readBounded } from "../../../base/read-bounded.ts";
 import { statPath } from "../../../base/stat-path.ts";
 import type { Play } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { parseYaml } from "../../source/parse-yaml.ts";
 import { isVaultText } from "../../source/readable-text.ts";
+import { unquoted } from "../../source/unquoted.ts";
 import { isTemplate } from "../../vars/expressions/compile.ts";
 import { layerOf } from "../../vars/precedence.ts";
 import type { Variable } from "../../vars/variable.ts";
@@ -55,7 +56,7 @@ export function readVarsFile(run: RunState, file: string, layer: string): VarsRe
       fix: `include_vars: {dir: ${basename(file)}}`,
     });
   }
-  const text = readFileSync(file, "utf8");
+  const text = readBounded(file).toString();
   const { openVault } = run.request;
   const isVault = isVaultText(text);
   const plainText = isVault && openVault !== undefined ? openVault(text, { file, line: 1, column: 1 }) : text;
@@ -75,7 +76,7 @@ function variablesIn(node: SourceNode, file: string, layer: string): ReadonlyMap
     code: "bad-yaml",
     action: `read variables from "${file}"`,
     state: `it holds a ${node.kind}`,
-    span: node.span,
+    span: unquoted(node).span,
     why: "a file of variables is a mapping of names to values",
   });
 }

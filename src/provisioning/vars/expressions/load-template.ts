@@ -1,7 +1,7 @@
 /** Template files that `include`, `import` and `extends` name. */
-import { readFileSync } from "node:fs";
 import { basename, dirname, isAbsolute, join } from "node:path";
 import { decodeHostText } from "../../../base/host-text.ts";
+import { readBounded } from "../../../base/read-bounded.ts";
 import type { Template } from "./ast.ts";
 import { compileFile } from "./compile.ts";
 import { Fault } from "./fault.ts";
@@ -49,7 +49,7 @@ function parsed(file: string, given: string, from: TemplateFile | undefined): Lo
 
 function readIfThere(file: string): string | undefined {
   try {
-    return decodeHostText(readFileSync(file));
+    return decodeHostText(readBounded(file));
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ENOENT" || code === "ENOTDIR" || code === "EISDIR") return undefined;

@@ -1,5 +1,5 @@
 /** From an offset in a string's value back to the line and column of the file that it stands in. */
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import type { Span } from "../../../base/errors.ts";
 
 /** The place of `text[at]`, where `text` is the value of the scalar at `span`; as near as can be told. */
@@ -77,6 +77,8 @@ const wordLength = (line: string, column: number): number =>
 /** Only on the way to an error message, so reading the file once more costs nothing that counts. */
 function fileLines(span: Span): readonly string[] | undefined {
   try {
+    // To open a pipe again would be to wait for another writer.
+    if (!statSync(span.file).isFile()) return undefined;
     const lines = readFileSync(span.file, "utf8").split(/\r?\n/);
     return span.sourceLine === undefined || lines[span.line - 1] === span.sourceLine ? lines : undefined;
   } catch {

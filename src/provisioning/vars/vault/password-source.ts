@@ -1,12 +1,14 @@
 /** Vault passwords: `label@source`, where the source is a file, a program that prints it, or `prompt`. */
 
 import { execFileSync } from "node:child_process";
-import { accessSync, constants, readFileSync, statSync } from "node:fs";
+import { accessSync, constants, statSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import { ProvisionError } from "../../../base/errors.ts";
 import { expandHome } from "../../../base/expand-home.ts";
 import { fileFix } from "../../../base/file-fix.ts";
+import { readBounded } from "../../../base/read-bounded.ts";
 import { statPath } from "../../../base/stat-path.ts";
+import { hasCode } from "../../../base/system-error.ts";
 import { isVaultText } from "../../source/readable-text.ts";
 import { defaultVaultId } from "./envelope.ts";
 import type { VaultSecret } from "./vault.ts";
@@ -107,8 +109,9 @@ type Fail = (state: string, fix?: string, cause?: unknown) => ProvisionError;
 
 function readBytes(path: string, fail: Fail): Buffer {
   try {
-    return readFileSync(path);
+    return readBounded(path);
   } catch (cause) {
+    if (hasCode(cause, "EFBIG")) throw fail(`the file "${path}" is too long for a password`);
     throw fail(`the file "${path}" cannot be read`, `chmod u+r ${path}`, cause);
   }
 }

@@ -1,7 +1,6 @@
 /** `lookup("url", …)`: what an address answers, read by the controller. */
 
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { basicHeader } from "../../../../base/basic-header.ts";
@@ -9,6 +8,7 @@ import { askedLogin } from "../../../../base/http-digest.ts";
 import { loginIn } from "../../../../base/netrc-login.ts";
 import { percentDecoded } from "../../../../base/percent-decoded.ts";
 import { proxyVariables } from "../../../../base/proxy-variables.ts";
+import { readBounded } from "../../../../base/read-bounded.ts";
 import { splitLines } from "../../../python/split-lines.ts";
 import { expressionLimits } from "../limits.ts";
 import type { Lookup, LookupCall } from "../lookup-types.ts";
@@ -117,7 +117,7 @@ function netrcLogin(machine: string, call: LookupCall): string | undefined {
   if (!flagOf(call.options.get("use_netrc"), true)) return undefined;
   const { NETRC, HOME = homedir() } = call.renderer.context.env ?? {};
   try {
-    return loginIn(readFileSync(NETRC ?? join(HOME, ".netrc"), "utf8"), machine);
+    return loginIn(readBounded(NETRC ?? join(HOME, ".netrc")).toString(), machine);
   } catch {
     // Most people have no such file.
     return undefined;

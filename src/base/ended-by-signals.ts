@@ -1,0 +1,14 @@
+/**
+ * For work that holds the one thread for as long as others like. Listeners for signals would not be called meanwhile, so
+ * they step aside: SIGINT and SIGTERM then end the process at once.
+ */
+export function endedBySignals<T>(work: () => T): T {
+  const aside = ["SIGINT", "SIGTERM"].map((signal) => ({ signal, listeners: process.rawListeners(signal) }));
+  for (const { signal } of aside) process.removeAllListeners(signal);
+  try {
+    return work();
+  } finally {
+    for (const { signal, listeners } of aside)
+      for (const listener of listeners) process.on(signal, listener as () => void);
+  }
+}

@@ -1,0 +1,48 @@
+/** Reads a file that somebody has named. It may be a pipe, as of `<(…)`; by mistake or by malice, also one without end. */
+import { closeSync, createReadStream, openSync, readSync, statSync } from "node:fs";
+import { buffer } from "node:stream/consumers";
+import { endedBySignals } from "./ended-by-signals.ts";
+
+const mebibyte = 1024 * 1024;
+/** Room for the largest YAML as a vault, which is four times as long. */
+const usualBytes = 64 * mebibyte;
+
+/** Throws as readFileSync does, and EFBIG beyond `mostBytes`. */
+export function readBounded(path: string, mostBytes = usualBytes): Buffer {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  const size = stats?.isFile() === true ? stats.size : 0;
+  if (size > mostBytes) throw tooLong(path, mostBytes);
+  // Files of /proc say that they are empty.
+  const read = () => readToEnd(path, size + 1, mostBytes);
+  return stats?.isFile() === false ? endedBySignals(read) : read();
+}
+
+function readToEnd(path: string, firstBytes: number, mostBytes: number): Buffer {
+  const fd = openSync(path, "r");
+  try {
+    let room = Buffer.allocUnsafe(Math.max(firstBytes, 4096));
+    for (let length = 0; length <= mostBytes; ) {
+      if (length === room.length) room = Buffer.concat([room], Math.min(2 * length, mostBytes + 4096));
+      const count = readSync(fd, room, length, room.length - length, null);
+      if (count === 0) return room.subarray(0, length);
+      length += count;
+    }
+    throw tooLong(path, mostBytes);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+/** The same, while other work goes on. */
+export async function readBoundedAsync(path: string, mostBytes = usualBytes): Promise<Buffer> {
+  const bytes = await buffer(createReadStream(path, { end: mostBytes }));
+  if (bytes.length > mostBytes) throw tooLong(path, mostBytes);
+  return bytes;
+}
+
+const tooLong = (path: string, mostBytes: number): Error =>
+  Object.assign(new Error(`EFBIG: it is longer than ${mostBytes / mebibyte} MiB`), {
+    code: "EFBIG",
+    syscall: "read",
+    path,
+  });

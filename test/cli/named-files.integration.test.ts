@@ -1,0 +1,72 @@
+/** Files that are named by mistake: those without end, pipes that nobody writes to, and secrets. */
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { truncateSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { readBounded, readBoundedAsync } from "../../src/base/read-bounded.ts";
+import { runCommandLine } from "../../src/cli/main.ts";
+import { folderWith } from "../provisioning/written-files.ts";
+import { capturedIo } from "../support/captured-io.ts";
+import { program } from "../support/provision.ts";
+
+async function said(words: string, content: string): Promise<string> {
+  const cwd = folderWith({
+    named: content,
+    "plain.yml": "- {hosts: all, gather_facts: false}",
+    "vars.yml": "- {hosts: all, gather_facts: false, vars_files: [named]}",
+    "including.yml": "- include: named",
+  });
+  // It takes no room on the disk.
+  if (content === "") truncateSync(join(cwd, "named"), 65 * 1024 * 1024);
+  const io = capturedIo({ cwd, env: { HOME: cwd } });
+  await runCommandLine(words.split(" "), io);
+  return io.output() + io.errors();
+}
+
+const commands = [
+  "galaxy install -r named",
+  "galaxy install -r including.yml",
+  "-i a, ./named",
+  "-i a, plain.yml -e @named",
+  "-i a, vars.yml",
+];
+
+test.each([...commands, "vault encrypt plain.yml --vault-password-file named"])(
+  "%s reads within bounds",
+  async (words) => {
+    expect(await said(words, "")).toMatch(/longer than 64 MiB|too long for a password/);
+  },
+);
+
+test.each(commands)("%s quotes no password and no key", async (words) => {
+  for (const secret of ["hunter2\n", "-----BEGIN KEY-----\nhunter2\n-----END KEY-----\n"]) {
+    const text = await said(words, secret);
+    expect(text).toContain("named:1:1");
+    expect(text).not.toMatch(/hunter2|BEGIN/);
+  }
+});
+
+test("a device without end is left", async () => {
+  expect(() => readBounded("/dev/zero", 1 << 20)).toThrow("longer than 1 MiB");
+  await expect(readBoundedAsync("/dev/zero", 1 << 20)).rejects.toThrow("longer than 1 MiB");
+});
+
+test("who listened for signals does so again", () => {
+  const listener = () => undefined;
+  process.on("SIGTERM", listener);
+  onTestFinished(() => void process.off("SIGTERM", listener));
+  readBounded("/dev/null");
+  expect(process.listeners("SIGTERM")).toContain(listener);
+});
+
+test.each(["SIGTERM", "SIGINT"] as const)("%s ends galaxy while it waits for a pipe", async (signal) => {
+  const pipe = join(folderWith({}), "pipe");
+  execFileSync("mkfifo", [pipe]);
+  const child = spawn(program, ["galaxy", "install", "-r", pipe], { stdio: "ignore" });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  await using _writer = await open(pipe, "w");
+  child.kill(signal);
+  expect(await once(child, "exit")).toEqual([null, signal]);
+});
