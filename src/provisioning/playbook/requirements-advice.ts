@@ -1,14 +1,16 @@
 /** What to type for a role or collection that is missing. The project's requirements know best where it comes from. */
-import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { CollectionAdvice } from "../../base/collection-advice.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import { findYaml, type LoadContext } from "./load-context.ts";
 
 /** Without comments. A file that cannot be read must not end a run for the sake of advice. */
 function entriesOf(file: string): string {
   try {
-    return readFileSync(file, "utf8").replace(/(?<=^|\s)#.*/g, "");
+    return readBounded(file)
+      .toString()
+      .replace(/(?<=^|\s)#.*/g, "");
   } catch {
     return "";
   }
