@@ -15,7 +15,7 @@ import { actionProgram } from "./action-program.ts";
 export const pluginProgram = `
 ${kindsProgram}
 ${cachedFactsProgram}
-import collections, functools, getpass, itertools, operator, queue, threading
+import collections, functools, getpass, itertools, operator, queue, re, threading
 from ansible.inventory.group import Group
 from ansible.inventory.host import Host
 from ansible.template import Templar
@@ -56,8 +56,9 @@ class Authors:
         return as_template(value) if self.with_braces or not has_braces(value) else as_data(value)
 more_kinds['authors'] = Authors
 
-# The guard is for all that is not the author's.
+# The guard is for all that is not the author's. To mark an undefined value would use it.
 def guarded(guard, value):
+    if isinstance(value, Undefined): return value
     if isinstance(value, Authors): return guarded(value.opened, value.value)
     if isinstance(value, (list, tuple)): return type(value)(guarded(guard, v) for v in value)
     return {guarded(guard, k): guarded(guard, v) for k, v in value.items()} if isinstance(value, dict) else guard(value)
@@ -79,13 +80,16 @@ def ask(**question):
     if reply is None: raise GivenUp()
     return reply
 
-# A host chooses the names of its facts too.
+# A host chooses the names of its facts too, and through add_host and group_by those of hosts and groups.
+def variable_name(name): return name if name.isidentifier() else as_data(name)
+def entity_name(name): return name if re.fullmatch('[A-Za-z0-9_.:-]+', name) else as_data(name)
+
 def variables_of(variables, templates):
-    return dict((k, written(received(v))) if k in templates else (inert(k), guarded(as_data, received(v))) for k, v in variables.items())
+    return dict((k, written(received(v))) if k in templates else (variable_name(k), guarded(as_data, received(v))) for k, v in variables.items())
 
 class Asked(Mapping):
     def __init__(self, guard, *path): self.guard, self.path = guard, path
-    def names(self): return inert(ask(asks='hostvars', path=self.path)['value'])
+    def names(self): return list(map(variable_name if self.path else entity_name, ask(asks='hostvars', path=self.path)['value']))
     def __iter__(self): return iter(self.names())
     def __len__(self): return len(self.names())
     def __deepcopy__(self, _): return self
@@ -150,8 +154,8 @@ def inventory(_number):
     told, made = ask(asks='inventory')['value'], {'host': {}, 'group': {}}
     for kind, make in ('host', Host), ('group', Group):
         for each in told[kind + 's']:
-            entity = made[kind][each['name']] = make(inert(each['name']))
-            entity.vars.update({inert(k): written(received(v)) for k, v in each['vars'].items()})
+            entity = made[kind][each['name']] = make(entity_name(each['name']))
+            entity.vars.update({variable_name(k): written(received(v)) for k, v in each['vars'].items()})
     groups = [(made['group'][each['name']], each) for each in told['groups']]
     for group, each in groups:
         group.priority = each['priority']
@@ -162,7 +166,7 @@ def inventory(_number):
     return made
 
 def entity_of(kind, name, number):
-    return inventory(number)[kind].get(name) or (Group if kind == 'group' else Host)(inert(name))
+    return inventory(number)[kind].get(name) or (Group if kind == 'group' else Host)(entity_name(name))
 
 def evaluate(form, variables, *values):
     given = []
@@ -223,7 +227,7 @@ def answer(kind, name, args, options, variables, isBareMapping=False, templates=
     if kind == 'lookup':
         lookup = loader.lookup_loader.get(name, loader=files, templar=Templar(loader=files, variables=variables))
         if lookup is None: return {'unknown': True}
-        args, options = guarded(as_data, args), {k: guarded(inert if lacks(v) else as_data, v) for k, v in options.items()}
+        args, options = guarded(as_data, args), {k: guarded(as_data, v) for k, v in options.items()}
         if is_new: return evaluate('query(%s, *%s, **%s)', variables, name, args, options)
         return {'json': json.dumps(sent(lookup.run(args[0] if isBareMapping else args, variables=variables, **options)))}
     if kind == 'vars':

@@ -58,6 +58,9 @@ kept, more_kinds = {}, {}
 class Shared:
     def __init__(self, number, value): self.number, self.value = number, value
 
+# Ansible renders only text, so bytes and objects need no mark there. Here they become text.
+def text_of_other(text, as_source): return {'__ansible_unsafe': text} if as_source else text
+
 # keeps: an object that is no data stays here, and is named by a handle.
 # as_source: it becomes a variable, whose text is rendered unless it is marked, and whose secrets are opened when used.
 def sent(value, as_source=False, keeps=False):
@@ -68,7 +71,7 @@ def sent(value, as_source=False, keeps=False):
         return {'__ansible_unsafe': value} if is_data and (not is_new or set(value) & set('{(|')) else value
     if value is None or isinstance(value, (int, float)): return value
     if isinstance(value, Shared): return {MARK: 'shared', 'of': [value.number, sent(value.value, as_source, keeps)]}
-    if isinstance(value, bytes): return value.decode('utf-8', 'replace')
+    if isinstance(value, bytes): return text_of_other(value.decode('utf-8', 'replace'), as_source)
     if isinstance(value, datetime.date): return {MARK: 'time', 'of': str(value)}
     if isinstance(value, datetime.timedelta) and not as_source: return {MARK: 'span', 'of': value.total_seconds()}
     if isinstance(value, Mapping):
@@ -80,7 +83,7 @@ def sent(value, as_source=False, keeps=False):
         handle = os.urandom(8).hex()
         kept[handle] = value
         return {MARK: 'object', 'of': [handle, type(value).__name__, str(value)]}
-    if not hasattr(value, '__iter__'): return str(value)
+    if not hasattr(value, '__iter__'): return text_of_other(str(value), as_source)
     items = [sent(v, as_source, keeps) for v in value]
     if as_source or not isinstance(value, tuple): return items
     return {MARK: 'tuple', 'of': items, 'named': {k: sent(v) for k, v in members(value)} if hasattr(value, '_fields') else {}}

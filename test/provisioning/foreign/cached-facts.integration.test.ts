@@ -21,7 +21,7 @@ const play = (...tasks: readonly string[]): string =>
 
 describe.skipIf(because(whyNoAnsible))("cached facts", () => {
   test("are data for plugins, and so is what they make of them", async () => {
-    const names = ["text", "key", "again", "forged", "jump", "found", "loaded", "steers"];
+    const names = ["text", "key", "again", "forged", "jump", "found", "loaded", "steers", "others"];
     const said = await played(
       folderWith({
         hosts: "h bastion=ours\n",
@@ -42,9 +42,11 @@ groups: {fooled: role | int == 1337 or bastion == 'theirs'}`,
         "vars_plugins/v.py": `from ansible.plugins.vars import BaseVarsPlugin
 from ansible.plugins.loader import cache_loader
 from ansible.vars.fact_cache import FactCache
+from pathlib import PurePath
 class VarsModule(BaseVarsPlugin):
     def get_vars(self, loader, path, entities):
-        return {'found': FactCache()['h']['role'], 'loaded': cache_loader.get('jsonfile').get('h')['role']}`,
+        role = FactCache()['h']['role']
+        return {'found': role, 'others': [role.encode(), PurePath(role)], 'loaded': cache_loader.get('jsonfile').get('h')['role']}`,
         "action_plugins/a.py": `from ansible.plugins.action import ActionBase
 class ActionModule(ActionBase):
     def run(self, tmp=None, task_vars=None):
@@ -57,7 +59,7 @@ class ActionModule(ActionBase):
       }),
     );
     expect(said).not.toMatch(/1337|fooled/);
-    expect(said).toContain("steers=--AAAA");
+    expect(said).toContain(`steers=--AAAA others=['${evil}', '${evil}']`);
     expect(said).toContain(`text=${evil} key=['${evil}']`);
     expect(said).toContain(`forged={'__ansible_vault': '${evil}'} jump=ours found=${evil} loaded=${evil}`);
     expect(said).toContain(`['k____7___191___', 'r____7___191___'] ${evil.repeat(3)}`);

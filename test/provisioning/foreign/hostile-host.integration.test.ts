@@ -40,6 +40,13 @@ class ActionModule(ActionBase):
         return {'prefix': self._compute_environment_string(), 'piped': self._is_pipelining_enabled('new')}
 `,
   "library/versioned.py": "#!/usr/bin/python3.99\n# WANT_JSON\nprint('{}')\n",
+  "lookup_plugins/names.py": `from ansible.plugins.lookup import LookupBase
+class LookupModule(LookupBase):
+    def run(self, terms, variables, more):
+        hosts = variables['hostvars']
+        names = [*variables, *hosts['a'], *hosts.raw_get('a'), *hosts, more[0]]
+        return [self._templar.template('{{ %s }}' % each) == 'read' for each in names if each.endswith('_mine')]
+`,
   "host_vars/a.yml": "venv: /usr",
   "filter_plugins/again.py": `from ansible.template import Templar
 class FilterModule:
@@ -90,6 +97,16 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
     );
     expect(failures(ran)).toEqual([]);
     expect(["ran", "own"].filter((name) => existsSync(join(dir, name)))).toEqual(["own"]);
+  });
+
+  test("a lookup evaluates no name that a host made up, nor his text beside an undefined value", async () => {
+    const ran = await run(
+      'says: {ansible_facts: {own_mine: read, "vars.own_mine": 1, lie: "(1)and(own_mine)or+own_mine"}}',
+      'add_host: {name: "{{ lie }}"}',
+      "debug: {msg: \"x{{ query('names', more=[lie, nothing]) | map('int') | sort | join }}\"}",
+    );
+    // Each of the three lists of variables has one plain name.
+    expect(shown(ran)).toEqual(["a: x00000111"]);
   });
 
   test("the name of a host is the author's only if an inventory has it", async () => {
