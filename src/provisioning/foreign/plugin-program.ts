@@ -63,9 +63,50 @@ def guarded(guard, value):
     if isinstance(value, (list, tuple)): return type(value)(guarded(guard, v) for v in value)
     return {guarded(guard, k): guarded(guard, v) for k, v in value.items()} if isinstance(value, dict) else guard(value)
 
-# A filter may render what it is given. Text without braces stays a plain str, which every library takes.
+# A filter gets text without braces as a plain str, which every library takes. If it sets out to evaluate while it holds
+# text that may be a host's, it is stopped and called again, with that text marked.
+class Again(BaseException): pass
+class Watch:
+    def __init__(self): self.doubted, self.authors, self.stopped, self.is_again, self.seen = set(), set(), None, False, set()
+    def marks(self, text):
+        if text in self.authors or hasattr(text, '__UNSAFE__'): return False
+        self.doubted.add(text)
+        return self.is_again
+    def evaluates(self, source):
+        self.seen.add(source)
+        if self.is_again or not self.doubted: return
+        self.authors.update(ask(asks='authors', texts=list(self.doubted))['value'])
+        self.doubted -= self.authors
+        if not self.doubted: return
+        self.stopped = source
+        raise Again()
+    def call(self, name, work):
+        # The filter may have caught it, and have returned or raised something else.
+        try: made = watched(self, work)
+        except (Again, Exception):
+            if self.stopped is None: raise
+        if self.stopped is None: return made
+        self.is_again, self.seen = True, set()
+        try: return dict(watched(self, work), isOfArguments=False)
+        finally:
+            if self.stopped not in self.seen and sys.exc_info()[0] is not GivenUp: ask(asks='warning', text='"%s" was kept from evaluating text that may come from a host. If you wrote it, hand it over from a variable of your own' % name)
+
+watch = None
+def watched(by, work, *args):
+    global watch
+    outer, watch = watch, by
+    try: return work(*args)
+    finally: watch = outer
+
+# Ansible asks this of each text that has no mark, before it renders it.
+def is_possibly_template(templar, text, *more, usual=getattr(Templar, 'is_possibly_template', None)):
+    is_one = usual(templar, text, *more)
+    if is_one and watch: watch.evaluates(text)
+    return is_one
+if not is_new: Templar.is_possibly_template = is_possibly_template
+
 def inert(value):
-    if isinstance(value, str): return as_data(value) if has_braces(value) else value
+    if isinstance(value, str): return as_data(value) if has_braces(value) or watch and watch.marks(value) else value
     if isinstance(value, (list, tuple)): return type(value)(inert(v) for v in value)
     return {inert(k): inert(v) for k, v in value.items()} if isinstance(value, dict) else value
 
@@ -177,9 +218,11 @@ def evaluate(form, variables, *values):
 # As in a template, a variable is rendered when it is looked at.
 def context_with(variables):
     from ansible.template.vars import AnsibleJ2Vars
+    class Unwatched(AnsibleJ2Vars):
+        def __getitem__(self, name): return watched(None, super().__getitem__, name)
     templar = Templar(loader=files, variables=variables)
     empty = templar.environment.from_string('')
-    templar.cur_context = empty.new_context(AnsibleJ2Vars(templar, empty.globals), shared=True)
+    templar.cur_context = empty.new_context(Unwatched(templar, empty.globals), shared=True)
     return templar.cur_context
 
 operations = {
@@ -223,7 +266,7 @@ def answer(kind, name, args, options, variables, isBareMapping=False, templates=
         variables['vars'] = dict(variables)
         files.set_basedir(str(variables.get('playbook_dir', '.')))
     if kind == 'action': return act(name, args[0], options, variables)
-    if kind == 'object': return operate(name, inert(args), inert(options))
+    if kind == 'object': return Watch().call(name, lambda: operate(name, inert(args), inert(options)))
     if kind == 'lookup':
         lookup = loader.lookup_loader.get(name, loader=files, templar=Templar(loader=files, variables=variables))
         if lookup is None: return {'unknown': True}
@@ -239,12 +282,18 @@ def answer(kind, name, args, options, variables, isBareMapping=False, templates=
     try: wants = getattr(known[name], 'jinja_pass_arg', None)
     except Exception: return {'unknown': True}
     if variables is None and getattr(wants, 'name', '') == 'context': return {'wants': 'variables'}
-    args, options = guarded(inert, args), guarded(inert, options)
+    return Watch().call(name, lambda: apply(kind, name, guarded(inert, args), {variable_name(k): guarded(inert, v) for k, v in options.items()}, variables))
+
+def has_mark(value):
+    if isinstance(value, dict): value = list(value.items())
+    return any(map(has_mark, value)) if isinstance(value, (list, tuple)) else hasattr(value, '__UNSAFE__')
+
+def apply(kind, name, args, options, variables):
     if is_new: return evaluate('%s ' + ('| ' if kind == 'filter' else 'is ') + name + '(*%s, **%s)', variables, args[0], args[1:], options)
     call = environment.call_filter if kind == 'filter' else environment.call_test
     context = context_with(variables) if variables else environment.from_string('').new_context()
     made = call(name, args[0], args[1:], options, context=context)
-    return {'json': json.dumps(sent(with_shared(made), keeps=True) if kind == 'filter' else bool(made))}
+    return {'json': json.dumps(sent(with_shared(made), keeps=True) if kind == 'filter' else bool(made)), 'isOfArguments': not (variables or watch.seen or has_mark(made))}
 
 def serve(call):
     try: say(answer(**call))
@@ -269,7 +318,7 @@ def take(call):
     look_near(call)
     # Actions of many hosts wait at once, and go on in any order.
     if call['kind'] == 'action': threading.Thread(target=serve, args=(call,), daemon=True).start()
-    else: serve(call)
+    else: watched(None, serve, call)
 
 def load(kind, name):
     if kind == 'lookup': return loader.lookup_loader.get(name, class_only=True)

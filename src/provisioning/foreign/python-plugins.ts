@@ -62,6 +62,7 @@ type Question = Omit<PluginCall, "near" | "kind"> & {
 /** `password`: of the vault id at this place. It is read, and leaves this process, only when a plugin opens something. */
 type Wish =
   | { readonly asks: "hostvars"; readonly path: readonly string[]; readonly isRaw?: boolean }
+  | { readonly asks: "authors"; readonly texts: readonly string[] }
   | { readonly asks: "inventory" }
   | { readonly asks: "warning"; readonly text: string }
   | { readonly asks: "password"; readonly at: number };
@@ -158,11 +159,12 @@ export class PythonPlugins implements Plugins {
     return this.#ask(call, near);
   }
 
-  #ask({ hostvars, inventory, ...call }: Question, near: readonly string[]): PluginAnswer {
+  #ask({ hostvars, inventory, authorsAmong, ...call }: Question, near: readonly string[]): PluginAnswer {
     const process =
       this.#process === undefined || this.#process.isGivenUp ? this.#start(near) : this.#process;
     const grant: Grant = (wish) => {
       if (wish.asks === "hostvars") return hostvars?.(wish.path, wish.isRaw);
+      if (wish.asks === "authors") return authorsAmong?.(wish.texts) ?? [];
       if (wish.asks === "inventory") return inventory?.();
       if (wish.asks === "warning") return void this.#warn?.(wish.text, undefined);
       return Buffer.from(this.#secrets[wish.at]?.password() ?? []).toString("base64");

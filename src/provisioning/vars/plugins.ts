@@ -29,12 +29,16 @@ export interface PluginCall {
    * `isRaw`, with `[host]`: its `variables` and `templates`, as above.
    */
   readonly hostvars?: (path: readonly string[], isRaw?: boolean) => JsonValue | undefined;
+  /** Asked when a filter or test is about to evaluate, with the texts that it got without a mark. */
+  readonly authorsAmong?: (texts: readonly string[]) => string[] | undefined;
 }
 
 export type PluginAnswer =
   /** `python`: what an action has found when it looked for that on the host. `missed`: the one that was not there. */
   | {
       readonly json: string;
+      /** A filter has made it without variables, and evaluated nothing. */
+      readonly isOfArguments?: boolean;
       readonly python?: string | null;
       readonly missed?: { readonly given: string | null; readonly host: string };
     }

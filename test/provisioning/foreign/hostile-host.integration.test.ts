@@ -2,8 +2,11 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { runCommandLine } from "../../../src/cli/main.ts";
 import { because, whyNoAnsible } from "../../support/because.ts";
+import { capturedIo } from "../../support/captured-io.ts";
 import { failures, inNewFolders, runText, shown } from "../../support/run-playbook.ts";
+import { folderWith } from "../written-files.ts";
 
 let dir = "";
 inNewFolders((folder) => {
@@ -46,6 +49,14 @@ class LookupModule(LookupBase):
         hosts = variables['hostvars']
         names = [*variables, *hosts['a'], *hosts.raw_get('a'), *hosts, more[0]]
         return [self._templar.template('{{ %s }}' % each) == 'read' for each in names if each.endswith('_mine')]
+`,
+  "filter_plugins/reckon.py": `import yaml
+from ansible.template import Templar
+from jinja2 import pass_context
+class FilterModule:
+    def filters(self): return {
+        'reckon': lambda text: Templar(loader=None).template('{{ %s }}' % text),
+        'dump': pass_context(lambda context, text: yaml.safe_dump([text, context['made']], default_flow_style=True).strip())}
 `,
   "host_vars/a.yml": "venv: /usr",
   "filter_plugins/again.py": `from ansible.template import Templar
@@ -178,6 +189,23 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
       "debug: {msg: \"x{{ r.stdout | again(more={'k': r.stdout}) | to_json }}\"}",
     );
     expect(shown(ran)).toEqual(['a: x["{{ 6 * 7 }}", {"k": "{{ 6 * 7 }}"}]']);
+  });
+
+  test("a filter that is kept from evaluating is warned of; one that only reads variables gets plain text", async () => {
+    const cwd = folderWith({
+      ...files,
+      "play.yml": `- hosts: a
+  gather_facts: false
+  vars: {made: "x{{ 1 }}"}
+  tasks:
+    - says: {ansible_facts: {lie: 6 * 7}}
+    - add_host: {name: "{{ lie }}"}
+    - debug: {msg: "x{{ lie | trim | dump }} {{ groups.all | min | reckon }}"}`,
+    });
+    const io = capturedIo({ cwd, env: { HOME: cwd } });
+    await runCommandLine("-i a, -c local play.yml".split(" "), io);
+    expect(io.output()).toContain("a: x[6 * 7, x1] {{ 6 * 7 }}");
+    expect(io.errors().match(/\w+(?=" was kept from evaluating)/g)).toEqual(["reckon"]);
   });
 
   test("the environment of a task is in no command of its action, and under su no module is in a file", async () => {

@@ -96,6 +96,14 @@ class Makers {
     return source === undefined ? "unknown" : makerBy(() => this.#mustComeTo(value, source));
   }
 
+  /** The work ends without a word where it comes upon anything that is not the author's, here or in `hostvars`. */
+  blindly(real: Runtime, work: (blind: Runtime) => void): void {
+    const context = (name: string) => makersOf(real.host(name) ?? refuse()).#blind.context;
+    makerBy(() =>
+      work(this.#blind.within({ ...this.#blind.context, hosts: { names: () => refuse(), context } })),
+    );
+  }
+
   /** Of a variable that is data: an item of a loop, what `set_fact` has set, `role_path`. */
   isAuthors(name: string): boolean {
     return makerBy(() => this.#lookup(name)) === "author";

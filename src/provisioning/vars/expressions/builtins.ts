@@ -79,9 +79,10 @@ export const hasFilter = (name: string): boolean =>
   ownEntry(filters, shortName(name)) !== undefined || isOldTest(shortName(name));
 export const hasTest = (name: string): boolean => ownEntry(tests, shortName(name)) !== undefined;
 
-const withInput = (input: Value, { args, kwargs, node }: Invocation): ForeignArgs => ({
+const withInput = (input: Value, { args, kwargs, node, site }: Invocation): ForeignArgs => ({
   args: [input, ...args],
   kwargs,
+  site,
   sourceOf: (at) => (at === 0 ? node?.input : argumentAt(node, typeof at === "number" ? at - 1 : at)),
 });
 

@@ -362,7 +362,7 @@ export function applyFilter(
 ): Value {
   const given = evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;
-  const made = evaluation.runtime.filter(node.name, input, { ...given, node });
+  const made = evaluation.runtime.filter(node.name, input, { ...given, node, site: { node, evaluation } });
   if (!handsOn.has(node.name)) evaluation.onFiltered?.(node.name, made);
   const isRead = typeof input === "string" && (node.name === "from_json" || node.name === "from_yaml");
   // What they read from text is new at every depth, which matters only to a template that changes values.
@@ -380,7 +380,9 @@ function evaluateTest(node: Extract<Expression, { type: "test" }>, evaluation: E
     : evaluate(node.input, evaluation);
   const given = evaluateArguments(node.arguments, evaluation);
   evaluation.position.at = node.at;
-  return evaluation.runtime.test(node.name, input, { ...given, node }) !== node.negated;
+  return (
+    evaluation.runtime.test(node.name, input, { ...given, node, site: { node, evaluation } }) !== node.negated
+  );
 }
 
 /** Where it only matters whether something is there, a method may be. */

@@ -6,11 +6,12 @@ import type { PluginCall, PluginKind } from "../plugins.ts";
 import { AllVariables } from "./all-variables.ts";
 import type { Expression } from "./ast.ts";
 import { asAuthors, makersOf } from "./authors-text.ts";
+import { authorsValuesOf } from "./authors-values.ts";
 import { pathInHostvars, tellsOfPlay } from "./host-variables.ts";
 import type { Operate } from "./kept-object.ts";
 import { omitPlaceholder } from "./omit-placeholder.ts";
 import { fromPython, type Lacking, marked, nodeToPython, toPython } from "./python-kinds.ts";
-import type { Runtime, Source, WrittenCall } from "./runtime.ts";
+import type { Runtime, Site, Source, WrittenCall } from "./runtime.ts";
 import { blankText, type CallArgs, Fault, Undefined, type Value } from "./value.ts";
 
 export const isProjectsOwn = (kind: PluginKind, name: string, { context }: Runtime): boolean =>
@@ -28,6 +29,7 @@ function taskOf({ context: { scope } }: Runtime): number {
 
 export interface ForeignArgs extends CallArgs {
   readonly isBareMapping?: boolean | undefined;
+  readonly site?: Site | undefined;
   /** Of an argument by its place, of an option by its name. */
   readonly sourceOf?: ((at: number | string) => Source | undefined) | undefined;
 }
@@ -41,7 +43,7 @@ export const argumentAt = (call: WrittenCall["node"], at: number | string): Expr
 export function callForeign(
   kind: PluginKind,
   name: string,
-  { args, kwargs, isBareMapping = false, sourceOf }: ForeignArgs,
+  { args, kwargs, isBareMapping = false, sourceOf, site }: ForeignArgs,
   runtime: Runtime,
 ): Value | undefined {
   const { plugins, searchPath: near } = runtime.context;
@@ -69,6 +71,7 @@ export function callForeign(
     task: taskOf(runtime),
     ...sent({ args, kwargs, sourceOf }),
     hostvars,
+    authorsAmong: (texts: readonly string[]) => site && authorsValuesOf(runtime).among(texts, site, runtime),
     isBareMapping,
   };
   const first = plugins.call({
@@ -99,7 +102,9 @@ export function callForeign(
     if ("problem" in said) throw new Fault(`what the filter "${name}" returned failed: ${said.problem}`);
     return "json" in said ? fromPython(parseData(said.json), operate, lacking) : undefined;
   };
-  return fromPython(parseData(answer.json), operate, lacking);
+  const made = (): Value => fromPython(parseData(answer.json), operate, lacking);
+  if (answer.isOfArguments) authorsValuesOf(runtime).noteMade([...args, ...kwargs.values()], made);
+  return made();
 }
 
 /** Arguments and options for Python, and who made them. */

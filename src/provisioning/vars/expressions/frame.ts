@@ -21,6 +21,10 @@ export class Frame {
     this.#root = outer === undefined ? this : outer.#root;
   }
 
+  get template(): readonly Statement[] {
+    return this.#root.#body;
+  }
+
   /** The scope that holds an impure variable. Undefined for any other. */
   holderOf(name: string): Frame | undefined {
     return this.#root.#impure?.has(name) === true ? this.#outermost(name) : undefined;

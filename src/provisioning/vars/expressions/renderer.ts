@@ -100,8 +100,9 @@ export class Renderer implements Runtime {
   within(context: RenderContext): Renderer {
     return new Renderer(context);
   }
-  evaluate(node: Expression): Value {
-    return evaluate(node, this.#evaluation(new Locals(), { text: "", at: 0 }));
+  evaluate(node: Expression, locals?: Locals): Value {
+    const evaluation = this.#evaluation(locals ?? new Locals(), { text: "", at: 0 });
+    return evaluate(node, locals === undefined ? evaluation : onCopies(evaluation));
   }
 
   filter(name: string, input: Value, call: CallArgs): Value {

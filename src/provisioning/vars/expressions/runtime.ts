@@ -5,6 +5,7 @@ import type { RenderContext } from "../render-context.ts";
 import type { FileVariables } from "../variable.ts";
 import type { Arguments, Expression } from "./ast.ts";
 import { truth } from "./compare.ts";
+import type { Frame } from "./frame.ts";
 import type { Syntax } from "./lexer.ts";
 import type { Locals } from "./locals.ts";
 import { str } from "./text.ts";
@@ -30,8 +31,8 @@ export interface Runtime {
   /** Runs another piece of Jinja, a file's text, in the same scope. */
   renderFile(file: string, text: string, options?: RenderFileOptions): string;
   renderNode(node: SourceNode): Value;
-  /** Without the names that a template has set. */
-  evaluate(node: Expression): Value;
+  /** Without the names that a template has set; or with `locals`, and then on copies of the variables. */
+  evaluate(node: Expression, locals?: Locals): Value;
   /** One that shares nothing with this. */
   within(context: RenderContext): Runtime;
   /** What is being computed may be another value next time: it must not be kept. */
@@ -63,9 +64,16 @@ export type Source =
   | { readonly term: (runtime: Runtime) => Expression }
   | { readonly itemOf: SourceNode; readonly at: number | string };
 
+/** Where a filter or test stands, or the `map` or `select` that calls it. */
+export interface Site {
+  readonly node: Expression;
+  readonly evaluation: { readonly locals: Locals; readonly frame: Frame };
+}
+
 /** With the call as it is written, by which a plugin learns who made its arguments. */
 export interface WrittenCall extends CallArgs {
   readonly node?: { readonly input?: Expression | undefined; readonly arguments: Arguments };
+  readonly site?: Site | undefined;
 }
 
 export interface Invocation extends WrittenCall {

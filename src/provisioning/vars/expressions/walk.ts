@@ -27,7 +27,7 @@ function ownNames(statement: Statement): readonly string[] {
   });
 }
 
-function* withInner(node: Expression): Generator<Expression> {
+export function* withInner(node: Expression): Generator<Expression> {
   yield node;
   for (const child of childrenOf(node)) if (child !== undefined) yield* withInner(child);
 }

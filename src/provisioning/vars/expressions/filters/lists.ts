@@ -36,7 +36,7 @@ const map: Filter = (input, call) => {
   const [name] = call.args;
   if (name !== undefined) {
     const filter = textOf(name, "", "the name of a filter");
-    return items.map((item) => call.runtime.filter(filter, item, restOf(call, 1)));
+    return items.map((item) => call.runtime.filter(filter, item, { ...restOf(call, 1), site: call.site }));
   }
   const [attribute, usual] = choices(call, ["attribute", "default"]);
   if (attribute instanceof Undefined) throw attribute.fault();
@@ -61,7 +61,9 @@ const selecting =
     return items.filter((item) => {
       const value = attribute === undefined ? item : lookInto(item, attribute);
       if (test === undefined) return truth(value) === keep;
-      return call.runtime.test(textOf(test, ""), value, restOf(call, from + 1)) === keep;
+      return (
+        call.runtime.test(textOf(test, ""), value, { ...restOf(call, from + 1), site: call.site }) === keep
+      );
     });
   };
 
