@@ -15,7 +15,7 @@ import { actionProgram } from "./action-program.ts";
 export const pluginProgram = `
 ${kindsProgram}
 ${cachedFactsProgram}
-import collections, functools, getpass, itertools, operator, queue, threading
+import collections, functools, getpass, itertools, operator, queue, re, threading
 from ansible.inventory.group import Group
 from ansible.inventory.host import Host
 from ansible.template import Templar
@@ -45,15 +45,57 @@ class Authors:
         return as_template(value) if self.with_braces or not has_braces(value) else as_data(value)
 more_kinds['authors'] = Authors
 
-# The guard is for all that is not the author's.
+# The guard is for all that is not the author's. To mark an undefined value would use it.
 def guarded(guard, value):
+    if isinstance(value, Undefined): return value
     if isinstance(value, Authors): return guarded(value.opened, value.value)
     if isinstance(value, (list, tuple)): return type(value)(guarded(guard, v) for v in value)
     return {guarded(guard, k): guarded(guard, v) for k, v in value.items()} if isinstance(value, dict) else guard(value)
 
-# A filter may render what it is given. Text without braces stays a plain str, which every library takes.
+# A filter gets text without braces as a plain str, which every library takes. If it sets out to evaluate while it holds
+# text that may be a host's, it is stopped and called again, with that text marked.
+class Again(BaseException): pass
+class Watch:
+    def __init__(self): self.doubted, self.authors, self.stopped, self.is_again, self.seen = set(), set(), None, False, set()
+    def marks(self, text):
+        if text in self.authors or hasattr(text, '__UNSAFE__'): return False
+        self.doubted.add(text)
+        return self.is_again
+    def evaluates(self, source):
+        self.seen.add(source)
+        if self.is_again or not self.doubted: return
+        self.authors.update(ask(asks='authors', texts=list(self.doubted))['value'])
+        self.doubted -= self.authors
+        if not self.doubted: return
+        self.stopped = source
+        raise Again()
+    def call(self, name, work):
+        # The filter may have caught it, and have returned or raised something else.
+        try: made = watched(self, work)
+        except (Again, Exception):
+            if self.stopped is None: raise
+        if self.stopped is None: return made
+        self.is_again, self.seen = True, set()
+        try: return dict(watched(self, work), isOfArguments=False)
+        finally:
+            if self.stopped not in self.seen and sys.exc_info()[0] is not GivenUp: ask(asks='warning', text='"%s" was kept from evaluating text that may come from a host. If you wrote it, hand it over from a variable of your own' % name)
+
+watch = None
+def watched(by, work, *args):
+    global watch
+    outer, watch = watch, by
+    try: return work(*args)
+    finally: watch = outer
+
+# Ansible asks this of each text that has no mark, before it renders it.
+def is_possibly_template(templar, text, *more, usual=getattr(Templar, 'is_possibly_template', None)):
+    is_one = usual(templar, text, *more)
+    if is_one and watch: watch.evaluates(text)
+    return is_one
+if not is_new: Templar.is_possibly_template = is_possibly_template
+
 def inert(value):
-    if isinstance(value, str): return as_data(value) if has_braces(value) else value
+    if isinstance(value, str): return as_data(value) if has_braces(value) or watch and watch.marks(value) else value
     if isinstance(value, (list, tuple)): return type(value)(inert(v) for v in value)
     return {inert(k): inert(v) for k, v in value.items()} if isinstance(value, dict) else value
 
@@ -68,13 +110,16 @@ def ask(**question):
     if reply is None: raise GivenUp()
     return reply
 
-# A host chooses the names of its facts too.
+# A host chooses the names of its facts too, and through add_host and group_by those of hosts and groups.
+def variable_name(name): return name if name.isidentifier() else as_data(name)
+def entity_name(name): return name if re.fullmatch('[A-Za-z0-9_.:-]+', name) else as_data(name)
+
 def variables_of(variables, templates):
-    return dict((k, written(received(v))) if k in templates else (inert(k), guarded(as_data, received(v))) for k, v in variables.items())
+    return dict((k, written(received(v))) if k in templates else (variable_name(k), guarded(as_data, received(v))) for k, v in variables.items())
 
 class Asked(Mapping):
     def __init__(self, guard, *path): self.guard, self.path = guard, path
-    def names(self): return inert(ask(asks='hostvars', path=self.path)['value'])
+    def names(self): return list(map(variable_name if self.path else entity_name, ask(asks='hostvars', path=self.path)['value']))
     def __iter__(self): return iter(self.names())
     def __len__(self): return len(self.names())
     def __deepcopy__(self, _): return self
@@ -139,8 +184,8 @@ def inventory(_number):
     told, made = ask(asks='inventory')['value'], {'host': {}, 'group': {}}
     for kind, make in ('host', Host), ('group', Group):
         for each in told[kind + 's']:
-            entity = made[kind][each['name']] = make(inert(each['name']))
-            entity.vars.update({inert(k): written(received(v)) for k, v in each['vars'].items()})
+            entity = made[kind][each['name']] = make(entity_name(each['name']))
+            entity.vars.update({variable_name(k): written(received(v)) for k, v in each['vars'].items()})
     groups = [(made['group'][each['name']], each) for each in told['groups']]
     for group, each in groups:
         group.priority = each['priority']
@@ -151,7 +196,7 @@ def inventory(_number):
     return made
 
 def entity_of(kind, name, number):
-    return inventory(number)[kind].get(name) or (Group if kind == 'group' else Host)(inert(name))
+    return inventory(number)[kind].get(name) or (Group if kind == 'group' else Host)(entity_name(name))
 
 def evaluate(form, variables, *values):
     given = []
@@ -162,9 +207,11 @@ def evaluate(form, variables, *values):
 # As in a template, a variable is rendered when it is looked at.
 def context_with(variables):
     from ansible.template.vars import AnsibleJ2Vars
+    class Unwatched(AnsibleJ2Vars):
+        def __getitem__(self, name): return watched(None, super().__getitem__, name)
     templar = Templar(loader=files, variables=variables)
     empty = templar.environment.from_string('')
-    templar.cur_context = empty.new_context(AnsibleJ2Vars(templar, empty.globals), shared=True)
+    templar.cur_context = empty.new_context(Unwatched(templar, empty.globals), shared=True)
     return templar.cur_context
 
 operations = {
@@ -208,11 +255,11 @@ def answer(kind, name, args, options, variables, isBareMapping=False, templates=
         variables['vars'] = dict(variables)
         files.set_basedir(str(variables.get('playbook_dir', '.')))
     if kind == 'action': return act(name, args[0], options, variables)
-    if kind == 'object': return operate(name, inert(args), inert(options))
+    if kind == 'object': return Watch().call(name, lambda: operate(name, inert(args), inert(options)))
     if kind == 'lookup':
         lookup = loader.lookup_loader.get(name, loader=files, templar=Templar(loader=files, variables=variables))
         if lookup is None: return {'unknown': True}
-        args, options = guarded(as_data, args), {k: guarded(inert if lacks(v) else as_data, v) for k, v in options.items()}
+        args, options = guarded(as_data, args), {k: guarded(as_data, v) for k, v in options.items()}
         if is_new: return evaluate('query(%s, *%s, **%s)', variables, name, args, options)
         return {'json': json.dumps(sent(lookup.run(args[0] if isBareMapping else args, variables=variables, **options)))}
     if kind == 'vars':
@@ -224,12 +271,18 @@ def answer(kind, name, args, options, variables, isBareMapping=False, templates=
     try: wants = getattr(known[name], 'jinja_pass_arg', None)
     except Exception: return {'unknown': True}
     if variables is None and getattr(wants, 'name', '') == 'context': return {'wants': 'variables'}
-    args, options = guarded(inert, args), guarded(inert, options)
+    return Watch().call(name, lambda: apply(kind, name, guarded(inert, args), {variable_name(k): guarded(inert, v) for k, v in options.items()}, variables))
+
+def has_mark(value):
+    if isinstance(value, dict): value = list(value.items())
+    return any(map(has_mark, value)) if isinstance(value, (list, tuple)) else hasattr(value, '__UNSAFE__')
+
+def apply(kind, name, args, options, variables):
     if is_new: return evaluate('%s ' + ('| ' if kind == 'filter' else 'is ') + name + '(*%s, **%s)', variables, args[0], args[1:], options)
     call = environment.call_filter if kind == 'filter' else environment.call_test
     context = context_with(variables) if variables else environment.from_string('').new_context()
     made = call(name, args[0], args[1:], options, context=context)
-    return {'json': json.dumps(sent(with_shared(made), keeps=True) if kind == 'filter' else bool(made))}
+    return {'json': json.dumps(sent(with_shared(made), keeps=True) if kind == 'filter' else bool(made)), 'isOfArguments': not (variables or watch.seen or has_mark(made))}
 
 def serve(call):
     try: say(answer(**call))
@@ -254,7 +307,7 @@ def take(call):
     look_near(call)
     # Actions of many hosts wait at once, and go on in any order.
     if call['kind'] == 'action': threading.Thread(target=serve, args=(call,), daemon=True).start()
-    else: serve(call)
+    else: watched(None, serve, call)
 
 def load(kind, name):
     if kind == 'lookup': return loader.lookup_loader.get(name, class_only=True)

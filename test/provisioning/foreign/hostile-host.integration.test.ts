@@ -2,8 +2,11 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { runCommandLine } from "../../../src/cli/main.ts";
 import { because, whyNoAnsible } from "../../support/because.ts";
+import { capturedIo } from "../../support/captured-io.ts";
 import { failures, inNewFolders, runText, shown } from "../../support/run-playbook.ts";
+import { folderWith } from "../written-files.ts";
 
 let dir = "";
 inNewFolders((folder) => {
@@ -40,6 +43,21 @@ class ActionModule(ActionBase):
         return {'prefix': self._compute_environment_string(), 'piped': self._is_pipelining_enabled('new')}
 `,
   "library/versioned.py": "#!/usr/bin/python3.99\n# WANT_JSON\nprint('{}')\n",
+  "lookup_plugins/names.py": `from ansible.plugins.lookup import LookupBase
+class LookupModule(LookupBase):
+    def run(self, terms, variables, more):
+        hosts = variables['hostvars']
+        names = [*variables, *hosts['a'], *hosts.raw_get('a'), *hosts, more[0]]
+        return [self._templar.template('{{ %s }}' % each) == 'read' for each in names if each.endswith('_mine')]
+`,
+  "filter_plugins/reckon.py": `import yaml
+from ansible.template import Templar
+from jinja2 import pass_context
+class FilterModule:
+    def filters(self): return {
+        'reckon': lambda text: Templar(loader=None).template('{{ %s }}' % text),
+        'dump': pass_context(lambda context, text: yaml.safe_dump([text, context['made']], default_flow_style=True).strip())}
+`,
   "host_vars/a.yml": "venv: /usr",
   "filter_plugins/again.py": `from ansible.template import Templar
 class FilterModule:
@@ -90,6 +108,16 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
     );
     expect(failures(ran)).toEqual([]);
     expect(["ran", "own"].filter((name) => existsSync(join(dir, name)))).toEqual(["own"]);
+  });
+
+  test("a lookup evaluates no name that a host made up, nor his text beside an undefined value", async () => {
+    const ran = await run(
+      'says: {ansible_facts: {own_mine: read, "vars.own_mine": 1, lie: "(1)and(own_mine)or+own_mine"}}',
+      'add_host: {name: "{{ lie }}"}',
+      "debug: {msg: \"x{{ query('names', more=[lie, nothing]) | map('int') | sort | join }}\"}",
+    );
+    // Each of the three lists of variables has one plain name.
+    expect(shown(ran)).toEqual(["a: x00000111"]);
   });
 
   test("the name of a host is the author's only if an inventory has it", async () => {
@@ -161,6 +189,23 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
       "debug: {msg: \"x{{ r.stdout | again(more={'k': r.stdout}) | to_json }}\"}",
     );
     expect(shown(ran)).toEqual(['a: x["{{ 6 * 7 }}", {"k": "{{ 6 * 7 }}"}]']);
+  });
+
+  test("a filter that is kept from evaluating is warned of; one that only reads variables gets plain text", async () => {
+    const cwd = folderWith({
+      ...files,
+      "play.yml": `- hosts: a
+  gather_facts: false
+  vars: {made: "x{{ 1 }}"}
+  tasks:
+    - says: {ansible_facts: {lie: 6 * 7}}
+    - add_host: {name: "{{ lie }}"}
+    - debug: {msg: "x{{ lie | trim | dump }} {{ groups.all | min | reckon }}"}`,
+    });
+    const io = capturedIo({ cwd, env: { HOME: cwd } });
+    await runCommandLine("-i a, -c local play.yml".split(" "), io);
+    expect(io.output()).toContain("a: x[6 * 7, x1] {{ 6 * 7 }}");
+    expect(io.errors().match(/\w+(?=" was kept from evaluating)/g)).toEqual(["reckon"]);
   });
 
   test("the environment of a task is in no command of its action, and under su no module is in a file", async () => {
