@@ -1,5 +1,5 @@
 /** What leaves for a host in which message: questions of later tasks, steps of later items, and notes of handlers. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { limits as usual } from "../../../src/provisioning/engine/api/run-limits.ts";
 import { failures, shown } from "../../support/run-playbook.ts";
 import { endings, madeUp, runTasks, statuses, type Wish, type World } from "../../support/table-hosts.ts";
@@ -509,9 +509,33 @@ test.each([
   ['delegate_to: "{{ item }}"', ["b", "a"]],
   ['remote_user: "{{ item }}"', ["ann", "bob"]],
   ['vars: {ansible_host: "{{ item }}"}', ["one", "two"]],
+  ['vars: {ansible_host: "{{ far | default(1) }}", far: "{{ vars.item }}"}', ["one", "two"]],
+  ['vars: {ansible_password: "secret-{{ item }}"}', ["one", "two"]],
+  ['vars: {ansible_port: "{{ 22 + at }}"}, loop_control: {index_var: at}', ["one", "two"]],
+  ['vars: {ansible_port: "{{ ansible_loop.index }}"}, loop_control: {extended: true}', ["one", "two"]],
+  ['vars: {item: "{{ ansible_user }}"}, loop_control: {loop_var: ansible_user}', ["ann", "bob"]],
 ])("items with %s do not travel together", async (keyword, items) => {
   const { acts } = await runTasks([`put: {path: "/{{ item }}"}, ${keyword}, loop: [${items}]`]);
   expect(acts).toEqual(items.map((item) => `write /${item}`));
+});
+
+test("items that come to the same way travel together, though each has a say in it", async () => {
+  const way = 'vars: {ansible_host: "{{ item[0] }}"}';
+  const { acts } = await runTasks([`put: {path: "/{{ item }}"}, ${way}, loop: [a1, a2, b1]`]);
+  expect(acts).toHaveLength(2);
+  expect(acts[1]).toBe("write /b1");
+});
+
+test("a way in which no item has a say is worked out once for a bulk, and at each item's turn", async () => {
+  // Whoever works out the way notes its password.
+  const timesFor = async (items: number): Promise<number> => {
+    const secrets = new Set<string>();
+    const add = vi.spyOn(secrets, "add");
+    const task = `put: {path: "/{{ item }}"}, vars: {ansible_password: sesame}, loop: "{{ range(${items}) }}"`;
+    await runTasks([task], { request: { secrets } });
+    return add.mock.calls.length;
+  };
+  expect((await timesFor(13)) - (await timesFor(3))).toBe(10);
 });
 
 describe("what a host has answered is old (rule: reaches further)", () => {

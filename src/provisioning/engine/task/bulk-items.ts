@@ -18,8 +18,8 @@ import type { Bulk, BulkItem, Delivery } from "../machine/bulk-steps.ts";
 import type { Machine } from "../machine/machine.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
 import { hasPlainControl, loopVariables } from "../scope/loop-variables.ts";
-import { isUnknownAhead, withoutEffects, withUnknown } from "../scope/unknown-ahead.ts";
-import { variablesOf } from "../scope/variable-layers.ts";
+import { isUnknownAhead } from "../scope/unknown-ahead.ts";
+import { variablesAhead } from "../scope/variable-layers.ts";
 import type { Handler } from "../state/handler-types.ts";
 import { conditionsOf } from "../state/statement-context.ts";
 import { isForItsTurn } from "./ask-ahead.ts";
@@ -61,9 +61,15 @@ export function bulkBehind(request: BulkRequest): NotifyingBulk {
   const items: BulkItem[] = [];
   const notified: Handler[] = [];
   const bytes = new Bytes();
+  let ofAll: { readonly machine: Machine | undefined } | undefined;
+  const machineOfAll = () => {
+    ofAll ??= { machine: machineOfAllItems(request) };
+    return ofAll.machine;
+  };
+  const ahead = { ...request, machineOfAll };
   const last = Math.min(request.loop.items.length, request.loop.index + 1 + limits.bulkItems);
   for (let index = request.loop.index + 1; index < last; index++) {
-    const item = itemAt(request, index, changed);
+    const item = itemAt(ahead, index, changed);
     if (item === undefined || !take(changed, item)) break;
     notified.push(...item.notified);
     if (!bytes.add(item.steps)) break;
@@ -91,19 +97,44 @@ function take(changed: ChangedPaths, { steps, questions, answers }: Taken): bool
   return true;
 }
 
-function itemAt({ work, machine, actingUser, loop }: BulkRequest, index: number, changed: ChangedPaths) {
+/** Values that may differ at an item's turn are left to it (rule: unknown until set). */
+const registeredBy = ({ task }: HostTask): readonly string[] =>
+  task.register === undefined ? [] : [task.register];
+
+/**
+ * Undefined unless the way to the host can be told without a look at what the loop sets. It holds for one bulk only,
+ * which is put together without a pause in which a variable could be set.
+ */
+function machineOfAllItems({ work, loop }: BulkRequest): Machine | undefined {
+  if (work.task.loop === undefined || !hasPlainControl(work.task.loop)) return undefined;
+  try {
+    const vars = loopVariables(work.task.loop, loop.items, loop.index);
+    const variables = variablesAhead(work, new Set([...vars.keys(), ...registeredBy(work)]), vars);
+    return work.play.run.machines.ifEntered(connectionOf(work, variables));
+  } catch (error) {
+    if (isForItsTurn(error) || isUnknownAhead(error)) return undefined;
+    throw error;
+  }
+}
+
+type ItemsAhead = BulkRequest & { readonly machineOfAll: () => Machine | undefined };
+
+function itemAt(
+  { work, machine, machineOfAll, actingUser, loop }: ItemsAhead,
+  index: number,
+  changed: ChangedPaths,
+) {
   const { task, host, around } = work;
   if (task.loop === undefined || !hasPlainControl(task.loop)) return undefined;
   try {
     const vars = loopVariables(task.loop, loop.items, index);
-    // Values that may differ at the item's turn are left to it (rule: unknown until set).
-    const registered = new Set(task.register === undefined ? [] : [task.register]);
-    const variables = withoutEffects(withUnknown(variablesOf(work, vars), registered));
+    const variables = variablesAhead(work, new Set(registeredBy(work)), vars);
     if (variables.firstUnmet(conditionsOf(around, task)) !== undefined) return undefined;
     const prepared = prepareTask(work, variables);
     if (prepared.module.kind !== "host" || prepared.target !== host || prepared.check) return undefined;
     // The item at hand may be delegated, and each may have its own login or address.
-    if (work.play.run.machines.ifEntered(connectionOf(work, variables)) !== machine) return undefined;
+    const reached = machineOfAll() ?? work.play.run.machines.ifEntered(connectionOf(work, variables));
+    if (reached !== machine) return undefined;
     if (actingUserOfTask(prepared).key !== actingUser.key) return undefined;
     if (otherHostsOf(prepared.module, prepared.args)?.(machine.base) === true) return undefined;
     const module = prepared.module as Module<unknown, unknown>;
