@@ -7,4 +7,6 @@ export const controls = /[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]
 
 /** Newlines and tabs stay; everything else that moves a cursor or hides text goes. What overwrote a line follows it. */
 export const stripControls = (text: string): string =>
-  text.replaceAll(/\r\n?/g, "\n").replace(escapes, "").replace(controls, "");
+  text.search(controls) < 0
+    ? text
+    : text.replaceAll(/\r\n?/g, "\n").replace(escapes, "").replace(controls, "");

@@ -12,11 +12,13 @@ export function secretsOf(schema: z.ZodType, args: unknown): readonly string[] {
     .map((name) => given[name])
     .filter((value): value is string => typeof value === "string" && value !== "");
   const headers = isJsonObject(given.headers) ? given.headers : {};
-  const inUrls = Object.values(given).flat().flatMap(urlPasswords);
+  // Most arguments of a module are not given.
+  const names = Object.keys(given).filter((name) => given[name] !== undefined);
+  const inUrls = names.flatMap((name) => given[name]).flatMap(urlPasswords);
   const ofLibpq = Object.entries(isJsonObject(given.connect_params) ? given.connect_params : {})
     .filter(([name, value]) => isLibpqSecret(name) && value !== null && value !== "")
     .map(([, value]) => String(value));
-  return [...named, ...connectionPasswords(given), ...inUrls, ...ofLibpq, ...secretHeaders(headers)];
+  return [...named, ...connectionPasswords(given, names), ...inUrls, ...ofLibpq, ...secretHeaders(headers)];
 }
 
 /** Of the parameters by which PostgreSQL's clients connect. */
@@ -24,10 +26,11 @@ export const isLibpqSecret = (name: string): boolean =>
   /^(?:(?:ssl)?password|oauth_client_secret|scram_\w+_key)$/.test(name);
 
 /** add_host and set_fact take variables, and show them before any connection has read them. */
-const connectionPasswords = (given: JsonObject): readonly string[] =>
-  Object.entries(given)
-    .filter(([name]) => /^ansible_(?:\w+_)?pass(?:word|phrase)?$/.test(name))
-    .flatMap(([, value]) => (typeof value === "string" || typeof value === "number" ? String(value) : []))
+const connectionPasswords = (given: JsonObject, names: readonly string[]): readonly string[] =>
+  names
+    .filter((name) => /^ansible_(?:\w+_)?pass(?:word|phrase)?$/.test(name))
+    .map((name) => given[name])
+    .flatMap((value) => (typeof value === "string" || typeof value === "number" ? String(value) : []))
     .filter((value) => value !== "");
 
 /** scheme://user:PASSWORD@host, as it is written and as it is meant. */

@@ -85,7 +85,15 @@ export class LayeredScope implements Scope {
 
   /** `missing` hears of each name that no layer has. */
   constructor(parts: ScopeParts, missing?: (name: string) => void, mergesMaps = false) {
-    this.layers = strongestFirst.flatMap((kind): Layers | Layer => parts[kind] ?? []);
+    // Not by flatMap, which takes several times as long: each item of a loop makes a few scopes.
+    const layers: Layer[] = [];
+    for (const kind of strongestFirst) {
+      const part = parts[kind];
+      if (part === undefined) continue;
+      if ("get" in part) layers.push(part);
+      else layers.push(...part);
+    }
+    this.layers = layers;
     this.#missing = missing;
     this.#merged = mergesMaps ? new Map() : undefined;
   }

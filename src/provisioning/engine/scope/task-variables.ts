@@ -47,14 +47,17 @@ export class TaskVariables {
 
   get(name: string): JsonValue | undefined {
     const found = this.context.scope.lookup(name);
-    if (found === undefined) return undefined;
-    return found.kind === "data" ? found.value : render(found.node, this.context);
+    return found && this.#valueOf(found);
   }
 
   /** As `get`, but undefined where the value is only implied by keywords and options. */
   getExplicit(name: string): JsonValue | undefined {
     const found = this.context.scope.lookup(name);
-    return found === undefined || isImplied(found) ? undefined : this.get(name);
+    return found === undefined || isImplied(found) ? undefined : this.#valueOf(found);
+  }
+
+  #valueOf(variable: Variable): JsonValue {
+    return variable.kind === "data" ? variable.value : render(variable.node, this.context);
   }
 
   value(node: SourceNode): JsonValue {

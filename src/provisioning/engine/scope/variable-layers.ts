@@ -118,6 +118,7 @@ function contextOf(
   const others = play.publicRoles.toReversed();
   const blocks = [...(task === undefined ? [] : [task]), ...around.chain.slice(1).toReversed()];
   const inventory = inventoryVariables(run, host.name, varsFolders(play, around, task));
+  const facts = factLayer(play, host);
   const parts: ScopeParts = {
     loop,
     magic: magicLayer({ run, play, host, around, task }),
@@ -131,7 +132,8 @@ function contextOf(
     varsFiles: [play.varsFiles.get(host) ?? play.varsFiles.get(player) ?? noVariables],
     varsPrompt: play.playVars,
     playVars: [layerOf(play.play.vars, "play vars")],
-    [steers ? "weakFacts" : "facts"]: factLayer(play, host),
+    facts: steers ? undefined : facts,
+    weakFacts: steers ? facts : undefined,
     listing: listingLayer({ run, host }, inventory),
     inventory: [inventory],
     roleDefaults: [...defaultsFirst(own, roles), ...others].map(({ role }) =>
@@ -198,7 +200,7 @@ const magicLayer = (request: MagicRequest): Layer => ({
 
 /** A snapshot: names that are registered later are seen by later scopes only. */
 function setLayer(host: HostState): ReadonlyMap<string, Variable> {
-  return new Map(host.setVars);
+  return host.setVars.size === 0 ? noVariables : new Map(host.setVars);
 }
 
 const prefix = "ansible_";
@@ -222,19 +224,18 @@ function factLayer(play: PlayState, host: HostState): Layer {
       const all = python === undefined ? known : { ...known, discovered_interpreter_python: python };
       return isWhole || !host.gathersOnDemand ? dataVariable(withLocal(all), "facts") : undefined;
     }
-    // Facts are what a host says. With ansible_connection among them it would have its tasks run on the controller.
-    if (isHidden(name)) return undefined;
     const bare = name.startsWith(prefix)
       ? name.slice(prefix.length)
       : tellsOfGathering(name)
         ? name
         : undefined;
     const learnt = ownFact(moduleFacts, name);
-    if (isOld && learnt === undefined && bare !== undefined && ownFact(facts ?? {}, bare) !== undefined)
-      throw new MissingFacts(host);
     const gathered = bare === undefined || facts === undefined ? undefined : ownFact(facts, bare);
     const value = learnt === undefined ? gathered : learnt;
-    return value === undefined ? undefined : dataVariable(value, "facts");
+    // Facts are what a host says. With ansible_connection among them it would have its tasks run on the controller.
+    if (value === undefined || isHidden(name)) return undefined;
+    if (isOld && learnt === undefined) throw new MissingFacts(host);
+    return dataVariable(value, "facts");
   };
   const keys = (): readonly string[] => [
     ...(isWhole || !host.gathersOnDemand ? ["ansible_facts"] : []),
@@ -252,9 +253,8 @@ const ownFact = (facts: JsonObject, name: string): JsonValue | undefined => ownE
 const missingFact =
   (host: HostState) =>
   (name: string): void => {
-    const mayBeFact = name.startsWith(prefix) ? !isNoFact(name) : tellsOfGathering(name);
-    if (host.factKinds !== undefined || !mayBeFact) return;
-    if (host.gathersOnDemand) throw new MissingFacts(host);
+    if (host.factKinds !== undefined || !host.gathersOnDemand) return;
+    if (name.startsWith(prefix) ? !isNoFact(name) : tellsOfGathering(name)) throw new MissingFacts(host);
   };
 
 /** Variables of another host, as `hostvars[name]` shows them: without those of plays and roles. */
@@ -295,9 +295,11 @@ function directoryOf(run: RunState, play: PlayState): HostDirectory {
 
 const renderContext = (
   run: RunState,
-  seen: Pick<RenderContext, "scope" | "searchPath" | "hosts">,
+  { scope, searchPath, hosts }: Pick<RenderContext, "scope" | "searchPath" | "hosts">,
 ): RenderContext => ({
-  ...seen,
+  scope,
+  searchPath,
+  hosts,
   openVault: run.request.openVault,
   mask: run.request.mask,
   plugins: run.request.environment.plugins,

@@ -35,7 +35,9 @@ export async function runItem(
   const makeNoting: CurrentVariables = () => seeingDelegate(work, reads.noting(currentVariables()));
   const conditions = conditionsOf(around, task);
   try {
-    const unmet = await withFacts(play, async () => makeNoting().firstUnmet(conditions));
+    const unmet = await withFacts(play, async () =>
+      conditions.length === 0 ? undefined : makeNoting().firstUnmet(conditions),
+    );
     reads.decided(conditions, unmet);
     if (unmet !== undefined) return reads.told(skippedOutcome(unmetCondition));
     const isRetried = task.until !== undefined || task.retries !== undefined;
@@ -66,7 +68,7 @@ async function attempted(
   return settled(
     work,
     currentVariables,
-    await withFacts(play, async () => judged(work, currentVariables(), outcome)),
+    await withFacts(play, async () => judged(work, currentVariables, outcome)),
   );
 }
 
@@ -170,7 +172,7 @@ function giveUp(outcome: TaskOutcome, attempts: number, task: Task): TaskOutcome
 }
 
 /** changed_when and failed_when see the result under the name that the task registers, the second as the first has left it. */
-function judged(work: HostTask, variables: TaskVariables, outcome: TaskOutcome): TaskOutcome {
+function judged(work: HostTask, current: CurrentVariables, outcome: TaskOutcome): TaskOutcome {
   const { task } = work;
   if (outcome.unreachable) return outcome;
   // The task counts as unchanged whatever it does, and what it would have said is seldom known.
@@ -184,7 +186,11 @@ function judged(work: HostTask, variables: TaskVariables, outcome: TaskOutcome):
   if (outcome.wouldAct && task.register !== undefined && isBlank) return outcome;
   // What set_fact sets is seen here, and is kept only if the task is not judged to have failed.
   const [effect] = outcome.effects;
-  const withOwn = () => (effect?.effect === "set-facts" ? variables.withData(effect.facts) : variables);
+  let variables: TaskVariables | undefined;
+  const withOwn = () => {
+    variables ??= current();
+    return effect?.effect === "set-facts" ? variables.withData(effect.facts) : variables;
+  };
   const holds = (conditions: readonly Condition[], result: JsonObject): boolean =>
     variablesWithResult(work, withOwn(), result).firstUnmet(conditions) === undefined;
   let { changed, failed, failure } = outcome;

@@ -15,7 +15,6 @@ import { keywordValue } from "../scope/keyword-values.ts";
 import { itemsUnlessSkipped } from "../scope/loop-items.ts";
 import { loopVariables } from "../scope/loop-variables.ts";
 import { MissingFacts } from "../scope/missing-facts.ts";
-import type { TaskVariables } from "../scope/task-variables.ts";
 import { variablesOf } from "../scope/variable-layers.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import { conditionsOf, keyword } from "../state/statement-context.ts";
@@ -107,7 +106,7 @@ async function runLoop(work: HostTask, loop: Loop, reads: UnmadeReads): Promise<
         return unsure ?? outcomeOfError(error);
       },
     );
-    const { label, outcome } = labelled(work, item, currentVariables(), toldAsInterrupted(work, ran));
+    const { label, outcome } = labelled(work, item, currentVariables, toldAsInterrupted(work, ran));
     const wholeItem = loop.label === undefined && typeof item !== "string" ? wholeOf(item, label) : undefined;
     const ended = {
       item,
@@ -177,9 +176,10 @@ const valuesOf = (vars: ReadonlyMap<string, Variable>): JsonObject =>
   Object.fromEntries([...vars].map(([name, made]) => [name, made.kind === "data" ? made.value : null]));
 
 /** As in Ansible, an item whose label cannot be rendered has failed, whatever it did. */
-function labelled(work: HostTask, item: JsonValue, variables: TaskVariables, outcome: TaskOutcome) {
+function labelled(work: HostTask, item: JsonValue, currentVariables: CurrentVariables, outcome: TaskOutcome) {
   const { label } = work.task.loop ?? {};
   if (label === undefined) return { label: labelOf(work, item), outcome };
+  const variables = currentVariables();
   try {
     const seeing = outcome.skipped ? variables : variablesWithResult(work, variables, outcome.result);
     const value = seeing.value(label);

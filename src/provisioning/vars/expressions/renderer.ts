@@ -69,19 +69,20 @@ const keptBehind = new WeakMap<Scope, Map<string, Kept>>();
 export class Renderer implements Runtime {
   readonly context: RenderContext;
   readonly #shared: Shared;
-  readonly #kept: Kept;
   readonly #front: Front | undefined;
 
   constructor(context: RenderContext, shared?: Shared, front?: Front) {
     this.context = context;
     this.#front = front;
     this.#shared = shared ?? { calls: { depth: 0 }, impure: false, hosts: new Map(), stack: [] };
-    let kept = keptByScope.get(context.scope);
-    if (kept === undefined) {
-      kept = new Map();
-      keptByScope.set(context.scope, kept);
-    }
-    this.#kept = kept;
+  }
+
+  /** Made when it is needed: most scopes never render a variable. */
+  get #kept(): Kept {
+    const { scope } = this.context;
+    const kept = keptByScope.get(scope) ?? new Map();
+    keptByScope.set(scope, kept);
+    return kept;
   }
 
   /** The renderer of another host, under the same limits. */
