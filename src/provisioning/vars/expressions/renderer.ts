@@ -79,9 +79,8 @@ export class Renderer implements Runtime {
 
   /** Made when it is needed: most scopes never render a variable. */
   get #kept(): Kept {
-    const { scope } = this.context;
-    const kept = keptByScope.get(scope) ?? new Map();
-    keptByScope.set(scope, kept);
+    const kept = keptByScope.get(this.context.scope) ?? new Map();
+    keptByScope.set(this.context.scope, kept);
     return kept;
   }
 
