@@ -12,3 +12,9 @@ test.each([
   const { plan } = await planned("user", { name: "carol", group: "admins" }, lacksGroup, { context });
   expect([plan.steps.slice(0, 1).map(({ why }) => why), plan.fail]).toEqual([steps, fail]);
 });
+
+test("the step that needs the group says so, not the one that makes a folder for the home", async () => {
+  const args = { name: "carol", group: "admins", home: "/srv/homes/carol" };
+  const { plan } = await planned("user", args, lacksGroup, { context: { check: true, isUnsure: true } });
+  expect(plan.steps.slice(0, 2).map(({ why }) => why.includes("once there is"))).toEqual([false, true]);
+});

@@ -115,8 +115,8 @@ export function planUser(args: UserArgs, state: UserState, mayGetGroups = false)
   }
   const unknown = args.group !== undefined && state.groupName === "" ? args.group : state.unknownGroups[0];
   if (unknown !== undefined && !mayGetGroups) return refuse(noGroup(unknown));
-  const main = (state.user.exists ? modify(args, state) : create(args, state)).map((step, at) =>
-    unknown === undefined || at > 0
+  const main = (state.user.exists ? modify(args, state) : create(args, state)).map((step) =>
+    unknown === undefined || step.do !== "run" || !/^user(?:add|mod)$/.test(step.argv[0] ?? "")
       ? step
       : { ...step, why: `${step.why}, once there is a group "${unknown}"` },
   );
