@@ -513,6 +513,9 @@ test.each([
   ['vars: {ansible_password: "secret-{{ item }}"}', ["one", "two"]],
   ['vars: {ansible_port: "{{ 22 + at }}"}, loop_control: {index_var: at}', ["one", "two"]],
   ['vars: {ansible_port: "{{ ansible_loop.index }}"}, loop_control: {extended: true}', ["one", "two"]],
+  // The first item goes the way that would be left if the look at the item were forgiven.
+  [`remote_user: "{{ lookup('vars', 'item', default='ann', errors='ignore') or 'ann' }}"`, ["ann", "bob"]],
+  [`remote_user: "{{ ansible_loop.previtem | default('x') }}", loop_control: {extended: true}`, ["1", "2"]],
   ['vars: {item: "{{ ansible_user }}"}, loop_control: {loop_var: ansible_user}', ["ann", "bob"]],
 ])("items with %s do not travel together", async (keyword, items) => {
   const { acts } = await runTasks([`put: {path: "/{{ item }}"}, ${keyword}, loop: [${items}]`]);
