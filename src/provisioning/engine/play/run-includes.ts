@@ -255,7 +255,7 @@ async function inclusionsOf<Request>(
   const { play, include } = work;
   const [first] = point.hosts;
   if (first === undefined || !hasChosenTags(play, point.around, include)) return {};
-  const isOnce = await runsOnce({ play, host: first, around: point.around, task: include });
+  const isOnce = (await runsOnce({ play, host: first, around: point.around, task: include })) !== undefined;
   // In a block that is run once, each of the included tasks is run once, for all hosts.
   const isShared = isOnce && include.runOnce === undefined;
   const perHost = await Promise.all(

@@ -29,7 +29,7 @@ import { expireAfter, hasRun } from "./far-reaching-tasks.ts";
 import { isMetaOfPlay, type MetaRequest, tellMeta } from "./meta-requests.ts";
 import { censored, hasNoLog, mayHaveNoLog } from "./no-log.ts";
 import { isItemIgnored, runTaskOnHost } from "./run-task-on-host.ts";
-import { runsOnce } from "./runs-once.ts";
+import { type Once, runsOnce } from "./runs-once.ts";
 import { type ItemOutcome, skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 /** These modules run once for all hosts, and only the first host gets their result. */
@@ -84,8 +84,9 @@ class TaskRun {
     const startedAt = run.clock.monotonic();
     // As in Ansible, run_once says nothing to a meta action.
     const once =
-      this.#task.module !== "meta" &&
-      (await runsOnce({ play: this.#play, host: first, around, task: this.#task }));
+      this.#task.module === "meta"
+        ? undefined
+        : await runsOnce({ play: this.#play, host: first, around, task: this.#task });
     if (once && this.#play.inStep === undefined)
       run.tell("run_once counts only under strategy linear: every host runs this task", this.#task.span);
     const group = once || isForFirstHost(this.#play, this.#task) ? [first] : hosts;
@@ -140,7 +141,7 @@ class TaskRun {
     });
   }
 
-  async #host(host: HostState, once: boolean): Promise<void> {
+  async #host(host: HostState, once: Once | undefined): Promise<void> {
     const play = this.#play;
     const { run } = play;
     const startedAt = run.clock.monotonic();
@@ -149,7 +150,7 @@ class TaskRun {
     const isAllHidden = noLog;
     // Steps of several items are taken together, and no_log may hold for any of them.
     const showsSteps = !noLog && !this.#mayHideItems();
-    const sharers = once ? this.#sharers() : [host];
+    const sharers = once === "for all" ? this.#sharers() : [host];
     const items: ItemOutcome[] = [];
     const ended = await runTaskOnHost({
       play,
@@ -186,7 +187,7 @@ class TaskRun {
     for (const each of sharers) this.#register(each, outcome, items);
     // Under run_once all hosts share the result, but only this one was changed and notifies.
     await withFacts(play, async () => this.#notify(host, outcome, isIgnored, items));
-    if (once && (status === "failed" || status === "rescued")) this.#failSharers(sharers, host, outcome);
+    if (once && (status === "failed" || status === "rescued")) this.#failSharers(host, outcome);
     if (once && status === "failed" && play.inStep !== undefined) play.hasFailedForAll = true;
     // The others would go on as if the task had been done for them.
     if (
@@ -320,9 +321,9 @@ class TaskRun {
       failedTaskOf({ play: this.#play, task: this.#task, host, around: this.#point.around }, this.#title);
   }
 
-  #failSharers(sharers: readonly HostState[], failed: HostState, outcome: TaskOutcome): void {
+  #failSharers(failed: HostState, outcome: TaskOutcome): void {
     const task = this.#told(failed);
-    for (const host of sharers) {
+    for (const host of this.#sharers()) {
       if (host !== failed) host.stop ??= { why: "failed", task, result: outcome.result, isShared: true };
     }
   }
