@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -70,6 +70,28 @@ describe.each(kinds)("$family", ({ family, socket, user, as, start, why }) => {
     });
     expect(failures(ran)).toEqual([]);
   });
+
+  if (family === "mysql")
+    test.skipIf(isSkipped).each([String.raw`a\t"b`, String.raw`'a\t"b'`, String.raw`"a\\t\"b"`])(
+      "the password %s of an option file is read by either of Ansible's drivers' rules",
+      async (written) => {
+        const file = join(root, "backslash.cnf");
+        writeFileSync(file, `[client]\nuser=slash\npassword = ${written}\n`);
+        const login = `login_unix_socket: "${join(server, socket)}"`;
+        const ran = await runText({
+          inventory: "h ansible_connection=local\n",
+          playbook: String.raw`- hosts: all
+  gather_facts: false
+  tasks:
+    - mysql_user: {name: slash, password: 'a\t"b', priv: "*.*:ALL", ${login}}
+    - mysql_db: {name: slash, config_file: "${file}", ${login}}
+    - mysql_db: {name: slash, state: absent, config_file: "${file}", ${login}}
+    - mysql_user: {name: slash, state: absent, ${login}}
+`,
+        });
+        expect(failures(ran)).toEqual([]);
+      },
+    );
 
   /** `TEST_MYSQL=SOCKET TEST_POSTGRESQL=FOLDER node test/support/compare.ts FILE` asks ansible-playbook. */
   const file = join(import.meta.dirname, `../../cases/databases/${family}.txt`);

@@ -139,28 +139,39 @@ s/\n.*//
 /^(loose.)?(skip.|disable.|enable.)?(user|pass|${ofTheWay})/p`;
 
 /**
+ * In a password of an option file, a backslash is an escape to the client and to one of Ansible's drivers, and itself to
+ * the other, PyMySQL. A login that begins with this line is tried PyMySQL's way.
+ */
+const asWritten = "# as written";
+const hasBackslash = String.raw`^[[:space:]]*password *=.*\\`;
+const asWrittenSed = String.raw`/${hasBackslash}/{s/^[^=]*= *//; s/[[:space:]]+$//; s/^"(.*)"$|^'(.*)'$/\1\2/; s/[\\"]/\\&/g; s/.*/password="&"/;}`;
+
+/**
  * For statements of our own, the option files tell only the way to the server and the login. What people set for their
  * own sessions (table, tee, force, database) would spoil the answers, or hide an error.
  */
 const sqlSh = `${clientSh}
 defaults=--defaults-file mysql=$(tool mariadb mysql)
 usual() { HOME=/ "$mysql" --print-defaults </dev/null 2>/dev/null | tr ' ' '\\n' | sed -En 's/^--((loose.)?(skip.|disable.|enable.)?(${ofTheWay}))/\\1/p'; }
-options() { { echo '[client]'; usual; printf '%s\\n' "$early"; settings | LC_ALL=C sed -En ${shellQuote(loginLinesSed)}; printf '\\n[client]\\n'; cat; } >"$own"; }
+options() { given=$(cat) first_edit=; case $given in '${asWritten}'*) first_edit=${shellQuote(asWrittenSed)};; esac
+{ echo '[client]'; usual; printf '%s\\n' "$early"; settings | LC_ALL=C sed -En -e "$first_edit" -e ${shellQuote(loginLinesSed)}; printf '\\n[client]\\n%s\\n' "$given"; } >"$own"; }
 sql() { client "$mysql" --batch --binary-mode --local-infile=0 --default-character-set=utf8mb4 "$@"; }`;
 
 /**
- * $1 SQL, $2 SQL whose answers are SQL again, then the logins. "login N" tells which of them did; the
- * server's answers follow it.
+ * $1 SQL, $2 SQL whose answers are SQL again, then the logins. "login N" tells which of them did, counting on
+ * where they are tried again `asWritten`; the server's answers follow it.
  */
 const askSh = `${sqlSh}
 tool mariadb mysql >/dev/null || exit 7
 first=$1 second=$2 at=0 all=; shift 2
-for login do printf '%s\\n' "$login" | options
+for head in '' '${asWritten}
+'; do [ -z "$head" ] || settings | LC_ALL=C grep -Eq ${shellQuote(hasBackslash)} || break
+for login do printf '%s\\n' "$head$login" | options
 if said=$(echo 'DO 0;' | sql 2>&1); then echo "login $at"
 printf '%s\\n' "$first" | sql || exit 9
 [ -z "$second" ] || { echo; third=$(printf '%s\\n' "$second" | sql -N --raw) && printf '%s\\n' "$third" | sql -N || exit 9; }; exit; fi
 at=$((at+1)) all="$all$said
-"; done; printf '%s' "$all" >&2; exit 8`;
+"; done; done; printf '%s' "$all" >&2; exit 8`;
 
 /** The login's options stand on stdin before an empty line; what follows is the client's. */
 const loginSh = `while IFS= read -r line && [ -n "$line" ]; do printf '%s\\n' "$line"; done | options`;
@@ -222,12 +233,15 @@ export function readMysql(
     return {
       refused: `cannot log in to the database server: ${said}`,
       fix: `check login_user and login_password, login_unix_socket, and ${login.config_file}`,
+      registers: { msg: `unable to connect to database: ${said}` },
     };
   if (answer.code !== 0) return { refused: `the database server did not answer: ${said}` };
   const at = namedLines(answer).one("login");
   const all = linesSaid(answer);
   const lines = all.slice(all.indexOf(`login ${at}`) + 1);
-  return { login: loginsOf(login, context)[Number(at)] ?? "", files: filesOf(login, context), lines };
+  const logins = loginsOf(login, context);
+  const tried = [...logins, ...logins.map((each) => `${asWritten}\n${each}`)];
+  return { login: tried[Number(at)] ?? "", files: filesOf(login, context), lines };
 }
 
 export interface MysqlCommand {

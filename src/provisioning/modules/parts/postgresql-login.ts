@@ -178,6 +178,7 @@ export function readPostgresql({ code, stdout, stderr }: ScriptAnswer): readonly
     return {
       refused: `cannot log in to PostgreSQL: ${said}`,
       fix: "become: true with become_user: postgres, or login_user, login_password and login_host",
+      registers: { msg: `unable to connect to database: ${said}` },
     };
   if (code !== 0) return { refused: `PostgreSQL did not answer: ${said}` };
   const lines = linesSaid({ code, stdout, stderr });

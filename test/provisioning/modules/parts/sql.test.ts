@@ -308,7 +308,11 @@ describe("PostgreSQL", () => {
     [7, { refused: "there is no psql on the host", fix: "install postgresql-client", isForAnsible: true }],
     [
       2,
-      { refused: "cannot log in to PostgreSQL: no", fix: expect.stringContaining("become_user: postgres") },
+      {
+        refused: "cannot log in to PostgreSQL: no",
+        fix: expect.stringContaining("become_user: postgres"),
+        registers: { msg: "unable to connect to database: no" },
+      },
     ],
     [3, { refused: "PostgreSQL did not answer: no" }],
     [0, { refused: "PostgreSQL did not answer as it does: odd" }],
