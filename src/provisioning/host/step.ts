@@ -44,6 +44,8 @@ export type Step =
       readonly isOutputMsg?: boolean;
       /** Where it fails, `msg` begins with these words, which conditions of playbooks look for. */
       readonly failsAs?: string;
+      /** Where it fails, the module's `after` is asked all the same: playbooks read what it has left. */
+      readonly isSeenAfterFailure?: boolean;
       /** Of a script of ours: the command at its heart, which a failure registers as `cmd`. */
       readonly standsFor?: readonly string[];
       /** Hide argv and output from logs. */

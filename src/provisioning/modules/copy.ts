@@ -1,4 +1,5 @@
 import type { z } from "zod";
+import type { Refusal } from "../../base/refusal.ts";
 import type { Source } from "../host/step.ts";
 import { bytesOf } from "../module-kit/answers.ts";
 import {
@@ -161,17 +162,20 @@ function plan(args: CopyArgs, state: State, context: ModuleContext): Plan {
   const source = fileSource(args, context);
   if (source === undefined) return refuse(`"${args.src}" is not a file`);
   const wrong = wrongChecksum(args, source, context);
-  if (wrong !== undefined)
-    return refuse(told(wrong, "Copied file does not match the expected checksum. Transfer failed."));
+  if (wrong !== undefined) return refuse(wrong);
   return planCopy(goalOf(args, context), source, state.file, context);
 }
 
-function wrongChecksum(args: CopyArgs, source: Source, { sources }: ModuleContext): string | undefined {
+function wrongChecksum(args: CopyArgs, source: Source, { sources }: ModuleContext): Refusal | undefined {
   if (args.checksum === undefined) return undefined;
   const bytes = "bytes" in source ? digestOf(source.bytes, "sha1") : undefined;
   const actual = sources.src?.kind === "large" ? sources.src.sha1 : bytes;
   if (args.checksum === actual) return undefined;
-  return `"${args.src ?? "content"}" has the checksum ${actual}, not ${args.checksum}`;
+  return told(
+    `"${args.src ?? "content"}" has the checksum ${actual}, not ${args.checksum}`,
+    "Copied file does not match the expected checksum. Transfer failed.",
+    { registers: { checksum: actual ?? null, expected_checksum: args.checksum } },
+  );
 }
 
 export default defineFlagged(

@@ -170,6 +170,12 @@ function plan(args: DnfArgs, state: ReturnType<typeof read>): Plan {
     : install;
 }
 
+/** Playbooks look in `failures` for the names that dnf does not know. */
+const failuresIn = ({ stdout, stderr }: { readonly stdout: string; readonly stderr: string }): string[] =>
+  [...`${stdout}\n${stderr}`.matchAll(/^No match for argument: (.+)$/gm)].map(
+    ([, name]) => `No package ${name} available.`,
+  );
+
 export default defineModule({
   kind: "host",
   name: "dnf",
@@ -184,6 +190,6 @@ export default defineModule({
   plan,
   result: (state, outcome) =>
     outcome.failed
-      ? { results: [], failures: [], rc: 1 }
+      ? { results: [], failures: failuresIn(outcomeOutput(outcome)), rc: 1 }
       : { results: state.listed, ...outputResult(outcomeOutput(outcome)) },
 });

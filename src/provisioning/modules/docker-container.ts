@@ -99,9 +99,12 @@ function result(
   if (given.state === "absent") return {};
   const ran = outcome.steps.find(({ step }) => isAttachedRun(step))?.result;
   const now = outcome.after ? readInspected(outcome.after).found[0] : container;
-  if (ran === undefined) return { container: outcome.changed && !outcome.after ? undefined : now };
+  if (ran === undefined)
+    return { container: (outcome.changed || outcome.failed) && !outcome.after ? undefined : now };
   const Output = textOf(ran.stdout) + textOf(ran.stderr);
-  return { status: ran.code, container: { ...(outcome.after ? now : {}), Output } };
+  // A program that fails has run all the same, also in a container that was there before.
+  const changed = outcome.failed || undefined;
+  return { changed, status: ran.code, container: { ...(outcome.after ? now : {}), Output } };
 }
 
 const after = (given: ContainerArgs) =>
@@ -122,7 +125,7 @@ export default defineModule({
     "- name: the web server runs\n  docker_container:\n    name: web\n    image: nginx:1.27\n    ports: ['8080:80']\n    restart_policy: unless-stopped\n",
   reads: "host",
   asksDearly: true,
-  failsWith: ["status"],
+  failsWith: ["changed", "status", "container"],
   ask,
   read,
   plan: planContainer,

@@ -287,6 +287,9 @@ function buildStep(given: ImageArgs, reference: string, from: NonNullable<ImageA
     why: `build ${reference}`,
     deed: `Built image ${reference}`,
     isTold: true,
+    // The old builder tells what went wrong on stdout, and only that something did on stderr.
+    isOutputMsg: true,
+    failsAs: `Error building ${given.name}`,
     argv: dockerWords(given, ...words, "--", from.path),
     env: {
       ...Object.fromEntries(all.filter(([name]) => !ownNames.test(name))),
@@ -333,6 +336,9 @@ export default defineModule({
   kind: "host",
   name: "docker_image",
   summary: "Pulls, builds, loads, names, pushes and removes an image of Docker.",
+  differences: [
+    "A build may miss the cache of one by Ansible, from the first `COPY` on. With `force_source` the image is then a new one, and its containers are made anew, once.",
+  ],
   args,
   example:
     "- name: our image is built\n  docker_image:\n    name: web\n    source: build\n    build: {path: /srv/web}\n",

@@ -252,6 +252,8 @@ function planFetched(
     const wanted = wantedDigest(given, state, checksum);
     if (state.list?.failure !== undefined)
       return refuse(`no checksums from ${shownUrl(checksum.value)}: ${state.list.failure}`);
+    if (wanted === undefined && isRefusal(state.list))
+      return refuse(told(`${shownUrl(checksum.value)} answered ${state.list?.status}`, "Request failed"));
     if (wanted === undefined) return refuse(`${checksum.value} has no checksum for "${fileName(given)}"`);
     const actual = bodyDigest(answer, checksum.algorithm);
     if (actual !== wanted) {
@@ -276,13 +278,16 @@ function planFetched(
   });
 }
 
+const isRefusal = (answer: HttpAnswer | undefined): boolean =>
+  answer !== undefined && answer.failure === undefined && ![200, 304].includes(answer.status);
+
 function getResult(
   state: GetState,
   outcome: Outcome<PathAnswer | undefined>,
   given: GetArgs,
   { check }: ModuleContext,
 ): ModuleResult {
-  const { target, answer } = state;
+  const { target, answer, list } = state;
   const stat = statOf(target.answer);
   const body = answer?.status === 200 ? answer : undefined;
   const size = body?.file?.sizeBytes ?? body?.body.length;
@@ -298,12 +303,12 @@ function getResult(
   };
   const status_code = pathInAddress(given.url) === undefined ? answer?.status : null;
   if (outcome.failed) {
-    const isRefused = answer !== undefined && answer.failure === undefined && answer.status >= 400;
+    const refusal = [list, answer].find(isRefusal);
     return {
       ...always,
       ...pathAsFound(stat),
       ...(body && sums),
-      ...(isRefused && { status_code, response: answerText(answer) }),
+      ...(refusal && { status_code: refusal.status, response: answerText(refusal) }),
     };
   }
   const file = check

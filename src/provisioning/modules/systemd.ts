@@ -2,7 +2,7 @@ import type { z } from "zod";
 import type { UnitAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { moduleProgramSh } from "../host/task-path.ts";
-import { namedLines, textOf } from "../module-kit/answers.ts";
+import { namedLines, outputResult, textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -142,7 +142,8 @@ function plan(args: SystemdArgs, { unit, isOffline, noBus }: SystemdState, conte
     return planUnit(args, unit, context);
   const { user } = context.facts.base;
   const fix = `as root, before this task: loginctl enable-linger ${user} (it needs dbus and libpam-systemd)`;
-  return refuse(told(`the systemd of "${user}" cannot be reached: ${noBus}`, noBus, { fix }));
+  const registers = { cmd: "systemctl --user", ...outputResult({ code: 1, stdout: "", stderr: noBus }) };
+  return refuse(told(`the systemd of "${user}" cannot be reached: ${noBus}`, noBus, { fix, registers }));
 }
 
 function planUnit(args: SystemdArgs, state: UnitAnswer | undefined, context: ModuleContext): Plan {

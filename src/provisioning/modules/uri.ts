@@ -5,7 +5,14 @@ import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
 import { bytesOf, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, raw, text, whole, wholes } from "../module-kit/arguments.ts";
-import { askAfter, askSourceFile, attributeArgs, pathAfter, statOf } from "../module-kit/attributes.ts";
+import {
+  askAfter,
+  askSourceFile,
+  attributeArgs,
+  pathAfter,
+  pathAsFound,
+  statOf,
+} from "../module-kit/attributes.ts";
 import { defineFlagged } from "../module-kit/file-flags.ts";
 import { baseName, hostPath, joinPath } from "../module-kit/host-path.ts";
 import {
@@ -28,7 +35,7 @@ import {
   wrongClient,
   wrongUrl,
 } from "../module-kit/http-request.ts";
-import type { Answered, ModuleContext, Plan } from "../module-kit/module.ts";
+import type { Answered, ModuleContext, ModuleResult, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { destQuestion, planFile } from "../module-kit/plan-file.ts";
 import { askFollowedGuards, guardArgs, type Needless, readGuards } from "../module-kit/run-guards.ts";
@@ -300,6 +307,18 @@ function planDest(given: UriArgs, dest: PathAnswer, state: UriState, context: Mo
   });
 }
 
+function destResult(
+  given: UriArgs,
+  state: UriState,
+  outcome: Outcome<PathAnswer | undefined>,
+  context: ModuleContext,
+): ModuleResult {
+  if (given.dest === undefined || state.dest === undefined) return {};
+  const [path, stat] = [destPath(given, state, context), statOf(fileAt(given, state, state.dest))];
+  if (!outcome.failed) return { ...pathAfter(outcome, stat, given), path, state: "file" };
+  return state.answer?.failure === undefined ? { ...pathAsFound(stat), path } : {};
+}
+
 function jsonOf(answer: HttpAnswer): JsonObject {
   const type = headerOf(answer, "content-type") ?? "";
   if (!/^(application|text)\/([\w.-]+\+)?(json|javascript)/i.test(type)) return {};
@@ -344,13 +363,7 @@ export default defineFlagged(
         ...(outcome.failed && { cookies: undefined, cookies_string: undefined }),
         ...jsonOf(answer),
         ...(given.return_content ? { content: bodyText(answer) } : {}),
-        ...(given.dest === undefined || state.dest === undefined || outcome.failed
-          ? {}
-          : {
-              ...pathAfter(outcome, statOf(fileAt(given, state, state.dest)), given),
-              path: destPath(given, state, context),
-              state: "file",
-            }),
+        ...destResult(given, state, outcome, context),
       };
     },
   },

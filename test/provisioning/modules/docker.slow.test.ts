@@ -3,8 +3,9 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { because } from "../../support/because.ts";
+import { failures, runText } from "../../support/run-playbook.ts";
 import { lawCases, obey } from "./law-case.ts";
 import { LocalHost, localFacts } from "./local-host.ts";
 
@@ -54,6 +55,24 @@ describe.skipIf(because(host === undefined && "there is no image provision/host"
       const images = listed("images", "--all", "--quiet", "--filter", `label=made-for=${id}`);
       if (images.length > 0) docker(["rmi", "--force", ...images]);
       rmSync(root, { recursive: true, force: true });
+    });
+
+    test("a job that fails registers its container, with what it has printed", async () => {
+      const job = (more: string, ...that: readonly string[]) => `
+    - docker_container: {name: ${id}-bad, image: "${id}/app:1", command: "sh -c 'echo said; exit 3'", detach: false, ${more}}
+      register: j
+      failed_when: "'said' not in j.container.Output"
+    - assert: {that: [j is changed, j.status == 3, ${that.join(", ")}]}`;
+      const tasks = [
+        job("", "j.container.State.ExitCode == 3"),
+        job("", "j.container.State.ExitCode == 3"),
+        job("cleanup: true", "j.container.State is undefined"),
+      ];
+      const ran = await runText({
+        inventory: "h ansible_connection=local\n",
+        playbook: `- hosts: all\n  gather_facts: false\n  tasks:${tasks.join("")}\n`,
+      });
+      expect(failures(ran)).toEqual([]);
     });
 
     describe.each([...lawCases("docker")])("%s", (module, cases) => {

@@ -87,3 +87,44 @@ test("the script of timezone stands for the command of it that can fail", async 
     standsFor: ["ln", "-sf", "/usr/share/zoneinfo/UTC", "/etc/localtime"],
   });
 });
+
+test("a build that fails has its log in msg", async () => {
+  const args = { name: "a", source: "build", build: { path: "/b" } };
+  const output = { stdout: "no gcc\n", stderr: "code 1" };
+  expect(await failed("docker_image", args, { "path /b": { type: "directory" } }, output)).toEqual({
+    msg: "Error building a: no gcc\ncode 1",
+  });
+});
+
+test("dnf names the packages that it does not know", async () => {
+  const result = await failed("dnf", { name: "a" }, says("no"), { stdout: "No match for argument: a\n" });
+  expect(result).toMatchObject({ failures: ["No package a available."] });
+});
+
+test.each<[string, JsonObject, Answers, object]>([
+  ["mysql_db", { name: "a" }, { "script 0": { code: 8 } }, { msg: having("unable to connect") }],
+  [
+    "systemd",
+    { name: "a", scope: "user", state: "started" },
+    { "script 0": { stderr: "Failed to connect to bus: x" } },
+    { rc: 1, stderr: having("Failed to connect") },
+  ],
+])("%s with %j tells that nobody answers", async (name, args, answers, registers) => {
+  expect((await planned(name, args, answers)).plan.registers).toMatchObject(registers);
+});
+
+const [url, sums] = ["http://h/f", "http://h/sums"];
+test.each<[string, JsonObject, Answers, object]>([
+  ["get_url", {}, { [`http ${url}`]: { status: 204 } }, { status_code: 204 }],
+  ["get_url", { checksum: `sha256:${sums}` }, { [`http ${sums}`]: { status: 404 } }, { status_code: 404 }],
+  ["uri", {}, { [`http ${url}`]: { status: 404 } }, { status: 404, path: "/f" }],
+])("%s with %j registers the answer that was of no use", async (name, args, answers, registers) => {
+  const { plan, result } = await planned(name, { url, dest: "/f", ...args }, [{}, answers]);
+  expect(plan.fail).toContain("answered");
+  expect(result()).toMatchObject(registers);
+});
+
+test("copy registers both checksums where they differ", async () => {
+  const { plan } = await planned("copy", { content: "a", dest: "/f", checksum: "00" });
+  expect(plan.registers).toMatchObject({ checksum: having("86f7e437"), expected_checksum: "00" });
+});

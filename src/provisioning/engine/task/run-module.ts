@@ -253,16 +253,23 @@ class ModuleRun {
     if (!isLast) this.#early = acted.answers;
     else if (questions.length > 0) this.#after = acted.answers;
     const last = this.#taken.at(-1);
-    return last === undefined || last.result.ok ? {} : { failure: stepFailure(last) };
+    if (last === undefined || last.result.ok) return {};
+    const isSeen = last.step.do === "run" && last.step.isSeenAfterFailure && !last.result.timedOut;
+    if (isSeen) await this.#askAfter(context);
+    return { failure: stepFailure(last) };
   }
 
   async #takeDone({ steps, results }: DoneSteps, context: ModuleContext) {
     this.#taken.push(...takenSteps(steps, results));
     this.#done = undefined;
     // The message of the steps has asked these already.
+    await this.#askAfter(context);
+    return {};
+  }
+
+  async #askAfter(context: ModuleContext): Promise<void> {
     const questions = this.#afterQuestions(context);
     if (questions.length > 0) this.#after = await this.#host.ask(questions);
-    return {};
   }
 
   #afterQuestions(context: ModuleContext): readonly Question[] {

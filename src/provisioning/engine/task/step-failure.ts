@@ -102,8 +102,10 @@ export function failureWords(
 ): JsonObject {
   const { message, stdout = "", stderr = "" } = failure;
   if (rc !== undefined) return wordsOfProgram(failure, cmd) ?? { msg: "non-zero return code" };
-  if (last?.step.do === "run" && last.step.isOutputMsg)
-    return { msg: textOf(last.result.stdout) + textOf(last.result.stderr) };
+  if (last?.step.do === "run" && last.step.isOutputMsg) {
+    const output = textOf(last.result.stdout) + textOf(last.result.stderr);
+    return { msg: last.step.failsAs === undefined ? output : `${last.step.failsAs}: ${output}` };
+  }
   if (last?.result.obstacle === "not valid")
     return { msg: "failed to validate", exit_status: last.result.code };
   const words = (last && wordsOfObstacle(last)) ?? wordsOfTool(stderr, failure.argv);

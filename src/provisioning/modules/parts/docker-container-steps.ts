@@ -142,8 +142,9 @@ export function stateChange(given: ContainerArgs, container: JsonObject | undefi
   if (state !== "started" && state !== "healthy") return { steps: [], differences: [] };
   if (!runs && given.detach === false) {
     const argv = ["sh", "-c", attachedSh, "sh", given.cleanup ? "cleanup" : "", ...goneWords(given)];
+    const why = `run ${name} to its end`;
     return {
-      steps: [{ do: "run", why: `run ${name} to its end`, deed: "started", argv, isOutputMsg: true }],
+      steps: [{ do: "run", why, deed: "started", argv, isOutputMsg: true, isSeenAfterFailure: true }],
       differences: [difference("running", true)],
       leavesNoTrace: true,
     };
