@@ -48,6 +48,17 @@ test.each(commands)("%s quotes no password and no key", async (words) => {
   }
 });
 
+test("a password that ends as base64 does is not taken for name=value", async () => {
+  const cwd = folderWith({
+    "group_vars/all": "hunter2==\n",
+    "plain.yml": "- {hosts: all, gather_facts: false}",
+  });
+  const io = capturedIo({ cwd, env: { HOME: cwd } });
+  await runCommandLine(["-i", "a,", "plain.yml"], io);
+  expect(io.output() + io.errors()).toContain("all:1:1");
+  expect(io.output() + io.errors()).not.toContain("hunter2");
+});
+
 test("a device without end is left", async () => {
   expect(() => readBounded("/dev/zero", 1 << 20)).toThrow("longer than 1 MiB");
   await expect(readBoundedAsync("/dev/zero", 1 << 20)).rejects.toThrow("longer than 1 MiB");

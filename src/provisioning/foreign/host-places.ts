@@ -1,7 +1,7 @@
 /** What must be known of a host before a module of others runs there: its Python, and where archives lie. */
 
 import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
-import { oursSh } from "../host/safe-paths.ts";
+import { firm } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
 import { modulePathSh } from "../host/task-path.ts";
 import { namedLines } from "../module-kit/answers.ts";
@@ -32,10 +32,12 @@ const ownSh = `own() { case $(stat -c %u:%A -- "$1" 2>/dev/null) in "$u":d$2*) ;
  * written, run and imported from by their whole path, and modules keep files beside them: no look at one would last until
  * its use. A user's own group is nobody else while it lists no other member.
  */
-const closedSh = `closed() ( exec 2>/dev/null; cd -P -- "$1" && [ -O . ] || exit; ${oursSh}
-set -- .; for x in .provision .provision/modules; do if [ -e $x ] || [ -L $x ]; then set -- "$@" $x; fi; done
-case $(stat -c %A "$@") in *d????w*) x=$(id -un); case $(getent group "$x") in ''|*:|*:"$x") ;; *) exit 1;; esac;; esac
-firm "$@" && ours && printf '%s\\n' "$PWD" )`;
+const closedSh = `closed() ( exec 2>/dev/null; cd -P -- "$1" && [ -O . ] || exit; ${firm}
+set -- /; for x in . .provision .provision/modules; do [ ! -k $x ] || exit; if [ -e $x ] || [ -L $x ]; then set -- "$@" $x; fi; done
+x=\${PWD%/*}; while [ -n "$x" ]; do set -- "$@" "$x"; x=\${x%/*}; done
+for x in $(stat -c %A:%G -- "$@"); do case $x in d????w???[!tT]:*) x=\${x#*:}
+case $(getent group "$x" || grep "^$x:" /etc/group) in ''|*:|*:"$x") ;; *) exit 1;; esac;; esac; done
+firm "$@" && printf '%s\\n' "$PWD" )`;
 
 /**
  * sudo may leave root with the home of somebody else, and a task may name one where all can write (HOME: /tmp). Who has no

@@ -68,7 +68,8 @@ class Watch:
         self.doubted -= self.authors
         if not self.doubted: return
         self.stopped = source
-        raise Again()
+        # A pool of threads waits for ever for one that has ended by no Exception.
+        raise Again() if is_main() else RuntimeError('stopped')
     def call(self, name, work):
         # The filter may have caught it, and have returned or raised something else.
         try: made = watched(self, work)
@@ -101,11 +102,16 @@ def inert(value):
 
 class GivenUp(BaseException): pass
 
+def is_main(): return threading.current_thread() is threading.main_thread()
+
+# In a copy the main thread may be waiting for threads of the plugin: there each hears its own reply, one at a time.
+turn = None
 def ask(**question):
     number, replies = next(numbers), queue.Queue()
     waiting[number] = replies
-    say(dict(question, number=number))
-    while threading.current_thread() is threading.main_thread() and replies.empty(): take(hear())
+    with turn or contextlib.nullcontext():
+        say(dict(question, number=number))
+        while (turn or is_main()) and replies.empty(): take(hear())
     reply = replies.get()
     if reply is None: raise GivenUp()
     return reply
@@ -315,6 +321,7 @@ def load(kind, name):
 
 loaded = set()
 def in_copy(call):
+    global turn
     look_near(call)
     task, plugin = call['task'], (call['kind'], call['name'])
     # What is wrong with a plugin is told when it is called.
@@ -323,6 +330,7 @@ def in_copy(call):
     back, into = os.pipe()
     copy = os.fork()
     if copy == 0:
+        turn = threading.RLock()
         try:
             while call.get('task') == task:
                 take(call)

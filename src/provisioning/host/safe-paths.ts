@@ -41,7 +41,7 @@ for V in $${trustVariable}; do [ "$1" != "$(id -u "$V" 2>/dev/null || echo "$V")
  * his name: where a group was made before him, his number is that one's. With an ACL, which ls shows as "+", the group's
  * bits are those of whomever it names.
  */
-const firm = `${trusted}
+export const firm = `${trusted}
 firm() { a=; for a in $(stat -c %u:%a -- "$@" 2>/dev/null); do T=$1 u=\${a%:*} a=\${a#*:}
 trusted $u || return 1
 case $a in [1357]???) ;; *[2367]) u=-; return 1;; *[2367]?) g=$(stat -c %U:%G -- "$1"); [ "\${g%:*}" = "\${g#*:}" ] &&
@@ -52,8 +52,6 @@ shift; done; [ -n "$a" ]; }`;
 const ours = `
 ours() { x=$PWD; set --; while [ -n "$x" ]; do set -- "$x" "$@"; x=\${x%/*}; done
 firm / "$@" && { [ ! -k . ] || { T=$PWD u=-; return 1; }; }; }`;
-
-export const oursSh = `${firm}${ours}`;
 
 /** reach PATH [follow]: goes to its folder d, where n is its name; with follow, those of what it leads to. */
 const reach = `

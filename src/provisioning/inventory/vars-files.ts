@@ -91,7 +91,7 @@ export function readVarsFile(path: string, decrypt?: DecryptText, warn?: Warn): 
       state: `the file holds ${root.kind === "list" ? "a list" : "text"}`,
       span: unquoted(root).span,
       why: "a file of variables is a map: name: value",
-      fix: mapFix(root),
+      fix: mapFix(unquoted(root)),
     });
   }
   for (const { key, value } of root.entries) vars.set(keyText(key), value);

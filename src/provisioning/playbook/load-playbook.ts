@@ -8,6 +8,7 @@ import { statPath } from "../../base/stat-path.ts";
 import { withoutBuiltin } from "../source/full-names.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
 import { splitKeyValues } from "../source/split-key-values.ts";
+import { unquoted } from "../source/unquoted.ts";
 import { checkModuleDefaults } from "./check-arguments.ts";
 import { collectionAround, collectionPlaybook, fullRoleName, howToGet } from "./find-role.ts";
 import { importedName, knowing } from "./import-names.ts";
@@ -36,8 +37,6 @@ import {
 import { withAllDependencies } from "./role-dependencies.ts";
 
 export type { LoadOptions } from "./load-context.ts";
-
-import { unquoted } from "../source/unquoted.ts";
 
 const playOnly = [
   "name",

@@ -110,11 +110,11 @@ test.each(["above", "above/home", "above/home/.provision", "above/home/.provisio
   },
 );
 
-test("a user's own group is others once it has another member", () => {
-  const own = folderWith({});
+test.each(["above", "above/home"])("a user's own group is others once it has another member: %s", (open) => {
+  const root = folderWith({ "above/home/x": "" });
   const folderIf = (mode: number) => {
-    chmodSync(own, mode);
-    return folderOf(own, named("app:app", "app:x:7:eve"));
+    chmodSync(join(root, open), mode);
+    return folderOf(`${root}/above/home`, named("app:app", "app:x:7:eve"));
   };
   expect([0o755, 0o775].map(folderIf)).toEqual(["/.provision/modules", usual]);
 });

@@ -51,11 +51,13 @@ class LookupModule(LookupBase):
         return [self._templar.template('{{ %s }}' % each) == 'read' for each in names if each.endswith('_mine')]
 `,
   "filter_plugins/reckon.py": `import yaml
+from multiprocessing.pool import ThreadPool
 from ansible.template import Templar
 from jinja2 import pass_context
+def reckon(text): return Templar(loader=None).template('{{ %s }}' % text)
 class FilterModule:
     def filters(self): return {
-        'reckon': lambda text: Templar(loader=None).template('{{ %s }}' % text),
+        'reckon': reckon, 'in_threads': lambda texts: ThreadPool(2).map(reckon, texts),
         'dump': pass_context(lambda context, text: yaml.safe_dump([text, context['made']], default_flow_style=True).strip())}
 `,
   "host_vars/a.yml": "venv: /usr",
@@ -206,6 +208,21 @@ describe.skipIf(because(whyNoAnsible))("plugins", () => {
     await runCommandLine("-i a, -c local play.yml".split(" "), io);
     expect(io.output()).toContain("a: x[6 * 7, x1] {{ 6 * 7 }}");
     expect(io.errors().match(/\w+(?=" was kept from evaluating)/g)).toEqual(["reckon"]);
+  });
+
+  test("a filter may evaluate in threads, and text that is made with the count of a loop", async () => {
+    const cwd = folderWith({
+      ...files,
+      "play.yml": `- hosts: a
+  gather_facts: false
+  vars: {own: [1 + 1, 2 + 2]}
+  tasks:
+    - says: {ansible_facts: {lie: 6 * 7}}
+    - debug: {msg: "x{{ (own + [lie]) | in_threads | join }} {% for e in own %}{{ (e ~ loop.index) | reckon }}{% endfor %}"}`,
+    });
+    const io = capturedIo({ cwd, env: { HOME: cwd } });
+    await runCommandLine("-i a, -c local play.yml".split(" "), io);
+    expect(io.output()).toContain("a: x24{{ 6 * 7 }} 1224");
   });
 
   test("the environment of a task is in no command of its action, and under su no module is in a file", async () => {

@@ -2,13 +2,25 @@
  * A Python filter is about to evaluate, and was given text by a way that nobody traced: `map`, `for`, a macro. That text is
  * the author's if some part of the template, or of the variables that it names, comes to the same without any host.
  */
+import { parseData } from "../../../base/json.ts";
 import type { Scope } from "../variable.ts";
 import { scalarsIn } from "../written-text.ts";
 import { makersOf } from "./authors-text.ts";
 import { compileString } from "./compile.ts";
 import { Locals, ownCopy } from "./locals.ts";
+import { Loop } from "./loop.ts";
+import { fromPython } from "./python-kinds.ts";
 import type { Runtime, Site, Source } from "./runtime.ts";
-import { isList, isMapping, isNumeric, mappingEntries, PyObject, toNumber, type Value } from "./value.ts";
+import {
+  isList,
+  isMapping,
+  isNumeric,
+  mappingEntries,
+  PyObject,
+  toNumber,
+  Undefined,
+  type Value,
+} from "./value.ts";
 import { expressionsIn, withInner } from "./walk.ts";
 
 /** Whole values are compared, as a host could make a list of the author's words. `known` learns the value and all within it. */
@@ -23,17 +35,29 @@ function printOf(value: Value, known?: Set<string>): string {
   return print;
 }
 
+/** Few filters evaluate, while one in a `for` may be given the same large value a thousand times. */
+const mostNotedChars = 4_000_000;
+
+/** Objects and undefined values are only printed, which uses neither. */
+const dataOf = (json: string): Value =>
+  fromPython(
+    parseData(json),
+    () => undefined,
+    (_, message) => new Undefined({ of: "member", name: "", message }),
+  );
+
 class AuthorsValues {
   readonly #known = new Set<string>();
   readonly #tried = new Set<Source>();
-  readonly #filtered = new Map<() => Value, readonly string[]>();
+  readonly #filtered = new Set<{ readonly of: readonly string[]; readonly json: string }>();
+  #notedChars = 0;
 
   /** What a Python filter has made of these alone is the author's if they are. */
-  noteMade(of: readonly Value[], made: () => Value): void {
-    this.#filtered.set(
-      made,
-      of.map((each) => printOf(each)),
-    );
+  noteMade(of: readonly Value[], json: string): void {
+    if (this.#notedChars > mostNotedChars) return;
+    const prints = of.map((each) => printOf(each));
+    for (const text of [...prints, json]) this.#notedChars += text.length;
+    this.#filtered.add({ of: prints, json });
   }
 
   among(texts: readonly string[], site: Site, runtime: Runtime): string[] {
@@ -51,8 +75,10 @@ class AuthorsValues {
 
   #learn({ node, evaluation }: Site, runtime: Runtime): void {
     const locals = new Locals();
+    // No words come with a number.
     for (const [name, value] of evaluation.locals.all())
-      if (this.#known.has(printOf(value))) locals.set(name, ownCopy(value));
+      if (value instanceof Loop) locals.set(name, { index: value.index + 1, index0: value.index });
+      else if (this.#known.has(printOf(value))) locals.set(name, ownCopy(value));
     const isLocal = (each: Site["node"]) => each.type === "name" && locals.get(each.name) !== undefined;
     const sources = new Set<Source>([...withInner(node), ...expressionsIn(evaluation.frame.template)]);
     for (const source of sources) {
@@ -64,9 +90,9 @@ class AuthorsValues {
         else if ("kind" in source) printOf(blind.renderNode(source), this.#known);
       });
     }
-    for (const [made, of] of this.#filtered)
-      if (of.every((each) => this.#known.has(each)) && this.#filtered.delete(made))
-        printOf(made(), this.#known);
+    for (const made of this.#filtered)
+      if (made.of.every((each) => this.#known.has(each)) && this.#filtered.delete(made))
+        printOf(dataOf(made.json), this.#known);
   }
 }
 

@@ -102,9 +102,8 @@ export function callForeign(
     if ("problem" in said) throw new Fault(`what the filter "${name}" returned failed: ${said.problem}`);
     return "json" in said ? fromPython(parseData(said.json), operate, lacking) : undefined;
   };
-  const made = (): Value => fromPython(parseData(answer.json), operate, lacking);
-  if (answer.isOfArguments) authorsValuesOf(runtime).noteMade([...args, ...kwargs.values()], made);
-  return made();
+  if (answer.isOfArguments) authorsValuesOf(runtime).noteMade([...args, ...kwargs.values()], answer.json);
+  return fromPython(parseData(answer.json), operate, lacking);
 }
 
 /** Arguments and options for Python, and who made them. */
