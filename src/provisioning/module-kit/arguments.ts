@@ -225,8 +225,6 @@ export function readPath(value: JsonValue): string {
 export const path: MakeField<string> = field("path", readPath);
 export const flag: MakeField<boolean> = field("bool", readFlag);
 export const whole: MakeField<number> = field("int", readWhole);
-/** Where 0 turns something off, people write `no` as well. Not for ids: 0 is root. */
-export const wholeOrNo: MakeField<number> = field("int", (value) => (value === false ? 0 : readWhole(value)));
 export const decimal: MakeField<number> = field("number", readNumber);
 export const readList = (value: JsonValue): readonly string[] => readItems(value).map(readPlainText);
 export const list: MakeField<readonly string[]> = field("list of text", readList);
@@ -265,7 +263,7 @@ export const choice = <const C extends readonly string[]>(
   field<C[number]>(
     "choice",
     (value) => {
-      const word = typeof value === "boolean" ? booleanWord(value, choices) : readPlainText(value);
+      const word = wordAmong(choices, readPlainText(value));
       const found = choices.find((candidate) => candidate === word) ?? ownEntry(old, word);
       if (found === undefined) {
         throw new Refused(wantsOneOf(choices, value));
@@ -275,9 +273,10 @@ export const choice = <const C extends readonly string[]>(
     choices,
   );
 
-const booleanWord = (value: boolean, choices: readonly string[]): string =>
-  (value ? ["yes", "on", "true"] : ["no", "off", "false"]).find((word) => choices.includes(word)) ??
-  String(value);
+/** `upgrade=True`, and `upgrade={{ flag }}`, bring a truth value as text. */
+const truthWords = { True: ["yes", "on", "true"], False: ["no", "off", "false"] };
+const wordAmong = (choices: readonly string[], given: string): string =>
+  ownEntry(truthWords, given)?.find((word) => choices.includes(word)) ?? given;
 
 type Shape = Readonly<Record<string, z.ZodType>>;
 type ArgsOf<S extends Shape> = { readonly [K in keyof S]: z.infer<S[K]> };

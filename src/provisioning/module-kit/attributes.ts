@@ -1,16 +1,18 @@
 /** Owner, group and mode of a path: the arguments, what is missing, and what a result says of them. */
+
 import type { PathAnswer, PathQuestion, PathStat } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { flag, mode, text } from "./arguments.ts";
 import { assumedUmask, type Mode, octalDigits, resolveMode, shownMode } from "./file-mode.ts";
+import { nameOrId } from "./loose-arguments.ts";
 import type { Diff, ModuleResult, Outcome } from "./module.ts";
 
 const selinux = (what: string) =>
   text(`SELinux ${what} of the file. Accepted for roles that set it; hosts without SELinux have none.`);
 
 const ownershipArgs = {
-  owner: text("Name or number of the user who shall own the file."),
-  group: text("Name or number of the group that shall own the file."),
+  owner: nameOrId("Name or number of the user who shall own the file.", { emptyIsNone: true }),
+  group: nameOrId("Name or number of the group that shall own the file.", { emptyIsNone: true }),
   mode: mode('Permissions: "0644", or letters as for chmod: "u=rw,g=r,o=r".', { emptyIsNone: true }),
 };
 export const attributeArgs = {

@@ -13,6 +13,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { digestOf } from "../module-kit/digest.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import { download, wrongUrl } from "../module-kit/http-request.ts";
+import { trimmed } from "../module-kit/loose-arguments.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { planFile } from "../module-kit/plan-file.ts";
@@ -21,7 +22,9 @@ import { holdsKey, inArmour, isInArmour, keyFingerprint, withKey } from "./parts
 
 const args = defineArgs(
   {
-    id: text("The key's number: the last 8 or 16 digits, or the whole fingerprint.", { emptyIsNone: true }),
+    id: trimmed("The key's number: the last 8 or 16 digits, or the whole fingerprint.", {
+      emptyIsNone: true,
+    }),
     data: text("The key itself, in armour."),
     file: path("A file of the host with the key."),
     url: text("Where the key is fetched from."),
@@ -41,7 +44,7 @@ const args = defineArgs(
         return requires("id", 'with state "absent"');
       if (args.keyserver !== undefined && args.id === undefined) return requires("id", "with keyserver");
       if ((args.id ?? source) === undefined) return "one of data, file, url, keyserver is required";
-      if (args.id !== undefined && !/^(0x)?[0-9a-fA-F]{8,40}$/.test(args.id))
+      if (args.id !== undefined && !/^(0x)?[0-9a-f]{8,40}$/i.test(args.id))
         return `"${args.id}" is not a key's number`;
       return args.url === undefined ? undefined : wrongUrl(args.url);
     },
@@ -62,7 +65,7 @@ keys=$(gpg --no-options --no-keyring --trust-model always --batch --output /dev/
 case $keys in *pub:e:*) for key in $(printf '%s\\n' "$keys" | sed -n '/^pub:e:/{n;s/^fpr:*\\([0-9A-F]*\\):$/\\1/p;}'); do
 printf 'expired %s %s\\n' "$key" "$f"; done;; esac; done; exit 0`;
 
-const idOf = ({ id }: KeyArgs): string => (id ?? "").replace(/^0x/, "").toUpperCase();
+const idOf = ({ id }: KeyArgs): string => (id ?? "").replace(/^0x/i, "").toUpperCase();
 
 const commonKeyring = "/etc/apt/trusted.gpg";
 

@@ -2,8 +2,9 @@ import type { z } from "zod";
 import type { PackageAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { linesOf, outcomeOutput, textOf } from "../module-kit/answers.ts";
-import { choice, defineArgs, flag, list, path, text, whole, wholeOrNo } from "../module-kit/arguments.ts";
+import { choice, defineArgs, flag, list, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
+import { pathOrAddress, wholeOrNo } from "../module-kit/loose-arguments.ts";
 import type { Diff, ModuleContext, ModuleResult, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import {
@@ -46,7 +47,7 @@ const args = defineArgs(
       "present: installed; latest: the newest of the lists; build-dep: what building needs; fixed: broken dependencies mended.",
       { default: "present" },
     ),
-    deb: path("A .deb file of the host, or the address of one, installed with what it depends on.", {
+    deb: pathOrAddress("A .deb file of the host, or the address of one, installed with what it depends on.", {
       emptyIsNone: true,
     }),
     update_cache: flag("Fetch the package lists first.", { aliases: ["update-cache"] }),

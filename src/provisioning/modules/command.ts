@@ -25,7 +25,7 @@ const args = defineArgs(
     ),
     argv: list("The command and its arguments as a list."),
     ...runArgs,
-    executable: path("Of old playbooks; has no effect."),
+    executable: path("Of old playbooks; has no effect.", { emptyIsNone: true }),
     expand_argument_vars: flag("Expand $NAME and a leading ~ on the host.", { default: true }),
   },
   {

@@ -22,6 +22,7 @@ import {
 import { defineModule } from "../module-kit/define-module.ts";
 import { resolveMode } from "../module-kit/file-mode.ts";
 import { baseName, hostPath } from "../module-kit/host-path.ts";
+import { wholeOrNo } from "../module-kit/loose-arguments.ts";
 import type { ModuleContext } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { statResult } from "../module-kit/stat-result.ts";
@@ -45,7 +46,7 @@ const args = defineArgs({
   read_whole_file: flag("contains may span lines.", { default: false }),
   file_type: choice(["file", "directory", "link", "any"])("What to find.", { default: "file" }),
   recurse: flag("Look into folders below too.", { default: false }),
-  depth: whole("How deep to look; 0 is without limit."),
+  depth: wholeOrNo("How deep to look; 0 is without limit."),
   follow: flag("Follow links.", { default: false }),
   hidden: flag("Find names with a dot in front too.", { default: false }),
   age: text("Only older than this (2d, 3w, 10m, 60s); with a minus: younger."),

@@ -6,7 +6,7 @@ import { argumentsBehind, handOn } from "./parts/hand-on.ts";
 const own = {
   name: list("The packages, as the host's package manager calls them. None: see update_cache.", {
     default: [],
-    aliases: ["pkg"],
+    aliases: ["package", "pkg"],
   }),
   state: choice(["present", "installed", "latest", "absent", "removed", "build-dep", "fixed"])(
     "What they shall be; build-dep and fixed are apt's.",

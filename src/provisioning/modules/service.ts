@@ -15,7 +15,7 @@ const own = {
   ),
   enabled: flag("Shall it start with the host?"),
   sleep: whole("Init scripts: seconds between stop and start of a restart.", { emptyIsNone: true }),
-  pattern: text("Init scripts without a status: what its line in ps contains."),
+  pattern: text("Init scripts without a status: what its line in ps contains.", { emptyIsNone: true }),
   runlevel: text("Of other systems; has no effect.", { default: "default" }),
   arguments: text("More words for the init script.", { aliases: ["args"] }),
   use: text("Of Ansible: the host's own service manager is found out.", { default: "auto" }),
@@ -68,7 +68,11 @@ export default handOn({
   name: "service",
   summary: "Starts, stops, restarts and enables a service, under systemd or init scripts.",
   args: defineArgs(
-    { ...own, name: text("The service; daemon_reload needs none."), ...ofSystemd },
+    {
+      ...own,
+      name: text("The service; daemon_reload needs none.", { aliases: ["service", "unit"] }),
+      ...ofSystemd,
+    },
     {
       check(args: Readonly<Record<string, unknown>>) {
         const isOfNoUnit = (args["daemon_reload"] ?? args["daemon_reexec"]) !== undefined;

@@ -5,15 +5,14 @@ import type { Step } from "../host/step.ts";
 import { modulePathSh } from "../host/task-path.ts";
 import { linesOf, textOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
-import { choice, defineArgs, field, flag, path, readText, text } from "../module-kit/arguments.ts";
+import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { askContent } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { tableOf } from "../module-kit/file-text.ts";
+import { trimmed } from "../module-kit/loose-arguments.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 import { fileAt } from "../module-kit/plan-file.ts";
-
-const trimmed = field("text", (value) => readText(value).trim());
 
 const args = defineArgs(
   {

@@ -21,7 +21,7 @@ export default defineModule({
       state: choice(states)("started and stopped act when needed; restarted and reloaded always."),
       enabled: flag("Shall it start with the host?"),
       sleep: whole("Seconds between stop and start of a restart.", { default: 1 }),
-      pattern: text("Scripts without a status: what its line in ps contains."),
+      pattern: text("Scripts without a status: what its line in ps contains.", { emptyIsNone: true }),
       runlevels: list("Runlevels to enable it in. Default: those that the script names."),
       arguments: text("More words for the script.", { aliases: ["args"] }),
       daemonize: flag("Of Ansible; scripts that stay in the foreground are not waited for anyway.", {

@@ -4,6 +4,7 @@ import { modulePathSh, moduleProgramSh } from "../host/task-path.ts";
 import { linesOf, linesSaid, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, refused, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
+import { trimmed } from "../module-kit/loose-arguments.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 
@@ -33,9 +34,9 @@ const args = defineArgs(
       aliases: ["protocol"],
     }),
     name: text("An application profile.", { aliases: ["app"] }),
-    interface: text("Network interface, with direction.", { aliases: ["if"] }),
-    interface_in: text("Interface that traffic comes in by.", { aliases: ["if_in"] }),
-    interface_out: text("Interface that traffic goes out by.", { aliases: ["if_out"] }),
+    interface: trimmed("Network interface, with direction.", { aliases: ["if"] }),
+    interface_in: trimmed("Interface that traffic comes in by.", { aliases: ["if_in"] }),
+    interface_out: trimmed("Interface that traffic goes out by.", { aliases: ["if_out"] }),
     comment: text("A comment on the rule."),
   },
   {

@@ -9,7 +9,7 @@ import { digestOf } from "../module-kit/digest.ts";
 import { bitsOf, resolveMode } from "../module-kit/file-mode.ts";
 import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import { bodySource, download } from "../module-kit/http-request.ts";
-import { looseFlag } from "../module-kit/loose-arguments.ts";
+import { looseFlag, pathOrAddress } from "../module-kit/loose-arguments.ts";
 import type { ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { destQuestion } from "../module-kit/plan-file.ts";
@@ -29,9 +29,12 @@ import {
 
 const args = defineArgs(
   {
-    src: path("An archive of the controller; with remote_src a path or an address that the host can reach.", {
-      required: true,
-    }),
+    src: pathOrAddress(
+      "An archive of the controller; with remote_src a path or an address that the host can reach.",
+      {
+        required: true,
+      },
+    ),
     dest: path("Folder of the host to unpack into. It must be there.", { required: true }),
     remote_src: flag("src is on the host already.", { default: false }),
     copy: looseFlag("Old way to say `not remote_src`.", { default: true }),

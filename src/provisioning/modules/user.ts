@@ -16,6 +16,7 @@ import {
 import { askAfter } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { folderOf, hostPath } from "../module-kit/host-path.ts";
+import { nameOrId, wholeOrNo } from "../module-kit/loose-arguments.ts";
 import type { Answered, Asking, ModuleContext } from "../module-kit/module.ts";
 import { askVetted, distrustIn } from "../module-kit/vet-paths.ts";
 import { keyFileOf, planUser, readShadow, type UserState } from "./parts/user-plan.ts";
@@ -30,63 +31,74 @@ const groupList = field("list of text", (value) =>
     .filter((name) => name !== ""),
 );
 
-const args = defineArgs({
-  name: text("The user.", { required: true, aliases: ["user"] }),
-  state: choice(["present", "absent"])("Shall the user be there?", { default: "present" }),
-  uid: whole("Number of the user."),
-  non_unique: flag("Allow a number that another user has.", { default: false }),
-  group: text("The user's own group, by name or number."),
-  groups: groupList("Further groups. With append these are added, otherwise they are all there are."),
-  append: flag("Keep groups that the task does not name.", { default: false }),
-  comment: text("Full name."),
-  home: path("Home folder."),
-  create_home: flag("Make the home folder.", { default: true, aliases: ["createhome"] }),
-  move_home: flag("Move the home folder when it changes.", { default: false }),
-  skeleton: path("What a new home folder is filled from."),
-  shell: path("Login shell."),
-  password: text("The password's hash, as `mkpasswd -m sha-512` or the filter password_hash make it.", {
-    secret: true,
-    doubt: (value) =>
-      isHash(String(value))
-        ? undefined
-        : `is no hash, so nobody can log in with it: write "{{ … | password_hash('sha512') }}"`,
-  }),
-  update_password: choice(["always", "on_create"])("Set the password of users that are there already?", {
-    default: "always",
-  }),
-  password_lock: flag("Lock or unlock the password."),
-  password_expire_max: whole("Days after which the password must be changed."),
-  password_expire_min: whole("Days before which it may not be changed."),
-  password_expire_warn: whole("Days before that the user is warned."),
-  password_expire_account_disable: whole("Days after the password has expired until the account is closed."),
-  uid_min: whole("The lowest number that a new user may get."),
-  uid_max: whole("The highest."),
-  expires: decimal("When the account expires, in seconds since the epoch; below 0: never."),
-  system: flag("Take a number of those for the system.", { default: false }),
-  umask: text("umask for the new home folder."),
-  local: flag("Of hosts with central users: change the local files. That is always so here.", {
-    default: false,
-  }),
-  force: flag("With absent: also when the user is logged in. With generate_ssh_key: a new key each time.", {
-    default: false,
-  }),
-  remove: flag("With absent: remove the home folder and mail too.", { default: false }),
-  generate_ssh_key: flag("Make an SSH key for the user.", { default: false }),
-  ssh_key_type: choice(["rsa", "ed25519", "ecdsa", "dsa"])("Kind of key.", {
-    default: "rsa",
-    emptyIsNone: true,
-  }),
-  ssh_key_bits: whole("Size of the key."),
-  ssh_key_file: path("Where the key goes, relative to the home. Default: .ssh/id_TYPE."),
-  ssh_key_comment: text("The key's comment. Default: ansible-generated on HOST."),
-  ssh_key_passphrase: text("The key's passphrase. Default: none.", { secret: true }),
-  seuser: text("SELinux user. Accepted for roles that set it; hosts without SELinux have none."),
-  login_class: text(ofOthers),
-  authorization: text(ofOthers),
-  profile: text(ofOthers),
-  role: text(ofOthers),
-  hidden: flag(ofOthers),
-});
+const args = defineArgs(
+  {
+    name: text("The user.", { required: true, aliases: ["user"] }),
+    state: choice(["present", "absent"])("Shall the user be there?", { default: "present" }),
+    uid: whole("Number of the user."),
+    non_unique: flag("Allow a number that another user has.", { default: false }),
+    group: nameOrId("The user's own group, by name or number."),
+    groups: groupList("Further groups. With append these are added, otherwise they are all there are."),
+    append: flag("Keep groups that the task does not name.", { default: false }),
+    comment: text("Full name."),
+    home: path("Home folder."),
+    create_home: flag("Make the home folder.", { default: true, aliases: ["createhome"] }),
+    move_home: flag("Move the home folder when it changes.", { default: false }),
+    skeleton: path("What a new home folder is filled from."),
+    shell: path("Login shell."),
+    password: text("The password's hash, as `mkpasswd -m sha-512` or the filter password_hash make it.", {
+      secret: true,
+      doubt: (value) =>
+        isHash(String(value))
+          ? undefined
+          : `is no hash, so nobody can log in with it: write "{{ … | password_hash('sha512') }}"`,
+    }),
+    update_password: choice(["always", "on_create"])("Set the password of users that are there already?", {
+      default: "always",
+    }),
+    password_lock: flag("Lock or unlock the password."),
+    password_expire_max: whole("Days after which the password must be changed."),
+    password_expire_min: whole("Days before which it may not be changed."),
+    password_expire_warn: whole("Days before that the user is warned."),
+    password_expire_account_disable: whole(
+      "Days after the password has expired until the account is closed.",
+    ),
+    uid_min: whole("The lowest number that a new user may get."),
+    uid_max: whole("The highest."),
+    expires: decimal("When the account expires, in seconds since the epoch; below 0: never."),
+    system: flag("Take a number of those for the system.", { default: false }),
+    umask: text("umask for the new home folder."),
+    local: flag("Of hosts with central users: change the local files. That is always so here.", {
+      default: false,
+    }),
+    force: flag("With absent: also when the user is logged in. With generate_ssh_key: a new key each time.", {
+      default: false,
+    }),
+    remove: flag("With absent: remove the home folder and mail too.", { default: false }),
+    generate_ssh_key: flag("Make an SSH key for the user.", { default: false }),
+    ssh_key_type: text("Kind of key, as ssh-keygen calls it: rsa, ed25519, ecdsa.", {
+      default: "rsa",
+      emptyIsNone: true,
+    }),
+    ssh_key_bits: wholeOrNo("Size of the key."),
+    ssh_key_file: path("Where the key goes, relative to the home. Default: .ssh/id_TYPE."),
+    ssh_key_comment: text("The key's comment. Default: ansible-generated on HOST."),
+    ssh_key_passphrase: text("The key's passphrase. Default: none.", { secret: true }),
+    seuser: text("SELinux user. Accepted for roles that set it; hosts without SELinux have none."),
+    login_class: text(ofOthers),
+    authorization: text(ofOthers),
+    profile: text(ofOthers),
+    role: text(ofOthers),
+    hidden: flag(ofOthers),
+  },
+  {
+    // chpasswd would read what follows as the password of another user.
+    check: ({ password = "" }) =>
+      password.includes("\n")
+        ? { message: '"password" has a line break', fix: 'write "{{ … | trim }}"' }
+        : undefined,
+  },
+);
 
 /** crypt's forms, and the marks for "no password can be right". */
 const isHash = (password: string): boolean =>

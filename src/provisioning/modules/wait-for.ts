@@ -9,6 +9,7 @@ import { choice, defineArgs, list, path, text, whole } from "../module-kit/argum
 import { pathAsFound, statOf } from "../module-kit/attributes.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
+import { wholeOrNo } from "../module-kit/loose-arguments.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { pythonRegExp } from "../python/regexp.ts";
@@ -19,7 +20,7 @@ const connectionStates = ["ESTABLISHED", "FIN_WAIT1", "FIN_WAIT2", "SYN_RECV", "
 const args = defineArgs(
   {
     host: text("Whose port, as seen from the host of the task.", { default: "127.0.0.1" }),
-    port: whole("The TCP port."),
+    port: wholeOrNo("The TCP port."),
     path: path("A path of the host."),
     state: choice(["started", "present", "stopped", "absent", "drained"])(
       "started, present: the port is open, the path there; stopped, absent: not so; drained: nobody is connected.",
@@ -29,10 +30,10 @@ const args = defineArgs(
       "Python regular expression that the file must contain, or that who listens at the port must say by itself.",
     ),
     timeout: whole("Seconds until it fails. Without port and path: seconds to wait.", { default: 300 }),
-    delay: whole("Seconds before the first look.", { default: 0 }),
+    delay: wholeOrNo("Seconds before the first look.", { default: 0 }),
     sleep: whole("Seconds between two looks.", { default: 1 }),
     connect_timeout: whole("Seconds that one connection may take.", { default: 5 }),
-    msg: text("What to say when the time is over."),
+    msg: text("What to say when the time is over.", { emptyIsNone: true }),
     active_connection_states: list("drained: the states that count.", { default: connectionStates }),
     exclude_hosts: list("drained: hosts whose connections do not count."),
   },

@@ -1,9 +1,11 @@
 /** The arguments of git, and the repository, folder and ssh that they name. */
+
 import type { z } from "zod";
 import { type GitLogin, gitLogin } from "../../../base/git-login.ts";
 import { shellQuote } from "../../../base/shell-quote.ts";
-import { defineArgs, flag, path, refused, text, wholeOrNo } from "../../module-kit/arguments.ts";
+import { defineArgs, flag, path, refused, text } from "../../module-kit/arguments.ts";
 import { hostPath } from "../../module-kit/host-path.ts";
+import { trimmed, wholeOrNo } from "../../module-kit/loose-arguments.ts";
 import type { ModuleContext } from "../../module-kit/module.ts";
 import { wrongVersion } from "./git-version.ts";
 
@@ -11,7 +13,7 @@ export const args = defineArgs(
   {
     repo: text("The repository.", { required: true, aliases: ["name"] }),
     dest: path("Where the checkout lies. Needed unless clone is false."),
-    version: text("A branch, a tag, a commit, or HEAD.", { default: "HEAD" }),
+    version: trimmed("A branch, a tag, a commit, or HEAD.", { default: "HEAD" }),
     remote: text("What the repository is called in the checkout.", { default: "origin" }),
     refspec: text("What else to fetch.", { emptyIsNone: true }),
     clone: flag("Clone when there is nothing yet.", { default: true }),

@@ -18,7 +18,7 @@ export const wrongVersion = (version: string) =>
     : undefined;
 
 /** Whole, or as much of it as is unique. */
-const isCommit = (version: string): boolean => /^[0-9a-f]{7,40}$/.test(version);
+const isCommit = (version: string): boolean => /^[0-9a-f]{5,40}$/.test(version);
 
 /** As git reads them, tags/v1, refs/heads/main and origin/main are v1 and main. */
 export const plainName = ({ version, remote }: Wanted): string => {

@@ -1,0 +1,45 @@
+/** Sloppy spellings of values that Ansible takes for the plain ones. */
+import { expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { loadModule } from "../../../src/provisioning/modules/index.ts";
+import { isTaken } from "./tried.ts";
+
+const url = "https://example.com/a";
+const started = { state: "started" };
+
+test.each<[string, JsonObject, JsonObject, JsonObject]>([
+  ["apt", {}, { upgrade: "True" }, { upgrade: "yes" }],
+  ["apt", {}, { cache_valid_time: true }, { cache_valid_time: 1 }],
+  ["apt", {}, { deb: ` ${url}\n` }, { deb: url }],
+  ["apt_key", { url }, { id: "0XABCD1234\n" }, { id: "0XABCD1234" }],
+  ["command", { cmd: "c" }, { executable: "" }, {}],
+  ["copy", { dest: "/f", content: "" }, { owner: "1000\n", group: " 010" }, { owner: 1000, group: 10 }],
+  ["file", { path: "/f" }, { owner: "00", group: "" }, { owner: 0 }],
+  ["find", { paths: "/d" }, { depth: false }, { depth: 0 }],
+  ["git", { repo: url, dest: "/d" }, { version: "v1\n" }, { version: "v1" }],
+  ["package", {}, { package: "a" }, { name: "a" }],
+  ["service", started, { service: "a", pattern: "" }, { name: "a" }],
+  ["service", started, { unit: "a" }, { name: "a" }],
+  ["sysvinit", { ...started, name: "a" }, { pattern: "" }, {}],
+  ["ufw", {}, { logging: "False" }, { logging: "off" }],
+  ["ufw", { rule: "allow" }, { interface_in: "eth0\n" }, { interface_in: "eth0" }],
+  ["unarchive", { dest: "/d" }, { src: ` ${url}\n` }, { src: url }],
+  ["uri", { url }, { follow_redirects: "False" }, { follow_redirects: "no" }],
+  ["user", { name: "u" }, { group: "100\n", ssh_key_bits: false }, { group: 100, ssh_key_bits: 0 }],
+  ["wait_for", {}, { port: false, delay: false, msg: "" }, { port: 0 }],
+])("to %s with %j, %j is %j", async (module, args, sloppy, plain) => {
+  const { args: schema } = await loadModule(module);
+  expect(schema.parse({ ...args, ...sloppy })).toEqual(schema.parse({ ...args, ...plain }));
+});
+
+test.each<[string, JsonObject]>([
+  ["file", { path: "/f", owner: "007a" }],
+  ["unarchive", { src: " a.tgz ", dest: "/d" }],
+  ["user", { name: "u", ssh_key_type: "ED25519" }],
+])("%s takes %j as it stands", async (module, args) => {
+  expect((await loadModule(module)).args.parse(args)).toMatchObject(args);
+});
+
+test("a password cannot bring that of another user along", async () => {
+  expect(await isTaken("user", { name: "u", password: "!\nroot:" })).toBe(false);
+});
