@@ -408,7 +408,10 @@ describe("what Python reads, with a script in its place", () => {
       [...(groups.get("g")?.vars.values() ?? [])].map(
         (each) => each.kind === "template" && toPlain(each.node),
       ),
-    ).toEqual([`a1,a2, ${cwd}/hosts ${cwd}/program ${cwd}/p.yml --list`, [[["prod", "YWJj"]], [], [], true]]);
+    ).toEqual([
+      `a1,a2, ${cwd}/hosts ${cwd}/program ${cwd}/p.yml --list`,
+      [[["prod", "YWJj"]], [], [], true, {}],
+    ]);
   });
 });
 

@@ -51,8 +51,8 @@ describe.skipIf(because(whyNoAnsible))("Python's own reading", () => {
     const program = `
 from types import SimpleNamespace as Stub
 import collections
-stub = Stub(loader=None, template=None, vault=None, DataLoader=lambda: Stub(load=lambda text: text))
-for name in ("", ".plugins", ".parsing", ".parsing.dataloader"): sys.modules["ansible" + name] = stub
+stub = Stub(loader=None, template=None, vault=None, wrap_var=None, DataLoader=lambda: Stub(load=lambda text: text))
+for name in ("", ".plugins", ".parsing", ".parsing.dataloader", ".utils.unsafe_proxy"): sys.modules["ansible" + name] = stub
 ${kindsProgram}
 os.dup2(answers, 1)
 class Unsafe(str): __UNSAFE__ = True
@@ -84,7 +84,7 @@ result = [[sent(v) for v in values], [sent(v, True) for v in values[:4]], [repr(
       [
         { __ansible_vault: "closed" },
         { k: [{ __ansible_unsafe: "{a}" }, { __ansible_unsafe: "b" }, "{c}"] },
-        "1 day, 0:00:00.500000",
+        { __ansible_unsafe: "1 day, 0:00:00.500000" },
         [1],
       ],
       [

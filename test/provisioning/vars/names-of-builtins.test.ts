@@ -92,7 +92,9 @@ describe("a plugin", () => {
   ])("that is a %s gets the arguments of %s", (kind, expression, args) => {
     const { calls, more } = only(kind, "theirs", false);
     printed(expression, more);
-    expect(calls.map(({ variables, templates, hostvars, task, authors, said, ...call }) => call)).toEqual([
+    expect(
+      calls.map(({ variables, templates, hostvars, task, authors, authorsAmong, said, ...call }) => call),
+    ).toEqual([
       {
         kind,
         name: "theirs",
