@@ -274,6 +274,14 @@ describe("a service", () => {
     expect(reportOf(name, { ActiveState: "failed" }, sections)?.rival).toEqual(rival);
   });
 
+  test("of a HAProxy that is between two tries, or was stopped after them, tells who has its port", () => {
+    const sections = {
+      "words haproxy.service": "cannot bind socket (Address already in use) for [0.0.0.0:80]",
+      listeners: 'port=80\tpid=12\tusers=users:(("nginx",pid=12,fd=3))\tgroup=0::/system.slice/nginx.service',
+    };
+    expect(reportOf("haproxy", { ActiveState: "inactive" }, sections)?.rival?.pid).toBe(12);
+  });
+
   const stray = [13, "user.slice/session-1.scope"] as const;
   test.each([
     ["marathon", "active", [stray], "activating", 13],

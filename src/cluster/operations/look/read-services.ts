@@ -137,7 +137,9 @@ function reportOf(
   const isStopped = (hasOwnChildren ? process?.states : process?.states[0])?.includes("T") === true;
   // A reload waits for the worker that was stopped, fails, and is tried again: it may be reloading for good.
   const isHung = isStopped && (state === "active" || state === "reloading");
-  const sought = state === "inactive" ? [port] : takenPorts(text(`words ${unitName}.service`), port);
+  const taken = takenPorts(text(`words ${unitName}.service`), port);
+  // Only its words name HAProxy's ports, and it is inactive for a moment each time that the bridge starts it anew.
+  const sought = state === "inactive" ? [port, ...taken] : taken;
   return {
     service: name,
     state: unit.get("LoadState") === "masked" ? "masked" : isHung ? "unhealthy" : state,
