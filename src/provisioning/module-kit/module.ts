@@ -317,8 +317,8 @@ export interface ControllerContext {
   evaluate(expression: string): JsonValue;
   /** The value of an expression among the arguments (debug's `var`). What a host has put into its text stays data. */
   evaluateArgument(expression: string): JsonValue;
-  /** Whether a condition among the arguments is true. What a host has put into its text stays data. */
-  holds(condition: string): boolean;
+  /** Whether a condition among the arguments, at `index` of a list, is true. What a host has put into it stays data. */
+  holds(condition: string, index: number): boolean;
   /** An action plugin, with the task's variables. Undefined: there is nobody to call it. */
   callAction?(name: string, args: JsonObject): PluginAnswer | undefined;
 }

@@ -30,8 +30,9 @@ export default defineControllerModule({
     "- name: an odd number of masters\n  assert:\n    that:\n      - groups.mesos_masters | length is odd\n    fail_msg: A quorum needs an odd number of masters.\n",
   run(args, context): ControllerOutcome {
     const how = args.quiet ? { quiet: true } : {};
-    for (const assertion of args.that) {
-      if (typeof assertion === "string" ? context.holds(assertion) : isTrue(assertion)) continue;
+    for (const [index, assertion] of args.that.entries()) {
+      const condition = assertion ?? "";
+      if (typeof condition === "string" ? context.holds(condition, index) : isTrue(condition)) continue;
       const given = args.fail_msg ?? args.msg;
       const msg = messageOf(given, "Assertion failed");
       const why = given === undefined ? `Assertion failed: ${String(assertion)}` : undefined;

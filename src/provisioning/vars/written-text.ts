@@ -65,6 +65,14 @@ export const scalarsIn = (node: SourceNode): readonly ScalarNode[] =>
     ? [node]
     : (node.kind === "list" ? node.items : node.entries.map(({ value }) => value)).flatMap(scalarsIn);
 
+/** As in Ansible, an item of `that` that is left empty is no condition, but one whose braces come to nothing is false. */
+export function isAssertionInBraces(args: SourceNode, index: number): boolean {
+  if (args.kind === "list") return args.items.some((each) => isAssertionInBraces(each, index));
+  const list = args.kind === "map" ? args.entries.find(({ key }) => key.value === "that")?.value : undefined;
+  const item = list?.kind === "list" ? list.items[index] : undefined;
+  return item?.kind === "scalar" && isTemplate(String(item.value));
+}
+
 /** Whether the text outside its braces, of which there must be some, stands in `text` in this order. */
 function mayComeTo(template: string, text: string): boolean {
   const parts = template.trim().split(/\{\{[\s\S]*?\}\}/);

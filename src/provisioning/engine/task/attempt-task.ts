@@ -4,6 +4,7 @@ import { fileAndLine, ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { doubtsOf } from "../../module-kit/argument-doubts.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
+import { isAssertionInBraces } from "../../vars/written-text.ts";
 import { limits } from "../api/run-limits.ts";
 import { reachMachine } from "../handlers/owed-handlers.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
@@ -113,7 +114,8 @@ async function runOnController(
     check: prepared.check,
     evaluate: (expression) => variables.evaluate(expression, task.span),
     evaluateArgument: (text) => variables.argumentValue(text, written),
-    holds: (text) => variables.argumentHolds(text, written),
+    holds: (text, index) =>
+      !(text === "" && isAssertionInBraces(written, index)) && variables.argumentHolds(text, written),
     verbosity: work.play.run.request.verbosity,
     callAction(name, given) {
       const setting = settingOf(work, prepared, variables, job);
