@@ -1,6 +1,6 @@
 /** Warnings of arguments that are taken as Ansible takes them, and are probably not meant so. */
 import type { z } from "zod";
-import type { JsonObject } from "../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../base/json.ts";
 import { nearest } from "../../base/nearest.ts";
 import { type ArgumentInfo, argumentsOf, passesOver } from "./arguments.ts";
 
@@ -10,12 +10,20 @@ export function doubtsOf(schema: z.ZodType, given: JsonObject): readonly string[
   return Object.entries(given).flatMap(([spelling, value]) => {
     const argument = known.get(spelling);
     if (argument === undefined) return passesOver(schema) ? [unknown(spelling, [...known.keys()])] : [];
-    const { name, aliases, doubt } = argument;
+    const { name, aliases } = argument;
     const isTwice = name === spelling && value !== null;
     const alias = isTwice ? aliases.find((each) => (given[each] ?? null) !== null) : undefined;
-    const said = alias === undefined ? doubt?.(value) : `does not count: it is also given as "${alias}"`;
+    const said =
+      alias === undefined ? doubtOf(argument, value) : `does not count: it is also given as "${alias}"`;
     return said === undefined ? [] : [`argument "${spelling}" ${said}`];
   });
+}
+
+/** Null is not taken for false as in Ansible: an unset variable would switch off what checks certificates. */
+function doubtOf(argument: ArgumentInfo, value: JsonValue): string | undefined {
+  return value === null && argument.default === true && argument.takesNull !== true
+    ? "is null, which is true here and false to Ansible: write true or false"
+    : argument.doubt?.(value);
 }
 
 function unknown(spelling: string, names: readonly string[]): string {

@@ -130,6 +130,12 @@ describe("warnings of arguments", () => {
     ],
     ["lineinfile", { regexp: "" }, [`argument "regexp" ${everyLine}`]],
     ["lineinfile", { regexp: "^a" }, []],
+    [
+      "uri",
+      { validate_certs: null, return_content: null },
+      ['argument "validate_certs" is null, which is true here and false to Ansible: write true or false'],
+    ],
+    ["unarchive", { copy: null }, ['argument "copy" is neither true nor false, and is taken as false']],
     ["blockinfile", { marker: "# {mark}" }, []],
     [
       "blockinfile",
