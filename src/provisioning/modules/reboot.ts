@@ -1,4 +1,5 @@
 import { shellQuote } from "../../base/shell-quote.ts";
+import type { StepResult } from "../host/step.ts";
 import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, list, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -8,10 +9,12 @@ import { refuse } from "../module-kit/plan.ts";
 /** Where a command that failed leaves its words: nobody hears it any more. Others cannot write there. */
 const noteSh = `if [ "$(id -u)" = 0 ]; then note=/run/provision-reboot; else note=$HOME/.provision-reboot; fi`;
 
+const failedWords = "Reboot command failed";
+
 /** A command that a signal ended may have been ended by the reboot. */
 const downSh = `sleep "$1"
 said=$(exec 2>&1; if [ -n "$2" ]; then eval "$2"; elif [ -d /run/systemd/system ]; then systemctl reboot --message="$3"; else shutdown -r now "$3" || reboot; fi)
-code=$?; [ $code = 0 ] || [ $code -gt 128 ] || { set -C; printf 'Reboot command failed with exit code %s: %s' $code "$said" >"$4"; }`;
+code=$?; [ $code = 0 ] || [ $code -gt 128 ] || { set -C; printf '${failedWords} with exit code %s: %s' $code "$said" >"$4"; }`;
 
 /** Sends the host down after the answer has left: a reboot at once would cut the connection under it. */
 const rebootSh = `PATH=$PATH:$1; ${noteSh}; rm -f -- "$note"
@@ -25,6 +28,10 @@ ${noteSh}; [ -s "$note" ] || exit 1; cat -- "$note" >&2; rm -f -- "$note"; exit 
 
 /** The kernel's boot, and when its first process began: a container that starts anew keeps the kernel. */
 const bootSh = "cat /proc/sys/kernel/random/boot_id; sed 's/.*) //' /proc/1/stat | cut -d ' ' -f 20";
+
+/** As with Ansible, a host that stays away counts: it has been sent down. */
+const wasSentDown = (waited: StepResult | undefined): boolean =>
+  waited !== undefined && !textOf(waited.stderr).startsWith(failedWords);
 
 export default defineModule({
   kind: "host",
@@ -80,7 +87,7 @@ export default defineModule({
     };
   },
   result: (_boot, outcome) => ({
-    rebooted: outcome.steps.length === 2 && !outcome.failed,
+    rebooted: wasSentDown(outcome.steps[1]?.result),
     elapsed: Math.round(outcome.steps.reduce((sum, { result }) => sum + result.elapsedMs, 0) / 1000),
   }),
 });

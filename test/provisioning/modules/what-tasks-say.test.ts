@@ -1026,12 +1026,15 @@ test("docker_network keeps the families of addresses apart, and hands on labels"
   expect(JSON.parse(body)).toMatchObject({ EnableIPv4: false, EnableIPv6: true, Labels: { a: "é" } });
 });
 
-test("reboot has not rebooted in check mode, nor when the host stays away", async () => {
+test("reboot has rebooted a host that stays away, but not in check mode, nor when its command fails", async () => {
   const { result } = await planned("reboot", {});
-  expect([result({ steps: [] })?.["rebooted"], result({ failed: true })?.["rebooted"]]).toEqual([
-    false,
-    false,
-  ]);
+  const saying = (text: string) => result({ failed: true, ends: { ok: false, stderr: Buffer.from(text) } });
+  const results = [
+    saying("the host did not come back in 600 s: "),
+    result({ steps: [] }),
+    saying("Reboot command failed with exit code 1: no"),
+  ];
+  expect(results.map((each) => each?.["rebooted"])).toEqual([true, false, false]);
 });
 
 test("reboot gives up waiting when the look ends with 7", async () => {
