@@ -251,8 +251,9 @@ function sourceStep(given: ImageArgs, reference: string, context: ModuleContext)
   return buildStep(given, reference, { ...given.build, path: hostPath(given.build.path, context) });
 }
 
-/** These would steer docker itself. */
-const ownNames = /^(?:PATH|HOME|LD_.*|DOCKER_.*|BUILDKIT_.*|BUILDX_.*)$/;
+/** These would steer docker itself. Other names with DOCKER_ in front are the user's, and often of a password. */
+const ownNames =
+  /^(?:PATH|HOME|LD_.*|BUILDKIT_.*|BUILDX_.*|DOCKER_(?:HOST|CONTEXT|CONFIG|AUTH_CONFIG|CERT_PATH|API_VERSION|DEFAULT_PLATFORM|CUSTOM_HEADERS|(?:TLS|BUILD|CLI_|CONTENT_TRUST).*))$/;
 
 /** Arguments are handed over in the environment: who lists processes does not see them. */
 function buildStep(given: ImageArgs, reference: string, from: NonNullable<ImageArgs["build"]>): Step {

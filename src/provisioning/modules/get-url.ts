@@ -237,7 +237,10 @@ function planFetched(
   state: GetState & { readonly answer: HttpAnswer },
   checksum: Checksum | undefined,
 ): Plan {
-  const { answer, target } = state;
+  const { answer, target, list } = state;
+  // Ansible asks for the checksums first.
+  if (checksum !== undefined && isRefusal(list))
+    return refuse(told(`${shownUrl(checksum.value)} answered ${list?.status}`, "Request failed"));
   if (answer.failure !== undefined)
     return refuse(
       told(`no answer from ${given.url}: ${answer.failure}`, `Request failed: ${wordsOfUrllib(answer)}`),
@@ -250,11 +253,10 @@ function planFetched(
   }
   if (checksum !== undefined) {
     const wanted = wantedDigest(given, state, checksum);
-    if (state.list?.failure !== undefined)
-      return refuse(`no checksums from ${shownUrl(checksum.value)}: ${state.list.failure}`);
-    if (wanted === undefined && isRefusal(state.list))
-      return refuse(told(`${shownUrl(checksum.value)} answered ${state.list?.status}`, "Request failed"));
-    if (wanted === undefined) return refuse(`${checksum.value} has no checksum for "${fileName(given)}"`);
+    if (list?.failure !== undefined)
+      return refuse(`no checksums from ${shownUrl(checksum.value)}: ${list.failure}`);
+    if (wanted === undefined)
+      return refuse(`${shownUrl(checksum.value)} has no checksum for "${fileName(given)}"`);
     const actual = bodyDigest(answer, checksum.algorithm);
     if (actual !== wanted) {
       return refuse(

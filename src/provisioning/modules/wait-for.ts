@@ -167,7 +167,8 @@ function plan(given: WaitArgs, seen: Seen, context: ModuleContext): Plan {
   }
   if (!isLooking(given, context)) return { ...nothing, again: true, waitMs: given.delay * 1000 };
   if (seen.isSo) return nothing;
-  if (context.elapsedMs >= timeoutMs) return refuse(seen.distrust ?? given.msg ?? tooLate(given));
+  if (context.elapsedMs >= timeoutMs)
+    return refuse(seen.distrust ?? given.msg ?? tooLate({ ...given, port: given.port || undefined }));
   return { ...nothing, again: true, waitMs: given.sleep * 1000 };
 }
 

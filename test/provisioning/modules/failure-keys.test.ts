@@ -128,3 +128,10 @@ test("copy registers both checksums where they differ", async () => {
   const { plan } = await planned("copy", { content: "a", dest: "/f", checksum: "00" });
   expect(plan.registers).toMatchObject({ checksum: having("86f7e437"), expected_checksum: "00" });
 });
+
+test("get_url tells of the same answer that it registers, where file and checksums are both refused", async () => {
+  const answers = { [`http ${url}`]: { status: 403 }, [`http ${sums}`]: { status: 404 } };
+  const args = { url, dest: "/f", checksum: `sha256:${sums}` };
+  const { plan, result } = await planned("get_url", args, [{}, answers]);
+  expect([plan.fail, result()?.["status_code"]]).toEqual([`${sums} answered 404`, 404]);
+});

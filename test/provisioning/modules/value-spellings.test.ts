@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
-import { isTaken } from "./tried.ts";
+import { isTaken, planned } from "./tried.ts";
 
 const url = "https://example.com/a";
 const started = { state: "started" };
@@ -42,4 +42,23 @@ test.each<[string, JsonObject]>([
 
 test("a password cannot bring that of another user along", async () => {
   expect(await isTaken("user", { name: "u", password: "!\nroot:" })).toBe(false);
+});
+
+test.each<JsonObject>([{}, { search_regex: "a" }])(
+  "wait_for with port: no and %j says that it has waited for the file",
+  async (more) => {
+    const failure = async (port: JsonObject) =>
+      (await planned("wait_for", { path: "/f", timeout: 0, ...more, ...port })).plan;
+    const plain = await failure({});
+    expect(plain.fail).toContain("/f was not");
+    expect(await failure({ port: false })).toEqual(plain);
+  },
+);
+
+test("of the arguments of a build, only those that would steer docker stand in its argv", async () => {
+  const build = { path: "/b", args: { DOCKER_HUB_TOKEN: "hunter2", DOCKER_HOST: "h", DOCKER_TLS_VERIFY: 1 } };
+  const args = { name: "a", source: "build", build };
+  const { commands, runs } = await planned("docker_image", args, { "path /b": { type: "directory" } });
+  expect(commands.join()).not.toContain("hunter2");
+  expect(runs.at(-1)?.env).toEqual({ DOCKER_HUB_TOKEN: "hunter2" });
 });
