@@ -474,14 +474,14 @@ describe("Docker", () => {
   });
 
   test("only arguments that would steer docker stand in the command of a build", async () => {
-    const names = ["HOME", "LD_X", "DOCKER_X", "BUILDKIT_X", "BUILDX_X", "MY_PATH", "PATHS"];
+    const names = ["HOME", "LD_X", "DOCKER_CONFIG", "BUILDKIT_X", "BUILDX_X", "MY_PATH", "PATHS", "DOCKER_X"];
     const args = {
       ...build,
       build: { path: "~/b", args: Object.fromEntries(names.map((name) => [name, "v"])) },
     };
     const [step] = (await planned("docker_image", args, folder)).runs;
     expect([step?.env, step?.argv.filter((word) => word.endsWith("=v")), step?.argv.at(-1)]).toEqual([
-      { MY_PATH: "v", PATHS: "v" },
+      { MY_PATH: "v", PATHS: "v", DOCKER_X: "v" },
       names.slice(0, 5).map((name) => `${name}=v`),
       "/root/b",
     ]);
