@@ -250,7 +250,11 @@ const saidBy = ({ compared }: State): NamedLines => namedLines(compared ?? { std
 
 /** Folders end with a slash, as tar and unzip name them. */
 const listedAs = ({ path, type }: ArchiveEntry): string => (type === "directory" ? `${path}/` : path);
-const listedIn = (state: State): readonly string[] => saidBy(state).all("member");
+/** No name begins with a slash, which is all that --strip-components leaves of a folder. */
+const listedIn = (state: State): readonly string[] =>
+  saidBy(state)
+    .all("member")
+    .map((name) => name.replace(/^\//, ""));
 
 const hasModes = ({ mode }: UnarchiveArgs, state: State): boolean =>
   saidBy(state)

@@ -167,19 +167,19 @@ function readArgs(
   if (/(?:^|\.)win_(?:shell|command)$/.test(module))
     return { map: empty, freeForm: value, variable: undefined };
   const takesText = context.options.catalogue.takesFreeForm(module);
-  if (module === "set_fact" && wholeTemplate.test(text)) return asOneVariable(value, context);
+  if (module === "set_fact" && wholeTemplate.test(text)) {
+    const slip = 'set_fact sets none of the variables in this (give it to "args:" of the task)';
+    context.options.warn?.(slip, value.span);
+    return asOneVariable(value);
+  }
   if (!takesText && wholeTemplate.test(text)) return { map: empty, freeForm: undefined, variable: value };
   const args = splitText({ module, called }, text, value, context);
   return value.tag === "!unsafe" ? asUnsafe(args) : args;
 }
 
-/** To Ansible, `set_fact: "{{ settings }}"` is free text, and so one variable of this name. */
-function asOneVariable(value: ScalarNode, context: LoadContext): TaskArgs {
+/** To Ansible, `set_fact: word` or `set_fact: "{{ settings }}"` is free text, and so one variable of this name. */
+function asOneVariable(value: ScalarNode): TaskArgs {
   const { span } = value;
-  context.options.warn?.(
-    'set_fact sets none of the variables in this (give it to "args:" of the task)',
-    span,
-  );
   const entries = [{ key: textNode("_raw_params", span), value }];
   return { map: { kind: "map", entries, span }, freeForm: undefined, variable: undefined };
 }
@@ -253,7 +253,7 @@ function splitText(
     if (!isLenient) throw loose("bad-task");
     // Ansible lets these two pass: `a= 1` sets a to an empty text.
     warnOf(loose("bad-argument"), context);
-    return args;
+    return module === "set_fact" && entries.length === 0 ? asOneVariable(value) : args;
   }
   // As registered in `cmd`: a block of text ends with its newline.
   const rest = takesText && text.endsWith("\n") && split.rest !== "" ? `${split.rest}\n` : split.rest;
@@ -281,6 +281,9 @@ function unquotedFix(rest: string, { value }: ScalarNode): string | undefined {
 
 function looseFix(rest: string, module: string): string {
   const [, name, value] = /^(\w+) *[=:] *((?:\{\{.*?\}\}|[^\s=])+)/.exec(rest) ?? [];
+  const [word] = /^[a-z_]\w*/i.exec(rest) ?? [];
+  if (name === undefined && word !== undefined && /(?:^|\.)set_fact$/.test(module))
+    return `write "${word}: VALUE" below the module`;
   return name === undefined
     ? `name=${rest.split(/\s/)[0]} or the like: provision docs ${module}`
     : `write "${name}: ${value}", a line each, below the module`;

@@ -45,7 +45,7 @@ export const wrongShape = (
     state: `it is ${kindName(node)}`,
     span: node.span,
     why: `"${what}" takes ${words}`,
-    fix: shapes[wanted].fix(node),
+    fix: shapes[wanted].fix(node, what),
   });
 
 const scalarText = (node: SourceNode): string | undefined =>
@@ -70,16 +70,21 @@ function listFix(node: SourceNode): string | undefined {
   return text === "" ? undefined : `write it below, a line each: "- ${text}"`;
 }
 
-function truthFix(node: SourceNode): string | undefined {
+const answers = ["true", "false", "yes", "yeah", "no", "never"];
+
+function truthFix(node: SourceNode, what: string): string | undefined {
   const text = scalarText(node);
   if (text === undefined) return undefined;
+  // "become: root" reads as English, and false is the opposite of what it means.
+  if (what === "become" && /^[a-z_][\w.-]+$/i.test(text) && nearest(text, answers) === undefined)
+    return `write true, and "become_${/^(?:sudo|su|doas)$/.test(text) ? "method" : "user"}: ${text}" below it`;
   return `write ${nearest(text, ["true", "false"]) ?? (/^(?:y|on|t)/i.test(text) ? "true" : "false")}`;
 }
 
 interface ShapeTexts {
   readonly words: string;
   /** What to write instead of this. */
-  readonly fix: (node: SourceNode) => string | undefined;
+  readonly fix: (node: SourceNode, what: string) => string | undefined;
 }
 const shapes: Readonly<Record<Shape, ShapeTexts>> = {
   mapping: { words: "a mapping", fix: mappingFix },

@@ -96,11 +96,12 @@ test.each(
     "become check_mode diff no_log ignore_errors ignore_unreachable any_errors_fatal run_once delegate_facts",
   ),
 )("%s is true or false", (key) => {
+  const fix = key === "become" ? 'write true, and "become_user: casino" below it' : "write false";
   expect(refusalFrom(() => first(`block: [], ${key}: casino`))).toMatchObject({
     why: `"${key}" takes true or false`,
-    fix: "write false",
+    fix,
   });
-  expect(first(`ping: , ${key}: casino`)).toMatchObject({ args: { slip: { fix: "write false" } } });
+  expect(first(`ping: , ${key}: casino`)).toMatchObject({ args: { slip: { fix } } });
 });
 
 test.each([

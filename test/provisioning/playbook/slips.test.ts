@@ -42,6 +42,9 @@ test.each<[string | undefined, Files, object]>([
 test.each<[string, object]>([
   ["become: yess", { fix: "write true" }],
   ["become: never", { fix: "write false" }],
+  ["become: root", { fix: 'write true, and "become_user: root" below it' }],
+  ["become: tomcat", { fix: 'write true, and "become_user: tomcat" below it' }],
+  ["become: sudo", { fix: 'write true, and "become_method: sudo" below it' }],
   ["become: [yes]", { state: "it is a list", fix: undefined }],
   ["tasks: text", { fix: 'write it below, a line each: "- text"' }],
   ["tasks: [text]", { action: 'read "a task"', fix: 'write "name: value", a line each' }],
@@ -106,6 +109,7 @@ test.each<[string, object]>([
 
 test.each<[Files, string[]]>([
   [site("module_defaults: {group/aws: {}, a.b.c: {}}"), []],
+  [site("tasks: [set_fact: word]"), [expect.stringContaining('(write "word: VALUE" below the module)')]],
   [site("tasks: [set_fact: a= 1]"), [expect.stringMatching(/"1" is no key=value \(.+\)$/)]],
   [
     site("tasks: [debug: 'msg=a {{ b }}']"),

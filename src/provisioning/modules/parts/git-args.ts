@@ -50,13 +50,13 @@ export const args = defineArgs(
 );
 export type GitArgs = z.infer<typeof args>;
 
-/** Empty where only the repository is asked. */
+/** Empty where only the repository is asked. Without a slash at its end: the folder above a new one is found by the last. */
 export const destOf = ({ dest }: GitArgs, context: ModuleContext): string =>
-  dest === undefined ? "" : hostPath(dest, context);
+  dest === undefined ? "" : hostPath(dest, context).replace(/(?<=[^/])\/+$/, "");
 
-/** An address is no path: only ~ at its start is expanded. */
+/** An address is no path: a $ in its password stays. Only what begins as a path is expanded. */
 export const withHome = (given: GitArgs, context: ModuleContext): GitArgs =>
-  given.repo.startsWith("~") ? { ...given, repo: hostPath(given.repo, context) } : given;
+  /^[~$/]/.test(given.repo) ? { ...given, repo: hostPath(given.repo, context) } : given;
 
 /** As a path, a repository of the host would be cloned by links, and depth would mean nothing. */
 export const repoOf = ({ repo }: GitArgs): GitLogin =>

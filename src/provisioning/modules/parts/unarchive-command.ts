@@ -106,7 +106,9 @@ if [ $k = zip ]; then
   l=$(eval "unzip -Z1 \\"\\$f\\" $z") || { echo verdict unreadable; exit 0; }
 else
   command -v tar >/dev/null || { echo verdict no-tar; exit 0; }
-  [ -z "$x" ] || { ${isGnuSh} && l=$(eval "tar --show-transformed-names $x"' -tf "$f" "$@"' 2>/dev/null); } || x=
+  # The dot keeps empty names at the end: files of whose names nothing is left.
+  [ -z "$x" ] || { ${isGnuSh} && l=$(eval "tar --show-transformed-names $x"' -tf "$f" "$@"' 2>/dev/null && echo .) &&
+    l=\${l%.} && l=\${l%?}; } || x=
   [ -n "$x" ] || l=$(tar -tf "$f" "$@") || { echo verdict unreadable; exit 0; }
 fi
 linked= escapes=; [ $k = tar ] && ${isGnuSh} && escapes=1
