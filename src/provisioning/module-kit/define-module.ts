@@ -6,23 +6,38 @@
 import { compact } from "../../base/compact.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { Answer, Answers, Question } from "../host/question.ts";
+import { hostPath } from "./host-path.ts";
 import type { Answered, AnyModule, Asking, ControllerModule, HostModule, ModuleContext } from "./module.ts";
 
 export function defineModule<Args, Asked extends Asking, State, After extends Asking = undefined>(
   module: HostModule<Args, Asked, State, After>,
 ): AnyModule {
-  const { after, result } = module;
+  const { after, result, hostPaths = [] } = module;
+  const whole = (args: Args, context: ModuleContext): Args =>
+    hostPaths.reduce((all, name) => {
+      const path = args[name];
+      return typeof path === "string" ? { ...all, [name]: hostPath(path, context) } : all;
+    }, args);
   const ask = (args: Args, context: ModuleContext) =>
-    module.ask(args, context, context.known as State | undefined);
+    module.ask(whole(args, context), context, context.known as State | undefined);
   return {
     ...module,
     ask: (args: Args, context) => questionsIn(ask(args, context)),
     read: (answers, args: Args, context) =>
-      module.read(answered(ask(args, context), answers), args, context, context.known as State | undefined),
-    after: after && ((args: Args, state: State, context) => questionsIn(after(args, state, context))),
+      module.read(
+        answered(ask(args, context), answers),
+        whole(args, context),
+        context,
+        context.known as State | undefined,
+      ),
+    plan: (args: Args, state: State, context) => module.plan(whole(args, context), state, context),
+    after:
+      after &&
+      ((args: Args, state: State, context) => questionsIn(after(whole(args, context), state, context))),
     result:
       result &&
-      ((state: State, outcome, args: Args, context) => {
+      ((state: State, outcome, written: Args, context) => {
+        const args = whole(written, context);
         const heard = outcome.after && after && answered(after(args, state, context), outcome.after);
         // Templates see a member that is undefined as defined.
         return compact<JsonObject>(result(state, { ...outcome, after: heard }, args, context));

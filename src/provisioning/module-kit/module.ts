@@ -34,6 +34,8 @@ export interface HostModule<Args, Asked extends Asking, State, After extends Ask
   readonly differences?: readonly string[];
   /** What a task may pass. Unknown keys are errors. Descriptions (`.describe`) become the docs. */
   readonly args: z.ZodType<Args>;
+  /** Arguments that `ask`, `read`, `plan`, `after` and `result` get with ~ and $NAME expanded. */
+  readonly hostPaths?: readonly NoInfer<keyof Args & string>[];
   /** The argument that free-form text goes to (`command: ls` → cmd), if any. */
   readonly freeForm?: string;
   /** YAML of one task, shown in the docs and run by a test. */
@@ -72,10 +74,7 @@ export interface HostModule<Args, Asked extends Asking, State, After extends Ask
   readonly readOnly?: boolean;
   /** Which files of the controller the task needs: read by the engine before `ask`. */
   sources?(args: Args, context: SourceContext): Sources<SourceRequest>;
-  /**
-   * Called once a round; `known` is the state of the round before. In check mode it must not ask what changes something
-   * (a POST).
-   */
+  /** Called once a round; `known` is the last round's state. In check mode it must not ask what changes something (a POST). */
   ask(args: Args, context: ModuleContext, known: State | undefined): Asked;
   read(
     answers: NoInfer<Answered<Asked>>,

@@ -123,6 +123,7 @@ export default defineModule({
           : "each of subcommands has a name, a link and a path",
     },
   ),
+  hostPaths: ["path", "link"],
   example: "- name: vim edits\n  alternatives: {name: editor, path: /usr/bin/vim.basic}\n",
   reads: "host",
   asksDearly: true,

@@ -315,6 +315,7 @@ export default defineModule({
   summary: "Lets apt trust a key for all sources. New roles rather use deb822_repository with signed_by.",
   differences: ["A key that is still expired is a change each time. There it fails."],
   args,
+  hostPaths: ["keyring"],
   example:
     "- name: the makers' key\n  apt_key: {url: 'https://packages.example.com/key.asc', state: present}\n",
   reads: "world",

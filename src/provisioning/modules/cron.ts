@@ -157,6 +157,7 @@ export default defineModule({
   name: "cron",
   summary: "Sees to it that a job, or a variable, is in a table of cron.",
   args,
+  hostPaths: ["cron_file"],
   example:
     "- name: the proxy follows the apps\n  cron:\n    name: haproxy bridge\n    minute: '*'\n    job: /usr/local/bin/haproxy-marathon-bridge >/dev/null 2>&1\n",
   reads: "host",

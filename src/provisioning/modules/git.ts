@@ -116,6 +116,7 @@ export default defineModule({
     "Where others can change the way to `dest`, a new clone is made in /var/tmp, or in a folder above `dest` on its file system, and then moved: that place needs the room, and a `post-checkout` hook runs there.",
   ],
   args,
+  hostPaths: ["executable"],
   example:
     "- name: our own tools\n  git: {repo: 'https://git.example.com/tools.git', dest: /opt/tools, version: v1.4}\n",
   reads: "world",

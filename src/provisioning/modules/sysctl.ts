@@ -115,6 +115,7 @@ export default defineModule({
     "A link (`99-sysctl.conf`) is written through. There a file takes its place, and what it led to is no longer read at the start.",
   ],
   args,
+  hostPaths: ["sysctl_file"],
   example:
     "- name: containers may reach the net\n  sysctl: {name: net.ipv4.ip_forward, value: '1', sysctl_set: true}\n",
   reads: "host",

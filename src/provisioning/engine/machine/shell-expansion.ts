@@ -42,7 +42,8 @@ export class ShellExpansion {
   /** Throws NotExpanded where the user's shell was not asked yet. */
   of(actingUser: ActingUser, path: string): string {
     const found = joinPath(this.#expansionOf(actingUser, path));
-    return found.length > 1 ? found.replace(/\/$/, "") : found;
+    // A slash that the task wrote means something: "into this folder", "what is in it".
+    return found.length > 1 && !path.endsWith("/") ? found.replace(/\/$/, "") : found;
   }
 
   uidOf = (actingUser: ActingUser): number => Number(this.of(actingUser, ownUid));
