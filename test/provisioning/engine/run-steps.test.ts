@@ -143,7 +143,7 @@ describe("a path with ~ or $", () => {
     const paths = new ShellExpansion(shell);
     expect(["~", "~/a/../b/", "$HOME/c"].map((path) => paths.of(user("a"), path))).toEqual([
       "/h",
-      "/h/a/../b",
+      "/h/a/../b/",
       "/h/c",
     ]);
     for (const path of ["~ann", "~/$X", "$HOMES"])
@@ -220,6 +220,6 @@ test("facts count as gathered once all that the play wants is there", () => {
 test("a home that is the root folder keeps its slash, and a ~ further on is not the home", () => {
   const paths = new ShellExpansion({ homeOf: ({ key }) => key || undefined, run: vi.fn() });
   const of = (home: string, path: string) => () => paths.of({ key: home, env: {}, become: null }, path);
-  expect([of("/", "~")(), of("/h", "~/")()]).toEqual(["/", "/h"]);
+  expect([of("/", "~")(), of("/h", "~/")()]).toEqual(["/", "/h/"]);
   for (const unknown of [of("/h", "$X/~"), of("", "~")]) expect(unknown).toThrow(NotExpanded);
 });
