@@ -13,11 +13,14 @@ export function defineModule<Args, Asked extends Asking, State, After extends As
   module: HostModule<Args, Asked, State, After>,
 ): AnyModule {
   const { after, result, hostPaths = [] } = module;
-  const whole = (args: Args, context: ModuleContext): Args =>
-    hostPaths.reduce((all, name) => {
+  const whole = (args: Args, context: ModuleContext): Args => {
+    let all = args;
+    for (const name of hostPaths) {
       const path = args[name];
-      return typeof path === "string" ? { ...all, [name]: hostPath(path, context) } : all;
-    }, args);
+      if (typeof path === "string") all = { ...all, [name]: hostPath(path, context) };
+    }
+    return all;
+  };
   const ask = (args: Args, context: ModuleContext) =>
     module.ask(whole(args, context), context, context.known as State | undefined);
   return {
