@@ -312,6 +312,8 @@ export interface ControllerContext {
   readonly host: string;
   readonly check: boolean;
   readonly verbosity?: number;
+  readonly isJinja2Native?: boolean;
+  isVariable?(name: string): boolean;
   /** Evaluates a bare expression of the module's own in the task's scope. */
   evaluate(expression: string): JsonValue;
   /** The value of an expression among the arguments (debug's `var`). What a host has put into its text stays data. */

@@ -26,7 +26,7 @@ const args: z.ZodType<JsonObject> = anyArgs.superRefine((given, context) => {
 
 const isYes = (value: unknown): boolean => ["true", "yes", "on", "1"].includes(String(value).toLowerCase());
 
-/** As in Ansible, and for whole values only. */
+/** As in Ansible, and for whole values only. With jinja2_native, text stays text. */
 const meant = (value: JsonValue): JsonValue => {
   if (typeof value !== "string" || !/^(?:yes|no|true|false)$/i.test(value)) return value;
   return /^(?:yes|true)$/i.test(value);
@@ -39,9 +39,12 @@ export default defineControllerModule({
   args,
   example:
     "- name: what the service is called here\n  set_fact:\n    service_name: zookeeper\n    cacheable: true\n",
-  run(given) {
+  run(given, { isJinja2Native }) {
     const { cacheable, ...rest } = given;
-    const facts = Object.fromEntries(Object.entries(rest).map(([name, value]) => [name, meant(value)]));
+    const facts =
+      isJinja2Native === true
+        ? rest
+        : Object.fromEntries(Object.entries(rest).map(([name, value]) => [name, meant(value)]));
     return {
       result: { ansible_facts: facts },
       effects: [{ effect: "set-facts", facts, cacheable: isYes(cacheable) }],

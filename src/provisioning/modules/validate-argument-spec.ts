@@ -5,11 +5,11 @@ import { defineControllerModule } from "../module-kit/define-module.ts";
 import type { ControllerContext, ControllerOutcome } from "../module-kit/module.ts";
 import { argumentErrors } from "./parts/argument-spec.ts";
 
-/** What is not handed over is looked up among the variables. */
+/** What is not handed over is looked up among the variables. `is defined` alone would take `namespace` or `range` for one. */
 function valuesOf(spec: JsonObject, provided: JsonObject, context: ControllerContext): JsonObject {
   const values: Record<string, JsonValue> = { ...provided };
   for (const name of Object.keys(spec)) {
-    if (Object.hasOwn(values, name) || !isPlainName(name)) continue;
+    if (Object.hasOwn(values, name) || !isPlainName(name) || context.isVariable?.(name) === false) continue;
     if (context.evaluate(`${name} is defined`) === true) values[name] = context.evaluate(name);
   }
   return values;

@@ -112,6 +112,8 @@ async function runOnController(
   const begun = module.run(prepared.args, {
     host: host.name,
     check: prepared.check,
+    isJinja2Native: variables.context.settings?.native === true,
+    isVariable: (name) => variables.context.scope.lookup(name) !== undefined,
     evaluate: (expression) => variables.evaluate(expression, task.span),
     evaluateArgument: (text) => variables.argumentValue(text, written),
     holds: (text, index) =>
