@@ -70,6 +70,11 @@ describe("file", () => {
     },
   );
 
+  test("the relative source of a hard link begins in the working folder, not in the link's", async () => {
+    const { commands } = await file({ path: "o/h", state: "hard", src: "o/f" }, { "path o/f": { inode: 7 } });
+    expect(commands).toEqual(["ln -f -- o/f o/h"]);
+  });
+
   test("a hard link goes into a folder, under the name of its source", async () => {
     const answers = { "path /x": folder, "path /s": { inode: 7 } };
     expect((await file({ state: "hard", src: "/s" }, answers)).commands).toEqual(["ln -f -- /s /x/s"]);

@@ -10,6 +10,7 @@ import { type Current, existingAttributes } from "./file-steps.ts";
 type LinkArgs = Parameters<typeof existingAttributes>[0] & {
   readonly path: string;
   readonly src?: string | undefined;
+  readonly state?: string | undefined;
   readonly force: boolean;
 };
 
@@ -17,10 +18,15 @@ export const trimmed = (given: string): string => (given.length > 1 ? given.repl
 export const pathOf = (args: LinkArgs, context: ModuleContext): string =>
   trimmed(hostPath(args.path, context));
 
-/** src of a link is relative to the link's folder. Where ".." leads only the host knows: that folder may be a link. */
+/**
+ * src of a symbolic link is relative to the link's folder, that of a hard one to the working folder. Where ".." leads
+ * only the host knows: that folder may be a link.
+ */
 export function sourcePath(args: LinkArgs, context: ModuleContext): string {
   const src = trimmed(hostPath(args.src ?? "", context));
-  return src.startsWith("/") ? src : joinPath(posix.dirname(pathOf(args, context)), src);
+  return src.startsWith("/") || args.state === "hard"
+    ? src
+    : joinPath(posix.dirname(pathOf(args, context)), src);
 }
 
 export function planLink(args: LinkArgs, path: string, current: Current, context: ModuleContext): Plan {
