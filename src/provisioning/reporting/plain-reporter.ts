@@ -173,7 +173,7 @@ class PlainLines {
     const steps = tellsSteps ? `: ${event.steps.join(", ")}` : "";
     const text = this.#hostText(`${event.host}${via}`, `${title}${item}${steps}`);
     const { message: _shown, ...rest } = event;
-    const told = this.#tally.isDebug(event.id) && event.status === "ok" ? rest : event;
+    const told = this.#tally.isDebug(event.id) && ["ok", "changed"].includes(event.status) ? rest : event;
     const details = taskHostDetails(told, this.#style, this.#tally.place(event.id));
     return [
       this.#line(event.atMs, paintStatus(event.status, this.#style.colours), text),

@@ -176,7 +176,7 @@ export class TerminalLines {
     if (hasTold || !isWorthTelling(event, this.#style.verbosity)) return;
     const { message: _shown, ...rest } = event;
     // What debug says has been shown.
-    const told = task.isDebug && status === "ok" ? rest : event;
+    const told = task.isDebug && ["ok", "changed"].includes(status) ? rest : event;
     const lines = taskHostDetails(told, this.#style, task.place);
     const tellsSteps = this.#style.verbosity === 0 && event.failure === undefined;
     const steps = tellsSteps ? cleanText(this.#style, event.steps.join(", ")) : "";

@@ -83,6 +83,12 @@ describe("the line of a task on a terminal", () => {
   });
 });
 
+test.each(["plain", "terminal"] as const)("%s shows once what a debug says that is changed", async (kind) => {
+  const said = [{ type: "show", host: "a", text: "hello" }, heard("a", "changed", { message: "hello" })];
+  const lines = await printed(task(["a"], said, { module: "debug" }), { kind });
+  expect(lines.filter((line) => line.includes("hello"))).toHaveLength(1);
+});
+
 describe("below the line of a task", () => {
   const six = [..."abcdef"];
   const show = (host: string, text: string) => ({ type: "show", host, text });
