@@ -63,6 +63,8 @@ export const settings: Readonly<Record<string, string>> = {
   "defaults.display_ok_hosts": "ANSIBLE_DISPLAY_OK_HOSTS",
   "defaults.display_skipped_hosts": "ANSIBLE_DISPLAY_SKIPPED_HOSTS",
   "defaults.log_path": "ANSIBLE_LOG_PATH",
+  "defaults.retry_files_enabled": "ANSIBLE_RETRY_FILES_ENABLED",
+  "defaults.retry_files_save_path": "ANSIBLE_RETRY_FILES_SAVE_PATH",
   "defaults.remote_user": "ANSIBLE_REMOTE_USER",
   "defaults.private_key_file": "ANSIBLE_PRIVATE_KEY_FILE",
   "defaults.vault_password_file": "ANSIBLE_VAULT_PASSWORD_FILE",

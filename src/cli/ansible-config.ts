@@ -91,6 +91,8 @@ export interface AnsibleConfig {
   /** Of stdout_callback. */
   readonly callback?: Callback | undefined;
   readonly logPath?: string;
+  readonly writesRetryFile: boolean;
+  readonly retryFolder?: string;
   readonly galaxyServer?: string;
   readonly galaxyIgnoresCerts?: boolean;
   /** Those of `server_list`, by name. */
@@ -288,6 +290,8 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     diff: read.flag("diff.always", false),
     showsStats: read.flag("defaults.show_custom_stats", false),
     hiddenStatuses: ["ok", "skipped"].filter((each) => !read.flag(`defaults.display_${each}_hosts`, true)),
+    writesRetryFile: read.flag("defaults.retry_files_enabled", false),
+    retryFolder: read.path("defaults.retry_files_save_path"),
     logPath: read.path("defaults.log_path"),
     galaxyServer: read.text("galaxy.server"),
     galaxyIgnoresCerts: read.flag("galaxy.ignore_certs", false),

@@ -2,9 +2,10 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, parse, resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { makeFolder } from "../base/make-folder.ts";
+import { holdFolder, writeNamedFile } from "../base/named-place.ts";
 import { ownState } from "../base/own-state.ts";
 import { systemProblem } from "../base/system-error.ts";
 import type { CliIo } from "./io.ts";
@@ -55,6 +56,25 @@ export function rememberFailed(
     const problem = systemProblem(error);
     if (problem === undefined) throw error;
     io.stderr(`--limit @failed will not know this run: ${problem.message}\n`);
+  }
+}
+
+/** PLAYBOOK.retry, for scripts that go on with `--limit @FILE`. One that cannot be written fails no run. */
+export function writeRetryFile(
+  io: CliIo,
+  place: { readonly playbook: string; readonly folder: string | undefined },
+  failed: readonly string[],
+): void {
+  const { dir, name } = parse(resolve(io.cwd, place.playbook));
+  const file = join(place.folder ?? dir, `${name}.retry`);
+  try {
+    using _made = holdFolder(dirname(file), 0o777);
+    writeNamedFile(file, `${failed.toSorted().join("\n")}\n`);
+    io.stderr(`--limit @${file} runs the hosts that failed again\n`);
+  } catch (error) {
+    const problem = error instanceof ProvisionError ? error : systemProblem(error);
+    if (problem === undefined) throw error;
+    io.stderr(`${file} is not written (retry_files_save_path names another folder): ${problem.message}\n`);
   }
 }
 

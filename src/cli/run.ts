@@ -9,11 +9,12 @@ import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import type { Playbook } from "../provisioning/playbook/model.ts";
 import { defaultPlaybook } from "./default-playbook.ts";
+import { writeRetryFile } from "./failed-hosts.ts";
 import type { CliIo } from "./io.ts";
 import { throwAsParsed } from "./not-parsed.ts";
 import { badUsage, helpText, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { type Prepared, prepareRun } from "./prepare-run.ts";
-import { beforeRun, reportRun } from "./report-run.ts";
+import { beforeRun, runReported } from "./report-run.ts";
 import { allRunOptions } from "./run-options.ts";
 import { whileLocked } from "./while-locked.ts";
 
@@ -64,13 +65,25 @@ async function loadAndRun(argv: readonly string[], io: CliIo, kind: RunKind): Pr
   if (listed !== undefined) return listed;
   const extraMagic = await beforeRun(prepared, io, () => prepareVars(prepared.request, io));
   const what = prepared.request.playbooks.map(({ file }) => relative(io.cwd, file)).join(" ");
-  return await whileLocked(prepared, { what, options, io }, ({ io: own, taken: admission }) =>
-    reportRun(
-      { ...prepared, request: { ...prepared.request, extraMagic, admission, fatalIsFailure: true } },
+  return await whileLocked(prepared, { what, options, io }, async ({ io: own, taken: admission }) => {
+    // No playbook begins after one in which hosts have failed.
+    let playbook: string | undefined;
+    const { exitCode, failedHosts } = await runReported({
+      prepared: {
+        ...prepared,
+        request: { ...prepared.request, extraMagic, admission, fatalIsFailure: true },
+      },
       options,
-      own,
-    ),
-  );
+      io: own,
+      watch(event) {
+        if (event.type === "playbook-start") playbook = event.file;
+      },
+    });
+    const { writesRetryFile, retryFolder: folder } = prepared.config;
+    if (writesRetryFile && playbook !== undefined && failedHosts.length > 0)
+      writeRetryFile(io, { playbook, folder }, failedHosts);
+    return exitCode;
+  });
 }
 
 /** With -i every argument is a playbook; else the first one is the inventory, unless it holds plays. No files: site.yml. */

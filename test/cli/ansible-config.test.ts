@@ -90,6 +90,8 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ["defaults", "interpreter_python", "ANSIBLE_PYTHON_INTERPRETER", "/py", { pythonInterpreter: "/py" }],
   ["defaults", "error_on_undefined_vars", "ANSIBLE_ERROR_ON_UNDEFINED_VARS", "no", { allowsUndefined: true }],
   ["defaults", "jinja2_native", "ANSIBLE_JINJA2_NATIVE", "yes", { jinja2Native: true }],
+  ["defaults", "retry_files_enabled", "ANSIBLE_RETRY_FILES_ENABLED", "yes", { writesRetryFile: true }],
+  ["defaults", "retry_files_save_path", "ANSIBLE_RETRY_FILES_SAVE_PATH", "r", { retryFolder: `${work}/r` }],
   ["defaults", "any_errors_fatal", "ANSIBLE_ANY_ERRORS_FATAL", "True", { anyErrorsFatal: true }],
   ["defaults", "no_log", "ANSIBLE_NO_LOG", "True", { noLog: true }],
   ["defaults", "hash_behaviour", "ANSIBLE_HASH_BEHAVIOUR", "merge", { mergesMaps: true }],

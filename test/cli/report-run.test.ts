@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test, vi } from "vitest";
@@ -220,6 +220,33 @@ describe("hosts that failed", () => {
     await played("site.yml", stopped, { ...more, signal: stop.signal });
     await played("site.yml -l @failed", failing(), more);
     expect(lastRequest()?.limit).toEqual(["b"]);
+  });
+
+  const retrying = (env: Record<string, string>, ...hosts: string[]) =>
+    played(
+      "site.yml",
+      (_, emit) => {
+        emit({ type: "playbook-start", file: join(dir, "site.yml") });
+        return failing(...hosts)();
+      },
+      { env: { ...withHome().env, ...env } },
+    );
+  const enabled = { ANSIBLE_RETRY_FILES_ENABLED: "yes" };
+
+  test("stand in a retry file beside the playbook, only if that is asked for", async () => {
+    await retrying({}, "a");
+    await retrying(enabled);
+    expect(existsSync(join(dir, "site.retry"))).toBe(false);
+    expect((await retrying(enabled, "b", "a")).errors).toContain(`--limit @${dir}/site.retry`);
+    expect(readFileSync(join(dir, "site.retry"), "utf8")).toBe("a\nb\n");
+  });
+
+  test("stand in retry_files_save_path, and fail no run where that cannot be made", async () => {
+    await retrying({ ...enabled, ANSIBLE_RETRY_FILES_SAVE_PATH: join(dir, "new/er") }, "a");
+    expect(readFileSync(join(dir, "new/er/site.retry"), "utf8")).toBe("a\n");
+    expect(
+      await retrying({ ...enabled, ANSIBLE_RETRY_FILES_SAVE_PATH: join(dir, "site.yml/x") }, "a"),
+    ).toMatchObject({ code: 0, errors: expect.stringContaining("site.retry is not written") });
   });
 
   test("and cannot be read are not said to be none", () => {
