@@ -8,6 +8,7 @@ import type { CliIo } from "../../src/cli/io.ts";
 import { runCommandLine } from "../../src/cli/main.ts";
 import { parseOptions } from "../../src/cli/parse-options.ts";
 import { type Prepared, prepareRun } from "../../src/cli/prepare-run.ts";
+import type { ReportedRun } from "../../src/cli/report-run.ts";
 import { inventoryOptions } from "../../src/cli/run-options.ts";
 import { runtimeCacheDir, runtimeVars } from "../../src/cli/runtime-vars.ts";
 import { showAdminPassword } from "../../src/cli/user.ts";
@@ -72,17 +73,21 @@ vi.mock("../../src/cluster/operations/cluster-lock.ts", () => ({
     return { taken, lost: world.lock.signal, release: () => note("release") };
   },
 }));
-vi.mock("../../src/cli/report-run.ts", async (real) => ({
-  ...(await real<object>()),
-  reportRun: async ({ request }: Prepared, _options: unknown, io: CliIo) => {
+vi.mock("../../src/cli/report-run.ts", async (real) => {
+  const reportRun = async ({ request }: Prepared, _options: unknown, io: CliIo) => {
     const told = [...request.extraVars].map(([name, one]) => [name, one.kind === "data" ? one.value : null]);
     world.told = { ...Object.fromEntries(told), limit: request.limit };
     world.playbooks = request.playbooks;
     world.duringRun();
     await note(`${io.signal.aborted ? "break off" : "run"} ${request.playbooks[0]?.file.split("/").at(-1)}`);
     return world.runCode;
-  },
-}));
+  };
+  const runReported = async ({ prepared, options, io }: ReportedRun) => ({
+    exitCode: await reportRun(prepared, options, io),
+    failedHosts: [],
+  });
+  return { ...(await real<object>()), reportRun, runReported };
+});
 vi.mock("../../src/cluster/runtime/prepare-runtime.ts", async (real) => ({
   ...(await real<object>()),
   prepareRuntime: async ({ cpu, cacheDir }: { cpu: string; cacheDir: string }) => ({
