@@ -30,7 +30,7 @@ export interface CliIo {
   ): Promise<void>;
   /** Standard input to its end, for `-` arguments. */
   readStdin(): Promise<Uint8Array>;
-  /** Aborted by SIGINT and SIGTERM. */
+  /** Aborted by SIGINT, SIGTERM and, but under nohup, SIGHUP. */
   readonly signal: AbortSignal;
   /** From now on `signal` is also aborted when standard output has lost its reader: for commands that only look, without end. */
   endWithReader?(): void;

@@ -1,5 +1,6 @@
 /** CliIo of the real process: standard streams, environment, terminal, signals. */
 import { closeSync, fstatSync, openSync } from "node:fs";
+import { isUnderNohup } from "../base/ended-by-signals.ts";
 import { ProvisionError } from "../base/errors.ts";
 import { packageRoot } from "../base/package-root.ts";
 import { hasCode, reasonOf } from "../base/system-error.ts";
@@ -87,6 +88,10 @@ function interruptSignal(): AbortSignal {
     process.kill(process.pid, signal);
   };
   process.on("SIGINT", stop).on("SIGTERM", stop);
+  // Never a second signal: a terminal that is closed sends it twice, by the shell and by the kernel.
+  process.on("SIGHUP", () => {
+    if (!isUnderNohup()) controller.abort(new Error("stopped by SIGHUP"));
+  });
   return controller.signal;
 }
 

@@ -72,12 +72,15 @@ test("who listened for signals does so again", () => {
   expect(process.listeners("SIGTERM")).toContain(listener);
 });
 
-test.each(["SIGTERM", "SIGINT"] as const)("%s ends galaxy while it waits for a pipe", async (signal) => {
-  const pipe = join(folderWith({}), "pipe");
-  execFileSync("mkfifo", [pipe]);
-  const child = spawn(program, ["galaxy", "install", "-r", pipe], { stdio: "ignore" });
-  onTestFinished(() => void child.kill("SIGKILL"));
-  await using _writer = await open(pipe, "w");
-  child.kill(signal);
-  expect(await once(child, "exit")).toEqual([null, signal]);
-});
+test.each(["SIGTERM", "SIGINT", "SIGHUP"] as const)(
+  "%s ends galaxy while it waits for a pipe",
+  async (signal) => {
+    const pipe = join(folderWith({}), "pipe");
+    execFileSync("mkfifo", [pipe]);
+    const child = spawn(program, ["galaxy", "install", "-r", pipe], { stdio: "ignore" });
+    onTestFinished(() => void child.kill("SIGKILL"));
+    await using _writer = await open(pipe, "w");
+    child.kill(signal);
+    expect(await once(child, "exit")).toEqual([null, signal]);
+  },
+);

@@ -73,7 +73,16 @@ test("the first signal asks for an end, and the second is let through", () => {
   within(() => own.emit("SIGTERM", "SIGTERM"));
   expect([io.signal.reason?.message, own.kill.mock.calls]).toEqual(["stopped by SIGTERM", []]);
   within(() => own.emit("SIGINT", "SIGINT"));
-  expect([own.eventNames(), own.kill.mock.calls]).toEqual([[], [[7, "SIGINT"]]]);
+  expect([own.eventNames(), own.kill.mock.calls]).toEqual([["SIGHUP"], [[7, "SIGINT"]]]);
+});
+
+test.each([
+  [{}, "stopped by SIGHUP"],
+  [{ PROVISION_NOHUP: "1" }, undefined],
+])("with %j two hang-ups are never a second signal, and the reason to end is %s", (env, reason) => {
+  const { io, own, within } = inProcess(env);
+  within(() => own.emit("SIGHUP") && own.emit("SIGHUP"));
+  expect([io.signal.reason?.message, own.kill.mock.calls]).toEqual([reason, []]);
 });
 
 test("a reader that left early loses nothing; a full disk does, and the first loss is told", () => {

@@ -16,6 +16,10 @@ set -eu
 here=$(CDPATH='' cd -- "$(dirname -- "$(readlink -f -- "$0")")" && pwd -P)
 # Through a link of that name, scripts get the lines that they read.
 [ "\${0##*/}" != ansible-playbook ] || [ "$*" = --version ] || set -- run --ansible-output "$@"
+# Node forgets that SIGHUP was ignored (nohup), so it is told.
+while read -r key mask; do
+  case $key$mask in SigIgn:*[13579bdf]) export PROVISION_NOHUP=1 ;; esac
+done 2>/dev/null </proc/$$/status || true
 case $(uname -m) in x86_64) cpu=x64 ;; *) cpu=arm64 ;; esac
 for modules in "$here/../node_modules" "$here/../.."; do
   node=$modules/node-linux-$cpu/bin/node

@@ -15,7 +15,7 @@ import { actionProgram } from "./action-program.ts";
 export const pluginProgram = `
 ${kindsProgram}
 ${cachedFactsProgram}
-import collections, functools, getpass, itertools, operator, queue, re, threading
+import collections, functools, getpass, itertools, operator, queue, re, signal, threading
 from ansible.inventory.group import Group
 from ansible.inventory.host import Host
 from ansible.template import Templar
@@ -349,6 +349,8 @@ class LoaderDisplay:
     def warning(self, msg, *_, **__): ask(asks='warning', text=str(msg))
     def error_as_warning(self, msg, exception, *_, **__): self.warning('%s %s' % (msg or '', exception))
 
+# A run under nohup outlives its terminal, and this process ends with the run.
+signal.signal(signal.SIGHUP, signal.SIG_IGN)
 use_vault(hear(), lambda at: ask(asks='password', at=at)['value'])
 loader.display = LoaderDisplay()
 while True:

@@ -154,7 +154,10 @@ async function addressesOf(settings: SshSettings, signal?: AbortSignal): Promise
 }
 
 async function commandStream(command: string): Promise<Duplex> {
-  const child = spawn("/bin/sh", ["-c", `exec ${command}`], { stdio: ["pipe", "pipe", "inherit"] });
+  // A closed terminal must not take the connection: the run cleans up over it, or goes on under nohup.
+  const child = spawn("/bin/sh", ["-c", `trap '' HUP; exec ${command}`], {
+    stdio: ["pipe", "pipe", "inherit"],
+  });
   await started(child);
   const stream = Duplex.from({ writable: child.stdin, readable: child.stdout });
   stream.once("close", () => child.kill());
