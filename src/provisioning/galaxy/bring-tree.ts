@@ -53,7 +53,7 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
     });
     await rm(join(tree, ".git"), { recursive: true, force: true });
   } else if (origin.from === "git") await fromGit(origin.url, tree, options);
-  else await unpack(await archiveOf(origin.address, options), tree, options.signal);
+  else await unpack(await archiveOf(origin.address, options), origin.address, tree, options.signal);
   await keepHarmless(tree, tree, options).catch((error: unknown) => {
     throw error instanceof ProvisionError ? error : failed("take what came", reasonOf(error));
   });
@@ -129,7 +129,7 @@ async function fromGit(
     const fix = `name one that this lists: ${shellWords(["git", "ls-remote", "--heads", "--tags", shown])}`;
     throw failed(action, "it has no branch, tag or commit of that name", fix);
   });
-  if (!keepsGit) await unpack(archive, tree, signal);
+  if (!keepsGit) await unpack(archive, url, tree, signal);
 }
 
 async function archiveOf(address: string, options: BringOptions): Promise<string> {
@@ -167,11 +167,12 @@ export const networkReason = (error: unknown): string =>
 const wholeTar = "name a whole tar archive, as .tar.gz is one; if it is cut short, fetch it anew";
 
 /** GNU tar makes links that lead out only when all files are written, so that none is written through them. */
-async function unpack(archive: string, tree: string, signal: AbortSignal): Promise<void> {
+async function unpack(archive: string, source: string, tree: string, signal: AbortSignal): Promise<void> {
   const args = ["--extract", "--file", archive, "--directory", tree];
   await runProgram("tar", [...args, "--no-same-owner", "--no-same-permissions"], { signal }).catch(
     (error: unknown) => {
-      throw failed(`unpack ${archive}`, said(error), error instanceof ProgramFailed ? wholeTar : undefined);
+      const fix = error instanceof ProgramFailed ? wholeTar : undefined;
+      throw failed(`unpack ${hideUrlPasswords(source)}`, said(error), fix);
     },
   );
 }

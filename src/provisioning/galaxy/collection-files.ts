@@ -79,10 +79,15 @@ export function readCollection(folder: string): Collection {
     throw failed(`read ${file}`, `"${namespace}.${name}" is no name of a collection`);
   const dependencies = entryOf(info, "dependencies");
   const ignored = entryOf(info, "build_ignore");
+  const own = [ignored === undefined ? [] : (toPlain(ignored) ?? [])].flat().map(String);
+  // A built one lists its files, and stays as it is.
+  const leftovers = file.endsWith(".json")
+    ? []
+    : ["tests/output", "*.pyc", "*.retry", `${namespace}-${name}-*.tar.gz`];
   return {
     namespace,
     name,
-    buildIgnore: [ignored === undefined ? [] : (toPlain(ignored) ?? [])].flat().map(String).map(fnmatch),
+    buildIgnore: [...leftovers, ...own].map(fnmatch),
     version: textAt(info, "version") ?? "0.0.0",
     dependencies:
       dependencies?.kind === "map"

@@ -116,7 +116,7 @@ export function roleOf(node: SourceNode, locate: Locate): Requirement {
   if (src === undefined) throw wrongShape("a role", "text", node, 'a "src" or a "name"');
   const words = texts["scm"] === "git" && !src.startsWith("git+") ? `git+${src}` : src;
   if (texts["scm"] !== undefined && texts["scm"] !== "git") throw onlyGit(texts["scm"], node.span);
-  const found = roleNamed(words, locate);
+  const found = roleIn(words, locate);
   return {
     ...found,
     name: checkedName(texts["role"] ?? texts["name"] ?? found.name, node.span),
@@ -126,11 +126,17 @@ export function roleOf(node: SourceNode, locate: Locate): Requirement {
 }
 
 export function roleNamed(text: string, locate: Locate): Requirement {
+  const role = roleIn(text, locate);
+  return { ...role, name: checkedName(role.name) };
+}
+
+/** Its name is not checked yet: a map may give it another. */
+function roleIn(text: string, locate: Locate): Requirement {
   const [src = "", version, name] = text.trim().split(",");
   const origin = originOf(src, locate);
   return {
     kind: "role",
-    name: checkedName(name ?? (origin.from === "server" ? origin.name : lastPart(src))),
+    name: name ?? (origin.from === "server" ? checkedName(origin.name) : lastPart(src)),
     origin,
     version: version || undefined,
   };

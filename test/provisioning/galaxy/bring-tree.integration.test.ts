@@ -92,6 +92,11 @@ test("an archive is unpacked, unless its checksum is another than the server say
   await expect(bring(origin, { sha256: "00" })).rejects.toThrow("its SHA-256 differs");
 });
 
+test("a download that cannot be unpacked is named by its address", async () => {
+  const address = await serving((_, response) => response.end("no tar"));
+  await expect(bring({ from: "archive", address })).rejects.toThrow(`Cannot unpack ${address}`);
+});
+
 test("an archive on this machine is not downloaded", async () => {
   const address = join(folderWith({ a: "no tar" }), "a");
   await expect(bring({ from: "archive", address })).rejects.toThrow(`Cannot unpack ${address}`);

@@ -53,6 +53,12 @@ const trees: Readonly<Record<string, Record<string, string>>> = {
   "a.tools 1.0.0": { "MANIFEST.json": `{collection_info: ${collection("tools", "1.0.0", "{a.lib: '*'}")}}` },
   "a.tools 2.0.0": { "galaxy.yml": collection("tools", "2.0.0") },
   "a.lib 1.0.0": { "one/galaxy.yml": collection("lib", "1.0.0"), "docs/README": "" },
+  "a.tested 1.0.0": {
+    "galaxy.yml": collection("tested", "1.0.0"),
+    "tests/output/log": "",
+    "tests/a.pyc": "",
+  },
+  "a.built 1.0.0": { "MANIFEST.json": `{collection_info: ${collection("built", "1.0.0")}}`, "a.pyc": "" },
   "a.tidy 1.0.0": {
     "galaxy.yml": "{namespace: a, name: tidy, version: 1.0.0, build_ignore: [tests, '*.yml', '*.key']}",
     "tests/one": "",
@@ -157,6 +163,14 @@ test("what a collection's source names in build_ignore is not installed", async 
   await courseOf([want("collection", "a.tidy")]);
   const files = readdirSync(join(folder, "ansible_collections/a/tidy"), { recursive: true });
   expect(files.sort()).toEqual(["galaxy.yml", "roles", "roles/tests"]);
+});
+
+test.each([
+  ["tested", ["galaxy.yml", "tests"]],
+  ["built", ["MANIFEST.json", "a.pyc"]],
+])("leftovers stay behind, but for those in a built collection: %s has %j", async (name, files) => {
+  await courseOf([want("collection", `a.${name}`)]);
+  expect(readdirSync(join(folder, "ansible_collections/a", name), { recursive: true }).sort()).toEqual(files);
 });
 
 test("what cannot be had ends it, unless the rest is wanted all the same", async () => {

@@ -7,6 +7,7 @@ import {
   readRequirements,
   roleNamed,
 } from "../../../src/provisioning/galaxy/requirements.ts";
+import { fnmatch } from "../../../src/provisioning/python/fnmatch.ts";
 import { folderWith, refusalFrom, refusalOf } from "../written-files.ts";
 
 const read = (text: string, others: Readonly<Record<string, string>> = {}) =>
@@ -28,6 +29,11 @@ describe("requirements.yml", () => {
     ["- src: git@gitlab.com:a/b.git\n  scm: git", "b", { from: "git", url: "git@gitlab.com:a/b.git" }],
     ["- {src: 'git+file:///r/c', name: d}", "d", { from: "git", url: "file:///r/c" }],
     ["- {src: 'https://x.org/a-1.tar.gz'}", "a-1", { from: "archive", address: "https://x.org/a-1.tar.gz" }],
+    [
+      "- {src: 'https://x.org/a%20b.tgz', name: q}",
+      "q",
+      { from: "archive", address: "https://x.org/a%20b.tgz" },
+    ],
     ["- src: roles/e.tar.gz", "e", { from: "archive", address: "/p/roles/e.tar.gz" }],
     ["- {src: 'file://host:g.tar'}", "g", { from: "archive", address: "/p/host:g.tar" }],
     ["- {role: a.f, path: here, some: parameter}", "a.f", { from: "server", name: "a.f" }],
@@ -285,7 +291,7 @@ test("a collection without a version has 0.0.0, and its names are words", () => 
     name: "tools",
     version: "0.0.0",
     dependencies: {},
-    buildIgnore: [],
+    buildIgnore: ["tests/output", "*.pyc", "*.retry", "acme-tools-*.tar.gz"].map(fnmatch),
   });
   for (const names of ["namespace: ../a, name: b", "namespace: a, name: b/..", "namespace: '', name: b"])
     expect(() => of(`{${names}}`)).toThrow("is no name of a collection");
