@@ -52,3 +52,13 @@ test("a plan does not miss a module that an included role brings", async () => {
   const ran = await runHere(folder, ["plan", "localhost,", "site.yml", "-c", "local"], { HOME: folder });
   expect([ran.code, (ran.text + ran.errors).match(/(?<=module ")[\w.]+/g)]).toEqual([0, ["acme.two.b"]]);
 });
+
+test("a plan warns once of a slip in a module's name", async () => {
+  const folder = folderWith({
+    "site.yml": "- {hosts: localhost, gather_facts: false, tasks: [{mysql_dbs: a=1, when: false}]}\n",
+  });
+  const ran = await runHere(folder, ["plan", "localhost,", "site.yml", "-c", "local"], { HOME: folder });
+  expect((ran.text + ran.errors).match(/site\.yml:1: task .*/g)).toEqual([
+    expect.stringContaining('write "mysql_db"'),
+  ]);
+});

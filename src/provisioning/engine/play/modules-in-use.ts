@@ -84,6 +84,8 @@ export async function tellMissing(run: RunState, when: "before" | "after"): Prom
     const told = (state: string, fix: string | undefined): string =>
       `task "${title}": ${state}${fix === undefined ? "" : ` (${fix})`}`;
     for (const { state, fix, span } of task.unknownArguments) run.tell(told(state, fix), span);
+    // A slip in the module's name is among those, with the better fix.
+    if (task.unknownArguments.some(({ code }) => code === "unknown-module")) continue;
     await run.loadModules([task.module]);
     const module = run.module(task.module);
     if (module.kind === "controller" && module.missing !== undefined)
