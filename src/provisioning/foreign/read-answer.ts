@@ -76,7 +76,7 @@ function parsed(text: string): JsonObject | undefined {
 }
 
 function completed(said: JsonObject, code: number): JsonObject {
-  const answer = withoutTakenNames(said);
+  const answer = withoutInternals(withoutTakenNames(said));
   const { rc, stdout, stderr, changed } = answer;
   const failed =
     answer["failed"] ??
@@ -84,7 +84,7 @@ function completed(said: JsonObject, code: number): JsonObject {
   return {
     ...withLines("stdout", stdout),
     ...withLines("stderr", stderr),
-    ...Object.fromEntries(Object.entries(answer).filter(([name]) => !name.startsWith("_ansible_"))),
+    ...answer,
     ...ownFacts(answer["ansible_facts"]),
     ...asTexts("warnings", answer["warnings"], (msg) => msg),
     ...asTexts("deprecations", answer["deprecations"], (msg) => ({ msg })),
@@ -92,6 +92,17 @@ function completed(said: JsonObject, code: number): JsonObject {
     failed: verdict(failed),
   };
 }
+
+/** At any depth: a module may hand its arguments back. */
+const withoutInternals = (said: JsonObject): JsonObject =>
+  objectOfPairs(
+    pairsIn(said)
+      .filter(([name]) => !String(name).startsWith("_ansible_"))
+      .map(([name, value]) => [name, within(value)]),
+  );
+
+const within = (value: JsonValue): JsonValue =>
+  Array.isArray(value) ? value.map(within) : isJsonObject(value) ? withoutInternals(value) : value;
 
 /** `results` is the list of a loop, and `warnings` are there only if there are some. */
 const withoutTakenNames = (said: JsonObject): JsonObject =>

@@ -74,6 +74,7 @@ test.each<[string, object]>([
   ['{"changed": "false", "failed": "no"}', { changed: "false", failed: "no" }],
   ['{"changed": [], "failed": {}}', {}],
   ['{"changed": {"a": 0}, "failed": [0]}', { changed: true, failed: true }],
+  ['{"got": [{"a": 1, "_ansible_diff": false}]}', { got: [{ a: 1 }] }],
   ['{"rc": "0"}', { rc: "0" }],
   ['{"rc": -9}', { rc: -9, failed: true }],
   [
