@@ -2,6 +2,7 @@
  * Ansible's facts from a POSIX sh, in one script: nearly all is read from /proc, /sys and /etc by a single process,
  * and understood here. Three short programs say the rest (uname, id, date; ip where the host has it).
  */
+import { expandingWord, needsExpansion } from "../../base/expanding-word.ts";
 import { decodeHostText } from "../../base/host-text.ts";
 import type { JsonObject } from "../../base/json.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
@@ -157,7 +158,7 @@ const askLocal = (folder: string): string =>
   `${directSh}
 vetted() { ${safeReadsSh}
 ${vetSh}; vet "$1" use; }
-for f in ${shellQuote(folder)}/*.fact; do [ -f "$f" ] || continue; m "local \${f##*/}"
+for f in ${(needsExpansion(folder) ? expandingWord : shellQuote)(folder)}/*.fact; do [ -f "$f" ] || continue; m "local \${f##*/}"
 direct "$f" || e=$(vetted "$f" 2>&1) || { m "factrefused \${f##*/}"; echo "$e"; continue; }
 if [ -x "$f" ]; then "$f" </dev/null 2>/dev/null; c=$?; [ $c = 0 ] || { m "factcode \${f##*/}"; echo $c; }; else cat "$f"; fi; done`;
 

@@ -121,6 +121,7 @@ export default defineModule({
     "A container that `docker run` has made is ok if it is right. There it may be made anew, and loses what it has written.",
   ],
   args: containerArgs,
+  hostPaths: ["ca_cert", "client_cert", "client_key"],
   example:
     "- name: the web server runs\n  docker_container:\n    name: web\n    image: nginx:1.27\n    ports: ['8080:80']\n    restart_policy: unless-stopped\n",
   reads: "host",

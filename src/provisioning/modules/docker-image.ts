@@ -341,6 +341,7 @@ export default defineModule({
     "A build may miss the cache of one by Ansible, from the first `COPY` on. With `force_source` the image is then a new one, and its containers are made anew, once.",
   ],
   args,
+  hostPaths: ["ca_cert", "client_cert", "client_key"],
   example:
     "- name: our image is built\n  docker_image:\n    name: web\n    source: build\n    build: {path: /srv/web}\n",
   reads: "host",

@@ -160,6 +160,7 @@ export default defineModule({
   name: "docker_network",
   summary: "Makes and removes a network of Docker, and says which containers are in it.",
   args,
+  hostPaths: ["ca_cert", "client_cert", "client_key"],
   example:
     "- name: the application has a network\n  docker_network: {name: app, ipam_config: [{subnet: 10.20.0.0/24}]}\n",
   reads: "host",

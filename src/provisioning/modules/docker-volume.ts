@@ -72,6 +72,7 @@ export default defineModule({
   name: "docker_volume",
   summary: "Makes and removes a volume of Docker.",
   args,
+  hostPaths: ["ca_cert", "client_cert", "client_key"],
   example: "- name: there is room for the database\n  docker_volume: {name: database}\n",
   reads: "host",
   asksDearly: true,

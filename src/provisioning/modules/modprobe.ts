@@ -60,7 +60,7 @@ export default defineModule({
         { default: "disabled" },
       ),
     },
-    { check: ({ name }) => (/^[\w-]+$/.test(name) ? undefined : `"${name}" is no name of a module`) },
+    { check: ({ name }) => (/^\w[\w-]*$/.test(name) ? undefined : `"${name}" is no name of a module`) },
   ),
   example:
     "- name: bridges are seen by the firewall\n  modprobe: {name: br_netfilter, persistent: present}\n",

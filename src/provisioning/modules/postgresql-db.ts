@@ -178,6 +178,7 @@ export default defineModule({
     "Check mode tells that a dump would be written. There it is left out.",
   ],
   args,
+  hostPaths: ["ssl_cert", "ssl_key"],
   example:
     "- name: the shop's data\n  postgresql_db: {name: shop, owner: shop, encoding: UTF-8, template: template0}\n  become: true\n  become_user: postgres\n",
   reads: "host",

@@ -128,6 +128,7 @@ export default defineModule({
   summary: "Sees to it that a role of PostgreSQL is there, with password and rights, or not.",
   note: "The host needs the program `psql`, and no library of Python; without it the installed Ansible's module does the task.",
   args,
+  hostPaths: ["ssl_cert", "ssl_key"],
   example:
     "- name: the shop's role\n  postgresql_user: {name: shop, password: '{{ shop_password }}', role_attr_flags: NOSUPERUSER}\n  become: true\n  become_user: postgres\n",
   reads: "host",

@@ -176,10 +176,10 @@ function ownPath(written: string, source: SourceAnswer | undefined, context: Mod
 }
 
 /** Where a path names yet another host, rsync logs in there by itself. */
-function sshOf({ dest_port, private_key, verify_host }: SyncArgs): string {
+function sshOf({ dest_port, private_key, verify_host }: SyncArgs, context: ModuleContext): string {
   const words = [
     "ssh",
-    ...(private_key === undefined ? [] : ["-i", private_key]),
+    ...(private_key === undefined ? [] : ["-i", hostPath(private_key, context)]),
     ...(dest_port === undefined ? [] : ["-o", `Port=${dest_port}`]),
     ...(verify_host ? [] : ["-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null"]),
   ];
@@ -203,7 +203,7 @@ function argvOf(args: SyncArgs, context: ModuleContext): readonly string[] {
   const namesOther = isOneMachine && [from, to].some((place) => /^[^/]*:/.test(place) && !isAddress(place));
   // A path that a host has said must not be read as an option.
   const places = [from, to].map((place) => place.replace(/^-/, "./-"));
-  return [rsync, ...optionsOf(args, context, given(namesOther, `--rsh=${sshOf(args)}`)), ...places];
+  return [rsync, ...optionsOf(args, context, namesOther ? [`--rsh=${sshOf(args, context)}`] : []), ...places];
 }
 
 function farEnd(args: SyncArgs, context: ModuleContext) {

@@ -5,7 +5,8 @@ import type { Module } from "../../../src/provisioning/module-kit/module.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
 import { publishedPorts } from "../../../src/provisioning/modules/parts/docker-ports.ts";
 import { volumesOf } from "../../../src/provisioning/modules/parts/docker-volumes.ts";
-import { type Answers, planned, registered, says, tried } from "./tried.ts";
+import { contextOf } from "./answering-host.ts";
+import { type Answers, isTaken, planned, registered, says, tried } from "./tried.ts";
 
 test.each<[JsonObject, string[], string[]]>([
   [{ log_prefix: "p" }, [], ["-A C -j LOG --log-prefix p"]],
@@ -283,6 +284,8 @@ describe("a container that is made", () => {
 
 test.each([
   [0, 200],
+  [99, 200],
+  [128, 128],
   [-1, -1],
 ])("more memory for a container whose swap is %i brings the swap %i", async (MemorySwap, swap) => {
   const container = {
@@ -335,4 +338,37 @@ test.each<[JsonObject, JsonObject, string[]]>([
     { "path /f": times, "script 0": { stdout: "197001010001.00 60\n" } },
   );
   expect(steps.map((step) => / (-[am]) /.exec(step)?.[1])).toEqual(flags);
+});
+
+test("modprobe takes no option for a name", async () => {
+  expect([
+    await isTaken("modprobe", { name: "--help" }),
+    await isTaken("modprobe", { name: "dm-crypt" }),
+  ]).toEqual([false, true]);
+});
+
+test.each<[string, JsonObject, string]>([
+  ["docker_container", { name: "c", image: "i", tls: true }, "ca_cert"],
+  ["docker_image", { name: "i", source: "pull", tls: true }, "client_cert"],
+  ["docker_network", { name: "n", tls: true }, "client_key"],
+  ["docker_volume", { name: "v", tls: true }, "ca_cert"],
+  ["postgresql_db", { name: "d" }, "ssl_cert"],
+  ["postgresql_user", { name: "u" }, "ssl_key"],
+])("%s with %j finds %s in the home", async (name, args, option) => {
+  const module = await loadModule(name);
+  if (module.kind !== "host") throw new Error(`${name} asks no host`);
+  const given = module.args.parse({ ...args, [option]: "~/x.pem" });
+  const asked = JSON.stringify(module.ask(given, contextOf({ claim: "", args })));
+  expect([asked.includes("/root/x.pem"), asked.includes("~/x.pem")]).toEqual([true, false]);
+});
+
+test("synchronize finds private_key in the home", async () => {
+  const args = { src: "other:/a", dest: "/b", private_key: "~/key" };
+  const { steps } = await tried(
+    "synchronize",
+    args,
+    {},
+    { startsOn: "host", places: { src: "/p/x", dest: "/b" } },
+  );
+  expect(steps.join()).toContain("ssh -i /root/key ");
 });

@@ -112,8 +112,9 @@ function readLocal(path: string, search: FileSearch): SourceAnswer {
 
 /** Resolves a path that need not exist yet against the playbook's folder. A slash at the end stays. */
 export function besidePlaybook(path: string, { folders }: FileSearch): string {
-  const given = expandUser(path);
-  return isAbsolute(given) ? given : join(folders.at(-1) ?? ".", given);
+  const given = onController(path);
+  // As with Ansible, a path that begins with a variable is a relative one.
+  return isAbsolute(expandUser(path)) ? given : join(folders.at(-1) ?? ".", given);
 }
 
 /**

@@ -80,9 +80,9 @@ export function updates(
   if (differences.length === 0) return [];
   const { HostConfig } = bodyOf(settings.filter(({ place }) => place.updates));
   const hasNewMemory = differences.some(({ name }) => name === "memory") && !given.memory_swap;
-  const isUnlimited = valueAt(container, ["HostConfig", "MemorySwap"]) === -1;
-  // As for a new container; the Engine wants both together.
-  const swap: JsonObject = hasNewMemory ? { MemorySwap: isUnlimited ? -1 : 2 * (given.memory ?? 0) } : {};
+  const [memory, had] = [given.memory ?? 0, Number(valueAt(container, ["HostConfig", "MemorySwap"]) ?? 0)];
+  // The Engine wants both together. A limit that no longer holds the memory becomes that of a new container.
+  const swap: JsonObject = hasNewMemory ? { MemorySwap: had === -1 || had >= memory ? had : 2 * memory } : {};
   const names = differences.map(({ name }) => name).join(", ");
   return [
     requestStep(
