@@ -5,6 +5,7 @@ import { z } from "zod";
 import { basicHeader } from "../../base/basic-header.ts";
 import { ProvisionError } from "../../base/errors.ts";
 import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
+import { Fault } from "../vars/expressions/fault.ts";
 import { compareLoose, compareSemantic } from "../vars/expressions/tests/version.ts";
 import { networkReason } from "./bring-tree.ts";
 import { bodyOf, get, type Network } from "./get.ts";
@@ -33,11 +34,10 @@ const requestTimeoutMs = 60_000;
 const mostPages = 50;
 const mostCharacters = 32 * 1024 * 1024;
 
+const linkShape = z.string().refine((text) => URL.canParse(text, "https://galaxy.invalid"));
 /** Of a file on this or another server, never on this machine. */
-const addressShape = z
-  .string()
-  .refine((text) => /^(?:https?:\/)?\//.test(text) && URL.canParse(text, "https://galaxy.invalid"));
-const apiShape = z.object({ available_versions: z.record(z.string(), z.string()) });
+const addressShape = linkShape.regex(/^(?:https?:\/)?\//);
+const apiShape = z.object({ available_versions: z.record(z.string(), linkShape) });
 const rolesShape = z.object({
   results: z.array(
     z.object({
@@ -49,16 +49,16 @@ const rolesShape = z.object({
   ),
 });
 const roleVersionsShape = z.object({
-  results: z.array(z.object({ name: z.string(), download_url: addressShape.nullish() })),
-  next: z.string().nullish(),
-  next_link: z.string().nullish(),
+  results: z.array(z.object({ name: z.string().regex(/^\P{Cc}*$/u), download_url: addressShape.nullish() })),
+  next: linkShape.nullish(),
+  next_link: linkShape.nullish(),
 });
 const versions = z.array(z.object({ version: z.string() }));
 const versionsShape = z.object({
   data: versions.optional(),
   results: versions.optional(),
-  links: z.object({ next: z.string().nullish() }).optional(),
-  next: z.string().nullish(),
+  links: z.object({ next: linkShape.nullish() }).optional(),
+  next: linkShape.nullish(),
 });
 const artifactShape = z.object({
   version: z.string(),
@@ -112,7 +112,7 @@ export class GalaxyServer {
     const first = `${await this.#versionsPath(name)}?limit=100`;
     const pages = await this.#pages(first, versionsShape, ({ links, next }) => links?.next ?? next);
     const known = pages.flatMap(({ data, results }) => data ?? results ?? []).map(({ version }) => version);
-    return known.sort(compareSemantic).reverse();
+    return known.sort(compareVersions).reverse();
   }
 
   async collection(name: string, version: string): Promise<Artifact> {
@@ -211,13 +211,29 @@ async function textOf(answer: Readable): Promise<string> {
   return text;
 }
 
+/** Both may be anybody's words: of requirements, of a collection's dependencies, of a server. */
+function compareVersions(one: string, other: string): number {
+  try {
+    return compareSemantic(one, other);
+  } catch (error) {
+    if (!(error instanceof Fault)) throw error;
+    throw new ProvisionError({
+      code: "bad-argument",
+      action: "choose the version of a collection",
+      state: error.message,
+      why: "a Galaxy server has numbered versions; branches and tags are those of git+https://…",
+      fix: 'write one like "1.2.0" or ">=1.2.0,<2"; if a dependency names it, install with --no-deps',
+    });
+  }
+}
+
 /** `>=1.2.0,<2`; `*` is any release. With `pre`, what comes before a release counts as one. */
 export function fits(version: string, wanted: string, pre = false): boolean {
   const isRelease = pre || !version.includes("-");
   return wanted.split(",").every((part) => {
     const [, operator = "", limit = ""] = /^\s*([<>=!]*)\s*(.*?)\s*$/.exec(part) ?? [];
     if (limit === "*" || limit === "") return isRelease;
-    const order = compareSemantic(version, limit);
+    const order = compareVersions(version, limit);
     if (operator === "" || operator === "=" || operator === "==") return order === 0;
     if (operator === "!=") return order !== 0;
     const isBeyond = operator.startsWith(">") ? order > 0 : order < 0;

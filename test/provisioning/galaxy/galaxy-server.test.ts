@@ -16,6 +16,12 @@ describe("which versions fit", () => {
   ])("%s for %s: %s", (version, wanted, does) => {
     expect(fits(version, wanted)).toBe(does);
   });
+
+  test("a range that names no version is refused with an example", () => {
+    expect(() => fits("1.2.0", ">=main")).toThrow(
+      expect.objectContaining({ fix: expect.stringContaining(">=") }),
+    );
+  });
 });
 
 describe("a Galaxy server", () => {
@@ -62,6 +68,16 @@ describe("a Galaxy server", () => {
     const server = new GalaxyServer({ url }, { env: {}, signal: new AbortController().signal });
     expect(await server.role("a.b", undefined)).toMatchObject({ version: "2.0" });
     expect(await server.versions("a.b")).toEqual(["2.0.0", "1.0.0"]);
+  });
+
+  test.each([
+    [{ available_versions: { v3: "http://[x" } }, "transfer-failed"],
+    [{ available_versions: {}, data: [], links: { next: "http://[x" } }, "transfer-failed"],
+    [{ available_versions: {}, data: [{ version: "1.0.0" }, { version: "odd" }] }, "bad-argument"],
+  ])("that answers %j is refused", async (answer, code) => {
+    const url = await answering(() => answer);
+    const server = new GalaxyServer({ url }, { env: {}, signal: new AbortController().signal });
+    await expect(server.versions("a.b")).rejects.toMatchObject({ code });
   });
 
   test("gets its token, and no other server does that its answers point to", async () => {

@@ -101,8 +101,15 @@ export function readInspected({ code, stdout, stderr }: ScriptAnswer): Inspected
   const missing = /no such (?:container|image|network|volume|object)|network \S+ not found/i;
   const isMissing = said.split("\n").every((line) => missing.test(line));
   if (code !== 0 && !isMissing) return { found: [], problem: { refused: said, fix: fixOf(said) } };
-  const listed: JsonValue = JSON.parse(textOf(stdout).trim() || "[]");
-  return { found: Array.isArray(listed) ? listed.filter(isJsonObject) : [] };
+  const printed = textOf(stdout).trim();
+  try {
+    const listed: JsonValue = JSON.parse(printed || "[]");
+    return { found: Array.isArray(listed) ? listed.filter(isJsonObject) : [] };
+  } catch {
+    const begin = JSON.stringify(printed.slice(0, 60).split("\n")[0]);
+    const refused = `what "docker inspect" prints on the host is no JSON: it begins with ${begin}`;
+    return { found: [], problem: { refused, fix: "if docker is a script there, let it talk on stderr" } };
+  }
 }
 
 function fixOf(said: string): string | undefined {

@@ -461,6 +461,10 @@ describe("the Engine", () => {
       expect(said(stderr)?.fix).toContain("start it first");
   });
 
+  test("a docker that prints something else than JSON fails its task", () => {
+    expect(readInspected(answered("Welcome!\n[]")).problem?.refused).toContain('begins with "Welcome!"');
+  });
+
   test("an empty line is no object, and a closed socket says what to do", () => {
     expect(readInspected(answered("\n"))).toEqual({ found: [] });
     expect(readInspected(answered("", 1, "Permission denied")).problem?.fix).toContain("become: true");
