@@ -15,7 +15,7 @@ import { textNames } from "../../module-kit/arguments.ts";
 import type { AnyModule, ModuleContext, TaskCall } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import { calledAs, lastName } from "../../source/full-names.ts";
-import type { SourceNode } from "../../source/node.ts";
+import type { MapNode, SourceNode } from "../../source/node.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import { omitPlaceholder } from "../../vars/expressions/omit-placeholder.ts";
 import { isTrue } from "../../vars/is-true.ts";
@@ -126,7 +126,11 @@ function argsOf(
   const written = variables.object(task.args.map, (name) => texts.has(name));
   for (const { key } of task.args.map.entries)
     if (!Object.hasOwn(written, String(key.value))) delete given[String(key.value)];
-  Object.assign(given, withRenderedNames(task, written, variables));
+  Object.assign(given, withRenderedNames(task.args.map, written, variables));
+  if (module.name === "set_stats" && isJsonObject(given["data"])) {
+    const data = task.args.map.entries.find(({ key }) => key.value === "data")?.value;
+    if (data?.kind === "map") given["data"] = withRenderedNames(data, given["data"], variables);
+  }
   if (task.args.freeForm !== undefined)
     given[module.freeForm ?? "free_form"] = variables.value(task.args.freeForm);
   for (const [name, value] of Object.entries(given)) {
@@ -173,10 +177,10 @@ export async function prepareAtItsTurn(point: TaskPoint, variables: TaskVariable
   }
 }
 
-/** `set_fact: {"{{ name }}_port": 80}` */
-function withRenderedNames(task: Task, args: JsonObject, variables: TaskVariables): JsonObject {
-  if (!task.args.map.entries.some(({ key }) => isTemplate(key.value))) return args;
-  const keys = new Map(task.args.map.entries.map(({ key }) => [String(key.value), key]));
+/** `set_fact: {"{{ name }}_port": 80}`. Only names that the task itself has written: others may be a host's words. */
+function withRenderedNames({ entries }: MapNode, args: JsonObject, variables: TaskVariables): JsonObject {
+  if (!entries.some(({ key }) => isTemplate(key.value))) return args;
+  const keys = new Map(entries.map(({ key }) => [String(key.value), key]));
   return Object.fromEntries(
     Object.entries(args).map(([name, value]) => {
       const key = keys.get(name);
