@@ -332,7 +332,10 @@ describe("a ProxyCommand", () => {
       expect.stringContaining("broke"),
       0,
     ]);
-    expect(vi.mocked(spawn).mock.lastCall?.slice(0, 2)).toEqual(["/bin/sh", ["-c", "exec nc h 22"]]);
+    expect(vi.mocked(spawn).mock.lastCall?.slice(0, 2)).toEqual([
+      "/bin/sh",
+      ["-c", "trap '' HUP; exec nc h 22"],
+    ]);
     await new Promise(setImmediate);
     expect(child.kill).toHaveBeenCalledOnce();
   });
