@@ -1,6 +1,8 @@
 /** Block devices, their partitions, and the names that /dev/disk has for them. */
+
 import { compact } from "../../base/compact.ts";
 import type { JsonObject } from "../../base/json.ts";
+import { ownEntry } from "../../base/own-entry.ts";
 import type { RawFacts } from "./facts-output.ts";
 
 const sectorBytes = 512;
@@ -22,7 +24,7 @@ export function diskLinks(raw: RawFacts): DiskLinks {
   let kind: keyof typeof links | undefined;
   for (const line of raw.section("disks").split("\n")) {
     const heading = /^\/dev\/disk\/by-(\w+):$/.exec(line)?.[1];
-    if (heading !== undefined) kind = folders[heading];
+    if (heading !== undefined) kind = ownEntry(folders, heading);
     const [, name, device] = /\s(\S+) -> (?:\S*\/)?([^/\s]+)$/.exec(line) ?? [];
     if (kind !== undefined && name !== undefined && device !== undefined)
       add(links[kind], device, unescaped(name));

@@ -1,6 +1,8 @@
 /** Interfaces, addresses and the default routes. */
+
 import { compact } from "../../base/compact.ts";
 import type { JsonObject } from "../../base/json.ts";
+import { ownEntry } from "../../base/own-entry.ts";
 import type { RawFacts } from "./facts-output.ts";
 
 interface Ipv4 {
@@ -114,7 +116,7 @@ function readInet6(text: string, of: (name: string) => Addresses): void {
     of(name).ipv6.push({
       address: ipv6Text(hex),
       prefix: String(Number.parseInt(prefix, 16)),
-      scope: scopes[scope ?? ""] ?? "global",
+      scope: ownEntry(scopes, scope ?? "") ?? "global",
     });
   }
 }

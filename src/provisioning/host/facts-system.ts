@@ -72,7 +72,9 @@ function distributionFacts({ file, section }: RawFacts): JsonObject {
   const lsb = assignments(file("/etc/lsb-release"));
   const id = os.ID ?? "";
   const family =
-    families.find(([pattern]) => pattern.test(`${id} ${os.ID_LIKE ?? ""}`))?.[1] ?? names[id] ?? "Linux";
+    families.find(([pattern]) => pattern.test(`${id} ${os.ID_LIKE ?? ""}`))?.[1] ??
+    ownEntry(names, id) ??
+    "Linux";
   const version = versionOf(id, os, file);
   const release =
     os.VERSION_CODENAME ??
@@ -261,7 +263,9 @@ function securityFacts({ file, section }: RawFacts): JsonObject {
   const isOn = section("apparmor") !== "";
   return {
     selinux:
-      enforce === "" ? { status: "disabled" } : { status: "enabled", mode: modes[enforce] ?? "unknown" },
+      enforce === ""
+        ? { status: "disabled" }
+        : { status: "enabled", mode: ownEntry(modes, enforce) ?? "unknown" },
     // Ansible needs only the library for it, whatever its name says.
     selinux_python_present: section("libselinux") !== "",
     apparmor: { status: isOn ? "enabled" : "disabled" },
@@ -331,13 +335,13 @@ const option = (text: string): [string, JsonValue] => {
 type Merge = (before: JsonValue | undefined, value: JsonValue) => JsonValue;
 
 function commandLine(text: string, merge: Merge): JsonObject {
-  const facts: Record<string, JsonValue> = {};
+  const facts = new Map<string, JsonValue>();
   for (const word of text.trim().match(/(?:[^\s"]|"[^"]*")+/g) ?? []) {
     const at = word.indexOf("=");
     const name = at === -1 ? word : word.slice(0, at);
-    facts[name] = merge(facts[name], at === -1 ? true : word.slice(at + 1).replaceAll('"', ""));
+    facts.set(name, merge(facts.get(name), at === -1 ? true : word.slice(at + 1).replaceAll('"', "")));
   }
-  return facts;
+  return Object.fromEntries(facts);
 }
 
 const joinRepeated: Merge = (before, value) =>

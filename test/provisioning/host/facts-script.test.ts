@@ -61,6 +61,17 @@ describe("gathered facts", () => {
   const [hostname, hostKey] = ["/proc/sys/kernel/hostname", "/etc/ssh/ssh_host_rsa_key.pub"];
 
   test.each([
+    ["disks", { disks: "/dev/disk/by-constructor:\nl a -> ../../sda\n" }],
+    ["os-release", { "one /etc/os-release": "ID=constructor\n" }],
+    ["cmdline", { "one /proc/cmdline": "constructor=1 ro\n" }],
+    ["selinux", { "one /sys/fs/selinux/enforce": "constructor\n" }],
+    ["if_inet6", { "one /proc/net/if_inet6": `${"0".repeat(32)} 01 80 constructor 80 eth0\n` }],
+  ])("are plain data though %s names what all objects inherit", (_, sections) => {
+    const facts = read({ kinds: "network hardware\n", ...sections });
+    expect(structuredClone(facts)).toEqual(facts);
+  });
+
+  test.each([
     ["", []],
     ["local", ["local"]],
     ["network", ["interfaces"]],
