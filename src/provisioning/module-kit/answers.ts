@@ -1,6 +1,6 @@
 /** The text forms of what a host says. */
 import { decodeHostText, encodeHostText } from "../../base/host-text.ts";
-import type { JsonObject } from "../../base/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
 import type { ScriptAnswer } from "../host/question.ts";
 import { splitLines } from "../python/split-lines.ts";
 import type { Outcome } from "./module.ts";
@@ -9,6 +9,10 @@ export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(by
 /** What `b64decode` or a lookup made of bytes that are no UTF-8 becomes those bytes again. */
 export const bytesOf = (text: string): Uint8Array =>
   text.isWellFormed() ? new TextEncoder().encode(text) : encodeHostText(text);
+
+/** A member of a program's JSON where a word is expected. `String` throws at a map with a member called "toString". */
+export const wordOf = (value: JsonValue | undefined): string =>
+  isJsonObject(value) || Array.isArray(value) ? pythonJson(value) : String(value);
 
 /** In one pass: a program may print blank lines by the hundred thousand, and each may begin what stands at the end. */
 export const withoutLastLineEnds = (text: string): string => text.replace(/(?<![\r\n])[\r\n]+$/, "");

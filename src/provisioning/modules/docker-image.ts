@@ -2,7 +2,7 @@ import type { z } from "zod";
 import type { JsonObject, JsonValue } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import type { Step } from "../host/step.ts";
-import { linesOf, outcomeOutput, textOf } from "../module-kit/answers.ts";
+import { linesOf, outcomeOutput, textOf, wordOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import {
   choice,
@@ -188,7 +188,7 @@ function plan(given: ImageArgs, state: ImageState, context: ModuleContext): Plan
               reference,
             ),
           ],
-          diffs: [{ path: `image ${reference}`, before: `${idOf(image)}\n`, after: "" }],
+          diffs: [{ path: `image ${reference}`, before: `${wordOf(idOf(image))}\n`, after: "" }],
         };
   const comes = given.source !== "local" && (first.image === undefined || given.force_source);
   if (comes && context.round === 0) return planSource(given, state, context);
@@ -310,7 +310,7 @@ function archiveSteps(
 ): readonly Step[] {
   if (given.archive_path === undefined) return [];
   const reference = referenceOf(given);
-  const id = String(idOf(image)).replace("sha256:", "");
+  const id = wordOf(idOf(image)).replace("sha256:", "");
   const isThere = archive.includes(id) && (isImageId(reference) || archive.includes(`"${reference}"`));
   const target = hostPath(given.archive_path, context);
   const argv = ["sh", "-c", saveSh, "sh", target, "cat", ...dockerWords(given, "save", "--", reference)];

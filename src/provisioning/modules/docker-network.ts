@@ -1,6 +1,7 @@
 import type { z } from "zod";
 import { compact } from "../../base/compact.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import { wordOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { anyTexts, listOfMembers, texts } from "../module-kit/member-arguments.ts";
@@ -102,7 +103,7 @@ function differing(wanted: JsonValue, found: JsonValue | undefined, name = ""): 
 
 const containersIn = (network: JsonObject | undefined): readonly string[] =>
   Object.values(isJsonObject(network?.["Containers"]) ? network["Containers"] : {}).flatMap((each) =>
-    isJsonObject(each) ? [String(each["Name"])] : [],
+    isJsonObject(each) ? [wordOf(each["Name"])] : [],
   );
 
 function plan(given: NetworkArgs, { found, problem }: Inspected): Plan {

@@ -4,7 +4,7 @@ import { parseJson } from "../../base/parse-json.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { modulePathSh } from "../host/task-path.ts";
-import { programKeys, textOf } from "../module-kit/answers.ts";
+import { programKeys, textOf, wordOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { makeFolder } from "../module-kit/copy-file.ts";
@@ -113,7 +113,7 @@ function read(
     .filter(([, about]) => Object.keys(about).length > 0)
     .map(([name, { version, missing, invalid }]): [string, string | undefined] => [
       name,
-      missing === true || invalid ? undefined : String(version ?? ""),
+      missing === true || invalid ? undefined : wordOf(version ?? ""),
     ]);
   return {
     distrust: distrustIn(list),

@@ -27,7 +27,7 @@ interface Package extends JsonObject {
 
 function readPackages(said: NamedLines): { readonly manager: string; readonly packages: JsonObject } {
   const manager = said.one("manager");
-  const packages: Record<string, Package[]> = {};
+  const packages = new Map<string, readonly Package[]>();
   const origins = new Map(
     said.all("origin").map((row) => [row.replace(/ .*/, ""), row.replace(/^\S+ ?/, "")]),
   );
@@ -38,9 +38,9 @@ function readPackages(said: NamedLines): { readonly manager: string; readonly pa
       release === undefined ? {} : { release, epoch: /^\d+$/.test(epoch) ? Number(epoch) : null };
     const ofApt: JsonObject = manager === "apt" ? { origin: origins.get(name) ?? "" } : {};
     const entry = { name, version, ...ofRpm, arch, category, ...ofApt, source: manager };
-    packages[name] = [...(packages[name] ?? []), entry];
+    packages.set(name, [...(packages.get(name) ?? []), entry]);
   }
-  return { manager, packages };
+  return { manager, packages: Object.fromEntries(packages) };
 }
 
 export default defineModule({

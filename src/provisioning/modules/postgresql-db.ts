@@ -4,7 +4,7 @@ import type { Refusal } from "../../base/refusal.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import type { Step } from "../host/step.ts";
 import { modulePathSh } from "../host/task-path.ts";
-import { outcomeOutput, outputResult } from "../module-kit/answers.ts";
+import { outcomeOutput, outputResult, wordOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -200,7 +200,7 @@ export default defineModule({
     return {
       current: isJsonObject(row.current) ? row.current : undefined,
       hasTarget: target === undefined ? database === undefined || row.has_other === true : target.stat.exists,
-      version: Number(row.version ?? 0),
+      version: Number(wordOf(row.version ?? 0)),
     };
   },
   plan,

@@ -25,10 +25,12 @@ fi`;
 const troubles: ReadonlySet<string> = new Set(["not-found", "masked", "failed"]);
 
 function readServices(said: NamedLines): JsonObject {
-  const found: Record<string, { name: string; state: string; status?: string; source: string }> = {};
+  // The host chooses the names: in a plain object, "__proto__" would be what all objects inherit from.
+  const found = new Map<string, { name: string; state: string; status?: string; source: string }>();
   const entry = (name: string, source: string) => {
-    found[name] ??= { name, state: "unknown", status: "unknown", source };
-    return found[name];
+    const unit = found.get(name) ?? { name, state: "unknown", status: "unknown", source };
+    found.set(name, unit);
+    return unit;
   };
   const activeUnits = new Set<string>();
   // The columns are systemctl's.
@@ -52,11 +54,11 @@ function readServices(said: NamedLines): JsonObject {
   for (const name of said.all("script")) {
     // As "service --status-all" tells of them, without running any: running while their unit is active, if only as "exited".
     const runs = activeUnits.has(`${name}.service`);
-    found[name] = { name, state: runs ? "running" : "stopped", source: "sysv" };
+    found.set(name, { name, state: runs ? "running" : "stopped", source: "sysv" });
   }
   for (const { name = "", state = "", status } of said.all("init").map(namedFields))
-    found[name] = { name, state, ...(status && { status }), source: "sysv" };
-  return found;
+    found.set(name, { name, state, ...(status && { status }), source: "sysv" });
+  return Object.fromEntries(found);
 }
 
 export default defineModule({

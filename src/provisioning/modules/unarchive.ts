@@ -1,5 +1,6 @@
 import type { z } from "zod";
 import type { JsonObject } from "../../base/json.ts";
+import { ownEntry } from "../../base/own-entry.ts";
 import type { HttpAnswer, PathAnswer, ScriptAnswer, ScriptQuestion } from "../host/question.ts";
 import { type NamedLines, namedLines, textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, list, path, refused, whole } from "../module-kit/arguments.ts";
@@ -289,7 +290,7 @@ function planCompared(given: UnarchiveArgs, state: State, context: ModuleContext
     "no-tar": "Unable to find required tar: install that package",
     unreadable: `Failed to find handler for "${file}". Make sure the required command to extract the file is installed.`,
   };
-  const problem = problems[verdict];
+  const problem = ownEntry(problems, verdict);
   if (problem !== undefined && isOurs) return { ...nothing, steps: [removeAndFail(given, file, problem)] };
   if (problem !== undefined) return refuse(told(problem, registered[verdict] ?? problem));
   if (verdict === "same" && hasModes(given, state))

@@ -1,7 +1,9 @@
 /** What a container has → where it differs from what a task wants. Nothing that the task does not name counts. */
+
 import { isDeepStrictEqual } from "node:util";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Refusal } from "../../../base/refusal.ts";
+import { wordOf } from "../../module-kit/answers.ts";
 import type { ContainerArgs } from "./docker-container-args.ts";
 import { type Kind, noHealthcheck, places, type Setting, valueAt } from "./docker-container-settings.ts";
 import { exposedPorts } from "./docker-ports.ts";
@@ -111,7 +113,7 @@ function withDefaults({ name, place, value }: Setting, image: JsonObject | undef
 
 /** Several spellings of one thing become one. */
 function plain(name: string, value: JsonValue | undefined): JsonValue {
-  const list = Array.isArray(value) ? (value as readonly JsonValue[]).map(String) : [];
+  const list = Array.isArray(value) ? (value as readonly JsonValue[]).map(wordOf) : [];
   switch (name) {
     case "env":
       return Object.fromEntries(list.map((pair) => [pair.replace(/=.*/s, ""), pair.replace(/^[^=]*=?/, "")]));
@@ -125,7 +127,7 @@ function plain(name: string, value: JsonValue | undefined): JsonValue {
     case "restart_policy":
       return value || "no";
     case "mac_address":
-      return String(value ?? "").toLowerCase();
+      return wordOf(value ?? "").toLowerCase();
     case "healthcheck":
       return value ?? noHealthcheck;
     case "log_options":
@@ -133,7 +135,7 @@ function plain(name: string, value: JsonValue | undefined): JsonValue {
       return Object.fromEntries(
         Object.entries(isJsonObject(value) ? value : {}).map(([key, each]) => [
           key,
-          String(each).replace(/^(?:True|False)$/, (word) => word.toLowerCase()),
+          wordOf(each).replace(/^(?:True|False)$/, (word) => word.toLowerCase()),
         ]),
       );
     case "exposed_ports":

@@ -1,7 +1,9 @@
 /** Which networks a container is in, and how. */
+
 import { compact } from "../../../base/compact.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Step } from "../../host/step.ts";
+import { wordOf } from "../../module-kit/answers.ts";
 import type { ContainerArgs } from "./docker-container-args.ts";
 import type { Comparison, Difference } from "./docker-container-compare.ts";
 import { networkModeOf } from "./docker-container-settings.ts";
@@ -36,7 +38,7 @@ export function firstEndpoint(given: ContainerArgs): JsonObject {
 }
 
 const textsIn = (value: JsonValue | undefined): readonly string[] =>
-  Array.isArray(value) ? value.map(String) : [];
+  Array.isArray(value) ? value.map(wordOf) : [];
 
 function isAsWanted(network: Network, endpoint: JsonObject): boolean {
   const address = isJsonObject(endpoint["IPAMConfig"]) ? endpoint["IPAMConfig"] : {};

@@ -1,8 +1,10 @@
 /** What is missing between a container, with what belongs to it, and what a task wants. */
+
 import { posix } from "node:path";
 import { compact } from "../../../base/compact.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { Refusal } from "../../../base/refusal.ts";
+import { wordOf } from "../../module-kit/answers.ts";
 import { hostPath } from "../../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../../module-kit/module.ts";
 import { nothing, refuse } from "../../module-kit/plan.ts";
@@ -142,9 +144,9 @@ function surroundingsOf(given: ContainerArgs, state: ContainerState, context: Mo
       posix.resolve(state.folder ?? "/", isRelative(path) ? path : hostPath(path, context)),
     containerId(name: string): string {
       const found = state.others.find(
-        (each) => each["Name"] === `/${name}` || String(each["Id"]).startsWith(name),
+        (each) => each["Name"] === `/${name}` || wordOf(each["Id"]).startsWith(name),
       );
-      return String(found?.["Id"] ?? name);
+      return wordOf(found?.["Id"] ?? name);
     },
   };
 }

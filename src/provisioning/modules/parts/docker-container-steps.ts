@@ -1,7 +1,9 @@
 /** What is done to containers: made, changed, started, stopped, removed. */
+
 import { compact } from "../../../base/compact.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Step } from "../../host/step.ts";
+import { wordOf } from "../../module-kit/answers.ts";
 import type { Diff } from "../../module-kit/module.ts";
 import type { ContainerArgs } from "./docker-container-args.ts";
 import type { Difference } from "./docker-container-compare.ts";
@@ -80,7 +82,10 @@ export function updates(
   if (differences.length === 0) return [];
   const { HostConfig } = bodyOf(settings.filter(({ place }) => place.updates));
   const hasNewMemory = differences.some(({ name }) => name === "memory") && !given.memory_swap;
-  const [memory, had] = [given.memory ?? 0, Number(valueAt(container, ["HostConfig", "MemorySwap"]) ?? 0)];
+  const [memory, had] = [
+    given.memory ?? 0,
+    Number(wordOf(valueAt(container, ["HostConfig", "MemorySwap"]) ?? 0)),
+  ];
   // The Engine wants both together. A limit that no longer holds the memory becomes that of a new container.
   const swap: JsonObject = hasNewMemory ? { MemorySwap: had === -1 || had >= memory ? had : 2 * memory } : {};
   const names = differences.map(({ name }) => name).join(", ");

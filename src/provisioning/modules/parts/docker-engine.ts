@@ -3,7 +3,8 @@
  * on the host, goes to the Engine's API through `docker system dial-stdio`.
  */
 
-import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import { isJsonObject, type JsonObject } from "../../../base/json.ts";
+import { parseJson } from "../../../base/parse-json.ts";
 import type { Refusal } from "../../../base/refusal.ts";
 import type { ScriptAnswer, ScriptQuestion } from "../../host/question.ts";
 import { tempSh } from "../../host/steady-folder.ts";
@@ -103,7 +104,7 @@ export function readInspected({ code, stdout, stderr }: ScriptAnswer): Inspected
   if (code !== 0 && !isMissing) return { found: [], problem: { refused: said, fix: fixOf(said) } };
   const printed = textOf(stdout).trim();
   try {
-    const listed: JsonValue = JSON.parse(printed || "[]");
+    const listed = parseJson(printed || "[]");
     return { found: Array.isArray(listed) ? listed.filter(isJsonObject) : [] };
   } catch {
     const begin = JSON.stringify(printed.slice(0, 60).split("\n")[0]);

@@ -1,6 +1,8 @@
 /** Databases of PostgreSQL: what they are, and the SQL that makes them what they shall be. */
+
 import type { JsonObject } from "../../../base/json.ts";
 import type { Refusal } from "../../../base/refusal.ts";
+import { wordOf } from "../../module-kit/answers.ts";
 import { postgresqlName, postgresqlText } from "./sql-text.ts";
 
 export interface WantedDatabase {
@@ -52,10 +54,10 @@ export function unchangeable(wanted: WantedDatabase, current: JsonObject): Refus
   const name = fixed.find((each) => {
     if (wanted[each] === "") return false;
     if (each === "encoding") return current.has_encoding !== true;
-    return localeKey(wanted[each]) !== localeKey(String(current[each]));
+    return localeKey(wanted[each]) !== localeKey(wordOf(current[each]));
   });
   return (
-    name && { refused: `the ${name} of ${wanted.db} is ${String(current[name])}, and cannot be changed` }
+    name && { refused: `the ${name} of ${wanted.db} is ${wordOf(current[name])}, and cannot be changed` }
   );
 }
 

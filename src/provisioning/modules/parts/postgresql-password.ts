@@ -37,7 +37,7 @@ export function hashOf(password: string, user: string, encryption: string): stri
 export function matchesHash(password: string, user: string, hash: string | null): boolean {
   if (hash === null || isHash(password) || password === "") return (password || null) === hash;
   const [, rounds = "0", salt = ""] = scramForm.exec(hash) ?? [];
-  if (Number(rounds) > mostRounds) return false;
+  if (Number(rounds) > mostRounds || (salt !== "" && Number(rounds) === 0)) return false;
   return (
     hash ===
     (salt === "" ? md5(password, user) : scram(password, Buffer.from(salt, "base64"), Number(rounds)))

@@ -1,5 +1,7 @@
 /** Roles of PostgreSQL: what they are and may do, and the SQL that makes them what they shall be. */
+
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import { wordOf } from "../../module-kit/answers.ts";
 import { hashOf, matchesHash } from "./postgresql-password.ts";
 import { readPrivileges, type WantedPrivileges } from "./postgresql-privileges.ts";
 import { postgresqlName, postgresqlText } from "./sql-text.ts";
@@ -113,7 +115,7 @@ function passwordPart(wanted: WantedRole, { role, about, hash }: RoleState): rea
   const { password, user } = wanted;
   if (password === undefined || (role === undefined && password === "")) return [];
   if (role !== undefined && hash !== undefined && matchesHash(password, user, hash)) return [];
-  const kept = password === "" ? "NULL" : postgresqlText(hashOf(password, user, String(about.encryption)));
+  const kept = password === "" ? "NULL" : postgresqlText(hashOf(password, user, wordOf(about.encryption)));
   return [{ sql: `PASSWORD ${kept}`, shown: "PASSWORD %(password)s" }];
 }
 
@@ -141,7 +143,7 @@ function properties(wanted: WantedRole, state: RoleState): readonly Statement[] 
 function settings(wanted: WantedRole, { role }: RoleState): readonly Statement[] {
   const current = new Map(
     items(role?.rolconfig).map((item) => {
-      const [, name = "", value = ""] = /^(.*?)=(.*)$/s.exec(String(item)) ?? [];
+      const [, name = "", value = ""] = /^(.*?)=(.*)$/s.exec(wordOf(item)) ?? [];
       return [name, value];
     }),
   );

@@ -1,0 +1,67 @@
+/** What a module throws at one host's answer ends the run for all hosts. PROVISION_ODD_RUNS=5000 looks further. */
+import { expect, test } from "vitest";
+import { loadModule, moduleNames } from "../../../src/provisioning/modules/index.ts";
+import { matchesHash } from "../../../src/provisioning/modules/parts/postgresql-password.ts";
+import { seeded } from "../../support/seeded.ts";
+import { casesOf, defectOf, pick, runOddly } from "./odd-answers.ts";
+import { planned, says, tried } from "./tried.ts";
+
+const runs = Number(process.env["PROVISION_ODD_RUNS"] ?? 100);
+
+test.each(moduleNames)("an odd answer to %s never ends the run", async (name) => {
+  const module = await loadModule(name);
+  if (module.kind !== "host") return;
+  const cases = casesOf(module);
+  for (let seed = 0; seed < runs; seed++) {
+    const chance = seeded(seed);
+    const pair = [pick(chance, cases), pick(chance, cases)] as const;
+    expect(
+      defectOf(() => runOddly(module, pair, chance)),
+      `seed ${seed}`,
+    ).toBeUndefined();
+  }
+  expect(Object.keys(Object.prototype)).toEqual([]);
+});
+
+test.each([
+  ["service_facts", "services", "unit NAME loaded active running"],
+  ["package_facts", "packages", "package name=NAME\tversion=1"],
+])("%s lists what has the name of something that all objects inherit", async (module, fact, line) => {
+  const names = ["constructor", "__proto__"];
+  const { result } = await tried(
+    module,
+    {},
+    says("manager apt", ...names.map((name) => line.replace("NAME", name))),
+  );
+  const facts = result?.["ansible_facts"] as Record<string, object>;
+  expect(Object.keys(facts[fact] ?? {})).toEqual(names);
+  expect(Object.keys(Object.prototype)).toEqual([]);
+});
+
+const noWord = { toString: 1 };
+
+test.each([
+  ["npm", { name: "a", global: true }, { dependencies: { a: { version: noWord } } }],
+  ["postgresql_db", { name: "a", encoding: "UTF8" }, { version: noWord, current: { encoding: noWord } }],
+  ["postgresql_user", { name: "a", password: "b" }, { encryption: noWord, role: { rolconfig: [noWord] } }],
+  ["docker_container", { name: "a", env: { b: "c" } }, [{ Name: "/a", Config: { Env: [noWord] } }]],
+  ["docker_image", { name: "a", state: "absent" }, [{ Id: noWord }]],
+  ["docker_network", { name: "a" }, [{ Name: "a", Containers: { b: { Name: noWord } } }]],
+])("%s bears a map where its program's JSON has a word", async (module, args, said) => {
+  await expect(planned(module, args, says(JSON.stringify(said)))).resolves.toHaveProperty("plan");
+});
+
+test("what docker inspect nests without end is refused", async () => {
+  const said = `[{"Name":"a","Labels":${"[".repeat(5000)}${"]".repeat(5000)}}]`;
+  expect((await planned("docker_volume", { name: "a" }, says(said))).plan.fail).toContain("no JSON");
+});
+
+test("a hash of no rounds is that of no password", () => {
+  expect(matchesHash("secret", "app", "SCRAM-SHA-256$0:c2FsdA==$YQ==:YQ==")).toBe(false);
+});
+
+test("a verdict on an archive that nobody knows is not told as a problem", async () => {
+  const answers = { "path /d": { type: "directory" }, ...says("verdict constructor") };
+  const { plan } = await planned("unarchive", { src: "/a.tar", dest: "/d", remote_src: true }, answers);
+  expect(plan.fail).toBeUndefined();
+});

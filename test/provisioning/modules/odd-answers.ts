@@ -1,0 +1,180 @@
+/** Hosts that answer as a recorded case does, but for a few oddities. The same seed gives the same oddities. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../../src/base/json.ts";
+import { outcomeOfError } from "../../../src/provisioning/engine/task/outcome-of-error.ts";
+import type { Answer, Question } from "../../../src/provisioning/host/question.ts";
+import type { Module, ModuleContext, Outcome } from "../../../src/provisioning/module-kit/module.ts";
+import { answer, type Case, contextOf } from "./answering-host.ts";
+
+type Chance = () => number;
+export const pick = <T>(chance: Chance, from: readonly T[]): T =>
+  from[Math.floor(chance() * from.length)] as T;
+
+const numbers = ["-1", "0", "1e999", "NaN", "0x", "1.5", "99999999999", "9".repeat(17), "9".repeat(400)];
+const texts = [
+  "",
+  " ",
+  "\n",
+  "\0",
+  "\t",
+  "%",
+  "(",
+  "[",
+  "\\",
+  "*",
+  '"',
+  ":",
+  "=",
+  "é",
+  "http://[x",
+  "/",
+  "..",
+];
+const names = ["__proto__", "constructor", "toString", "length"];
+const words = [...numbers, ...texts, ...names];
+const shapes: readonly JsonValue[] = [
+  ...[
+    null,
+    true,
+    1e300,
+    -1,
+    [],
+    [null],
+    [[]],
+    [{}],
+    [1],
+    {},
+    { a: null },
+    { toString: 1 },
+    [{ toString: 1 }],
+  ],
+  ...words,
+];
+
+function oddJson(value: JsonValue, chance: Chance): JsonValue {
+  const some = (each: JsonValue) => (chance() < 0.3 ? oddJson(each, chance) : each);
+  if (chance() < 0.2) return pick(chance, shapes);
+  if (Array.isArray(value)) return value.map((each) => oddJson(each, chance));
+  if (!isJsonObject(value)) return pick(chance, shapes);
+  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, some(each)]));
+}
+
+function oddJsonText(text: string, chance: Chance): string {
+  try {
+    return JSON.stringify(oddJson(JSON.parse(text) as JsonValue, chance));
+  } catch {
+    return text.replace(/\w+/g, (word) => (chance() < 0.1 ? pick(chance, words) : word));
+  }
+}
+
+export function oddText(text: string, chance: Chance): string {
+  const at = Math.floor(chance() * text.length);
+  const some = (pattern: RegExp, by: readonly string[]) =>
+    text.replace(pattern, (found) => (chance() < 0.3 ? pick(chance, by) : found));
+  const ways = [
+    () => pick(chance, words),
+    () => JSON.stringify(pick(chance, shapes)),
+    () => `Welcome!\n${text}`,
+    () => text.slice(0, at),
+    () => text.slice(at),
+    () => text + text,
+    () => text.slice(0, at) + pick(chance, words) + text.slice(at),
+    () => text.replaceAll("\n", "\r\n"),
+    () => some(/.*\n/g, [""]),
+    () => some(/\d+/g, numbers),
+    () => some(/[^\s:=]+/g, words),
+    () => some(/\w+/g, names),
+    ...Array.from({ length: 4 }, () => () => oddJsonText(text, chance)),
+  ];
+  return pick(chance, ways)();
+}
+
+export function oddBytes(bytes: Uint8Array, chance: Chance): Buffer {
+  const odd = Buffer.from(oddText(Buffer.from(bytes).toString(), chance));
+  if (chance() < 0.1) odd[Math.floor(chance() * odd.length)] = pick(chance, [0xff, 0xc3, 0x80]);
+  return odd;
+}
+
+/** Members that our own code chooses from a few words, or makes itself. */
+const ours = new Set(["type", "manager", "active", "enabled", "failedBy", "url", "mode", "elapsedMs"]);
+
+/** Keeps to the type of an answer: that much is sure behind readAnswers. */
+function odd(value: unknown, chance: Chance, name = ""): unknown {
+  if (ours.has(name)) return value;
+  if (value instanceof Uint8Array) return chance() < 0.6 ? oddBytes(value, chance) : value;
+  if (Array.isArray(value)) return value.map((each) => odd(each, chance));
+  if (typeof value === "object" && value !== null)
+    return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, odd(each, chance, key)]));
+  if (chance() > 0.2) return value;
+  if (typeof value === "string") return oddText(value, chance);
+  if (name === "code") return pick(chance, [0, 1, 2, 3, 93, 100, 126, 127, 255]);
+  if (name === "status") return pick(chance, [-1, 100, 204, 301, 304, 404, 999]);
+  return typeof value === "number" ? Number(pick(chance, numbers)) : value;
+}
+
+const casesDir = join(import.meta.dirname, "../../cases/modules");
+
+/** The recorded cases of a module, and its example, as far as it takes their arguments. */
+export function casesOf(module: Module<unknown, unknown>): readonly Case[] {
+  const folder = readdirSync(casesDir).find((each) => each.replaceAll("-", "_") === module.name);
+  const recorded = folder
+    ? (JSON.parse(readFileSync(join(casesDir, folder, "cases.json"), "utf8")) as Case[])
+    : [];
+  const [task] = parse(module.example.replaceAll(/\{\{.*?\}\}/g, "rendered")) as JsonObject[];
+  const given = task?.[module.name] ?? {};
+  const args = isJsonObject(given) ? given : { [module.freeForm ?? ""]: given };
+  const example = { claim: "the example", args, sources: recorded.find(({ sources }) => sources)?.sources };
+  return [...recorded, example].filter((one) => module.args.safeParse(one.args).success);
+}
+
+/** The task of `one`, round by round, on a host that may answer as in `other`. */
+export function runOddly(
+  module: Module<unknown, unknown>,
+  [one, other]: readonly [Case, Case],
+  chance: Chance,
+): void {
+  const args = module.args.parse(one.args);
+  const oddly = (questions: readonly Question[], answers: Case["answers"]) =>
+    answer(questions, { ...one, answers: chance() < 0.3 ? { ...answers, ...other.answers } : answers }).map(
+      (each) => (chance() < 0.6 ? ({ of: each.of, value: odd(each.value, chance) } as Answer) : each),
+    );
+  const steps: Outcome["steps"][number][] = [];
+  let context: ModuleContext = { ...contextOf(one), registers: true };
+  for (const answers of [one.earlier ?? one.answers, one.answers, other.answers]) {
+    const state = module.read(oddly(module.ask(args, context), answers), args, context);
+    const plan = module.plan(args, state, context);
+    if (plan.fail !== undefined) return;
+    const code = pick(chance, [0, 0, 0, 1]);
+    for (const step of plan.steps) {
+      const said = Buffer.from(String(other.answers?.["script 0"]?.["stdout"] ?? ""));
+      const printed = { stdout: oddBytes(said, chance), stderr: oddBytes(said, chance) };
+      steps.push({ step, result: { ok: code === 0, code, elapsedMs: 1, ...printed } });
+    }
+    const failed = code !== 0 && plan.steps.length > 0;
+    if (failed || plan.again !== true) {
+      const asked = failed ? [] : (module.after?.(args, state, context) ?? []);
+      const after = asked.length > 0 ? oddly(asked, other.answers) : undefined;
+      module.result?.(state, { changed: steps.length > 0, failed, steps, after }, args, context);
+      return;
+    }
+    context = { ...context, round: context.round + 1, known: state };
+  }
+}
+
+/** What `act` throws that would end the run for all hosts, with where. */
+export function defectOf(act: () => unknown): string | undefined {
+  try {
+    act();
+  } catch (thrown) {
+    try {
+      outcomeOfError(thrown);
+    } catch {
+      return String(thrown instanceof Error ? thrown.stack : thrown)
+        .split("\n", 4)
+        .join("\n");
+    }
+  }
+  return undefined;
+}
