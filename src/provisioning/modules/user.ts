@@ -92,11 +92,14 @@ const args = defineArgs(
     hidden: flag(ofOthers),
   },
   {
-    // chpasswd would read what follows as the password of another user.
-    check: ({ password = "" }) =>
-      password.includes("\n")
-        ? { message: '"password" has a line break', fix: 'write "{{ … | trim }}"' }
-        : undefined,
+    check({ password = "", expires = 0 }) {
+      // chpasswd would read what follows as the password of another user.
+      if (password.includes("\n"))
+        return { message: '"password" has a line break', fix: 'write "{{ … | trim }}"' };
+      return expires > 0 && Number.isNaN(new Date(expires * 1000).getTime())
+        ? { message: '"expires" is beyond all dates', fix: "give it in seconds, or -1 for never" }
+        : undefined;
+    },
   },
 );
 

@@ -135,7 +135,7 @@ const lookUp = (name: string): Step =>
   run(`look up the user ${name}`, ["awk", "-F:", "-v", `name=${name}`, "$1 == name", "/etc/passwd"]);
 
 const expiryDate = (seconds: number): string =>
-  seconds < 0 ? "" : new Date(seconds * 1000).toISOString().slice(0, 10);
+  seconds < 0 ? "" : new Date(seconds * 1000).toISOString().replaceAll(/^\+0*|T.*/g, "");
 
 function create(args: UserArgs, state: UserState): readonly Step[] {
   const flags: string[] = [];

@@ -22,6 +22,7 @@ const aging = {
 
 test.each<[Partial<UserArgs>, Partial<UserState>, string[]]>([
   [{ state: "absent", force: true }, {}, ["userdel -f ann"]],
+  [{ expires: 1_900_000_000_000 }, shadow("x"), ["usermod -e 62178-08-08 ann", lookUp]],
   [
     {
       uid: 5,
