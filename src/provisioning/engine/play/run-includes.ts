@@ -134,7 +134,8 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     if (read === undefined) return [];
     const invocation = { ...read, once: signatureAmongTasks(read.role, each.request.load, include) };
     const around = innerContext(include, point.around, each.vars);
-    const item = textWithout(["span"], [...each.vars]);
+    // Without a loop it is the use that an import of the role is.
+    const item = each.vars.size === 0 ? "" : textWithout(["span"], [...each.vars]);
     return [{ ...each, invocation, around, item, roles: withAllDependencies(invocation) }];
   });
   for (const { request, invocation, roles } of uses) {
