@@ -74,9 +74,11 @@ const isMarked = (key: string): boolean => key.startsWith(mark) && isDigits(key.
 /** Much goes through data by recursion, and none of it may come to the end of the stack by what one host says. */
 const dataLimits = { maxDepth: 200, maxContainers: 2_000_000, maxFields: 1_000_000 };
 
+export const mostDataDepth = dataLimits.maxDepth;
+
 /** JSON that others wrote: whole floats stay floats, long whole numbers whole, keys in their order. Throws SyntaxError. */
-export function parseData(text: string): JsonValue {
-  const problem = tooMuchIn(text, dataLimits);
+export function parseData(text: string, maxDepth = mostDataDepth): JsonValue {
+  const problem = tooMuchIn(text, { ...dataLimits, maxDepth });
   if (problem !== undefined) throw new TooMuchJson(problem);
   const marked = text.replace(keyOfDigits, `$1${mark}$2`);
   const hasMarks = marked.length > text.length;

@@ -297,7 +297,9 @@ def serve(call):
 def hear():
     line = sys.stdin.readline()
     if not line: os._exit(0)
-    return json.loads(line)
+    try: return json.loads(line)
+    # Python refuses a number of thousands of digits. Any host may say one, and it stays text.
+    except ValueError: return json.loads(line, parse_int=lambda digits: int(digits) if len(digits) <= 4300 else digits)
 
 # Sources of variables are all called, without being named: their folders come with the call.
 by_name = [each for _, each in loader.get_all_plugin_loaders() if each.subdir and each is not loader.vars_loader]

@@ -34,6 +34,8 @@ const requestTimeoutMs = 60_000;
 const mostPages = 50;
 const mostCharacters = 32 * 1024 * 1024;
 
+/** It is printed, and becomes part of an address. */
+const wordShape = z.string().regex(/^[^\p{Cc}\p{Cs}]*$/u);
 const linkShape = z.string().refine((text) => URL.canParse(text, "https://galaxy.invalid"));
 /** Of a file on this or another server, never on this machine. */
 const addressShape = linkShape.regex(/^(?:https?:\/)?\//);
@@ -41,15 +43,15 @@ const apiShape = z.object({ available_versions: z.record(z.string(), linkShape) 
 const rolesShape = z.object({
   results: z.array(
     z.object({
-      id: z.union([z.number(), z.string()]),
-      github_user: z.string(),
-      github_repo: z.string(),
-      github_branch: z.string().nullish(),
+      id: z.union([z.number(), wordShape]),
+      github_user: wordShape,
+      github_repo: wordShape,
+      github_branch: wordShape.nullish(),
     }),
   ),
 });
 const roleVersionsShape = z.object({
-  results: z.array(z.object({ name: z.string().regex(/^\P{Cc}*$/u), download_url: addressShape.nullish() })),
+  results: z.array(z.object({ name: wordShape, download_url: addressShape.nullish() })),
   next: linkShape.nullish(),
   next_link: linkShape.nullish(),
 });

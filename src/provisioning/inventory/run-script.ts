@@ -1,6 +1,13 @@
 import { execFile } from "node:child_process";
 import type { Span } from "../../base/errors.ts";
-import { isJsonObject, type JsonObject, pairsIn, parseData, pythonJson } from "../../base/json.ts";
+import {
+  isJsonObject,
+  type JsonObject,
+  mostDataDepth,
+  pairsIn,
+  parseData,
+  pythonJson,
+} from "../../base/json.ts";
 import type { Warn } from "../../base/warn.ts";
 import { installedAnsible } from "../python/installed-ansible.ts";
 import { fromJson } from "../source/from-json.ts";
@@ -170,7 +177,8 @@ class ScriptInventory {
       throw this.#error(`"${args.join(" ")}" ended with ${code}${said === "" ? "" : `: ${said}`}`);
     if (args[0] === "--host" && stdout.trim() === "") return {};
     try {
-      const parsed = parseData(stdout);
+      // Our own Python writes a mapping as pairs, three levels for one, and a host's facts may be as deep as any data.
+      const parsed = parseData(stdout, this.#command.nodeOf && 4 * mostDataDepth);
       if (isJsonObject(parsed)) return parsed;
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;

@@ -65,6 +65,21 @@ class ActionModule(ActionBase):
     expect(said).toContain(`['k____7___191___', 'r____7___191___'] ${evil.repeat(3)}`);
   });
 
+  test.each([
+    ["a number of 5000 digits", `{"role": "${"9".repeat(5000)}"}`, "role | from_json | size", 5000],
+    ["mappings 190 deep", `{"role": ${'{"a":'.repeat(190)}1${"}".repeat(191)}`, "made | size", 7 * 190 + 1],
+  ])("may be %s", async (_, cached, expression, size) => {
+    const dir = folderWith({
+      hosts: "h\n",
+      "cache/h": cached,
+      "made.yml": "plugin: constructed\ncompose: {made: role}",
+      "filter_plugins/size.py":
+        "class FilterModule:\n    def filters(self): return {'size': lambda x: len(str(x))}",
+      "play.yml": play(`debug: {msg: "size {{ ${expression} }}."}`),
+    });
+    expect(await played(dir)).toContain(`size ${size}.`);
+  });
+
   test("of this run count at refresh_inventory, and those of another user never", async () => {
     const dir = folderWith({
       hosts: "h\nother\n",
