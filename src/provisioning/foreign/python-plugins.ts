@@ -20,6 +20,8 @@ import { routeIn } from "./routing.ts";
 /** As long as `pipe` may take: a plugin may wait for a cloud, or for a person to unlock a store of passwords. */
 const answerTimeoutMs = 15 * 60_000;
 
+const hasEnded = "the Python that calls plugins has ended";
+
 /** Its own filters that are not built in, or not with all their ways. */
 const leftToAnsible: readonly string[] = [
   "urlize",
@@ -37,9 +39,9 @@ const child = spawn(python, ["-c", program], { stdio: ["pipe", "pipe", "pipe"], 
 Atomics.store(signal, 1, child.pid ?? 0);
 let text = "", said = "", ended;
 const answer = (line) => { port.postMessage(line); Atomics.store(signal, 0, 1); Atomics.notify(signal, 0); };
-const end = (why) => { ended = JSON.stringify({ problem: why }); answer(JSON.stringify({ problem: why + (said.trim() === "" ? "" : ": " + said.trim().split("\\n").at(-1)) })); };
+const end = (why) => { Atomics.store(signal, 2, 1); ended = JSON.stringify({ problem: why }); answer(JSON.stringify({ problem: why + (said.trim() === "" ? "" : ": " + said.trim().split("\\n").at(-1)) })); };
 child.on("error", (error) => end(error.message));
-child.on("close", () => end("the Python that calls plugins has ended"));
+child.on("close", () => end("${hasEnded}"));
 child.stdin.on("error", () => undefined);
 child.stdin.write(firstLine + "\\n");
 child.stderr.setEncoding("utf8").on("data", (data) => { said = (said + data).slice(-10000); });
@@ -77,11 +79,11 @@ type Said =
 
 interface Process {
   readonly port: MessagePort;
-  /** Whether an answer has come, and the id of the process. */
+  /** Whether an answer has come, the id of the process, and whether it is over. */
   readonly signal: Int32Array;
-  /** An answer that comes too late would be taken for that of the next call. */
-  isGivenUp?: boolean;
 }
+
+const isOver = ({ signal }: Process): boolean => Atomics.load(signal, 2) === 1;
 
 export class PythonPlugins implements Plugins {
   readonly #places: ForeignPlaces;
@@ -160,8 +162,8 @@ export class PythonPlugins implements Plugins {
   }
 
   #ask({ hostvars, inventory, authorsAmong, ...call }: Question, near: readonly string[]): PluginAnswer {
-    const process =
-      this.#process === undefined || this.#process.isGivenUp ? this.#start(near) : this.#process;
+    // A plugin that has crashed on the data of one host must not fail the others.
+    const process = this.#process === undefined || isOver(this.#process) ? this.#start(near) : this.#process;
     const grant: Grant = (wish) => {
       if (wish.asks === "hostvars") return hostvars?.(wish.path, wish.isRaw);
       if (wish.asks === "authors") return authorsAmong?.(wish.texts) ?? [];
@@ -205,8 +207,10 @@ export class PythonPlugins implements Plugins {
   }
 
   #start(near: readonly string[]): Process {
+    // The thread of the last one ends with its port.
+    this.#process?.port.close();
     const { port1: port, port2 } = new MessageChannel();
-    const signal = new Int32Array(new SharedArrayBuffer(8));
+    const signal = new Int32Array(new SharedArrayBuffer(12));
     const { enabledVarsPlugins, plugins } = this.#places;
     const env = {
       ANSIBLE_COLLECTIONS_PATH: this.#collections(near).join(":"),
@@ -273,14 +277,14 @@ function converse(process: Process, first: JsonObject, grant: Grant, kept?: { wi
 
 function exchange(process: Process, line: JsonObject): Said {
   const { port, signal } = process;
-  const late = { problem: `no answer after ${answerTimeoutMs / 1000} s` };
-  if (process.isGivenUp) return late;
+  if (isOver(process)) return { problem: hasEnded };
   Atomics.store(signal, 0, 0);
   port.postMessage(pythonJson(line));
-  process.isGivenUp = Atomics.wait(signal, 0, 0, answerTimeoutMs) === "timed-out";
-  if (process.isGivenUp) {
+  if (Atomics.wait(signal, 0, 0, answerTimeoutMs) === "timed-out") {
+    // An answer that comes too late would be taken for that of the next call.
+    Atomics.store(signal, 2, 1);
     killWithChildren(Atomics.load(signal, 1));
-    return late;
+    return { problem: `no answer after ${answerTimeoutMs / 1000} s` };
   }
   // Our own program wrote it.
   return JSON.parse(receiveMessageOnPort(port)?.message as string) as Said;

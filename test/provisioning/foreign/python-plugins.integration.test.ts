@@ -129,9 +129,9 @@ test("the process is told where plugins lie, is started only where one may set v
       near: ["play", "bare", "used", "play/roles/beside"].map((each) => join(dir, each)),
     },
   });
-  const problem = "the Python that calls plugins has ended";
-  const ended = { problem: `${problem}: last words` };
-  expect([plugins.variables(wanted), plugins.variables(wanted)]).toEqual([ended, { problem }]);
+  const ended = { problem: "the Python that calls plugins has ended: last words" };
+  expect(plugins.variables(wanted)).toEqual(ended);
+  expect(plugins.variables(wanted)).toMatchObject({ ids: ["prod"] });
   for (const more of [{ enabledVarsPlugins: ["a", "b"] }, { varsPlugins: [`${dir}/used/vars_plugins`] }]) {
     const other = new PythonPlugins({ ...places, ...more });
     expect([other.variables(wanted), other.variables(wanted)]).toMatchObject([
