@@ -16,7 +16,7 @@ import { ProgramFailed, runProgram } from "../../base/run-program.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import { statPath } from "../../base/stat-path.ts";
 import { reasonOf } from "../../base/system-error.ts";
-import { bodyOf, get, type Network } from "./get.ts";
+import { bodyOf, get, inTime, type Network } from "./get.ts";
 import type { Origin } from "./requirements.ts";
 
 export interface BringOptions extends Network {
@@ -52,13 +52,25 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
       throw failed(`copy ${origin.path}`, reasonOf(error));
     });
     await rm(join(tree, ".git"), { recursive: true, force: true });
-  } else if (origin.from === "git") await fromGit(origin.url, tree, options);
-  else await unpack(await archiveOf(origin.address, options), origin.address, tree, options.signal);
+  } else if (origin.from === "git")
+    await timely(`bring ${hideUrlPasswords(origin.url)}`, options, (timed) =>
+      fromGit(origin.url, tree, timed),
+    );
+  else {
+    const { address } = origin;
+    const archive = await timely(`download ${hideUrlPasswords(address)}`, options, (timed) =>
+      archiveOf(address, timed),
+    );
+    await unpack(archive, address, tree, options.signal);
+  }
   await keepHarmless(tree, tree, options).catch((error: unknown) => {
     throw error instanceof ProvisionError ? error : failed("take what came", reasonOf(error));
   });
   return join(tree, subfolder);
 }
+
+const timely = <T>(action: string, options: BringOptions, work: (timed: BringOptions) => Promise<T>) =>
+  inTime({ action, usualMs: downloadTimeoutMs }, options, (signal) => work({ ...options, signal }));
 
 /** Node removes no path that is longer than the system takes at once, and nothing in a folder that came closed. */
 export async function removeTree(folder: string): Promise<void> {
@@ -146,12 +158,9 @@ async function archiveOf(address: string, options: BringOptions): Promise<string
     },
   });
   try {
-    const limitMs = Math.max(downloadTimeoutMs, options.timeoutMs ?? 0);
-    const signal = AbortSignal.any([options.signal, AbortSignal.timeout(limitMs)]);
-    const answer = await get(new URL(address), { ...options, signal }, options.headers);
-    await pipeline(bodyOf(answer), counted, createWriteStream(file), { signal });
+    const answer = await get(new URL(address), options, options.headers);
+    await pipeline(bodyOf(answer), counted, createWriteStream(file), { signal: options.signal });
   } catch (error) {
-    options.signal.throwIfAborted();
     throw failed(`download ${shown}`, networkReason(error));
   }
   const sum = hash.digest("hex");

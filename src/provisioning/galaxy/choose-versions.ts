@@ -18,6 +18,20 @@ export type Candidates<C> = (wish: Wish, range: string) => AsyncIterable<C>;
 
 /** Each may be a question to a server. */
 const mostTries = 5_000;
+/** Roles and collections of one installation. A server can make up dependencies without end. */
+const mostRequirements = 1000;
+
+/** `by`: the last that has named more. */
+export function refuseTooMany(count: number, by?: string): void {
+  if (count <= mostRequirements) return;
+  throw new ProvisionError({
+    code: "transfer-failed",
+    action: "install all of it",
+    state: `it is over ${mostRequirements} things${by === undefined ? "" : `, and ${by} depends on more`}`,
+    why: "no project needs so many: the dependencies may have no end",
+    fix: "name what you need yourself, and install just that with --no-deps",
+  });
+}
 
 /** By name. Where the newest needs what cannot be, an older one is tried. Throws the first conflict if no way is left. */
 export async function chooseVersions<C extends Candidate>(
@@ -39,8 +53,11 @@ export async function chooseVersions<C extends Candidate>(
     for await (const candidate of candidates(open, rangeOf(own))) {
       if (++tries > mostTries) break;
       const [all, next] = [[...wishes, ...candidate.needs], new Map(chosen).set(open.name, candidate)];
+      refuseTooMany(new Set(all.map(({ name }) => name)).size, all.at(-1)?.by);
+      // The others suited before, and nothing more is asked of them.
+      const touched = new Set([open, ...candidate.needs].map(({ name }) => name));
       const broken = [...next].find(
-        ([name, { version }]) => !suits(version, rangeOf(about(name, all)), pre),
+        ([name, { version }]) => touched.has(name) && !suits(version, rangeOf(about(name, all)), pre),
       )?.[0];
       if (broken !== undefined) conflict ??= about(broken, all);
       const found = broken === undefined ? await from(all, next) : { blamed: new Set([broken, open.name]) };

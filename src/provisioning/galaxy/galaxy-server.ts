@@ -6,9 +6,9 @@ import { basicHeader } from "../../base/basic-header.ts";
 import { ProvisionError } from "../../base/errors.ts";
 import { hideUrlPasswords } from "../../base/hide-url-passwords.ts";
 import { Fault } from "../vars/expressions/fault.ts";
-import { compareLoose, compareSemantic } from "../vars/expressions/tests/version.ts";
+import { compareLoose, compareSemantic, isSemantic } from "../vars/expressions/tests/version.ts";
 import { networkReason } from "./bring-tree.ts";
-import { bodyOf, get, type Network } from "./get.ts";
+import { bodyOf, get, inTime, type Network } from "./get.ts";
 
 export interface Artifact {
   readonly version: string;
@@ -32,6 +32,8 @@ export interface ServerSettings {
 const requestTimeoutMs = 60_000;
 /** Pages of versions; no collection has thousands. */
 const mostPages = 50;
+/** Characters. The time that it takes to read one grows faster than its length. */
+const longestVersion = 256;
 const mostCharacters = 32 * 1024 * 1024;
 
 /** It is printed, and becomes part of an address. */
@@ -39,6 +41,9 @@ const wordShape = z.string().regex(/^[^\p{Cc}\p{Cs}]*$/u);
 const linkShape = z.string().refine((text) => URL.canParse(text, "https://galaxy.invalid"));
 /** Of a file on this or another server, never on this machine. */
 const addressShape = linkShape.regex(/^(?:https?:\/)?\//);
+/** One bad entry among a server's versions is no reason to refuse the others. */
+const goodOnes = <T>(shape: z.ZodType<T>) =>
+  z.array(z.unknown()).transform((all) => all.flatMap((each) => shape.safeParse(each).data ?? []));
 const apiShape = z.object({ available_versions: z.record(z.string(), linkShape) });
 const rolesShape = z.object({
   results: z.array(
@@ -51,11 +56,16 @@ const rolesShape = z.object({
   ),
 });
 const roleVersionsShape = z.object({
-  results: z.array(z.object({ name: wordShape, download_url: addressShape.nullish() })),
+  // A good name with a bad address is refused: another version would silently take its place.
+  results: goodOnes<unknown>(z.looseObject({ name: wordShape })).pipe(
+    z.array(z.object({ name: wordShape, download_url: addressShape.nullish() })),
+  ),
   next: linkShape.nullish(),
   next_link: linkShape.nullish(),
 });
-const versions = z.array(z.object({ version: z.string() }));
+const versions = goodOnes(
+  z.object({ version: wordShape.refine((word) => word.length <= longestVersion && isSemantic(word)) }),
+);
 const versionsShape = z.object({
   data: versions.optional(),
   results: versions.optional(),
@@ -174,15 +184,17 @@ export class GalaxyServer {
 
   async #askAnew<T>(path: string, shape: z.ZodType<T>): Promise<T> {
     const address = new URL(path, this.url);
+    const limit = { action: `ask ${address.origin}`, usualMs: requestTimeoutMs };
+    return inTime(limit, this.#network, (signal) => this.#read(address, shape, signal));
+  }
+
+  async #read<T>(address: URL, shape: z.ZodType<T>, signal: AbortSignal): Promise<T> {
     try {
-      const limitMs = Math.max(requestTimeoutMs, this.#network.timeoutMs ?? 0);
-      const signal = AbortSignal.any([this.#network.signal, AbortSignal.timeout(limitMs)]);
       const answer = await get(address, { ...this.#network, signal }, this.#headersFor(address));
       if (answer.statusCode !== 404) return shape.parse(JSON.parse(await textOf(bodyOf(answer))));
       answer.destroy();
       return shape.parse({ results: [] });
     } catch (error) {
-      this.#network.signal.throwIfAborted();
       const why =
         error instanceof z.ZodError ? "its answer is none of a Galaxy server" : networkReason(error);
       throw new ProvisionError({

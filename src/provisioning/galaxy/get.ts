@@ -4,7 +4,9 @@
  */
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
+import { ProvisionError } from "../../base/errors.ts";
 import { proxyVariables } from "../../base/proxy-variables.ts";
+import { later } from "../../base/timers.ts";
 
 export interface Network {
   /** For http_proxy, https_proxy and no_proxy. */
@@ -12,7 +14,7 @@ export interface Network {
   readonly signal: AbortSignal;
   /** Any certificate is believed. */
   readonly ignoreCerts?: boolean | undefined;
-  /** How long a server may be silent. */
+  /** How long a server may be silent. It lengthens the limits of `inTime`, too. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -51,6 +53,33 @@ export async function get(
     url = new URL(said.location, url);
   }
   throw new Error(`it redirects more than ${mostRedirects} times`);
+}
+
+/** A server that sends a byte now and then is never silent: so each transfer as a whole has a limit. */
+export async function inTime<T>(
+  { action, usualMs }: { readonly action: string; readonly usualMs: number },
+  { signal, timeoutMs = 0 }: Network,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const limitMs = Math.max(usualMs, timeoutMs);
+  const late = new AbortController();
+  const timer = later(limitMs, () => late.abort());
+  try {
+    return await work(AbortSignal.any([signal, late.signal]));
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!late.signal.aborted) throw error;
+    const seconds = Math.ceil(limitMs / 1000);
+    throw new ProvisionError({
+      code: "transfer-failed",
+      action,
+      state: `it is not done after ${seconds} s`,
+      why: "a server that sends next to nothing would hold the installation for ever",
+      fix: `try again later; if it is just slow, give it more time: --timeout ${seconds * 2}`,
+    });
+  } finally {
+    timer.stop();
+  }
 }
 
 /** Throws unless the answer is a success. */

@@ -8,7 +8,7 @@ import { statPath } from "../../base/stat-path.ts";
 import type { SourceNode } from "../source/node.ts";
 import { entryOf } from "../source/to-plain.ts";
 import { bringTree, failed, type KnownOrigin, removeTree, standingAlone } from "./bring-tree.ts";
-import { type Candidate, chooseVersions, suits, type Wish } from "./choose-versions.ts";
+import { type Candidate, chooseVersions, refuseTooMany, suits, type Wish } from "./choose-versions.ts";
 import {
   collectionRoots,
   placeOf,
@@ -62,9 +62,6 @@ interface Course extends InstallOptions {
   replaces(kind: Requirement["kind"], name: string): boolean;
 }
 
-/** Bounds what a circle of versions could make of it. */
-const mostRequirements = 1000;
-
 /** The collections that this run has installed, or found as it would have brought them. They stay. */
 type Settled = Map<string, Choice>;
 
@@ -87,7 +84,7 @@ export async function install(wanted: readonly Requirement[], given: InstallOpti
   const neededBy = new Map<Requirement, Requirement>();
   const settled: Settled = new Map();
   for (const requirement of queue) {
-    if (queue.length > mostRequirements) throw tooMany();
+    refuseTooMany(queue.length, neededBy.get(queue.at(-1) ?? requirement)?.name);
     const { kind, name, version = "" } = requirement;
     const key = `${kind} ${name} ${kind === "role" ? "" : version}`;
     if (done.has(key) || isOfServer(requirement)) continue;
@@ -125,7 +122,6 @@ const isRole = (path: string): boolean =>
   ["tasks", "meta", "defaults"].some((part) => existsSync(join(path, part)));
 const isOfServer = ({ kind, origin }: Requirement): boolean =>
   kind === "collection" && origin.from === "server";
-const tooMany = (): ProvisionError => failed("install all of it", `it is over ${mostRequirements} things`);
 
 async function attempt(options: InstallOptions, work: () => Promise<unknown>): Promise<void> {
   options.signal.throwIfAborted();
@@ -149,7 +145,7 @@ async function installChosen(wishes: readonly Wish[], settled: Settled, options:
     });
   // A server need not tell what a collection depends on: then that is known once it has come.
   for (let before = -1; settled.size > before; ) {
-    if (settled.size > mostRequirements) throw tooMany();
+    refuseTooMany(settled.size);
     before = settled.size;
     await attempt(options, async () => {
       for (const [name, choice] of await choose(possible)) {

@@ -74,6 +74,18 @@ describe("where no way is left", () => {
     });
   });
 
+  test("dependencies that have no end are refused, with the last who names more", async () => {
+    let offered = 0;
+    const chosen = chooseVersions([wish("a.n0")], async function* ({ name }) {
+      if (++offered > 1100) throw new Error("it goes on");
+      yield { version: "1.0.0", needs: [wish(`a.n${offered}`, { by: name })] };
+    });
+    expect(await refusalAwaited(chosen)).toMatchObject({
+      state: "it is over 1000 things, and a.n999 depends on more",
+      fix: expect.stringContaining("--no-deps"),
+    });
+  });
+
   test("five thousand versions are tried at most", async () => {
     let offered = 0;
     const chosen = chooseVersions([wish("a.lib", { version: "2.0.0" })], async function* () {

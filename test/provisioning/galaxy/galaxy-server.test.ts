@@ -73,11 +73,28 @@ describe("a Galaxy server", () => {
   test.each([
     [{ available_versions: { v3: "http://[x" } }, "transfer-failed"],
     [{ available_versions: {}, data: [], links: { next: "http://[x" } }, "transfer-failed"],
-    [{ available_versions: {}, data: [{ version: "1.0.0" }, { version: "odd" }] }, "bad-argument"],
   ])("that answers %j is refused", async (answer, code) => {
     const url = await answering(() => answer);
     const server = new GalaxyServer({ url }, { env: {}, signal: new AbortController().signal });
     await expect(server.versions("a.b")).rejects.toMatchObject({ code });
+  });
+
+  test("may list what is no version: that is passed over", async () => {
+    const data = [{ version: "1.0.0" }, { version: "odd" }, { version: null }, {}, { version: "2.0.0" }];
+    const url = await answering(() => ({ available_versions: {}, data }));
+    const server = new GalaxyServer({ url }, { env: {}, signal: new AbortController().signal });
+    expect(await server.versions("a.b")).toEqual(["2.0.0", "1.0.0"]);
+  });
+
+  test("may list what is no version of a role: that is passed over", async () => {
+    const results = [{ name: "1.0" }, { name: "9\n" }, { name: null }];
+    const role = { id: 1, github_user: "a", github_repo: "b" };
+    const url = await answering(({ url = "" }) => ({
+      available_versions: {},
+      results: url.includes("versions") ? results : [role],
+    }));
+    const server = new GalaxyServer({ url }, { env: {}, signal: new AbortController().signal });
+    expect(await server.role("a.b", undefined)).toMatchObject({ version: "1.0" });
   });
 
   test("gets its token, and no other server does that its answers point to", async () => {

@@ -59,8 +59,11 @@ interface Semantic {
   readonly core: readonly number[];
   readonly pre: readonly Part[];
 }
+const semanticForm = /^v?(\d+(?:\.\d+)*)(?:-?([\w.-]+))?(?:\+[\w.-]+)?$/;
+export const isSemantic = (version: string): boolean => semanticForm.test(version.trim());
+
 function semantic(version: string): Semantic {
-  const [, core, pre = ""] = /^v?(\d+(?:\.\d+)*)(?:-?([\w.-]+))?(?:\+[\w.-]+)?$/.exec(version.trim()) ?? [];
+  const [, core, pre = ""] = semanticForm.exec(version.trim()) ?? [];
   if (core === undefined) throw new Fault(`"${version}" is no version of that kind`);
   const parts = pre === "" ? [] : pre.split(".").map((part) => (/^\d+$/.test(part) ? Number(part) : part));
   return { core: trimZeros(core.split(".").map(Number)), pre: parts };

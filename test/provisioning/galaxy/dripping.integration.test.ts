@@ -1,0 +1,40 @@
+/** A server that is never silent, and never done. */
+import { once } from "node:events";
+import { createServer, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { afterEach, expect, test, vi } from "vitest";
+import { bringTree } from "../../../src/provisioning/galaxy/bring-tree.ts";
+import { GalaxyServer } from "../../../src/provisioning/galaxy/galaxy-server.ts";
+import type { Network } from "../../../src/provisioning/galaxy/get.ts";
+import { folderWith } from "../written-files.ts";
+
+afterEach(() => vi.useRealTimers());
+
+const ask = (url: string, network: Network) => new GalaxyServer({ url }, network).versions("a.b");
+const download = (address: string, network: Network) =>
+  bringTree({ from: "archive", address }, { ...network, workFolder: folderWith({}) });
+const clone = (url: string, network: Network) =>
+  bringTree({ from: "git", url }, { ...network, workFolder: folderWith({}) });
+
+test.each([
+  ["an answer", 60, ask, undefined],
+  ["an answer with a longer --timeout", 900, ask, 900_000],
+  ["a download", 600, download, undefined],
+  ["a clone", 600, clone, undefined],
+])("%s is given up after %i s", async (_what, seconds, bring, timeoutMs) => {
+  await using server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/a`;
+  const ended = bring(url, { env: {}, signal: new AbortController().signal, timeoutMs }).catch(
+    (error: unknown) => error,
+  );
+  const [, answer] = (await once(server, "request")) as [unknown, ServerResponse];
+  answer.write(" ");
+  vi.advanceTimersByTime(seconds * 1000);
+  expect(await ended).toMatchObject({
+    state: `it is not done after ${seconds} s`,
+    fix: expect.stringContaining(`--timeout ${seconds * 2}`),
+  });
+  answer.destroy();
+});
