@@ -18,6 +18,7 @@ let sshd: Sshd;
 let line: TcpProxy;
 let cluster: Awaited<ReturnType<typeof runStandalone>>;
 let inventory = "";
+const unchecked = "-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null";
 
 beforeAll(async () => {
   sshd = await startSshd([makeKey(key)]);
@@ -52,7 +53,7 @@ afterAll(async () => {
 });
 
 test("both interfaces are there by ssh, by the master that can be reached, until the end", async () => {
-  const opened = await openCluster(["-i", inventory, "--ssh-common-args", "-o StrictHostKeyChecking=no"]);
+  const opened = await openCluster(["-i", inventory, "--ssh-common-args", unchecked]);
   const { marathon, mesos } = opened;
   try {
     const info = await fetch(new URL("/v2/info", marathon));
@@ -78,7 +79,7 @@ test("both interfaces are there by ssh, by the master that can be reached, until
 
 test("provision app speaks to the inventory's Marathon by the same way", async () => {
   const io = capturedIo({ cwd: folder, env: { HOME: folder } });
-  const strict = ["--ssh-common-args", "-o StrictHostKeyChecking=no"];
+  const strict = ["--ssh-common-args", unchecked];
   expect(await runCommandLine(["app", "list", "-i", inventory, ...strict], io)).toBe(0);
   expect(io.output()).toContain("There are no apps");
 });

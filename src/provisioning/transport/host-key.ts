@@ -111,16 +111,29 @@ export async function acceptHostKey(settings: SshSettings, bytes: Buffer): Promi
   refuseRevoked(settings, { key, authority: certificate?.authority }, revoked ?? []);
   const shown = { key, certificate, mayBeRevoked: revoked === undefined };
   if (settings.hostKeyChecking === "off") return trustUnchecked(settings, shown);
-  const known = await judge(settings, shown);
-  if (known) return "trusted";
+  await learn(settings, shown);
+  return "trusted";
+}
+
+/** As by ssh, a new key is noted also where keys are not checked: only so is another one noticed later. */
+async function learn(settings: SshSettings, shown: Shown): Promise<void> {
+  if (await judge(settings, shown)) return;
+  const asks = settings.hostKeyChecking === "strict";
+  const [file = nowhere] = settings.knownHostsFiles;
+  if (!asks && file === nowhere) return;
   await inTurn(async () => {
     // Another connection may have learnt it meanwhile.
     if (await judge(settings, shown)) return;
-    if (settings.hostKeyChecking !== "accept-new") await confirm(settings, shown);
-    await remember(settings, shown.key);
+    if (asks) await confirm(settings, shown);
+    await remember(settings, file, shown.key).catch((error: unknown) =>
+      settings.warn?.(
+        `host keys cannot be noted in "${file}": ${reasonOf(error)}; so a change of them is not noticed; name another file by UserKnownHostsFile`,
+      ),
+    );
   });
-  return "trusted";
 }
+
+const nowhere = "/dev/null";
 
 /** Of RevokedHostKeys. Undefined: it is a binary list, as `ssh-keygen -k` writes it, and the key is not in it. */
 async function revokedKeysOf(settings: SshSettings, shown: Buffer): Promise<Listed[] | undefined> {
@@ -161,7 +174,7 @@ async function revokedKeysOf(settings: SshSettings, shown: Buffer): Promise<List
 
 async function trustUnchecked(settings: SshSettings, shown: Shown): Promise<Trust> {
   try {
-    await judge(settings, shown);
+    await learn(settings, shown);
     return "trusted";
   } catch (error) {
     if (!(error instanceof ProvisionError) || !badKeys.has(error.code)) throw error;
@@ -260,9 +273,7 @@ async function confirm(settings: SshSettings, shown: Shown): Promise<void> {
 }
 
 /** One append of one line: another process that appends at the same time cannot mix with it. */
-async function remember(settings: SshSettings, key: Buffer): Promise<void> {
-  const [file] = settings.knownHostsFiles;
-  if (file === undefined) return;
+async function remember(settings: SshSettings, file: string, key: Buffer): Promise<void> {
   makeFolder(dirname(file), 0o700);
   const gap = (await endsWithNewline(file)) ? "" : "\n";
   const name = settings.hashesKnownHosts ? hashedName(nameOf(settings)) : nameOf(settings);

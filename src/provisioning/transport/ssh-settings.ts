@@ -251,7 +251,9 @@ const addressOf = (name: string | undefined): string | undefined =>
 function knownHostsFiles(ofUser: readonly string[], ofAll: readonly string[]): readonly string[] {
   const usual = ["known_hosts", "known_hosts2"].map((name) => join(homedir(), ".ssh", name));
   const everywhere = ["/etc/ssh/ssh_known_hosts", "/etc/ssh/ssh_known_hosts2"];
-  return [...(ofUser.length > 0 ? ofUser : usual), ...(ofAll.length > 0 ? ofAll : everywhere)].filter(
+  // The first is written to, and must never be the machine's.
+  const own = ofUser.map((file) => (file === "none" ? "/dev/null" : file));
+  return [...(own.length > 0 ? own : usual), ...(ofAll.length > 0 ? ofAll : everywhere)].filter(
     (file) => file !== "none",
   );
 }

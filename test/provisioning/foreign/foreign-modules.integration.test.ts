@@ -160,7 +160,7 @@ class ActionModule(ActionBase):
         self._connection.fetch_file(there, self._task.args['to'])
         return {'said': '%s %s %s' % (who, size, open(self._task.args['to']).read())}
 `;
-    const way = `ansible_host=127.0.0.1 ansible_port=${sshd.port} ansible_user=root ansible_ssh_private_key_file=${key}`;
+    const way = `ansible_host=127.0.0.1 ansible_port=${sshd.port} ansible_user=root ansible_ssh_private_key_file=${key} ansible_ssh_common_args=-oUserKnownHostsFile=/dev/null`;
     const ran = await runText({
       playbook: `- hosts: all
   gather_facts: false
@@ -176,7 +176,7 @@ class ActionModule(ActionBase):
   });
 
   test("tasks of several hosts and users share what stays, each its own; nothing of it outlives the run", async () => {
-    const way = `ansible_host=127.0.0.1 ansible_port=${sshd.port} ansible_user=root ansible_ssh_private_key_file=${key}`;
+    const way = `ansible_host=127.0.0.1 ansible_port=${sshd.port} ansible_user=root ansible_ssh_private_key_file=${key} ansible_ssh_common_args=-oUserKnownHostsFile=/dev/null`;
     const ran = await runText({
       playbook: `- hosts: all
   gather_facts: false

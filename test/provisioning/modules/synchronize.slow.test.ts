@@ -45,7 +45,7 @@ describe.skipIf(because(whyNoRsync ?? whyNotRoot))("synchronize over ssh", () =>
   const run = (tasks: string, more: Partial<PlaybookText> = {}) =>
     runText({
       playbook: `- hosts: web\n  gather_facts: false\n  tasks:\n${tasks}`,
-      inventory: `web\nother\n[all:vars]\nansible_host=127.0.0.1\nansible_port=${sshd.port}\nansible_user=root\nansible_ssh_private_key_file=${key}\nansible_host_key_checking=false\n`,
+      inventory: `web\nother\n[all:vars]\nansible_host=127.0.0.1\nansible_port=${sshd.port}\nansible_user=root\nansible_ssh_private_key_file=${key}\nansible_host_key_checking=false\nansible_ssh_common_args=-oUserKnownHostsFile=/dev/null\n`,
       extraVars: [`d=${dir}`],
       folder: dir,
       ...more,

@@ -165,6 +165,22 @@ describe("a key that is not known", () => {
     expect(await acceptHostKey({ ...settings, hostKeyChecking: "strict" }, key)).toBe("trusted");
   });
 
+  test("is written down once where keys are not checked, so that another is noticed", async () => {
+    const { settings, written } = knowing(undefined, { hostKeyChecking: "off" });
+    const trusts = await Promise.all([key, key].map((each) => acceptHostKey(settings, each)));
+    expect([...trusts, await acceptHostKey(settings, other)]).toEqual(["trusted", "trusted", "unsafe"]);
+    expect(written()).toBe(line("web1"));
+  });
+
+  test.each(["off", "accept-new"] as const)(
+    "is accepted with %s and a warning where the file cannot be written",
+    async (hostKeyChecking) => {
+      const { settings, warn } = knowing("", { hostKeyChecking, knownHostsFiles: ["/dev/null/known"] });
+      expect(await acceptHostKey(settings, key)).toBe("trusted");
+      expect(warn.mock.calls).toEqual([[expect.stringContaining('cannot be noted in "/dev/null/known"')]]);
+    },
+  );
+
   test("is accepted where there is no file to keep it in", async () => {
     const { settings } = knowing("", { hostKeyChecking: "accept-new", knownHostsFiles: [] });
     expect(await acceptHostKey(settings, key)).toBe("trusted");
@@ -172,7 +188,7 @@ describe("a key that is not known", () => {
 });
 
 test.each([
-  ["unknown", "", "trusted", []],
+  ["known", line("web1"), "trusted", []],
   [
     "changed",
     line("web1", other),

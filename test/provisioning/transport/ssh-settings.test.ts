@@ -150,6 +150,7 @@ describe("ssh settings", () => {
     ["IdentityAgent none", { agent: undefined }],
     ["IdentityAgent /run/%h", { agent: "/run/web1" }],
     ["UserKnownHostsFile /k\nGlobalKnownHostsFile none", { knownHostsFiles: ["/k"] }],
+    ["UserKnownHostsFile none\nGlobalKnownHostsFile /g", { knownHostsFiles: ["/dev/null", "/g"] }],
     ["SetEnv A=b=c", { environment: { A: "b=c" } }],
   ])("%j means the same as to ssh", async (config, settings) => {
     expect(await settingsOf(config)).toMatchObject(settings);
