@@ -1,6 +1,7 @@
 import type { z } from "zod";
 import type { JsonObject, JsonValue } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
+import { steersProgram } from "../../base/steers-client.ts";
 import type { Step } from "../host/step.ts";
 import { linesOf, outcomeOutput, textOf, wordOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
@@ -253,7 +254,11 @@ function sourceStep(given: ImageArgs, reference: string, context: ModuleContext)
 
 /** These would steer docker itself. Other names with DOCKER_ in front are the user's, and often of a password. */
 const ownNames =
-  /^(?:PATH|HOME|LD_.*|BUILDKIT_.*|BUILDX_.*|DOCKER_(?:HOST|CONTEXT|CONFIG|AUTH_CONFIG|CERT_PATH|API_VERSION|DEFAULT_PLATFORM|CUSTOM_HEADERS|(?:TLS|BUILD|CLI_|CONTENT_TRUST).*))$/;
+  /^(?:BUILDKIT_.*|BUILDX_.*|DOCKER_(?:HOST|CONTEXT|CONFIG|AUTH_CONFIG|CERT_PATH|API_VERSION|DEFAULT_PLATFORM|CUSTOM_HEADERS|(?:TLS|BUILD|CLI_|CONTENT_TRUST).*))$/;
+
+/** A build takes no file of arguments. So a proxy with a login stays in the environment, where the client heeds it too. */
+const standsInArgv = ([name, value]: readonly [string, string]): boolean =>
+  ownNames.test(name) || (steersProgram(name) && !(/_proxy$/i.test(name) && value.includes("@")));
 
 /** Arguments are handed over in the environment: who lists processes does not see them. */
 function buildStep(given: ImageArgs, reference: string, from: NonNullable<ImageArgs["build"]>): Step {
@@ -269,7 +274,7 @@ function buildStep(given: ImageArgs, reference: string, from: NonNullable<ImageA
         ? from.dockerfile
         : from.dockerfile && joinPath(from.path, from.dockerfile),
     ),
-    ...all.flatMap(([name, value]) => ["--build-arg", ownNames.test(name) ? `${name}=${value}` : name]),
+    ...all.flatMap((pair) => ["--build-arg", standsInArgv(pair) ? pair.join("=") : pair[0]]),
     ...(from.pull ? ["--pull"] : []),
     ...(from.nocache ? ["--no-cache"] : []),
     from.rm ? "--force-rm" : "--rm=false",
@@ -293,7 +298,7 @@ function buildStep(given: ImageArgs, reference: string, from: NonNullable<ImageA
     failsAs: `Error building ${given.name}`,
     argv: dockerWords(given, ...words, "--", from.path),
     env: {
-      ...Object.fromEntries(all.filter(([name]) => !ownNames.test(name))),
+      ...Object.fromEntries(all.filter((pair) => !standsInArgv(pair))),
       // BuildKit knows no limits.
       ...(limited === undefined ? {} : { DOCKER_BUILDKIT: "0" }),
     },

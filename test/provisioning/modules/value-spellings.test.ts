@@ -62,3 +62,14 @@ test("of the arguments of a build, only those that would steer docker stand in i
   expect(commands.join()).not.toContain("hunter2");
   expect(runs.at(-1)?.env).toEqual({ DOCKER_HUB_TOKEN: "hunter2" });
 });
+
+test("arguments of a build never steer the client's shell or its way out, unless argv would show a password", async () => {
+  const steering = { BASH_ENV: "/x", https_proxy: "http://p", SSL_CERT_FILE: "/c", GODEBUG: "a=1" };
+  const secret = { HTTP_PROXY: "ann:hunter2@p:3128", GOPROXY: "https://ann:hunter2@p", GOTOKEN: "hunter2" };
+  const args = { name: "a", source: "build", build: { path: "/b", args: { ...steering, ...secret } } };
+  const { runs } = await planned("docker_image", args, { "path /b": { type: "directory" } });
+  expect(runs.at(-1)?.env).toEqual(secret);
+  expect(runs.at(-1)?.argv.filter((word) => word.includes("="))).toEqual(
+    Object.entries(steering).map((pair) => pair.join("=")),
+  );
+});

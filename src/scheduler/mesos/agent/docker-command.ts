@@ -1,5 +1,6 @@
 /** The `docker run` of a task, word for word as Mesos composes it. Pure. */
 import { isPlainName } from "../../../base/is-plain-name.ts";
+import { steersClient } from "../../../base/steers-client.ts";
 import type { Resources } from "../protocol/resources.ts";
 import type { CommandInfo, ContainerInfo, DockerInfo } from "../protocol/task.ts";
 import { sharesOf } from "./cgroups.ts";
@@ -95,15 +96,9 @@ export function dockerRunArgv(run: DockerRun, owner: string): readonly string[] 
 }
 
 /**
- * A task's variable of this name must not reach the docker client, nor the shell that starts it, which run as the agent
- * does: it goes into a file instead, or where it is no line of one, into the argument list. Go's own have no "_" in their names.
+ * A task's variable that would steer the docker client must not reach it, nor the shell that starts it, which run as the
+ * agent does: it goes into a file instead, or where it is no line of one (64 kB at most), into the argument list.
  */
-export const steersClient = (name: string): boolean =>
-  /^(PATH|HOME|IFS|ENV|PS4|SHELLOPTS|BASH.*|XDG_.*|SSL_CERT_(FILE|DIR)|SSLKEYLOGFILE|DOCKER_.*|LD_.*|.*_proxy|GO(LANG_.*|[^_]*))$/i.test(
-    name,
-  );
-
-/** The client reads lines of up to 64 kB. */
 const goesByFile = ([name, value]: readonly [string, string]): boolean =>
   steersClient(name) &&
   isPlainName(name) &&

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import type { JsonObject } from "../../../base/json.ts";
 import { makeFolder } from "../../../base/make-folder.ts";
 import { SharedFolder } from "../../../base/shared-folder.ts";
+import { steersClient } from "../../../base/steers-client.ts";
 import { hasCode } from "../../../base/system-error.ts";
 import { later } from "../../../base/timers.ts";
 import type { Account } from "../daemon/account-names.ts";
@@ -21,7 +22,6 @@ import {
   containerName,
   type DockerRun,
   dockerRunArgv,
-  steersClient,
   variablesAmong,
   variablesFile,
 } from "./docker-command.ts";

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
+import { steersClient } from "../../../../src/base/steers-client.ts";
 import {
   type DockerRun,
   dockerRunArgv,
   execWords,
   publishExposed,
-  steersClient,
   variablesAmong,
   variablesFile,
 } from "../../../../src/scheduler/mesos/agent/docker-command.ts";
