@@ -4,7 +4,7 @@ import { namedLines, textOf } from "../module-kit/answers.ts";
 import { Refused, wants } from "../module-kit/argument-problem.ts";
 import { defineArgs, field, readPath } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import { baseName, hostPath, joinPath } from "../module-kit/host-path.ts";
+import { baseName, hostPath } from "../module-kit/host-path.ts";
 import { looseFlag } from "../module-kit/loose-arguments.ts";
 import type { SourceContext } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
@@ -22,7 +22,8 @@ function localPath(args: FetchArgs, { host, beside, expand }: SourceContext): st
   const dest = beside?.(args.dest) ?? args.dest;
   // A host may have said the path, its home, even its name: no ".." of them leads out of its folder.
   const fromRoot = (path: string): string => posix.join("/", path);
-  if (args.flat) return dest.endsWith("/") ? joinPath(dest, baseName(fromRoot(args.src))) : dest;
+  // As in Ansible, `x/.` names the file x, unless that is a folder.
+  if (args.flat) return posix.join(dest, dest.endsWith("/") ? baseName(fromRoot(args.src)) : "");
   const src = args.src.startsWith("~") ? (expand?.(args.src) ?? args.src.slice(1)) : args.src;
   return posix.join(dest, host.replace(/(?<=^|\/)\.\.?(?=\/|$)/g, "_"), fromRoot(src));
 }

@@ -4,7 +4,7 @@ import { hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { vetFirstSh } from "../module-kit/vet-paths.ts";
-import { args, destOf, type GitArgs, repoOf, sshCommand, withHome } from "./parts/git-args.ts";
+import { args, destOf, type GitArgs, isRepo, repoOf, sshCommand, withHome } from "./parts/git-args.ts";
 import { asFailedGit, foreignCheckout, type GitState, lookSh, noAnswer, readGit } from "./parts/git-state.ts";
 import { cloneSteps, deeds, updateSteps } from "./parts/git-steps.ts";
 import { type Target, targetOf } from "./parts/git-version.ts";
@@ -23,7 +23,7 @@ function isRight(given: GitArgs, state: GitState, target: Target): boolean {
   // A bare repository stays on its branch, whatever the version is.
   const commit = given.bare ? (state.refs?.get(`refs/heads/${state.branch}`) ?? state.head) : target.commit;
   const isWhole = !state.isDirty && !(given.recursive && state.lacksSubmodule);
-  return state.isThere && isWhole && state.head.startsWith(commit) && state.url === repoOf(given).address;
+  return state.isThere && isWhole && state.head.startsWith(commit) && isRepo(state.url, given);
 }
 
 /** What HEAD's commit does not tell: other branches and tags, a signature that failed last time, and so on. */
@@ -157,7 +157,7 @@ export default defineModule({
       ...(hasMoved && { changed: true, submodules_changed: true }),
       before: state.head === "" ? null : state.head,
       after: given.update || !state.isThere ? (commit ?? null) : state.head,
-      remote_url_changed: state.isThere && given.update ? state.url !== repoOf(given).address : undefined,
+      remote_url_changed: state.isThere && given.update ? !isRepo(state.url, given) : undefined,
     };
   },
 });

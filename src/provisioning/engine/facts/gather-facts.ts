@@ -1,6 +1,7 @@
 /** Facts of a host, gathered with the first message, when an expression touches one, or by the module setup. */
 
 import { ProvisionError, type Span } from "../../../base/errors.ts";
+import { expandVariables } from "../../../base/expand-variables.ts";
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { nearest } from "../../../base/nearest.ts";
 import { allWanted, factSubsets, leftOutBy, unknownSubsets } from "../../host/fact-subsets.ts";
@@ -24,8 +25,20 @@ import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
 
-export function factsFrames({ subset, factPath, timeoutMs }: FactRequest): readonly Frame[] {
-  const { script } = gatherFactsScript(subset, factPath);
+/** The script runs without the task's `environment`, so what that says of the path is filled in here, and the rest there. */
+function inEnvironment(path: string, env: Env): string {
+  const { HOME: home } = env;
+  const filled = expandVariables(path, env);
+  return home === undefined ? filled : filled.replace(/^~(?=\/|$)/, () => home);
+}
+
+export function factsFrames({
+  subset,
+  factPath,
+  timeoutMs,
+  actingUser,
+}: FactRequest & Pick<PlayFacts, "actingUser">): readonly Frame[] {
+  const { script } = gatherFactsScript(subset, factPath && inEnvironment(factPath, actingUser.env));
   return [{ kind: "ask", script, timeoutMs: timeoutMs ?? limits.questionTimeoutMs }];
 }
 
@@ -141,7 +154,7 @@ export async function gatherForTask(
   const actingUser = actingUserOf(becomeOf(point, variables, host), environment);
   refuseUnknown(effect.subset, point.task.span);
   const timeoutMs = shorterOf(effect.timeoutMs, taskMs);
-  const results = await machine.run(actingUser, factsFrames({ ...effect, timeoutMs }));
+  const results = await machine.run(actingUser, factsFrames({ ...effect, timeoutMs, actingUser }));
   if (taskMs !== undefined && timeoutMs === taskMs && results[0]?.timedOut === true) return undefined;
   const facts = readFactsFrames(results, run.clock.now());
   host.python = facts["python"];

@@ -54,13 +54,19 @@ export type GitArgs = z.infer<typeof args>;
 export const destOf = ({ dest }: GitArgs, context: ModuleContext): string =>
   dest === undefined ? "" : hostPath(dest, context).replace(/(?<=[^/])\/+$/, "");
 
-/** An address is no path: a $ in its password stays. Only what begins as a path is expanded. */
-export const withHome = (given: GitArgs, context: ModuleContext): GitArgs =>
-  /^[~$/]/.test(given.repo) ? { ...given, repo: hostPath(given.repo, context) } : given;
+/** An address is no path: a $ in its password stays. Only what begins as a path is expanded, also behind file://. */
+export function withHome(given: GitArgs, context: ModuleContext): GitArgs {
+  const [, scheme = "", path] = /^(file:\/\/(?!~))?([~$/].*)/s.exec(given.repo) ?? [];
+  return path === undefined ? given : { ...given, repo: scheme + hostPath(path, context) };
+}
 
 /** As a path, a repository of the host would be cloned by links, and depth would mean nothing. */
 export const repoOf = ({ repo }: GitArgs): GitLogin =>
   gitLogin(repo.startsWith("/") ? `file://${repo}` : repo);
+
+/** A clone by hand, or by Ansible from `$HOME/x`, names a repository of the host by its bare path. */
+export const isRepo = (url: string, given: GitArgs): boolean =>
+  [url, `file://${url}`].includes(repoOf(given).address);
 
 export function sshCommand(given: GitArgs, context: ModuleContext): string {
   const options = [

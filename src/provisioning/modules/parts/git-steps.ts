@@ -5,7 +5,7 @@ import { cleanUpSh } from "../../module-kit/clean-up.ts";
 import { makeFolder } from "../../module-kit/copy-file.ts";
 import { folderOf, hostPath } from "../../module-kit/host-path.ts";
 import type { ModuleContext } from "../../module-kit/module.ts";
-import { destOf, type GitArgs, repoOf, sshCommand } from "./git-args.ts";
+import { destOf, type GitArgs, isRepo, repoOf, sshCommand } from "./git-args.ts";
 import type { GitState } from "./git-state.ts";
 import { plainName, type Target } from "./git-version.ts";
 
@@ -127,10 +127,9 @@ export function updateSteps(
 ): readonly Step[] {
   const run = runner(given, context);
   const dest = destOf(given, context);
-  const readdress =
-    state.url === repoOf(given).address
-      ? []
-      : [run("set the address", "-C", dest, "config", `remote.${given.remote}.url`, repoOf(given).address)];
+  const readdress = isRepo(state.url, given)
+    ? []
+    : [run("set the address", "-C", dest, "config", `remote.${given.remote}.url`, repoOf(given).address)];
   // A commit that is no branch's last would not be among the few.
   const depth =
     given.depth && (target.commit !== given.version || given.refspec !== undefined)
