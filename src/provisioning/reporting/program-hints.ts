@@ -7,6 +7,10 @@ interface Hint {
   readonly fix: (found: string) => string;
 }
 
+/** `status`: the command that systemctl advises, which names the unit and whose it is. */
+const startLimitFix = (status: string): string =>
+  `systemd's start limit holds it back: on the host, ${status.replace(" status ", " reset-failed ")}; then run again`;
+
 /** Words of programs and of the network, also where our message quotes them. The first that fits counts. */
 const hints: readonly Hint[] = [
   {
@@ -73,6 +77,12 @@ const hints: readonly Hint[] = [
   {
     when: /ECONNREFUSED \S+:(\d+)/,
     fix: (port) => `nothing listens there yet: wait_for: {port: ${port}}, or start the service before`,
+  },
+  { when: /attempted too often\.\s+See "(systemctl [^"]+)"/, fix: startLimitFix },
+  // Of a unit that has crashed until the limit, systemctl tells only the last crash.
+  {
+    when: /Job for \S+ failed.*\s+See "(systemctl [^"]+)"/,
+    fix: (status) => `its journal tells why; if that says "repeated too quickly", ${startLimitFix(status)}`,
   },
 ];
 

@@ -40,6 +40,14 @@ test.each([
   ["Unit web.timer could not be found.", 'brings "web.timer"'],
   [`cat: '$\{d}': No such file`, "{{ d }}"],
   ["cat: '$dir': No such file", "{{ dir }}"],
+  [
+    'Job for a.service failed because start of the service was attempted too often.\nSee "systemctl status a.service" and',
+    "systemd's start limit holds it back: on the host, systemctl reset-failed a.service",
+  ],
+  [
+    'Job for a.service failed because the control process exited with error code.\nSee "systemctl --user status a.service" and',
+    "start limit holds it back: on the host, systemctl --user reset-failed a.service",
+  ],
   ["sudo: a terminal is required", "-K asks"],
   ["bad prefix: permission denied", "become: true on the task"],
   ["sudo: a password is required", "-K asks"],
