@@ -1,6 +1,6 @@
 import { dirname, join, sep } from "node:path";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
-import type { Role } from "../provisioning/playbook/model.ts";
+import type { Playbook, Role } from "../provisioning/playbook/model.ts";
 
 /** One of the toolkit's, and not somebody's of the same name. */
 export const isOwnRole = (role: Role | undefined, packageRoot: string): boolean =>
@@ -15,3 +15,8 @@ export const ownPlays =
   (packageRoot: string): RunRequest["isOwnPlay"] =>
   ({ play, publicRoles }) =>
     isOfCommand(play.span.file, packageRoot) || publicRoles.some(({ role }) => isOwnRole(role, packageRoot));
+
+/** A command's playbook, or one with the toolkit's roles. */
+export const isOfCluster = ({ file, plays }: Playbook, packageRoot: string): boolean =>
+  isOfCommand(file, packageRoot) ||
+  plays.some(({ roles }) => roles.some(({ role }) => isOwnRole(role, packageRoot)));

@@ -11,8 +11,9 @@ import { customStats } from "../provisioning/reporting/custom-stats.ts";
 import type { ReporterOptions } from "../provisioning/reporting/reporter.ts";
 import { rememberFailed } from "./failed-hosts.ts";
 import { beginsOnController } from "./inventory-source.ts";
-import type { CliIo } from "./io.ts";
+import { type CliIo, warnOn } from "./io.ts";
 import { loggingErrors } from "./logging-errors.ts";
+import { isOfCluster } from "./own-role.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 import type { Prepared } from "./prepare-run.ts";
 
@@ -32,8 +33,12 @@ export const reportRun = async (prepared: Prepared, options: ParsedOptions, io: 
 export async function runReported(run: ReportedRun): Promise<RunSummary> {
   const { prepared, options, io, watch } = run;
   const { request, sources, config } = prepared;
-  if (request.inventory.hosts.size === 0 && !beginsOnController(prepared.request.playbooks))
-    return beforeRun(prepared, io, () => Promise.reject(noHosts(sources)));
+  if (request.inventory.hosts.size === 0 && !beginsOnController(request.playbooks)) {
+    // A cloud's group may have been scaled to nothing. A cluster of no hosts must not pass for set up or restarted.
+    if (request.playbooks.some((playbook) => isOfCluster(playbook, io.packageRoot)))
+      return beforeRun(prepared, io, () => Promise.reject(noHosts(sources)));
+    warnOn(io)(`${noHosts(sources).state}: only plays for localhost run`, undefined);
+  }
   const kind = kindOf(run);
   const mask = maskOf(prepared);
   const shown = {

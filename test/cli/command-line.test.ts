@@ -80,7 +80,7 @@ describe("exit codes", () => {
     [["hosts.ini", "fails.yml"], 2],
     [["hosts.ini", "bad.yml"], 4],
     [["hosts.ini", "nowhere.yml"], 1],
-    [["empty.ini", "good.yml"], 1],
+    [["empty.ini", "good.yml"], 0],
     [["hosts.ini", "good.yml", "--limit", "nobody"], 1],
     [["hosts.ini", "good.yml", "--frks", "3"], 1],
     [["hosts.ini", "good.yml", "--start-at-task", "nope"], 0],
@@ -433,11 +433,20 @@ describe("in a folder of its own", () => {
     expect(await among(files, "hosts --syntax-check")).toMatchObject({ code: 0, err: "" });
   });
 
+  test("an inventory without hosts is warned of, and plays for localhost run", async () => {
+    const play =
+      "- {hosts: web}\n- {hosts: localhost, gather_facts: false, tasks: [debug: {msg: reached}]}\n";
+    expect(await among({ empty: "[web]", "second.yml": play }, "-i empty second.yml")).toMatchObject({
+      code: 0,
+      out: expect.stringContaining("reached"),
+      err: expect.stringContaining('"empty" lists no host'),
+    });
+  });
+
   test.each([
     ["task nobody -i hosts -m ping", 'no host and no group "nobody"'],
     ["task all -i hosts -m pnig", "error[unknown-module]"],
     ["-i none.ini site.yml", "none.ini"],
-    ["-i empty site.yml", 'the inventory "empty" lists no host'],
     ["site.yml", "none is given"],
     ["second.yml", "none is given"],
     ["hosts none.yml", "error[missing-file]"],
@@ -449,7 +458,7 @@ describe("in a folder of its own", () => {
     ["hosts site.yml --list-tsk", "write --list-tasks"],
   ])("%s is refused: %s", async (words, said) => {
     const second = "- {hosts: all}\n- {hosts: localhost}\n";
-    expect(await among({ empty: "", "second.yml": second }, words)).toMatchObject({
+    expect(await among({ "second.yml": second }, words)).toMatchObject({
       code: 1,
       err: expect.stringContaining(said),
     });

@@ -21,6 +21,7 @@ const warnedOf = new Set([
   "a password with a hash sign",
   "--tags that match nothing",
   "hosts typo",
+  "inv empty",
   "--start-at-task that is not there",
   "a group of the playbook that the inventory misses",
 ]);

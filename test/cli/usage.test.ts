@@ -157,7 +157,7 @@ dry-run hosts.ini
 ansible-playbook hosts.ini
 web -i hosts.ini -m ping
 web-app-master
-nobody.ini site.yml
+restart -i nobody.ini marathon
 hosts.ini site.yml -- x
 hosts.ini site.yml -l @failed
 hosts.ini site.yml -f 0
@@ -188,7 +188,7 @@ test.each([
   mkdirSync(join(folder, "home"));
   writeFileSync(join(folder, "hosts.ini"), "[mesos_masters]\nm1\n[mesos_slaves]\ns1\n");
   writeFileSync(join(folder, "empty.ini"), "[web]\nw1\n");
-  writeFileSync(join(folder, "nobody.ini"), "[web]\n");
+  writeFileSync(join(folder, "nobody.ini"), "[mesos_masters]\n");
   writeFileSync(join(folder, "pass"), "sesame\n");
   writeFileSync(join(folder, "site.yml"), "- {hosts: all, gather_facts: false}\n");
   writeFileSync(join(folder, "wrong.yml"), "- {hosts: all, tsaks: []}\n");

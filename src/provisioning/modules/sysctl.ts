@@ -25,10 +25,12 @@ const args = defineArgs(
     ignoreerrors: flag("Pass over settings that the kernel does not know.", { default: false }),
   },
   {
-    check: (args) =>
-      args.state === "present" && (args.value ?? "").trim() === ""
+    check: ({ name, state, value = "" }) => {
+      if (name === "") return requires("name", "to be more than blanks");
+      return state === "present" && value.trim() === ""
         ? requires("value", 'with state "present"')
-        : undefined,
+        : undefined;
+    },
   },
 );
 type SysctlArgs = z.infer<typeof args>;
