@@ -168,10 +168,12 @@ function commandOf(
   if (style.kind === "python") {
     const of = { python, folder, digest: archive.name, pythonName: found.pythonName };
     const environment = digestOf(JSON.stringify([salt, call.environment, python]), "sha256").slice(0, 20);
-    const argv = call.isJob ? pythonArgv(of) : livePythonArgv(of, environment);
+    // The Python that stays goes with the connection's shell, which a job is to outlive.
+    const isAlone = call.isJob || call.isAsync === true;
+    const argv = isAlone ? pythonArgv(of) : livePythonArgv(of, environment);
     // Every ' would be many in a script inside a script.
     const given = pythonJson({ ANSIBLE_MODULE_ARGS: told }).replaceAll("'", "\\u0027");
-    return { argv, inShell: !call.isJob, stdin: bytesOf(given), taskPath: call.isJob ? "within" : "itself" };
+    return { argv, inShell: !isAlone, stdin: bytesOf(given), taskPath: isAlone ? "within" : "itself" };
   }
   const written = style.interpreter ?? "";
   const language = languageOf(written);

@@ -11,15 +11,15 @@ export const jobsFolder = (variable: (name: string) => JsonValue | undefined): s
   String(variable("ansible_async_dir") ?? "~/.ansible_async");
 
 /** $1: the folder of jobs. sudo may leave root with the home of somebody else, who could put links there. */
-const jobsSh = `home=$HOME; [ -O "$home" ] || home=$(getent passwd "$(id -u)" | cut -d: -f6)
+export const jobsSh = `home=$HOME; [ -O "$home" ] || home=$(getent passwd "$(id -u)" | cut -d: -f6)
 case $1 in '~' | '~/'*) jobs=$home\${1#'~'} ;; *) jobs=$1 ;; esac`;
-const makeJobsSh = `${safeReadsSh}\n${vetSh}\n${jobsSh}; vet "$jobs" use && mkdir -p -- "$jobs" || exit 1`;
+export const makeJobsSh = `${safeReadsSh}\n${vetSh}\n${jobsSh}; vet "$jobs" use && mkdir -p -- "$jobs" || exit 1`;
 
 /**
  * From the folder of jobs into that of the job $2. Others may write to the first, and put what they like at its name at
  * any time: so it is entered once, must be this user's, and its files are named from within.
  */
-const enterSh = `{ own=\${PWD%/}/$2; cd -P "./$2" 2>/dev/null && [ "$PWD" = "$own" ] && [ -O . ]; }`;
+export const enterSh = `{ own=\${PWD%/}/$2; cd -P "./$2" 2>/dev/null && [ "$PWD" = "$own" ] && [ -O . ]; }`;
 
 /**
  * $3 seconds, $4 the script, which reads what the step is given. The folder is only the user's: output may hold secrets.

@@ -52,6 +52,10 @@ export const limits = {
   /** The most that rsync may print for one task. */
   rsyncOutputBytes: 67_108_864,
   reconnectPauseMs: 1_000,
+  /** The pause doubles up to this while the host of a job is away: `ufw limit` shuts out who comes six times in 30 s. */
+  jobPauseMs: 8_000,
+  /** A job's host ends it at its limit, and gets so long to say that. */
+  jobGraceMs: 3_000,
   /** From an interrupt until connections are closed: programs on the hosts are ended meanwhile. */
   interruptGraceMs: 3_000,
   shownStderrLines: 20,

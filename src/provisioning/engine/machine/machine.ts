@@ -15,6 +15,7 @@ import { AheadBounds } from "./ahead-bounds.ts";
 import { AnswerStore, type MachineState, questionKey } from "./answer-store.ts";
 import { HostRequests } from "./http-from-host.ts";
 import {
+  type Asking,
   byActingUser,
   framedQuestions,
   type Heard,
@@ -39,14 +40,6 @@ import { UserShells } from "./user-shells.ts";
 const nothingAsked = { asked: [], answers: [], atMs: 0, isWhole: true };
 /** For messages whose time belongs to no task. */
 const untold = (): Timing => ({ networkMs: 0, hostMs: 0 });
-
-interface Asking {
-  readonly questions: readonly Question[];
-  readonly epoch: number;
-  /** Some of them are of later tasks: they may fail in silence (rule: silent ahead). */
-  readonly isAhead: boolean;
-  readonly timing: Timing;
-}
 
 export interface MachineOptions {
   readonly open: () => Promise<Session>;
@@ -306,16 +299,22 @@ export class Machine {
 
   /** Runs scripts of the engine itself, which change nothing that a question is about. */
   async run(actingUser: ActingUser, frames: readonly Frame[]): Promise<readonly FrameResult[]> {
-    const once = (): Promise<readonly FrameResult[]> =>
-      this.#onSession(async () => {
-        const shell = await this.shells.of(this.#actual(actingUser));
-        this.#roundTrips++;
-        return this.exchange(shell, frames, untold());
-      });
     // They change nothing, so they may run twice.
-    return once().catch((error: unknown) => {
+    return this.runOnce(actingUser, frames).catch((error: unknown) => {
       if (!isLostConnection(error)) throw error;
-      return once();
+      return this.runOnce(actingUser, frames);
+    });
+  }
+
+  runOnce(
+    actingUser: ActingUser,
+    frames: readonly Frame[],
+    timing = untold(),
+  ): ReturnType<Shell["exchange"]> {
+    return this.#onSession(async () => {
+      const shell = await this.shells.of(this.#actual(actingUser));
+      this.#roundTrips++;
+      return this.exchange(shell, frames, timing);
     });
   }
 

@@ -32,6 +32,16 @@ export interface Message {
   readonly rsyncFrom?: (() => Promise<RsyncDelegate>) | undefined;
   /** Loop items whose steps run behind these. */
   readonly bulk?: Bulk;
+  /** The steps are to outlive the connection. */
+  readonly job?: MessageJob | undefined;
+}
+
+export interface MessageJob {
+  readonly jobId: string;
+  /** Where the folders of jobs lie, as it is written. */
+  readonly folder: string;
+  /** Before each try to connect again. False: the run is interrupted. */
+  waitForHost(ms: number): Promise<boolean>;
 }
 
 export interface Timing {
@@ -44,6 +54,14 @@ export interface Reply {
   readonly timing: Timing;
   /** Items of the bulk whose steps ended well. */
   readonly doneItems: readonly DoneItem[];
+}
+
+export interface Asking {
+  readonly questions: readonly Question[];
+  readonly epoch: number;
+  /** Some of them are of later tasks: they may fail in silence (rule: silent ahead). */
+  readonly isAhead: boolean;
+  readonly timing: Timing;
 }
 
 /** Questions, and what came of them. */

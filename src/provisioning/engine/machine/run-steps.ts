@@ -13,8 +13,10 @@ import type { Step, StepResult } from "../../host/step.ts";
 import type { Frame, FrameResult, Session, Shell } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
 import { accountChange } from "./account-changes.ts";
+import type { ActingUser } from "./acting-user.ts";
 import { type Bulk, bulkFrames, type DoneItem } from "./bulk-steps.ts";
 import type { Message, Timing } from "./message-types.ts";
+import { outliveConnection } from "./outlive-connection.ts";
 import { answersOf, questionFrame, withEnvironment } from "./question-frames.ts";
 import { relayRsync } from "./relay-rsync.ts";
 import {
@@ -32,6 +34,8 @@ interface Connection {
   session(): Promise<Session>;
   dropSession(): Promise<void>;
   exchange(shell: Shell, frames: readonly Frame[], timing: Timing): Promise<readonly FrameResult[]>;
+  /** In that user's shell, which is opened anew if it was lost. It counts its round trip itself. */
+  runOnce(actingUser: ActingUser, frames: readonly Frame[], timing: Timing): Promise<readonly FrameResult[]>;
 }
 
 export interface StepsRequest {
@@ -81,7 +85,7 @@ export async function runSteps(request: StepsRequest): Promise<StepsRan> {
     before = [];
     doneItems = ran.doneItems;
     isOutdated ||= ran.isOutdated;
-    exchanges++;
+    if (message.job === undefined) exchanges++;
     results.push(...ran.results);
     const isWhole = ran.results.length === segment.count && ran.results.every(({ ok }) => ok);
     if (!isWhole || isLast)
@@ -105,21 +109,23 @@ async function runSegment(
     stepTimeoutMs,
     withEnvironment: (script) => withEnvironment(script, env),
   });
-  const acting = [
+  const unwatched = [
     ...compiled.map((each, index) => stepFrame(each, message, index > 0 || before.length > 0)),
     ...ofItems.frames,
   ];
   // Where a write goes is known here, but not what a command touches.
   const isWatched = accountChange(message.steps) === "possible";
-  const frames: Frame[] = [
-    ...before,
-    ...acting.map((frame) => (isWatched ? { ...frame, isWatched } : frame)),
-  ];
+  const acting = unwatched.map((frame) => (isWatched ? { ...frame, isWatched } : frame));
+  const frames: Frame[] = [...before, ...acting];
   if (asks)
     frames.push(
       questionFrame(questions, { env, timeoutMs: limits.aheadQuestionTimeoutMs, afterSteps: true }),
     );
-  const outcomes = await connection.exchange(shell, frames, timing);
+  const { job, actingUser } = message;
+  const send = (each: readonly Frame[]) => connection.runOnce(actingUser, each, timing);
+  const outcomes = await (job === undefined
+    ? connection.exchange(shell, frames, timing)
+    : outliveConnection({ job, message, frames, acting, send }));
   throwOfNote(outcomes.slice(0, before.length));
   const own = outcomes.slice(before.length, before.length + groups.length);
   const results = resultsOf(groups, compiled, own, count);

@@ -1,7 +1,7 @@
 /**
- * `async:` of a task. With a poll the task may take that long, and the connection waits as Ansible's polling does. With
- * `poll: 0` a program goes on as a job of the host when its task is done (module-kit/async-job.ts). Modules that run no
- * program do their work at once, and async_status tells of it later.
+ * `async:` of a task. With a poll its steps may take that long, and outlive the connection that waits for them
+ * (machine/outlive-connection.ts). With `poll: 0` a program goes on as a job of the host when its task is done
+ * (module-kit/async-job.ts). Modules that run no program do their work at once, and async_status tells of it later.
  */
 import { compact } from "../../../base/compact.ts";
 import { ProvisionError } from "../../../base/errors.ts";

@@ -10,7 +10,7 @@ import type { Step } from "../../host/step.ts";
 import { OwedNotes } from "../handlers/owed-notes.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
-import type { Reply } from "../machine/message-types.ts";
+import type { MessageJob, Reply } from "../machine/message-types.ts";
 import { isFramed } from "../machine/question-frames.ts";
 import type { RsyncDelegate } from "../machine/relay-rsync.ts";
 import { isLostConnection } from "../machine/steps-after-lost-reply.ts";
@@ -128,7 +128,22 @@ export class HostMessages implements ModuleHost {
       // The time of the items behind is not this one's.
       deadline: bulk === undefined ? deadline : undefined,
       rsyncFrom,
+      job: this.#jobOf(steps),
     });
+  }
+
+  /** A job that nobody waits for is detached by its step. Steps that the controller takes part in cannot be. */
+  #jobOf(steps: readonly Step[]): MessageJob | undefined {
+    const { job, work } = this.#attempt;
+    const areScripts = steps.every((step) => step.do === "run" || step.do === "write");
+    if (job === undefined || job.isDetached || !areScripts) return undefined;
+    const { run } = work.play;
+    const waitForHost = async (ms: number): Promise<boolean> => {
+      if (!run.isInterrupted) this.#tellWait("its job: the connection was lost, and is opened again", false);
+      await run.pause(ms);
+      return !run.isInterrupted;
+    };
+    return { jobId: job.jobId, folder: job.folder, waitForHost };
   }
 
   #questionsAhead(own: readonly Question[], acts: boolean, bulk: NotifyingBulk | undefined) {
@@ -176,15 +191,19 @@ export class HostMessages implements ModuleHost {
   }
 
   /** Tells once what is waited for. */
+  #tellWait(what: string, isHidden: boolean): void {
+    const { work } = this.#attempt;
+    if (this.#waitedFor.has(what)) return;
+    this.#waitedFor.add(what);
+    work.onStep(`waits for ${what}`);
+    const shown = isHidden ? "something that is hidden by no_log" : what;
+    work.play.run.warn(`${work.host.name} waits for ${shown}`, fileAndLine(work.task.span));
+  }
+
   async wait(ms: number, what: string | undefined): Promise<void> {
     const { work, deadline, noLog } = this.#attempt;
     const { run } = work.play;
-    if (what !== undefined && !this.#waitedFor.has(what)) {
-      this.#waitedFor.add(what);
-      work.onStep(`waits for ${what}`);
-      const shown = noLog ? "something that is hidden by no_log" : what;
-      run.warn(`${work.host.name} waits for ${shown}`, fileAndLine(work.task.span));
-    }
+    if (what !== undefined) this.#tellWait(what, noLog);
     const leftMs = msUntil(deadline);
     await sleep(Math.min(ms, leftMs));
     run.machines.expire();
