@@ -91,5 +91,5 @@ const endsWith = ({ stderr }: FrameResult, words: string): boolean =>
 function withLimit(result: FrameResult, { name, seconds }: LastingSteps): FrameResult {
   if (!endsWith(result, lateWords(name))) return result;
   const stderr = result.stderr.subarray(0, -lateWords(name).length);
-  return { ...result, stderr, timedOut: true, elapsedMs: seconds * 1000 };
+  return { ...result, stderr, code: -1, timedOut: true, elapsedMs: seconds * 1000 };
 }
