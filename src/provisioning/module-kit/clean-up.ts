@@ -1,3 +1,6 @@
-/** sh that clears up when its script ends, also by a signal: dash runs no EXIT trap then by itself. */
+/**
+ * sh that clears up when its script ends, also by a signal: dash runs no EXIT trap then by itself. PIPE comes when it says
+ * "Terminated" of its program, and who read that was ended with it.
+ */
 export const cleanUpSh = (command: string): string =>
-  `trap '${command}' EXIT; trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM`;
+  `trap '${command}' EXIT; trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 141' PIPE; trap 'exit 143' TERM`;

@@ -113,6 +113,7 @@ test.each([
   ["kill -HUP $$", 129],
   ["kill -INT $$", 130],
   ["kill -TERM $$", 143],
+  ["kill -PIPE $$", 141],
 ])("a script that ends by %s clears up, and has the code %i", (end, code) => {
   expect(sh(`${cleanUpSh("echo cleared")}; ${end}; echo on`)).toMatchObject({ code, stdout: "cleared\n" });
 });
