@@ -10,6 +10,7 @@ import { becomeFailed, isAsked, type Launch, NoTerminal } from "./become-methods
 import type { Channel } from "./channel.ts";
 import { limits } from "./limits.ts";
 import type { Program, ProgramScript } from "./session.ts";
+import { neverSpoke } from "./shell-problems.ts";
 
 export interface Launched {
   readonly channel: Channel;
@@ -27,6 +28,8 @@ interface ProgramPlan extends ProgramScript {
 interface Ending {
   readonly code: number | null;
   readonly why: string;
+  /** Why we gave it up before there was a shell. */
+  readonly error?: ProvisionError | undefined;
 }
 
 export class ChannelProgram implements Program {
@@ -41,7 +44,10 @@ export class ChannelProgram implements Program {
   /** The shell of that user runs: what fails from now on is the file's fault, not sudo's. */
   #hasShell = false;
   #isGoing = false;
+  /** The script has gone out: a password would be read as a part of it. */
+  #isStarted = false;
   #passwordSent = false;
+  #openTimer: NodeJS.Timeout | undefined;
   #head: Buffer = Buffer.alloc(0);
   #stderr: Buffer[] = [];
   #stderrBytes = 0;
@@ -65,6 +71,11 @@ export class ChannelProgram implements Program {
   }
 
   #listen(): void {
+    // sudo or su may sit at a question that we do not know.
+    this.#openTimer = setTimeout(
+      () => this.#giveUp("no shell began", neverSpoke(this.#plan.host)),
+      limits.shellOpenTimeoutMs,
+    ).unref();
     this.#channel.listen({
       stdout: (bytes) => this.#onStdout(bytes),
       stderr: (bytes) => this.#onStderr(bytes),
@@ -74,6 +85,8 @@ export class ChannelProgram implements Program {
   }
 
   #onChannelClosed(code: number | null, why: string): void {
+    clearTimeout(this.#openTimer);
+    if (this.#ending) return;
     const { onTerminal } = this.#plan;
     if (onTerminal === undefined || !(this.#failure({ code, why }, "") instanceof NoTerminal)) {
       this.#onClosed(code, why);
@@ -81,6 +94,7 @@ export class ChannelProgram implements Program {
     }
     this.#stderr = [];
     this.#stderrBytes = 0;
+    this.#isStarted = false;
     this.#passwordSent = false;
     onTerminal().then(
       ({ channel, launch }) => {
@@ -94,6 +108,7 @@ export class ChannelProgram implements Program {
   }
 
   #start(): void {
+    this.#isStarted = true;
     const { launch, prepare = ":", script } = this.#plan;
     const { word } = launch;
     const mine =
@@ -118,6 +133,7 @@ export class ChannelProgram implements Program {
       this.#start();
     }
     this.#hasShell ||= this.#head.includes(`${this.#hello}\n`);
+    if (this.#hasShell) clearTimeout(this.#openTimer);
     const at = this.#head.indexOf(`${this.#go}\n`);
     if (at === -1) {
       if (this.#head.length > limits.programChatterBytes) this.#giveUp("the login does not stop printing");
@@ -133,21 +149,26 @@ export class ChannelProgram implements Program {
     this.#wake();
   }
 
-  #giveUp(why: string): void {
-    this.#onClosed(null, why);
+  #giveUp(why: string, error?: ProvisionError): void {
+    this.#onClosed(null, why, error);
     this.#channel.close();
   }
 
   #onStderr(bytes: Buffer): void {
     this.#stderr.push(bytes);
     this.#stderrBytes += bytes.length;
-    const { launch, stderrBytes = limits.chatterBytes } = this.#plan;
+    const { launch, become, host, stderrBytes = limits.chatterBytes } = this.#plan;
     while (this.#stderrBytes - (this.#stderr[0]?.length ?? 0) > stderrBytes)
       this.#stderrBytes -= this.#stderr.shift()?.length ?? 0;
     const { prompt } = launch;
-    if (!prompt || this.#isGoing || this.#passwordSent) return;
+    if (!prompt || !become || this.#isStarted) return;
     const heard = decodeHostText(this.stderr);
     if (!isAsked(prompt.text, heard)) return;
+    if (this.#passwordSent) {
+      const refusal = becomeFailed({ become, host, stderr: heard, passwordSent: true, askedAgain: true });
+      this.#giveUp("the password was refused", refusal);
+      return;
+    }
     this.#passwordSent = true;
     this.#stderr = [];
     this.#stderrBytes = 0;
@@ -156,9 +177,10 @@ export class ChannelProgram implements Program {
       .catch((error: unknown) => this.#onClosed(null, String(error)));
   }
 
-  #onClosed(code: number | null, why: string): void {
+  #onClosed(code: number | null, why: string, error?: ProvisionError): void {
     if (this.#ending) return;
-    this.#ending = { code, why };
+    clearTimeout(this.#openTimer);
+    this.#ending = { code, why, error };
     this.#endedNow.resolve(this.#ending);
     this.#readyNow.reject(this.#failure(this.#ending, `open a shell on "${this.#plan.host}"`));
     this.#wake();
@@ -214,7 +236,8 @@ export class ChannelProgram implements Program {
     if (ending.code !== 0) throw this.#failure(ending, action);
   }
 
-  #failure({ code, why }: Ending, action: string): ProvisionError {
+  #failure({ code, why, error }: Ending, action: string): ProvisionError {
+    if (error !== undefined) return error;
     const stderr = decodeHostText(this.stderr);
     const { become, host } = this.#plan;
     if (become && !this.#hasShell && code !== null)

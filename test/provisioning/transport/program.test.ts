@@ -1,7 +1,7 @@
 /** A program on a channel of its own, with the host played: when it runs, what is its output, and whose fault an end is. */
 import { text } from "node:stream/consumers";
 import { setImmediate as turn } from "node:timers/promises";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { type Become, launchOf } from "../../../src/provisioning/transport/become-methods.ts";
 import { ChannelProgram } from "../../../src/provisioning/transport/program.ts";
 import type { ProgramScript } from "../../../src/provisioning/transport/session.ts";
@@ -160,6 +160,25 @@ describe("a program of another user", () => {
     host.ends(1);
     expect(host.written).toBe("secret\n");
     await expect(program.ready).rejects.toMatchObject({ state: "sudo refused the password" });
+  });
+
+  test("is given up when sudo asks again, where it would wait for ever", async () => {
+    const { host, program, prompt } = start(asking);
+    host.err(prompt);
+    host.err(`Sorry, try again.\n${prompt}`);
+    expect([host.written, host.isClosed]).toEqual(["secret\n", true]);
+    await expect(program.ready).rejects.toMatchObject({ state: "sudo refused the password" });
+  });
+
+  test("is given up when no shell begins, and never once there is one", async () => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const [asked, begun] = [start(asking), start(sudo)];
+    asked.host.err("Verification code: ");
+    begun.host.out(begun.host.programWords.hello);
+    vi.advanceTimersByTime(30_000);
+    expect([asked.host.isClosed, begun.host.isClosed]).toEqual([true, false]);
+    await expect(asked.program.ready).rejects.toMatchObject({ code: "connection-timeout" });
   });
 
   test("never gets the password by asking for it itself", () => {
