@@ -1,6 +1,7 @@
 /** The two ends of rsync are played here; real ones are in relay-rsync.integration.test.ts. */
 import { setImmediate as turn } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { ProvisionError } from "../../../src/base/errors.ts";
 import { actingUserOf } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { relayRsync } from "../../../src/provisioning/engine/machine/relay-rsync.ts";
 import { runSteps, type StepsRequest } from "../../../src/provisioning/engine/machine/run-steps.ts";
@@ -81,6 +82,16 @@ test("at its time limit it is ended, and what it has printed so far is kept", as
   await vi.advanceTimersByTimeAsync(1000);
   const { ok, timedOut, stdout } = await relaying;
   expect([ok, timedOut, Buffer.from(stdout).toString()]).toEqual([false, true, "said"]);
+});
+
+test("a far end that is not ready at the time limit has run out of time, and lost no connection", async () => {
+  const ready = Promise.withResolvers<void>();
+  const lost = new ProvisionError({ code: "connection-lost", action: "open", state: "it was closed" });
+  const program = async () => ({ ready: ready.promise, close: () => ready.reject(lost) });
+  const relaying = relay(end([planned]), { session: { program } as unknown as Session, told: [] });
+  for (let turns = 0; turns < 3; turns++) await turn();
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(await relaying).toMatchObject({ ok: false, timedOut: true });
 });
 
 const serverWords = "--server\0-r\0.\0.\0";

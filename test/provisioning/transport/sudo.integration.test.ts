@@ -1,11 +1,22 @@
 import { spawnSync } from "node:child_process";
-import { chownSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chownSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { relayRsync } from "../../../src/provisioning/engine/machine/relay-rsync.ts";
 import type { BaseSession } from "../../../src/provisioning/transport/base-session.ts";
 import type { Become } from "../../../src/provisioning/transport/become-methods.ts";
 import { because } from "../../support/because.ts";
+import { failures, outcomes, runText } from "../../support/run-playbook.ts";
 import { ask, brief, shellSession, step, streaming } from "./sessions.ts";
 
 /**
@@ -17,7 +28,7 @@ const canNest = spawnSync("unshare", ["-m", "mount", "--bind", "/etc/passwd", "/
 const opened: BaseSession[] = [];
 beforeAll(() => {
   const hash = String(spawnSync("openssl", ["passwd", "-6", "right horse"]).stdout).trim();
-  const users = ["asker", "free", "nobody2", "tty", "pty", "ttypty"];
+  const users = ["asker", "free", "nobody2", "tty", "pty", "ttypty", "syncer"];
   const entry = (name: string, i: number): string =>
     `${name}:x:${6000 + i}:6000::/tmp:/bin/${name === "nobody2" ? "bash" : "sh"}\n`;
   writeFileSync(join(folder, "passwd"), readFileSync("/etc/passwd", "utf8") + users.map(entry).join(""));
@@ -35,6 +46,7 @@ beforeAll(() => {
     "ttypty ALL=(ALL) ALL",
     "free ALL=(ALL) NOPASSWD: ALL",
     "tty ALL=(ALL) NOPASSWD: ALL",
+    "syncer ALL=(ALL) NOPASSWD: /usr/bin/rsync",
   ];
   writeFileSync(join(folder, "sudoers"), `${[...rules, "root ALL=(ALL) ALL", ...grants].join("\n")}\n`, {
     mode: 0o440,
@@ -234,4 +246,58 @@ test("a start-up file that begins another shell never makes it act for the user 
   const other = await again.shell({ user: "root", method: "sudo" });
   await expect(other.exchange([ask(":", bomb)])).rejects.toMatchObject({ code: "unsupported-shell" });
   expect(existsSync(join(folder, "stray"))).toBe(false);
+});
+
+const hasRsync = existsSync("/usr/bin/rsync");
+
+describe.skipIf(because(!(canNest && hasRsync) && "they need to mount, and rsync"))("rsync by sudo", () => {
+  /** Into a folder that is closed to the login user. */
+  function push(user: string, become: Partial<Become>, isTrusted = true) {
+    const path = join(mkdtempSync(join(folder, "to-")), "brought");
+    const far = { rsync: "rsync", path, sends: false };
+    const from = shellSession(["/bin/sh"]);
+    opened.push(from);
+    const relaying = relayRsync({
+      from,
+      to: login(user, "/"),
+      isTrusted,
+      become: { user: "root", method: "sudo", ...become },
+      step: { do: "rsync", why: "push", argv: ["rsync", "/etc/passwd", `h:${path}`], far },
+      timeoutMs: 20_000,
+    });
+    return relaying.then(({ code, stderr }) =>
+      code === 0 ? statSync(path).uid : Buffer.from(stderr).toString(),
+    );
+  }
+
+  test.each([
+    [{}, true],
+    [{}, false],
+    [{ password: "right horse" }, true],
+  ])("works where sudoers allows nothing else: %j, from the controller: %s", async (become, isTrusted) => {
+    expect(await push("syncer", become, isTrusted)).toBe(0);
+  });
+
+  test("notifies a handler where sudoers allows nothing else, and leaves no note", async () => {
+    const home = mkdtempSync(join(tmpdir(), "provision-syncer-"));
+    onTestFinished(() => rmSync(home, { recursive: true }));
+    chownSync(home, 6006, 6000);
+    const task = `{name: t, become: true, synchronize: {src: /etc/passwd, dest: ${home}/brought}, notify: h}`;
+    const ran = await runText({
+      playbook: `- {hosts: all, gather_facts: false, tasks: [${task}], handlers: [{name: h, debug: }]}`,
+      inventory: "a ansible_host=far ansible_user=syncer\n",
+      openSession: async () => login("syncer", home, `export XDG_STATE_HOME=${home}`),
+    });
+    expect([failures(ran), outcomes(ran)]).toEqual([[], ["t a changed", "h a ok"]]);
+    expect([statSync(join(home, "brought")).uid, readdirSync(join(home, "provision/owed"))]).toEqual([0, []]);
+  });
+
+  test.each([
+    ["asker", { password: "wrong" }, "sudo refused the password"],
+    ["asker", { password: "" }, "sudo refused the password"],
+    ["asker", {}, "sudo wants a password"],
+    ["nobody2", { password: "right horse" }, "the login user may not use sudo"],
+  ])("fails for %s with %j as a shell would", async (user, become, state) => {
+    await expect(push(user, become)).rejects.toMatchObject({ code: "become-failed", state });
+  });
 });

@@ -4,6 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { isErrorOf } from "../../../base/errors.ts";
 import { shellQuote } from "../../../base/shell-quote.ts";
 import type { Frame } from "../../transport/session.ts";
 import { type OwedNote, owedFolder, parseNote } from "../api/owed-notes-folder.ts";
@@ -35,7 +36,7 @@ const folder = `if [ "$(id -u)" = 0 ]; then umask 022; d=${owedFolder}; else d=\
 export class OwedNotes {
   readonly #point: HostPoint;
   readonly #machine: Machine;
-  readonly #actingUser: ActingUser;
+  #actingUser: ActingUser;
   /** The task acts as neither root nor the login user: no later run would look into his folder, and he may have none. */
   readonly areWrittenApart: boolean;
   #written: string[] = [];
@@ -47,9 +48,21 @@ export class OwedNotes {
     this.#actingUser = this.areWrittenApart ? actingAsLogin : actingUser;
   }
 
-  /** As the login user, in a message of their own. */
+  /** In a message of their own. */
   async writeApart(frames: readonly Frame[]): Promise<void> {
     throwOfNote(await this.#machine.run(this.#actingUser, frames));
+  }
+
+  /** sudo may allow rsync and no shell (machine/far-rsync.ts): then the notes are the login user's. */
+  async writeBeforeRsync(frames: readonly Frame[]): Promise<void> {
+    try {
+      await this.writeApart(frames);
+    } catch (error) {
+      if (!isErrorOf(error, "become-failed") || this.#actingUser.become?.method !== "sudo") throw error;
+      this.#actingUser = actingAsLogin;
+      this.#amend({ actingUser: actingAsLogin });
+      await this.writeApart(frames);
+    }
   }
 
   /** Scripts to be sent ahead of a step that notifies these handlers. What is on disk already is not written twice. */
@@ -80,10 +93,14 @@ export class OwedNotes {
 
   /** The answer to their message was lost: nobody knows whether they are there. */
   noteLostAnswer(): void {
+    this.#amend({ isSure: false });
+  }
+
+  #amend(news: Partial<WrittenNote>): void {
     const { writtenNotes } = this.#point.host;
     for (const key of this.#written) {
       const written = writtenNotes.get(key);
-      if (written !== undefined) writtenNotes.set(key, { ...written, isSure: false });
+      if (written !== undefined) writtenNotes.set(key, { ...written, ...news });
     }
   }
 }

@@ -5,7 +5,7 @@
  * there, and passes on what the two say to each other.
  */
 
-import { ProvisionError } from "../../../base/errors.ts";
+import { isErrorOf, ProvisionError } from "../../../base/errors.ts";
 import { decodeHostText, encodeHostText } from "../../../base/host-text.ts";
 import { shellQuote, shellWords } from "../../../base/shell-quote.ts";
 import { later } from "../../../base/timers.ts";
@@ -15,6 +15,7 @@ import type { Step, StepResult } from "../../host/step.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import type { Program, Session } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
+import { FarRsync } from "./far-rsync.ts";
 import { farCommand, noFarEnd, serverWordsSh, withOpenArguments } from "./far-rsync-command.ts";
 
 /** The machine that `delegate_to` names, and the user who starts rsync there. */
@@ -81,16 +82,18 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
     timedOut = true;
     for (const program of programs) program.close();
   });
-  const startFar = async (text: string): Promise<Program> => {
-    const program = await request.to.program({ script: `exec sh -c ${shellQuote(text)}` }, request.become);
+  const farRsync = new FarRsync(async (farScript, become) => {
+    const program = await request.to.program(farScript, become);
     programs.push(program);
+    if (timedOut) program.close();
     return program;
-  };
+  }, request.become);
   try {
     const far = await connect(near, async (asked) => {
-      const command = isTrusted ? asked : await plannedCommand(asked, step, startFar);
-      return startFar(`${vetRsyncSh(step.argv, step.far)}\n${command}`);
+      const command = isTrusted ? asked : await plannedCommand(asked, step, farRsync);
+      return farRsync.start((sudo) => `${vetRsyncSh(step.argv, step.far)}\n${sudo}${command}`);
     });
+    if (far !== undefined) await farRsync.throwIfRefused(far);
     const [code, farCode] = [await near.code(), await far?.code()];
     if (code === null || farCode === null) throw connectionLost;
     const parts = decodeHostText(near.stderr).split(`\n${mark}\n`);
@@ -107,6 +110,11 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
       elapsedMs: performance.now() - startedAt,
       timedOut,
     };
+  } catch (error) {
+    // A program that we close before it is ready looks like a lost connection.
+    if (!timedOut || !isErrorOf(error, "connection-lost")) throw error;
+    const [stdout, stderr] = [new Uint8Array(), new Uint8Array()];
+    return { ok: false, code: -1, stdout, stderr, elapsedMs: performance.now() - startedAt, timedOut };
   } finally {
     timer.stop();
     for (const program of programs) program.close();
@@ -116,10 +124,9 @@ export async function relayRsync(request: RsyncRequest): Promise<StepResult> {
 async function plannedCommand(
   asked: string,
   step: RsyncRequest["step"],
-  startFar: (script: string) => Promise<Program>,
+  farRsync: FarRsync,
 ): Promise<string> {
-  const program = await startFar(serverWordsSh(step));
-  await program.ready;
+  const program = await farRsync.start(() => serverWordsSh(step));
   let printed: Buffer = Buffer.alloc(0);
   for await (const chunk of program.output()) printed = commandSoFar(printed, chunk);
   if ((await program.code()) === null) throw connectionLost;
@@ -160,7 +167,6 @@ async function connect(
     const end = head.indexOf(0);
     if (end === -1) continue;
     far = await start(decodeHostText(head.subarray(0, end)));
-    await far.ready;
     answers = handOn(far, near);
     // An error in it is thrown below, where it is awaited.
     answers.catch(() => undefined);

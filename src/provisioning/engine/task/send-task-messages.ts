@@ -114,8 +114,9 @@ export class HostMessages implements ModuleHost {
   async #sendSteps({ steps, asked, questions }: Action, bulk: NotifyingBulk | undefined): Promise<Reply> {
     const { machine, actingUser, notified, stepTimeoutMs, deadline, rsyncFrom } = this.#attempt;
     const notes = this.#notes.framesFor([...notified, ...(bulk?.notified ?? [])]);
-    const isApart = notes.length > 0 && this.#notes.areWrittenApart;
-    if (isApart) await this.#notes.writeApart(notes);
+    const isRsync = steps[0]?.do === "rsync";
+    const isApart = notes.length > 0 && (isRsync || this.#notes.areWrittenApart);
+    if (isApart) await (isRsync ? this.#notes.writeBeforeRsync(notes) : this.#notes.writeApart(notes));
     return machine.send({
       actingUser,
       before: isApart ? [] : notes,
