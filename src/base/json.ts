@@ -90,11 +90,34 @@ export function parseData(text: string, maxDepth = mostDataDepth): JsonValue {
       return objectOfPairs(pairsIn(value).map(([key, member]) => [unmarked(String(key)), member]));
     if (typeof value !== "number") return value;
     const source = context?.source ?? "";
-    if (/[.eE]/.test(source)) return asFloat(value);
+    if (/[.eE]/.test(source)) return source === noNumberSource ? Number.NaN : asFloat(value);
     return Number.isSafeInteger(value) ? value : BigInt(source);
   }) as JsonValue;
 }
 const unmarked = (key: string): string => (isMarked(key) ? key.slice(1) : key);
+
+/** A zero that nobody writes so. */
+const noNumberSource = "0.0E-0999";
+
+/** The same of what Python wrote or would read: it has NaN and Infinity, which JSON has not. */
+export function parsePythonData(text: string, maxDepth = mostDataDepth): JsonValue {
+  try {
+    return parseData(text, maxDepth);
+  } catch (error) {
+    if (!(error instanceof SyntaxError && /NaN|Infinity/.test(text))) throw error;
+    return parseData(withNumbersOnly(text), maxDepth);
+  }
+}
+
+/** A pattern for whole strings would run out of stack on a long one. The blank keeps `1NaN` from becoming a number. */
+function withNumbersOnly(text: string): string {
+  let isInString = false;
+  return text.replace(/\\.|"|NaN|-?Infinity/g, (found) => {
+    if (found === '"') isInString = !isInString;
+    if (isInString || found === '"' || found.startsWith("\\")) return found;
+    return ` ${found === "NaN" ? noNumberSource : found.replace("Infinity", "1e999")} `;
+  });
+}
 
 /** As Python's json.dumps writes it, byte for byte: so that a file which Ansible wrote is right already. */
 export function pythonJson(value: JsonValue): string {
@@ -104,6 +127,7 @@ export function pythonJson(value: JsonValue): string {
     return `{${entries.join(", ")}}`;
   }
   if (value instanceof Float || typeof value === "bigint") return String(value);
+  if (typeof value === "number" && !Number.isFinite(value)) return String(value);
   return JSON.stringify(value).replace(
     /[\x7f-\uffff]/g,
     (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,

@@ -2,7 +2,7 @@
 import { constants, fstatSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
-import { isJsonObject, type JsonObject, pythonJson } from "../base/json.ts";
+import { isJsonObject, type JsonObject, parsePythonData, pythonJson } from "../base/json.ts";
 import { holdFile, holdFolder, isOurs } from "../base/named-place.ts";
 import type { Warn } from "../base/warn.ts";
 import type { FactCache } from "../provisioning/engine/api/run-request.ts";
@@ -68,7 +68,7 @@ function readFresh(file: string, keptMs: number): JsonObject | undefined {
     const { uid, mtimeMs } = fstatSync(held.fd);
     // Caches often lie in /tmp, where anybody may have been first; facts are variables, and so get into commands.
     if (!isOurs(uid) || Date.now() - mtimeMs > keptMs) return undefined;
-    const facts: unknown = JSON.parse(readFileSync(held.fd, "utf8"));
+    const facts = parsePythonData(readFileSync(held.fd, "utf8"));
     return isJsonObject(facts) ? facts : undefined;
   } catch {
     // What is not there, or cannot be read, is gathered anew.

@@ -8,6 +8,7 @@ import {
   objectOfPairs,
   type Pair,
   parseData,
+  parsePythonData,
   pythonJson,
 } from "../../src/base/json.ts";
 import { ownEntry } from "../../src/base/own-entry.ts";
@@ -95,4 +96,11 @@ test("a whole number is a bigint only where a number would lose digits", () => {
 
 test("keys of digits keep their places in JSON without blanks, too", () => {
   expect(pythonJson(parseData('{"b":1,"22":2,"1":3}'))).toBe('{"b": 1, "22": 2, "1": 3}');
+});
+
+test("NaN and Infinity go to Python and come back, and make no other text JSON", () => {
+  const text = '{"a": [NaN, Infinity, -Infinity, 0.0], "1": "\\\\", "b": NaN, "c": "\\" NaN"}';
+  expect(pythonJson(parsePythonData(text))).toBe(text);
+  for (const odd of ["[1NaN]", "[-NaN]", "[Infinity1]", "{NaN: 1}", '["NaN]'])
+    expect(() => parsePythonData(odd), odd).toThrow(SyntaxError);
 });

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { z } from "zod";
-import { isJsonObject, type JsonObject, type JsonValue, parseData } from "../../base/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue, parsePythonData } from "../../base/json.ts";
 import { outcomeOutput } from "../module-kit/answers.ts";
 import { defineControllerModule, defineModule } from "../module-kit/define-module.ts";
 import type { AnyModule, ControllerOutcome, Effect } from "../module-kit/module.ts";
@@ -50,7 +50,7 @@ function outcomeOf(name: string, answer: PluginAnswer): ControllerOutcome {
       onHost: { module: commandOf(name, answer.onHost), isJob: answer.onHost.isJob, goOn },
     };
   }
-  const said = "json" in answer ? parseData(answer.json) : undefined;
+  const said = "json" in answer ? parsePythonData(answer.json) : undefined;
   if (!isJsonObject(said)) return failed(`the installed Ansible got no result of the action "${name}"`);
   const result = Object.fromEntries(Object.entries(said).filter(([key]) => !key.startsWith("_ansible_")));
   const { changed, rc = 0, ansible_facts: facts } = result;

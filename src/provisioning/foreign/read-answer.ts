@@ -5,7 +5,7 @@ import {
   type JsonValue,
   objectOfPairs,
   pairsIn,
-  parseData,
+  parsePythonData,
 } from "../../base/json.ts";
 import { TooMuchJson } from "../../base/json-limits.ts";
 import type { Output } from "../module-kit/answers.ts";
@@ -45,10 +45,7 @@ function jsonIn(stdout: string): Found | undefined {
   if (start === undefined) return undefined;
   const text = stdout.slice(start);
   for (const end of lastEnds(text)) {
-    const part = text.slice(0, end);
-    // Python writes these, and JSON has no word for them.
-    const found =
-      parsed(part) ?? parsed(part.replace(/([[:,]\s*)(?:NaN|-?Infinity)(?=\s*[,\]}])/g, "$1null"));
+    const found = parsed(text.slice(0, end));
     if (found !== undefined) return { answer: found, behind: text.slice(end) };
   }
   return undefined;
@@ -67,7 +64,7 @@ function lastEnds(text: string): readonly number[] {
 
 function parsed(text: string): JsonObject | undefined {
   try {
-    const value = parseData(text);
+    const value = parsePythonData(text);
     return isJsonObject(value) ? value : undefined;
   } catch (error) {
     if (error instanceof SyntaxError && !(error instanceof TooMuchJson)) return undefined;

@@ -1,5 +1,5 @@
 /** A host's own facts, /etc/ansible/facts.d/NAME.fact: JSON, or INI as Python's configparser reads it. */
-import { type JsonObject, type JsonValue, parseData } from "../../base/json.ts";
+import { type JsonObject, type JsonValue, parsePythonData } from "../../base/json.ts";
 import type { RawFacts } from "./facts-output.ts";
 
 export function localFacts({ sections }: RawFacts): JsonObject {
@@ -19,7 +19,7 @@ export function localFacts({ sections }: RawFacts): JsonObject {
 
 function parse(text: string, file: string): JsonValue {
   try {
-    return parseData(text);
+    return parsePythonData(text);
   } catch {
     return parseIni(text) ?? `error loading facts as JSON or ini - please check content: ${file}`;
   }

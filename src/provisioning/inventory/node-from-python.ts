@@ -5,7 +5,7 @@ import { fromJson } from "../source/from-json.ts";
 import type { ScalarNode, SourceNode } from "../source/node.ts";
 import { entryOf, toPlain } from "../source/to-plain.ts";
 
-/** `json` is as `parseData` gives it. */
+/** `json` is as `parsePythonData` gives it. */
 export const nodeFromPython = (json: unknown, span: Span): SourceNode => withKinds(fromJson(json, span));
 
 function withKinds(node: SourceNode): SourceNode {

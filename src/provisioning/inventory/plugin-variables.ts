@@ -1,7 +1,7 @@
 /** What a plugin of others is told of hosts and groups, and what it has found of one → variables. */
 import { dirname } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
-import { type JsonValue, parseData } from "../../base/json.ts";
+import { type JsonValue, parsePythonData } from "../../base/json.ts";
 import { keyText } from "../source/to-plain.ts";
 import { marked, nodeToPython, toPython } from "../vars/expressions/python-kinds.ts";
 import type { PluginAnswer } from "../vars/plugins.ts";
@@ -16,7 +16,7 @@ export function pluginVariables(
   file: string,
 ): ReadonlyMap<string, Variable> {
   const span = { file, line: 1, column: 1 };
-  const node = "json" in answer ? nodeFromPython(parseData(answer.json), span) : undefined;
+  const node = "json" in answer ? nodeFromPython(parsePythonData(answer.json), span) : undefined;
   if (node?.kind === "map")
     return new Map(
       node.entries.map(({ key, value }) => [

@@ -1,5 +1,5 @@
 /** An inventory in TOML, as the YAML one that says the same. Python reads it: ansible-inventory cannot print its times. */
-import { parseData } from "../../base/json.ts";
+import { parsePythonData } from "../../base/json.ts";
 import { fromJson } from "../source/from-json.ts";
 import type { SourceNode } from "../source/node.ts";
 import { inventoryError } from "./inventory-errors.ts";
@@ -16,7 +16,7 @@ reader = next(filter(importlib.util.find_spec, ('tomllib', 'tomli', 'toml')), 't
 groups = importlib.import_module(reader).loads(open(sys.argv[1], encoding='utf-8').read())
 for group in groups.values():
     if isinstance(group, dict) and isinstance(group.get('children'), list): group['children'] = dict.fromkeys(group['children'])
-print(json.dumps(groups, allow_nan=False, default=lambda t: {'${timeMark}': str(t)} if hasattr(t, 'year') else str(t)))`;
+print(json.dumps(groups, default=lambda t: {'${timeMark}': str(t)} if hasattr(t, 'year') else str(t)))`;
 
 export async function readToml(file: string): Promise<SourceNode> {
   const span = { file, line: 1, column: 1 };
@@ -27,7 +27,7 @@ export async function readToml(file: string): Promise<SourceNode> {
   );
   if (code !== 0)
     throw inventoryError(file, span, failure ?? stderr.trim().split("\n").at(-1) ?? "", { why });
-  return withTimes(fromJson(parseData(stdout), span));
+  return withTimes(fromJson(parsePythonData(stdout), span));
 }
 
 function withTimes(node: SourceNode): SourceNode {

@@ -5,7 +5,7 @@ import {
   type JsonObject,
   mostDataDepth,
   pairsIn,
-  parseData,
+  parsePythonData,
   pythonJson,
 } from "../../base/json.ts";
 import type { Warn } from "../../base/warn.ts";
@@ -178,7 +178,7 @@ class ScriptInventory {
     if (args[0] === "--host" && stdout.trim() === "") return {};
     try {
       // Our own Python writes a mapping as pairs, three levels for one, and a host's facts may be as deep as any data.
-      const parsed = parseData(stdout, this.#command.nodeOf && 4 * mostDataDepth);
+      const parsed = parsePythonData(stdout, this.#command.nodeOf && 4 * mostDataDepth);
       if (isJsonObject(parsed)) return parsed;
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;

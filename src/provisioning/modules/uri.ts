@@ -1,6 +1,12 @@
 import type { z } from "zod";
 import { compact } from "../../base/compact.ts";
-import { isJsonObject, type JsonObject, type JsonValue, parseData, pythonJson } from "../../base/json.ts";
+import {
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  parsePythonData,
+  pythonJson,
+} from "../../base/json.ts";
 import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
 import { bytesOf, textOf } from "../module-kit/answers.ts";
@@ -323,7 +329,7 @@ function jsonOf(answer: HttpAnswer): JsonObject {
   const type = headerOf(answer, "content-type") ?? "";
   if (!/^(application|text)\/([\w.-]+\+)?(json|javascript)/i.test(type)) return {};
   try {
-    return { json: parseData(textOf(answer.body)) };
+    return { json: parsePythonData(textOf(answer.body)) };
   } catch {
     return {};
   }

@@ -106,3 +106,8 @@ test("`package` is not advised where it is the one that lacks Python", () => {
   });
   expect(outcomeOf(answer, undefined, "ansible.builtin.package").fix).toContain("{raw:");
 });
+
+test("its result may hold the numbers that Python has and JSON lacks", () => {
+  const { result } = outcomeOf({ json: '{"a": NaN, "b": [-Infinity], "c": "x: NaN, \\" NaN"}' });
+  expect(result).toEqual({ a: Number.NaN, b: [Number.NEGATIVE_INFINITY], c: 'x: NaN, " NaN' });
+});

@@ -19,10 +19,10 @@ describe("the answer of a module", () => {
     expect(answer).toEqual({ changed: false, failed: true, rc: 3, stdout: "a\nb", stdout_lines: ["a", "b"] });
   });
 
-  test("words of Python that JSON lacks are null", () => {
+  test("words of Python that JSON lacks are the numbers that they are", () => {
     expect(read('{"a": NaN, "b": [Infinity, -Infinity], "c": "NaN, "}')).toMatchObject({
-      a: null,
-      b: [null, null],
+      a: Number.NaN,
+      b: [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY],
       c: "NaN, ",
     });
   });
@@ -68,7 +68,7 @@ test.each([
 });
 
 test.each<[string, object]>([
-  ['say {this}\n{"n": NaN}\nbye', { n: null }],
+  ['say {this}\n{"n": NaN}\nbye', { n: Number.NaN }],
   [`{"n": 1}\n${"}\n".repeat(49)}${"} x\n".repeat(9)}`, { n: 1 }],
   ['{"stderr": "a\\nb", "my_ansible_x": 1}', { stderr: "a\nb", stderr_lines: ["a", "b"], my_ansible_x: 1 }],
   ['{"changed": "false", "failed": "no"}', { changed: "false", failed: "no" }],

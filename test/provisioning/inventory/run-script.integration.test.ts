@@ -74,7 +74,8 @@ test.skipIf(because(whyNoAnsible))(
       { kind: "scalar", value: "2026-01-02", time: true, span },
       { kind: "scalar", value: "03:04:05", span },
     ]);
-    await expect(loadInventory(["nan.toml"], { cwd })).rejects.toMatchObject({ code: "bad-inventory" });
+    const odd = await loadInventory(["nan.toml"], { cwd });
+    expect(odd.groups.get("g")?.vars.get("x")).toHaveProperty("node.value", Number.NaN);
   },
 );
 

@@ -2,7 +2,7 @@
  * A Python filter is about to evaluate, and was given text by a way that nobody traced: `map`, `for`, a macro. That text is
  * the author's if some part of the template, or of the variables that it names, comes to the same without any host.
  */
-import { parseData } from "../../../base/json.ts";
+import { parsePythonData } from "../../../base/json.ts";
 import type { Scope } from "../variable.ts";
 import { scalarsIn } from "../written-text.ts";
 import { makersOf } from "./authors-text.ts";
@@ -41,7 +41,7 @@ const mostNotedChars = 4_000_000;
 /** Objects and undefined values are only printed, which uses neither. */
 const dataOf = (json: string): Value =>
   fromPython(
-    parseData(json),
+    parsePythonData(json),
     () => undefined,
     (_, message) => new Undefined({ of: "member", name: "", message }),
   );

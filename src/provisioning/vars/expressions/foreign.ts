@@ -1,6 +1,6 @@
 /** Filters, tests and lookups that are not built in: asked of those who have them. What they give is data. */
 import { ProvisionError } from "../../../base/errors.ts";
-import { type JsonValue, parseData } from "../../../base/json.ts";
+import { type JsonValue, parsePythonData } from "../../../base/json.ts";
 import type { SourceNode } from "../../source/node.ts";
 import type { PluginCall, PluginKind } from "../plugins.ts";
 import { AllVariables } from "./all-variables.ts";
@@ -100,10 +100,10 @@ export function callForeign(
     if (lacked !== undefined) blankText(lacked);
     const said = plugins.call({ ...call, ...sent(on), kind: "object", name: operation, variables: null });
     if ("problem" in said) throw new Fault(`what the filter "${name}" returned failed: ${said.problem}`);
-    return "json" in said ? fromPython(parseData(said.json), operate, lacking) : undefined;
+    return "json" in said ? fromPython(parsePythonData(said.json), operate, lacking) : undefined;
   };
   if (answer.isOfArguments) authorsValuesOf(runtime).noteMade([...args, ...kwargs.values()], answer.json);
-  return fromPython(parseData(answer.json), operate, lacking);
+  return fromPython(parsePythonData(answer.json), operate, lacking);
 }
 
 /** Arguments and options for Python, and who made them. */

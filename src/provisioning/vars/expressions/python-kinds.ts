@@ -65,7 +65,7 @@ function mappingOf(pairs: readonly (readonly [JsonValue, JsonValue])[]): JsonVal
 /** Makes an undefined value. `number`: which of those that the plugin was given, or -1. */
 export type Lacking = (number: number, message: string) => Value;
 
-/** `value` is as `parseData` gives it. */
+/** `value` is as `parsePythonData` gives it. */
 export function fromPython(
   value: Value,
   operate: Operate,

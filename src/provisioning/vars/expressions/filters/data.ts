@@ -2,7 +2,7 @@
 
 import { ProvisionError } from "../../../../base/errors.ts";
 import { decodeHostText, encodeHostText } from "../../../../base/host-text.ts";
-import { parseData } from "../../../../base/json.ts";
+import { parsePythonData } from "../../../../base/json.ts";
 import type { SourceNode } from "../../../source/node.ts";
 import { parseYaml } from "../../../source/parse-yaml.ts";
 import { compileQuery } from "../compile.ts";
@@ -19,7 +19,6 @@ import {
   isList,
   isMapping,
   isNumeric,
-  mappingEntries,
   toNumber,
   Undefined,
   type Value,
@@ -99,28 +98,8 @@ function guarded<T>(what: string, work: () => T, isSecret = (): boolean => false
 const fromJson: Filter = (input, { runtime }) => {
   if (typeof input !== "string") return input;
   const isSecret = (): boolean => (runtime.context.mask?.foundIn(input).length ?? 0) > 0;
-  return guarded("JSON", () => jsonValue(input), isSecret);
+  return guarded("JSON", () => parsePythonData(input), isSecret);
 };
-
-const noNumbers = /"(?:[^"\\]|\\.)*"|NaN|-?Infinity/g;
-/** Unicode has set it aside for such use. */
-const noNumberMark = "\ufdd1";
-
-/** Python writes and reads NaN and Infinity, which JSON has not. */
-function jsonValue(text: string): Value {
-  try {
-    return parseData(text);
-  } catch (error) {
-    if (!(error instanceof SyntaxError && /NaN|Infinity/.test(text))) throw error;
-    const marked = text.replace(noNumbers, (word) => (word[0] === '"' ? word : `"${noNumberMark}${word}"`));
-    return withNoNumbers(parseData(marked));
-  }
-}
-function withNoNumbers(value: Value): Value {
-  if (isList(value)) return value.map(withNoNumbers);
-  if (isMapping(value)) return Dict.of(mappingEntries(value).map(([key, one]) => [key, withNoNumbers(one)]));
-  return typeof value === "string" && value.startsWith(noNumberMark) ? Number(value.slice(1)) : value;
-}
 
 /** Read as playbooks are read, so that yes is true and 010 is 8, and in any depth and size a playbook may have. */
 function yamlValue(text: string): Value {
