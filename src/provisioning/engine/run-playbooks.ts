@@ -21,6 +21,17 @@ export async function runPlaybooks(
 ): Promise<RunSummary> {
   refuseSureMistakes(request);
   const run = createRunState(request, emit, signal);
+  const summary = await runToRecap(run);
+  // Only now that all hosts are done (rule: a defect stays with its host).
+  const defect = defectOf(run);
+  if (defect !== undefined) throw defect.thrown;
+  return summary;
+}
+
+const defectOf = ({ defects }: RunState) => defects.atTurn ?? defects.ahead;
+
+async function runToRecap(run: RunState): Promise<RunSummary> {
+  const { request, signal } = run;
   const startedAt = run.clock.monotonic();
   const listed = run.limited([...run.inventory.hosts.keys()]);
   run.emit({
@@ -82,7 +93,8 @@ function summarize(run: RunState, startedAt: number, stopped: string | undefined
   const kinds = new Set(run.failures.values());
   const ofHosts = kinds.has("unreachable") ? exitCodes.hostUnreachable : exitCodes.hostFailed;
   const ofRun = kinds.size === 0 ? exitCodes.fine : (run.exitCode ?? ofHosts);
-  const exitCode = run.isInterrupted ? exitCodes.interrupted : ofRun;
+  const ofEnd = run.isInterrupted ? exitCodes.interrupted : ofRun;
+  const exitCode = defectOf(run) === undefined ? ofEnd : exitCodes.defect;
   const recap = [...run.hosts()]
     .filter((host) => host.tookPart)
     .map((host) => host.recap(run.machines.roundTripsOf(host.name)));

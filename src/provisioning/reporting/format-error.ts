@@ -1,6 +1,7 @@
 /** The one place where errors become text: place, sentence, source line with a caret, why, fix. */
 import { readFileSync, statSync } from "node:fs";
 import { isAbsolute, relative } from "node:path";
+import { defectHeading, stackOf } from "../../base/defect-text.ts";
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { readBounded } from "../../base/read-bounded.ts";
 import { stripControls } from "../../base/strip-controls.ts";
@@ -23,9 +24,7 @@ const shownLineLimit = 160;
 export function formatAnyError(error: unknown, options: FormatErrorOptions = {}): string {
   const problem = error instanceof ProvisionError ? error : systemProblem(error);
   if (problem !== undefined) return formatError(problem, options);
-  const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
-  const clean = (options.mask ?? same)(stripControls(detail));
-  return `error[defect]\nThis is a defect of provision, not of what you wrote. Please report it with these lines:\n\n${clean}`;
+  return `${defectHeading}\n\n${(options.mask ?? same)(stripControls(stackOf(error)))}`;
 }
 
 /** One error and all that were found with it, parted by empty lines, with a count at the end. */

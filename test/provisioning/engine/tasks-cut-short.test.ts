@@ -146,11 +146,6 @@ describe("check mode", () => {
 });
 
 describe("on its way", () => {
-  test("a defect of a module is no failure of its task: it ends the run", async () => {
-    const modules = { odd: madeUp({ plan: () => JSON.parse("{") }) };
-    await expect(runTasks(["odd: , ignore_errors: true"], { modules })).rejects.toThrow(SyntaxError);
-  });
-
   test("an interrupt ends the wait for a host", async () => {
     const stop = new AbortController();
     const onEvent: World["onEvent"] = ({ type }) => (type === "connect" ? stop.abort() : undefined);

@@ -45,6 +45,8 @@ export class RunState {
   readonly failures = new Map<string, "failed" | "unreachable">();
   /** Where Ansible has another exit code than the failures of the hosts would give. */
   exitCode: number | undefined;
+  /** The first that has failed a task, and the first that was met while looking ahead. */
+  readonly defects: Partial<Record<"atTurn" | "ahead", { readonly thrown: unknown }>> = {};
   /** Results of jobs that ended with their task, by id: they were never started on their host. */
   readonly endedJobs = new Map<string, JsonObject>();
   /** The `cmd` of jobs that nobody waits for, for async_status. It is not left on the host, as it may hold secrets. */

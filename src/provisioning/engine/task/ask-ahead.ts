@@ -3,6 +3,7 @@
  * worked out anew at its turn, so a wrong guess costs a question that nobody uses, and never a wrong result (rule:
  * same question).
  */
+import { withoutMessage } from "../../../base/defect-text.ts";
 import { fileAndLine, ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import type { HostFacts } from "../../host/host-facts.ts";
@@ -29,6 +30,7 @@ import { conditionsOf, keyword } from "../state/statement-context.ts";
 import { type SingleStatement, type Upcoming, upcomingStatements } from "../state/upcoming-statements.ts";
 import { meetsServers } from "./far-reaching-tasks.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
+import { problemOf } from "./outcome-of-error.ts";
 import { actingUserOfTask, moduleContext, prepareTask } from "./prepare-task.ts";
 import { secretsAtStake } from "./secrets-in-questions.ts";
 
@@ -46,7 +48,8 @@ export function questionsAhead(request: LookAhead): readonly QuestionBy[] {
   const { work, machine } = request;
   const { run } = work.play;
   if (!run.request.askAhead || machine.hasJobs || meetsServers(work.task)) return [];
-  return new Search({ play: work.play, host: work.host, machine, acts: request.acts }).behind(request);
+  const from = { play: work.play, host: work.host, machine, acts: request.acts };
+  return unlessDefect(work.play, () => new Search(from).behind(request));
 }
 
 /**
@@ -60,7 +63,18 @@ export function questionsFromStart(
   upcoming: Upcoming | undefined,
 ): readonly QuestionBy[] {
   if (!play.run.request.askAhead || machine.hasJobs) return [];
-  return new Search({ play, host, machine, acts: false }).among(upcoming);
+  return unlessDefect(play, () => new Search({ play, host, machine, acts: false }).among(upcoming));
+}
+
+/** It is a later task's, which fails at its own turn (rule: silent ahead) and may have no_log. */
+function unlessDefect({ run }: PlayState, search: () => readonly QuestionBy[]): readonly QuestionBy[] {
+  try {
+    return search();
+  } catch (error) {
+    if (isForItsTurn(error) || problemOf(error) !== undefined) throw error;
+    run.defects.ahead ??= { thrown: withoutMessage(error) };
+    return [];
+  }
 }
 
 /** What a host is taken for before it has said what it is: else `service` and `package` would cost a round trip. */

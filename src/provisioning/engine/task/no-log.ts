@@ -37,6 +37,7 @@ export function mayHaveNoLog(point: HostPoint, item: JsonObject = {}): boolean {
 
 export const censored = ({
   changed,
+  defect,
   failed,
   failure,
   result,
@@ -49,8 +50,10 @@ export const censored = ({
     ...(failed ? { failed } : {}),
     ...((wouldAct || unsure) && result["skipped"] === true ? { skipped: true } : {}),
   },
-  failure: failure && {
-    message: "failed; the reason is hidden by no_log",
-    fix: "no_log: false on the task, for one run, shows it",
-  },
+  failure:
+    defect ??
+    (failure && {
+      message: "failed; the reason is hidden by no_log",
+      fix: "no_log: false on the task, for one run, shows it",
+    }),
 });

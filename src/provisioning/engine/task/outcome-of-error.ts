@@ -60,9 +60,13 @@ function unsureOutcome(message: string): TaskOutcome {
 export const dependsOn = (names: Iterable<string>): string =>
   `would depend on the result of ${[...names].join(", ")}, which check mode did not make`;
 
+/** Undefined: it is a defect. */
+export const problemOf = (thrown: unknown): ProvisionError | undefined =>
+  thrown instanceof ProvisionError ? thrown : (systemProblem(thrown) ?? tooMuch(thrown));
+
 /** A user's mistake and a lost host are failures of the task. Anything else is a defect, and is thrown on. */
 export function outcomeOfError(thrown: unknown): TaskOutcome {
-  const error = thrown instanceof ProvisionError ? thrown : (systemProblem(thrown) ?? tooMuch(thrown));
+  const error = problemOf(thrown);
   if (error === undefined) throw thrown;
   const failure = { message: error.message, error };
   const outcome = failedOutcome(failure, toldBy(error));

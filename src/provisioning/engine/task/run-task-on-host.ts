@@ -21,6 +21,7 @@ import { conditionsOf, keyword } from "../state/statement-context.ts";
 import { targetsOf } from "./apply-effects.ts";
 import { type CurrentVariables, runItem, variablesWithResult } from "./conditions-and-retries.ts";
 import type { HostTask } from "./host-task-types.ts";
+import { outcomeOfDefect } from "./outcome-of-defect.ts";
 import { outcomeOfError, unsureOutcomeOf } from "./outcome-of-error.ts";
 import { BadSource, wordsOf } from "./registered-msg.ts";
 import {
@@ -38,7 +39,7 @@ export async function runTaskOnHost(work: HostTask): Promise<TaskOutcome> {
   const setsInLoop = task.loop !== undefined && ["set_fact", "include_vars"].includes(task.module);
   const layers = setsInLoop ? sharers.flatMap((host) => [host.setVars, host.includeVars]) : [];
   const before = layers.map((layer) => ({ layer, entries: [...layer] }));
-  const outcome = await runToOutcome(work);
+  const outcome = await runToOutcome(work).catch((thrown: unknown) => outcomeOfDefect(work, thrown));
   for (const { layer, entries } of outcome.failed ? before : []) {
     layer.clear();
     for (const [name, variable] of entries) layer.set(name, variable);

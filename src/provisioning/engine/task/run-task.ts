@@ -257,7 +257,8 @@ class TaskRun {
   ): Promise<boolean> {
     if (outcome.unreachable)
       return this.#asked("ignoreUnreachable", host, items.findLast((item) => item.outcome.unreachable)?.vars);
-    if (!outcome.failed) return false;
+    // Who ignores errors means those that he can foresee.
+    if (!outcome.failed || outcome.defect !== undefined) return false;
     const failed = items.filter((item) => item.outcome.failed);
     try {
       if (failed.length === 0) return await this.#asked("ignoreErrors", host);

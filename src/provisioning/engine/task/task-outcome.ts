@@ -34,6 +34,8 @@ export interface TaskOutcome {
   readonly diffs: readonly ShownDiff[];
   readonly message?: string;
   readonly failure?: ShownFailure;
+  /** It has failed by a defect of ours, and this much may be told of that under no_log. */
+  readonly defect?: ShownFailure;
   /** See ModuleOutcome. */
   readonly lack?: ShownFailure | undefined;
   readonly effects: readonly Effect[];

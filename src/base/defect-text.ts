@@ -1,0 +1,23 @@
+/** What is said of a throw that nobody expected. */
+
+export const defectHeading =
+  "error[defect]\nThis is a defect of provision, not of what you wrote. Please report it with these lines:";
+
+export const stackOf = (thrown: unknown): string =>
+  thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
+
+/** Its kind and the places in our code. The message is left out, as it may quote whatever was worked on. */
+export function withoutMessage(thrown: unknown): Error {
+  const bare = new Error("(its words are hidden: they may quote a task with no_log)");
+  const { name, message, stack = "" } = thrown instanceof Error ? thrown : { name: "Error", message: "" };
+  const at = stack.indexOf(message);
+  const behind =
+    at === -1
+      ? []
+      : stack
+          .slice(at + message.length)
+          .split("\n")
+          .slice(1);
+  bare.stack = [`${name}: ${bare.message}`, ...behind.filter((line) => /^ +at /.test(line))].join("\n");
+  return bare;
+}

@@ -1,0 +1,77 @@
+/** Rule: a defect stays with its host. */
+import { expect, test } from "vitest";
+import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
+import { formatAnyError } from "../../../src/provisioning/reporting/format-error.ts";
+import { madeUp, runTasks } from "../../support/table-hosts.ts";
+
+const defect = new TypeError("cannot read hush\n    at hush");
+const usual = madeUp();
+const onA = <T>(host: string, otherwise: T): T => {
+  if (host === "a") throw defect;
+  return otherwise;
+};
+const modules = {
+  asks: madeUp({ ask: (args, context) => onA(context.host, usual.ask(args, context)) }),
+  plans: madeUp({ plan: (args, state, context) => onA(context.host, usual.plan(args, state, context)) }),
+  tells: madeUp({ result: (_state, _outcome, _args, context) => onA(context.host, {}) }),
+};
+const put = "put: {path: /a}";
+
+async function met(tasks: readonly string[]) {
+  const events: EngineEvent[] = [];
+  const world = { modules, inventory: "a\nb\n", onEvent: (event: EngineEvent) => void events.push(event) };
+  const thrown = await runTasks(tasks, world).then(
+    () => "nothing",
+    (error: unknown) => error,
+  );
+  const ends = events.flatMap((event) =>
+    event.type === "task-host" && event.item === undefined ? event : [],
+  );
+  const of = (host: string) => ends.flatMap((end) => (end.host === host ? end.status : [])).join(" ");
+  const told = ends.find(({ failure }) => failure !== undefined)?.failure?.message;
+  return { thrown, events, told, statuses: [of("a"), of("b")] };
+}
+
+test.each([
+  "asks: {path: /b}",
+  "plans: {path: /b}",
+  "tells: {path: /b}",
+  "plans: {path: /b}, loop: [1, 2]",
+  "plans: {path: /b}, ignore_errors: true",
+  "plans: {path: /b}, failed_when: false",
+])("%s fails on that host alone, and is thrown behind the recap", async (task) => {
+  const { thrown, events, told, statuses } = await met([put, task, "put: {path: /c}"]);
+  expect(statuses).toEqual(["changed failed", "changed changed changed"]);
+  expect(told).toMatch(/^error\[defect\]\n.*Please report.*\nTypeError: cannot read hush/);
+  expect(events.at(-1)).toMatchObject({ type: "run-end", exitCode: 1 });
+  expect(thrown).toBe(defect);
+});
+
+test("an interrupt behind it does not hide it", async () => {
+  const stop = new AbortController();
+  const onEvent = ({ type }: EngineEvent) => (type === "task-end" ? stop.abort() : undefined);
+  const world = { modules, signal: stop.signal, onEvent };
+  await expect(runTasks(["plans: {path: /b}"], world)).rejects.toBe(defect);
+});
+
+test("a rescue runs, and does not hide it", async () => {
+  const { thrown, statuses } = await met([`block: [{plans: {path: /b}}], rescue: [{${put}}]`]);
+  expect([statuses, thrown]).toEqual([["rescued changed", "changed"], defect]);
+});
+
+test("one that is met only while looking ahead fails no task, and is thrown all the same", async () => {
+  const { thrown, statuses } = await met([put, "fail: ", "asks: {path: /b}"]);
+  expect(statuses).toEqual(["changed failed", "changed failed"]);
+  expect(formatAnyError(thrown)).toMatch(/^error\[defect\].*TypeError: \(its words are hidden/s);
+});
+
+test.each([
+  "asks: {path: /b}, no_log: true",
+  "plans: {path: /b}, no_log: true",
+  "plans: {path: /b}, loop: [1], no_log: '{{ item | default(0) == 1 }}'",
+])("%s never shows its words, only where it was", async (task) => {
+  const { thrown, events, told } = await met([put, task]);
+  for (const text of [told, formatAnyError(thrown)])
+    expect(text).toMatch(/^error\[defect\].*TypeError.*\n +at /s);
+  expect(JSON.stringify(events) + formatAnyError(thrown)).not.toContain("hush");
+});
