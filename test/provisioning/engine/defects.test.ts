@@ -1,4 +1,4 @@
-/** Rule: a defect stays with its host. */
+/** A throw that nobody expected (rule: a defect stays with its host). */
 import { expect, test } from "vitest";
 import type { EngineEvent } from "../../../src/provisioning/engine/api/events.ts";
 import { formatAnyError } from "../../../src/provisioning/reporting/format-error.ts";
