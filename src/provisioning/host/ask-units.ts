@@ -136,7 +136,7 @@ function systemdUnit(block: Block, startedByRunlevel: boolean): UnitAnswer {
 
 /** Made of something else than an init script (fstab, a container's file): systemctl neither enables nor disables it. */
 const isMade = ({ UnitFileState, SourcePath = "" }: Block): boolean =>
-  UnitFileState === "generated" && SourcePath !== "" && !SourcePath.includes("/init.d/");
+  UnitFileState === "generated" && !SourcePath.includes("/init.d/");
 
 /** A unit that systemd generated from an init script is enabled when a runlevel starts that script. */
 function enabledState(fileState: string, loadState: string, started: boolean): UnitAnswer["enabled"] {

@@ -118,8 +118,7 @@ export default defineEditor({
   name: "blockinfile",
   summary: "Sees to it that a block of lines, between two markers, is in a file, or not.",
   differences: [
-    "A last line without an end is ended before another is added, so that two lines do not become one.",
-    "Markers are found also in such a last line, and with CR LF, so that no block comes twice.",
+    "Markers are found also in a last line without an end, and with CR LF, so that no block comes twice.",
   ],
   args,
   backupKey: "backup_file",

@@ -52,9 +52,7 @@ const isBlank = (line: string): boolean => /^[ \t]*(?:[#;].*)?\n?$/.test(line);
 
 /** Where the section's lines begin, behind its head, and end. Of heads that follow each other the last one counts. */
 function placeOf(lines: readonly string[], section: string): readonly [number, number] | undefined {
-  const isHead = (line: string): boolean =>
-    section !== "" &&
-    (line.startsWith(`[${section}]`) || /^\[([^\]]*)\]/.exec(line)?.[1]?.trim() === section.trim());
+  const isHead = (line: string): boolean => section !== "" && line.startsWith(`[${section}]`);
   const first = lines.findIndex(isHead);
   if (section !== "" && first < 0) return undefined;
   const next = lines.findIndex((line, index) => index > first && line.startsWith("[") && !isHead(line));
@@ -165,10 +163,6 @@ function placed(inside: readonly string[], given: IniArgs): Changed | undefined 
 export default defineEditor<IniArgs>({
   name: "ini_file",
   summary: "Sets or removes options in an INI file.",
-  differences: [
-    "A last line without an end is ended before another is added, so that two lines do not become one.",
-    "Blanks around a section's name do not count, as in newer versions of community.general: `b ` finds `[b]`.",
-  ],
   args,
   hasOneDiff: true,
   blankDiff: (path) => ({

@@ -12,7 +12,7 @@ import { hostPath } from "../module-kit/host-path.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 import { backupOf, fileAt } from "../module-kit/plan-file.ts";
-import { differsInSource, fstabLine, isMountedAt, optionsAt, removeEntry, setEntry } from "./parts/fstab.ts";
+import { differsInSource, fstabLine, isMountedAt, removeEntry, setEntry } from "./parts/fstab.ts";
 
 const states = [
   "mounted",
@@ -37,7 +37,9 @@ const args = defineArgs(
     dump: text("dump's field.", { default: "0" }),
     passno: text("fsck's field.", { default: "0" }),
     fstab: path("The table.", { default: "/etc/fstab" }),
-    boot: flag("Mount it when the host starts; false adds noauto.", { default: true }),
+    boot: flag("Mount it when the host starts; false adds noauto, unless `defaults` is among the options.", {
+      default: true,
+    }),
     backup: flag("Keep the old table beside the new one.", { default: false }),
   },
   {
@@ -58,11 +60,8 @@ interface MountState {
   readonly table: string;
   readonly stat: PathStat | undefined;
   readonly isMounted: boolean;
-  /** Of ephemeral, which no table tells of: something else is mounted there, and with which options. */
+  /** Of ephemeral, which no table tells of: something else is mounted there. */
   readonly isOtherSource: boolean;
-  readonly options: readonly string[];
-  /** The host's memory, of which a size may be a share. */
-  readonly memoryKb: number;
   readonly folderExists: boolean;
   /** Why its paths cannot be trusted. */
   readonly distrust: string | undefined;
@@ -76,10 +75,17 @@ const withHostPaths = (given: MountArgs, context: ModuleContext): MountArgs => (
 
 const pathOf = (given: MountArgs): string => (given.path === "/" ? "/" : given.path.replace(/\/+$/, ""));
 
-const optionsOf = (given: MountArgs): string => {
-  const options = given.opts ?? "defaults";
-  return given.boot || options.split(",").includes("noauto") ? options : `${options},noauto`;
-};
+const hasOption = ({ opts = "defaults" }: MountArgs, name: string): boolean => opts.split(",").includes(name);
+
+const staysOff = (given: MountArgs): boolean => !given.boot && !hasOption(given, "noauto");
+
+/** As with Ansible, `boot: false` is passed over beside `defaults`, and warned of. */
+function optionsOf(given: MountArgs): string {
+  const { opts = "defaults" } = given;
+  return staysOff(given) && !hasOption(given, "defaults") ? `${opts},noauto` : opts;
+}
+
+const bootWarning = '"boot: false" has no effect beside the option "defaults": write opts: defaults,noauto';
 
 function tableAfter(given: MountArgs, state: MountState): string {
   const path = pathOf(given);
@@ -121,36 +127,6 @@ function remountWords(given: MountArgs, { table }: MountState): readonly string[
   return ["sh", "-c", sh, "sh", path, ...(given.fstab === "/etc/fstab" ? [] : ["-T", given.fstab])];
 }
 
-/** Sizes are rounded to pages. */
-const largestPageKb = 64;
-
-/** The kernel shows neither what only mount reads, nor what is usual, and writes sizes and modes in its own way. */
-function lacksOption(given: MountArgs, { options, memoryKb }: MountState): boolean {
-  const usual = given.fstype === "tmpfs" ? ["mode=1777", "uid=0", "gid=0", `size=${memoryKb / 2}k`] : [];
-  const shownValue = (name: string) =>
-    [...options, ...usual].find((option) => option.startsWith(`${name}=`))?.slice(name.length + 1);
-  const unitsKb: Readonly<Record<string, number>> = {
-    "": 1 / 1024,
-    k: 1,
-    m: 1024,
-    g: 1024 ** 2,
-    "%": memoryKb / 100,
-  };
-  const isShown = (option: string): boolean => {
-    if (/^(defaults|r?bind|loop|(no)?auto|nofail|_netdev|x-.*|)$/.test(option)) return true;
-    if (/^(exec|suid|dev)$/.test(option)) return !options.includes(`no${option}`);
-    if (options.includes(option)) return true;
-    const [, count, unit = ""] = /^size=(\d+)([kmg%]?)$/.exec(option.toLowerCase()) ?? [];
-    if (count !== undefined) {
-      const wantedKb = Number(count) * (unitsKb[unit] ?? 1);
-      return Math.abs(Number.parseFloat(shownValue("size") ?? "") - wantedKb) < largestPageKb;
-    }
-    const [, name, number] = /^(mode|uid|gid)=(\d+)$/.exec(option) ?? [];
-    return name !== undefined && Number(shownValue(name)) === Number(number);
-  };
-  return !optionsOf(given).split(",").every(isShown);
-}
-
 function plan(given: MountArgs, state: MountState): Plan {
   if (state.distrust !== undefined) return refuse(state.distrust);
   const path = pathOf(given);
@@ -162,18 +138,15 @@ function plan(given: MountArgs, state: MountState): Plan {
   const how = [given.fstype ?? "auto", optionsOf(given), given.src ?? ""] as const;
   if (mounts && !state.folderExists) steps.push(makeFolder(path));
   if (mounts && !state.isMounted) run(`mount ${path}`, "mount", "-t", how[0], "-o", how[1], how[2], path);
-  if (given.state === "mounted" && state.isMounted && isWritten) {
+  if (state.isMounted && state.isOtherSource)
+    return refuse(
+      `something else than "${given.src}" is mounted at "${path}"`,
+      'put a task with "state: unmounted" before this one',
+    );
+  // No table tells with which options an ephemeral one was mounted: it is mounted anew each time, as with Ansible.
+  if (mounts && state.isMounted && (isWritten || given.state === "ephemeral")) {
     const changes = differsInSource(state.table, after, { path }) ? "source" : "options";
     run(`mount ${path} anew`, "sh", "-c", anewSh, "sh", ...how, changes, path);
-  }
-  if (given.state === "ephemeral" && state.isMounted) {
-    if (state.isOtherSource)
-      return refuse(
-        `something else than "${given.src}" is mounted at "${path}"`,
-        'put a task with "state: unmounted" before this one',
-      );
-    if (lacksOption(given, state))
-      run(`mount ${path} anew`, "mount", "-t", how[0], "-o", `remount,${how[1]}`, how[2], path);
   }
   // After the mount: what cannot be mounted would keep the host from starting.
   if (isWritten) {
@@ -193,9 +166,8 @@ function plan(given: MountArgs, state: MountState): Plan {
   return { steps, diffs: isWritten ? [{ path: given.fstab, before: state.table, after }] : [] };
 }
 
-/** Prints the host's memory, and "other" when what is mounted at $2 is not $1, be that a device, a folder that is bound, or an image. */
-const sourceSh = `grep MemTotal /proc/meminfo
-[ "$1" -ef "$2" ] || findmnt -S "$1" -M "$2" >/dev/null && exit
+/** Prints "other" when what is mounted at $2 is not $1, be that a device, a folder that is bound, or an image. */
+const sourceSh = `[ "$1" -ef "$2" ] || findmnt -S "$1" -M "$2" >/dev/null && exit
 now=$(findmnt -no SOURCE -M "$2" | tail -n 1)
 case $now in ''|"\${1%/}") ;; *) [ "$1" -ef "$(cat "/sys/block/\${now#/dev/}/loop/backing_file")" ] || echo other;; esac 2>/dev/null`;
 
@@ -222,8 +194,6 @@ const read = (
   distrust: mounts.code === 7 ? textOf(mounts.stdout).trim() : table.distrust,
   isMounted: [pathOf(given), ...linesSaid(real)].some((path) => isMountedAt(textOf(mounts.stdout), path)),
   isOtherSource: source !== undefined && linesSaid(source).includes("other"),
-  memoryKb: Number(/MemTotal:\s*(\d+)/.exec(source === undefined ? "" : textOf(source.stdout))?.[1]),
-  options: optionsAt(textOf(mounts.stdout), linesSaid(real)[0] ?? pathOf(given)),
 });
 
 const result = (given: MountArgs, backupFile: string) => ({
@@ -232,21 +202,18 @@ const result = (given: MountArgs, backupFile: string) => ({
   opts: optionsOf(given),
   dump: given.dump,
   passno: given.passno,
-  boot: given.boot ? "yes" : "no",
+  boot: staysOff(given) ? "no" : "yes",
   backup_file: backupFile,
   src: given.src,
   fstype: given.fstype,
+  warnings: staysOff(given) && hasOption(given, "defaults") ? [bootWarning] : undefined,
 });
 
 export default defineModule({
   kind: "host",
   name: "mount",
   summary: "Mounts a file system, now and at every start.",
-  differences: [
-    "`mounted` with another source unmounts the old one first, which else would stay mounted.",
-    "`ephemeral` is ok once it is right. There it mounts anew each time.",
-    "`boot: false` adds `noauto` to `defaults` too. There it is passed over, and the host mounts it at its start.",
-  ],
+  differences: ["`mounted` with another source unmounts the old one first, which else would stay mounted."],
   args,
   example:
     "- name: the disk for the data\n  mount: {path: /data, src: LABEL=data, fstype: ext4, opts: noatime, state: mounted}\n",

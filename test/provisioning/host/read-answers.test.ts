@@ -23,7 +23,7 @@ describe("units under systemd", () => {
   const systemd = [
     "Id=haproxy.service\nNames=haproxy.service\nLoadState=loaded\nActiveState=active\nUnitFileState=enabled\nExecStart={ path=/x ; argv[]=/x -a=b }\n",
     "Id=mariadb.service\nNames=mariadb.service mysql.service\nLoadState=loaded\nActiveState=failed\nUnitFileState=disabled\n",
-    "Id=old.service\nNames=old.service\nLoadState=loaded\nActiveState=inactive\nUnitFileState=generated\n",
+    "Id=old.service\nNames=old.service\nLoadState=loaded\nActiveState=inactive\nUnitFileState=generated\nSourcePath=/etc/init.d/old\n",
     "Id=off.service\nNames=off.service\nLoadState=masked\nActiveState=inactive\nUnitFileState=masked\n",
     "Id=nope.service\nNames=nope.service\nLoadState=not-found\nActiveState=inactive\nUnitFileState=\n",
     "Id=apt.timer\nNames=apt.timer\nLoadState=loaded\nActiveState=active\nUnitFileState=static\n",
@@ -71,6 +71,7 @@ describe("units under systemd", () => {
 
   test.each([
     ["UnitFileState=generated\nSourcePath=/etc/init.d/a", "disabled"],
+    ["UnitFileState=generated\nSourcePath=", "static"],
     ["UnitFileState=enabled-runtime\nSourcePath=/etc/fstab", "enabled"],
     ["UnitFileState=linked", "disabled"],
     ["LoadState=masked", "masked"],

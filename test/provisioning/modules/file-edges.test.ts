@@ -34,7 +34,7 @@ test.each<[JsonObject, string, string | undefined]>([
   [{ section: "b", state: "absent" }, "top=1 [a] x=1 [b] y=1 [c] z=1", "top=1 [a] x=1 [c] z=1"],
   [{ section: "a", state: "absent" }, "[a] x=1 [b] y=1", "[b] y=1"],
   [{ option: "k", value: "v" }, "[a] k=1", "k=v [a] k=1"],
-  [{ section: "a", option: "k", value: "v" }, "[\ta\t] k=1", "[\ta\t] k=v"],
+  [{ section: "a", option: "k", value: "v" }, "[\ta\t] k=1", "[\ta\t] k=1 [a] k=v"],
   [{ section: "a", option: "k", values: ["1", "2"] }, "[a] k=2 k=1", undefined],
   [{ section: "a", option: "k", value: "1", allow_no_value: true }, "[a] k=1", undefined],
 ])("ini_file with %j makes of %j: %j", async (args, before, after) => {

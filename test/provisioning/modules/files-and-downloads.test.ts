@@ -28,7 +28,12 @@ test.each<[string, JsonObject, string, string]>([
     "y = [a]\n[b]\nx = 1\n[a]\ny = [1]\nx = 2\n",
     "y = [a]\n[b]\nx = 1\n[a]\ny = [1]\nx = 3\n",
   ],
-  ["blanks in a head mean nothing", { section: "a ", value: 3 }, "[ a] ; c\nx = 1\n", "[ a] ; c\nx = 3\n"],
+  [
+    "blanks in a head count",
+    { section: "a ", value: 3 },
+    "[ a]\nx = 1\n[a ] ; c\nx = 1\n",
+    "[ a]\nx = 1\n[a ] ; c\nx = 3\n",
+  ],
   [
     "of two sections the first counts",
     { value: 3 },

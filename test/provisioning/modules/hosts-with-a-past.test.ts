@@ -44,24 +44,14 @@ test.each<[string, JsonObject, Answers, string[]]>([
     {},
     ["iptables -w 5 -t filter -I C -j DROP"],
   ],
-  ["mount", { ...ephemeral, opts: "mode=1777,uid=0,size=50%" }, mounted("rw", "MemTotal: 8000 kB\n"), []],
-  ["mount", { ...ephemeral, opts: "size=33%" }, mounted("rw,size=2644k", "MemTotal: 8004 kB\n"), []],
-  [
-    "mount",
-    { ...ephemeral, opts: "mode=1777" },
-    mounted("rw,mode=755"),
-    ["mount -t tmpfs -o remount,mode=1777 tmpfs /m"],
-  ],
-  ["mount", { ...ephemeral, opts: "size=1m,exec" }, mounted("rw,size=1024k"), []],
-  [
-    "mount",
-    { ...ephemeral, opts: "size=2m" },
-    mounted("rw,size=1024k"),
-    ["mount -t tmpfs -o remount,size=2m tmpfs /m"],
-  ],
 ])("%s with %j on %j", async (name, args, answers, commands) => {
   const done = await planned(name, args, answers);
   expect([done.plan.fail, done.commands]).toEqual([undefined, commands]);
+});
+
+test("an ephemeral mount is mounted anew each time", async () => {
+  const { commands } = await planned("mount", { ...ephemeral, opts: "size=1m" }, mounted("rw,size=1024k"));
+  expect(commands).toEqual([expect.stringMatching(/ tmpfs size=1m tmpfs options \/m$/)]);
 });
 
 test("an ephemeral mount does not take another for its own", async () => {

@@ -288,7 +288,7 @@ describe("mount", () => {
     [{ state: "absent_from_fstab" }, line, ['write /etc/fstab ""']],
     [{ state: "remounted" }, line, [`sh -c 'mount "$@" -o remount || { umount "$1" && mount "$@"; }' sh /m`]],
     [{ state: "remounted", opts: "ro" }, line, ["mount -o remount,ro /m"]],
-    [{ ...entry, state: "ephemeral" }, line, []],
+    [{ ...entry, state: "ephemeral" }, line, [expect.stringMatching(/ ext4 defaults \/dev\/a options \/m$/)]],
   ])("%j while %j is mounted", async (args, mounts, steps) => {
     expect(await stepsOf("mount", { path: "/m", ...args }, host(line, mounts))).toEqual(steps);
   });

@@ -72,10 +72,3 @@ export function removeEntry(table: string, key: EntryKey): string {
 
 export const isMountedAt = (mounts: string, path: string): boolean =>
   tableLines(mounts).some((line) => unescaped(line.split(" ")[1] ?? "") === path);
-
-/** Of what was mounted there last. */
-export const optionsAt = (mounts: string, path: string): readonly string[] =>
-  tableLines(mounts)
-    .map(fieldsOf)
-    .findLast(([, place = ""]) => unescaped(place) === path)?.[3]
-    ?.split(",") ?? [];
