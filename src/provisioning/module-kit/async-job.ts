@@ -1,10 +1,12 @@
 /**
  * Jobs that go on when their task is done (async with poll: 0): a folder each below ansible_async_dir, in which the
- * job leaves its output and, last of all, its exit code. The engine starts them; async_status looks at them.
+ * keeper (job-keeper.ts) leaves its output and exit code. The engine starts them; async_status looks at them.
  */
 import type { JsonValue } from "../../base/json.ts";
+import { shellQuote } from "../../base/shell-quote.ts";
 import { safeReadsSh, vetSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
+import { keeperSh, lifeSeconds } from "./job-keeper.ts";
 
 /** Where the folders of jobs lie; ~ is the home of the user who acts. */
 export const jobsFolder = (variable: (name: string) => JsonValue | undefined): string =>
@@ -23,30 +25,21 @@ export const enterSh = `{ own=\${PWD%/}/$2; cd -P "./$2" 2>/dev/null && [ "$PWD"
 
 /**
  * $3 seconds, $4 the script, which reads what the step is given. The folder is only the user's: output may hold secrets.
- * Its name is what is printed.
+ * Its name is what is printed. The second setsid leads a group, and so forks: unlike `&`, that leaves no signal ignored.
  */
 const startSh = `mask=$(umask) from=$PWD; ${makeJobsSh}
 reach "$jobs/." use; umask 077; mkdir "./$2" || exit 1; ${enterSh} || fail "$jobs/$2 was changed meanwhile"
-printf %s "$jobs/$2"
-exec 3<&0
-(
-  trap '' HUP; exec </dev/null >stdout 2>stderr
-  now() { date '+%Y-%m-%d %H:%M:%S.%N' >"$1"; }; now start
-  # A group of its own, so that its time limit ends all that it has started.
-  alone=; command -v setsid >/dev/null && alone=setsid
-  (cd -- "$from" 2>/dev/null || cd /; exec $alone sh -c "umask $mask; $4") <&3 3<&- & p=$!; exec 3<&-
-  # Who ends its time limit ends the sleep, too. The line comes first: the job's end ends who writes it.
-  ( trap 'kill "$s"; exit' TERM; sleep "$3" & s=$!; wait "$s"; echo "ended after $3 s, which is its time limit" >&4; kill -- "-$p" || kill "$p" ) 4>&2 2>/dev/null & w=$!
-  wait "$p"; c=$?; now end; kill "$w" 2>/dev/null; echo "$c" >rc.new && mv -f -- rc.new rc
-) >/dev/null 2>&1 </dev/null &
-# Who waits for the job is there from now on until its exit code is.
-echo "$!" >pid
-exit 0`;
+date '+%Y-%m-%d %H:%M:%S.%N' >start
+detach() { if command -v setsid >/dev/null; then setsid setsid "$@" <&3 3<&-; else trap '' HUP; "$@" <&3 3<&- & fi; }
+{ : "$(printf %s "$4" 3<&- | detach sh -c ${shellQuote(keeperSh)} sh "$3" '' "$from" "$mask" "\${_P-$PATH}" 4<&0 2>/dev/null)"; } 3<&0
+[ -f stderr ] || fail "no named pipe can be made in $jobs/$2: set ansible_async_dir to a folder on another file system"
+printf %s "$jobs/$2"`;
 
 export interface AsyncJob {
   readonly folder: string;
   readonly jobId: string;
   readonly script: string;
+  /** The task's `async`. */
   readonly timeoutSeconds: number;
   readonly stdin: Uint8Array | undefined;
 }
@@ -57,7 +50,7 @@ export const isJobId = (jobId: string): boolean => /^[\w.-]{1,100}$/.test(jobId)
 export const startJob = ({ folder, jobId, script, timeoutSeconds, stdin }: AsyncJob): Step => ({
   do: "run",
   why: `start job ${jobId}`,
-  argv: ["sh", "-c", startSh, "sh", folder, jobId, String(timeoutSeconds), script],
+  argv: ["sh", "-c", startSh, "sh", folder, jobId, String(lifeSeconds(timeoutSeconds)), script],
   stdin,
   taskPath: "within",
 });

@@ -1,38 +1,22 @@
 /**
- * The sh by which a step of a task with `async` outlives its connection. It runs in a session of its own, under a keeper
- * that holds its time limit and notes its output and exit code in a folder among those of jobs. What the connection's
- * shell runs only waits for that, and may be sent again: it then waits for the same step.
+ * The sh by which a step of a task with `async` outlives its connection. It runs in a session of its own, under the keeper
+ * (job-keeper.ts), in a folder among those of jobs. What the connection's shell runs only waits for that, and may be
+ * sent again: it then waits for the same step.
  */
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import { enterSh, jobsSh, makeJobsSh } from "./async-job.ts";
+import { keeperSh, stopSh } from "./job-keeper.ts";
 
 /** The steps of one message. */
 export interface LastingSteps {
   /** Where the folders of jobs lie, as it is written. */
   readonly folder: string;
   readonly name: string;
+  /** Then a step is ended. */
   readonly seconds: number;
+  /** One that takes longer counts as late, even if it comes to its end. */
+  readonly lateSeconds: number;
 }
-
-/** In a step's folder: ends it with all that it has started. They may clear up for half a second. */
-const stopSh = `stop() { : >late; [ -s group ] && read -r group <group && kill -TERM -$group || return
-for t in 1 2 3 4 5; do kill -0 -$group || return; sleep 0.1; done; kill -KILL -$group; }`;
-
-/** $1 folder, $2 umask and $3 PATH of the step, whose script comes on descriptor 4, as it may hold secrets. */
-const beginSh = `echo $$ >group && [ ! -e late ] || exit; cd -- "$1" 2>/dev/null || cd /; umask "$2"; _P=$3; set --; eval "exec 4<&-; $(cat <&4)"`;
-
-/**
- * $1 seconds, then what beginSh takes. Output goes through pipes: `>/dev/stderr` would empty a file. A daemon that still
- * holds them is waited for a second, and keeps its readers. USR1 ends the timers, which are all else in the keeper's
- * group. Neither the keeper nor the step is started by `&`, after which INT and QUIT would stay ignored.
- */
-const keeperSh = `${stopSh}
-echo $$ >pid && mkfifo out err || exit; trap '' USR1
-cat >stdout <out 4<&- & _out=$!; cat >stderr <err 4<&- & _err=$!; trap : USR1
-(sleep "$1"; stop) 4<&- & shift
-(exec setsid sh -c ${shellQuote(beginSh)} sh "$@" >out 2>err); code=$?
-if [ -e late ]; then code=late; stop; fi; kill -USR1 -$$
-(sleep 1; kill -USR1 $$) & wait $_out $_err; echo $code >rc.new && mv -f rc.new rc; kill -USR1 -$$`;
 
 /** In a step's folder. A process id alone may be another's after a restart of the host. */
 const livesSh = `lives() { [ -s pid ] && read -r keeper <pid && [ "/proc/$keeper/cwd" -ef . ]; }`;
@@ -43,8 +27,8 @@ export const goneWords = (name: string): string => `\nprovision: job ${name} was
 
 /**
  * $1 the folder of jobs, $2 the name, $3 the step's number, $4 seconds, $5 not empty if this was sent before, $6 and $7 the
- * last words. Whoever makes the step's folder starts it. After a restart of the host none is started: its folder may have
- * been lost with it. Where it cannot be detached, it runs as any other step.
+ * last words, $8 the seconds until it is late. Whoever makes the step's folder starts it. After a restart of the host none
+ * is started: its folder may have been lost with it. Where it cannot be detached, it runs as any other step.
  */
 const waitSh = `mask=$(umask) from=$PWD words=$7; ${makeJobsSh}
 ${livesSh}
@@ -54,18 +38,18 @@ boot=$(cat /proc/sys/kernel/random/boot_id 2>/dev/null); [ -n "$5" ] || echo "at
 if [ ! -d "$3" ] && [ "$(cat boot)" = "at $boot" ] && mkdir "$3"; then
   if [ ! -d /proc/self/cwd ] || ! command -v setsid >/dev/null; then umask "$mask"; cd -- "$from"; set --; eval "$_script"; exit; fi
   cd "./$3" || exit
-  { printf %s "$_script" 3<&- | setsid sh -c ${shellQuote(keeperSh)} sh "$4" "$from" "$mask" "$_P" 4<&0 <&3 3<&-; } 3<&0 >/dev/null 2>&1
+  { printf %s "$_script" 3<&- | setsid sh -c ${shellQuote(keeperSh)} sh "$4" "$8" "$from" "$mask" "$_P" 4<&0 <&3 3<&-; } 3<&0 >/dev/null 2>&1
 else cd "./$3" 2>/dev/null || unknown; fi
 while [ ! -f rc ] && lives; do sleep 0.2 2>/dev/null || sleep 1; done
 [ -s rc ] && read -r code <rc || { rm -f ../boot; unknown; }
 cat stdout; cat stderr >&2; [ "$code" = late ] || exit "$code"; printf %s "$6" >&2; exit 143`;
 
 export function lastingStepSh(
-  { folder, name, seconds }: LastingSteps,
+  { folder, name, seconds, lateSeconds }: LastingSteps,
   step: { readonly script: string; readonly number: number; readonly wasSent: boolean },
 ): string {
   const words = [folder, name, String(step.number), String(seconds), step.wasSent ? "again" : ""];
-  return `_script=${shellQuote(step.script)}; set -- ${shellWords([...words, lateWords(name), goneWords(name)])}\n${waitSh}`;
+  return `_script=${shellQuote(step.script)}; set -- ${shellWords([...words, lateWords(name), goneWords(name), String(lateSeconds)])}\n${waitSh}`;
 }
 
 /** Ends the step that still runs, and removes what all have left. */

@@ -10,6 +10,8 @@ import { runTimes } from "../module-kit/run-times.ts";
 
 interface JobState {
   readonly status: "unknown" | "runs" | "lost" | "ended";
+  /** It was ended at its time limit. */
+  readonly isLate?: boolean;
   readonly folder: string;
   readonly code: number;
   readonly stdout: string;
@@ -32,6 +34,10 @@ function read(answer: ScriptAnswer): JobState {
   };
   if (!said.has("code")) return { ...job, status: said.has("runs") ? "runs" : "lost", code: 0 };
   const clock = { start: said.one("start"), end: said.one("end") };
+  if (said.one("code") === "late") {
+    const stderr = `${job.stderr.replace(/[^\n]$/, "$&\n")}ended at its time limit`;
+    return { ...job, stderr, status: "ended", isLate: true, code: 143, clock };
+  }
   return { ...job, status: "ended", code: Number(said.one("code")), clock };
 }
 
@@ -73,6 +79,7 @@ export default defineModule({
       return { steps: [{ do: "run", why: `remove job ${jid}`, argv }], diffs: [], unchanged: true };
     }
     if (state.status === "lost") return refuse(`job "${jid}" was ended from outside`);
+    if (state.isLate) return refuse(told(`job "${jid}" was ended at its time limit`, "Timeout exceeded"));
     const isBad = state.status === "ended" && state.code !== 0;
     return isBad
       ? refuse(told(`job "${jid}" ended with exit code ${state.code}`, "non-zero return code"))
@@ -87,7 +94,7 @@ export default defineModule({
       results_file: folder,
       started: 1,
       finished: state.status === "runs" ? 0 : 1,
-      ...(state.status === "ended" ? { changed: true } : {}),
+      ...(state.status === "ended" && !state.isLate ? { changed: true } : {}),
       ...(state.status === "ended"
         ? { ...outputResult(withoutEmptyEnds(state)), ...runTimes(state.clock) }
         : noOutput),

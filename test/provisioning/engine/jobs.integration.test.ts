@@ -61,7 +61,7 @@ describe("jobs", () => {
   });
 
   test("a job that has ended leaves no process that waits for its time limit", async () => {
-    const seconds = 1_000_000_000 + process.pid;
+    const seconds = 1_000_000_000 + 5 * process.pid;
     const ran = await run(`    - {name: start, shell: "sleep 0.3", async: ${seconds}, poll: 0, register: job}
     - name: wait
       async_status: {jid: "{{ job.ansible_job_id }}"}
@@ -71,7 +71,7 @@ describe("jobs", () => {
       delay: 0.1
 `);
     expect(outcomes(ran).at(-1)).toBe("wait a changed");
-    await expect.poll(() => spawnSync("pgrep", ["-fx", `sleep ${seconds}`]).status).toBe(1);
+    await expect.poll(() => spawnSync("pgrep", ["-fx", `sleep ${seconds + 5}`]).status).toBe(1);
   });
 
   test("a job that is only just starting runs, and was not ended", () => {
@@ -133,5 +133,5 @@ test("a job that its time limit has ended says so, behind what it said itself", 
     - {async_status: {jid: "{{ job.ansible_job_id }}"}, register: r, until: r.finished, retries: 30, delay: 1, failed_when: false, vars: *in}
     - debug: {msg: "{{ r.stderr_lines[:2] | join(', ') }}"}
 `);
-  expect(shown(ran)[0]).toMatch(/: own, ended after 1 s, which is its time limit$/);
+  expect(shown(ran)[0]).toMatch(/: own, ended at its time limit$/);
 });

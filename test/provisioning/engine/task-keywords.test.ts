@@ -452,7 +452,7 @@ describe("async", () => {
     const task = "shell: {cmd: do-it, stdin: text}, async: 7, poll: 0, vars: {ansible_async_dir: /own}";
     const ran = await runTasks([task, "theirs: {path: /a, run: [x]}, async: 7, poll: 0, register: r"]);
     const [shell, theirs] = ran.messages.filter(({ steps }) => steps.length > 0);
-    const argv = ["sh", "-c", expect.any(String), "sh", "/own", id, "7", expect.stringContaining("do-it")];
+    const argv = ["sh", "-c", expect.any(String), "sh", "/own", id, "15", expect.stringContaining("do-it")];
     expect(shell?.steps).toMatchObject([{ argv }]);
     const [step] = shell?.steps ?? [];
     expect([step?.do === "run" && Buffer.from(step.stdin ?? []).toString(), theirs?.own]).toEqual([

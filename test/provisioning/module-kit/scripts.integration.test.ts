@@ -59,22 +59,42 @@ describe("a job", () => {
     expect([sh(removeJobSh, job.folder, "j1").code, host.list(`${folder}/..`)]).toEqual([0, []]);
   });
 
-  test("is ended at its time limit", async () => {
+  test("is ended at its time limit, even if it ignores TERM", async () => {
     sh("mkfifo begun never");
-    host.standIn("sleep", 'read -r line <"$HOME/../begun"; echo "$1" >"$HOME/limit"');
-    host.act(startJob({ ...job, script: "echo >begun; read -r line <never" }));
+    host.standIn(
+      "sleep",
+      '[ "$1" -gt 1 ] || exit 0; read -r line <"$HOME/../begun"; echo "$1" >"$HOME/limit"',
+    );
+    host.act(startJob({ ...job, script: "trap '' TERM; echo >begun; read -r line <never" }));
     await ended();
     expect(["limit", "my jobs/all/j1/rc"].map((name) => host.read(`home/${name}`))).toEqual([
-      "60\n",
-      "143\n",
+      "65\n",
+      "late\n",
     ]);
   });
 
-  test("leads a group of its own, and outlives a hang-up", async () => {
-    const script = 'kill -HUP $$; read -r a b c d group e </proc/self/stat; [ "$group" = $$ ] && exit 3';
+  test("leads a session of its own, which no hang-up reaches, and ignores no more signals than a command", async () => {
+    const signals = "grep SigIgn /proc/self/status";
+    const script = `${signals}; read -r a b c d group session e </proc/self/stat; [ "$group $session" = "$$ $$" ] && exit 3`;
     host.act(startJob({ ...job, script }));
     await ended();
-    expect(host.read("home/my jobs/all/j1/rc")).toBe("3\n");
+    expect(["rc", "stdout"].map((name) => host.read(`home/my jobs/all/j1/${name}`))).toEqual([
+      "3\n",
+      sh(signals).stdout,
+    ]);
+  });
+
+  test("keeps what it has printed when it opens its outputs anew", async () => {
+    host.act(startJob({ ...job, script: "echo 1; echo 2 >/dev/stdout; echo 3 >&2; echo 4 >/dev/stderr" }));
+    await ended();
+    expect(sh(jobStatusSh, job.folder, "j1").stdout).toMatch(/\n\n1\n2\n3\n4\n$/);
+  });
+
+  test("runs also on a host without setsid", async () => {
+    host = madeUpHost({ tools: tools.replace(" setsid", "") });
+    host.act(startJob({ ...job, timeoutSeconds: 1, script: "cat; exit 3", stdin: bytesOf("in") }));
+    await ended();
+    expect(sh(jobStatusSh, job.folder, "j1").stdout).toMatch(/\ncode 3\n.*\n\nin$/s);
   });
 
   test("without a code runs while its process does, is lost after a second look, and is removed alone", () => {

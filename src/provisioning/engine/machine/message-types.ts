@@ -38,6 +38,8 @@ export interface Message {
 
 export interface MessageJob {
   readonly jobId: string;
+  /** A step that takes longer has failed, though it goes on until its timeout. */
+  readonly lateSeconds: number;
   /** Where the folders of jobs lie, as it is written. */
   readonly folder: string;
   /** Before each try to connect again. False: the run is interrupted. */

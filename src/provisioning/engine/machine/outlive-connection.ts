@@ -33,6 +33,7 @@ export async function outliveConnection(request: JobMessage): Promise<readonly F
     folder: job.folder,
     name: `${job.jobId}.${newNonce()}`,
     seconds: message.stepTimeoutMs / 1000,
+    lateSeconds: job.lateSeconds,
   };
   const heard = await untilHeard(request, steps);
   // Only now is it sure that the results have arrived. A folder that stays is no reason to fail a task that is done.

@@ -2,6 +2,7 @@
 import { compact } from "../../../base/compact.ts";
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import { usualPollSeconds } from "../../module-kit/job-keeper.ts";
 import type { Condition, Task } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { nodeToPython } from "../../vars/expressions/python-kinds.ts";
@@ -70,8 +71,6 @@ function searched(named: readonly string[]): string[] {
   const hasCore = named.includes("ansible.builtin");
   return [...new Set(hasCore ? named : [...named, "ansible.legacy"])];
 }
-
-const usualPollSeconds = 15;
 
 function contextOf(work: HostTask, prepared: PreparedTask, variables: TaskVariables): JsonObject {
   const { check, diff, noLog, become, target } = prepared;

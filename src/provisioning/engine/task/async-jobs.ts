@@ -10,6 +10,7 @@ import { compileStep } from "../../host/compile-step.ts";
 import type { Step } from "../../host/step.ts";
 import { textOf } from "../../module-kit/answers.ts";
 import { jobsFolder, makeJobsFolder, noOutput, startJob } from "../../module-kit/async-job.ts";
+import { lastPollSeconds, lifeSeconds, usualPollSeconds } from "../../module-kit/job-keeper.ts";
 import type { Module } from "../../module-kit/module.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
@@ -25,6 +26,8 @@ export interface TaskJob {
   /** Where jobs leave their results, as it is written. */
   readonly folder: string;
   readonly seconds: number;
+  /** A job that takes longer has failed. */
+  readonly lateSeconds: number;
   /** poll: 0. Nobody waits for it. */
   readonly isForgotten: boolean;
   /** It goes on when its task is done. */
@@ -38,7 +41,7 @@ export function jobOf({ task, play }: TaskPoint, variables: TaskVariables): Task
   if (!(seconds > 0)) return undefined;
   const module = play.run.module(task.module);
   const isForeign = module.judgesItself === true;
-  const poll = task.poll === undefined ? 1 : Number(variables.value(task.poll));
+  const poll = task.poll === undefined ? usualPollSeconds : Number(variables.value(task.poll));
   const gathersNow = module.name === "setup" && poll !== 0;
   // An action plugin says itself whether it can, and which of its modules is the job.
   const staysHere = module.kind === "controller" && !isForeign && !gathersNow;
@@ -52,6 +55,7 @@ export function jobOf({ task, play }: TaskPoint, variables: TaskVariables): Task
     jobId,
     folder,
     seconds,
+    lateSeconds: poll > 0 ? lastPollSeconds(seconds, poll) : lifeSeconds(seconds),
     isForgotten,
     isDetached,
     startWith(steps) {

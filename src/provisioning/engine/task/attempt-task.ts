@@ -3,6 +3,7 @@
 import { fileAndLine, ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { doubtsOf } from "../../module-kit/argument-doubts.ts";
+import { lifeSeconds } from "../../module-kit/job-keeper.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
 import { isAssertionInBraces } from "../../vars/written-text.ts";
 import { limits } from "../api/run-limits.ts";
@@ -181,7 +182,8 @@ async function runOnMachine(
   const module = prepared.module as Module<unknown, unknown>;
   const isDetached = job?.isDetached === true;
   const { startsOn, timeoutMs } = prepared;
-  const stepTimeoutMs = job === undefined ? (timeoutMs ?? limits.stepTimeoutMs) : job.seconds * 1000;
+  const stepTimeoutMs =
+    job === undefined ? (timeoutMs ?? limits.stepTimeoutMs) : lifeSeconds(job.seconds) * 1000;
   const messages = new HostMessages({
     work,
     machine,
@@ -221,7 +223,7 @@ async function runOnMachine(
   const ended = isDetached
     ? ran
     : ran.timedOut && ran.failed
-      ? outOfTime(ran, work.task.action, stepTimeoutMs / 1000, job !== undefined)
+      ? outOfTime(ran, work.task.action, job?.seconds ?? stepTimeoutMs / 1000, job !== undefined)
       : module.judgesItself === true
         ? asItSays(ran, isPretending(prepared))
         : withCommand(work.play, withAnswer(ran, prepared));

@@ -144,7 +144,7 @@ export class HostMessages implements ModuleHost {
       await run.pause(ms);
       return !run.isInterrupted;
     };
-    return { jobId: job.jobId, folder: job.folder, waitForHost };
+    return { jobId: job.jobId, folder: job.folder, lateSeconds: job.lateSeconds, waitForHost };
   }
 
   #questionsAhead(own: readonly Question[], acts: boolean, bulk: NotifyingBulk | undefined) {
