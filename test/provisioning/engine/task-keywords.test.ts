@@ -423,7 +423,7 @@ describe("async", () => {
   ])("%s takes the steps %j", async (task, steps, result) => {
     const ran = await runTasks([task], { fares });
     expect([ran.acts, endings(ran)[0]?.result]).toEqual([[steps], result]);
-    expect(ran.messages.at(-1)).toMatchObject({ stepTimeoutMs: 5000, deadline: undefined });
+    expect(ran.messages.at(-1)).toMatchObject({ stepTimeoutMs: 10_000, deadline: undefined });
   });
 
   test.each([
