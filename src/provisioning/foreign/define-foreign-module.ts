@@ -73,7 +73,9 @@ export function defineForeignModule(found: FoundModule, builtIn?: AnyModule): An
       const bring = host.hasArchive ? [] : bringArchive(host.folder, archive.name, archive.bytes());
       const src = broughtSource(args, host.folder, context);
       if (src !== undefined && "refused" in src) return refuse(src);
-      const told = { ...args, ...src?.args, ...internals(found.name, version, temp || host.folder, context) };
+      const inner = internals(found.name, version, temp || host.folder, context);
+      // Ours write no arguments to the host's syslog, where the token in a header would stand in clear.
+      const told = { ...args, ...src?.args, ...inner, ...(builtIn && { _ansible_no_log: true }) };
       const run = {
         do: "run",
         why: `run ${found.name}`,

@@ -523,6 +523,27 @@ describe("async", () => {
     expect([ran.acts.length, statuses(ran)]).toEqual([1, "unreachable"]);
   });
 
+  test("a module that may take long is left to Ansible's, or the run says that it is waited for", async () => {
+    const ours = { systemd: madeUp({ name: "systemd" }) };
+    const modules = { ...ours, "ansibles.systemd": madeUp({ judgesItself: true }) };
+    const task = "systemd: , async: 5, poll: 0";
+    const [handed, waited] = [await runTasks([task], { modules }), await runTasks([task], { modules: ours })];
+    expect([handed.acts, warnings(handed)]).toEqual([[`start job ${id}m`], []]);
+    expect([waited.acts, warnings(waited)]).toEqual([
+      [`${folder}, true`],
+      [expect.stringContaining("apt-get install ansible")],
+    ]);
+  });
+
+  test("one of ours that cuts the connection has started, and only async_status fails", async () => {
+    const tasks = ["act: , async: 5, poll: 0", `async_status: {jid: ${id}}`];
+    const ran = await runTasks(tasks, { losses: { 0: "unanswered" } });
+    expect([statuses(ran), warnings(ran)]).toEqual([
+      "changed failed",
+      [expect.stringContaining("nobody knows how far it came")],
+    ]);
+  });
+
   test("of 0 seconds makes no job", async () => {
     expect((await first(["act: , async: 0, poll: 0"]))?.result).toEqual({ changed: true, failed: false });
   });

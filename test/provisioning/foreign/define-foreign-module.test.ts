@@ -8,6 +8,8 @@ import type { JsonObject } from "../../../src/base/json.ts";
 import { defineForeignModule } from "../../../src/provisioning/foreign/define-foreign-module.ts";
 import { isInGroup, modulesOfGroup } from "../../../src/provisioning/foreign/module-groups.ts";
 import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import type { AnyModule } from "../../../src/provisioning/module-kit/module.ts";
+import uri from "../../../src/provisioning/modules/uri.ts";
 import { answer, contextOf } from "../modules/answering-host.ts";
 import { says } from "../modules/tried.ts";
 
@@ -15,10 +17,19 @@ const dir = mkdtempSync(join(tmpdir(), "provision-foreign-"));
 afterAll(() => rmSync(dir, { recursive: true }));
 const places = { collections: [dir], ansible: dir, moduleUtils: [] } as unknown as ForeignPlaces;
 
-function planned(source: string, host: readonly string[], values: JsonObject = {}, more: object = {}) {
+function planned(
+  source: string,
+  host: readonly string[],
+  values: JsonObject = {},
+  more: object = {},
+  builtIn?: AnyModule,
+) {
   const file = join(dir, "m");
   writeFileSync(file, source);
-  const module = defineForeignModule({ name: "m", file, pythonName: "m", moduleUtils: [], places, ...more });
+  const module = defineForeignModule(
+    { name: "m", file, pythonName: "m", moduleUtils: [], places, ...more },
+    builtIn,
+  );
   if (module.kind !== "host") throw new Error("it asks no host");
   const one = {
     claim: "",
@@ -46,6 +57,11 @@ test.each<[string, JsonObject, string]>([
   ["#!/bin/sh\n", { ansible_sh_interpreter: "" }, "/bin/sh"],
 ])("%j with %j is run by %s", (source, values, interpreter) => {
   expect(planned(source, ready, values).argv).toContain(interpreter);
+});
+
+test("in the place of a built-in one it writes no arguments to the host's syslog", () => {
+  const { told } = planned("#!/bin/sh\n# WANT_JSON", ready, {}, {}, uri);
+  expect(JSON.parse(told)).toMatchObject({ _ansible_no_log: true });
 });
 
 test("is told its arguments as it takes them, with what Ansible tells every module", () => {

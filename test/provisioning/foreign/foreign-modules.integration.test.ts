@@ -293,7 +293,10 @@ describe.skipIf(because(whyNoAnsible))("a host without Python", () => {
 
   test("a job that has failed at once, and that nobody can ask after, is warned of", async () => {
     const ran = await run(ignored("pip: {name: x, chdir: /no/folder}, async: 9, poll: 0"), host);
-    expect(warnings(ran)).toEqual([expect.stringContaining("the job has failed already on a: there is no")]);
+    expect(warnings(ran)).toEqual([
+      expect.stringContaining("is waited for in spite of poll: 0"),
+      expect.stringContaining("the job has failed already on a: there is no"),
+    ]);
   });
 
   test.each(["echo", "wrap"])("a plan is unsure of %s behind a change, and warns once", async (name) => {

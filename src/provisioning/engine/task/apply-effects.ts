@@ -22,7 +22,7 @@ import { growInventory, type HostGrowth } from "../state/grow-inventory.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { RunState } from "../state/run-state.ts";
 import { keyword } from "../state/statement-context.ts";
-import { timeoutResult } from "./async-jobs.ts";
+import { timeoutResult, withGathered } from "./async-jobs.ts";
 import type { HostTask } from "./host-task-types.ts";
 import { loadVarsFiles } from "./include-vars.ts";
 import { skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
@@ -194,10 +194,7 @@ async function gather(
   const known = outcome.result["ansible_facts"];
   return {
     ...outcome,
-    result: {
-      ...outcome.result,
-      ansible_facts: { ...(isJsonObject(known) ? known : {}), ...prefixed(facts) },
-    },
+    result: withGathered(play, outcome.result, { ...(isJsonObject(known) ? known : {}), ...prefixed(facts) }),
   };
 }
 

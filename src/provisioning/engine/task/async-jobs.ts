@@ -1,16 +1,18 @@
 /**
  * `async:` of a task. With a poll its steps may take that long, and outlive the connection that waits for them
  * (machine/outlive-connection.ts). With `poll: 0` a program goes on as a job of the host when its task is done
- * (module-kit/async-job.ts). Modules that run no program do their work at once, and async_status tells of it later.
+ * (module-kit/async-job.ts). So does a module of others, to which ours may leave the task (in-background.ts). The rest
+ * do their work at once, and async_status tells of it later.
  */
 import { compact } from "../../../base/compact.ts";
 import { ProvisionError } from "../../../base/errors.ts";
+import type { JsonObject } from "../../../base/json.ts";
 import { readAnswer } from "../../foreign/read-answer.ts";
 import { compileStep } from "../../host/compile-step.ts";
 import type { Step } from "../../host/step.ts";
 import { textOf } from "../../module-kit/answers.ts";
 import { jobsFolder, makeJobsFolder, noOutput, startJob } from "../../module-kit/async-job.ts";
-import type { Module } from "../../module-kit/module.ts";
+import type { AnyModule, Module } from "../../module-kit/module.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -33,15 +35,19 @@ export interface TaskJob {
   startWith(steps: readonly Step[]): readonly Step[];
 }
 
-export function jobOf({ task, play }: TaskPoint, variables: TaskVariables): TaskJob | undefined {
+/** `runs` is the task's own module, or Ansible's in its place. */
+export function jobOf(
+  { task, play }: TaskPoint,
+  variables: TaskVariables,
+  runs: AnyModule,
+): TaskJob | undefined {
   const seconds = task.async === undefined ? 0 : Number(variables.value(task.async));
   if (!(seconds > 0)) return undefined;
   const module = play.run.module(task.module);
-  const isForeign = module.judgesItself === true;
+  const isForeign = runs.judgesItself === true;
   const poll = task.poll === undefined ? 1 : Number(variables.value(task.poll));
-  const gathersNow = module.name === "setup" && poll !== 0;
   // An action plugin says itself whether it can, and which of its modules is the job.
-  const staysHere = module.kind === "controller" && !isForeign && !gathersNow;
+  const staysHere = module.kind === "controller" && module.judgesItself !== true && module.name !== "setup";
   if (staysHere || withoutJobs.has(module.name)) throw noJob(task);
   const { random } = play.run.request.environment;
   const jobId = `j${play.run.clock.now()}.${Math.floor(random() * 1e9)}${isForeign ? ofOthers : ""}`;
@@ -178,15 +184,26 @@ export function forgotten(
   if (!goesOn) play.run.endedJobs.set(jobId, outcome.result);
   const { results_file = "" } = outcome.result;
   const { failure: _failure, message: _message, ...rest } = outcome;
-  const result = {
-    changed: true,
-    failed: false,
-    ansible_job_id: jobId,
-    started: 1,
-    finished: 0,
-    results_file,
-  };
+  const result = { ...startOf(jobId), results_file };
   return { ...rest, changed: true, failed: false, skipped: false, result };
+}
+
+/** What Ansible registers for a job that nobody waits for. */
+export const startOf = (jobId: string): JsonObject => ({
+  changed: true,
+  failed: false,
+  ansible_job_id: jobId,
+  started: 1,
+  finished: 0,
+  results_file: "",
+});
+
+/** The result of `setup`. With `poll: 0` it is async_status that tells the facts. */
+export function withGathered(play: PlayState, result: JsonObject, facts: JsonObject): JsonObject {
+  const { ansible_job_id: jobId } = result;
+  if (typeof jobId !== "string") return { ...result, ansible_facts: facts };
+  play.run.endedJobs.set(jobId, { changed: false, failed: false, ansible_facts: facts });
+  return result;
 }
 
 /** What the keyword `timeout` leaves in a result; the test `is timedout` reads it. */

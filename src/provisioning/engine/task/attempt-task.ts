@@ -8,15 +8,10 @@ import { isAssertionInBraces } from "../../vars/written-text.ts";
 import { limits } from "../api/run-limits.ts";
 import { reachMachine } from "../handlers/owed-handlers.ts";
 import { isNeverChanged, notifiedBy, notifiedIfThere } from "../handlers/resolve-notify.ts";
-import { actingUserOf } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
-import type { RsyncDelegate } from "../machine/relay-rsync.ts";
-import { actualUser } from "../machine/user-identity.ts";
-import { becomeOf } from "../scope/become.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
 import type { Handler } from "../state/handler-types.ts";
-import type { HostState } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import { forCommand, withItsCommands } from "./action-commands.ts";
 import { pythonOf } from "./action-python.ts";
@@ -27,6 +22,7 @@ import {
   forgotten,
   jobOf,
   outOfTime,
+  startOf,
   type TaskJob,
   timeoutResult,
   withAnswer,
@@ -35,6 +31,7 @@ import {
 } from "./async-jobs.ts";
 import { asActionSays, asItSays, failureIn, warningsIn, withLostHost } from "./foreign-result.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
+import { cutOff, inBackground } from "./in-background.ts";
 import {
   actingUserOfTask,
   isPretending,
@@ -44,6 +41,7 @@ import {
   writtenArguments,
 } from "./prepare-task.ts";
 import { invocationOfItem, withoutIdleInvocation } from "./registered-invocation.ts";
+import { rsyncDelegate } from "./rsync-delegate.ts";
 import { type ModuleOutcome, type ModuleRequest, runModule } from "./run-module.ts";
 import { HostMessages } from "./send-task-messages.ts";
 import { preparedForHost, runOrHandOn } from "./stand-in.ts";
@@ -72,12 +70,12 @@ export async function attemptTask(
     onlyLooks || prepared.check || isNeverChanged(work.task)
       ? []
       : notifiedIfThere(work, variables, (error) => unknown.push(error));
-  const job = jobOf(work, variables);
-  const ended = await runOrHandOn(work, prepared, async (each) =>
+  const run = async (each: PreparedTask, job = jobOf(work, variables, each.module)) =>
     each.module.kind === "controller"
       ? runOnController(work, each, each.module, { variables, loop: undefined, notified, job })
-      : withLostHost(await runOnMachine(work, each, { variables, loop, notified, job }), each),
-  );
+      : withLostHost(await runOnMachine(work, each, { variables, loop, notified, job }), each);
+  const started = await inBackground(work, prepared, jobOf(work, variables, module), run);
+  const ended = started ?? (await runOrHandOn(work, prepared, run));
   for (const { message, fix, span } of unknown)
     work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
   const result = withoutIdleInvocation(work.task, ended.result);
@@ -138,6 +136,8 @@ async function runOnController(
   }
   if (module.judgesItself === true && !prepared.noLog && ended.noLog !== true)
     for (const warning of warningsIn(ended.result)) work.play.run.warn(warning, fileAndLine(task.span));
+  if (module.name === "setup" && job?.isForgotten === true)
+    ended = { ...ended, changed: true, result: startOf(job.jobId) };
   const changed = ended.changed ?? false;
   const failed = ended.failed ?? false;
   const message = messageOf(ended.result);
@@ -155,6 +155,7 @@ async function runOnController(
     effects: ended.effects ?? [],
     noLog: ended.noLog,
     quiet: ended.quiet,
+    lacksPython: ended.lacksPython,
     ...(module.judgesItself === true ? asActionSays(ended.result, prepared) : {}),
     ...(failed ? { failure } : {}),
     message: failed ? undefined : message,
@@ -215,7 +216,12 @@ async function runOnMachine(
     job === undefined || job.isForgotten || work.task.register === undefined
       ? "~"
       : await expanding(async () => context.facts.base.home);
-  const run = () => expanding(() => runModule(request, messages));
+  const isForgotten = job?.isForgotten === true && !prepared.check;
+  const run = () =>
+    expanding(() => runModule(request, messages)).catch((error: unknown) => {
+      if (!isForgotten || isDetached || !messages.hasSentSteps) throw error;
+      return cutOff(work, prepared, error);
+    });
   const changed = changedThing(module, prepared.args);
   const ran = await (changed === undefined ? run() : machine.answers.machine.fileMutex.run(changed, run));
   const ended = isDetached
@@ -231,28 +237,13 @@ async function runOnMachine(
   if (isDetached && !ended.acted) machine.jobEnds();
   if (module.name === "async_status" && ended.result["finished"] === 1) machine.jobEnds();
   const whole = outcomeOf(work, prepared, machine, job === undefined ? ended : withJob(ended, job, home));
-  const isForgotten = job?.isForgotten === true && !prepared.check;
   const { cmd } = whole.result;
   if (isForgotten && cmd !== undefined && !prepared.noLog) work.play.run.jobCommands.set(job.jobId, cmd);
   const outcome = isForgotten ? forgotten(work, prepared, whole, job, ran) : whole;
   const invocation = loop === undefined ? {} : invocationOfItem(work.task, prepared, outcome);
   const { networkMs, hostMs } = messages;
-  return { ...outcome, result: { ...outcome.result, ...invocation }, networkMs, hostMs, lack: ran.lack };
-}
-
-async function rsyncDelegate(
-  point: TaskPoint,
-  host: HostState,
-  variables: TaskVariables,
-): Promise<RsyncDelegate> {
-  const plan = connectionOf(point, variables, host);
-  const machine = await point.play.run.machines.connected(host.name, plan);
-  const wanted = actingUserOf(becomeOf(point, variables, host), {});
-  return {
-    session: await machine.session(),
-    become: actualUser(wanted, machine.base.user).become,
-    ended: () => machine.wasChanged(),
-  };
+  const { lack, lacksPython } = ran;
+  return { ...outcome, result: { ...outcome.result, ...invocation }, networkMs, hostMs, lack, lacksPython };
 }
 
 /**

@@ -47,6 +47,8 @@ export class HostMessages implements ModuleHost {
   readonly #waitedFor = new Set<string>();
   networkMs = 0;
   hostMs = 0;
+  /** Whether or not their answer came. */
+  hasSentSteps = false;
 
   constructor(attempt: TaskAttempt) {
     this.#attempt = attempt;
@@ -94,6 +96,7 @@ export class HostMessages implements ModuleHost {
     for (const { why } of action.steps) work.onStep(why);
     const steps = job === undefined ? action.steps : job.startWith(action.steps);
     const bulk = action.isLast ? this.#bulkBehind(action.asked, steps) : undefined;
+    this.hasSentSteps = true;
     try {
       const reply = await this.#sendSteps({ ...action, steps }, bulk);
       // rsync may also have changed the machine that it was started on.

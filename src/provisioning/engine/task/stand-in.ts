@@ -6,7 +6,10 @@ import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { PreparedTask } from "./prepare-task.ts";
 import { emptyOutcome, type TaskOutcome } from "./task-outcome.ts";
 
-async function forStandIn({ play, task }: TaskPoint, own: PreparedTask): Promise<PreparedTask | undefined> {
+export async function forStandIn(
+  { play, task }: TaskPoint,
+  own: PreparedTask,
+): Promise<PreparedTask | undefined> {
   const standIn = task.findStandIn?.();
   if (standIn === undefined) return undefined;
   await play.run.loadModules([standIn]);

@@ -38,6 +38,8 @@ export interface TaskOutcome {
   readonly defect?: ShownFailure;
   /** See ModuleOutcome. */
   readonly lack?: ShownFailure | undefined;
+  /** It has failed, as the host has no Python for it. */
+  readonly lacksPython?: boolean | undefined;
   readonly effects: readonly Effect[];
   readonly delegatedTo?: string;
   /** Nothing of it is shown. Where it is not set, the task's no_log may hold all the same. */
