@@ -23,14 +23,17 @@ const lasting =
 /** Ansible's would fail on a host where ours works, and nobody might ever ask. */
 const needLibraries = names("docker_container docker_image mysql_db pip postgresql_db");
 
+/** Ansible's hand an address to their program as it is. */
+const showPasswords = names("git npm");
+
 const byCommand = "for a job in the background, write it as a command";
 
 /** Why Ansible's module is not to have the task, even where it could run. */
 function whyOurs({ module, args, given }: PreparedTask): string | undefined {
   if (needLibraries.has(module.name))
     return `Ansible's module needs a library of Python that ours does without (${byCommand})`;
-  if (module.name === "git" && secretsOf(module.args, args).length > 0)
-    return "Ansible's module would show the password in git's argv (for a job in the background, log in by a key)";
+  if (showPasswords.has(module.name) && secretsOf(module.args, args).length > 0)
+    return `Ansible's module would show the password in ${module.name}'s argv (for a job in the background, take it out of the address)`;
   const { src, remote_src: isThere, body_format: format } = given;
   if (module.name === "uri" && ((src && !isTrue(isThere)) || format === "form-multipart"))
     return "its body is put together on the controller (for a job in the background, copy it first and set remote_src)";
