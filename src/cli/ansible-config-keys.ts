@@ -69,6 +69,8 @@ export const settings: Readonly<Record<string, string>> = {
   "defaults.private_key_file": "ANSIBLE_PRIVATE_KEY_FILE",
   "defaults.vault_password_file": "ANSIBLE_VAULT_PASSWORD_FILE",
   "defaults.vault_identity_list": "ANSIBLE_VAULT_IDENTITY_LIST",
+  "defaults.vault_encrypt_identity": "ANSIBLE_VAULT_ENCRYPT_IDENTITY",
+  "defaults.vault_id_match": "ANSIBLE_VAULT_ID_MATCH",
   "defaults.ask_vault_pass": "ANSIBLE_ASK_VAULT_PASS",
   "defaults.ask_pass": "ANSIBLE_ASK_PASS",
   "defaults.transport": "ANSIBLE_TRANSPORT",

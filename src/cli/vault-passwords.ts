@@ -1,15 +1,19 @@
 /** The vault options: where passwords come from. A prompt is asked at once; files and programs are read when needed. */
-import { existsSync } from "node:fs";
-import type { Span } from "../base/errors.ts";
+import { isErrorOf, type ProvisionError, type Span } from "../base/errors.ts";
 import type { OpenVaultFile } from "../provisioning/engine/api/run-request.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
 import type { DecryptText } from "../provisioning/source/readable-text.ts";
 import type { OpenVault } from "../provisioning/vars/render-context.ts";
 import { defaultVaultId } from "../provisioning/vars/vault/envelope.ts";
-import { parseVaultId, readSecret, type VaultSource } from "../provisioning/vars/vault/password-source.ts";
+import {
+  isPrompt,
+  parseVaultId,
+  readSecret,
+  type VaultSource,
+} from "../provisioning/vars/vault/password-source.ts";
 import { Vault, type VaultSecret } from "../provisioning/vars/vault/vault.ts";
 import type { AnsibleConfig } from "./ansible-config.ts";
-import type { CliIo } from "./io.ts";
+import { type CliIo, warnOn } from "./io.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 
 export interface Vaults {
@@ -24,37 +28,84 @@ export interface Vaults {
 
 /** Without any password all of them refuse, and say which one is wanted. */
 export async function openVaults(options: ParsedOptions, io: CliIo, config: AnsibleConfig): Promise<Vaults> {
-  const given = vaultSources(options, config);
-  // What the typed passwords do not open is tried with the configured one.
-  const file = config.vaultPasswordFile;
-  const isMore = file !== undefined && existsSync(file) && given.every(({ source }) => source !== file);
-  const vault = await readVault(isMore ? [...given, { id: defaultVaultId, source: file }] : given, io);
+  const secrets = await readSecrets(vaultSources(options, config), io);
+  const vault = new Vault(secrets, { matchesIds: config.matchesVaultIds });
   const open = (text: string, span?: Span): string => vault.openText(text, span);
   const openFile = (text: string, span: Span): Uint8Array => vault.openFile(text, span);
   const decrypt = { decrypt: open, noteSecret: (value: SourceNode) => vault.noteValue(value) };
   return { open, openFile, decrypt, passwords: vault.secrets, secrets: vault.plaintexts };
 }
 
-/** In the order in which they are tried: ids, files, a prompt, then the environment's or the configuration's ids or file. */
+const withoutId = (source: string): VaultSource => ({ id: defaultVaultId, source });
+
+export const typedSources = (options: ParsedOptions, config: AnsibleConfig): readonly VaultSource[] => [
+  ...options.all("vault-id").map(parseVaultId),
+  ...options.all("vault-password-file").map(withoutId),
+  ...(options.has("ask-vault-pass") || config.askVaultPass ? [withoutId("prompt")] : []),
+];
+
+/** In the order in which they are tried: ids, files, a prompt, then the environment's or the configuration's ids and file. */
 export function vaultSources(options: ParsedOptions, config: AnsibleConfig): readonly VaultSource[] {
-  const file = (source: string): VaultSource => ({ id: defaultVaultId, source });
-  const given = [
-    ...options.all("vault-id").map(parseVaultId),
-    ...options.all("vault-password-file").map(file),
-    ...(options.has("ask-vault-pass") || config.askVaultPass ? [file("prompt")] : []),
-    ...config.vaultIds.map(parseVaultId),
-  ];
-  if (given.length > 0 || config.vaultPasswordFile === undefined) return given;
-  return [file(config.vaultPasswordFile)];
+  const given = [...typedSources(options, config), ...config.vaultIds.map(parseVaultId)];
+  const file = config.vaultPasswordFile;
+  return file === undefined ? given : [...given, withoutId(file)];
 }
 
 const otherwise = "give the password by --vault-password-file FILE: a file, or a program that prints it";
 
-export async function readVault(sources: readonly VaultSource[], io: CliIo, confirm = false): Promise<Vault> {
-  const secrets = [];
+/**
+ * One secret for each source. One of several that cannot be read is warned of and keeps its place, so that no other
+ * encrypts in its stead. It is an error when none of the files is there.
+ */
+export async function readSecrets(
+  sources: readonly VaultSource[],
+  io: CliIo,
+  confirm = false,
+): Promise<readonly VaultSecret[]> {
+  const ask = (question: string): Promise<string> => io.prompt(question, { hidden: true, otherwise });
+  const secrets: VaultSecret[] = [];
+  const missing = new Map<VaultSecret, ProvisionError>();
+  const warn = warnOn(io);
+  const tell = ({ id }: VaultSecret, { state }: ProvisionError): void => {
+    if (sources.length > 1) warn(`there is no vault password for the id "${id}": ${state}`, undefined);
+  };
   for (const source of sources) {
-    const ask = (question: string): Promise<string> => io.prompt(question, { hidden: true, otherwise });
-    secrets.push(await readSecret(source, { cwd: io.cwd, home: io.env["HOME"], ask, confirm }));
+    try {
+      secrets.push(
+        failingOnce(await readSecret(source, { cwd: io.cwd, home: io.env["HOME"], ask, confirm }), tell),
+      );
+    } catch (error) {
+      if (isPrompt(source) || !isErrorOf(error, "vault-locked")) throw error;
+      const password = (): never => {
+        throw error;
+      };
+      const secret = { id: source.id, password };
+      secrets.push(secret);
+      missing.set(secret, error);
+    }
   }
-  return new Vault(secrets);
+  const [first] = missing.values();
+  if (first !== undefined && missing.size === sources.length) throw first;
+  for (const [secret, error] of missing) tell(secret, error);
+  return secrets;
+}
+
+/** A program that has failed is not run again for each value. */
+function failingOnce(
+  secret: VaultSecret,
+  tell: (secret: VaultSecret, error: ProvisionError) => void,
+): VaultSecret {
+  let failure: ProvisionError | undefined;
+  const password = (): Uint8Array => {
+    if (failure !== undefined) throw failure;
+    try {
+      return secret.password();
+    } catch (error) {
+      if (!isErrorOf(error, "vault-locked")) throw error;
+      failure = error;
+      tell(secret, error);
+      throw error;
+    }
+  };
+  return { id: secret.id, password };
 }

@@ -1,5 +1,6 @@
 /** `provision vault`: encrypted files and values, in ansible-vault's format. */
 
+import { resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import { exitCodes } from "../base/exit-codes.ts";
 import { nearest } from "../base/nearest.ts";
@@ -7,14 +8,14 @@ import { ownEntry } from "../base/own-entry.ts";
 import { isVaultText } from "../provisioning/source/readable-text.ts";
 import { defaultVaultId } from "../provisioning/vars/vault/envelope.ts";
 import { parseVaultId, type VaultSource } from "../provisioning/vars/vault/password-source.ts";
-import { encryptVault, type Vault, type VaultSecret } from "../provisioning/vars/vault/vault.ts";
-import { readAnsibleConfig } from "./ansible-config.ts";
+import { encryptVault, Vault, type VaultSecret } from "../provisioning/vars/vault/vault.ts";
+import { type AnsibleConfig, readAnsibleConfig } from "./ansible-config.ts";
 import { answeredByPipe, type CliIo } from "./io.ts";
 import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { showHelp } from "./show-help.ts";
 import { editPrivately } from "./vault-edit.ts";
 import { readFileBytes, replaceFile } from "./vault-files.ts";
-import { readVault, vaultSources } from "./vault-passwords.ts";
+import { readSecrets, typedSources, vaultSources } from "./vault-passwords.ts";
 
 const vaultOptions: readonly OptionSpec[] = [
   {
@@ -54,6 +55,7 @@ interface Work {
   readonly files: readonly string[];
   readonly options: ParsedOptions;
   readonly io: CliIo;
+  readonly config: AnsibleConfig;
 }
 const verbs: Readonly<Record<string, { readonly usage: string; run(work: Work): Promise<void> }>> = {
   create: { usage: "create FILE              write a new encrypted file in $EDITOR", run: create },
@@ -87,7 +89,8 @@ export async function vaultCommand(argv: readonly string[], io: CliIo): Promise<
     );
   }
   const readsInput = files.length === 0 || files.includes("-") || options.has("stdin-name");
-  await verb.run({ files, options, io: readsInput ? io : answeredByPipe(io) });
+  const config = readAnsibleConfig(io, /vault/);
+  await verb.run({ files, options, config, io: readsInput ? io : answeredByPipe(io) });
   return exitCodes.fine;
 }
 
@@ -96,27 +99,54 @@ const usages = (): string =>
     .map(({ usage }) => `  provision vault ${usage}`)
     .join("\n");
 
+const orAsked = (given: readonly VaultSource[]): readonly VaultSource[] =>
+  given.length > 0 ? given : [{ id: defaultVaultId, source: "prompt" }];
+
 /** All passwords given; without any, one that is asked for. */
-async function passwords({ options, io }: Work, confirm: boolean): Promise<Vault> {
-  const given = vaultSources(options, readAnsibleConfig(io, /vault/));
-  const sources: readonly VaultSource[] =
-    given.length > 0 ? given : [{ id: defaultVaultId, source: "prompt" }];
-  return readVault(sources, io, confirm);
+async function passwords({ options, io, config }: Work): Promise<Vault> {
+  const secrets = await readSecrets(orAsked(vaultSources(options, config)), io);
+  return new Vault(secrets, { matchesIds: config.matchesVaultIds });
 }
 
 /** The secret that encrypts: the one that is named, or the only one. */
-function encryptor(vault: Vault, { options }: Work): VaultSecret {
-  const wanted = options.value("encrypt-vault-id");
-  const ids = [...new Set(vault.secrets.map(({ id }) => id))];
-  if (wanted === undefined && ids.length > 1)
+async function encryptor(work: Work): Promise<VaultSecret> {
+  const { options, io, config } = work;
+  const wanted = options.value("encrypt-vault-id") ?? config.encryptVaultId;
+  const sources = orAsked(wanted === undefined ? onlySource(work) : vaultSources(options, config));
+  return secretOf(await readSecrets(sources, io, true), wanted);
+}
+
+/** Those that cannot be read count too: one of them may be the one that is meant. */
+function onlySource({ options, io, config }: Work): readonly VaultSource[] {
+  const typed = typedSources(options, config);
+  // What is typed stands in for the configured password file, and for a configured id of the same name.
+  const others = config.vaultIds.map(parseVaultId).filter(({ id }) => typed.every((each) => each.id !== id));
+  const given = typed.length === 0 ? vaultSources(options, config) : [...typed, ...others];
+  const distinct = [
+    ...new Map(given.map((each) => [`${each.id}@${resolve(io.cwd, each.source)}`, each])).values(),
+  ];
+  const ids = [...new Set(distinct.map(({ id }) => id))];
+  if (ids.length > 1)
     throw badUsage(
       `several ids were given: ${ids.join(", ")}`,
       "one of them encrypts",
       `--encrypt-vault-id ${ids[0]}`,
     );
-  const found = vault.secrets.find(({ id }) => wanted === undefined || id === wanted);
+  if (distinct.length > 1)
+    throw badUsage(
+      `several passwords were given: ${distinct.map(({ source }) => source).join(", ")}`,
+      "one of them encrypts",
+      `give only that one, or --encrypt-vault-id ${ids[0]} for the first`,
+    );
+  return distinct;
+}
+
+/** Its password is read at once: what was typed into an editor would be lost by a later failure. */
+function secretOf(secrets: readonly VaultSecret[], wanted: string | undefined): VaultSecret {
+  const found = secrets.find(({ id }) => wanted === undefined || id === wanted);
   if (found === undefined)
     throw badUsage(`no password was given for the id "${wanted}"`, undefined, `--vault-id ${wanted}@FILE`);
+  found.password();
   return found;
 }
 
@@ -154,14 +184,14 @@ async function encrypt(work: Work): Promise<void> {
       "it is encrypted already",
       done.from === "-" ? undefined : `provision vault rekey ${done.from}`,
     );
-  const secret = encryptor(await passwords(work, true), work);
+  const secret = await encryptor(work);
   for (const { bytes, to } of read) put(to, encryptVault(bytes, secret), work);
   if (read.some(({ to }) => to !== "-")) work.io.stderr("Encryption successful\n");
 }
 
 async function decrypt(work: Work): Promise<void> {
   const read = await inputs(work);
-  const vault = await passwords(work, false);
+  const vault = await passwords(work);
   const opened = read.map(({ bytes, from, to }) => ({ to, plaintext: openFile(bytes, from, vault) }));
   for (const { to, plaintext } of opened) put(to, plaintext, work);
   if (read.some(({ to }) => to !== "-")) work.io.stderr("Decryption successful\n");
@@ -178,7 +208,7 @@ function openWith(bytes: Uint8Array, name: string, vault: Vault): ReturnType<Vau
 
 async function view(work: Work): Promise<void> {
   const files = wantFiles(work, "view");
-  const vault = await passwords(work, false);
+  const vault = await passwords(work);
   for (const name of files)
     work.io.stdout(Buffer.from(openFile(readFileBytes(name, work.io.cwd), name, vault)).toString("utf8"));
 }
@@ -187,10 +217,9 @@ async function create(work: Work): Promise<void> {
   const [name] = wantFiles(work, "create");
   if (name === undefined || work.files.length > 1) throw badUsage('"vault create" takes one file');
   const { existsSync } = await import("node:fs");
-  const { resolve } = await import("node:path");
   if (existsSync(resolve(work.io.cwd, name)))
     throw refused(`create "${name}"`, "it exists already", `provision vault edit ${name}`);
-  const secret = encryptor(await passwords(work, true), work);
+  const secret = await encryptor(work);
   const written = await editPrivately(Buffer.alloc(0), name, work.io);
   put(name, encryptVault(written, secret), work, 0o600);
 }
@@ -198,30 +227,46 @@ async function create(work: Work): Promise<void> {
 async function edit(work: Work): Promise<void> {
   const [name] = wantFiles(work, "edit");
   if (name === undefined || work.files.length > 1) throw badUsage('"vault edit" takes one file');
-  const vault = await passwords(work, false);
+  const vault = await passwords(work);
   const { plaintext, secret } = openWith(readFileBytes(name, work.io.cwd), name, vault);
+  const wanted = work.options.value("encrypt-vault-id");
+  const sealing = wanted === undefined ? secret : secretOf(vault.secrets, wanted);
   const written = await editPrivately(plaintext, name, work.io);
   if (Buffer.compare(written, plaintext) === 0) return;
-  const wanted = work.options.value("encrypt-vault-id");
-  put(name, encryptVault(written, wanted === undefined ? secret : encryptor(vault, work)), work);
+  put(name, encryptVault(written, sealing), work);
 }
 
 async function rekey(work: Work): Promise<void> {
-  const { options, io } = work;
+  const { io } = work;
   const files = wantFiles(work, "rekey");
-  const vault = await passwords(work, false);
+  const vault = await passwords(work);
   const opened = files.map((name) => ({
     name,
     plaintext: openFile(readFileBytes(name, io.cwd), name, vault),
   }));
+  const fresh = secretOf(await readSecrets([newSource(work)], io, true), undefined);
+  for (const { name, plaintext } of opened) put(name, encryptVault(plaintext, fresh), work);
+  io.stderr("Rekey successful\n");
+}
+
+/** The new password that is typed, or the configured one of the id that is to encrypt, or one that is asked for. */
+function newSource({ options, config }: Work): VaultSource {
   const newId = options.value("new-vault-id");
   const newFile = options.value("new-vault-password-file");
   const source =
     newId === undefined ? { id: defaultVaultId, source: newFile ?? "prompt" } : parseVaultId(newId);
-  const [fresh] = (await readVault([source], io, true)).secrets;
-  if (fresh === undefined) return;
-  for (const { name, plaintext } of opened) put(name, encryptVault(plaintext, fresh), work);
-  io.stderr("Rekey successful\n");
+  const isTyped = (newId ?? newFile) !== undefined;
+  const wanted = options.value("encrypt-vault-id") ?? (isTyped ? undefined : config.encryptVaultId);
+  if (wanted === undefined) return source;
+  const configured = config.vaultIds.map(parseVaultId);
+  const found = (isTyped ? [source] : [...configured, source]).find(({ id }) => id === wanted);
+  if (found === undefined)
+    throw badUsage(
+      `no new password was given for the id "${wanted}"`,
+      undefined,
+      `--new-vault-id ${wanted}@FILE`,
+    );
+  return found;
 }
 
 async function encryptStrings(work: Work): Promise<void> {
@@ -233,7 +278,7 @@ async function encryptStrings(work: Work): Promise<void> {
   const stdinName = options.value("stdin-name");
   if (stdinName !== undefined || files.includes("-") || (texts.length === 0 && !options.has("prompt")))
     texts.push({ text: await io.readStdin(), name: stdinName ?? names[texts.length] });
-  const secret = encryptor(await passwords(work, true), work);
+  const secret = await encryptor(work);
   if (options.has("prompt")) {
     const typed = await io.prompt("String to encrypt: ", { hidden: !options.has("show-input") });
     texts.push({ text: Buffer.from(typed, "utf8"), name: names[texts.length] });

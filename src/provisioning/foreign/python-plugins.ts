@@ -10,7 +10,7 @@ import { type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts"
 import type { Warn } from "../../base/warn.ts";
 import { withoutBuiltin } from "../source/full-names.ts";
 import type { PluginAnswer, PluginCall, PluginKind, Plugins, VariablesWanted } from "../vars/plugins.ts";
-import type { VaultSecret } from "../vars/vault/vault.ts";
+import { passwordAmong, type VaultSecret } from "../vars/vault/vault.ts";
 import { type RolesWithCode, rolesBeside } from "./find-module.ts";
 import { killWithChildren } from "./kill-with-children.ts";
 import type { ForeignPlaces } from "./places.ts";
@@ -169,7 +169,8 @@ export class PythonPlugins implements Plugins {
       if (wish.asks === "authors") return authorsAmong?.(wish.texts) ?? [];
       if (wish.asks === "inventory") return inventory?.();
       if (wish.asks === "warning") return void this.#warn?.(wish.text, undefined);
-      return Buffer.from(this.#secrets[wish.at]?.password() ?? []).toString("base64");
+      const secret = this.#secrets[wish.at];
+      return Buffer.from((secret && passwordAmong(this.#secrets, secret)) ?? []).toString("base64");
     };
     return converse(process, { ...call, near: this.#folders(near) } as JsonObject, grant);
   }

@@ -13,7 +13,7 @@ import { installedAnsible } from "../python/installed-ansible.ts";
 import { fromJson } from "../source/from-json.ts";
 import type { SourceNode } from "../source/node.ts";
 import type { Variable } from "../vars/variable.ts";
-import type { VaultSecret } from "../vars/vault/vault.ts";
+import { passwordAmong, type VaultSecret } from "../vars/vault/vault.ts";
 import type { InventoryBuilder } from "./inventory-builder.ts";
 import { inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
@@ -76,7 +76,10 @@ export async function runInventoryPlugin(
   const { vaultSecrets: secrets = [], pluginFolders = [], enabledPlugins = [], isFresh = false } = settings;
   const extra = asWritten(settings.extraVars ?? new Map());
   const sources = [...before, file];
-  const passwords = secrets.map((secret) => [secret.id, Buffer.from(secret.password()).toString("base64")]);
+  const passwords = secrets.flatMap((secret) => {
+    const password = passwordAmong(secrets, secret);
+    return password === undefined ? [] : [[secret.id, Buffer.from(password).toString("base64")]];
+  });
   const enabled =
     enabledPlugins.length === 0 ? undefined : { ANSIBLE_INVENTORY_ENABLED: enabledPlugins.join() };
   const { ansible, python } = installedAnsible(process.env);

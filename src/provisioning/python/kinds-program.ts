@@ -38,6 +38,8 @@ def use_vault(ids, password_at):
         @property
         def bytes(self):
             if self.kept is None: self.kept = base64.b64decode(password_at(self.at))
+            # Ansible goes on to the next password, and nothing is encrypted with an empty one.
+            if not self.kept: raise vault.AnsibleVaultError('the vault password of "%s" cannot be read' % ids[self.at])
             return self.kept
     secrets = [(name, Secret(at)) for at, name in enumerate(ids)]
     files.set_vault_secrets(secrets)

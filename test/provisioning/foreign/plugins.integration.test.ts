@@ -374,5 +374,10 @@ class VarsModule(BaseVarsPlugin):
     });
     await runCommandLine("-i 1.yml -i 2.yml -c local --ask-vault-pass play.yml".split(" "), io);
     expect(io.output() + io.errors()).toContain("h: http/http/http/ten/prod/web/h/3");
+
+    // A password that cannot be read stands before the one that opens.
+    const again = capturedIo({ cwd: dir, env: { HOME: dir }, canAsk: true, prompt: io.prompt });
+    await runCommandLine("-i 1.yml -i 2.yml -c local --vault-id gone -J play.yml".split(" "), again);
+    expect(again.output() + again.errors()).toContain("h: http/http/http/ten/prod/web/h/3");
   });
 });

@@ -1,7 +1,7 @@
 /** Vault passwords: `label@source`, where the source is a file, a program that prints it, or `prompt`. */
 
 import { execFileSync } from "node:child_process";
-import { accessSync, constants, statSync } from "node:fs";
+import { accessSync, constants, type Stats, statSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import { ProvisionError } from "../../../base/errors.ts";
 import { expandHome } from "../../../base/expand-home.ts";
@@ -31,7 +31,7 @@ export function parseVaultId(text: string): VaultSource {
     throw usage(`--vault-id "${text}" names no source`, "write label@file, label@program or label@prompt");
   return { id: text.slice(0, at) || defaultVaultId, source };
 }
-const isPrompt = ({ source }: VaultSource): boolean =>
+export const isPrompt = ({ source }: VaultSource): boolean =>
   source === "prompt" || source === "prompt_ask_vault_pass";
 
 export interface SecretOptions {
@@ -51,7 +51,7 @@ export async function readSecret(source: VaultSource, options: SecretOptions): P
     return { id, password: () => typed };
   }
   const path = resolve(options.cwd, expandHome(source.source, options.home ?? "~"));
-  if (statPath(path) === undefined) throw noPasswordFile(path, source.source, "the vault password");
+  statPasswordFile(path, source.source, "the vault password");
   let kept: Uint8Array | undefined;
   return {
     id,
@@ -60,6 +60,19 @@ export async function readSecret(source: VaultSource, options: SecretOptions): P
       return kept;
     },
   };
+}
+
+function statPasswordFile(path: string, given: string, what: string): Stats {
+  let stats: Stats | undefined;
+  try {
+    stats = statPath(path);
+  } catch (cause) {
+    const state = `the file "${path}" cannot be reached`;
+    const why = "a folder on the way to it is closed to you, or is no folder";
+    throw new ProvisionError({ code: "vault-locked", action: `read ${what}`, state, why, cause });
+  }
+  if (stats === undefined) throw noPasswordFile(path, given, what);
+  return stats;
 }
 
 async function askTwice(id: string, { ask, confirm }: SecretOptions): Promise<string> {
@@ -75,8 +88,7 @@ async function askTwice(id: string, { ask, confirm }: SecretOptions): Promise<st
 export function readPasswordFile(path: string, what: string, id?: string): Buffer {
   const fail = (state: string, fix?: string, cause?: unknown): ProvisionError =>
     new ProvisionError({ code: "vault-locked", action: `read ${what}`, state, fix, cause });
-  const stats = statSync(path, { throwIfNoEntry: false });
-  if (stats === undefined) throw noPasswordFile(path, path, what);
+  const stats = statPasswordFile(path, path, what);
   if (!stats.isFile() && !stats.isFIFO()) throw fail(`"${path}" is no file`);
   const isProgram = isExecutable(path);
   const bytes = isProgram ? runProgram(path, id, fail) : readBytes(path, fail);

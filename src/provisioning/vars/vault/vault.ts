@@ -13,7 +13,7 @@ import {
   randomBytes,
   timingSafeEqual,
 } from "node:crypto";
-import { ProvisionError, type Span } from "../../../base/errors.ts";
+import { isErrorOf, ProvisionError, type Span } from "../../../base/errors.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { parseYaml } from "../../source/parse-yaml.ts";
 import { defaultVaultId, type Envelope, formatEnvelope, parseEnvelope } from "./envelope.ts";
@@ -22,6 +22,16 @@ export interface VaultSecret {
   readonly id: string;
   /** Read when first needed: running a password script costs time. */
   password(): Uint8Array;
+}
+
+/** Undefined for one of several that cannot be read: another may open the vault. The only one throws. */
+export function passwordAmong(secrets: readonly VaultSecret[], secret: VaultSecret): Uint8Array | undefined {
+  try {
+    return secret.password();
+  } catch (error) {
+    if (secrets.length > 1 && isErrorOf(error, "vault-locked")) return undefined;
+    throw error;
+  }
 }
 
 const iterations = 10_000;
@@ -84,6 +94,7 @@ const unpadded = (bytes: Buffer): Buffer => bytes.subarray(0, bytes.length - (by
 
 export interface OpenedVault {
   readonly plaintext: Buffer;
+  /** The password that opened it, under the id that the text names. */
   readonly secret: VaultSecret;
 }
 
@@ -91,7 +102,10 @@ export class Vault {
   readonly #secrets: readonly VaultSecret[];
   readonly #opened = new Map<string, OpenedVault>();
   readonly #plaintexts = new Set<string>();
-  constructor(secrets: readonly VaultSecret[]) {
+  readonly #matchesIds: boolean;
+  /** `matchesIds`: a text is tried only with the passwords of its own id. */
+  constructor(secrets: readonly VaultSecret[], { matchesIds = false } = {}) {
+    this.#matchesIds = matchesIds;
     this.#secrets = secrets;
   }
 
@@ -134,12 +148,24 @@ export class Vault {
 
   #try(envelope: Envelope, span: Span | undefined): OpenedVault {
     const named = this.#secrets.filter(({ id }) => id === envelope.id);
-    const others = this.#secrets.filter(({ id }) => id !== envelope.id);
+    const others = this.#matchesIds ? [] : this.#secrets.filter(({ id }) => id !== envelope.id);
+    const tried: VaultSecret[] = [];
     for (const secret of [...named, ...others]) {
-      const plaintext = decryptEnvelope(envelope, secret.password());
-      if (plaintext !== undefined) return { plaintext, secret };
+      const password = passwordAmong(this.#secrets, secret);
+      if (password === undefined) continue;
+      const plaintext = decryptEnvelope(envelope, password);
+      if (plaintext !== undefined)
+        return { plaintext, secret: { id: envelope.id, password: () => password } };
+      tried.push(secret);
     }
-    throw locked(envelope.id, this.#secrets, span);
+    // Where the password that the text names, or every one, cannot be read, that is the error to tell.
+    (tried.length === 0 ? [...named, ...others] : named).find((each) => !tried.includes(each))?.password();
+    const isUnmatched = tried.length === 0 && this.#secrets.length > 0;
+    throw locked(
+      envelope.id,
+      isUnmatched ? unmatched : noneOpens(this.#secrets.filter((each) => tried.includes(each))),
+      span,
+    );
   }
 }
 
@@ -186,10 +212,14 @@ function scalarsIn(text: string): readonly string[] {
   }
 }
 
-function locked(id: string, secrets: readonly VaultSecret[], span: Span | undefined): ProvisionError {
-  const given = secrets.map((secret) => `"${secret.id}"`).join(", ");
-  const state =
-    secrets.length === 0 ? "no vault password was given" : `none of the passwords given opens it (${given})`;
+const noneGiven = "no vault password was given";
+const unmatched = "no password was given for its id, and vault_id_match lets no other be tried";
+const noneOpens = (tried: readonly VaultSecret[]): string =>
+  tried.length === 0
+    ? noneGiven
+    : `none of the passwords given opens it (${tried.map(({ id }) => `"${id}"`).join(", ")})`;
+
+function locked(id: string, state: string, span: Span | undefined): ProvisionError {
   const option = id === defaultVaultId ? "--vault-password-file FILE" : `--vault-id ${id}@FILE`;
   return new ProvisionError({
     code: "vault-locked",
@@ -197,6 +227,6 @@ function locked(id: string, secrets: readonly VaultSecret[], span: Span | undefi
     state,
     span,
     why: id === defaultVaultId ? "it is encrypted under no id" : `it is encrypted under the id "${id}"`,
-    fix: secrets.length === 0 ? option : `${option}, with the password it was encrypted with`,
+    fix: state === noneGiven ? option : `${option}, with the password it was encrypted with`,
   });
 }
