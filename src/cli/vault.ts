@@ -228,9 +228,9 @@ async function edit(work: Work): Promise<void> {
   const [name] = wantFiles(work, "edit");
   if (name === undefined || work.files.length > 1) throw badUsage('"vault edit" takes one file');
   const vault = await passwords(work);
-  const { plaintext, secret } = openWith(readFileBytes(name, work.io.cwd), name, vault);
+  const { plaintext, secret, id } = openWith(readFileBytes(name, work.io.cwd), name, vault);
   const wanted = work.options.value("encrypt-vault-id");
-  const sealing = wanted === undefined ? secret : secretOf(vault.secrets, wanted);
+  const sealing = wanted === undefined ? { ...secret, id } : secretOf(vault.secrets, wanted);
   const written = await editPrivately(plaintext, name, work.io);
   if (Buffer.compare(written, plaintext) === 0) return;
   put(name, encryptVault(written, sealing), work);

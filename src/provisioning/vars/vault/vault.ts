@@ -94,8 +94,9 @@ const unpadded = (bytes: Buffer): Buffer => bytes.subarray(0, bytes.length - (by
 
 export interface OpenedVault {
   readonly plaintext: Buffer;
-  /** The password that opened it, under the id that the text names. */
   readonly secret: VaultSecret;
+  /** The id that the text names, which need not be that of the secret. */
+  readonly id: string;
 }
 
 export class Vault {
@@ -154,8 +155,7 @@ export class Vault {
       const password = passwordAmong(this.#secrets, secret);
       if (password === undefined) continue;
       const plaintext = decryptEnvelope(envelope, password);
-      if (plaintext !== undefined)
-        return { plaintext, secret: { id: envelope.id, password: () => password } };
+      if (plaintext !== undefined) return { plaintext, secret, id: envelope.id };
       tried.push(secret);
     }
     // Where the password that the text names, or every one, cannot be read, that is the error to tell.
