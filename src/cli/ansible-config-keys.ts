@@ -16,7 +16,8 @@ export const settings: Readonly<Record<string, string>> = {
   "defaults.test_plugins": "ANSIBLE_TEST_PLUGINS",
   "defaults.lookup_plugins": "ANSIBLE_LOOKUP_PLUGINS",
   "defaults.playbook_dir": "ANSIBLE_PLAYBOOK_DIR",
-  // The Ansible that calls inventory plugins reads these by itself.
+  // The Ansible that calls plugins reads these by itself.
+  "defaults.run_vars_plugins": "",
   "defaults.inventory_plugins": "",
   "defaults.cache_plugins": "",
   "inventory_plugins.use_extra_vars": "",

@@ -269,10 +269,12 @@ def answer(kind, name, args, options, variables, isBareMapping=False, templates=
         if is_new: return evaluate('query(%s, *%s, **%s)', variables, name, args, options)
         return {'json': json.dumps(sent(lookup.run(args[0] if isBareMapping else args, variables=variables, **options)))}
     if kind == 'vars':
+        from ansible.utils.vars import combine_vars
         from ansible.vars.plugins import get_vars_from_path
         for source in filter(os.path.isdir, options['sources']): loader.vars_loader.add_directory(source)
         entity = entity_of(name, *args[1:])
-        return {'json': json.dumps(sent(get_vars_from_path(files, args[0], [entity], 'task'), True))}
+        found = [get_vars_from_path(files, args[0], [entity], stage) for stage in options['stages']]
+        return {'json': json.dumps(sent(functools.reduce(combine_vars, found), True))}
     known = environment.filters if kind == 'filter' else environment.tests
     try: wants = getattr(known[name], 'jinja_pass_arg', None)
     except Exception: return {'unknown': True}

@@ -175,7 +175,7 @@ export class PythonPlugins implements Plugins {
     return converse(process, { ...call, near: this.#folders(near) } as JsonObject, grant);
   }
 
-  variables({ of, name, folder, near, inventory }: VariablesWanted): PluginAnswer | undefined {
+  variables({ of, name, folder, isOfInventory, near, inventory }: VariablesWanted): PluginAnswer | undefined {
     // A role that merely lies beside the others sets no variables.
     const { playbookDirs = [] } = this.#places;
     const sources = [...new Set([...playbookDirs, ...near, ...this.rolesWithVariables()])].map(varsPluginsOf);
@@ -190,7 +190,7 @@ export class PythonPlugins implements Plugins {
         kind: "vars",
         name: of,
         args: [folder, name, number],
-        options: { sources },
+        options: { sources, stages: isOfInventory === true ? ["inventory", "task"] : ["task"] },
         variables: null,
         inventory,
       },

@@ -128,6 +128,7 @@ export class HostLayers {
       of,
       name,
       folder,
+      isOfInventory: this.#inventoryHomes.some(({ dir }) => dir === folder),
       near: this.#playbookDirs,
       inventory: this.#described,
     });

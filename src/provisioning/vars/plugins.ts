@@ -64,6 +64,8 @@ export interface VariablesWanted {
   readonly of: "group" | "host";
   readonly name: string;
   readonly folder: string;
+  /** Only by such a folder are plugins asked that are set to the stage `inventory`. */
+  readonly isOfInventory?: boolean;
   /** All hosts and groups. The same function stands for the same inventory, and is seldom called. */
   readonly inventory: () => JsonValue;
   readonly near: readonly string[];

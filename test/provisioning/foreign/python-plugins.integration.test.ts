@@ -125,7 +125,7 @@ test("the process is told where plugins lie, is started only where one may set v
       name: "host",
       args: ["/inventory", "h", 1],
       variables: null,
-      options: { sources: [`${dir}/play/vars_plugins`, `${dir}/used/vars_plugins`] },
+      options: { sources: [`${dir}/play/vars_plugins`, `${dir}/used/vars_plugins`], stages: ["task"] },
       near: ["play", "bare", "used", "play/roles/beside"].map((each) => join(dir, each)),
     },
   });
