@@ -1,7 +1,11 @@
 /** When the shells of those whom tasks become are ended. */
 
 import { expect, test } from "vitest";
-import { accountChange, wantsUsersAway } from "../../../src/provisioning/engine/machine/account-changes.ts";
+import {
+  accountChange,
+  listsProcesses,
+  wantsUsersAway,
+} from "../../../src/provisioning/engine/machine/account-changes.ts";
 import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
 import { mayHaveMounted } from "../../../src/provisioning/engine/machine/network-mounts.ts";
 import { UserShells } from "../../../src/provisioning/engine/machine/user-shells.ts";
@@ -32,15 +36,23 @@ async function usedBy(...users: string[]) {
 
 test("before a user is removed, shells of all but root are ended and waited for, once", async () => {
   const { shells, done } = await usedBy("root", "ann");
-  await shells.makeWayFor(running("touch", "/a"));
+  await shells.makeWayFor(running("touch", "/a"), actingAsLogin);
   expect(done).toEqual([]);
-  for (const _ of [1, 2]) await shells.makeWayFor(running("userdel", "ann"));
+  for (const _ of [1, 2]) await shells.makeWayFor(running("userdel", "ann"), actingAsLogin);
+  expect(done).toEqual(["end non-root", "wait for ann"]);
+});
+
+test("so they are before root lists processes, but not when the user himself does", async () => {
+  const { shells, done } = await usedBy("root", "ann");
+  await shells.makeWayFor(running("pgrep", "-u", "ann"), as("ann"));
+  expect(done).toEqual([]);
+  await shells.makeWayFor(running("pgrep", "-u", "ann"), as("root"));
   expect(done).toEqual(["end non-root", "wait for ann"]);
 });
 
 test("all users but root are waited for, and nobody where root alone has acted", async () => {
   const [many, alone] = [await usedBy("ann", "root", "bob"), await usedBy("root")];
-  for (const { shells } of [many, alone]) await shells.makeWayFor(running("userdel", "ann"));
+  for (const { shells } of [many, alone]) await shells.makeWayFor(running("userdel", "ann"), actingAsLogin);
   expect([many.done, alone.done]).toEqual([["end non-root", "wait for ann bob"], []]);
 });
 
@@ -104,6 +116,7 @@ test("accounts are surely changed by a write to the files of logins, and to no o
 
 test.each([
   [wantsUsersAway, "userdel /usr/sbin/usermod deluser", "useradd myuserdel usermode"],
+  [listsProcesses, "ps /bin/ps pgrep pkill pstree killall lsof", "apps psql a.ps ps.txt /ps/a --ps"],
   [
     mayHaveMounted,
     "mount /bin/umount mount.nfs sshfs automount autofs zfs glusterfs ceph-fuse",

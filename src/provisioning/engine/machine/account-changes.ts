@@ -23,16 +23,28 @@ export const changesOwnStart = (steps: readonly Step[]): boolean =>
       : step.do === "write" && startUpPaths.test(step.path),
   );
 
+const mayRun =
+  (programs: RegExp) =>
+  (steps: readonly Step[]): boolean =>
+    steps.some((step) => step.do === "run" && programs.test(step.argv.join(" ")));
+
 /** These programs refuse a user who has a process, and our shell that waits for the user's next task is one. */
-export const wantsUsersAway = (steps: readonly Step[]): boolean =>
-  steps.some((step) => step.do === "run" && /\b(?:userdel|usermod|deluser)\b/.test(step.argv.join(" ")));
+export const wantsUsersAway = mayRun(/\b(?:userdel|usermod|deluser)\b/);
+
+/** By `ps -ef | grep tomcat` or `pgrep -u tomcat`, that shell would be taken for the user's service. */
+export const listsProcesses = mayRun(/(?<![\w.-])(?:ps|pgrep|pkill|pstree|killall|lsof)(?![\w./-])/);
 
 /**
- * Waits until none of the users has a process any more, but not longer than two seconds: somebody may be logged in as
- * that user, and such a session is not ours to end.
+ * Waits until none of the users has a process any more, or none of ours, but not longer than two seconds: somebody may be
+ * logged in as that user, and such a session is not ours to end.
  */
-export const untilAway = (users: readonly string[]): string =>
-  `for n in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do busy=; ` +
-  `for user in ${users.map(shellQuote).join(" ")}; do ` +
-  `[ -z "$(find /proc -maxdepth 1 -user "$user" 2>/dev/null)" ] || busy=1; done; ` +
-  `[ -n "$busy" ] || break; sleep 0.1; done`;
+export function untilAway(users: readonly string[], whose: "any" | "ours"): string {
+  const processes = `find /proc -maxdepth 1 -user "$user" 2>/dev/null`;
+  const ours = `grep -ls provision /dev/null $(${processes} | sed 's|$|/cmdline|')`;
+  return (
+    `for n in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do busy=; ` +
+    `for user in ${users.map(shellQuote).join(" ")}; do ` +
+    `[ -z "$(${whose === "any" ? processes : ours})" ] || busy=1; done; ` +
+    `[ -n "$busy" ] || break; sleep 0.1; done`
+  );
+}

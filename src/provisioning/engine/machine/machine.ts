@@ -219,7 +219,7 @@ export class Machine {
     const timing: Timing = { networkMs: 0, hostMs: 0 };
     try {
       const all = [...message.steps, ...(message.bulk?.items ?? []).flatMap(({ steps }) => steps)];
-      await this.shells.makeWayFor(all);
+      await this.shells.makeWayFor(all, message.actingUser);
       const session = await this.session();
       const shell = await this.shells.of(message.actingUser);
       const questions = framedQuestions(message);

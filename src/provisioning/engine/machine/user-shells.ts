@@ -13,7 +13,13 @@ import {
   type WhoseShells,
 } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
-import { accountChange, changesOwnStart, untilAway, wantsUsersAway } from "./account-changes.ts";
+import {
+  accountChange,
+  changesOwnStart,
+  listsProcesses,
+  untilAway,
+  wantsUsersAway,
+} from "./account-changes.ts";
 import { type ActingUser, actingAsLogin } from "./acting-user.ts";
 
 export interface ShellsOwner {
@@ -43,13 +49,16 @@ export class UserShells {
     if (become !== undefined) this.of({ become }).catch(() => undefined);
   }
 
-  /** Ends the shells of users whom these steps could not change or remove while a process of theirs runs. */
-  async makeWayFor(steps: readonly Step[]): Promise<void> {
+  /** Ends the shells of users whom these steps could not change or remove while a process of theirs runs, or would find at work. */
+  async makeWayFor(steps: readonly Step[], { become }: ActingUser): Promise<void> {
     const users = [...this.#users].filter((user) => user !== "root");
-    if (users.length === 0 || !wantsUsersAway(steps)) return;
+    if (users.length === 0) return;
+    const whose = wantsUsersAway(steps) ? "any" : "ours";
+    // Who acts as such a user finds a process of his own with Ansible too.
+    if (whose === "ours" && (becomesNonRoot(become) || !listsProcesses(steps))) return;
     await this.#retire("non-root");
     await this.#machine.run(actingAsLogin, [
-      { kind: "ask", script: untilAway(users), timeoutMs: limits.questionTimeoutMs },
+      { kind: "ask", script: untilAway(users, whose), timeoutMs: limits.questionTimeoutMs },
     ]);
   }
 
