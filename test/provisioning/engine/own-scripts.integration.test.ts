@@ -90,7 +90,17 @@ test.each([
   ["a b", 20],
 ])("the wait for users, of whom %s has a process, sleeps %i times", (busy, sleeps) => {
   const find = `find() { [ "$*" != "/proc -maxdepth 1 -user ${busy}" ] || echo /proc/7; }`;
-  const { stdout } = sh(`${find}; sleep() { echo "$1"; }; ${untilAway(["a b", "ann"])}`);
+  const { stdout } = sh(`${find}; sleep() { echo "$1"; }; ${untilAway(["a b", "ann"], "any")}`);
+  expect(stdout).toBe("0.1\n".repeat(sleeps));
+});
+
+test.each([
+  ["java", 0],
+  ["sh -s provision", 20],
+])("the wait for our shells, beside a process %j, sleeps %i times", (words, sleeps) => {
+  put({ "proc/7/cmdline": words.replaceAll(" ", "\0") });
+  const find = `find() { echo ${host.at("proc/7")}; }`;
+  const { stdout } = sh(`${find}; sleep() { echo "$1"; }; ${untilAway(["ann"], "ours")}`);
   expect(stdout).toBe("0.1\n".repeat(sleeps));
 });
 
