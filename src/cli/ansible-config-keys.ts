@@ -69,6 +69,7 @@ export const settings: Readonly<Record<string, string>> = {
   "defaults.remote_user": "ANSIBLE_REMOTE_USER",
   "defaults.private_key_file": "ANSIBLE_PRIVATE_KEY_FILE",
   "defaults.vault_password_file": "ANSIBLE_VAULT_PASSWORD_FILE",
+  "defaults.vault_identity": "ANSIBLE_VAULT_IDENTITY",
   "defaults.vault_identity_list": "ANSIBLE_VAULT_IDENTITY_LIST",
   "defaults.vault_encrypt_identity": "ANSIBLE_VAULT_ENCRYPT_IDENTITY",
   "defaults.vault_id_match": "ANSIBLE_VAULT_ID_MATCH",

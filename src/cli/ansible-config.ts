@@ -33,6 +33,8 @@ export interface AnsibleConfig {
   readonly vaultPasswordFile?: string;
   /** `label@source`, as --vault-id takes them. */
   readonly vaultIds: readonly string[];
+  /** Of passwords and texts that name none. */
+  readonly usualVaultId?: string;
   readonly encryptVaultId?: string;
   readonly matchesVaultIds: boolean;
   readonly connection?: string;
@@ -244,6 +246,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     privateKeyFile: read.path("defaults.private_key_file"),
     vaultPasswordFile: read.path("defaults.vault_password_file"),
     vaultIds: read.items("defaults.vault_identity_list"),
+    usualVaultId: read.text("defaults.vault_identity"),
     encryptVaultId: read.text("defaults.vault_encrypt_identity"),
     matchesVaultIds: read.flag("defaults.vault_id_match", false),
     connection: read.text("defaults.transport"),

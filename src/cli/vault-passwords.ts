@@ -1,5 +1,6 @@
 /** The vault options: where passwords come from. A prompt is asked at once; files and programs are read when needed. */
 import { isErrorOf, type ProvisionError, type Span } from "../base/errors.ts";
+import { expandVariables } from "../base/expand-variables.ts";
 import type { OpenVaultFile } from "../provisioning/engine/api/run-request.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
 import type { DecryptText } from "../provisioning/source/readable-text.ts";
@@ -29,26 +30,35 @@ export interface Vaults {
 /** Without any password all of them refuse, and say which one is wanted. */
 export async function openVaults(options: ParsedOptions, io: CliIo, config: AnsibleConfig): Promise<Vaults> {
   const secrets = await readSecrets(vaultSources(options, config), io);
-  const vault = new Vault(secrets, { matchesIds: config.matchesVaultIds });
+  const vault = vaultOf(secrets, config);
   const open = (text: string, span?: Span): string => vault.openText(text, span);
   const openFile = (text: string, span: Span): Uint8Array => vault.openFile(text, span);
   const decrypt = { decrypt: open, noteSecret: (value: SourceNode) => vault.noteValue(value) };
   return { open, openFile, decrypt, passwords: vault.secrets, secrets: vault.plaintexts };
 }
 
-const withoutId = (source: string): VaultSource => ({ id: defaultVaultId, source });
+export const vaultOf = (secrets: readonly VaultSecret[], config: AnsibleConfig): Vault =>
+  new Vault(secrets, { matchesIds: config.matchesVaultIds, usualId: config.usualVaultId ?? defaultVaultId });
+
+export const withoutId = (source: string, { usualVaultId = defaultVaultId }: AnsibleConfig): VaultSource => ({
+  id: usualVaultId,
+  source,
+});
+
+export const configuredSources = ({ vaultIds, usualVaultId }: AnsibleConfig): readonly VaultSource[] =>
+  vaultIds.map((text) => parseVaultId(text, usualVaultId));
 
 export const typedSources = (options: ParsedOptions, config: AnsibleConfig): readonly VaultSource[] => [
-  ...options.all("vault-id").map(parseVaultId),
-  ...options.all("vault-password-file").map(withoutId),
-  ...(options.has("ask-vault-pass") || config.askVaultPass ? [withoutId("prompt")] : []),
+  ...options.all("vault-id").map((text) => parseVaultId(text, config.usualVaultId)),
+  ...options.all("vault-password-file").map((file) => withoutId(file, config)),
+  ...(options.has("ask-vault-pass") || config.askVaultPass ? [withoutId("prompt", config)] : []),
 ];
 
 /** In the order in which they are tried: ids, files, a prompt, then the environment's or the configuration's ids and file. */
 export function vaultSources(options: ParsedOptions, config: AnsibleConfig): readonly VaultSource[] {
-  const given = [...typedSources(options, config), ...config.vaultIds.map(parseVaultId)];
+  const given = [...typedSources(options, config), ...configuredSources(config)];
   const file = config.vaultPasswordFile;
-  return file === undefined ? given : [...given, withoutId(file)];
+  return file === undefined ? given : [...given, withoutId(file, config)];
 }
 
 const otherwise = "give the password by --vault-password-file FILE: a file, or a program that prints it";
@@ -69,7 +79,8 @@ export async function readSecrets(
   const tell = ({ id }: VaultSecret, { state }: ProvisionError): void => {
     if (sources.length > 1) warn(`there is no vault password for the id "${id}": ${state}`, undefined);
   };
-  for (const source of sources) {
+  for (const { id, source: written } of sources) {
+    const source = { id, source: expandVariables(written, io.env) };
     try {
       secrets.push(
         failingOnce(await readSecret(source, { cwd: io.cwd, home: io.env["HOME"], ask, confirm }), tell),
@@ -79,7 +90,7 @@ export async function readSecrets(
       const password = (): never => {
         throw error;
       };
-      const secret = { id: source.id, password };
+      const secret = { id, password };
       secrets.push(secret);
       missing.set(secret, error);
     }

@@ -6,16 +6,22 @@ import { exitCodes } from "../base/exit-codes.ts";
 import { nearest } from "../base/nearest.ts";
 import { ownEntry } from "../base/own-entry.ts";
 import { isVaultText } from "../provisioning/source/readable-text.ts";
-import { defaultVaultId } from "../provisioning/vars/vault/envelope.ts";
 import { parseVaultId, type VaultSource } from "../provisioning/vars/vault/password-source.ts";
-import { encryptVault, Vault, type VaultSecret } from "../provisioning/vars/vault/vault.ts";
+import { encryptVault, type Vault, type VaultSecret } from "../provisioning/vars/vault/vault.ts";
 import { type AnsibleConfig, readAnsibleConfig } from "./ansible-config.ts";
 import { answeredByPipe, type CliIo } from "./io.ts";
 import { badUsage, helpText, type OptionSpec, type ParsedOptions, parseOptions } from "./parse-options.ts";
 import { showHelp } from "./show-help.ts";
 import { editPrivately } from "./vault-edit.ts";
 import { readFileBytes, replaceFile } from "./vault-files.ts";
-import { readSecrets, typedSources, vaultSources } from "./vault-passwords.ts";
+import {
+  configuredSources,
+  readSecrets,
+  typedSources,
+  vaultOf,
+  vaultSources,
+  withoutId,
+} from "./vault-passwords.ts";
 
 const vaultOptions: readonly OptionSpec[] = [
   {
@@ -99,20 +105,20 @@ const usages = (): string =>
     .map(({ usage }) => `  provision vault ${usage}`)
     .join("\n");
 
-const orAsked = (given: readonly VaultSource[]): readonly VaultSource[] =>
-  given.length > 0 ? given : [{ id: defaultVaultId, source: "prompt" }];
+const orAsked = (given: readonly VaultSource[], config: AnsibleConfig): readonly VaultSource[] =>
+  given.length > 0 ? given : [withoutId("prompt", config)];
 
 /** All passwords given; without any, one that is asked for. */
 async function passwords({ options, io, config }: Work): Promise<Vault> {
-  const secrets = await readSecrets(orAsked(vaultSources(options, config)), io);
-  return new Vault(secrets, { matchesIds: config.matchesVaultIds });
+  const secrets = await readSecrets(orAsked(vaultSources(options, config), config), io);
+  return vaultOf(secrets, config);
 }
 
 /** The secret that encrypts: the one that is named, or the only one. */
 async function encryptor(work: Work): Promise<VaultSecret> {
   const { options, io, config } = work;
   const wanted = options.value("encrypt-vault-id") ?? config.encryptVaultId;
-  const sources = orAsked(wanted === undefined ? onlySource(work) : vaultSources(options, config));
+  const sources = orAsked(wanted === undefined ? onlySource(work) : vaultSources(options, config), config);
   return secretOf(await readSecrets(sources, io, true), wanted);
 }
 
@@ -120,7 +126,7 @@ async function encryptor(work: Work): Promise<VaultSecret> {
 function onlySource({ options, io, config }: Work): readonly VaultSource[] {
   const typed = typedSources(options, config);
   // What is typed stands in for the configured password file, and for a configured id of the same name.
-  const others = config.vaultIds.map(parseVaultId).filter(({ id }) => typed.every((each) => each.id !== id));
+  const others = configuredSources(config).filter(({ id }) => typed.every((each) => each.id !== id));
   const given = typed.length === 0 ? vaultSources(options, config) : [...typed, ...others];
   const distinct = [
     ...new Map(given.map((each) => [`${each.id}@${resolve(io.cwd, each.source)}`, each])).values(),
@@ -254,11 +260,11 @@ function newSource({ options, config }: Work): VaultSource {
   const newId = options.value("new-vault-id");
   const newFile = options.value("new-vault-password-file");
   const source =
-    newId === undefined ? { id: defaultVaultId, source: newFile ?? "prompt" } : parseVaultId(newId);
+    newId === undefined ? withoutId(newFile ?? "prompt", config) : parseVaultId(newId, config.usualVaultId);
   const isTyped = (newId ?? newFile) !== undefined;
   const wanted = options.value("encrypt-vault-id") ?? (isTyped ? undefined : config.encryptVaultId);
   if (wanted === undefined) return source;
-  const configured = config.vaultIds.map(parseVaultId);
+  const configured = configuredSources(config);
   const found = (isTyped ? [source] : [...configured, source]).find(({ id }) => id === wanted);
   if (found === undefined)
     throw badUsage(

@@ -148,6 +148,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
     "a@x, b@y",
     { vaultIds: ["a@x", "b@y"] },
   ],
+  ["defaults", "vault_identity", "ANSIBLE_VAULT_IDENTITY", "a", { usualVaultId: "a" }],
   ["defaults", "vault_encrypt_identity", "ANSIBLE_VAULT_ENCRYPT_IDENTITY", "a", { encryptVaultId: "a" }],
   ["defaults", "vault_id_match", "ANSIBLE_VAULT_ID_MATCH", "yes", { matchesVaultIds: true }],
   ["defaults", "ask_vault_pass", "ANSIBLE_ASK_VAULT_PASS", "yes", { askVaultPass: true }],

@@ -146,3 +146,26 @@ test.each([
   const ended = await provision(words, { ANSIBLE_VAULT_ID_MATCH: "1" });
   expect([ended.code, ended.said.includes("vault_id_match")]).toEqual([code, code === 1]);
 });
+
+test("a source may name a variable of the environment", async () => {
+  write("ansible.cfg", "[defaults]\nvault_identity_list = dev@$HOME/one\n");
+  expect(await provision("vault view plain.yml")).toMatchObject({ code: 0, out: "v: hi\n" });
+});
+
+describe("with vault_identity", () => {
+  const env = { ANSIBLE_VAULT_IDENTITY: "prod", ANSIBLE_VAULT_ID_MATCH: "1" };
+  beforeEach(() => write("a-client", '#!/bin/sh\necho "for $2"\n', 0o755));
+
+  test.each([
+    ["--vault-password-file a-client", "prod"],
+    ["--vault-id a-client", "prod"],
+    ["--vault-id dev@a-client", "dev"],
+  ])("%s encrypts for %s", async (option, id) => {
+    expect((await provision(`vault encrypt ${option} clear`, env)).code).toBe(0);
+    expect(opened("clear", `for ${id}`)).toEqual([id, "text"]);
+  });
+
+  test("a text without an id has that one", async () => {
+    expect((await provision("vault view --vault-password-file one plain.yml", env)).code).toBe(0);
+  });
+});

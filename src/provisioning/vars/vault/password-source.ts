@@ -22,14 +22,14 @@ export interface VaultSource {
   readonly source: string;
 }
 
-/** `dev@~/.vault-dev`, `prod@prompt`, or a source alone. */
-export function parseVaultId(text: string): VaultSource {
+/** `dev@~/.vault-dev`, `prod@prompt`, or a source alone, which gets `usualId`. */
+export function parseVaultId(text: string, usualId = defaultVaultId): VaultSource {
   const at = text.indexOf("@");
-  if (at < 0) return { id: defaultVaultId, source: text };
+  if (at < 0) return { id: usualId, source: text };
   const source = text.slice(at + 1);
   if (source === "")
     throw usage(`--vault-id "${text}" names no source`, "write label@file, label@program or label@prompt");
-  return { id: text.slice(0, at) || defaultVaultId, source };
+  return { id: text.slice(0, at) || usualId, source };
 }
 export const isPrompt = ({ source }: VaultSource): boolean =>
   source === "prompt" || source === "prompt_ask_vault_pass";

@@ -104,8 +104,10 @@ export class Vault {
   readonly #opened = new Map<string, OpenedVault>();
   readonly #plaintexts = new Set<string>();
   readonly #matchesIds: boolean;
-  /** `matchesIds`: a text is tried only with the passwords of its own id. */
-  constructor(secrets: readonly VaultSecret[], { matchesIds = false } = {}) {
+  readonly #usualId: string;
+  /** `matchesIds`: a text is tried only with the passwords of its own id, which is `usualId` if it names none. */
+  constructor(secrets: readonly VaultSecret[], { matchesIds = false, usualId = defaultVaultId } = {}) {
+    this.#usualId = usualId;
     this.#matchesIds = matchesIds;
     this.#secrets = secrets;
   }
@@ -148,8 +150,9 @@ export class Vault {
   }
 
   #try(envelope: Envelope, span: Span | undefined): OpenedVault {
-    const named = this.#secrets.filter(({ id }) => id === envelope.id);
-    const others = this.#matchesIds ? [] : this.#secrets.filter(({ id }) => id !== envelope.id);
+    const own = envelope.id === defaultVaultId ? this.#usualId : envelope.id;
+    const named = this.#secrets.filter(({ id }) => id === own);
+    const others = this.#matchesIds ? [] : this.#secrets.filter(({ id }) => id !== own);
     const tried: VaultSecret[] = [];
     for (const secret of [...named, ...others]) {
       const password = passwordAmong(this.#secrets, secret);
