@@ -23,16 +23,29 @@ export class SecretMask {
   #taken = 0;
   readonly #known = new Set<string>();
   readonly #forms = new TextTree();
+  #forDebug: SecretMask | undefined;
 
   /** The sets may grow. */
   constructor(...sources: readonly ReadonlySet<string>[]) {
     this.#sources = sources;
   }
 
+  /** A mask that hides `passwords` too, but not where the playbook asks to see them. The set may grow. */
+  withArguments(passwords: ReadonlySet<string>): SecretMask {
+    const wider = new SecretMask(...this.#sources, passwords);
+    wider.#forDebug = this;
+    return wider;
+  }
+
+  /** For what debug and pause are told to show: a password that the run has made may exist nowhere else. */
+  get forDebug(): SecretMask {
+    return this.#forDebug ?? this;
+  }
+
   get isEmpty(): boolean {
     const size = this.#sources.reduce((sum, source) => sum + source.size, 0);
     if (size !== this.#taken)
-      for (const source of this.#sources) for (const secret of source) this.add(secret);
+      for (const source of this.#sources) for (const secret of source) this.#learn(secret);
     this.#taken = size;
     return this.#known.size === 0;
   }
@@ -66,7 +79,7 @@ export class SecretMask {
     const lines = new Set(made.flatMap(linesOf).filter(({ length }) => length >= least));
     const shown = new Map([...lines].map((line) => [line, this.hide(line)]));
     const old = presentIn(open, [...shown.values()]);
-    for (const [line, hidden] of shown) if (!old.has(hidden)) this.add(line);
+    for (const [line, hidden] of shown) if (!old.has(hidden)) this.#learn(line);
   }
 
   /** Data with the secrets `found` was written out. Of one that was folded or escaped on the way, the pieces are secrets now. */
@@ -80,11 +93,16 @@ export class SecretMask {
     for (let at = 0; at < open.length; at++) {
       const start = at;
       while (starts.has(open.slice(at, at + shortestSecret))) at++;
-      if (at > start) this.add(open.slice(start, at + shortestSecret - 1).trim());
+      if (at > start) this.#learn(open.slice(start, at + shortestSecret - 1).trim());
     }
   }
 
   add(secret: string): void {
+    this.#learn(secret);
+    this.#forDebug?.add(secret);
+  }
+
+  #learn(secret: string): void {
     if (secret.length < shortestSecret || secret.trim() === "" || this.#known.has(secret)) return;
     this.#known.add(secret);
     const parts = linesOf(secret).filter((line) => line !== secret && line.length >= shortestPart);
@@ -94,7 +112,7 @@ export class SecretMask {
       const shown = stripControls(form);
       if (shown !== form && shown.trim().length >= shortestSecret) this.#forms.add(shown);
     }
-    this.add(stripControls(secret));
+    this.#learn(stripControls(secret));
   }
 
   /** Those that the text has in no form. The forms that it has are secrets now: what was quoted may be quoted again. */
@@ -103,7 +121,7 @@ export class SecretMask {
     const others = [...new Set(secrets)].filter((secret) => !plain.has(secret));
     const forms = others.map(formsOf);
     const quoted = presentIn(text, forms.flat());
-    for (const form of quoted) this.add(form);
+    for (const form of quoted) this.#learn(form);
     return others.filter((_, index) => !forms[index]?.some((form) => quoted.has(form)));
   }
 

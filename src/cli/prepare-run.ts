@@ -215,6 +215,7 @@ async function loadRun(
     openVault: vaults.open,
     openVaultFile: vaults.openFile,
     secrets: new Set(),
+    argumentSecrets: new Set(),
     reloadInventory: () => readInventory(true),
     environment: {
       clock: systemClock,

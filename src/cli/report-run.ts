@@ -59,6 +59,8 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
       return io.columns;
     },
     ...shown,
+    // Not for the log, which outlasts the screen.
+    debugMask: mask.forDebug.hide,
   });
   const { logPath } = config;
   const isJson = kind === "json" || kind === "ansible-json";
@@ -111,7 +113,9 @@ export const beforeRun = <T>(prepared: Prepared, io: CliIo, work: () => Promise<
 export function maskOf({ request, vaults }: Pick<Prepared, "request" | "vaults">): SecretMask {
   const { password, becomePassword } = request.connection;
   const fixed = [password, becomePassword].filter((each) => each !== undefined);
-  return new SecretMask(new Set(fixed), vaults.secrets, request.secrets ?? new Set());
+  return new SecretMask(new Set(fixed), vaults.secrets, request.secrets ?? new Set()).withArguments(
+    request.argumentSecrets ?? new Set(),
+  );
 }
 
 function kindOf({ prepared, options, io, showsOutputs }: ReportedRun): ReporterOptions["kind"] {

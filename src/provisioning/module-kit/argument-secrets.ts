@@ -18,7 +18,7 @@ export function secretsOf(schema: z.ZodType, args: unknown): readonly string[] {
   const ofLibpq = Object.entries(isJsonObject(given.connect_params) ? given.connect_params : {})
     .filter(([name, value]) => isLibpqSecret(name) && value !== null && value !== "")
     .map(([, value]) => String(value));
-  return [...named, ...connectionPasswords(given, names), ...inUrls, ...ofLibpq, ...secretHeaders(headers)];
+  return [...named, ...connectionPasswords(given), ...inUrls, ...ofLibpq, ...secretHeaders(headers)];
 }
 
 /** Of the parameters by which PostgreSQL's clients connect. */
@@ -26,8 +26,8 @@ export const isLibpqSecret = (name: string): boolean =>
   /^(?:(?:ssl)?password|oauth_client_secret|scram_\w+_key)$/.test(name);
 
 /** add_host and set_fact take variables, and show them before any connection has read them. */
-const connectionPasswords = (given: JsonObject, names: readonly string[]): readonly string[] =>
-  names
+export const connectionPasswords = (given: JsonObject): readonly string[] =>
+  Object.keys(given)
     .filter((name) => /^ansible_(?:\w+_)?pass(?:word|phrase)?$/.test(name))
     .map((name) => given[name])
     .flatMap((value) => (typeof value === "string" || typeof value === "number" ? String(value) : []))

@@ -46,7 +46,7 @@ export default defineControllerModule({
       const { msg = "Hello world!" } = args;
       return {
         result: { msg },
-        effects: [{ effect: "show", text: shown(msg), verbosity: args.verbosity }],
+        effects: [{ effect: "show", field: "msg", text: shown(msg), verbosity: args.verbosity }],
       };
     }
     const name = typeof args.var === "string" ? args.var : JSON.stringify(args.var);
@@ -55,7 +55,7 @@ export default defineControllerModule({
     const value = typeof args.var === "string" && isShown ? evaluated(args.var, context) : args.var;
     return {
       result: { [name]: value },
-      effects: [{ effect: "show", text: `${name}: ${shown(value)}`, verbosity: args.verbosity }],
+      effects: [{ effect: "show", field: name, text: `${name}: ${shown(value)}`, verbosity: args.verbosity }],
     };
   },
 });

@@ -13,7 +13,7 @@ export function ansibleJsonReporter(options: ReporterOptions): Reporter {
   const style = { ...options, colours: palette(options.colour) };
   const document = new RunDocument(options);
   // By way of the lines of --json, so that the same is masked.
-  const masking = jsonReporter({ mask: options.mask, write: (line) => document.add(JSON.parse(line)) });
+  const masking = jsonReporter({ ...options, write: (line) => document.add(JSON.parse(line)) });
   return {
     report(event) {
       masking.report(event);

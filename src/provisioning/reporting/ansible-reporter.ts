@@ -12,6 +12,7 @@ import { TaskProfile } from "./profile.ts";
 import type { Reporter, ReporterOptions } from "./reporter.ts";
 import {
   cleanText,
+  debugStyle,
   diffLines,
   hostLabel,
   oneLine,
@@ -54,6 +55,13 @@ const gathering = { id: 0, task: "Gathering Facts", handler: false };
 
 type Titled = Pick<Of<"task-start">, "task" | "role" | "handler"> &
   Partial<Pick<Of<"task-start">, "id" | "module" | "place">>;
+
+interface JsonPlace {
+  readonly indent?: string;
+  readonly style?: TextStyle;
+  /** The members that debug was told to show. */
+  readonly shows?: readonly string[] | undefined;
+}
 
 class AnsibleLayout {
   readonly #style: TextStyle;
@@ -119,7 +127,9 @@ class AnsibleLayout {
       case "show": {
         // What debug shows is in its result.
         const task = [...this.#running.values()].findLast(({ hosts }) => hosts.includes(event.host));
-        return task?.module === "pause" ? this.#headed(task, [cleanText(this.#style, event.text)]) : [];
+        return task?.module === "pause"
+          ? this.#headed(task, [cleanText(debugStyle(this.#style), event.text)])
+          : [];
       }
       case "run-end": {
         const hosts = event.recap.toSorted((a, b) => (a.host < b.host ? -1 : 1));
@@ -192,7 +202,9 @@ class AnsibleLayout {
     if (isTold && !isLost && !isHidden && status !== "skipped") return ignoring;
     const module = this.#running.get(id)?.module;
     const isTelling = status !== "skipped" && !isHidden && isForPeople(event, module);
-    const json = () => ` => ${this.#json(shownOf(result, module), isTelling || this.#style.verbosity > 2)}`;
+    const shows = failure === undefined ? event.shows : undefined;
+    const json = () =>
+      ` => ${this.#json(shownOf(result, module), isTelling || this.#style.verbosity > 2, { shows })}`;
     const who = hostLabel(delegatedTo === host || status === "skipped" ? host : `${host} -> ${delegatedTo}`);
     if (status === "ok" || status === "changed" || status === "skipped") {
       const diffs = (status === "changed" ? event.diffs : []).flatMap((diff) => {
@@ -223,16 +235,24 @@ class AnsibleLayout {
   }
 
   /** As Python lays it out, with sorted keys. Texts are masked before they are quoted. */
-  #json(value: JsonValue, isTall: boolean, indent = "\n"): string {
-    if (typeof value === "string") return JSON.stringify(cleanText(this.#style, value));
+  #json(
+    value: JsonValue,
+    isTall: boolean,
+    { indent = "\n", style = this.#style, shows }: JsonPlace = {},
+  ): string {
+    if (typeof value === "string") return JSON.stringify(cleanText(style, value));
     const isList = Array.isArray(value);
-    if (!isList && !isJsonObject(value)) return this.#style.mask(pythonJson(value));
+    if (!isList && !isJsonObject(value)) return style.mask(pythonJson(value));
     const inner = `${indent}    `;
+    const within = (key: string) => ({
+      indent: inner,
+      style: shows?.includes(key) ? debugStyle(style) : style,
+    });
     const entries: [string, JsonValue | undefined][] = Object.entries(value);
     const parts = (isList ? entries : entries.sort(([a], [b]) => (a < b ? -1 : 1))).flatMap(([key, each]) =>
       each === undefined
         ? []
-        : `${isList ? "" : `${this.#json(key, false)}: `}${this.#json(each, isTall, inner)}`,
+        : `${isList ? "" : `${this.#json(key, false, { style })}: `}${this.#json(each, isTall, within(key))}`,
     );
     const all = isTall && parts.length > 0 ? inner + parts.join(`,${inner}`) + indent : parts.join(", ");
     return isList ? `[${all}]` : `{${all}}`;

@@ -1,6 +1,6 @@
 /** Newline-delimited JSON: one object an event, errors as their fields. */
 import { ProvisionError } from "../../base/errors.ts";
-import { isJsonObject, type JsonValue } from "../../base/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
 import { stripControls } from "../../base/strip-controls.ts";
 import type { EngineEvent } from "../engine/api/events.ts";
 import { isDecrypted, maskOfLine } from "./format-error.ts";
@@ -8,18 +8,54 @@ import { hideInQuotedLine } from "./hide-in-quoted-line.ts";
 import type { Masker } from "./mask-secrets.ts";
 import type { Reporter, ReporterOptions } from "./reporter.ts";
 
-export function jsonReporter({ write, mask }: Pick<ReporterOptions, "write" | "mask">): Reporter {
+export function jsonReporter({
+  write,
+  mask,
+  debugMask = mask,
+}: Pick<ReporterOptions, "write" | "mask" | "debugMask">): Reporter {
   return {
-    report: (event) => write(`${lineOf(withMaskedResult(event, mask), mask)}\n`),
+    report: (event) => write(`${lineOf(withMaskedResult(event, mask, debugMask), mask)}\n`),
     close: async () => {},
   };
 }
 
+/** A text that has been through its own mask. */
+class Masked {
+  readonly text: string;
+
+  constructor(text: string, mask: Masker) {
+    this.text = mask(stripControls(text));
+  }
+}
+
 /** Keys may be secrets, too. Those of the result itself stay: programs go by them. */
-function withMaskedResult(event: EngineEvent, mask: Masker): object {
+function withMaskedResult(event: EngineEvent, mask: Masker, debugMask: Masker): object {
+  if (event.type === "show") return { ...event, text: new Masked(event.text, debugMask) };
   if (event.type !== "task-host") return event;
   const fields = Object.entries(event.result).map(([name, each]) => [name, withMaskedKeys(each, mask)]);
-  return { ...event, result: Object.fromEntries(fields) };
+  const result = Object.fromEntries(fields);
+  const { shows } = event;
+  if (shows === undefined) return { ...event, result };
+  // A failure's `msg` is not the playbook's.
+  const withShown = (whole: JsonObject, masked: JsonObject): object => {
+    const shown = Object.entries(whole).filter(([name]) => shows.includes(name) && whole["failed"] !== true);
+    return {
+      ...masked,
+      ...Object.fromEntries(shown.map(([name, each]) => [name, maskedWhole(each, debugMask)])),
+    };
+  };
+  const { results } = event.result;
+  if (!Array.isArray(results) || !results.every(isJsonObject) || shows.includes("results"))
+    return { ...event, result: withShown(event.result, result) };
+  const items = results.map((item, at) => withShown(item, result.results[at]));
+  return { ...event, result: { ...result, results: items } };
+}
+
+function maskedWhole(value: JsonValue, mask: Masker): unknown {
+  if (typeof value === "string") return new Masked(value, mask);
+  if (Array.isArray(value)) return value.map((each: JsonValue) => maskedWhole(each, mask));
+  if (!isJsonObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [mask(key), maskedWhole(each, mask)]));
 }
 
 function withMaskedKeys(value: JsonValue, mask: Masker): JsonValue {
@@ -44,6 +80,7 @@ function lineOf(event: object, mask: Masker): string {
       return this === hosts || (fixedWords.has(key) && ours.has(this))
         ? stripControls(value)
         : mask(stripControls(value));
+    if (value instanceof Masked) return value.text;
     if (!(value instanceof ProvisionError)) return value;
     const fields = fieldsOf(value);
     ours.add(fields);

@@ -10,6 +10,7 @@ import type { Reporter, ReporterOptions } from "./reporter.ts";
 import {
   cleanText,
   connectFailureLines,
+  debugStyle,
   hostLabel,
   isWorthTelling,
   metaText,
@@ -116,7 +117,7 @@ class PlainLines {
           ? []
           : [this.#line(event.atMs, "meta", metaText(event, this.#style))];
       case "show":
-        return cleanText(this.#style, event.text)
+        return cleanText(debugStyle(this.#style), event.text)
           .split("\n")
           .map((line) => `${this.#indent()}${event.host}: ${line}`);
       case "warning":

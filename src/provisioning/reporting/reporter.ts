@@ -29,4 +29,6 @@ export interface ReporterOptions {
   readonly cwd: string;
   /** Grows while the run goes: secrets are found as vault values are opened. */
   readonly mask: Masker;
+  /** Instead of `mask`, for what debug and pause are told to show. */
+  readonly debugMask?: Masker | undefined;
 }

@@ -14,6 +14,7 @@ export interface TextStyle {
   readonly colour: boolean;
   readonly verbosity: number;
   readonly mask: Masker;
+  readonly debugMask?: Masker | undefined;
   readonly cwd: string;
 }
 
@@ -26,6 +27,12 @@ const outputLineColumns = 2_000;
 const diffLinesLimit = 1_000;
 
 export const cleanText = (style: TextStyle, text: string): string => style.mask(stripControls(text));
+
+/** For what debug and pause are told to show. */
+export const debugStyle = (style: TextStyle): TextStyle => ({
+  ...style,
+  mask: style.debugMask ?? style.mask,
+});
 
 /** Names of hosts are not masked where they say whose line it is: nobody could tell which one has failed. */
 export const hostLabel = (names: string): string => stripControls(names).replaceAll("\n", " ");

@@ -5,6 +5,7 @@ import { fitted, visibleWidth, wrapped } from "./fit-text.ts";
 import {
   cleanText,
   connectFailureLines,
+  debugStyle,
   hostLabel,
   isWorthTelling,
   metaText,
@@ -153,7 +154,7 @@ export class TerminalLines {
 
   /** A prompt must be seen at once, what debug shows comes with its task. */
   #show({ host, text }: Extract<EngineEvent, { type: "show" }>): string[] {
-    const lines = cleanText(this.#style, text).split("\n");
+    const lines = cleanText(debugStyle(this.#style), text).split("\n");
     const task = [...this.#open.values()].find(({ isDebug, hosts }) => isDebug && hosts.includes(host));
     if (task === undefined) return lines.map((line) => `      ${host}: ${line}`);
     const [only] = lines;

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { runText } from "../../support/run-playbook.ts";
 
 test("passwords in arguments and connection variables are told to whoever masks", async () => {
+  const argumentSecrets = new Set<string>();
   const secrets = new Set<string>();
   await runText({
     playbook: `- hosts: all
@@ -14,9 +15,9 @@ test("passwords in arguments and connection variables are told to whoever masks"
       vars: {ansible_become_password: sudo-secret}
       ignore_errors: true
 `,
-    request: { secrets },
+    request: { secrets, argumentSecrets },
   });
-  expect([...secrets].sort()).toEqual(["sudo-secret", "url-secret"]);
+  expect([[...secrets], [...argumentSecrets]]).toEqual([["sudo-secret"], ["url-secret"]]);
 });
 
 test("so are those that add_host and set_fact are given, before anything connects by them", async () => {

@@ -123,7 +123,7 @@ describe("arguments", () => {
         args: z.looseObject({}).refine(() => false, { params: { isForAnsible } }) as never,
       });
       const secrets = new Set<string>();
-      const world = { modules: { ours, "ansibles.ours": echo }, request: { secrets } };
+      const world = { modules: { ours, "ansibles.ours": echo }, request: { argumentSecrets: secrets } };
       const ran = await runTasks(["ours: {url: 'http://me:sesame@localhost'}"], world);
       expect([statuses(ran), [...secrets]]).toEqual([status, masked]);
     },
@@ -204,7 +204,7 @@ describe("arguments", () => {
   test("a password among them is masked from then on", async () => {
     const secrets = new Set<string>();
     await runTasks(["uri: {url: 'http://localhost', url_password: sesame-open}"], {
-      request: { secrets, check: true },
+      request: { argumentSecrets: secrets, check: true },
     });
     expect([...secrets]).toEqual(["sesame-open"]);
   });

@@ -131,7 +131,7 @@ test.each<[string, JsonObject, object]>([
     { that: [false], fail_msg: "", msg: "m" },
     { result: { assertion: false, evaluated_to: false, msg: "" } },
   ],
-  ["debug", { msg: asFloat(1) }, { effects: [{ effect: "show", text: "1.0", verbosity: 0 }] }],
+  ["debug", { msg: asFloat(1) }, { effects: [{ effect: "show", field: "msg", text: "1.0", verbosity: 0 }] }],
   [
     "group_by",
     { key: "a b c" },
@@ -167,7 +167,10 @@ test.each<[string, JsonObject, object]>([
   [
     "debug",
     { var: [1], verbosity: 3 },
-    { result: { "[1]": [1] }, effects: [{ effect: "show", text: "[1]: [\n  1\n]", verbosity: 3 }] },
+    {
+      result: { "[1]": [1] },
+      effects: [{ effect: "show", field: "[1]", text: "[1]: [\n  1\n]", verbosity: 3 }],
+    },
   ],
   ["fail", { msg: ["a", { b: 1 }] }, { result: { msg: ["a", { b: 1 }] } }],
   [

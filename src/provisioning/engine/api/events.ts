@@ -132,6 +132,8 @@ export type EngineEvent = { readonly atMs: number } & (
       readonly failsNow?: boolean;
       /** An assert that is to say little. */
       readonly quiet?: boolean;
+      /** The fields of the result, or of its items' results, that debug was told to show. */
+      readonly shows?: readonly string[];
     }
   | { readonly type: "task-end"; readonly id: number; readonly elapsedMs: number }
   /** What kept a task's questions from being asked ahead: for --profile. */

@@ -84,8 +84,10 @@ export interface RunRequest {
   readonly openVault?: OpenVault;
   /** Decrypts files that tasks send, which need not be text. */
   readonly openVaultFile?: OpenVaultFile;
-  /** Grows while the run goes: passwords in arguments and variables, to be masked wherever text leaves the program. */
+  /** Grows while the run goes: passwords of prompts and connections, to be masked wherever text leaves the program. */
   readonly secrets?: Set<string>;
+  /** Likewise, passwords in arguments. Only what debug and pause are told to show may hold them. */
+  readonly argumentSecrets?: Set<string>;
   /** Of who reports: it is told what expressions make of secrets. */
   readonly mask?: SecretMask;
   readonly reloadInventory?: () => Promise<Inventory>;

@@ -217,6 +217,9 @@ async function pause(
       return "";
     }
     if (run.request.prompt === undefined) {
+      // The warning is masked, and the prompt may be all that tells a new password.
+      if (run.request.mask?.foundIn(effect.prompt).length)
+        run.emit({ type: "show", host: work.host.name, text: effect.prompt });
       run.warn(`nobody can be asked "${effect.prompt || "Press Enter"}" without a terminal: the run goes on`);
       return "";
     }

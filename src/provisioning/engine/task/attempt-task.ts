@@ -33,6 +33,7 @@ import {
 import { asActionSays, asItSays, failureIn, warningsIn, withLostHost } from "./foreign-result.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { cutOff, inBackground } from "./in-background.ts";
+import { noteSecretsInResult } from "./note-secrets.ts";
 import {
   actingUserOfTask,
   isPretending,
@@ -81,6 +82,7 @@ export async function attemptTask(
     work.play.run.tell(fix === undefined ? message : `${message} (${fix})`, span);
   const result = withoutIdleInvocation(work.task, ended.result);
   const marked = { ...ended, result, isProbe: prepared.isProbe, noLog: prepared.noLog || ended.noLog };
+  noteSecretsInResult(work, prepared, marked);
   const outcome = work.task.register === undefined ? marked : withWarnings(marked, doubts);
   return prepared.delegatedTo === undefined ? outcome : { ...outcome, delegatedTo: prepared.delegatedTo };
 }

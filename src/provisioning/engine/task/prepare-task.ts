@@ -9,7 +9,6 @@ import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Env } from "../../host/step.ts";
 import { type ArgumentProblem, areForAnsible } from "../../module-kit/argument-problem.ts";
-import { secretsOf } from "../../module-kit/argument-secrets.ts";
 import { detailsOfIssues, wordsOfIssues } from "../../module-kit/argument-words.ts";
 import { textNames } from "../../module-kit/arguments.ts";
 import type { AnyModule, ModuleContext, TaskCall } from "../../module-kit/module.ts";
@@ -36,6 +35,7 @@ import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import { keyword } from "../state/statement-context.ts";
 import { besidePlaybook, fileSearchOf, onController, readSources } from "./controller-files.ts";
 import { noLogWith } from "./no-log.ts";
+import { noteSecrets } from "./note-secrets.ts";
 import { ToldError } from "./registered-msg.ts";
 
 const salt = randomUUID();
@@ -139,7 +139,7 @@ function argsOf(
   }
   const parsed = module.args.safeParse(given);
   if (parsed.success) {
-    for (const secret of secretsOf(module.args, parsed.data)) play.run.request.secrets?.add(secret);
+    noteSecrets(play.run.request, module, parsed.data);
     return { module, args: parsed.data, given };
   }
   for (const heir of (module.kind === "host" && module.heirs) || []) {
@@ -149,7 +149,7 @@ function argsOf(
   const { issues } = parsed.error;
   const standIn = areForAnsible(issues) ? task.findStandIn?.() : undefined;
   if (standIn !== undefined) {
-    for (const secret of secretsOf(module.args, given)) play.run.request.secrets?.add(secret);
+    noteSecrets(play.run.request, module, given);
     const loaded = play.run.moduleIfLoaded(standIn);
     if (loaded !== undefined) return { module: loaded, args: given, given };
   }

@@ -30,7 +30,7 @@ import { isMetaOfPlay, type MetaRequest, tellMeta } from "./meta-requests.ts";
 import { censored, hasNoLog, mayHaveNoLog } from "./no-log.ts";
 import { isItemIgnored, runTaskOnHost } from "./run-task-on-host.ts";
 import { type Once, runsOnce } from "./runs-once.ts";
-import { type ItemOutcome, skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
+import { fieldsShown, type ItemOutcome, skippedOutcome, type TaskOutcome } from "./task-outcome.ts";
 
 /** These modules run once for all hosts, and only the first host gets their result. */
 const onFirstHost: ReadonlySet<string> = new Set(["add_host", "pause"]);
@@ -377,6 +377,7 @@ class TaskRun {
       attempts: outcome.attempts,
       failsNow: outcome.failsNow,
       quiet: outcome.quiet,
+      shows: noLog ? undefined : fieldsShown(outcome),
     };
   }
 }

@@ -153,3 +153,9 @@ function loopMessage(failed: boolean, skipped: boolean): string {
 
 /** `skip_reason`, in the words that playbooks compare it with. */
 export const unmetCondition = "Conditional result was False";
+
+/** Of its result, those that debug was told to show. */
+export function fieldsShown({ effects }: TaskOutcome): readonly string[] | undefined {
+  const fields = effects.flatMap((effect) => (effect.effect === "show" ? [effect.field] : []));
+  return fields.length === 0 ? undefined : [...new Set(fields)];
+}

@@ -1,0 +1,32 @@
+/** Tells the mask of the passwords in a task's arguments, and which of them not even debug may show. */
+import { isJsonObject } from "../../../base/json.ts";
+import { SecretMask } from "../../../base/secret-mask.ts";
+import { connectionPasswords, secretsOf } from "../../module-kit/argument-secrets.ts";
+import type { AnyModule } from "../../module-kit/module.ts";
+import type { RunRequest } from "../api/run-request.ts";
+import type { TaskPoint } from "../state/hosts-at-statement.ts";
+import type { TaskOutcome } from "./task-outcome.ts";
+
+export function noteSecrets(request: RunRequest, module: AnyModule, args: unknown): void {
+  const found = secretsOf(module.args, args);
+  if (found.length === 0 || !isJsonObject(args)) return;
+  for (const secret of found) request.argumentSecrets?.add(secret);
+  for (const secret of connectionPasswords(args)) request.secrets?.add(secret);
+}
+
+/**
+ * Ansible takes a module's passwords out of its result. Ours stay in it, for later tasks to use, so one that is there must be
+ * masked in debug too. A job's result comes with another task, which knows nothing of these arguments.
+ */
+export function noteSecretsInResult(
+  { play, task }: TaskPoint,
+  { module, args }: { readonly module: AnyModule; readonly args: unknown },
+  { result, failed }: TaskOutcome,
+): void {
+  const isJob = task.async !== undefined;
+  // A rescue sees a failure's result without register.
+  if (module.kind === "controller" || (task.register === undefined && !failed && !isJob)) return;
+  for (const secret of secretsOf(module.args, args))
+    if (isJob || new SecretMask(new Set([secret])).foundIn(JSON.stringify(result)).length > 0)
+      play.run.request.secrets?.add(secret);
+}

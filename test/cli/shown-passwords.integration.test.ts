@@ -1,0 +1,115 @@
+/** A password that a playbook makes, hands to a module and then prints on purpose. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { runCommandLine } from "../../src/cli/main.ts";
+import { capturedIo } from "../support/captured-io.ts";
+import { packageRoot } from "../support/provision.ts";
+import { runHere } from "../support/run-here.ts";
+import { inNewFolders } from "../support/run-playbook.ts";
+
+let dir = "";
+inNewFolders((folder) => {
+  dir = folder;
+});
+
+const layouts = {
+  plain: { options: ["--plain", "-vv"] },
+  terminal: { isTTY: true },
+  json: { options: ["--json"] },
+  ansible: { options: ["--ansible-output"] },
+  "ansible's json": { env: { ANSIBLE_STDOUT_CALLBACK: "json" } },
+};
+type Layout = { options?: string[]; isTTY?: boolean; env?: object };
+
+const handOver = (password: string, more = {}) => ({
+  uri: { url: "http://127.0.0.1:1/", url_username: "me", url_password: password, ...more },
+});
+const say = (msg: string) => ({ debug: { msg } });
+
+async function shownOf(
+  tasks: readonly object[],
+  { options = [], isTTY = false, ...layout }: Layout,
+): Promise<string> {
+  const made = [{ shell: "printf 'QZ%s' made1234", register: "g" }, handOver("{{ g.stdout }}")];
+  // Before it is handed over, nobody knows that it is a password.
+  const all = [{ ...made[0], no_log: true }, made[1], ...tasks];
+  const play = {
+    hosts: "all",
+    gather_facts: false,
+    ignore_errors: true,
+    vars_files: [join(dir, "v.yml")],
+    tasks: all,
+  };
+  for (const [name, value] of Object.entries({
+    "v.yml": { kept: "QZvault123" },
+    "p.yml": [play],
+    pass: "word",
+  }))
+    writeFileSync(join(dir, name), JSON.stringify(value));
+  const own = {
+    PATH: process.env["PATH"],
+    XDG_STATE_HOME: dir,
+    ANSIBLE_VAULT_PASSWORD_FILE: join(dir, "pass"),
+  };
+  await runHere(dir, ["vault", "encrypt", "v.yml"], own);
+  const env = { ...own, ANSIBLE_LOG_PATH: join(dir, "log"), ...layout.env };
+  const io = capturedIo({ cwd: dir, packageRoot, env, isTTY });
+  const argv = ["run", "-i", "a,", "-c", "local", join(dir, "p.yml"), "--diff", ...options];
+  expect(await runCommandLine(argv, io), io.errors()).toBe(0);
+  return io.output() + io.errors();
+}
+
+test.each(Object.entries(layouts))("%s: debug shows it, and the log does not", async (_, layout) => {
+  const text = await shownOf(
+    [
+      say("one {{ g.stdout }}"),
+      { ...say("two {{ item }}"), loop: ["{{ g.stdout }}"] },
+      { debug: { var: "both" }, vars: { both: { a: ["three {{ g.stdout }}"] } } },
+      say("four db://app:{{ g.stdout | upper }}@host"),
+    ],
+    layout,
+  );
+  for (const shown of ["one QZmade1234", "two QZmade1234", "three QZmade1234", "app:QZMADE1234@"])
+    expect(text).toContain(shown);
+  expect(text.match(/.{0,20}(?<!one |two |three )QZmade/g)).toBeNull();
+  expect(readFileSync(join(dir, "log"), "utf8")).not.toContain("QZ");
+});
+
+test.each(["plain", "terminal", "json", "ansible"] as const)("%s: so does pause", async (name) => {
+  const pauses = [{ prompt: "one {{ g.stdout }}", seconds: 0 }, { prompt: "two {{ g.stdout }}" }];
+  const text = await shownOf(
+    pauses.map((pause) => ({ pause })),
+    layouts[name],
+  );
+  for (const shown of ["one QZmade1234", "two QZmade1234"]) expect(text).toContain(shown);
+});
+
+test.each(Object.entries(layouts))(
+  "%s: nothing else shows it, and debug no other secret",
+  async (_, layout) => {
+    const text = await shownOf(
+      [
+        { copy: { dest: join(dir, "out"), content: "{{ g.stdout }}" } },
+        { command: "false {{ g.stdout }}" },
+        { fail: { msg: "{{ g.stdout }}" } },
+        { ...say("{{ g.stdout }}"), no_log: true },
+        { ...say("{{ {}[item] }}"), loop: ["{{ g.stdout }}"] },
+        handOver("{{ kept }}"),
+        handOver("{{ kept | replace('1', '-') }}"),
+        say("{{ kept }} {{ kept | replace('1', '-') }}"),
+        { set_fact: { ansible_become_password: "QZbecome" } },
+        say("{{ ansible_become_password }}"),
+        { ...handOver("QZechoed", { url: "http://127.0.0.1:1/QZechoed" }), register: "r" },
+        { debug: { var: "r" } },
+        {
+          block: [{ ...handOver("QZfailed", { url: "http://127.0.0.1:1/QZfailed" }), ignore_errors: false }],
+          rescue: [{ debug: { var: "ansible_failed_result" } }],
+        },
+      ],
+      layout,
+    );
+    expect(text.match(/.{0,40}QZ(?!%s).{0,20}/g)).toBeNull();
+    expect(text).toContain("127.0.0.1:1/********");
+  },
+);
