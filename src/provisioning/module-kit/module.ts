@@ -394,7 +394,6 @@ export type Effect =
       readonly prompt: string;
       readonly echo: boolean;
     }
-  /** `field`: where the result has the same. */
   | { readonly effect: "show"; readonly field: string; readonly text: string; readonly verbosity: number };
 
 // biome-ignore lint/suspicious/noExplicitAny: the registry holds modules of different Args; each is entered only through its own zod schema.
