@@ -106,6 +106,16 @@ test.each(Object.entries(layouts))(
           block: [{ ...handOver("QZfailed", { url: "http://127.0.0.1:1/QZfailed" }), ignore_errors: false }],
           rescue: [{ debug: { var: "ansible_failed_result" } }],
         },
+        {
+          block: [
+            {
+              ...handOver("QZjudged", { url: "http://127.0.0.1:1/QZjudged", status_code: -1 }),
+              failed_when: true,
+              ignore_errors: false,
+            },
+          ],
+          rescue: [{ debug: { var: "ansible_failed_result" } }],
+        },
       ],
       layout,
     );

@@ -42,11 +42,11 @@ test("before a user is removed, shells of all but root are ended and waited for,
   expect(done).toEqual(["end non-root", "wait for ann"]);
 });
 
-test("so they are before root lists processes, but not when the user himself does", async () => {
+test("so they are before another user lists processes, but not when the user himself does", async () => {
   const { shells, done } = await usedBy("root", "ann");
   await shells.makeWayFor(running("pgrep", "-u", "ann"), as("ann"));
   expect(done).toEqual([]);
-  await shells.makeWayFor(running("pgrep", "-u", "ann"), as("root"));
+  await shells.makeWayFor(running("pgrep", "-u", "ann"), as("bob"));
   expect(done).toEqual(["end non-root", "wait for ann"]);
 });
 

@@ -51,11 +51,11 @@ export class UserShells {
 
   /** Ends the shells of users whom these steps could not change or remove while a process of theirs runs, or would find at work. */
   async makeWayFor(steps: readonly Step[], { become }: ActingUser): Promise<void> {
-    const users = [...this.#users].filter((user) => user !== "root");
+    // Who acts has a process with Ansible too.
+    const users = [...this.#users].filter((user) => user !== "root" && user !== become?.user);
     if (users.length === 0) return;
     const whose = wantsUsersAway(steps) ? "any" : "ours";
-    // Who acts as such a user finds a process of his own with Ansible too.
-    if (whose === "ours" && (becomesNonRoot(become) || !listsProcesses(steps))) return;
+    if (whose === "ours" && !listsProcesses(steps)) return;
     await this.#retire("non-root");
     await this.#machine.run(actingAsLogin, [
       { kind: "ask", script: untilAway(users, whose), timeoutMs: limits.questionTimeoutMs },

@@ -25,7 +25,8 @@ export function noteSecretsInResult(
 ): void {
   const isJob = task.async !== undefined;
   // A rescue sees a failure's result without register.
-  if (module.kind === "controller" || (task.register === undefined && !failed && !isJob)) return;
+  const mayFail = failed || (task.failedWhen ?? task.until) !== undefined;
+  if (module.kind === "controller" || (task.register === undefined && !mayFail && !isJob)) return;
   for (const secret of secretsOf(module.args, args))
     if (isJob || new SecretMask(new Set([secret])).foundIn(JSON.stringify(result)).length > 0)
       play.run.request.secrets?.add(secret);
