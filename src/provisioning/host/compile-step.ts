@@ -13,6 +13,7 @@ import { limits } from "./limits.ts";
 import { obstacleCodes, safePathsSh, sameOwnerSh, takeSh } from "./safe-paths.ts";
 import type { Env, RunStep, StepResult, WriteStep } from "./step.ts";
 import { modulePathSh, stepPathSh } from "./task-path.ts";
+import { validatedFileSh } from "./validated-file.ts";
 
 export interface CompiledStep extends HostScript {
   readonly okCodes: readonly number[];
@@ -168,7 +169,6 @@ function attributes(step: WriteStep): string[] {
   ];
 }
 
-/** Where others could put another file at the name, the validation is given the one that is held by its folder. */
 function validation(command: string): string {
   if (!command.includes("%s")) {
     throw new ProvisionError({
@@ -179,9 +179,11 @@ function validation(command: string): string {
       fix: `write "${command} %s"`,
     });
   }
-  return `file=$v/$n; (cd -P .. && ours) || { exec 8<. && file=/proc/self/fd/8/$n; }
+  return `${validatedFileSh}
+present ${shellQuote(command)}
 (cd -P -- "$s" && ${modulePathSh} && ${command.replaceAll("%s", '"$file"')}
-) </dev/null || { tell "validate failed with exit code $?"; exit ${obstacleCodes["not valid"]}; }`;
+) </dev/null || { tell "validate failed with exit code $?"; exit ${obstacleCodes["not valid"]}; }
+takeBack`;
 }
 
 export interface ScriptOutcome {
