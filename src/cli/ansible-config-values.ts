@@ -40,7 +40,12 @@ export class Settings {
 
   /** Only commas part them. */
   items(key: string): readonly string[] {
-    return (this.text(key) ?? "").split(",").flatMap((item) => unquote(item.trim()) || []);
+    return this.itemsWithEmpty(key).filter((item) => item !== "");
+  }
+
+  /** A setting that is there and empty has one item. */
+  itemsWithEmpty(key: string): readonly string[] {
+    return (this.#values.get(key)?.text.split(",") ?? []).map((item) => unquote(item.trim()));
   }
 
   patterns(key: string): readonly RegExp[] {

@@ -117,7 +117,8 @@ export function readAnsibleConfig(io: CliIo, about = /^/): AnsibleConfig {
   dropTrust(values, file, io);
   for (const [key, name] of [...Object.entries(narrower), ...Object.entries(settings)]) {
     const text = io.env[name];
-    if (text !== undefined && text !== "")
+    // An empty list of tags is one that no task has, not the lack of a choice.
+    if (text !== undefined && (text !== "" || key.startsWith("tags.")))
       values.set(key, { text, span: { file: `$${name}`, line: 1, column: 1 } });
   }
   const read = new Settings(values, io);
@@ -272,8 +273,8 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
       timeout: read.text("defaults.gather_timeout"),
       factPath: read.text("defaults.fact_path"),
     },
-    tags: read.items("tags.run"),
-    skipTags: read.items("tags.skip"),
+    tags: read.itemsWithEmpty("tags.run"),
+    skipTags: read.itemsWithEmpty("tags.skip"),
     sshArguments: {
       ssh_args: read.text("ssh_connection.ssh_args"),
       ssh_common_args: read.text("ssh_connection.ssh_common_args"),

@@ -16,15 +16,17 @@ export function checkTags(request: RunRequest, io: CliIo): void {
   const found = listPlays(request).flatMap(({ plays }) => plays.map(tagsOfPlay));
   const tasks = found.flatMap((play) => play.tasks);
   const known = new Set(found.flatMap((play) => play.tags));
-  const isMissing = (tag: string): boolean => !special.has(tag) && !known.has(tag);
+  const isMissing = (tag: string): boolean => tag !== "" && !special.has(tag) && !known.has(tag);
   // Files that are included while the run goes may have further tags; those of the toolkit's roles have none.
   const isOpen = found.some((play) => play.isOpen);
   const isIncluding = tasks.some(
     ({ isInclude, role, tags }) =>
       isInclude && !isOwnRole(role, io.packageRoot) && isChosen(tags, request.tags),
   );
-  const misspelt = only.find(isMissing);
-  const isTold = misspelt !== undefined && !isOpen && !isIncluding;
+  // The empty tag is harmless beside others. Alone it is a slip, whatever is included later.
+  const isBlank = only.length > 0 && only.every((tag) => tag === "");
+  const misspelt = isBlank ? "" : only.find(isMissing);
+  const isTold = misspelt !== undefined && (isBlank || (!isOpen && !isIncluding));
   if (isTold) io.stderr(`${noSuchTag(misspelt, known)}\n`);
   const unskipped = isOpen || isIncluding ? undefined : skip.find(isMissing);
   if (unskipped !== undefined)
@@ -46,6 +48,8 @@ function tagsOfPlay(play: ListedPlay): PlayTags {
 }
 
 function noSuchTag(tag: string, known: ReadonlySet<string>): string {
+  if (tag === "")
+    return `--tags: no task has the tag "" (${listed(known)}): with an empty --tags, ANSIBLE_RUN_TAGS or [tags] run, only tasks tagged always run; --tags all runs the rest`;
   const near = nearest(tag, [...known]);
   return `--tags: no task has the tag "${tag}" (${near === undefined ? listed(known) : `--tags ${near}?`})`;
 }
@@ -53,7 +57,7 @@ function noSuchTag(tag: string, known: ReadonlySet<string>): string {
 const nothingChosen = ({ only, skip }: RunRequest["tags"]): string =>
   `${[
     ...(only.length === 0 ? [] : [`--tags ${only.join(",")}`]),
-    ...(skip.length === 0 ? [] : [`--skip-tags ${skip.join(",")}`]),
+    ...(skip.length === 0 ? [] : [`--skip-tags ${skip.join(",") || '""'}`]),
   ].join(" with ")} leaves no task to run`;
 
 const mostTagsShown = 40;

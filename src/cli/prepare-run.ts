@@ -173,8 +173,8 @@ async function loadRun(
     check: fields.check ?? options.has("check"),
     diff: fields.diff ?? (options.has("diff") || config.diff),
     tags: {
-      only: [...usualTags.tags, ...wordsOf(options, "tags")],
-      skip: [...usualTags.skipTags, ...wordsOf(options, "skip-tags")],
+      only: [...new Set([...usualTags.tags, ...wordsOf(options, "tags")])],
+      skip: [...new Set([...usualTags.skipTags, ...wordsOf(options, "skip-tags")])],
     },
     startAtTask: options.value("start-at-task"),
     confirmTask: options.has("step") ? confirmTask(io) : undefined,
@@ -308,13 +308,9 @@ export const rolePlaces = (
 });
 
 /** Comma lists of all occurrences. */
+/** The empty word is a tag, as in Ansible: `--tags "$UNSET"` must not run everything. */
 const wordsOf = (options: ParsedOptions, name: string): readonly string[] =>
-  options.all(name).flatMap((text) =>
-    text
-      .split(",")
-      .map((word) => word.trim())
-      .filter((word) => word !== ""),
-  );
+  options.all(name).flatMap((text) => text.split(",").map((word) => word.trim()));
 
 function limitOf(
   { options, io }: PrepareFields,

@@ -214,7 +214,7 @@ test("what ansible.cfg says of a run gets there", async () => {
   expect(await requestOf("-f=2 -C -t c,\t,\td -t e --skip-tags f", { env })).toMatchObject({
     forks: 2,
     check: true,
-    tags: { only: ["a", "c", "d", "e"], skip: ["b", "f"] },
+    tags: { only: ["a", "c", "", "d", "e"], skip: ["b", "f"] },
   });
 });
 

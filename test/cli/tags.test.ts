@@ -85,6 +85,9 @@ describe("a tag that matches nothing", () => {
   test.each([
     [["--tags", "two"], 'no task has the tag "two"'],
     [["--tags", "one,two"], 'no task has the tag "two"'],
+    [["--tags", ""], '--tags: no task has the tag ""'],
+    [["--tags", " , "], '--tags: no task has the tag ""'],
+    [["--tags", ",two"], 'no task has the tag "two"'],
     [["--tags", "inner"], 'no task has the tag "inner"'],
     [["--tags", "one", "--skip-tags", "one"], "--tags one with --skip-tags one leaves no task to run"],
   ])("%j is told, with the tags that there are", async (options, state) => {
@@ -105,6 +108,19 @@ describe("a tag that matches nothing", () => {
   test("--skip-tags says so, and runs: wrappers skip the same tags everywhere", async () => {
     const { code, err } = await provision("hosts.ini", "site.yml", "--skip-tags", "more,oen");
     expect([code, err]).toEqual([0, expect.stringContaining('no task has the tag "oen"')]);
+  });
+
+  test("nothing is said of an empty tag beside others, or of one to skip", async () => {
+    const { err } = await provision("hosts.ini", "site.yml", "--tags", "one,", "--skip-tags", "");
+    expect(err).toBe("");
+  });
+
+  test("an empty ANSIBLE_RUN_TAGS chooses no task, and is named", async () => {
+    const env = { HOME: dir, PATH: process.env["PATH"], ANSIBLE_RUN_TAGS: "" };
+    const io = capturedIo({ env, cwd: dir, packageRoot });
+    expect(await runCommandLine(["hosts.ini", "site.yml"], io)).toBe(0);
+    expect(io.output()).not.toContain("inner");
+    expect(io.errors()).toContain("ANSIBLE_RUN_TAGS");
   });
 
   test("nothing is said before a question that tags wait for", async () => {
