@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import { constants } from "node:fs";
 import { access, readdir, readFile } from "node:fs/promises";
 import { basename, dirname, extname, join, resolve } from "node:path";
-import { ProvisionError, type Span } from "../../base/errors.ts";
+import { isErrorOf, ProvisionError, type Span } from "../../base/errors.ts";
 import { nearest } from "../../base/nearest.ts";
 import { statPath } from "../../base/stat-path.ts";
 import type { Warn } from "../../base/warn.ts";
@@ -170,9 +170,19 @@ async function readFolder(
     const path = join(folder, name);
     const kind = kindOf(path);
     if (kind === "folder") await readFolder(path, builder, options, depth + 1);
-    else if (kind === "file") await readSource(path, builder, options);
+    else if (kind === "file")
+      await readSource(path, builder, options).catch((error) => refuseAsStray(error, name));
     else throw inventoryError(path, undefined, "it is a link that leads nowhere");
   }
+}
+
+/** Nobody has named a file of a folder, so it may be no inventory at all. */
+function refuseAsStray(error: unknown, name: string): never {
+  if (!isErrorOf(error, "bad-inventory")) throw error;
+  const pattern = `^${name.replace(/[^\w-]/g, ".")}$`;
+  const stray = `if the file is no inventory: ignore_patterns = ${pattern} under [inventory] in ansible.cfg`;
+  const fix = error.fix === undefined ? stray : `${error.fix}; ${stray}`;
+  throw new ProvisionError({ ...error, fix, cause: error.cause }, error.also);
 }
 
 const byBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));

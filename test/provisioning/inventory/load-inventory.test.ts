@@ -130,6 +130,12 @@ describe("an inventory", () => {
     expect([...(await loadInventory(["h.yml"], { cwd: folder })).hosts.keys()]).toEqual(["a"]);
   });
 
+  test("in a folder may be a stray file, and the fix says how to pass it over", async () => {
+    await expect(loadInventory([filesIn({ "files/motd": "Welcome to it" })])).rejects.toMatchObject({
+      fix: expect.stringMatching(/^one host a line.*ignore_patterns = \^motd\$/),
+    });
+  });
+
   test("in a folder is never passed over for a slip in it", async () => {
     const folder = filesIn({ db: "c", web: "a 10.0.0.1\nb" });
     await expect(loadInventory([folder])).rejects.toMatchObject({ span: { file: `${folder}/web`, line: 1 } });
