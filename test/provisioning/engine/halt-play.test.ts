@@ -38,7 +38,7 @@ test.each([
 test("a role is done for a host that did a task of it and reached its end, and stays so", () => {
   const play = { roleStates: new Map() } as PlayState;
   const hosts = [..."abcd"].map((name) => new HostState(name));
-  const around = { roles: [{ once: "outer" }, { once: "r" }] } as unknown as StatementContext;
+  const around = { roles: [{ once: "outer" }, { once: "r" }], chain: [] } as unknown as StatementContext;
   const left = () =>
     withoutRole(play, "r", hosts)
       .map(({ name }) => name)
@@ -49,7 +49,7 @@ test("a role is done for a host that did a task of it and reached its end, and s
   act();
   expect(left()).toBe("abcd");
   for (const host of hosts.slice(2, 3)) host.isLost = true;
-  noteRoleEnd(play, "r", hosts);
+  noteRoleEnd(play, "r", { hosts, around });
   act();
   expect(left()).toBe("cd");
 });

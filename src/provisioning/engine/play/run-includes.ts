@@ -177,7 +177,7 @@ async function enterRoleOf(work: IncludeWork, invocation: RoleInvocation, point:
   }
   const around = enterRole(point.around, invocation);
   await enterStatements(work, invocation.role.tasks, { ...point, around });
-  noteRoleEnd(play, invocation.once, point.hosts);
+  noteRoleEnd(play, invocation.once, { hosts: point.hosts, around });
 }
 
 async function enterStatements(

@@ -60,7 +60,7 @@ export async function runSections(
   for (const [index, { statements, around, flushAfter, once }] of sections.entries()) {
     const upcoming = upcomingFrom(sections.slice(index + 1));
     await runStatements(play, statements, { hosts: withoutRole(play, once, hosts), around, upcoming });
-    noteRoleEnd(play, once, hosts);
+    noteRoleEnd(play, once, { hosts, around });
     const due = mayRunOwed(play, sections, index);
     // Without post_tasks nothing has changed for those that had their turn.
     if (index < sections.length - 1 || statements.length > 0)

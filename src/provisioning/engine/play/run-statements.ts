@@ -109,7 +109,7 @@ async function runOnce(play: PlayState, block: Block, { hosts, around, upcoming 
   if (block.always.length > 0) await runAlways(play, block, { hosts, around: outer, upcoming });
   // Hosts that were let finish the `always` are halted now. An older halt must not cut forced handlers short.
   if (!wasHalted && play.halted?.how === "fatal") for (const host of hosts) haltHost(host, play.halted);
-  noteRoleEnd(play, block.invocation?.once, hosts);
+  noteRoleEnd(play, block.invocation?.once, { hosts, around: outer });
 }
 
 /** The variables that say what has failed, for the rescue and for each `always` on the way to it. */

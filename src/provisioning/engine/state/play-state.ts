@@ -10,6 +10,9 @@ import type { HostState } from "./host-state.ts";
 import type { RunState } from "./run-state.ts";
 import type { RoleInUse, StatementContext } from "./statement-context.ts";
 
+/** "handled": only handlers of the role have run. */
+export type RoleState = "handled" | "begun" | "done";
+
 /** Known before the first batch. */
 export interface PlayStart {
   readonly run: RunState;
@@ -32,7 +35,7 @@ export interface PlayState extends PlayStart {
   /** Roles whose vars and defaults the whole play sees. */
   readonly publicRoles: RoleInUse[];
   /** How far hosts have come in a role, by RoleInvocation.once. */
-  readonly roleStates: Map<string, Map<HostState, "begun" | "done">>;
+  readonly roleStates: Map<string, Map<HostState, RoleState>>;
   /** meta: end_role */
   readonly endedRoles: { readonly use: RoleInUse | undefined; readonly hosts: ReadonlySet<HostState> }[];
   /** Variables of vars_files by host: the files' names may be templates. */
