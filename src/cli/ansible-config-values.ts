@@ -6,6 +6,7 @@ import { ProvisionError } from "../base/errors.ts";
 import { expandHome } from "../base/expand-home.ts";
 import { expandVariables } from "../base/expand-variables.ts";
 import { unquote } from "../provisioning/source/split-key-values.ts";
+import { isTrue, saysFalse } from "../provisioning/vars/is-true.ts";
 import type { Setting } from "./ansible-config-file.ts";
 import type { CliIo } from "./io.ts";
 
@@ -60,8 +61,8 @@ export class Settings {
   flag(key: string, otherwise: boolean): boolean {
     const text = this.text(key);
     if (text === undefined) return otherwise;
-    if (/^(yes|true|on|1|y|t)$/i.test(text)) return true;
-    if (/^(no|false|off|0|n|f)$/i.test(text)) return false;
+    if (isTrue(text)) return true;
+    if (saysFalse(text)) return false;
     throw this.#bad(key, "it is true or false", "true");
   }
 

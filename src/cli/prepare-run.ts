@@ -176,7 +176,7 @@ async function loadRun(
       only: [...new Set([...usualTags.tags, ...wordsOf(options, "tags")])],
       skip: [...new Set([...usualTags.skipTags, ...wordsOf(options, "skip-tags")])],
     },
-    startAtTask: options.value("start-at-task"),
+    startAtTask: options.value("start-at-task") || undefined,
     confirmTask: options.has("step") ? confirmTask(io) : undefined,
     forks: options.number("forks", 1) ?? config.forks ?? limits.forks,
     areForksUnsaid: !options.has("forks") && config.forks === undefined,
@@ -307,8 +307,7 @@ export const rolePlaces = (
   collectionsPath: collections,
 });
 
-/** Comma lists of all occurrences. */
-/** The empty word is a tag, as in Ansible: `--tags "$UNSET"` must not run everything. */
+/** Comma lists of all occurrences. The empty word is a tag, as in Ansible: `--tags "$UNSET"` must not run everything. */
 const wordsOf = (options: ParsedOptions, name: string): readonly string[] =>
   options.all(name).flatMap((text) => text.split(",").map((word) => word.trim()));
 

@@ -2,6 +2,7 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { SourceNode } from "../../source/node.ts";
+import { isTrue, saysFalse } from "../../vars/is-true.ts";
 import { omitPlaceholder } from "../../vars/render.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -17,10 +18,29 @@ export function keywordValue(
 ): JsonValue | undefined {
   for (const node of settingsOf(around, task, name)) {
     const value = variables.value(node);
-    if (value !== omitPlaceholder) return value;
+    if (value === omitPlaceholder) continue;
+    if (guards.has(name) && typeof value === "string" && !isTrue(value) && !saysFalse(value))
+      throw noFlag(name, node);
+    return value;
   }
   return undefined;
 }
+
+/** Taken for false, a variable that was left empty would have a dry run write, or a secret shown. */
+const guards: ReadonlyMap<Keyword, string> = new Map([
+  ["become", "become"],
+  ["checkMode", "check_mode"],
+  ["noLog", "no_log"],
+]);
+
+const noFlag = (name: Keyword, { span }: SourceNode): ProvisionError =>
+  new ProvisionError({
+    code: "bad-argument",
+    action: `read "${guards.get(name)}"`,
+    state: "it comes to a text that is neither true nor false",
+    span,
+    fix: "set the variable; or end the expression with | bool, by which such a text is false",
+  });
 
 /** Of the keyword `timeout`, or of `task_timeout`. Without a task it is that of the play's gathering. */
 export function timeoutMsOf(point: HostPoint, variables: TaskVariables): number | undefined {
