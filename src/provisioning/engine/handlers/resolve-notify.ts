@@ -133,8 +133,8 @@ function handlersNamed(point: TaskPoint, name: string, node: SourceNode): readon
   // The items of a loop are one `use`. A handler is told from its twins by the very role around it.
   const inRole = point.around.roles.at(-1);
   const beside = twins.findLast(({ around }) => inRole !== undefined && around.roles.at(-1) === inRole);
-  const chosen =
-    beside ?? (isOwn ? twins.findLast(({ around }) => useOf(around) === use) : undefined) ?? latest;
+  const ofUse = isOwn ? twins.filter(({ around }) => useOf(around) === use) : [];
+  const chosen = beside ?? firstLikeLast(play.handlers, ofUse.length > 0 ? ofUse : twins);
   // Within one file it is the first.
   const last = twins.find(({ around }) => around === chosen?.around) ?? chosen;
   const all = listening.map(({ handler }) => ({ handler, upTo: -1 }));
@@ -151,6 +151,19 @@ function handlersNamed(point: TaskPoint, name: string, node: SourceNode): readon
     why: "a change whose handler does not run would be lost",
     fix: near === undefined ? undefined : `write "${near}"`,
   });
+}
+
+/**
+ * Uses of a shared dependency may differ in nothing but their conditions, and the last one may be skipped. So the first
+ * in turn is notified: at the flush it hands over to a later one whose conditions hold.
+ */
+function firstLikeLast(
+  inTurn: readonly HandlerEntry[],
+  twins: readonly HandlerEntry[],
+): HandlerEntry | undefined {
+  const last = twins.at(-1);
+  const alike = twins.filter(({ kin, loadedAs }) => kin === last?.kin && loadedAs === last?.loadedAs);
+  return alike.length > 1 ? inTurn.find((entry) => alike.includes(entry)) : last;
 }
 
 const spellingsOf = (name: string, role: Role | undefined): readonly string[] => [

@@ -57,8 +57,9 @@ export class RoleUses {
     const notified = own.filter(({ handler }) => host.notified.has(handler));
     const chain = notified.filter((entry) => this.standIns(host, entry).length > 0);
     const staying = notified.filter((entry) => !chain.includes(entry));
-    // What these register may be for the others.
-    if (staying.length > 0 && this.#work(host, own, staying)?.setsVariables !== false) return false;
+    // What these register may be for the others, unless the use is skipped.
+    const mayRun = staying.some((entry) => conditionsHold(this.#play, host, entry) !== false);
+    if (mayRun && this.#work(host, own, staying)?.setsVariables !== false) return false;
     if (chain.length === 0) return true;
     for (const use of later.toReversed()) {
       const twins = chain.flatMap((entry) => standIn(host, entry, use[own.indexOf(entry)]) ?? []);
@@ -113,13 +114,17 @@ function standIn(
   return isOne || (twin.load ?? 0) <= (host.notified.get(entry.handler) ?? -1) ? twin : undefined;
 }
 
-/** It is sure not to be skipped for the conditions around it. */
-function conditionsHold(play: PlayState, host: HostState, { handler, around }: HandlerEntry): boolean {
+/** Those around it. Undefined where only running it would tell. */
+function conditionsHold(
+  play: PlayState,
+  host: HostState,
+  { handler, around }: HandlerEntry,
+): boolean | undefined {
   try {
     const conditions = around.chain.flatMap(({ when }) => when);
     return variablesOf({ play, host, around, task: handler }).firstUnmet(conditions) === undefined;
   } catch (error) {
-    if (error instanceof ProvisionError || error instanceof MissingFacts) return false;
+    if (error instanceof ProvisionError || error instanceof MissingFacts) return undefined;
     throw error;
   }
 }
