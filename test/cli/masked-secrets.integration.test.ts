@@ -19,6 +19,9 @@ const secrets = {
   pair: "QZuser123:QZpass456",
 };
 
+/** The folder's name is random, and may hold these letters too. */
+const leaksIn = (text: string) => text.replaceAll(dir, "").match(/QZ.*/g);
+
 async function shownOf(tasks: readonly object[], ...options: string[]): Promise<string> {
   const play = { hosts: "all", gather_facts: false, ignore_errors: true, vars_files: ["v.yml"], tasks };
   for (const [name, value] of Object.entries({ "v.yml": secrets, "p.yml": [play], pass: "word" }))
@@ -93,7 +96,7 @@ test("values of INI, of tables and those that only look like templates are maske
     "lookup('csvfile', 'ann file=c.csv delimiter=, default=nobody')",
   ].map(say);
   const { code, text } = await runWith(vaults, { vars_files: ["v.yml"], tasks }, "-i", "hosts.ini");
-  expect([code, text.match(/QZ.*/g), text.includes("nobody")]).toEqual([0, null, true]);
+  expect([code, leaksIn(text), text.includes("nobody")]).toEqual([0, null, true]);
 });
 
 test.each([
@@ -102,7 +105,7 @@ test.each([
   [{ "v.yml": "{}", "hosts.ini": "a word=QZ11 QZ22\n" }, "hosts.ini", "is no key=value"],
 ])("an error in %j does not tell the value", async (vaults, hosts, said) => {
   const text = JSON.stringify(await runWith(vaults, { vars_files: ["v.yml"] }, "-i", hosts));
-  expect([text.includes(said), text.match(/QZ.*/g)]).toEqual([true, null]);
+  expect([text.includes(said), leaksIn(text)]).toEqual([true, null]);
 });
 
 test("the words that programs go by stay in --json, whatever a vault holds", async () => {

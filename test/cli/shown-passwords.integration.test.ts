@@ -119,7 +119,7 @@ test.each(Object.entries(layouts))(
       ],
       layout,
     );
-    expect(text.match(/.{0,40}QZ(?!%s).{0,20}/g)).toBeNull();
+    expect(text.replaceAll(dir, "").match(/.{0,40}QZ(?!%s).{0,20}/g)).toBeNull();
     expect(text).toContain("127.0.0.1:1/********");
   },
 );
