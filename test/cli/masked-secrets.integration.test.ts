@@ -56,7 +56,7 @@ test.each(["-vv", "--json"])("no piece of a secret shows with %s", async (option
     "--check",
     option,
   );
-  expect(text.match(/.{0,40}(?:QZ|ZQ).{0,20}/gi)).toBeNull();
+  expect(text.replaceAll(dir, "").match(/.{0,40}(?:QZ|ZQ).{0,20}/gi)).toBeNull();
 });
 
 test("encodings of a secret are masked, and what stood beside it is not", async () => {
