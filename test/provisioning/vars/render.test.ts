@@ -354,3 +354,12 @@ test.each([
 ])("%s has its names from the first row unless they are given", (expression, rows) => {
   expect(renderText(`{{ ${expression} }}`, span, contextOf({ data: { csv: "a,b\n1,2\n" } }))).toEqual(rows);
 });
+
+test.each(["wurd | default(1)", "wurd is defined", "vars.wurd | default(1)"])(
+  "%s does not go through all names for one that is near",
+  (expression) => {
+    const names = vi.fn(context.scope.names);
+    renderText(`{{ ${expression} }}`, span, { ...context, scope: { ...context.scope, names } });
+    expect(names).not.toHaveBeenCalled();
+  },
+);

@@ -238,7 +238,7 @@ function evaluateCompare(node: Extract<Expression, { type: "compare" }>, evaluat
     if (
       right instanceof Undefined &&
       operand.type === "name" &&
-      right.fix === undefined &&
+      right.fix() === undefined &&
       right.cause === undefined
     )
       throw unquoted(right);

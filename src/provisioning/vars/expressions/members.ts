@@ -63,15 +63,17 @@ function indexed(items: readonly Value[], object: Value, key: Value, at: number)
 /** For a member that is not there: undefined, with a sentence for errors that names the members that are. */
 function missing(object: Value, key: Value, at: number): Undefined {
   const shown = typeof key === "string" ? `"${key}"` : repr(key);
-  const keys = isMapping(object) ? mappingKeys(object).filter((name) => typeof name === "string") : undefined;
-  const fix =
-    keys !== undefined && typeof key === "string" && key.length > 2 ? nameFix(key, keys) : undefined;
-  return new Undefined({ name: str(key), owner: typeName(object), at, fix, ...lackOf(object, shown, keys) });
+  const fix = () =>
+    typeof key === "string" && key.length > 2 ? nameFix(key, textKeys(object) ?? []) : undefined;
+  return new Undefined({ name: str(key), owner: typeName(object), at, fix, ...lackOf(object, shown) });
 }
+
+const textKeys = (object: Value): readonly string[] | undefined =>
+  isMapping(object) ? mappingKeys(object).filter((name) => typeof name === "string") : undefined;
 
 type Lack = Pick<Undefined, "of" | "message"> & Partial<Pick<Undefined, "fix">>;
 
-function lackOf(object: Value, shown: string, keys: readonly string[] | undefined): Lack {
+function lackOf(object: Value, shown: string): Lack {
   const own = object instanceof PyObject ? object.lacks(shown) : undefined;
   if (own !== undefined) return own;
   if (
@@ -90,8 +92,9 @@ function lackOf(object: Value, shown: string, keys: readonly string[] | undefine
     return {
       of: "member",
       message: `the text looks like a mapping but is text, so it has no ${shown}`,
-      fix: "write | from_yaml behind it",
+      fix: () => "write | from_yaml behind it",
     };
+  const keys = textKeys(object);
   if (keys === undefined) return { of: "member", message: `${aTypeName(object)} has no member ${shown}` };
   const listed = keys.slice(0, 8).map((name) => `"${name}"`);
   if (keys.length > listed.length) listed.push("…");

@@ -366,7 +366,7 @@ export class Renderer implements Runtime {
   #general(name: string, at: number): Value {
     const general = globalValue(name, this);
     if (general !== undefined) return general;
-    const fix = name.length > 2 ? nameFix(name, this.#allNames()) : undefined;
+    const fix = () => (name.length > 2 ? nameFix(name, this.#allNames()) : undefined);
     return new Undefined({ of: "variable", name, message: `"${name}" is undefined`, fix, at });
   }
   *#allNames(): Iterable<string> {

@@ -157,7 +157,8 @@ export class Undefined {
   readonly name: string;
   readonly owner: string | undefined;
   readonly message: string;
-  readonly fix: string | undefined;
+  /** What to type. Worked out when asked for: most only meet `default` or `is defined`, and a near name is dear to find. */
+  readonly fix: () => string | undefined;
   /** Where it was looked up, an offset into the template. Absent: a mistake is shown where it is used. */
   readonly at: number | undefined;
   /** What stopped the rendering of a lazy variable: thrown again as it was when the variable is used. */
@@ -173,7 +174,7 @@ export class Undefined {
     name: string;
     owner?: string;
     message: string;
-    fix?: string | undefined;
+    fix?: () => string | undefined;
     at?: number;
     cause?: Fault | undefined;
   }) {
@@ -184,13 +185,13 @@ export class Undefined {
     this.name = fields.name;
     this.owner = fields.owner;
     this.message = fields.message;
-    this.fix = fields.fix;
+    this.fix = fields.fix ?? (() => undefined);
     this.at = fields.at;
   }
   fault(): Fault {
     if (this.cause !== undefined) return this.cause;
-    const { of, name, owner } = this;
-    return new Fault(this.message, this.at, { fix: this.fix, missing: { of, name, owner }, says: this.says });
+    const { of, name, owner, says } = this;
+    return new Fault(this.message, this.at, { fix: this.fix(), missing: { of, name, owner }, says });
   }
 }
 

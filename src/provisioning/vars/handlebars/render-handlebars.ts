@@ -214,7 +214,7 @@ class Evaluation {
   #top(name: string, at: number): Value {
     const value = this.#request.variable(name);
     if (value !== undefined) return value;
-    const fix = nameFix(name, this.#request.names());
+    const fix = () => nameFix(name, this.#request.names());
     return new Undefined({ of: "variable", name, message: `"${name}" is undefined`, fix, at });
   }
 
