@@ -7,8 +7,12 @@ import type { Refusal } from "./refusal.ts";
 import { withinTime } from "./within-time.ts";
 
 export const regexpLimitMs = 500;
-const repetitions = /[*+]|\{\d+|\?(?=[^:=!<P])/g;
-const harmlessChars = 2000;
+/** A backreference goes through the text as a repetition does. */
+const repetitions = /[*+]|(?<!\\u)\{[\d,]|\\[1-9k]|\(\?P=/g;
+const choices = /\||(?<!(?<!\\)\()\?/g;
+/** In a verbose pattern, blanks and a comment may stand between the two. */
+const repeatedGroup = /\)\s*[*+{#]/;
+const harmlessSteps = 4_000_000;
 const shortChars = 16;
 
 export type Bounded<T> = { readonly made: T; readonly cpuMs: number } | Refusal;
@@ -25,7 +29,11 @@ export function boundedRegexps<T>(sources: readonly string[], chars: number, wor
   };
 }
 
+/** A match may begin at each character, each repetition end at each, and each choice go two ways: in a repeated group, each time. */
 function mayTakeLong(source: string, chars: number): boolean {
-  const count = source.match(repetitions)?.length ?? 0;
-  return count > 0 && chars >= (count === 1 ? harmlessChars : shortChars);
+  if (chars < shortChars) return false;
+  if (repeatedGroup.test(source)) return true;
+  const count = (marks: RegExp): number => source.match(marks)?.length ?? 0;
+  const ways = chars ** count(repetitions) * 2 ** count(choices);
+  return ways > 1 && chars * ways >= harmlessSteps;
 }

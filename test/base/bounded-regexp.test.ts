@@ -20,8 +20,15 @@ describe("a time limit for regular expressions", () => {
     ["a+", 2_000, true],
     ["a*", 2_000, true],
     ["a{12,}", 2_000, true],
-    ["a?b", 2_000, true],
-    ["(?:a)(?=b)(?!c)(?<d>e)(?P<f>g){x}", 2_000, false],
+    ["a?b", 2_000, false],
+    ["a?".repeat(30), 30, true],
+    ["(a|a)".repeat(30), 30, true],
+    ["^(\\S+) (.*)$", 120, false],
+    ["^(\\S+) (.*)$", 160, true],
+    ["^(\\w|\\d)+$", 40, true],
+    ["(?x)(a|a) # twice\n+", 40, true],
+    ["a{,99}a{,99}a{,99}b", 99, true],
+    ["(?:a)(?=b)(?!c)(?<d>e)(?P<f>g)h{x}", 2_000, false],
     ["(a+)+", 15, false],
     ["(a+)+", 16, true],
   ])("%s on %i characters has one: %s", (source, chars, isLimited) => {
@@ -34,7 +41,7 @@ describe("a time limit for regular expressions", () => {
     const stopped = () => {
       throw Object.assign(new Error("stopped"), { code: "ERR_SCRIPT_EXECUTION_TIMEOUT" });
     };
-    expect(boundedRegexps(["a+b+", "c", "d*e*"], 16, stopped)).toEqual({
+    expect(boundedRegexps(["a+b+", "c", "d*e*"], 160, stopped)).toEqual({
       refused: expect.stringContaining('expression "a+b+" or "d*e*" takes'),
     });
     expect(boundedRegexps(["c"], 16, () => 7)).toEqual({ made: 7, cpuMs: 0 });
