@@ -5,14 +5,35 @@ export function nearest(
   allowed = Math.max(1, Math.floor(given.length / 3)),
 ): string | undefined {
   const wanted = given.toLowerCase();
-  let best: { readonly name: string; readonly distance: number } | undefined;
+  let best: string | undefined;
+  let most = allowed;
   for (const name of candidates) {
     // Each character too many is an edit: a stranger's text of megabytes is not gone through.
-    if (Math.abs(name.length - wanted.length) > allowed) continue;
-    const distance = editDistance(wanted, name.toLowerCase());
-    if (best === undefined || distance < best.distance) best = { name, distance };
+    if (Math.abs(name.length - wanted.length) > most) continue;
+    const candidate = name.toLowerCase();
+    if (lackingLetters(wanted, candidate) > most) continue;
+    const distance = editDistance(wanted, candidate);
+    if (distance > most) continue;
+    best = name;
+    most = distance - 1;
   }
-  return best !== undefined && best.distance <= allowed ? best.name : undefined;
+  return best;
+}
+
+const letterCounts = new Int32Array(128);
+
+/** Each letter of `a` that `b` has not as often takes an edit. That rules out most of a thousand names, and is cheap. */
+function lackingLetters(a: string, b: string): number {
+  letterCounts.fill(0);
+  const count = (text: string, at: number, by: number): number => {
+    const letter = text.charCodeAt(at) % letterCounts.length;
+    letterCounts[letter] = (letterCounts[letter] ?? 0) + by;
+    return letterCounts[letter];
+  };
+  let lacking = 0;
+  for (let at = 0; at < b.length; at++) count(b, at, 1);
+  for (let at = 0; at < a.length; at++) if (count(a, at, -1) < 0) lacking++;
+  return lacking;
 }
 
 /** Insertions, deletions, replacements and swaps of neighbours. */

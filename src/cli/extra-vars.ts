@@ -43,7 +43,7 @@ function readOne(
   if (text.startsWith("@")) {
     const file = resolve(cwd, expandHome(text.slice(1)));
     if (!existsSync(file)) throw missing(file);
-    return readVarsFile(file, decrypt, warn).vars;
+    return readVarsFile(file, { decrypt, warn }).vars;
   }
   if (/^[{[]/.test(text)) return membersOf(parseYaml(text, place.file, warn), text);
   return pairsOf(text, warn);

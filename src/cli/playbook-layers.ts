@@ -64,7 +64,7 @@ function varsFile(play: Play, node: SourceNode, decrypt: DecryptText | undefined
   const path = paths.find((each) => existsSync(each));
   if (path === undefined) return [];
   const layer = `vars_files of play "${play.name}"`;
-  const variables = [...readVarsFile(path, decrypt).vars].map(([name, value]): [string, Variable] => [
+  const variables = [...readVarsFile(path, { decrypt }).vars].map(([name, value]): [string, Variable] => [
     name,
     { kind: "template", node: value, origin: { layer, span: value.span } },
   ]);

@@ -3,25 +3,21 @@
 import { dirname } from "node:path";
 import { ownEntry } from "../../base/own-entry.ts";
 import { statPath } from "../../base/stat-path.ts";
-import type { Warn } from "../../base/warn.ts";
-import type { DecryptText } from "../source/readable-text.ts";
 import { mergedVariable } from "../vars/merge-maps.ts";
 import type { Plugins } from "../vars/plugins.ts";
 import type { Variable } from "../vars/variable.ts";
 import { groupsOfHost } from "./group-order.ts";
 import type { Inventory, InventoryGroup, InventoryHost, VarsFile } from "./inventory.ts";
 import { inventoryForPlugins, pluginVariables } from "./plugin-variables.ts";
-import { VarsFolder } from "./vars-files.ts";
+import { VarsFolder, type VarsReading } from "./vars-files.ts";
 
 /** What one place says; the origins of its variables name the place: `group_vars of group web, beside the inventory`. */
 export type Variables = ReadonlyMap<string, Variable>;
 
-export interface HostLayersOptions {
+export interface HostLayersOptions extends VarsReading {
   /** Folders of the playbooks: their group_vars/ and host_vars/ win over the inventory's. */
   readonly playbookDirs?: readonly string[];
-  readonly decrypt?: DecryptText | undefined;
   readonly plugins?: Plugins | undefined;
-  readonly warn?: Warn | undefined;
 }
 
 interface VarsHome {
@@ -40,7 +36,7 @@ export class HostLayers {
   readonly #playbookDirs: readonly string[];
   readonly #described = () => inventoryForPlugins(this.#inventory);
 
-  constructor(inventory: Inventory, { playbookDirs = [], decrypt, plugins, warn }: HostLayersOptions = {}) {
+  constructor(inventory: Inventory, { playbookDirs = [], plugins, ...reading }: HostLayersOptions = {}) {
     this.#inventory = inventory;
     this.#plugins = plugins;
     this.#playbookDirs = playbookDirs;
@@ -51,7 +47,7 @@ export class HostLayers {
     );
     const home = (where: string) => (dir: string) => ({
       dir,
-      folder: new VarsFolder(dir, decrypt, warn, inventory.varsFiles?.endings),
+      folder: new VarsFolder(dir, reading, inventory.varsFiles?.endings),
       where,
     });
     this.#inventoryHomes = own.map(home("beside the inventory"));

@@ -7,6 +7,7 @@ import { readBounded } from "../../base/read-bounded.ts";
 import { statPath } from "../../base/stat-path.ts";
 import type { Warn } from "../../base/warn.ts";
 import type { SourceNode } from "../source/node.ts";
+import type { ParseText } from "../source/parse-once.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
 import { type DecryptText, isVaultText, readableText } from "../source/readable-text.ts";
 import { keyText } from "../source/to-plain.ts";
@@ -20,20 +21,25 @@ export type VarsKind = "group_vars" | "host_vars";
 /** A file of group_vars/ or host_vars/ whose vault does not open. Ansible has another exit code for it than for others. */
 export class LockedVarsFile extends ProvisionError {}
 
+export interface VarsReading {
+  readonly decrypt?: DecryptText | undefined;
+  readonly warn?: Warn | undefined;
+  /** For who reads the same files again and again. */
+  readonly parse?: ParseText;
+}
+
 /** A folder that may hold group_vars/ and host_vars/. Looks and reads once. */
 export class VarsFolder {
   readonly #folder: string;
-  readonly #decrypt: DecryptText | undefined;
-  readonly #warn: Warn | undefined;
+  readonly #reading: VarsReading;
   readonly #endings: readonly string[];
   readonly #listings = new Map<VarsKind, ReadonlySet<string>>();
   readonly #read = new Map<string, readonly VarsFile[]>();
 
-  constructor(folder: string, decrypt?: DecryptText, warn?: Warn, endings = usualEndings) {
+  constructor(folder: string, reading: VarsReading = {}, endings = usualEndings) {
     this.#endings = endings.map((ending) => (ending.includes(".") ? ending : `.${ending}`));
     this.#folder = folder;
-    this.#decrypt = decrypt;
-    this.#warn = warn;
+    this.#reading = reading;
   }
 
   read(kind: VarsKind, name: string): readonly VarsFile[] {
@@ -43,9 +49,9 @@ export class VarsFolder {
     const key = `${kind}/${name}`;
     const known = this.#read.get(key);
     if (known !== undefined) return known;
-    const files = findVarsFiles(this.#folder, kind, name, this.#warn, this.#endings).map((path) => {
+    const files = findVarsFiles(this.#folder, kind, name, this.#reading.warn, this.#endings).map((path) => {
       try {
-        return readVarsFile(path, this.#decrypt, this.#warn);
+        return readVarsFile(path, this.#reading);
       } catch (error) {
         throw isErrorOf(error, "vault-locked") ? new LockedVarsFile(error, error.also) : error;
       }
@@ -85,9 +91,9 @@ export function findVarsFiles(
 }
 
 /** Reads one file of variables: a map, or nothing. */
-export function readVarsFile(path: string, decrypt?: DecryptText, warn?: Warn): VarsFile {
-  const text = readableText(readBounded(path), path);
-  const root = parseYaml(clearText(text, path, decrypt), path, warn);
+export function readVarsFile(path: string, { decrypt, warn, parse }: VarsReading = {}): VarsFile {
+  const text = clearText(readableText(readBounded(path), path), path, decrypt);
+  const root = parse?.(text, path) ?? parseYaml(text, path, warn);
   const vars = new Map<string, SourceNode>();
   if (root.kind === "scalar" && root.value === null) return { path, vars };
   if (root.kind === "list" && root.items.length === 0) return { path, vars };

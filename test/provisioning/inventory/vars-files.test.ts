@@ -52,11 +52,7 @@ test("a folder's files stand at the place of its name, and a link in a circle ad
 
 test("a file that another hides is told once", () => {
   const warn = vi.fn();
-  const folder = new VarsFolder(
-    folderWith({ "host_vars/h.yml": "a: 1", "host_vars/h.yaml": "" }),
-    undefined,
-    warn,
-  );
+  const folder = new VarsFolder(folderWith({ "host_vars/h.yml": "a: 1", "host_vars/h.yaml": "" }), { warn });
   expect([folder.read("host_vars", "h").length, folder.read("host_vars", "h").length]).toEqual([1, 1]);
   expect(warn.mock.calls).toEqual([[expect.stringContaining('h.yaml" is not read'), undefined]]);
 });
@@ -66,7 +62,7 @@ test("a name may hold a slash, and of two files the one that counts is named", (
     vi.fn(),
     folderWith({ "host_vars/a/b.yml": "", "host_vars/a/b.json": "", "host_vars/c/d~e": "" }),
   ];
-  const vars = new VarsFolder(folder, undefined, warn);
+  const vars = new VarsFolder(folder, { warn });
   const [first, second, other] = ["a/b.yml", "a/b.json", "c/d~e"].map((name) =>
     join(folder, "host_vars", name),
   );

@@ -355,7 +355,7 @@ test.each([
   expect(renderText(`{{ ${expression} }}`, span, contextOf({ data: { csv: "a,b\n1,2\n" } }))).toEqual(rows);
 });
 
-test.each(["wurd | default(1)", "wurd is defined", "vars.wurd | default(1)"])(
+test.each(["wurd | default(1)", "wurd is defined", "vars.wurd | default(1)", "broken | default(1)"])(
   "%s does not go through all names for one that is near",
   (expression) => {
     const names = vi.fn(context.scope.names);

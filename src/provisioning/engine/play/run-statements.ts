@@ -33,6 +33,7 @@ export async function runStatements(
   /** The first statement that a host missed because it was not reached. */
   const missedFrom = new Map(point.hosts.filter(isUnreached).map((host) => [host, 0]));
   for (const [index, statement] of statements.entries()) {
+    await play.run.yieldIfBusy();
     const hosts = point.hosts.filter((host) => host.isActive && !hasLeftRole(play, host, around));
     if (hosts.length === 0 || play.run.isInterrupted) break;
     const upcoming = { statements, from: index + 1, around, next: point.upcoming };

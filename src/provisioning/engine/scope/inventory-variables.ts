@@ -30,6 +30,7 @@ export function inventoryVariables(
       decrypt: run.request.openVault,
       plugins,
       warn: run.tell,
+      parse: run.parseVars,
     }),
     merged: new Map<string, ReadonlyMap<string, Variable>>(),
   };

@@ -7,7 +7,6 @@ import { readBounded } from "../../../base/read-bounded.ts";
 import { statPath } from "../../../base/stat-path.ts";
 import type { Play } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
-import { parseYaml } from "../../source/parse-yaml.ts";
 import { isVaultText } from "../../source/readable-text.ts";
 import { unquoted } from "../../source/unquoted.ts";
 import { isTemplate } from "../../vars/expressions/compile.ts";
@@ -60,13 +59,14 @@ export function readVarsFile(run: RunState, file: string, layer: string): VarsRe
   const { openVault } = run.request;
   const isVault = isVaultText(text);
   const plainText = isVault && openVault !== undefined ? openVault(text, { file, line: 1, column: 1 }) : text;
-  return { variables: variablesIn(parseYaml(plainText, file, run.tell), file, layer), isVault };
+  return { variables: variablesIn(run.parseVars(plainText, file), file, layer), isVault };
 }
 
 function variablesIn(node: SourceNode, file: string, layer: string): ReadonlyMap<string, Variable> {
   if (node.kind === "scalar" && node.value === null) return new Map();
   if (node.kind === "list" && node.items.length === 0) return new Map();
-  if (node.kind === "map") return layerOf(node, `${layer} ${basename(file)}`);
+  // A copy, as a layer keeps its first name, and one file may come by vars_files and by include_vars.
+  if (node.kind === "map") return layerOf({ ...node }, `${layer} ${basename(file)}`);
   // Old projects write a dash before each.
   if (layer === "vars_files" && node.kind === "list" && node.items.every((item) => item.kind === "map")) {
     const entries = node.items.flatMap((item) => item.entries);

@@ -1,6 +1,6 @@
 /** What lives as long as a run: its inventory, hosts, machines and modules, and the way of its events. */
 
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import type { Clock } from "../../../base/clock.ts";
 import { fileAndLine, ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
@@ -16,7 +16,10 @@ import {
 import type { AnyModule } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import { heedingDuplicates } from "../../source/heeding-duplicates.ts";
+import { type ParseText, parsingOnce } from "../../source/parse-once.ts";
+import { parseYaml } from "../../source/parse-yaml.ts";
 import type { EmitEvent, EngineEvent } from "../api/events.ts";
+import { limits } from "../api/run-limits.ts";
 import type { RunRequest } from "../api/run-request.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { Machines } from "../machine/machines.ts";
@@ -59,12 +62,14 @@ export class RunState {
   readonly failedOwed = new Set<string>();
   /** One pause for all hosts of a task. */
   readonly pauses = new Map<Task, Promise<string>>();
+  readonly parseVars: ParseText = parsingOnce((text, file) => parseYaml(text, file, this.tell));
   readonly #emit: EmitEvent;
   readonly #hosts = new Map<string, HostState>();
   readonly #told = new Set<string>();
   readonly #modules = new Map<string, AnyModule>();
   readonly #barriers = new Set<string>();
   #taskIds = 0;
+  #yieldedAtMs: number;
 
   constructor(request: RunRequest, { emit, signal, machines }: RunMeans) {
     this.request = request;
@@ -75,6 +80,7 @@ export class RunState {
     this.#inventory = request.inventory;
     this.#emit = emit;
     this.startedAtMs = this.clock.now();
+    this.#yieldedAtMs = this.clock.monotonic();
   }
 
   get isInterrupted(): boolean {
@@ -193,6 +199,16 @@ export class RunState {
 
   moduleIfLoaded(name: string): AnyModule | undefined {
     return this.#modules.get(name);
+  }
+
+  /**
+   * Skipped tasks, set_fact and answers that were asked ahead wait for nothing. Without this, a long row of them would
+   * keep Ctrl-C, the display and the connections' signs of life from their turn.
+   */
+  async yieldIfBusy(): Promise<void> {
+    if (this.clock.monotonic() - this.#yieldedAtMs < limits.busyMs) return;
+    await setImmediate();
+    this.#yieldedAtMs = this.clock.monotonic();
   }
 
   /** Ends early when the run is interrupted, or by `cut`. Answers of before are old afterwards (rule: answers age). */

@@ -12,8 +12,8 @@ export interface Missing {
   readonly owner?: string | undefined;
 }
 interface Help {
-  /** What the user can type to mend it. */
-  readonly fix?: string | undefined;
+  /** What the user can type to mend it. A function is called only if the fault is told. */
+  readonly fix?: string | (() => string | undefined) | undefined;
   readonly missing?: Missing | undefined;
   /** What a task registers of it, where conditions of playbooks look for other words than ours. */
   readonly says?: string | undefined;
@@ -33,7 +33,7 @@ export interface FaultLocation {
 export class Fault extends Error {
   /** Offset into the template text; absent: where the evaluation stood. */
   readonly at: number | undefined;
-  readonly fix: string | undefined;
+  readonly #fix: Help["fix"];
   readonly missing: Missing | undefined;
   readonly says: string | undefined;
   /** Set once the text that it happened in is known. */
@@ -45,14 +45,18 @@ export class Fault extends Error {
   constructor(message: string, at?: number, { fix, missing, says }: Help = {}) {
     super(message);
     this.at = at;
-    this.fix = fix;
+    this.#fix = fix;
     this.missing = missing;
     this.says = says;
   }
 
+  get fix(): string | undefined {
+    return typeof this.#fix === "function" ? this.#fix() : this.#fix;
+  }
+
   /** The same mistake at another offset. */
   movedTo(at: number | undefined): Fault {
-    return new Fault(this.message, at, this);
+    return new Fault(this.message, at, { fix: this.#fix, missing: this.missing, says: this.says });
   }
 }
 

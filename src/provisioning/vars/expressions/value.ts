@@ -190,8 +190,8 @@ export class Undefined {
   }
   fault(): Fault {
     if (this.cause !== undefined) return this.cause;
-    const { of, name, owner, says } = this;
-    return new Fault(this.message, this.at, { fix: this.fix(), missing: { of, name, owner }, says });
+    const { of, name, owner, fix, says } = this;
+    return new Fault(this.message, this.at, { fix, missing: { of, name, owner }, says });
   }
 }
 

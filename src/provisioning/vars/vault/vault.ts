@@ -102,6 +102,8 @@ export interface OpenedVault {
 export class Vault {
   readonly #secrets: readonly VaultSecret[];
   readonly #opened = new Map<string, OpenedVault>();
+  /** For secrets, which takes parsing: a file of `vars_files` is opened for each host. */
+  readonly #searched = new Set<OpenedVault>();
   readonly #plaintexts = new Set<string>();
   readonly #matchesIds: boolean;
   readonly #usualId: string;
@@ -131,8 +133,10 @@ export class Vault {
 
   /** As UTF-8 text, remembered for masking. */
   openText(text: string, span?: Span): string {
-    const found = this.open(text, span).plaintext.toString("utf8");
-    for (const secret of secretsIn(found)) this.#plaintexts.add(secret);
+    const opened = this.open(text, span);
+    const found = opened.plaintext.toString("utf8");
+    if (!this.#searched.has(opened)) for (const secret of secretsIn(found)) this.#plaintexts.add(secret);
+    this.#searched.add(opened);
     return found;
   }
 

@@ -1,30 +1,13 @@
 /** Lists as sets, and lists against lists: union, zip, product, permutations. */
-import { contains, equals } from "../compare.ts";
+import { contains } from "../compare.ts";
 import { expressionLimits } from "../limits.ts";
 import { iterate } from "../members.ts";
 import { spend } from "../render-budget.ts";
 import { choices, type Filter, flagOf, parameters, wholeOf } from "../runtime.ts";
-import { Fault, hashKey, isList, isMapping, tuple, Undefined, type Value } from "../value.ts";
+import { Fault, isList, isMapping, tuple, Undefined, type Value } from "../value.ts";
+import { ValueSet } from "../value-set.ts";
 import { lookInto } from "./attribute.ts";
 
-/** Looks up members by hash where values can be keys, by comparison where they cannot. */
-class ValueSet {
-  readonly #hashed = new Set<unknown>();
-  readonly #others: Value[] = [];
-  has(value: Value): boolean {
-    return isKey(value)
-      ? this.#hashed.has(hashKey(value))
-      : this.#others.some((other) => equals(other, value));
-  }
-  /** False when it was there already. */
-  add(value: Value): boolean {
-    if (this.has(value)) return false;
-    if (isKey(value)) this.#hashed.add(hashKey(value));
-    else this.#others.push(value);
-    return true;
-  }
-}
-const isKey = (value: Value): boolean => !isList(value) && !isMapping(value);
 const setOf = (items: readonly Value[]): ValueSet => {
   const set = new ValueSet();
   for (const item of items) set.add(item);

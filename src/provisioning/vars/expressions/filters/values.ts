@@ -38,7 +38,7 @@ const mandatory: Filter = (input, call) => {
   if (!(input instanceof Undefined)) return input;
   if (input.cause !== undefined) throw input.cause;
   const said = message ? str(message) : `Mandatory variable '${input.name}'  not defined.`;
-  throw new Fault(said, input.at, { fix: input.fix(), missing: { of: "demand", name: input.name } });
+  throw new Fault(said, input.at, { fix: input.fix, missing: { of: "demand", name: input.name } });
 };
 
 /** Ansible's: yes, on, 1 and true are true; null stays null; anything else is false. */

@@ -1,0 +1,56 @@
+/** A set of any values, lists and mappings too, that does not compare each with all the others. */
+import { equals } from "./compare.ts";
+import { spendOn } from "./render-budget.ts";
+import { hashKey, isList, isMapping, mappingEntries, PyObject, Undefined, type Value } from "./value.ts";
+
+export class ValueSet {
+  readonly #keys = new Set<unknown>();
+  /** Lists and mappings, by their hash. */
+  readonly #buckets = new Map<number | undefined, Value[]>();
+  readonly #hashes = new Map<unknown, number>();
+
+  has(value: Value): boolean {
+    return isKey(value) ? this.#keys.has(hashKey(value)) : this.#holds(value, this.#hashOf(value));
+  }
+
+  /** False when it was there already. */
+  add(value: Value): boolean {
+    if (isKey(value)) {
+      const isNew = !this.has(value);
+      this.#keys.add(hashKey(value));
+      return isNew;
+    }
+    const hash = this.#hashOf(value);
+    if (this.#holds(value, hash)) return false;
+    const bucket = this.#buckets.get(hash) ?? [];
+    bucket.push(value);
+    this.#buckets.set(hash, bucket);
+    return true;
+  }
+
+  #holds(value: Value, hash: number | undefined): boolean {
+    const buckets =
+      hash === undefined
+        ? [...this.#buckets.values()]
+        : [hash, undefined].map((each) => this.#buckets.get(each));
+    return buckets.some((bucket) => bucket?.some((other) => equals(other, value)));
+  }
+
+  /** The same for equal values, so the order of members has no part in it. Undefined: only a comparison can tell. */
+  #hashOf(value: Value): number | undefined {
+    if (value instanceof PyObject || value instanceof Undefined) return undefined;
+    const members = isList(value) ? value : isMapping(value) ? mappingEntries(value).flat() : undefined;
+    if (members === undefined) return this.#numberOf(hashKey(value));
+    spendOn(members.length);
+    const hashes = members.map((member) => this.#hashOf(member));
+    return hashes.includes(undefined) ? undefined : this.#numberOf(hashes.sort().join());
+  }
+
+  #numberOf(key: unknown): number {
+    const number = this.#hashes.get(key) ?? this.#hashes.size;
+    this.#hashes.set(key, number);
+    return number;
+  }
+}
+
+const isKey = (value: Value): boolean => !isList(value) && !isMapping(value);
