@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { runProgram } from "../../src/base/run-program.ts";
 
 const here = import.meta.dirname;
@@ -24,7 +24,7 @@ export interface Contender {
 export const provision = (...argv: readonly string[]): Command => ({
   argv: [join(root, "provision"), ...argv],
 });
-export const playbook = (name: string): string => join(here, "playbooks", name);
+export const playbook = (name: string): string => resolve(here, "playbooks", name);
 
 export const ours: Contender = {
   name: "provision",

@@ -42,14 +42,14 @@ rm -r "$dir"`;
   return { provisionS: medianOf(times.provision) ?? 0, tarS: medianOf(times.tar) ?? 0 };
 }
 
-/** Thirty tasks that the host's Python runs: without the plain Ansible, which is measured enough. */
-export function measureModulesOfOthers(
+/** Another playbook than the site: without the plain Ansible, which is measured enough. */
+export function measurePlaybook(
+  book: string,
   contenders: readonly Contender[],
   inventories: Inventories,
   say: (text: string) => void,
 ): Promise<readonly Row[]> {
   const tuned = contenders.filter(({ name }) => /^(?:provision|Ansible, pipelining.*|Mitogen)$/.test(name));
-  const book = "modules-of-others.yml";
   const own = tuned.map((contender) => ({
     ...contender,
     farRuns: 0,

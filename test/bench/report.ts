@@ -12,6 +12,7 @@ const root = join(import.meta.dirname, "../..");
 export interface Results {
   readonly rows: readonly Row[];
   readonly others: readonly Row[];
+  readonly large: readonly Row[];
   readonly delayedBy: string;
   readonly files: FilesResult;
   readonly loops: readonly LoopResult[];
@@ -39,7 +40,7 @@ export async function report(results: Results): Promise<string> {
     "",
     ...contest(results),
     "",
-    ...modulesOfOthers(results),
+    ...otherPlaybooks(results),
     "",
     ...changing(results),
     "",
@@ -81,16 +82,26 @@ function contest({ rows, delayedBy }: Results): string[] {
   ];
 }
 
-function modulesOfOthers({ others }: Results): string[] {
-  const mine = others.find(({ name }) => name === "provision")?.nearS ?? 0;
+const otherPlaybooks = ({ others, large }: Results): string[] => [
+  "## Modules that are not built in",
+  "",
+  "Thirty tasks of `community.general`, run by the hosts' Python on five hosts, nothing to change.",
+  "",
+  ...ratios(others),
+  "",
+  "## A role of many variables",
+  "",
+  "600 variables, 60 tasks behind switches that nobody has set, and a template of 300 optional settings, on five hosts.",
+  "",
+  ...ratios(large),
+];
+
+function ratios(rows: readonly Row[]): string[] {
+  const mine = rows.find(({ name }) => name === "provision")?.nearS ?? 0;
   return [
-    "## Modules that are not built in",
-    "",
-    "Thirty tasks of `community.general`, run by the hosts' Python on five hosts, nothing to change.",
-    "",
     "| | s | × provision |",
     "|---|---|---|",
-    ...others.map(({ name, nearS }) => `| ${name} | ${two(nearS)} | ${(nearS / mine).toFixed(1)} |`),
+    ...rows.map(({ name, nearS }) => `| ${name} | ${two(nearS)} | ${(nearS / mine).toFixed(1)} |`),
   ];
 }
 

@@ -13,7 +13,8 @@ import { prepareRehearsal } from "../../src/cluster/rehearsal/rehearse.ts";
 import { type Inventories, installPython, makeInventories, names } from "./bench-hosts.ts";
 import { measureChange, measureLoops } from "./changes.ts";
 import { ansibles, byHand, nodeStart, ours } from "./contenders.ts";
-import { measureFiles, measureModulesOfOthers, measureScale, measureStart } from "./further-runs.ts";
+import { measureFiles, measurePlaybook, measureScale, measureStart } from "./further-runs.ts";
+import { writeLargeRole } from "./large-role.ts";
 import { measure, timed } from "./measure.ts";
 import { report } from "./report.ts";
 
@@ -37,7 +38,9 @@ async function main(): Promise<void> {
     const contenders = [nodeStart, await byHand(folder), ours, ...(await ansibles(folder, say))];
     const rows = await measure(contenders, inventories, say);
     say("modules of others");
-    const others = await measureModulesOfOthers(contenders, inventories, say);
+    const others = await measurePlaybook("modules-of-others.yml", contenders, inventories, say);
+    say("a role of many variables");
+    const large = await measurePlaybook(await writeLargeRole(folder), contenders, inventories, say);
     say("a thousand files");
     const files = await measureFiles(id, inventories.near);
     say("loops of a thousand items");
@@ -49,7 +52,7 @@ async function main(): Promise<void> {
     const start = await measureStart();
     const { delayedBy } = inventories;
     process.stdout.write(
-      `${await report({ rows, others, delayedBy, files, loops, change, scale, start })}\n`,
+      `${await report({ rows, others, large, delayedBy, files, loops, change, scale, start })}\n`,
     );
   } finally {
     inventories?.close();
