@@ -127,6 +127,7 @@ export const settings: Readonly<Record<string, string>> = {
   "galaxy.ignore_certs": "ANSIBLE_GALAXY_IGNORE",
   "galaxy.server": "ANSIBLE_GALAXY_SERVER",
   "galaxy.server_list": "ANSIBLE_GALAXY_SERVER_LIST",
+  "provision.ansible_version": "PROVISION_ANSIBLE_VERSION",
   "provision.trusted_users": "PROVISION_TRUSTED_USERS",
   "tags.run": "ANSIBLE_RUN_TAGS",
   "tags.skip": "ANSIBLE_SKIP_TAGS",

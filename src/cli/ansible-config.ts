@@ -12,6 +12,7 @@ import type { LoadInventoryOptions } from "../provisioning/inventory/load-invent
 import { type DuplicateKeys, duplicateKeyWays } from "../provisioning/source/heeding-duplicates.ts";
 import { methodsWithSettings } from "../provisioning/transport/become-methods.ts";
 import type { PluginKind } from "../provisioning/vars/plugins.ts";
+import { newerReleases, type TemplateSettings } from "../provisioning/vars/render-context.ts";
 import { doubtAbout, findConfig, parseConfig, type Setting } from "./ansible-config-file.ts";
 import { narrower, settings } from "./ansible-config-keys.ts";
 import { Settings } from "./ansible-config-values.ts";
@@ -106,6 +107,7 @@ export interface AnsibleConfig {
   readonly pythonInterpreter?: string;
   readonly ansibleManaged?: string;
   readonly jinja2Native: boolean;
+  readonly release?: TemplateSettings["release"];
   readonly allowsUndefined: boolean;
   readonly diff: boolean;
   readonly showsStats: boolean;
@@ -266,6 +268,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     pythonInterpreter: read.text("defaults.interpreter_python"),
     ansibleManaged: read.text("defaults.ansible_managed"),
     allowsUndefined: !read.flag("defaults.error_on_undefined_vars", true),
+    release: read.choice("provision.ansible_version", newerReleases),
     jinja2Native: read.flag("defaults.jinja2_native", false),
     anyErrorsFatal: read.flag("defaults.any_errors_fatal", false),
     noLog: read.flag("defaults.no_log", false),

@@ -210,6 +210,7 @@ async function loadRun(
     templates: {
       managed: config.ansibleManaged,
       native: config.jinja2Native,
+      release: config.release,
       allowsUndefined: config.allowsUndefined,
     },
     configFile: config.file,

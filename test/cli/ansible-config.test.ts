@@ -120,6 +120,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ["defaults", "executable", "ANSIBLE_EXECUTABLE", "/bin/bash", { shellExecutable: "/bin/bash" }],
   ["defaults", "interpreter_python", "ANSIBLE_PYTHON_INTERPRETER", "/py", { pythonInterpreter: "/py" }],
   ["defaults", "error_on_undefined_vars", "ANSIBLE_ERROR_ON_UNDEFINED_VARS", "no", { allowsUndefined: true }],
+  ["provision", "ansible_version", "PROVISION_ANSIBLE_VERSION", "2.20", { release: "2.20" }],
   ["defaults", "jinja2_native", "ANSIBLE_JINJA2_NATIVE", "yes", { jinja2Native: true }],
   ["defaults", "retry_files_enabled", "ANSIBLE_RETRY_FILES_ENABLED", "yes", { writesRetryFile: true }],
   ["defaults", "retry_files_save_path", "ANSIBLE_RETRY_FILES_SAVE_PATH", "r", { retryFolder: `${work}/r` }],

@@ -30,7 +30,7 @@ test.each([
   ["web.yml --syntax-check", 0, "playbook: web.yml"],
   ["here.yml", 0, "localhost is the only host"],
   ["web.yml", 1, "inventory/prod.ini"],
-  ["-i inventory here.yml", 1, "inventory/prod.ini"],
+  ["-i inventory here.yml", 0, "Hello world"],
 ])(
   "beside a folder of inventories to choose from, %s ends with %i and says %j",
   async (words, code, said) => {

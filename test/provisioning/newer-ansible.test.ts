@@ -47,7 +47,7 @@ test.each(["{{ n + 1 }}", "{{ 1 < n }}"])(
   "%s of a computed number names the setting that keeps it one",
   (text) => {
     const context = contextOf({ templates: { n: "{{ 1 + 1 }}" } });
-    expect(refusalOf(() => renderText(text, span, context)).fix).toContain("jinja2_native");
+    expect(refusalOf(() => renderText(text, span, context)).fix).toContain("ansible_version");
   },
 );
 

@@ -72,8 +72,9 @@ export async function loadInventory(
       continue;
     }
     if (kind === "missing") throw await missing(source, path);
-    if (kind === "folder" && sources.length === 1) await refuseEmptyFolder(path, options);
-    await (kind === "folder" ? readFolder(path, builder, options, 0) : readSource(path, builder, options));
+    if (kind !== "folder") await readSource(path, builder, options);
+    else if (sources.length === 1) await readSoleFolder(path, builder, options);
+    else await readFolder(path, builder, options, 0);
     resolved.push(path);
   }
   return { ...builder.build(resolved, options.warn), varsFiles: options.varsFiles };
@@ -166,6 +167,22 @@ async function refuseEmptyFolder(folder: string, options: LoadInventoryOptions):
         ? `put one at ${join(folder, "hosts")}`
         : `name a file: -i ${join(folder, ignored)}`,
   });
+}
+
+/** Since 2.19 Ansible reads .ini files of a folder. One that is all there is can only be meant; several may be stages. */
+async function readSoleFolder(
+  folder: string,
+  builder: InventoryBuilder,
+  options: LoadInventoryOptions,
+): Promise<void> {
+  const ignoredEndings = options.ignoredEndings ?? usuallyIgnored.filter((ending) => ending !== ".ini");
+  const [name, other] = (await namesIn(folder)).filter(
+    (each) => !isIgnored(each, { ...options, ignoredEndings }),
+  );
+  if (name?.endsWith(".ini") && other === undefined)
+    return readFolder(folder, builder, { ...options, ignoredEndings }, 0);
+  await refuseEmptyFolder(folder, options);
+  await readFolder(folder, builder, options, 0);
 }
 
 async function readFolder(

@@ -312,7 +312,7 @@ export interface ControllerContext {
   readonly host: string;
   readonly check: boolean;
   readonly verbosity?: number;
-  readonly isJinja2Native?: boolean;
+  readonly keepsTypes?: boolean;
   isVariable?(name: string): boolean;
   /** Evaluates a bare expression of the module's own in the task's scope. */
   evaluate(expression: string): JsonValue;

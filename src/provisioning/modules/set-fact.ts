@@ -39,10 +39,10 @@ export default defineControllerModule({
   args,
   example:
     "- name: what the service is called here\n  set_fact:\n    service_name: zookeeper\n    cacheable: true\n",
-  run(given, { isJinja2Native }) {
+  run(given, { keepsTypes }) {
     const { cacheable, ...rest } = given;
     const facts =
-      isJinja2Native === true
+      keepsTypes === true
         ? rest
         : Object.fromEntries(Object.entries(rest).map(([name, value]) => [name, meant(value)]));
     return {

@@ -1,8 +1,11 @@
-/** meta/argument_specs.yml of a role → a task before its own that holds its variables against what is said there. */
-import { ErrorCollector, type ProvisionError } from "../../base/errors.ts";
+/** The argument specs of a role or a play → a task before its own that holds its variables against what is said there. */
+
+import { ErrorCollector, ProvisionError } from "../../base/errors.ts";
 import type { MapNode, SourceNode } from "../source/node.ts";
+import { isTrue, saysFalse } from "../vars/is-true.ts";
 import { shortRoleName } from "./find-role.ts";
-import { type LoadContext, warnOf } from "./load-context.ts";
+import { importedName } from "./import-names.ts";
+import { isFile, type LoadContext, readYamlFile, warnOf } from "./load-context.ts";
 import type { Role, Task } from "./model.ts";
 import { checkChoice, keyOf, nodeAt, readMap, textNode, unknownKeyword } from "./read-values.ts";
 
@@ -28,10 +31,37 @@ export function validationTask(
   const about = nodeAt(spec, "short_description");
   const said = about?.kind === "scalar" && about.value !== null ? ` - ${about.value}` : "";
   const title = `Validating arguments against arg spec '${entryPoint}'${said}`;
-  return taskOf(role, title, argumentsOf(role, entryPoint, spec));
+  const place = { type: "role", name: shortRoleName(role), path: role.dir, argument_spec_name: entryPoint };
+  return taskOf({ role, baseDir: role.dir }, title, argumentsOf(place, spec));
 }
 
-function taskOf(role: Role, title: string, args: MapNode): Task {
+/** `validate_argspec` of a play names an entry of the file site.meta.yml beside site.yml; true means the play's name. */
+export function playValidation(play: MapNode, context: LoadContext): readonly Task[] {
+  const node = nodeAt(play, "validate_argspec");
+  if (node === undefined || (node.kind === "scalar" && !node.value)) return [];
+  const said = importedName("validate_argspec", node, context);
+  if (saysFalse(said)) return [];
+  const name = isTrue(said) ? importedName("name", nodeAt(play, "name") ?? node, context) : said;
+  const stem = `${play.span.file.replace(/\.(?:ya?ml|json)$/, "")}.meta`;
+  const path = [".yml", ".yaml", ".json", ""].map((ending) => stem + ending).find(isFile);
+  const spec = ["argument_specs", name].reduce(
+    (outer, key) => (outer?.kind === "map" ? nodeAt(outer, key) : undefined),
+    path === undefined ? undefined : readYamlFile(path, context.options),
+  );
+  if (path === undefined || spec?.kind !== "map")
+    throw new ProvisionError({
+      code: "bad-play",
+      action: 'read "validate_argspec"',
+      state: `there is no argument spec "${name}"`,
+      span: node.span,
+      fix: `write it under "argument_specs" in ${path ?? `${stem}.yml`}`,
+    });
+  const args = argumentsOf({ type: "play", name, path, argument_spec_name: name }, spec);
+  const title = `Validating arguments against arg spec ${name}`;
+  return [taskOf({ role: undefined, baseDir: context.playbookDir }, title, args)];
+}
+
+function taskOf(owner: Pick<Task, "role" | "baseDir">, title: string, args: MapNode): Task {
   return {
     kind: "task",
     name: textNode(title, args.span),
@@ -49,24 +79,20 @@ function taskOf(role: Role, title: string, args: MapNode): Task {
     notify: [],
     listen: [],
     unknownArguments: [],
-    role,
-    baseDir: role.dir,
+    ...owner,
   };
 }
 
-function argumentsOf(role: Role, entryPoint: string, { entries, span }: MapNode): MapNode {
+function argumentsOf(place: Readonly<Record<string, string>>, { entries, span }: MapNode): MapNode {
   const map = (inner: MapNode["entries"]): MapNode => ({ kind: "map", entries: inner, span });
   const entry = (key: string, value: SourceNode) => ({ key: textNode(key, span), value });
   const options = entries.find((each) => keyOf(each) === "options")?.value ?? map([]);
-  const place = [
-    ["type", "role"],
-    ["name", shortRoleName(role)],
-    ["path", role.dir],
-    ["argument_spec_name", entryPoint],
-  ] as const;
   return map([
     entry("argument_spec", options),
-    entry("validate_args_context", map(place.map(([key, value]) => entry(key, textNode(value, span))))),
+    entry(
+      "validate_args_context",
+      map(Object.entries(place).map(([key, value]) => entry(key, textNode(value, span)))),
+    ),
   ]);
 }
 

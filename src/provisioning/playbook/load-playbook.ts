@@ -1,4 +1,5 @@
 /** Playbook files as plays, with all that they import. */
+
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { ErrorCollector, ProvisionError } from "../../base/errors.ts";
@@ -12,6 +13,7 @@ import { unquoted } from "../source/unquoted.ts";
 import { checkModuleDefaults } from "./check-arguments.ts";
 import { collectionAround, collectionPlaybook, fullRoleName, howToGet } from "./find-role.ts";
 import { importedName, knowing } from "./import-names.ts";
+import { playValidation } from "./load-argument-specs.ts";
 import { freshContext, isFile, type LoadContext, type LoadOptions, readYamlFile } from "./load-context.ts";
 import { loadFactModules } from "./load-fact-modules.ts";
 import { loadHandlers } from "./load-handlers.ts";
@@ -50,6 +52,7 @@ const playOnly = [
   "max_fail_percentage",
   "order",
   "force_handlers",
+  "validate_argspec",
   "vars_prompt",
   "vars_files",
   "pre_tasks",
@@ -275,7 +278,7 @@ function loadPlay(map: MapNode, outer: LoadContext): Play {
     varsPrompt,
     varsFiles,
     roles,
-    preTasks: statements("pre_tasks"),
+    preTasks: [...playValidation(map, context), ...statements("pre_tasks")],
     tasks: statements("tasks"),
     postTasks: statements("post_tasks"),
     handlers: loadHandlers("handlers", nodeAt(map, "handlers"), context),

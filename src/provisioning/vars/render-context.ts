@@ -35,15 +35,23 @@ export interface RenderContext {
   readonly allowCommands?: boolean | undefined;
 }
 
+export const newerReleases = ["2.20", "2.19"] as const;
+
 /** The settings of ansible.cfg that concern templates. */
 export interface TemplateSettings {
   /** What `ansible_managed` says: `{file}`, `{host}`, `{uid}`, and `%Y` and its kin of the template's time. */
   readonly managed?: string | undefined;
   /** Results keep Python's types: none stays none, and text that is a number is one. */
   readonly native?: boolean | undefined;
+  /** The ansible-core that the project names. Then text is never read as data, and filters hand on what is undefined. */
+  readonly release?: (typeof newerReleases)[number] | undefined;
   /** Text that uses an undefined variable stays as it is written. */
   readonly allowsUndefined?: boolean | undefined;
 }
+
+/** Whether one expression alone keeps its type: `"{{ 1 + 1 }}"` is then a number. */
+export const keepsTypes = (settings: TemplateSettings | undefined): boolean =>
+  settings?.native === true || settings?.release !== undefined;
 
 export interface HostDirectory {
   names(): Iterable<string>;

@@ -19,7 +19,7 @@ import { templateFileSyntax } from "./expressions/template-syntax.ts";
 import { str } from "./expressions/text.ts";
 import { type Fault, toArgument, toData, toJson, type Value } from "./expressions/value.ts";
 import { factHint } from "./fact-hint.ts";
-import type { RenderContext } from "./render-context.ts";
+import { keepsTypes, type RenderContext } from "./render-context.ts";
 import type { TemplateOptions } from "./template-options.ts";
 import type { LazyText } from "./variable.ts";
 
@@ -88,9 +88,7 @@ export const valueOfArgument = (text: string, args: SourceNode, context: RenderC
     (renderer) => {
       const value = renderedValue(renderer, text, args);
       const isNumber = typeof value === "number" || value instanceof Float;
-      return isNumber && context.settings?.native !== true && /\W/.test(text.trim())
-        ? str(value)
-        : toData(value);
+      return isNumber && !keepsTypes(context.settings) && /\W/.test(text.trim()) ? str(value) : toData(value);
     },
     args.span,
   );

@@ -9,7 +9,7 @@ import { makeDateTime, zonedTime } from "./expressions/date-time.ts";
 import { nameOf } from "./expressions/lookups/filetree.ts";
 import type { Value } from "./expressions/value.ts";
 import type { TemplateSettings } from "./render-context.ts";
-import { LazyText } from "./variable.ts";
+import { LazyText, type Scope } from "./variable.ts";
 
 export interface TemplatePlace {
   /** As the task names it. */
@@ -21,13 +21,16 @@ export interface TemplatePlace {
 export function templateVariables(
   { given, path, dest }: TemplatePlace,
   settings: TemplateSettings | undefined,
+  scope?: Scope,
 ): Readonly<Record<string, Value | LazyText>> {
   const { mtimeMs, uid } = statSync(path);
   // The file's owner, so that it does not matter who runs the playbook.
   const owner = uid === process.getuid?.() ? ownName() : nameOf("/etc/passwd", uid);
   const named = { file: given, host: hostname(), uid: owner };
+  const isVariable = settings?.release !== undefined && scope?.lookup("ansible_managed") !== undefined;
+  const managed = managedText(settings?.managed ?? "Ansible managed", named, { path, mtimeMs });
   return {
-    ansible_managed: managedText(settings?.managed ?? "Ansible managed", named, { path, mtimeMs }),
+    ...(isVariable ? {} : { ansible_managed: managed }),
     template_path: given,
     template_fullpath: path,
     template_mtime: makeDateTime(mtimeMs, false),

@@ -76,7 +76,7 @@ describe("an inventory", () => {
   });
 
   test("that is a folder of ignored files is refused, not empty", async () => {
-    const folder = filesIn({ "hosts.ini": "a", "group_vars/all": "x: 1" });
+    const folder = filesIn({ "hosts.ini": "a", "stage.ini": "b", "group_vars/all": "x: 1" });
     await expect(loadInventory([folder])).rejects.toMatchObject({
       fix: `name a file: -i ${folder}/hosts.ini`,
     });
@@ -565,7 +565,9 @@ describe("what is read", () => {
     ],
   ])("of %s with %j is refused with advice", async (source, text, said) => {
     expect(
-      await refusalAwaited(hostsOf({ "h.yml": text, "sub/hosts": "", "docs/a.ini": "" }, source)),
+      await refusalAwaited(
+        hostsOf({ "h.yml": text, "sub/hosts": "", "docs/a.ini": "", "docs/b.ini": "" }, source),
+      ),
     ).toMatchObject(said);
   });
 

@@ -87,7 +87,10 @@ const ofPlay: Readonly<Record<string, Make<PlayRequest>>> = {
    */
   ansible_playbook_python: () => "/usr/bin/python3",
   /** The Ansible whose language we speak, whichever is installed: playbooks ask for a least version. */
-  ansible_version: () => ({ full: "2.18.0", major: 2, minor: 18, revision: 0, string: "2.18.0" }),
+  ansible_version: ({ run }) => {
+    const full = `${run.request.templates?.release ?? "2.18"}.0`;
+    return { full, major: 2, minor: Number(full.split(".")[1]), revision: 0, string: full };
+  },
 };
 
 /** Variables that tell of the role which a task is in. */

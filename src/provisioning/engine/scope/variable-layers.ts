@@ -21,6 +21,7 @@ import { MissingFacts } from "./missing-facts.ts";
 import { searchPath, varsFolders } from "./search-path.ts";
 import { withoutKeywords, withTakenNames } from "./taken-names.ts";
 import { TaskVariables } from "./task-variables.ts";
+import { templateSettings } from "./template-settings.ts";
 import { withoutEffects, withUnknown } from "./unknown-ahead.ts";
 
 type LoopVariables = ReadonlyMap<string, Variable>;
@@ -151,7 +152,7 @@ function contextOf(
     missingFact(host),
     run.request.mergesMaps,
   );
-  return renderContext(run, {
+  return renderContext(play, {
     scope: withTakenNames(scope, parts, run),
     searchPath: searchPath(play, around, task),
     hosts: directoryOf(run, play),
@@ -159,7 +160,7 @@ function contextOf(
 }
 
 export const contextOfPlay = (play: PlayState, scope: Scope): RenderContext =>
-  renderContext(play.run, { scope, searchPath: [play.play.baseDir], hosts: directoryOf(play.run, play) });
+  renderContext(play, { scope, searchPath: [play.play.baseDir], hosts: directoryOf(play.run, play) });
 
 const noVariables: LoopVariables = new Map();
 
@@ -287,26 +288,26 @@ function directoryOf(run: RunState, play: PlayState): HostDirectory {
       const isKnown = run.inventory.hosts.has(name) || run.hasHost(name);
       if (!isKnown && !isImplicitLocalhost(name, run.inventory)) return undefined;
       const scope = scopeOfOther(play, run.hostMeant(name));
-      return renderContext(run, { scope, searchPath: [play.play.baseDir], hosts: directory });
+      return renderContext(play, { scope, searchPath: [play.play.baseDir], hosts: directory });
     },
   };
   return directory;
 }
 
 const renderContext = (
-  run: RunState,
+  play: PlayState,
   { scope, searchPath, hosts }: Pick<RenderContext, "scope" | "searchPath" | "hosts">,
 ): RenderContext => ({
   scope,
   searchPath,
   hosts,
-  openVault: run.request.openVault,
-  mask: run.request.mask,
-  plugins: run.request.environment.plugins,
-  settings: run.request.templates,
-  env: run.request.environment.env,
-  now: () => run.clock.now(),
-  random: run.request.environment.random,
-  warn: run.tell,
-  onAct: () => run.machines.expireController(),
+  openVault: play.run.request.openVault,
+  mask: play.run.request.mask,
+  plugins: play.run.request.environment.plugins,
+  settings: templateSettings(play),
+  env: play.run.request.environment.env,
+  now: () => play.run.clock.now(),
+  random: play.run.request.environment.random,
+  warn: play.run.tell,
+  onAct: () => play.run.machines.expireController(),
 });

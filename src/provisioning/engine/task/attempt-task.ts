@@ -5,6 +5,7 @@ import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { doubtsOf } from "../../module-kit/argument-doubts.ts";
 import { lifeSeconds } from "../../module-kit/job-keeper.ts";
 import type { ControllerModule, Module } from "../../module-kit/module.ts";
+import { keepsTypes } from "../../vars/render-context.ts";
 import { isAssertionInBraces } from "../../vars/written-text.ts";
 import { limits } from "../api/run-limits.ts";
 import { reachMachine } from "../handlers/owed-handlers.ts";
@@ -117,7 +118,7 @@ async function runOnController(
   const begun = module.run(prepared.args, {
     host: host.name,
     check: prepared.check,
-    isJinja2Native: variables.context.settings?.native === true,
+    keepsTypes: keepsTypes(variables.context.settings),
     isVariable: (name) => variables.context.scope.lookup(name) !== undefined,
     evaluate: (expression) => variables.evaluate(expression, task.span),
     evaluateArgument: (text) => variables.argumentValue(text, written),

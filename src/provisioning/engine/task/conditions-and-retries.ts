@@ -39,7 +39,7 @@ export async function runItem(
       conditions.length === 0 ? undefined : makeNoting().firstUnmet(conditions),
     );
     reads.decided(conditions, unmet);
-    if (unmet !== undefined) return reads.told(skippedOutcome(unmetCondition));
+    if (unmet !== undefined) return reads.told(skippedBy(unmet, work));
     const isRetried = task.until !== undefined || task.retries !== undefined;
     return reads.told(await (isRetried ? retried : attempted)(work, makeNoting, loop));
   } catch (error) {
@@ -47,6 +47,13 @@ export async function runItem(
     if (unsure === undefined) throw error;
     return unsure;
   }
+}
+
+/** Results are printed and written whole, so 2.14's get no further key. */
+function skippedBy({ expression }: Condition, { play }: HostTask): TaskOutcome {
+  const outcome = skippedOutcome(unmetCondition);
+  if (play.run.request.templates?.release === undefined) return outcome;
+  return { ...outcome, result: { ...outcome.result, false_condition: expression } };
 }
 
 /** If changed_when or failed_when needs facts, these are gathered and only the judgement is repeated, not the task. */

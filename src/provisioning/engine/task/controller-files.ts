@@ -156,6 +156,7 @@ function readTemplate(
       variables: templateVariables(
         { given: request.path, path, dest: request.dest },
         variables.context.settings,
+        variables.context.scope,
       ),
     },
     // As in Ansible, its own folder comes behind the others. The last one has to be the playbook's.

@@ -120,7 +120,9 @@ export function callFilter(open: Value, call: Invocation): Value {
       throw unknownPlugin("filter", name, Object.keys(filters), lacksAnsible(call.runtime));
     return followSecrets(input, made, call.runtime, call);
   }
-  const given = input instanceof Undefined && !takesUndefined.has(name) ? blankText(input) : input;
+  const isLacking = input instanceof Undefined && !takesUndefined.has(name);
+  if (isLacking && !input.isBlank && call.runtime.context.settings?.release) return input;
+  const given = isLacking ? blankText(input) : input;
   const kwargs = isCommunityYaml(call.name) ? new Map([["indent", 2], ...call.kwargs]) : call.kwargs;
   const made = filter(given, { ...call, name, kwargs });
   if (typeof made === "string") limitText(made.length);
@@ -129,6 +131,9 @@ export function callFilter(open: Value, call: Invocation): Value {
 
 export function callTest(input: Value, call: Invocation): boolean {
   const name = shortName(call.name);
+  // Else what a filter has handed on would make `typo | trim is not none` true.
+  const isStrict = call.runtime.context.settings?.release && !/^(?:un)?defined$/.test(name);
+  if (isStrict && input instanceof Undefined && !input.isBlank) throw input.fault();
   const test = isProjectsOwn("test", call.name, call.runtime) ? undefined : ownEntry(tests, name);
   if (test === undefined) {
     const said = callForeign("test", call.name, withInput(input, call), call.runtime);

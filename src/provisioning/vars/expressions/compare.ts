@@ -84,7 +84,7 @@ function compareNumbers(a: number | bigint | Float | boolean, b: number | bigint
 /** A text that reads as a number may be one that was computed, in a project for an Ansible that keeps those. */
 export const conversionFix = (...operands: readonly Value[]): string =>
   operands.some((each) => typeof each === "string" && /^-?\d+(?:\.\d+)?$/.test(each))
-    ? "convert one with | int or | string; or, if this is written for ansible-core 2.19 or later, set jinja2_native in ansible.cfg"
+    ? "convert one with | int or | string; or, if this is written for ansible-core 2.19 or later, set ansible_version = 2.20 under [provision] in ansible.cfg"
     : "convert one with | int or | string";
 
 /** Negative, zero or positive; values that Python cannot order are an error, as there. */

@@ -2,11 +2,13 @@
  * What a rendered string is: text that looks like a list, a mapping or a truth value is one, unless its template asks
  * for text. And the newlines at its end, which Jinja drops and Ansible gives back.
  */
+
 import type { Span } from "../../../base/errors.ts";
 import { parseData } from "../../../base/json.ts";
 import { parsePythonLiteral } from "../../python/literal.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { keyOf } from "../../source/to-plain.ts";
+import type { TemplateSettings } from "../render-context.ts";
 import type { Scope } from "../variable.ts";
 import type { Arguments, Template } from "./ast.ts";
 import { WrittenTime } from "./date-time.ts";
@@ -70,10 +72,10 @@ export function renderedData(
   text: string,
   written: string,
   body: Template["body"],
-  isNative: boolean,
+  { native, release }: TemplateSettings,
 ): Value | undefined {
-  if (isWrittenAsText(body)) return undefined;
-  const read = isNative ? literalIn : dataIn;
+  if (release !== undefined || isWrittenAsText(body)) return undefined;
+  const read = native ? literalIn : dataIn;
   const mayBeCut = text.includes("#") && !written.includes("#");
   // Only a comment takes up whatever is added.
   return mayBeCut && read(`${text.trimEnd()}?`) !== undefined ? undefined : read(text);

@@ -8,7 +8,7 @@ import { randomInt } from "node:crypto";
 import type { Span } from "../../../base/errors.ts";
 import type { ScalarNode, SourceNode } from "../../source/node.ts";
 import { renderHandlebars } from "../handlebars/render-handlebars.ts";
-import type { RenderContext } from "../render-context.ts";
+import { keepsTypes, type RenderContext } from "../render-context.ts";
 import {
   dataVariable,
   type FileVariables,
@@ -233,9 +233,9 @@ export class Renderer implements Runtime {
     return locatingFaults({ position, span, subject: subjectOf(text, subject) }, () => {
       const template = compileString(text);
       const texts = new MadeTexts(this.context.scope);
-      const isNative = this.context.settings?.native === true;
+      const { settings = {} } = this.context;
       const dataOf = (made: string, body: Template["body"]): Value | undefined => {
-        const data = renderedData(made, text, body, isNative) ?? undefined;
+        const data = renderedData(made, text, body, settings) ?? undefined;
         return data === undefined || texts.has(made) ? undefined : data;
       };
       const evaluation = { ...texts.watching(this.#evaluation(locals, position)), dataOfPart: dataOf };
@@ -244,7 +244,8 @@ export class Renderer implements Runtime {
         const data = asText && !/^[[{]/.test(value) ? undefined : dataOf(value, template.body);
         return data === undefined ? withLastNewlines(value, text) : asText ? str(data) : data;
       }
-      return isNative ? value : valueOfString(value, text, isPlainVariable(template, this.context.scope));
+      if (keepsTypes(settings)) return value;
+      return valueOfString(value, text, isPlainVariable(template, this.context.scope));
     });
   }
 

@@ -100,14 +100,19 @@ const template: Lookup = (call) =>
   call.terms.map((term) => {
     const path = wanted(call, term, "templates");
     const given = call.options.get("template_vars");
-    const own = templateVariables({ given: str(term), path }, call.renderer.context.settings);
+    const { settings, scope } = call.renderer.context;
+    const own = templateVariables({ given: str(term), path }, settings, scope);
     const variables = new Map(Object.entries(own));
     if (given !== undefined && isMapping(given))
       for (const [key, value] of mappingEntries(given)) variables.set(str(key), value);
     const source = readText(path, call);
+    const syntax = syntaxIn(call.options);
+    // As in Ansible, a file without any template keeps the ends of its lines.
+    const marks = ["#jinja2:", "{{", "{#", syntax.block[0], syntax.variable[0], syntax.comment[0]];
+    if (!marks.some((mark) => source.includes(mark))) return source;
     const text = call.renderer.renderFile(path, source, {
       variables,
-      syntax: syntaxIn(call.options),
+      syntax,
       isLookedUp: true,
     });
     // As in Ansible, a file without any template is text.
@@ -129,6 +134,7 @@ function syntaxIn(options: LookupCall["options"]): Syntax {
 
 /** A file that comes to a list, a mapping or a truth value is one, unless the lookup says `convert_data=False`. */
 function dataOfTemplate(text: string, { options, renderer }: LookupCall): Value | undefined {
+  if (renderer.context.settings?.release !== undefined) return undefined;
   if (!flagOf(options.get("convert_data"), true)) return undefined;
   if (renderer.context.settings?.native !== true) return dataIn(text);
   return flagOf(options.get("jinja2_native"), false) ? literalIn(text) : undefined;
