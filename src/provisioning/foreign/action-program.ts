@@ -128,6 +128,8 @@ def task_of(told, source, defaults, variables):
     file, line = told['file'], told['line']
     class Source(dict): _data_source, _line_number, ansible_pos = file, line, (file, line, 1)
     class OwnTask(Task):
+        # Newer ones compute it, and let nobody set it.
+        resolved_action = None
         def get_search_path(self): return list(variables['ansible_search_path'])
         def get_path(self): return '%s:%s' % (file, line)
     class Variables:

@@ -16,6 +16,7 @@ export const pluginProgram = `
 ${kindsProgram}
 ${cachedFactsProgram}
 import collections, functools, getpass, itertools, operator, queue, re, signal, threading
+from ansible import release
 from ansible.inventory.group import Group
 from ansible.inventory.host import Host
 from ansible.template import Templar
@@ -44,6 +45,9 @@ def plain(value):
     if isinstance(value, Mapping): return {str(k): plain(v) for k, v in value.items()}
     if value is None or isinstance(value, (str, int, float)): return value
     if isinstance(value, bytes): return value.decode('utf-8', 'replace')
+    # Since 2.19 the warnings and errors of a module are objects.
+    if type(value).__name__ == 'DeprecationSummary': return {'msg': value.event.msg}
+    if type(value).__name__.endswith(('WarningSummary', 'ErrorSummary')): return value.event.msg
     return [plain(v) for v in value] if hasattr(value, '__iter__') else str(value)
 
 def has_braces(text): return any(mark in text for mark in ('{{', '{%', '{#'))
@@ -153,6 +157,11 @@ class HostVarsVars(Asked, hostvars.HostVarsVars):
 class HostVars(Asked, hostvars.HostVars):
     # What a template makes of it is data.
     __UNSAFE__ = True
+    # Plugins of a newer Ansible expect no localhost that the inventory lacks: merge_variables would merge once more.
+    def names(self):
+        names, is_listed = super().names(), tuple(map(int, release.__version__.split('.')[:2])) < (2, 17)
+        if is_listed or 'localhost' not in names or 'localhost' in self['localhost']['groups']['all']: return names
+        return [name for name in names if name != 'localhost']
     # To ask for all its names would have its facts gathered.
     def __contains__(self, name): return 'value' in ask(asks='hostvars', path=(str(name), 'inventory_hostname'))
     def raw_get(self, name): return variables_of(**self.member(name, isRaw=True)) if name in self else self[name]
@@ -215,11 +224,19 @@ def inventory(_number):
 def entity_of(kind, name, number):
     return inventory(number)[kind].get(name) or (Group if kind == 'group' else Host)(entity_name(name))
 
+def has_object(value):
+    if isinstance(value, dict): value = list(value.values())
+    if isinstance(value, list): return any(map(has_object, value))
+    return not (value is None or isinstance(value, (str, bytes, int, float, Mapping, Set, Undefined)))
+
 def evaluate(form, variables, *values):
-    given = []
+    given, objects = [], []
+    # Ansible lets no object out of an expression, but ours goes on with what the filter has made.
+    def keep(made): return objects.append(sent(made, keeps=True)) if has_object(made) else made
     expression = form % tuple(spelt(value, given) for value in values)
-    templar = Templar(loader=files, variables=dict(variables or {}, _given=given))
-    return {'json': json.dumps(sent(templar.evaluate_expression(as_template(expression))))}
+    templar = Templar(loader=files, variables=dict(variables or {}, _given=given, _keep=keep))
+    made = templar.evaluate_expression(as_template(expression))
+    return {'json': json.dumps(objects[0] if objects else sent(made))}
 
 # As in a template, a variable is rendered when it is looked at.
 def context_with(variables):
@@ -297,7 +314,7 @@ def has_mark(value):
     return any(map(has_mark, value)) if isinstance(value, (list, tuple)) else hasattr(value, '__UNSAFE__')
 
 def apply(kind, name, args, options, variables):
-    if is_new: return evaluate('%s ' + ('| ' if kind == 'filter' else 'is ') + name + '(*%s, **%s)', variables, args[0], args[1:], options)
+    if is_new: return evaluate('_keep(%s ' + ('| ' if kind == 'filter' else 'is ') + name + '(*%s, **%s))', variables, args[0], args[1:], options)
     call = environment.call_filter if kind == 'filter' else environment.call_test
     context = context_with(variables) if variables else environment.from_string('').new_context()
     made = call(name, args[0], args[1:], options, context=context)

@@ -98,8 +98,16 @@ const withoutInternals = (said: JsonObject): JsonObject =>
       .map(([name, value]) => [name, within(value)]),
   );
 
-const within = (value: JsonValue): JsonValue =>
-  Array.isArray(value) ? value.map(within) : isJsonObject(value) ? withoutInternals(value) : value;
+function within(value: JsonValue): JsonValue {
+  if (Array.isArray(value)) return value.map(within);
+  if (!isJsonObject(value)) return value;
+  // Since 2.19 a value that the module calls deprecated comes wrapped, and so does its exception.
+  const { __ansible_type: type, event } = value;
+  if (typeof type === "string" && type.startsWith("_AnsibleTagged")) return within(value["value"] ?? null);
+  if (type === "ErrorSummary" && isJsonObject(event))
+    return within(event["formatted_traceback"] ?? event["msg"] ?? "");
+  return withoutInternals(value);
+}
 
 /** `results` is the list of a loop, and `warnings` are there only if there are some. */
 const withoutTakenNames = (said: JsonObject): JsonObject =>

@@ -97,3 +97,9 @@ test("without an answer both outputs are shown, and blanks on stderr say nothing
   });
   expect(read('{"rc": null, "msg": "m"}', 1)["failed"]).toBe(true);
 });
+
+test("what a newer module wraps is registered bare", () => {
+  const old = { __ansible_type: "_AnsibleTaggedStr", value: "x", tags: [] };
+  const exception = { __ansible_type: "ErrorSummary", event: { msg: "broken" } };
+  expect(read(JSON.stringify({ all: [old], exception }))).toMatchObject({ all: ["x"], exception: "broken" });
+});

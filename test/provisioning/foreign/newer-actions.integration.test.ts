@@ -1,0 +1,28 @@
+/** Actions share one process, so the first one can give the installed Ansible the ways of a newer one. */
+import { expect, test } from "vitest";
+import { because, whyNoAnsible } from "../../support/because.ts";
+import { failures, runText, shown } from "../../support/run-playbook.ts";
+
+const action = `from types import SimpleNamespace
+from ansible import release
+from ansible.playbook.task import Task
+from ansible.plugins.action import ActionBase
+class WarningSummary: event = SimpleNamespace(msg='careful')
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        release.__version__, Task.resolved_action = '2.20.0', property(lambda task: task.action)
+        return {'hosts': list(task_vars['hostvars']), 'warnings': [WarningSummary()]}
+`;
+
+test.skipIf(because(whyNoAnsible))(
+  "an action of today's Ansible runs, warns in words, and sees the inventory's hosts",
+  async () => {
+    const tasks =
+      "newer: {}, {newer: {}, register: r}, debug: {msg: '{{ r.hosts | join }} {{ r.warnings[0] }}'}";
+    const ran = await runText({
+      playbook: `- {hosts: all, gather_facts: false, tasks: [${tasks}]}`,
+      files: { "action_plugins/newer.py": action },
+    });
+    expect([failures(ran), shown(ran)]).toEqual([[], ["a: a careful"]]);
+  },
+);
