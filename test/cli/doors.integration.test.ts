@@ -72,3 +72,26 @@ test("an argument that only a newer module has is left to that module", async ()
   expect((await run("new.yml")).text).toContain("by the newer one");
   expect((await run("wrong.yml")).errors).toContain('has no argument "quietly"');
 });
+
+test("so is one that only its documentation names: also a member, a default, and one of a variable", async () => {
+  const ansible = "venv/lib/python3/site-packages/ansible";
+  const page =
+    "DOCUMENTATION = r'''\noptions: {loud: {aliases: [noisy]}, build: {suboptions: {fast: {}}}}\n'''";
+  const build = (member: string) => `docker_image: {name: a, source: build, build: {path: /a, ${member}}}`;
+  const tasks = [
+    "docker_image: {name: a, noisy: true}",
+    "{docker_image: {name: a}, module_defaults: {docker_image: {loud: true}}}",
+    "{docker_image: '{{ all }}', vars: {all: {name: a, loud: true}}}",
+    build("fast: true"),
+    build("use_config_proxy: false"),
+  ];
+  const { run } = project({
+    [`${ansible}/module_utils/basic.py`]: "",
+    [`${ansible}/modules/docker_image.py`]: `#!/bin/sh\n# WANT_JSON\necho {}; exit\n${page}`,
+    "new.yml": play(tasks.join(", ")),
+    "wrong.yml": play(build("loud: true")),
+  });
+  expect(await run("new.yml")).toMatchObject({ code: 0 });
+  expect(await run("new.yml", "--syntax-check")).toMatchObject({ code: 0 });
+  expect((await run("wrong.yml", "--syntax-check")).errors).toContain('has no member "loud"');
+});

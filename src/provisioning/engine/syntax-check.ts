@@ -11,7 +11,6 @@ import type { JsonObject, JsonValue } from "../../base/json.ts";
 import type { Refusal } from "../../base/refusal.ts";
 import { statPath } from "../../base/stat-path.ts";
 import { doubtsOf } from "../module-kit/argument-doubts.ts";
-import { areForAnsible } from "../module-kit/argument-problem.ts";
 import type { AnyModule } from "../module-kit/module.ts";
 import { isNameNotKnownYet } from "../playbook/import-names.ts";
 import {
@@ -36,6 +35,7 @@ import { hasHosts, reachedIn, surelyReached } from "./play/refuse-sure-mistakes.
 import type { StatementContext } from "./state/statement-context.ts";
 import type { UpcomingStatement } from "./state/upcoming-statements.ts";
 import { badArguments } from "./task/prepare-task.ts";
+import { standInFor } from "./task/stand-in-for.ts";
 
 /**
  * Throws all errors at once. What it returns is no error yet: tasks that cannot work, but may never be reached, as they
@@ -265,7 +265,7 @@ class Checker {
     const parsed = module.args.safeParse(all);
     if (parsed.success)
       this.doubtful.push(...doubtsOf(module.args, all as JsonObject).map((said) => doubted(task, said)));
-    else if (!areForAnsible(parsed.error.issues) || task.findStandIn?.() === undefined)
+    else if (standInFor(task, parsed.error.issues) === undefined)
       this.#tell(task, badArguments(task, titleOf(task), parsed.error.issues));
   }
 

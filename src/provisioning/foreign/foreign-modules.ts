@@ -4,6 +4,7 @@ import type { CollectionAdvice } from "../../base/collection-advice.ts";
 import type { AnyModule } from "../module-kit/module.ts";
 import { loadModule, resolveModule } from "../modules/index.ts";
 import { isAction } from "./companions.ts";
+import { declaredArguments } from "./declared-arguments.ts";
 import { hasLookup } from "./find-lookup.ts";
 import {
   type FoundModule,
@@ -32,6 +33,7 @@ export class ForeignModules {
   readonly #groups = new Map<string, readonly string[] | undefined>();
   readonly #named = new Map<string, string | undefined>();
   readonly #loadedNames = new Map<string, string>();
+  readonly #arguments = new Map<string, readonly string[]>();
   readonly #deprecations = new Map<string, readonly string[]>();
   readonly #roles: RolesWithCode = new Map();
   /** Those with code. */
@@ -88,10 +90,8 @@ export class ForeignModules {
   takes = (name: string, names: readonly string[]): boolean => {
     const known = this.#known.get(name);
     if (known === undefined || !("found" in known) || known.found.companion !== undefined) return false;
-    const source = readFileSync(known.found.file, "utf8");
-    const declared = [...source.matchAll(/(\w+)=dict\(|aliases=\[([^\]]*)\]/g)].flatMap(
-      ([, own, aliases = ""]) => own ?? aliases.match(/\w+/g) ?? [],
-    );
+    const declared = this.#arguments.get(name) ?? declaredArguments(readFileSync(known.found.file, "utf8"));
+    this.#arguments.set(name, declared);
     return names.every((each) => declared.includes(each));
   };
 

@@ -12,26 +12,38 @@ export interface ArgumentProblem {
   readonly details?: string | undefined;
   /** Nothing is wrong with it, but only Ansible's module of this name can do it. */
   readonly isForAnsible?: boolean | undefined;
+  /** Members that ours has never heard of. */
+  readonly unknown?: readonly string[] | undefined;
 }
 
 /** As zod keeps it. */
-export const issueOf = ({ message, fix, says, details, isForAnsible }: ArgumentProblem) =>
-  ({ code: "custom", message, params: { fix, says, details, isForAnsible } }) as const;
+export const issueOf = ({ message, fix, says, details, isForAnsible, unknown }: ArgumentProblem) =>
+  ({ code: "custom", message, params: { fix, says, details, isForAnsible, unknown } }) as const;
 
 export const areForAnsible = (issues: readonly z.core.$ZodIssue[]): boolean =>
   issues.some((issue) => issue.code === "custom" && issue.params?.["isForAnsible"] === true);
+
+/** Arguments, and members as "healthcheck.test". */
+export const unknownIn = (issues: readonly z.core.$ZodIssue[]): readonly string[] =>
+  issues.flatMap((issue) => {
+    if (issue.code === "unrecognized_keys") return issue.keys;
+    const members: ArgumentProblem["unknown"] = issue.code === "custom" ? issue.params?.["unknown"] : [];
+    return members?.map((member) => [...issue.path, member].join(".")) ?? [];
+  });
 
 export class Refused extends Error implements ArgumentProblem {
   readonly fix: ArgumentProblem["fix"];
   readonly says: ArgumentProblem["says"];
   readonly details: ArgumentProblem["details"];
   readonly isForAnsible: ArgumentProblem["isForAnsible"];
-  constructor({ message, fix, says, details, isForAnsible }: ArgumentProblem) {
+  readonly unknown: ArgumentProblem["unknown"];
+  constructor({ message, fix, says, details, isForAnsible, unknown }: ArgumentProblem) {
     super(message);
     this.fix = fix;
     this.says = says;
     this.details = details;
     this.isForAnsible = isForAnsible;
+    this.unknown = unknown;
   }
 }
 

@@ -2,7 +2,7 @@
 import type { z } from "zod";
 import { Float, type JsonValue } from "../../base/json.ts";
 import { nearest } from "../../base/nearest.ts";
-import { type ArgumentProblem, Refused } from "./argument-problem.ts";
+import { type ArgumentProblem, areForAnsible, Refused, unknownIn } from "./argument-problem.ts";
 import { argumentsOf, field, type MakeField, readMap, readText } from "./arguments.ts";
 
 /** `schema` is made by defineArgs. */
@@ -20,7 +20,8 @@ function readMembers<T>(schema: z.ZodType<T>, value: JsonValue): T {
   const { issues } = read.error;
   // A wrong name also leaves the right one out.
   const issue = issues.find(({ code }) => code === "unrecognized_keys") ?? issues[0];
-  throw new Refused(issue === undefined ? { message: "is not understood" } : problemOf(issue, schema));
+  const problem = issue === undefined ? { message: "is not understood" } : problemOf(issue, schema);
+  throw new Refused({ ...problem, isForAnsible: areForAnsible(issues), unknown: unknownIn(issues) });
 }
 
 function problemOf(issue: z.core.$ZodIssue, schema: z.ZodType): ArgumentProblem {

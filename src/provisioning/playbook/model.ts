@@ -172,7 +172,7 @@ export interface Task extends Inherited, MayFail {
   readonly action: string;
   readonly module: string;
   /** Ansible's own module of that name. To find it reads many files: ask once arguments have turned out to be beyond ours. */
-  readonly findStandIn?: () => string | undefined;
+  readonly findStandIn?: (withArguments?: readonly string[]) => string | undefined;
   /** `collections:` around it, if any: an action plugin may name modules of these. */
   readonly collections?: readonly string[];
   readonly args: TaskArgs;

@@ -121,11 +121,16 @@ function ansiblesOwn(module: string, context: LoadContext): string | undefined {
 }
 
 /** See Task.findStandIn. */
-export function standInFinder(module: string, context: LoadContext): () => string | undefined {
+export function standInFinder(
+  module: string,
+  context: LoadContext,
+): (withArguments?: readonly string[]) => string | undefined {
   let looked: { readonly found: string | undefined } | undefined;
-  return () => {
+  return (withArguments) => {
     looked ??= { found: ansiblesOwn(module, context) };
-    return looked.found;
+    const { found } = looked;
+    if (found === undefined || withArguments === undefined) return found;
+    return context.options.catalogue.foreign?.takes(found, withArguments) ? found : undefined;
   };
 }
 

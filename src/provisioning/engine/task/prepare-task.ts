@@ -8,7 +8,7 @@ import { homedir } from "node:os";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Env } from "../../host/step.ts";
-import { type ArgumentProblem, areForAnsible } from "../../module-kit/argument-problem.ts";
+import type { ArgumentProblem } from "../../module-kit/argument-problem.ts";
 import { detailsOfIssues, wordsOfIssues } from "../../module-kit/argument-words.ts";
 import { textNames } from "../../module-kit/arguments.ts";
 import type { AnyModule, ModuleContext, TaskCall } from "../../module-kit/module.ts";
@@ -37,6 +37,7 @@ import { besidePlaybook, fileSearchOf, onController, readSources } from "./contr
 import { noLogWith } from "./no-log.ts";
 import { noteSecrets } from "./note-secrets.ts";
 import { ToldError } from "./registered-msg.ts";
+import { standInFor } from "./stand-in-for.ts";
 
 const salt = randomUUID();
 
@@ -147,7 +148,7 @@ function argsOf(
     if (whole.success) return { module, args: whole.data, given };
   }
   const { issues } = parsed.error;
-  const standIn = areForAnsible(issues) ? task.findStandIn?.() : undefined;
+  const standIn = standInFor(task, issues);
   if (standIn !== undefined) {
     noteSecrets(play.run.request, module, given);
     const loaded = play.run.moduleIfLoaded(standIn);

@@ -24,7 +24,7 @@ export const engineArgs = {
     aliases: ["tls_verify"],
   }),
   ca_cert: path("Who vouches for certificates: a file of the host.", {
-    aliases: ["tls_ca_cert", "cacert_path"],
+    aliases: ["ca_path", "tls_ca_cert", "cacert_path"],
   }),
   client_cert: path("Our own certificate: a file of the host.", {
     aliases: ["tls_client_cert", "cert_path"],

@@ -1,0 +1,32 @@
+/** The arguments of a module in Python, read off its source: nothing is run for that. */
+import { ProvisionError } from "../../base/errors.ts";
+import { isJsonObject, type JsonValue } from "../../base/json.ts";
+import { parseYaml } from "../source/parse-yaml.ts";
+import { toPlain } from "../source/to-plain.ts";
+
+/** With aliases, and members as "healthcheck.test". Where the code that declares them is elsewhere, the documentation tells. */
+export const declaredArguments = (source: string): readonly string[] => [
+  ...[...source.matchAll(/(\w+)=dict\(|aliases=\[([^\]]*)\]/g)].flatMap(
+    ([, own, aliases = ""]) => own ?? aliases.match(/\w+/g) ?? [],
+  ),
+  ...namesOf(documentedOptions(source)),
+];
+
+function documentedOptions(source: string): JsonValue | undefined {
+  const text = /^DOCUMENTATION = r?("{3}|'{3})(.*?)\1/ms.exec(source)?.[2] ?? "";
+  try {
+    const page = toPlain(parseYaml(text, "DOCUMENTATION"));
+    return isJsonObject(page) ? page["options"] : undefined;
+  } catch (error) {
+    if (error instanceof ProvisionError) return undefined;
+    throw error;
+  }
+}
+
+function namesOf(options: JsonValue | undefined): readonly string[] {
+  return Object.entries(isJsonObject(options) ? options : {}).flatMap(([name, about]) => {
+    if (!isJsonObject(about)) return [name];
+    const aliases = [about["aliases"]].flat().filter((alias) => typeof alias === "string");
+    return [name, ...aliases, ...namesOf(about["suboptions"]).map((member) => `${name}.${member}`)];
+  });
+}
