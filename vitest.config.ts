@@ -97,7 +97,8 @@ export default defineConfig({
         include: ["test/rehearsal/**/*.test.ts"],
         testTimeout: 1_200_000,
         groupOrder: 3,
-        maxWorkers: 1,
+        // The cluster's test waits much, and the small ones fit beside it. The long tier has several such clusters.
+        maxWorkers: process.env["PROVISION_TEST_LONG"] === undefined ? 2 : 1,
       }),
     ],
   },

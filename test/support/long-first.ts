@@ -4,6 +4,8 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 /** One of these that starts last runs for a minute or more beside idle cores. */
 const longFiles = [
+  "test/rehearsal/cluster.test.ts",
+  "test/simulation/marathon.test.ts",
   "test/provisioning/engine/side-by-side.integration.test.ts",
   "test/scheduler/marathon/failover.slow.test.ts",
   "test/provisioning/modules/container.slow.test.ts",
@@ -11,6 +13,8 @@ const longFiles = [
   "test/provisioning/engine/side-by-side.slow.test.ts",
   "test/provisioning/modules/databases.slow.test.ts",
   "test/provisioning/modules/module-law.slow.test.ts",
+  "test/provisioning/modules/dnf.slow.test.ts",
+  "test/scheduler/works-or-ends.slow.test.ts",
   "test/provisioning/transport/frames.slow.test.ts",
   "test/provisioning/vars/bombs.slow.test.ts",
 ];
