@@ -310,6 +310,8 @@ function planDest(given: UriArgs, dest: PathAnswer, state: UriState, context: Mo
     sha256: bodyDigest(answer, "sha256"),
     wanted: given,
     unsafeWrites: given.unsafe_writes,
+    // As with get_url, a link gives way to the file.
+    follow: false,
   });
 }
 
