@@ -23,6 +23,7 @@ import { decodeHostText, encodeHostText } from "../../../base/host-text.ts";
 import { statPath } from "../../../base/stat-path.ts";
 import type { SourceAnswer, SourceRequest, Sources, TreeEntry } from "../../module-kit/module.ts";
 import { isVaultText, vaultMark } from "../../source/readable-text.ts";
+import { unquote } from "../../source/split-key-values.ts";
 import { expandUser } from "../../vars/expressions/filters/paths.ts";
 import { renderTemplateFile } from "../../vars/render.ts";
 import { templateVariables } from "../../vars/template-variables.ts";
@@ -126,10 +127,12 @@ function placeOf(path: string, { folders, role, cwd = "." }: FileSearch): Source
   const playbook = folders.at(-1) ?? ".";
   const own = role ?? playbook;
   const tasks = role === undefined ? [] : [join(role, "tasks")];
-  const searched = [join(own, "files"), ...tasks, join(cwd, "files"), own, join(playbook, "files"), playbook];
+  const searched = [join(own, "files"), ...tasks, join(cwd, "files"), own, join(playbook, "files")];
+  // Only in the last place does Ansible take off quotes, which people put around a path with blanks.
+  const last = resolve(playbook, onController(unquote(path)));
   const places = isAbsolute(given)
     ? [given]
-    : [`${own}/files/${given}`, ...searched.map((folder) => resolve(folder, given))];
+    : [`${own}/files/${given}`, ...searched.map((folder) => resolve(folder, given)), last];
   const found = places.find((place) => statPath(place) !== undefined);
   const place = found ?? places.at(-1) ?? path;
   const end = path.endsWith("/") && !place.endsWith("/") ? "/" : "";
