@@ -112,6 +112,7 @@ export const settings: Readonly<Record<string, string>> = {
   "privilege_escalation.become_exe": "ANSIBLE_BECOME_EXE",
   "privilege_escalation.become_ask_pass": "ANSIBLE_BECOME_ASK_PASS",
   ...becomeKeys((method) => method.toUpperCase()),
+  "sudo_become_plugin.chdir": "ANSIBLE_SUDO_CHDIR",
   "ssh_connection.host_key_checking": "ANSIBLE_SSH_HOST_KEY_CHECKING",
   "ssh_connection.timeout": "ANSIBLE_SSH_TIMEOUT",
   "ssh_connection.ssh_args": "ANSIBLE_SSH_ARGS",

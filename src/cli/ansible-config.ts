@@ -233,6 +233,7 @@ const becomeBy = (read: Settings, method: string) => ({
   exe: read.text(`${method}_become_plugin.executable`),
   flags: read.text(`${method}_become_plugin.flags`),
   password: read.text(`${method}_become_plugin.password`),
+  ...(method === "sudo" && { chdir: read.text("sudo_become_plugin.chdir") }),
 });
 
 /** Where no folders are named, `home` stands in the place of ~/.ansible. */

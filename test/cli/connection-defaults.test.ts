@@ -56,6 +56,7 @@ test.each([
   ["-c paramiko", {}, { connection: "ssh", isParamiko: true }],
   ["-K", { ANSIBLE_BECOME_PASSWORD_FILE: "secret" }, { asked: ["BECOME password: "] }],
   ["--become", { ANSIBLE_DOAS_USER: "eve" }, { becomeByMethod: { doas: { user: "eve" } } }],
+  ["--become", { ANSIBLE_SUDO_CHDIR: "/" }, { becomeByMethod: { sudo: { chdir: "/" } } }],
   ["--become-user bob", { ANSIBLE_SUDO_USER: "eve" }, { becomeByMethod: { sudo: { user: "bob" } } }],
   ["-c smart", {}, { connection: undefined }],
   ["-u ann", { ANSIBLE_REMOTE_USER: "eve" }, { user: "ann" }],

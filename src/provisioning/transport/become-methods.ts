@@ -35,6 +35,8 @@ export interface Become {
   readonly flags?: readonly string[];
   /** The program, where it is not found by its name; or several words, as `sudo su -`. */
   readonly exe?: string;
+  /** Where sudo is started: the other user may have no way into the login user's home. */
+  readonly chdir?: string;
   /** become_allow_same_user: the program is run also for the user who has logged in. */
   readonly isAlsoForSelf?: boolean;
 }
@@ -64,7 +66,8 @@ export function launchOf(become: Become | null, hasTerminal = false): Launch {
   if (become.method === "machinectl") return machinectl(become);
   if (become.method === "doas") return doas(become, hasTerminal);
   const launch = launchers[become.method](become, hasTerminal);
-  return hasTerminal ? { ...launch, command: onTerminal(launch.command) } : launch;
+  const cd = become.chdir === undefined ? "" : `cd ${shellQuote(become.chdir)} || exit; `;
+  return { ...launch, command: cd + (hasTerminal ? onTerminal(launch.command) : launch.command) };
 }
 
 const toldShell = (hasTerminal: boolean): readonly string[] =>
@@ -198,6 +201,7 @@ export class NoSuchUser extends ProvisionError {}
 
 interface Reason {
   readonly when: RegExp;
+  readonly only?: (become: Become) => boolean;
   readonly state: (failure: BecomeFailure) => string;
   readonly fix?: string;
   readonly kind?: typeof ProvisionError;
@@ -265,15 +269,28 @@ const reasons: readonly Reason[] = [
     kind: NoSuchUser,
   },
   {
+    when: /\bcd:/,
+    only: ({ chdir }) => chdir !== undefined,
+    state: ({ become }) => `the login user cannot cd to "${become.chdir}"`,
+    fix: "name another folder in ansible_sudo_chdir",
+  },
+  {
     when: /not found|No such file/,
     state: ({ become }) =>
       `the host has no ${become.method === "sudosu" ? "sudo or su" : (become.exe ?? become.method)}`,
   },
 ];
 
+/** What conditions look for in `msg`, to learn whether a host wants a password, or which. */
+export function passwordWords({ code, state }: ProvisionError): string | undefined {
+  const [, method, verb] = /^(\w+) (wants a|refused the) password$/.exec(state) ?? [];
+  if (code !== "become-failed" || method === undefined) return undefined;
+  return `${verb === "wants a" ? "Missing" : "Incorrect"} ${method} password`;
+}
+
 export function becomeFailed(failure: BecomeFailure): ProvisionError {
   const { become, host, stderr, askedAgain } = failure;
-  const reason = reasons.find(({ when }) => when.test(stderr));
+  const reason = reasons.find(({ when, only }) => when.test(stderr) && (only?.(become) ?? true));
   const heard = stderr.trim().split("\n").slice(-3).join("; ");
   const wrong = askedAgain ? `${become.method} refused the password` : undefined;
   const isWrong =

@@ -46,6 +46,7 @@ test.each<[string, Values, Values, Values, object | null]>([
     {},
     { user: "bob" },
   ],
+  ["root from the host's folder", { ansible_sudo_chdir: "/" }, { become: true }, {}, { chdir: "/" }],
   ["nobody, as the host says", { ansible_become: false }, { become: true }, {}, null],
   [
     "root with flags",

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { outcomeOfError } from "../../../src/provisioning/engine/task/outcome-of-error.ts";
 import { splitWords } from "../../../src/provisioning/python/split-words.ts";
 import {
   becomeFailed,
@@ -110,6 +111,25 @@ describe("becoming another user", () => {
         /^give that of the login user: /,
       );
     expect(refused("a password is required").fix).toMatch(/^run again with -K/);
+  });
+
+  test.each([
+    ["sudo: a password is required", {}, "Missing sudo password"],
+    ["Sorry, try again.", { passwordSent: true, askedAgain: true }, "Incorrect sudo password"],
+    [
+      "su: Authentication failure",
+      { passwordSent: true, become: { ...become, method: "su" } },
+      "Incorrect su password",
+    ],
+  ])("conditions find what they look for after %s", (stderr, more, words) => {
+    expect(outcomeOfError(refused(stderr, more)).result["msg"]).toContain(words);
+  });
+
+  test("sudo starts in the folder that is named for it, or not at all", () => {
+    const moved = { ...become, chdir: "/a b" };
+    expect(launchOf(moved).command).toMatch(/^cd '\/a b' \|\| exit; exec sudo /);
+    for (const said of ["bash: line 1: cd: /a b: No such file or directory", "sh: 1: cd: can't cd to /a b"])
+      expect(refused(said, { become: moved }).state).toBe('the login user cannot cd to "/a b"');
   });
 
   test("an unknown refusal is quoted", () => {

@@ -160,7 +160,7 @@ export interface ConnectionDefaults {
   readonly askSecret?: (question: string) => Promise<string>;
 }
 
-type BecomeSettings = Readonly<Partial<Record<"user" | "exe" | "flags" | "password", string>>>;
+type BecomeSettings = Readonly<Partial<Record<"user" | "exe" | "flags" | "password" | "chdir", string>>>;
 type SshArgumentsName = "ssh_args" | "ssh_common_args" | "ssh_extra_args";
 
 export type OpenVaultFile = (ciphertext: string, span: Span) => Uint8Array;

@@ -14,7 +14,7 @@ export interface ActingUser {
 export const actingUserOf = (become: Become | null, env: Env): ActingUser => ({
   become,
   env,
-  key: JSON.stringify([become?.user ?? null, become?.method, become?.flags, become?.exe, env]),
+  key: JSON.stringify([become?.user ?? null, become?.method, become?.flags, become?.exe, become?.chdir, env]),
 });
 
 /** Acts as root, by the task's become method or else by the usual one. It is used to remove what only root may remove. */

@@ -53,6 +53,7 @@ export function becomeOf(point: HostPoint, seen: TaskVariables, target = point.h
   const flags = setting("flags") ?? keywordValue(point, "becomeFlags", variables) ?? usual.flags;
   const flagWords = typeof flags === "string" ? becomeWords(flags) : defaults.becomeFlags;
   const exe = setting("exe") ?? keywordValue(point, "becomeExe", variables) ?? usual.exe;
+  const chdir = method === "sudo" ? (own.get("ansible_sudo_chdir") ?? usual.chdir) : undefined;
   const secret =
     password === undefined || password === null
       ? (defaults.becomePassword ?? usual.password)
@@ -64,6 +65,7 @@ export function becomeOf(point: HostPoint, seen: TaskVariables, target = point.h
     password: secret,
     flags: flagWords,
     exe: typeof exe === "string" && exe !== "" ? exe : defaults.becomeExe,
+    ...(typeof chdir === "string" && chdir !== "" && { chdir }),
     ...(defaults.becomesSameUser === true && { isAlsoForSelf: true }),
   };
 }
