@@ -10,7 +10,7 @@ import { octalDigits, resolveMode } from "../module-kit/file-mode.ts";
 import { baseName } from "../module-kit/host-path.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
-import { updateStep } from "./parts/apt-command.ts";
+import { passedOver, updateStep } from "./parts/apt-command.ts";
 import { askPpa, isPpa, type PpaState, planPpaKey, ppaSource, readPpa, samePpa } from "./parts/apt-ppa.ts";
 import {
   bareSource,
@@ -154,11 +154,13 @@ export default defineModule({
     stats: readStats(stats),
   }),
   plan,
-  result(state, _outcome, given) {
+  result(state, outcome, given) {
     const source = sourceOf(given, state);
     const changed = typeof source === "string" ? edited(given, source, state.files) : [];
     const isNew = ({ path }: SourceFile) => !state.files.some((file) => file.path === path);
+    const warnings = passedOver(outcome);
     return {
+      ...(warnings.length > 0 && { warnings }),
       repo: given.repo,
       state: given.state,
       sources_added: given.state === "present" ? changed.filter(isNew).map(({ path }) => path) : [],

@@ -14,6 +14,7 @@ import {
   isUpdate,
   lockRefusal,
   noPackage,
+  passedOver,
   refusalOf,
   rehearsalStep,
   updateStep,
@@ -307,11 +308,13 @@ export default defineModule({
     const fetched = context.round > 0 ? state.isRenewed : outcome.steps.some(({ step }) => isUpdate(step));
     const updated = context.check ? isStale(args, state, context) : fetched;
     const idle = (["autoremove", "autoclean"] as const).filter((name) => args[name] && !heeded(args)[name]);
+    const warnings = [
+      ...idle.map((name) => `${name} has no effect beside the rest: give it a task of its own`),
+      ...passedOver(outcome),
+    ];
     return {
       ...(context.check && updated && !namesWork(args) && !outcome.failed && { changed: true }),
-      ...(idle.length > 0 && {
-        warnings: idle.map((name) => `${name} has no effect beside the rest: give it a task of its own`),
-      }),
+      ...(warnings.length > 0 && { warnings }),
       ...(tellsOfLists(args) && { cache_updated: updated, cache_update_time: state.fetchedAt }),
       rc: outcome.failed ? outcomeOutput(outcome).code : undefined,
       ...outputOf(args, state, outcome, context),

@@ -135,3 +135,19 @@ test("get_url tells of the same answer that it registers, where file and checksu
   const { plan, result } = await planned("get_url", args, [{}, answers]);
   expect([plan.fail, result()?.["status_code"]]).toEqual([`${sums} answered 404`, 404]);
 });
+
+test.each<[string, JsonObject, Answers]>([
+  ["apt", { update_cache: true }, says("lists 3")],
+  ["apt_repository", { repo: "deb http://h a b" }, {}],
+])("%s warns of a source that it has passed over", async (name, args, answers) => {
+  const { result } = await planned(name, args, answers);
+  const warnings = (said: string) => {
+    const ends = { ok: true, code: 0, stdout: Buffer.from(""), stderr: Buffer.from(said), elapsedMs: 1 };
+    return result({ ends })?.["warnings"];
+  };
+  expect(warnings("W: Failed to fetch http://ann:pw@h/a  no route\n")).toEqual([
+    "the package lists of h could not be fetched: apt goes on with those that it has",
+  ]);
+  // Of a first try, where the second went well.
+  expect(warnings("E: Failed to fetch http://h/a  no route\n")).toBeUndefined();
+});

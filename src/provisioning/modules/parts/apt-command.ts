@@ -2,8 +2,9 @@
 import type { Refusal } from "../../../base/refusal.ts";
 import type { Env, Step } from "../../host/step.ts";
 import { modulePathSh } from "../../host/task-path.ts";
-import { outputResult } from "../../module-kit/answers.ts";
+import { outputResult, textOf } from "../../module-kit/answers.ts";
 import { cleanUpSh } from "../../module-kit/clean-up.ts";
+import type { Outcome } from "../../module-kit/module.ts";
 import { told } from "../../module-kit/plan.ts";
 
 const aptEnv: Env = {
@@ -186,6 +187,15 @@ export const updateStep = (options: UpdateOptions, hasLists: boolean): Step & { 
 });
 
 export const isUpdate = (step: Step): boolean => step.do === "run" && step.argv.includes(updateSh);
+
+/** Else a host that no longer reaches its security updates would seem up to date. Only servers are named: a path may hold a token. */
+export function passedOver({ steps }: Outcome): string[] {
+  const said = steps.map(({ result }) => textOf(result.stderr)).join("\n");
+  const found = said.matchAll(/^W: Failed to fetch [\w+]+:\/\/(?:[^\s/]*@)?([^\s/]+)/gm);
+  return [...new Set([...found].map(([, server]) => server))].map(
+    (server) => `the package lists of ${server} could not be fetched: apt goes on with those that it has`,
+  );
+}
 
 /**
  * Who holds a lock that apt-get needs, as `held PID NAME`. A lock of /proc/locks is told by the number of its file; that
