@@ -281,11 +281,11 @@ const reasons: readonly Reason[] = [
   },
 ];
 
-/** What conditions look for in `msg`, to learn whether a host wants a password, or which. */
-export function passwordWords({ code, state }: ProvisionError): string | undefined {
-  const [, method, verb] = /^(\w+) (wants a|refused the) password$/.exec(state) ?? [];
-  if (code !== "become-failed" || method === undefined) return undefined;
-  return `${verb === "wants a" ? "Missing" : "Incorrect"} ${method} password`;
+/** The cause of a failure that a password would mend. Conditions look for its words in `msg`. */
+export class BadPassword extends Error {
+  constructor(method: BecomeMethod, isWrong: boolean) {
+    super(`${isWrong ? "Incorrect" : "Missing"} ${method} password`);
+  }
 }
 
 export function becomeFailed(failure: BecomeFailure): ProvisionError {
@@ -306,5 +306,6 @@ export function becomeFailed(failure: BecomeFailure): ProvisionError {
     state: wrong ?? reason?.state(failure) ?? `${become.method} ended: ${shellQuote(heard)}`,
     why: reason || askedAgain ? undefined : "a shell of that user was expected",
     fix,
+    cause: isWrong || reason === reasons[0] ? new BadPassword(become.method, isWrong) : undefined,
   });
 }

@@ -2,7 +2,7 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { systemProblem } from "../../../base/system-error.ts";
-import { passwordWords } from "../../transport/become-methods.ts";
+import { BadPassword } from "../../transport/become-methods.ts";
 import { Fault, type Missing } from "../../vars/expressions/fault.ts";
 
 /** An error of which Ansible says something else. */
@@ -39,9 +39,8 @@ export function readingSource<T>(read: () => T, registers?: (words: string) => J
 /** Undefined if the error's own message will do. */
 export function wordsOf(error: ProvisionError): string | undefined {
   if (error instanceof ToldError) return error.msg;
-  const words = passwordWords(error);
-  if (words !== undefined) return `${error.message} (${words})`;
   const { cause } = error;
+  if (cause instanceof BadPassword) return `${error.message} (${cause.message})`;
   if (!(cause instanceof Fault)) return undefined;
   const { missing, located, through } = cause;
   if (missing === undefined || missing.of === "demand") return cause.says ?? cause.message;
