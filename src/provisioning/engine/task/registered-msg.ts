@@ -2,6 +2,7 @@
 import { ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
 import { systemProblem } from "../../../base/system-error.ts";
+import { BadPassword } from "../../transport/become-methods.ts";
 import { Fault, type Missing } from "../../vars/expressions/fault.ts";
 
 /** An error of which Ansible says something else. */
@@ -39,6 +40,7 @@ export function readingSource<T>(read: () => T, registers?: (words: string) => J
 export function wordsOf(error: ProvisionError): string | undefined {
   if (error instanceof ToldError) return error.msg;
   const { cause } = error;
+  if (cause instanceof BadPassword) return `${error.message} (${cause.message})`;
   if (!(cause instanceof Fault)) return undefined;
   const { missing, located, through } = cause;
   if (missing === undefined || missing.of === "demand") return cause.says ?? cause.message;
