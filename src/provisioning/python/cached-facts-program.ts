@@ -2,14 +2,13 @@ import { noFacts } from "./no-facts.ts";
 
 /**
  * For programs that run Ansible's plugins, behind kinds-program.ts. A plugin may open the cache of facts by itself, as
- * `constructed` does, and would take what hosts have said for templates. Since 2.19 that is data anyway, and Ansible
- * keeps files of its own there.
+ * `constructed` does, and would take what hosts have said for templates. Since 2.19 Ansible keeps files of another
+ * form there, which may say of any text that it is a template: plugins get ours instead.
  */
 export const cachedFactsProgram = `
 def guard_cached_facts():
     import re
-    from ansible.utils.unsafe_proxy import wrap_var
-    usual_cache, usual_unsafe = loader.cache_loader.get, template.AnsibleContext._is_unsafe
+    usual_cache = loader.cache_loader.get
     # A host can write what Ansible's JSON takes for a vault text, and that carries no mark.
     def unforged(value):
         if ciphertext(value) is not None: return {'__ansible_vault': ciphertext(value)}
@@ -23,7 +22,7 @@ def guard_cached_facts():
         load, keys = cache._load, cache.keys
         def load_ours(path):
             with open(path, 'rb') as held:
-                if os.fstat(held.fileno()).st_uid not in (0, os.geteuid()): raise PermissionError('it belongs to another user')
+                if os.fstat(held.fileno()).st_uid not in (0, os.geteuid()): raise FileNotFoundError('it belongs to another user')
                 return load('/dev/fd/%d' % held.fileno())
         def contains(host):
             try: cache.get(host)
@@ -36,13 +35,19 @@ def guard_cached_facts():
         cache = usual_cache(name, *args, **options)
         # An inventory plugin's cache of what it has found comes with options.
         if cache is None or options: return cache
+        inner = getattr(cache, '__wrapped__', cache)
+        if hasattr(inner, '_load'): only_ours(inner)
+        if name.rpartition('.')[2] in ('jsonfile', 'yaml'): cache = inner
+        elif inner is not cache: return cache
         read = cache.get
-        cache.get = lambda host: wrap_var(allowed(unforged(read(host))))
-        if hasattr(cache, '_load'): only_ours(cache)
+        cache.get = lambda host: as_data(allowed(unforged(read(host))))
         return cache
+    loader.cache_loader.get = cache_of
+    if is_new: return
+    usual_unsafe = template.AnsibleContext._is_unsafe
     # What is made of a mapping is data also if only its keys are.
     def is_unsafe(self, value):
         return usual_unsafe(self, value) or isinstance(value, dict) and any(hasattr(k, '__UNSAFE__') for k in value)
-    loader.cache_loader.get, template.AnsibleContext._is_unsafe = cache_of, is_unsafe
-if not is_new: guard_cached_facts()
+    template.AnsibleContext._is_unsafe = is_unsafe
+guard_cached_facts()
 `.trim();
