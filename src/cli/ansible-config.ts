@@ -8,7 +8,7 @@ import type {
   RunRequest,
 } from "../provisioning/engine/api/run-request.ts";
 import type { ServerSettings } from "../provisioning/galaxy/galaxy-server.ts";
-import type { LoadInventoryOptions } from "../provisioning/inventory/load-inventory.ts";
+import { ignoredByNewer, type LoadInventoryOptions } from "../provisioning/inventory/load-inventory.ts";
 import { type DuplicateKeys, duplicateKeyWays } from "../provisioning/source/heeding-duplicates.ts";
 import { methodsWithSettings } from "../provisioning/transport/become-methods.ts";
 import type { PluginKind } from "../provisioning/vars/plugins.ts";
@@ -206,6 +206,8 @@ function galaxyServersOf(read: Settings, { env }: CliIo): AnsibleConfig["galaxyS
   return Object.fromEntries(entries);
 }
 
+const releaseOf = (read: Settings) => read.choice("provision.ansible_version", newerReleases);
+
 function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
   const [endings = "", patterns = ""] = ["ignore_extensions", "ignore_patterns"].map((name) =>
     read.has(`inventory.${name}`) ? `inventory.${name}` : `defaults.inventory_${name}`,
@@ -214,7 +216,7 @@ function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
   return {
     validGroupNames: /^(?:always|silently)$/.test(read.text("defaults.force_valid_group_names") ?? ""),
     mergesMaps: read.text("defaults.hash_behaviour") === "merge",
-    ignoredEndings: read.has(endings) ? read.items(endings) : undefined,
+    ignoredEndings: read.has(endings) ? read.items(endings) : releaseOf(read) && ignoredByNewer,
     enabledPlugins: read.items("inventory.enable_plugins"),
     ignoredPatterns: read.patterns(patterns),
     varsFiles: {
@@ -268,7 +270,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     pythonInterpreter: read.text("defaults.interpreter_python"),
     ansibleManaged: read.text("defaults.ansible_managed"),
     allowsUndefined: !read.flag("defaults.error_on_undefined_vars", true),
-    release: read.choice("provision.ansible_version", newerReleases),
+    release: releaseOf(read),
     jinja2Native: read.flag("defaults.jinja2_native", false),
     anyErrorsFatal: read.flag("defaults.any_errors_fatal", false),
     noLog: read.flag("defaults.no_log", false),

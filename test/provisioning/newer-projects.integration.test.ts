@@ -37,6 +37,54 @@ test("a project that names its release is rendered as by that", async () => {
 });
 
 test.each([
+  "gone.split(',') | default(1) == 1",
+  "{} | combine(gone) | default(1) == 1",
+  "[{}] | map(attribute='k') | join | default(1) == 1",
+  "lookup('file', gone) | default(1) == 1",
+  "none | bool is false",
+  "hostvars | list == ['a'] and hostvars.localhost.inventory_hostname == 'localhost'",
+  "lookup('template', 'list.j2') == [6]",
+])("with the setting, %s", async (that) => {
+  const list = "{% macro next(x) %}{{ x + 1 }}{% endmacro %}\n{{ [next(n)] }}\n";
+  const { code, said } = await run([holds(that)], { ...newer, "list.j2": list });
+  expect(code, said).toBe(0);
+});
+
+test.each(["gone | mandatory", "[gone] | map('mandatory') | list"])("default never hides %s", async (it) => {
+  expect((await run([holds(`${it} | default(true)`)], newer)).said).toContain("Mandatory");
+});
+
+test("with the setting, a loop leaves out what is omitted, and a job tells truth values", async () => {
+  const { code, said } = await run(
+    [
+      { ...holds("item == {}"), loop: ["{{ omit }}", { k: "{{ omit }}" }] },
+      { command: "true", async: 60, poll: 1, register: "r", failed_when: "r.finished is not true" },
+    ],
+    newer,
+  );
+  expect(code, said).toBe(0);
+});
+
+test("with the setting, vars beside a role win within it and are seen nowhere else", async () => {
+  const files = {
+    "roles/r/defaults/main.yml": "port: 1",
+    "roles/r/vars/main.yml": "user: own",
+    "roles/r/tasks/main.yml": JSON.stringify([holds("[port, user] == wanted")]),
+  };
+  const roles = [
+    { role: "r", vars: { port: 2, user: "given", wanted: [2, "given"] } },
+    { role: "r", vars: { wanted: [1, "own"] } },
+  ];
+  const { code, said } = await run([holds("wanted is undefined")], { ...newer, ...files }, { roles });
+  expect(code, said).toBe(0);
+});
+
+test("with the setting, every .ini file of a folder is read", async () => {
+  const files = { ...newer, "inv/a.ini": "a", "inv/b.ini": "b", "inv/c": "c" };
+  expect((await run([holds("groups.all | length == 3")], files, {}, "inv")).code).toBe(0);
+});
+
+test.each([
   [true, /missing.*port/i],
   ["loose", /ok .*arg spec loose/],
   ["other", /no argument spec "other"/],

@@ -128,6 +128,7 @@ function readHostList(list: string, builder: InventoryBuilder): void {
 
 const ignoredNames = new Set(["host_vars", "group_vars", "vars_plugins"]);
 const usuallyIgnored = ".pyc .pyo .swp .bak ~ .rpm .md .txt .rst .orig .ini .cfg .retry".split(" ");
+export const ignoredByNewer: readonly string[] = usuallyIgnored.filter((ending) => ending !== ".ini");
 
 /** Ansible passes over whatever it cannot read. Here only the name can tell, or one slip in a file would cost its hosts. */
 const neverInventories = new Set(["README", "LICENSE", "Makefile", "Vagrantfile"]);
@@ -175,7 +176,7 @@ async function readSoleFolder(
   builder: InventoryBuilder,
   options: LoadInventoryOptions,
 ): Promise<void> {
-  const ignoredEndings = options.ignoredEndings ?? usuallyIgnored.filter((ending) => ending !== ".ini");
+  const ignoredEndings = options.ignoredEndings ?? ignoredByNewer;
   const [name, other] = (await namesIn(folder)).filter(
     (each) => !isIgnored(each, { ...options, ignoredEndings }),
   );

@@ -116,7 +116,7 @@ export function renderTemplateFile(request: TemplateFileRequest, context: Render
         const text = request.text.replace(/\r\n|\r|\n/g, syntax?.newline ?? "\n");
         return renderer.renderHandlebars(request.file, text, variables);
       }
-      return renderer.renderFile(request.file, request.text, { variables, syntax: syntaxOf(syntax) });
+      return str(renderer.renderFile(request.file, request.text, { variables, syntax: syntaxOf(syntax) }));
     },
     span,
   );

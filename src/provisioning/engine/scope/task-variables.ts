@@ -139,7 +139,10 @@ export class TaskVariables {
   }
 
   loopItems(loop: Loop): readonly JsonValue[] {
-    return expandLoop(loop, this.context);
+    const items = expandLoop(loop, this.context);
+    if (this.context.settings?.release === undefined) return items;
+    const left = dropOmitted(items);
+    return Array.isArray(left) ? left : items;
   }
 
   /** The same variables. Those of `names` that are looked at are noted in `seen`, however far behind others. */

@@ -129,7 +129,7 @@ function contextOf(
     setFacts: setLayer(host),
     includeVars: host.includeVars,
     taskVars: blocks.map((block) => withoutKeywords(layerOf(block.vars, "vars"), run)),
-    roleVars: [...own, ...(run.request.hidesRoleVars ? [] : others)].flatMap(varsOfRole),
+    roleVars: varsOfRoles(play, [...own, ...(run.request.hidesRoleVars ? [] : others)], roles),
     varsFiles: [play.varsFiles.get(host) ?? play.varsFiles.get(player) ?? noVariables],
     varsPrompt: play.playVars,
     playVars: [layerOf(play.play.vars, "play vars")],
@@ -168,10 +168,20 @@ const noVariables: LoopVariables = new Map();
 const ownParams = (statement: Inherited | undefined): readonly Layer[] =>
   statement?.includeParams === undefined ? [] : [layerOf(statement.includeParams, "include params")];
 
-const varsOfRole = ({ role, vars }: RoleInUse): readonly Layer[] => [
-  layerOf(role.vars, `vars of role ${role.name}`),
-  layerOf(vars, `vars beside role ${role.name}`),
-];
+/** In newer releases `vars:` beside a role count only within that use, and for its own tasks before its vars/. */
+function varsOfRoles(
+  play: PlayState,
+  seen: readonly RoleInUse[],
+  around: readonly RoleInUse[],
+): readonly Layer[] {
+  const isNewer = templateSettings(play)?.release !== undefined;
+  return seen.flatMap((use) => {
+    const own = layerOf(use.role.vars, `vars of role ${use.role.name}`);
+    if (isNewer && !around.includes(use)) return [own];
+    const beside = layerOf(use.vars, `vars beside role ${use.role.name}`);
+    return isNewer && use === around[0] ? [beside, own] : [own, beside];
+  });
+}
 
 /**
  * A role sees the vars and defaults of the roles that it depends on, its own first. As in Ansible, this holds for an
@@ -276,8 +286,9 @@ function scopeOfOther(play: PlayState, host: HostState, steers = false): Scope {
 
 function directoryOf(run: RunState, play: PlayState): HostDirectory {
   const directory: HostDirectory = {
-    // As in Ansible, the controller is among them also where the inventory does not have it.
-    names: () => new Set([...run.inventory.hosts.keys(), "localhost"]),
+    // As in 2.14, the controller is among them also where the inventory does not have it.
+    names: () =>
+      new Set([...run.inventory.hosts.keys(), ...(templateSettings(play)?.release ? [] : ["localhost"])]),
     matching: (pattern) =>
       matchPattern(pattern, run.inventory, {
         action: "read inventory_hostnames",

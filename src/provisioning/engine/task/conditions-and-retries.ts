@@ -13,6 +13,7 @@ import { withFacts } from "../facts/retry-with-facts.ts";
 import { isNeverChanged } from "../handlers/resolve-notify.ts";
 import { seeingDelegate } from "../scope/delegated-variables.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
+import { templateSettings } from "../scope/template-settings.ts";
 import { conditionsOf } from "../state/statement-context.ts";
 import { applyEffects, isFinding, isGrowth, withGrowthForetold } from "./apply-effects.ts";
 import { type Attempts, attemptTask } from "./attempt-task.ts";
@@ -56,6 +57,16 @@ function skippedBy({ expression }: Condition, { play }: HostTask): TaskOutcome {
   return { ...outcome, result: { ...outcome.result, false_condition: expression } };
 }
 
+/** Since 2.19 a job tells truth values where it told 0 and 1. */
+function withJobFlags(outcome: TaskOutcome, { play }: HostTask): TaskOutcome {
+  const { result } = outcome;
+  if (result["ansible_job_id"] === undefined || templateSettings(play)?.release === undefined) return outcome;
+  const flags = ["started", "finished"]
+    .filter((key) => key in result)
+    .map((key) => [key, Boolean(result[key])]);
+  return { ...outcome, result: { ...result, ...Object.fromEntries(flags) } };
+}
+
 /** If changed_when or failed_when needs facts, these are gathered and only the judgement is repeated, not the task. */
 async function attempted(
   work: HostTask,
@@ -68,7 +79,7 @@ async function attempted(
     attemptTask(work, currentVariables(), loop, attempts)
       .then((made) => withFindings(work, currentVariables, made))
       .catch((error: unknown) => failureToJudge(work, error));
-  const found = await withFacts(play, attempt);
+  const found = withJobFlags(await withFacts(play, attempt), work);
   // changed_when and failed_when may look at it.
   const outcome =
     attempts === undefined ? found : { ...found, result: { ...found.result, attempts: attempts.count } };

@@ -20,6 +20,7 @@ import { valueFilters } from "./filters/values.ts";
 import { sealOfOperand } from "./follow-seals.ts";
 import { followSecrets } from "./follow-secrets.ts";
 import { argumentAt, callForeign, type ForeignArgs, isProjectsOwn, lacksAnsible } from "./foreign.ts";
+import { handingOnUndefined } from "./handing-on-undefined.ts";
 import { limitText } from "./limit-size.ts";
 import type { Filter, Invocation, Test } from "./runtime.ts";
 import { Sealed, unsealed } from "./sealed.ts";
@@ -124,7 +125,11 @@ export function callFilter(open: Value, call: Invocation): Value {
   if (isLacking && !input.isBlank && call.runtime.context.settings?.release) return input;
   const given = isLacking ? blankText(input) : input;
   const kwargs = isCommunityYaml(call.name) ? new Map([["indent", 2], ...call.kwargs]) : call.kwargs;
-  const made = filter(given, { ...call, name, kwargs });
+  const made = handingOnUndefined(
+    call.runtime,
+    () => [given, ...call.args],
+    () => filter(given, { ...call, name, kwargs }),
+  );
   if (typeof made === "string") limitText(made.length);
   return recodeNothing.has(name) ? made : followSecrets(input, made, call.runtime, call);
 }

@@ -332,6 +332,7 @@ function evaluateTerm(node: Expression, evaluation: Evaluation): Value {
 }
 
 function callMember(object: Value, name: string, given: CallArgs, evaluation: Evaluation): Value {
+  if (object instanceof Undefined && evaluation.runtime.context.settings?.release) return object;
   if (object instanceof Undefined) throw object.fault();
   if (object instanceof PyObject) {
     const made = object.method(name, given);
@@ -351,10 +352,7 @@ function callValue(callee: Value, given: WrittenCall): Value {
   throw new Fault(`${aTypeName(callee)} cannot be called`);
 }
 
-/**
- * Filters that return what they were given, or a part of it. What all others return is new, and a template may change
- * it.
- */
+/** These filters return what they were given, or a part of it. That of all others is new: a template may change it. */
 const handsOn = new Set(
   "default d mandatory first last min max random extract attr ternary from_json from_yaml sum".split(" "),
 );

@@ -305,7 +305,7 @@ export class Renderer implements Runtime {
     return new Renderer({ ...this.context, scope: noting }, this.#shared, seen);
   }
 
-  renderFile(file: string, text: string, { variables, ...options }: RenderFileOptions = {}): string {
+  renderFile(file: string, text: string, { variables, ...options }: RenderFileOptions = {}): Value {
     const renderer = variables === undefined ? this : this.#seeing(variables);
     // The file itself sees what they are: a time is no text.
     const locals = new Locals();
@@ -313,13 +313,13 @@ export class Renderer implements Runtime {
     const parsed = fileSyntax(text, options.syntax);
     const position: TextPosition = { text: parsed.text, at: 0 };
     const template = { file, text: parsed.text, syntax: parsed.syntax, isLookedUp: options.isLookedUp };
-    const rendered = locatingFaultsInFile({ template, position, firstLine: parsed.firstLine }, () =>
-      runTemplate(
-        compileFile(withoutLastNewline(parsed.text), parsed.syntax),
-        renderer.#evaluation(locals, position, template),
-        renderer.#host(template),
-      ).text(this.#none),
-    );
+    const rendered = locatingFaultsInFile({ template, position, firstLine: parsed.firstLine }, () => {
+      const body = compileFile(withoutLastNewline(parsed.text), parsed.syntax);
+      const evaluation = renderer.#evaluation(locals, position, template);
+      const made = runTemplate(body, evaluation, renderer.#host(template));
+      return options.isLookedUp && this.context.settings?.release ? made.value() : made.text(this.#none);
+    });
+    if (typeof rendered !== "string") return rendered;
     // Ansible counts them in the file as it is, where a CR ends the count.
     return withLastNewlines(rendered, text.endsWith("\r\n") ? "\n" : parsed.text, parsed.syntax.newline);
   }

@@ -4,6 +4,7 @@ import { ownEntry } from "../../../base/own-entry.ts";
 import { withBracesRendered } from "./braces-in-terms.ts";
 import { unknownPlugin } from "./fault.ts";
 import { argumentAt, callForeign, isProjectsOwn, lacksAnsible } from "./foreign.ts";
+import { handingOnUndefined } from "./handing-on-undefined.ts";
 import type { Lookup, LookupCall } from "./lookup-types.ts";
 import { controllerLookups } from "./lookups/controller.ts";
 import { filetree } from "./lookups/filetree.ts";
@@ -52,7 +53,11 @@ function foreignLookup(
 
 export function callLookup(given: WrittenCall, renderer: Runtime, kind: "lookup" | "query"): Value {
   try {
-    return lookedUp(given, renderer, kind);
+    return handingOnUndefined(
+      renderer,
+      () => given.args,
+      () => lookedUp(given, renderer, kind),
+    );
   } catch (error) {
     const [name] = given.args;
     const isOfVariable = typeof name === "string" && shortLookup(name) === "vars";

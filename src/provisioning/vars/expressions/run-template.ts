@@ -118,6 +118,7 @@ class Runner {
   #captured(body: readonly Statement[], evaluation = this.#inner(body)): Value {
     const output = new Output();
     this.#into(output, evaluation).run(body);
+    if (evaluation.runtime.context.settings?.release) return output.value();
     const text = output.text();
     return evaluation.dataOfPart?.(text, body) ?? text;
   }

@@ -29,7 +29,8 @@ export interface Runtime {
   /** A variable of the scope, rendered; undefined when there is none. */
   variable(name: string): Value | undefined;
   /** Runs another piece of Jinja, a file's text, in the same scope. */
-  renderFile(file: string, text: string, options?: RenderFileOptions): string;
+  /** Text, except that since 2.19 the one expression of a file that is looked up keeps its type. */
+  renderFile(file: string, text: string, options?: RenderFileOptions): Value;
   renderNode(node: SourceNode): Value;
   /** Without the names that a template has set; or with `locals`, and then on copies of the variables. */
   evaluate(node: Expression, locals?: Locals): Value;

@@ -127,7 +127,7 @@ export const valueFilters: Readonly<Record<string, Filter>> = {
   default: defaultFilter,
   d: defaultFilter,
   mandatory,
-  bool: toBool,
+  bool: (input, { runtime }) => toBool(input) ?? (runtime.context.settings?.release ? false : null),
   int: intFilter,
   float: floatFilter,
   string: asText,

@@ -115,6 +115,7 @@ const template: Lookup = (call) =>
       syntax,
       isLookedUp: true,
     });
+    if (typeof text !== "string") return text;
     // As in Ansible, a file without any template is text.
     return (/\{[{%#]/.test(source) ? dataOfTemplate(text, call) : undefined) ?? text;
   });
