@@ -1,5 +1,6 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { boundedRegexps } from "../../src/base/bounded-regexp.ts";
+import { systemClock } from "../../src/base/clock.ts";
 import fc from "../support/property.ts";
 
 const long = "a".repeat(40);
@@ -45,6 +46,24 @@ describe("a time limit for regular expressions", () => {
       refused: expect.stringContaining('expression "a+b+" or "d*e*" takes'),
     });
     expect(boundedRegexps(["c"], 16, () => 7)).toEqual({ made: 7, cpuMs: 0 });
+  });
+
+  test.for([
+    [3_000_000, 1500],
+    [60_000_000, 4000],
+  ] as const)("a text of %i characters has %i ms", ([chars, ms]) => {
+    const stopped = () => {
+      throw Object.assign(new Error("stopped"), { code: "ERR_SCRIPT_EXECUTION_TIMEOUT" });
+    };
+    expect(boundedRegexps(["a+"], chars, stopped)).toEqual({ refused: expect.stringContaining(` ${ms} ms`) });
+  });
+
+  test("what the watch costs is not counted for the match", ({ onTestFinished }) => {
+    const clock = vi.spyOn(systemClock, "monotonic").mockReturnValueOnce(0).mockReturnValueOnce(0.001);
+    const cpu = vi.spyOn(process, "cpuUsage").mockReturnValue({ user: 200, system: 0 });
+    onTestFinished(() => clock.mockRestore());
+    onTestFinished(() => cpu.mockRestore());
+    expect(boundedRegexps(["(a+)+"], 16, () => 7)).toEqual({ made: 7, cpuMs: 0.001 });
   });
 
   test("limited or not, what comes of it is the same", () => {

@@ -16,10 +16,11 @@ export function regexOf(pattern: Value | undefined, flags: string): RegExp {
  * without this a thousand slow ones would take a thousand times as long.
  */
 const stepsInMs = 500;
+const stepsOfWatch = 4;
 function bounded<T>(regex: RegExp, text: string, work: () => T): T {
   const done = boundedRegexps([regex.source], text.length, work);
   if ("refused" in done) throw new Fault(done.refused);
-  if (done.cpuMs > 0) spend(done.cpuMs * stepsInMs);
+  if (done.cpuMs > 0) spend(stepsOfWatch + done.cpuMs * stepsInMs);
   return done.made;
 }
 export const exec = (regex: RegExp, text: string): RegExpExecArray | null =>
