@@ -17,6 +17,7 @@ const data = {
   wide: "é".repeat(1_400_000),
   long: listOf(500_001),
   spent: listOf(expressionLimits.work - 100),
+  more: numbers(1601),
   few: numbers(20),
   many: numbers(1000),
   map: Object.fromEntries(numbers(1000).map((n) => [`k${n}`, n])),
@@ -60,6 +61,11 @@ describe("a text", () => {
     expect(said(made(expression))).toBe(`the text would have ${chars} characters, more than ${most}`);
   });
 
+  test("that came longer may go through a filter that does not lengthen it", () => {
+    const context = contextOf({ data: { said: `${data.half}${data.half}x` } });
+    expect(renderFile("{{ said | lower | length }}", context)).toBe(String(most + 1));
+  });
+
   test("is not printed piece by piece either", () => {
     expect(said("{{ half }}{{ half }}!{{ gone }}")).toMatch(`would have ${most + 1} characters`);
     expect(said("{{ half }}{{ half }}{{ 10 }}")).toMatch(`would have ${most + 2} characters`);
@@ -93,12 +99,21 @@ test("a whole number may have 16384 bits", () => {
 });
 
 describe("with a hundred steps left", () => {
-  const late = (text: string): string => `{% for _ in spent %}{% break %}{% endfor %}${text}`;
+  const late = (text: string): string =>
+    "{% for _ in spent %}{% break %}{% endfor %}".repeat(expressionLimits.looksPerStep) + text;
   const tooLong = "it takes more than 2000000 steps: loops and lists multiply";
 
   test.each([
-    "{% for _ in many[:100] %}{% endfor %}",
-    "{% set l = [] %}{% for _ in many[:50] %}{% do l.append(1) %}{% endfor %}",
+    "{% for _ in range(100) %}{% endfor %}",
+    "{% for _ in more[:1600] %}{% endfor %}",
+    ...[
+      "many | select",
+      "map | combine({})",
+      "map | dictsort | map(attribute=0)",
+      "{'key': 1, 'value': 1} in map | dict2items",
+      "{'a': few} | combine({'a': few, 'b': 1}, list_merge='append_rp')",
+    ].map(made),
+    "{% set l = [] %}{% for _ in range(50) %}{% do l.append(1) %}{% endfor %}",
     made("many[:388] | string"),
     "{% macro m() %}{% endmacro %}{% for _ in few[:9] %}{{ m() }}{% endfor %}",
     made("few | product([1, 2])"),
@@ -107,8 +122,11 @@ describe("with a hundred steps left", () => {
   });
 
   test.each([
-    "{% for _ in many[:101] %}{% endfor %}",
-    "{% set l = [] %}{% for _ in many[:51] %}{% do l.append(1) %}{% endfor %}",
+    "{% for _ in range(101) %}{% endfor %}",
+    "{% for _ in more %}{% endfor %}",
+    "{% set n = namespace(l=0) %}{% for _ in many %}{% set n.l = [n.l] %}{% endfor %}",
+    "{% set d = {} %}{% for n in many %}{% do d.update({n: 1}) %}{% endfor %}",
+    "{% set l = [] %}{% for _ in range(51) %}{% do l.append(1) %}{% endfor %}",
     "{% macro m() %}{% endmacro %}{% for _ in few[:10] %}{{ m() }}{% endfor %}",
     ...[
       "many == many[:]",
@@ -120,13 +138,15 @@ describe("with a hundred steps left", () => {
       "many | to_yaml",
       "many[:389] | string",
       "many | map('abs')",
-      "many | select",
+      "more | select",
+      "many | map(attribute='gone')",
       "many | flatten",
       "many | json_query('[*]')",
       "many | combinations(1)",
       "few | product([1, 2, 3])",
-      "map | combine({})",
-      "{'a': few} | combine({'a': few, 'b': 1}, list_merge='append_rp')",
+      "map | combine({}) | combine({})",
+      "{'a': map} | combine({'a': {}}, recursive=true)",
+      "{'a': many} | combine({'a': few, 'b': 1}, list_merge='append_rp')",
     ].map(made),
   ])("%s is refused", (text) => expect(said(late(text))).toBe(tooLong));
 

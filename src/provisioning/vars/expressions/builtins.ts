@@ -123,7 +123,9 @@ export function callFilter(open: Value, call: Invocation): Value {
   const given = input instanceof Undefined && !takesUndefined.has(name) ? blankText(input) : input;
   const kwargs = isCommunityYaml(call.name) ? new Map([["indent", 2], ...call.kwargs]) : call.kwargs;
   const made = filter(given, { ...call, name, kwargs });
-  if (typeof made === "string") limitText(made.length);
+  // What a host has said may be longer than what may be made, and is still trimmed or decoded.
+  if (typeof made === "string" && !(typeof input === "string" && made.length <= input.length))
+    limitText(made.length);
   return recodeNothing.has(name) ? made : followSecrets(input, made, call.runtime, call);
 }
 

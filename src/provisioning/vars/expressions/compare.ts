@@ -1,5 +1,5 @@
 /** Truth, equality, order and membership as Python has them. */
-import { spendOn } from "./render-budget.ts";
+import { spendOn, spendOnLooks } from "./render-budget.ts";
 import {
   aTypeName,
   blankText,
@@ -14,7 +14,7 @@ import {
   type Mapping,
   mappingEntries,
   mappingGet,
-  mappingKeys,
+  mappingSize,
   PyObject,
   Tuple,
   toNumber,
@@ -37,18 +37,28 @@ export function truth(value: Value): boolean {
 
 export function equals(a: Value, b: Value): boolean {
   if (a === b) return true;
+  if (typeof a === "string" && typeof b === "string") return false;
   if (a instanceof Undefined || b instanceof Undefined) return equalBlanks(a, b);
   if (isNumeric(a) && isNumeric(b)) return compareNumbers(a, b) === 0;
   if (a instanceof PyObject) return a.equals(b);
   if (b instanceof PyObject) return b.equals(a);
   if (isList(a) && isList(b)) {
     if (a instanceof Tuple !== b instanceof Tuple || a.length !== b.length) return false;
-    spendOn(a.length);
-    if (a instanceof Keys && b instanceof Keys) return without(a, b).length === 0;
-    return a.every((item, index) => equals(item, b[index] ?? null));
+    if (a instanceof Keys && b instanceof Keys) return counted(a.length, without(a, b).length === 0);
+    return counted(
+      a.length,
+      a.every((item, index) => equals(item, b[index] ?? null)),
+    );
   }
   if (isMapping(a) && isMapping(b)) return equalMappings(a, b);
   return false;
+}
+
+/** A comparison ends at the first difference, so only what is equal can multiply. */
+function counted(members: number, areEqual: boolean): boolean {
+  if (areEqual) spendOn(members);
+  else spendOnLooks(1 + members / 4);
+  return areEqual;
 }
 
 export function without(keys: readonly Value[], others: readonly Value[]): Value[] {
@@ -66,13 +76,13 @@ function equalBlanks(a: Value, b: Value): boolean {
 }
 
 function equalMappings(a: Mapping, b: Mapping): boolean {
-  const left = mappingEntries(a);
-  if (left.length !== mappingKeys(b).length) return false;
-  spendOn(left.length);
-  return left.every(([key, value]) => {
+  const size = mappingSize(a);
+  if (size !== mappingSize(b)) return false;
+  for (const [key, value] of a instanceof Dict ? a.entries() : mappingEntries(a)) {
     const other = mappingGet(b, key);
-    return other !== undefined && equals(value, other);
-  });
+    if (other === undefined || !equals(value, other)) return counted(size, false);
+  }
+  return counted(size, true);
 }
 
 function compareNumbers(a: number | bigint | Float | boolean, b: number | bigint | Float | boolean): number {

@@ -2,8 +2,13 @@
 import { Fault } from "./value.ts";
 
 /** Text behind a closing quote belongs to the cell, unless `isStrict`. */
-export function parseCsv(text: string, delimiter: string, skipsBlanks = false, isStrict = false): string[][] {
-  const rows: string[][] = [];
+export function* parseCsv(
+  text: string,
+  delimiter: string,
+  skipsBlanks = false,
+  isStrict = false,
+): Generator<string[]> {
+  let rows = 0;
   let row: string[] = [];
   const mark = delimiter.replace(/[\\^$.*+?()[\]{}|/-]/, "\\$&");
   const cell = new RegExp(
@@ -14,13 +19,13 @@ export function parseCsv(text: string, delimiter: string, skipsBlanks = false, i
     const [, quoted, bare = ""] = match;
     if (isStrict && quoted !== undefined && bare !== "")
       throw new Fault(
-        `Unable to process file: "${delimiter}" must follow a closing quote, in row ${rows.length + 1}`,
+        `Unable to process file: "${delimiter}" must follow a closing quote, in row ${rows + 1}`,
       );
     row.push((quoted ?? "").replaceAll('""', '"') + bare);
     if (match[3] === delimiter) continue;
-    rows.push(row);
+    yield row;
+    rows++;
     row = [];
     if (match.index + match[0].length >= text.length) break;
   }
-  return rows;
 }

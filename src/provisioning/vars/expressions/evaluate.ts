@@ -154,7 +154,7 @@ function evaluateOperator(
       const texts = node.items.map((item) => str(evaluate(item, evaluation)));
       evaluation.position.at = node.at;
       limitText(texts.reduce((sum, text) => sum + text.length, 0));
-      return texts.join("");
+      return texts.reduce((all, text) => all + text, "");
     }
   }
 }

@@ -11,6 +11,7 @@ import { pathInHostvars, tellsOfPlay } from "./host-variables.ts";
 import type { Operate } from "./kept-object.ts";
 import { omitPlaceholder } from "./omit-placeholder.ts";
 import { fromPython, type Lacking, marked, nodeToPython, toPython } from "./python-kinds.ts";
+import { inPassing } from "./render-budget.ts";
 import type { Runtime, Site, Source, WrittenCall } from "./runtime.ts";
 import { blankText, type CallArgs, Fault, Undefined, type Value } from "./value.ts";
 
@@ -69,7 +70,7 @@ export function callForeign(
     name,
     near,
     task: taskOf(runtime),
-    ...sent({ args, kwargs, sourceOf }),
+    ...inPassing(() => sent({ args, kwargs, sourceOf })),
     hostvars,
     authorsAmong: (texts: readonly string[]) => site && authorsValuesOf(runtime).among(texts, site, runtime),
     isBareMapping,

@@ -9,6 +9,7 @@ import {
   mappingEntries,
   mappingGet,
   mappingKeys,
+  mappingSize,
   PyObject,
   Tuple,
   type Value,
@@ -63,7 +64,7 @@ class LazyDict extends Dict {
   override get size(): number {
     const source = this.#source;
     if (source === undefined) return super.size;
-    return source instanceof Dict ? source.size : mappingKeys(source).length;
+    return mappingSize(source);
   }
   override get(key: Value): Value | undefined {
     // Plain data would answer to 1 as to "1".
@@ -85,11 +86,15 @@ class LazyDict extends Dict {
     this.#fill();
     super.delete(key);
   }
+  override copy(): Dict {
+    this.#fill();
+    return super.copy();
+  }
   override entries(): IterableIterator<[Value, Value]> {
     this.#fill();
     return super.entries();
   }
-  override keys(): IterableIterator<Value> {
-    return this.#source === undefined ? super.keys() : mappingKeys(this.#source).values();
+  override keys(): Value[] {
+    return this.#source === undefined ? super.keys() : mappingKeys(this.#source);
   }
 }

@@ -6,6 +6,8 @@ export const expressionLimits = {
   listItems: 1_000_000,
   /** Rounds of loops, calls of macros and the like, of one rendering together. */
   work: 2_000_000,
+  /** What only looks at data, and keeps nothing, is so much cheaper: each of 5,000 users may meet each other. */
+  looksPerStep: 16,
   /** Rounds of a password hash. */
   hashRounds: 5_000_000,
   /** Characters of a password that is hashed, as in passlib: each round goes through all of them. */

@@ -16,8 +16,26 @@ export interface LoadedTemplate {
   readonly position: TextPosition;
 }
 
+/** By the file that is being rendered, for that one rendering: an `include` may stand in a long loop. */
+const foundFrom = new WeakMap<TemplateFile, Map<string, TemplateFile | undefined>>();
+const mostKept = 100;
+
 /** The first of these names that leads to a file: along the search path, or beside the template that is rendered. */
 export function findTemplate(
+  names: readonly string[],
+  from: TemplateFile | undefined,
+  searchPath: readonly string[],
+): TemplateFile | undefined {
+  if (from === undefined) return search(names, from, searchPath);
+  const known = foundFrom.get(from) ?? new Map<string, TemplateFile | undefined>();
+  foundFrom.set(from, known);
+  const key = names.join("\0");
+  const found = known.has(key) ? known.get(key) : search(names, from, searchPath);
+  if (known.size < mostKept) known.set(key, found);
+  return found;
+}
+
+function search(
   names: readonly string[],
   from: TemplateFile | undefined,
   searchPath: readonly string[],

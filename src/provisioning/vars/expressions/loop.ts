@@ -1,6 +1,8 @@
 /** Objects that templates talk to: loop, namespace, cycler, joiner, macros, imported modules. */
+import type { Expression } from "./ast.ts";
 import { equals } from "./compare.ts";
 import { pairsOf } from "./members.ts";
+import { spend, spendOnLooks } from "./render-budget.ts";
 import { parameters, type Runtime } from "./runtime.ts";
 import { str } from "./text.ts";
 import { type CallArgs, Fault, PyObject, tuple, Undefined, type Value } from "./value.ts";
@@ -170,4 +172,10 @@ export class TemplateModule extends PyObject {
   override attribute(name: string): Value | undefined {
     return name.startsWith("_") ? undefined : this.#members.get(name);
   }
+}
+
+/** Rounds over data grow with a site. Those over `range()` come from nothing, and millions of them are a mistake. */
+export function spendOnRounds(over: Expression, rounds: number): void {
+  if (over.type === "call" && over.callee.type === "name" && over.callee.name === "range") spend(rounds);
+  else spendOnLooks(rounds);
 }

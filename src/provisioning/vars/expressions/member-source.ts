@@ -1,5 +1,5 @@
 /** Walks `a.b[c]` through the source of a variable, so that nothing but the member need be rendered. */
-import type { ScalarNode, SourceNode } from "../../source/node.ts";
+import type { MapNode, ScalarNode, SourceNode } from "../../source/node.ts";
 import type { Scope } from "../variable.ts";
 import type { Expression } from "./ast.ts";
 import { equals } from "./compare.ts";
@@ -60,8 +60,20 @@ export const isPlain = (node: SourceNode): node is ScalarNode =>
   node.time === undefined &&
   (typeof node.value !== "string" || !isTemplate(node.value));
 
+/** From so many entries on, a table is not gone through for each key. */
+const longTableEntries = 64;
+const placesByTable = new WeakMap<MapNode, ReadonlyMap<Value, number>>();
+
+function placesIn(table: MapNode): ReadonlyMap<Value, number> {
+  const places = placesByTable.get(table) ?? new Map(table.entries.map(({ key }, at) => [key.value, at]));
+  placesByTable.set(table, places);
+  return places;
+}
+
 function placeOf(node: SourceNode, key: Value): number {
   if (node.kind === "map") {
+    if (typeof key === "string" && node.entries.length >= longTableEntries)
+      return placesIn(node).get(key) ?? -1;
     // The last of two equal keys counts, as in YAML readers that let them pass.
     return node.entries.findLastIndex((entry) => !(key instanceof Undefined) && equals(entry.key.value, key));
   }

@@ -71,7 +71,7 @@ function missing(object: Value, key: Value, at: number): Undefined {
 const textKeys = (object: Value): readonly string[] | undefined =>
   isMapping(object) ? mappingKeys(object).filter((name) => typeof name === "string") : undefined;
 
-type Lack = Pick<Undefined, "of" | "message"> & Partial<Pick<Undefined, "fix">>;
+type Lack = Pick<ConstructorParameters<typeof Undefined>[0], "of" | "message" | "fix">;
 
 function lackOf(object: Value, shown: string): Lack {
   const own = object instanceof PyObject ? object.lacks(shown) : undefined;
@@ -94,12 +94,15 @@ function lackOf(object: Value, shown: string): Lack {
       message: `the text looks like a mapping but is text, so it has no ${shown}`,
       fix: () => "write | from_yaml behind it",
     };
-  const keys = textKeys(object);
-  if (keys === undefined) return { of: "member", message: `${aTypeName(object)} has no member ${shown}` };
+  if (!isMapping(object)) return { of: "member", message: `${aTypeName(object)} has no member ${shown}` };
+  // Most only meet `default`, and a table may have thousands of keys.
+  return { of: "key", message: () => `there is no key ${shown}${among(textKeys(object) ?? [])}` };
+}
+
+function among(keys: readonly string[]): string {
   const listed = keys.slice(0, 8).map((name) => `"${name}"`);
   if (keys.length > listed.length) listed.push("…");
-  const among = listed.length > 0 ? ` among ${listed.join(", ")}` : ": the mapping is empty";
-  return { of: "key", message: `there is no key ${shown}${among}` };
+  return listed.length > 0 ? ` among ${listed.join(", ")}` : ": the mapping is empty";
 }
 
 export interface SliceBounds {

@@ -82,7 +82,8 @@ const stripping =
 
 function startsOrEnds(text: string, call: Invocation): Value {
   const [affix, start, end] = parameters(call, ["affix", "start", "end"], 1);
-  const part = characters(text).slice(wholeOf(start, 0), wholeOf(end, text.length)).join("");
+  const isWhole = start === undefined && end === undefined;
+  const part = isWhole ? text : characters(text).slice(wholeOf(start, 0), wholeOf(end, text.length)).join("");
   const wanted = isList(affix as Value) ? (affix as readonly Value[]) : [affix as Value];
   return wanted.some((one) =>
     call.name === "startswith" ? part.startsWith(textOf(one, "")) : part.endsWith(textOf(one, "")),
@@ -320,7 +321,8 @@ function growable(list: readonly Value[], call: Invocation): Value[] {
 type MappingMethod = (map: Mapping, call: Invocation) => Value;
 const mappingMethods: Readonly<Record<string, MappingMethod>> = {
   items: (map) => mappingEntries(map).map(([key, value]) => tuple(key, value)),
-  keys: (map) => Keys.from(mappingKeys(map)),
+  // Keys.from would take several times as long, and `in table.keys()` stands in loops.
+  keys: (map) => Object.setPrototypeOf(mappingKeys(map), Keys.prototype) as Keys,
   values: (map) => mappingEntries(map).map(([, value]) => value),
   get(map, call) {
     const [key, usual] = keyAndUsual(call);
@@ -372,6 +374,7 @@ const mappingMethods: Readonly<Record<string, MappingMethod>> = {
 };
 function changeable(map: Mapping, call: Invocation): Dict {
   if (!(map instanceof Dict)) throw new Fault(`"${call.name}" would change a value that came as data`);
+  if (call.name !== "clear") spend(1);
   return map;
 }
 

@@ -1,7 +1,11 @@
 /** What a template puts out, kept in pieces: one piece alone keeps its type. */
 import { limitText } from "./limit-size.ts";
+import { spend } from "./render-budget.ts";
 import { str } from "./text.ts";
 import { blankText, Dict, isList, isMapping, Undefined, type Value } from "./value.ts";
+
+/** Pieces that are no text have no length yet. Beyond so many they count as steps. */
+const freePieces = 1_000_000;
 
 export class Output {
   readonly #pieces: Value[] = [];
@@ -24,7 +28,7 @@ export class Output {
       if (value === "") return;
       this.#chars += value.length;
       limitText(this.#chars);
-    }
+    } else if (this.#pieces.length > freePieces) spend(1);
     if (value !== null) this.#print();
     if (isList(value) || isMapping(value)) this.#changeable = this.#pieces.length;
     this.#pieces.push(value);

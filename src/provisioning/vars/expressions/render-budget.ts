@@ -28,3 +28,13 @@ export function spend(work: number): void {
 
 /** Counts the members of a list or mapping that is gone through. */
 export const spendOn = (members: number): void => spend(3 + members / 4);
+
+export const spendOnLooks = (looks: number): void => spend(looks / expressionLimits.looksPerStep);
+
+/** For what is made only to be sent away: it must fit into the budget, and afterwards counts as looked at. */
+export function inPassing<T>(make: () => T): T {
+  const before = spent;
+  const made = make();
+  spent = before + (spent - before) / expressionLimits.looksPerStep;
+  return made;
+}

@@ -12,7 +12,7 @@ import {
 import { Frame } from "./frame.ts";
 import { expressionLimits } from "./limits.ts";
 import type { Locals } from "./locals.ts";
-import { Loop, Namespace, TemplateModule } from "./loop.ts";
+import { Loop, Namespace, spendOnRounds, TemplateModule } from "./loop.ts";
 import { bindParameters, Macro } from "./macro.ts";
 import { iterate } from "./members.ts";
 import { Output } from "./output.ts";
@@ -222,6 +222,8 @@ class Runner {
         throw new Fault(
           `"set ${target.name}.${target.member}" is for a namespace(), not for ${aTypeName(object)}`,
         );
+      // It outlives the round, and may hold all that was there before.
+      if (typeof value === "object" || typeof value === "string") spend(1);
       object.set(target.member, value);
       return;
     }
@@ -236,7 +238,7 @@ class Runner {
     const evaluation = this.#evaluation;
     evaluation.position.at = statement.over.at;
     const items = iterate(over);
-    spend(items.length);
+    spendOnRounds(statement.over, items.length);
     const again = statement.recursive ? (more: Value) => this.#recursive(statement, more, depth) : undefined;
     const loop = new Loop(this.#chosen(statement, items), depth, again);
     for (let item = loop.at(0); item !== undefined; item = loop.at(++loop.index)) {

@@ -156,7 +156,7 @@ export class Undefined {
   readonly of: Missing["of"];
   readonly name: string;
   readonly owner: string | undefined;
-  readonly message: string;
+  readonly #message: string | (() => string);
   /** What to type. Worked out when asked for: most only meet `default` or `is defined`, and a near name is dear to find. */
   readonly fix: () => string | undefined;
   /** Where it was looked up, an offset into the template. Absent: a mistake is shown where it is used. */
@@ -173,7 +173,7 @@ export class Undefined {
     of: Missing["of"];
     name: string;
     owner?: string;
-    message: string;
+    message: string | (() => string);
     fix?: () => string | undefined;
     at?: number;
     cause?: Fault | undefined;
@@ -184,9 +184,12 @@ export class Undefined {
     this.of = fields.of;
     this.name = fields.name;
     this.owner = fields.owner;
-    this.message = fields.message;
+    this.#message = fields.message;
     this.fix = fields.fix ?? (() => undefined);
     this.at = fields.at;
+  }
+  get message(): string {
+    return typeof this.#message === "string" ? this.#message : this.#message();
   }
   fault(): Fault {
     if (this.cause !== undefined) return this.cause;
@@ -204,11 +207,16 @@ export function isLeftUndefined(value: Value): boolean {
 
 /** Python's dict: insertion order, 1 and 1.0 and True one key, "1" another. */
 export class Dict {
-  readonly #entries = new Map<unknown, { key: Value; value: Value }>();
+  readonly #entries = new Map<unknown, { readonly key: Value; readonly value: Value }>();
   static of(entries: Iterable<readonly [Value, Value]>): Dict {
     const dict = new Dict();
     for (const [key, value] of entries) dict.set(key, value);
     return dict;
+  }
+  copy(): Dict {
+    const copy = new Dict();
+    for (const [hash, entry] of this.#entries) copy.#entries.set(hash, entry);
+    return copy;
   }
   get size(): number {
     return this.#entries.size;
@@ -230,8 +238,10 @@ export class Dict {
   *entries(): IterableIterator<[Value, Value]> {
     for (const { key, value } of this.#entries.values()) yield [key, value];
   }
-  *keys(): IterableIterator<Value> {
-    for (const { key } of this.#entries.values()) yield key;
+  keys(): Value[] {
+    const keys: Value[] = [];
+    for (const { key } of this.#entries.values()) keys.push(key);
+    return keys;
   }
 }
 
@@ -282,11 +292,13 @@ export function mappingGet(map: Mapping, key: Value): Value | undefined {
   return typeof name === "string" ? ownEntry(map, name) : undefined;
 }
 export function mappingKeys(map: Mapping): Value[] {
-  if (map instanceof Dict) return [...map.keys()];
+  if (map instanceof Dict) return map.keys();
   if (map instanceof PyObject) return [...(map.keys() ?? [])];
   const kept = keptDict(map);
-  return kept === undefined ? Object.keys(map) : [...kept.keys()];
+  return kept === undefined ? Object.keys(map) : kept.keys();
 }
+export const mappingSize = (map: Mapping): number =>
+  map instanceof Dict ? map.size : mappingKeys(map).length;
 export function mappingEntries(map: Mapping): [Value, Value][] {
   if (map instanceof Dict) return [...map.entries()];
   if (map instanceof PyObject) return [...(map.keys() ?? [])].map((key) => [key, map.listed(key)]);

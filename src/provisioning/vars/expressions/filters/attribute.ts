@@ -8,7 +8,7 @@ export function lookInto(item: Value, path: Value): Value {
   if (isInt(path)) return itemOf(item, toNumber(path), 0);
   if (typeof path !== "string") throw new Fault("the name of an attribute is wanted");
   let value = item;
-  for (const part of path.split(".")) {
+  for (const part of path.includes(".") ? path.split(".") : [path]) {
     value = /^\d+$/.test(part) ? itemOf(value, Number(part), 0) : attributeOf(value, part, 0);
     if (value instanceof Undefined) return value;
   }

@@ -1,9 +1,9 @@
 /** Mappings: combine, dict2items, items2dict, dictsort. */
 import { compare, equals } from "../compare.ts";
 import { itemOf, iterate } from "../members.ts";
-import { spend } from "../render-budget.ts";
+import { spend, spendOnLooks } from "../render-budget.ts";
 import { type Filter, flagOf, parameters, textOf } from "../runtime.ts";
-import { seal, sealAt } from "../sealed.ts";
+import { seal, sealAt, withSealsOf } from "../sealed.ts";
 import { repr } from "../text.ts";
 import {
   aTypeName,
@@ -26,6 +26,7 @@ interface Merging {
 }
 
 function copyOf(map: Mapping): Dict {
+  if (map instanceof Dict) return withSealsOf(map, map.copy());
   const copy = new Dict();
   for (const [key, value] of mappingEntries(map)) {
     copy.set(key, value);
@@ -34,11 +35,12 @@ function copyOf(map: Mapping): Dict {
   return copy;
 }
 
-function merge(low: Mapping, high: Mapping, how: Merging): Dict {
+function merge(low: Mapping, high: Mapping, how: Merging, spendOnCopy = spend): Dict {
   // As in Ansible, what is combined with its equal stays as it is, also where lists are appended.
   if (equals(low, high)) return copyOf(high);
   const merged = copyOf(low);
-  spend(10 + merged.size);
+  spend(10);
+  spendOnCopy(merged.size);
   for (const [key, value] of mappingEntries(high)) {
     const known = mappingGet(low, key);
     if (how.recursive && known !== undefined && isMapping(known) && isMapping(value))
@@ -73,7 +75,7 @@ function mergeLists(low: readonly Value[], high: readonly Value[], how: Merging)
 
 /** Unlike the filter `difference`, it keeps what the first list has twice. */
 function without(items: readonly Value[], others: readonly Value[]): Value[] {
-  spend(items.length * others.length);
+  spendOnLooks(items.length * others.length);
   return items.filter((item) => !others.some((other) => equals(item, other)));
 }
 
@@ -94,7 +96,8 @@ const combine: Filter = (input, call) => {
   return all.reduceRight<Dict>((merged, value) => {
     if (!isMapping(value))
       throw new Fault(`failed to combine variables, expected dicts but got ${aTypeName(value)}`);
-    return merge(value, merged, how);
+    // A table that grows in a loop is copied in each round. Only the copies of inner ones multiply.
+    return merge(value, merged, how, spendOnLooks);
   }, new Dict());
 };
 

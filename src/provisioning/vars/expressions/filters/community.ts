@@ -77,7 +77,7 @@ export const communityFilters: Readonly<Record<string, Filter>> = {
     ]);
     const mark = textOf(delimiter, dialect === "excel-tab" ? "\t" : ",");
     const text = asText(input).replace(/^\ufeff/, "");
-    const all = parseCsv(text, mark, flagOf(skipsBlanks, false), flagOf(strict, false));
+    const all = [...parseCsv(text, mark, flagOf(skipsBlanks, false), flagOf(strict, false))];
     const [head, ...rows] = all.filter((row) => row.length > 1 || row[0] !== "");
     if (head === undefined) return [];
     const given = names === undefined || names === null ? undefined : iterate(names).map(str);

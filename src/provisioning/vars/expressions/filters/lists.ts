@@ -7,7 +7,7 @@ import { KeptObject } from "../kept-object.ts";
 import { limitItems, limitText } from "../limit-size.ts";
 import { own } from "../locals.ts";
 import { iterate } from "../members.ts";
-import { spend, spendOn } from "../render-budget.ts";
+import { spend, spendOn, spendOnLooks } from "../render-budget.ts";
 import { choices, type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import { characters, repr, str, textLength } from "../text.ts";
 import {
@@ -33,17 +33,19 @@ const itemsOrNone = (input: Value): readonly Value[] => (truth(input) ? iterate(
 
 const map: Filter = (input, call) => {
   const items = itemsOrNone(input);
-  spend(items.length);
   const [name] = call.args;
   if (name !== undefined) {
+    spend(items.length);
     const filter = textOf(name, "", "the name of a filter");
     return items.map((item) => call.runtime.filter(filter, item, { ...restOf(call, 1), site: call.site }));
   }
   const [attribute, usual] = choices(call, ["attribute", "default"]);
   if (attribute instanceof Undefined) throw attribute.fault();
   if (attribute === undefined) throw new Fault('map wants the name of a filter, or attribute="…"');
+  spendOnLooks(items.length);
   return items.map((item) => {
     const found = lookInto(item, attribute);
+    if (found instanceof Undefined && usual === undefined) spend(1);
     return found instanceof Undefined ? (usual ?? found) : found;
   });
 };
@@ -53,18 +55,17 @@ const selecting =
   (keep: boolean, byAttribute: boolean): Filter =>
   (input, call) => {
     const items = itemsOrNone(input);
-    spend(items.length);
+    spendOnLooks(items.length);
     const from = byAttribute ? 1 : 0;
     const attribute = byAttribute ? (call.args[0] ?? call.kwargs.get("attribute")) : undefined;
     if (byAttribute && attribute === undefined)
       throw new Fault(`${call.name} wants the name of an attribute`);
     const test = call.args[from];
+    const rest = { ...restOf(call, from + 1), site: call.site };
     return items.filter((item) => {
       const value = attribute === undefined ? item : lookInto(item, attribute);
       if (test === undefined) return truth(value) === keep;
-      return (
-        call.runtime.test(textOf(test, ""), value, { ...restOf(call, from + 1), site: call.site }) === keep
-      );
+      return call.runtime.test(textOf(test, ""), value, rest) === keep;
     });
   };
 
