@@ -23,6 +23,7 @@ import { usualCollectionsPath } from "../provisioning/playbook/find-role.ts";
 import { type LoadOptions, loadPlaybook } from "../provisioning/playbook/load-playbook.ts";
 import type { Playbook } from "../provisioning/playbook/model.ts";
 import { heedingDuplicates } from "../provisioning/source/heeding-duplicates.ts";
+import { parsingOnce } from "../provisioning/source/parse-once.ts";
 import { openSession } from "../provisioning/transport/open-session.ts";
 import { type AnsibleConfig, readAnsibleConfig } from "./ansible-config.ts";
 import {
@@ -153,6 +154,7 @@ async function loadRun(
     plugins,
     groups: () => hostsByGroup(inventory),
     warn,
+    parseVars: parsingOnce(),
     configFix,
     ...rolePlaces(io, config, places),
     ...vaults.decrypt,
@@ -176,6 +178,7 @@ async function loadRun(
   const usualTags = isCommand ? { tags: [], skipTags: [] } : config;
   const request: RunRequest = {
     playbooks,
+    parseVars: loading.parseVars,
     inventory,
     extraVars,
     limit: limit.length === 0 ? undefined : limit,

@@ -25,6 +25,7 @@ if is_new:
     environment = Templar(loader=files)._engine.environment
 else:
     environment = Templar(loader=files, variables={}).environment
+    empty_template = environment.from_string('')
 near, waiting, numbers = set(), {}, itertools.count()
 
 # The loaders have their folders by now. Who asks for these settings is told what the user has set.
@@ -299,7 +300,7 @@ def has_mark(value):
 def apply(kind, name, args, options, variables):
     if is_new: return evaluate('%s ' + ('| ' if kind == 'filter' else 'is ') + name + '(*%s, **%s)', variables, args[0], args[1:], options)
     call = environment.call_filter if kind == 'filter' else environment.call_test
-    context = context_with(variables) if variables else environment.from_string('').new_context()
+    context = context_with(variables) if variables else empty_template.new_context()
     made = call(name, args[0], args[1:], options, context=context)
     return {'json': json.dumps(sent(with_shared(made), keeps=True) if kind == 'filter' else bool(made)), 'isOfArguments': not (variables or watch.seen or has_mark(made))}
 

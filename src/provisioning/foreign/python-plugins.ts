@@ -85,6 +85,15 @@ interface Process {
 
 const isOver = ({ signal }: Process): boolean => Atomics.load(signal, 2) === 1;
 
+interface OwnNames {
+  readonly among: number;
+  readonly near: readonly string[];
+  readonly names: Partial<Record<PluginKind, ReadonlySet<string>>>;
+}
+
+const isSameList = (a: readonly string[], b: readonly string[]): boolean =>
+  a.length === b.length && a.every((each, at) => each === b[at]);
+
 export class PythonPlugins implements Plugins {
   readonly #places: ForeignPlaces;
   readonly #usedRoles: ReadonlySet<string>;
@@ -96,6 +105,8 @@ export class PythonPlugins implements Plugins {
     test: new Map(),
     lookup: new Map(),
   };
+  /** Each call of a filter or a test asks, mostly from the same place as the last. */
+  #seen: OwnNames | undefined;
   /** The process asks for an inventory whose number is new to it. */
   readonly #inventories = new WeakMap<object, number>();
   #inventoryCount = 0;
@@ -145,15 +156,21 @@ export class PythonPlugins implements Plugins {
   }
 
   hasOwn(kind: PluginKind, name: string, near: readonly string[]): boolean {
-    const has = (folder: string, inner: string): boolean => {
-      const key = `${folder}/${inner}`;
-      const names = this.#own[kind].get(key) ?? namesIn(join(folder, inner), kind);
-      this.#own[kind].set(key, names);
-      return names.has(name);
-    };
-    return (
-      [...near, ...this.#usedRoles].some((folder) => has(folder, `${kind}_plugins`)) ||
-      this.#places.plugins[kind].some((folder) => has(folder, ""))
+    const { size } = this.#usedRoles;
+    if (this.#seen?.among !== size || !isSameList(this.#seen.near, near))
+      this.#seen = { among: size, near, names: {} };
+    this.#seen.names[kind] ??= this.#ownNames(kind, near);
+    return this.#seen.names[kind].has(name);
+  }
+
+  #ownNames(kind: PluginKind, near: readonly string[]): ReadonlySet<string> {
+    const beside = [...near, ...this.#usedRoles].map((folder) => `${folder}/${kind}_plugins`);
+    return new Set(
+      [...beside, ...this.#places.plugins[kind]].flatMap((folder) => {
+        const names = this.#own[kind].get(folder) ?? namesIn(folder, kind);
+        this.#own[kind].set(folder, names);
+        return [...names];
+      }),
     );
   }
 

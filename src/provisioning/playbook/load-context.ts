@@ -10,6 +10,7 @@ import { statPath } from "../../base/stat-path.ts";
 import { reasonOf } from "../../base/system-error.ts";
 import type { Warn } from "../../base/warn.ts";
 import type { SourceNode } from "../source/node.ts";
+import type { ParseText } from "../source/parse-once.ts";
 import { parseYaml } from "../source/parse-yaml.ts";
 import { isVaultText, readableText } from "../source/readable-text.ts";
 import type { Plugins } from "../vars/plugins.ts";
@@ -34,6 +35,8 @@ export interface LoadOptions {
   /** Hosts by group, for the same. */
   readonly groups?: () => JsonValue;
   readonly warn?: Warn | undefined;
+  /** For `vars_files`, which each play names anew and the run reads once more. */
+  readonly parseVars?: ParseText;
   /** The project's ansible.cfg, which may say where roles are, is not read: what to type so that it is. */
   readonly configFix?: string | undefined;
 }
@@ -137,7 +140,11 @@ function readBytes(file: string): Uint8Array {
 }
 
 /** A YAML file as a node; undefined when it is empty. Throws ProvisionError. */
-export function readYamlFile(file: string, options: LoadOptions): SourceNode | undefined {
+export function readYamlFile(
+  file: string,
+  options: LoadOptions,
+  parse: ParseText = parseYaml,
+): SourceNode | undefined {
   const text = readableText(readBytes(file), file);
   const isVault = isVaultText(text);
   const open = options.decrypt;
@@ -152,7 +159,7 @@ export function readYamlFile(file: string, options: LoadOptions): SourceNode | u
     });
   }
   const plain = isVault && open !== undefined ? open(text, { file, line: 1, column: 1 }) : text;
-  const node = parseYaml(plain, file, options.warn);
+  const node = parse(plain, file, options.warn);
   return node.kind === "scalar" && node.value === null ? undefined : node;
 }
 

@@ -297,7 +297,7 @@ function knownFiles(files: readonly SourceNode[], context: LoadContext): MapNode
     const found =
       file === undefined
         ? undefined
-        : new ErrorCollector().attempt(() => readYamlFile(file, context.options));
+        : new ErrorCollector().attempt(() => readYamlFile(file, context.options, context.options.parseVars));
     return found?.kind === "map" ? found : undefined;
   };
   return files.map(read).reduce(overlay, undefined);

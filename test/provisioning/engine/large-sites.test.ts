@@ -1,10 +1,17 @@
 /** What is cheap on one host and ten items, and must not multiply. */
 import { expect, test, vi } from "vitest";
 import { systemClock } from "../../../src/base/clock.ts";
+import { readBounded } from "../../../src/base/read-bounded.ts";
+import { foreignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { PythonPlugins } from "../../../src/provisioning/foreign/python-plugins.ts";
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
+import { inPassing, spend, withinLimits } from "../../../src/provisioning/vars/expressions/render-budget.ts";
+import { runHere } from "../../support/run-here.ts";
 import { runWithoutHosts } from "../../support/run-playbook.ts";
-import { contextOf, renderText, span } from "../vars/contexts.ts";
+import { contextOf, nodeOf, renderFile, renderText, span } from "../vars/contexts.ts";
+import { folderWith } from "../written-files.ts";
 
+vi.mock("../../../src/base/read-bounded.ts", { spy: true });
 vi.mock("../../../src/provisioning/source/parse-yaml.ts", { spy: true });
 
 const play = "- hosts: all\n  gather_facts: false\n";
@@ -49,4 +56,68 @@ test.each([
 ])("%s goes through thousands of mappings", (expression, count) => {
   const users = Array.from({ length: 5000 }, (_, uid) => ({ uid, groups: ["a", "b"] }));
   expect(renderText(`{{ ${expression} }}`, span, contextOf({ data: { users } }))).toHaveLength(count);
+});
+
+test("a file of variables that several plays name is parsed once", async () => {
+  const site = "- {hosts: all, gather_facts: false, vars_files: [v.yml], tasks: [debug: var=y]}\n".repeat(3);
+  const folder = folderWith({ "site.yml": site, "v.yml": "y: 2" });
+  expect(await runHere(folder, ["run", "-i", "h,", "-c", "local", "site.yml"], process.env)).toMatchObject({
+    code: 0,
+  });
+  expect(vi.mocked(parseYaml).mock.calls.filter(([text]) => text === "y: 2")).toHaveLength(1);
+});
+
+test("a template that is included in a loop is read once for each rendering", () => {
+  const folder = folderWith({ "templates/row.j2": "{{ n }}" });
+  const context = contextOf({}, { searchPath: [folder] });
+  const rows = () => renderFile("{% for n in range(3) %}{% include 'row.j2' %}{% endfor %}", context);
+  vi.mocked(readBounded).mockClear();
+  expect([rows(), rows()]).toEqual(["012", "012"]);
+  expect(readBounded).toHaveBeenCalledTimes(2);
+});
+
+test("the keys of a table are not listed for one that is missing and has a default", () => {
+  const ownKeys = vi.fn(Reflect.ownKeys);
+  const context = contextOf({ data: { table: new Proxy<{ a: number }>({ a: 1 }, { ownKeys }) } });
+  expect(renderFile("{{ table.b | default(2) }}", context)).toBe("2");
+  expect(ownKeys).not.toHaveBeenCalled();
+});
+
+test("a long table is not gone through for each key", () => {
+  const node = nodeOf(Object.fromEntries(Array.from({ length: 100 }, (_, n) => [`k${n}`, n])));
+  if (node.kind !== "map") throw new Error("no map");
+  const get = vi.fn(() => "last");
+  Object.defineProperty(node.entries.at(-1)?.key, "value", { get });
+  const variable = { kind: "template", node, origin: { layer: "test" } } as const;
+  const context = contextOf({}, { scope: { lookup: () => variable, names: () => [] } });
+  expect(renderFile("{{ table.k1 }} {{ table.k2 }} {{ table.last }}", context)).toBe("1 2 99");
+  expect(get).toHaveBeenCalledTimes(1);
+});
+
+test("the roles are gone through for filters of their own only when there are more", () => {
+  const role = folderWith({ "filter_plugins/f.py": "def filters(self): return {'upper': str}" });
+  const roles = new Set<string>();
+  const listed = vi.spyOn(roles, Symbol.iterator);
+  const noConfig = {
+    collectionsPath: [],
+    library: [],
+    moduleUtils: [],
+    varsPlugins: [],
+    enabledVarsPlugins: [],
+    plugins: { filter: [], test: [], lookup: [] },
+  };
+  const plugins = new PythonPlugins(foreignPlaces(noConfig, {}), roles);
+  const has = (...near: string[]) => plugins.hasOwn("filter", "upper", near);
+  expect([has(), has(), listed.mock.calls.length]).toEqual([false, false, 1]);
+  expect([has(role), has()]).toEqual([true, false]);
+  roles.add(role);
+  expect(has()).toBe(true);
+});
+
+test("a long list may be sent to a plugin often, but not without end, and none that is too long", () => {
+  const send = (times: number, steps: number) => () =>
+    withinLimits(() => Array.from({ length: times }, () => inPassing(() => spend(steps))));
+  expect(send(1000, 16_000)).not.toThrow();
+  expect(send(2000, 16_000)).toThrow("steps");
+  expect(send(1, 2_000_001)).toThrow("steps");
 });

@@ -8,6 +8,7 @@ import type { Inventory } from "../../inventory/inventory.ts";
 import type { AnyModule } from "../../module-kit/module.ts";
 import type { Play, Playbook, Role } from "../../playbook/model.ts";
 import type { DuplicateKeys } from "../../source/heeding-duplicates.ts";
+import type { ParseText } from "../../source/parse-once.ts";
 import type { BecomeMethod } from "../../transport/become-methods.ts";
 import type { ConnectionPlan, OpenSession } from "../../transport/session.ts";
 import type { Plugins } from "../../vars/plugins.ts";
@@ -98,6 +99,8 @@ export interface RunRequest {
   /** Of who reports: it is told what expressions make of secrets. */
   readonly mask?: SecretMask;
   readonly reloadInventory?: () => Promise<Inventory>;
+  /** Knows the files of variables that were parsed while the playbooks were loaded. */
+  readonly parseVars?: ParseText | undefined;
   /**
    * The first message to a host changes nothing, and all others wait for this. If it rejects, the run ends with its
    * error.

@@ -17,7 +17,6 @@ import type { AnyModule } from "../../module-kit/module.ts";
 import type { Task } from "../../playbook/model.ts";
 import { heedingDuplicates } from "../../source/heeding-duplicates.ts";
 import { type ParseText, parsingOnce } from "../../source/parse-once.ts";
-import { parseYaml } from "../../source/parse-yaml.ts";
 import type { EmitEvent, EngineEvent } from "../api/events.ts";
 import { limits } from "../api/run-limits.ts";
 import type { RunRequest } from "../api/run-request.ts";
@@ -62,7 +61,8 @@ export class RunState {
   readonly failedOwed = new Set<string>();
   /** One pause for all hosts of a task. */
   readonly pauses = new Map<Task, Promise<string>>();
-  readonly parseVars: ParseText = parsingOnce((text, file) => parseYaml(text, file, this.tell));
+  readonly parseVars: ParseText = (text, file) => this.#parse(text, file, this.tell);
+  readonly #parse: ParseText;
   readonly #emit: EmitEvent;
   readonly #hosts = new Map<string, HostState>();
   readonly #told = new Set<string>();
@@ -78,6 +78,7 @@ export class RunState {
     this.machines = machines;
     this.startAtAndStep = new StartAtAndStep(request);
     this.#inventory = request.inventory;
+    this.#parse = request.parseVars ?? parsingOnce();
     this.#emit = emit;
     this.startedAtMs = this.clock.now();
     this.#yieldedAtMs = this.clock.monotonic();

@@ -289,11 +289,11 @@ function opened(path: string, { openVaultFile }: Opening): Uint8Array {
 }
 
 const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
-const chunkBytes = 1 << 20;
+/** One for all files: a tree has thousands of small ones. */
+const chunk = Buffer.allocUnsafe(1 << 20);
 
 function hashFile<Names extends readonly string[]>(path: string, algorithms: Names) {
   const hashes = algorithms.map((algorithm) => createHash(algorithm));
-  const chunk = Buffer.allocUnsafe(chunkBytes);
   const file = openSync(path, "r");
   try {
     for (let read = readSync(file, chunk); read > 0; read = readSync(file, chunk))
