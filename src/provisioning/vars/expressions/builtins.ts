@@ -130,7 +130,9 @@ export function callFilter(open: Value, call: Invocation): Value {
     () => [given, ...call.args],
     () => filter(given, { ...call, name, kwargs }),
   );
-  if (typeof made === "string") limitText(made.length);
+  // What a host has said may be longer than what may be made, and is still trimmed or decoded.
+  if (typeof made === "string" && !(typeof input === "string" && made.length <= input.length))
+    limitText(made.length);
   return recodeNothing.has(name) ? made : followSecrets(input, made, call.runtime, call);
 }
 
