@@ -1,8 +1,8 @@
 /** What a host has said earlier, on its ways into plugins of a real Ansible and back. */
 import { chownSync } from "node:fs";
-import { afterEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { runCommandLine } from "../../../src/cli/main.ts";
-import { because, whyNoAnsible } from "../../support/because.ts";
+import { because, newestAnsibleBin, whyNoAnsible, whyNoNewestAnsible } from "../../support/because.ts";
 import { capturedIo } from "../../support/captured-io.ts";
 import { folderWith } from "../written-files.ts";
 
@@ -12,14 +12,22 @@ afterEach(() => void vi.unstubAllEnvs());
 async function played(dir: string): Promise<string> {
   const cache = { ANSIBLE_CACHE_PLUGIN: "jsonfile", ANSIBLE_CACHE_PLUGIN_CONNECTION: `${dir}/cache` };
   for (const [name, value] of Object.entries(cache)) vi.stubEnv(name, value);
-  const io = capturedIo({ cwd: dir, env: { HOME: dir, ...cache } });
+  const io = capturedIo({ cwd: dir, env: { HOME: dir, PATH: process.env["PATH"], ...cache } });
   await runCommandLine("-i hosts -i made.yml -c local play.yml".split(" "), io);
   return io.output() + io.errors();
 }
 const play = (...tasks: readonly string[]): string =>
   `- hosts: h\n  gather_facts: false\n  tasks:\n${tasks.map((task) => `    - ${task}\n`).join("")}`;
 
-describe.skipIf(because(whyNoAnsible))("cached facts", () => {
+describe.each([
+  ["the distribution's Ansible", "/usr/bin", whyNoAnsible],
+  ["ansible-core 2.20", newestAnsibleBin, whyNoNewestAnsible],
+])("with %s, cached facts", (_name, bin, whyNot) => {
+  beforeEach(({ skip }) => {
+    skip(because(whyNot));
+    vi.stubEnv("PATH", `${bin}:${process.env["PATH"]}`);
+  });
+
   test("are data for plugins, and so is what they make of them", async () => {
     const names = ["text", "key", "again", "forged", "jump", "found", "loaded", "steers", "others"];
     const said = await played(
@@ -41,7 +49,8 @@ keyed_groups: [{key: role, prefix: r}, {key: key, prefix: k}]
 groups: {fooled: role | int == 1337 or bastion == 'theirs'}`,
         "vars_plugins/v.py": `from ansible.plugins.vars import BaseVarsPlugin
 from ansible.plugins.loader import cache_loader
-from ansible.vars.fact_cache import FactCache
+try: from ansible.vars.fact_cache import FactCache
+except ImportError: FactCache = lambda: {'h': cache_loader.get('jsonfile').get('h')}
 from pathlib import PurePath
 class VarsModule(BaseVarsPlugin):
     def get_vars(self, loader, path, entities):

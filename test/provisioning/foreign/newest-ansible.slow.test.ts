@@ -1,13 +1,8 @@
-/** Each kind of foreign code once, by the newest Ansible that the docs name. All other tests use the distribution's. */
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+/** Each kind of foreign code once, by the newest Ansible that the docs name. Most other tests use the distribution's. */
 import { expect, test } from "vitest";
-import { because } from "../../support/because.ts";
-import { packageRoot, provision } from "../../support/provision.ts";
+import { because, newestAnsibleBin, whyNoNewestAnsible } from "../../support/because.ts";
+import { provision } from "../../support/provision.ts";
 import { folderWith } from "../written-files.ts";
-
-const bin = join(packageRoot, ".cache/ansible-2.20/bin");
-const whyNot = !existsSync(join(bin, "ansible-playbook")) && "test/run has not installed ansible-core 2.20";
 
 const files = {
   hosts: "a ansible_connection=local colour=red\n",
@@ -56,11 +51,14 @@ class VarsModule(BaseVarsPlugin):
 `,
 };
 
-test.skipIf(because(whyNot))("modules and plugins run, and what a host said is not rendered", async () => {
-  const folder = folderWith(files);
-  const env = { PATH: `${bin}:${process.env["PATH"]}`, HOME: folder, LANG: "C.UTF-8" };
-  const args = ["-i", `${folder}/hosts`, "-i", `${folder}/groups.yml`, `${folder}/site.yml`];
-  const { code, stdout, stderr } = await provision(args, { env, timeoutMs: 100_000 });
-  expect(code, stdout + stderr).toBe(0);
-  expect(stdout).toMatch(/ok .*assert/);
-});
+test.skipIf(because(whyNoNewestAnsible))(
+  "modules and plugins run, and what a host said is not rendered",
+  async () => {
+    const folder = folderWith(files);
+    const env = { PATH: `${newestAnsibleBin}:${process.env["PATH"]}`, HOME: folder, LANG: "C.UTF-8" };
+    const args = ["-i", `${folder}/hosts`, "-i", `${folder}/groups.yml`, `${folder}/site.yml`];
+    const { code, stdout, stderr } = await provision(args, { env, timeoutMs: 100_000 });
+    expect(code, stdout + stderr).toBe(0);
+    expect(stdout).toMatch(/ok .*assert/);
+  },
+);

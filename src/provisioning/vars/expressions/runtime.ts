@@ -28,8 +28,7 @@ export interface Runtime {
   hasTest(name: string): boolean;
   /** A variable of the scope, rendered; undefined when there is none. */
   variable(name: string): Value | undefined;
-  /** Runs another piece of Jinja, a file's text, in the same scope. */
-  /** Text, except that since 2.19 the one expression of a file that is looked up keeps its type. */
+  /** A file's text, in the same scope. It comes to text, but since 2.19 a looked-up one of one expression keeps its type. */
   renderFile(file: string, text: string, options?: RenderFileOptions): Value;
   renderNode(node: SourceNode): Value;
   /** Without the names that a template has set; or with `locals`, and then on copies of the variables. */
