@@ -76,10 +76,12 @@ test("a template that is included in a loop is read once for each rendering", ()
   expect(readBounded).toHaveBeenCalledTimes(2);
 });
 
-test("the keys of a table are not listed for one that is missing and has a default", () => {
+test("the keys of a table are not listed to tell that one is missing", () => {
   const ownKeys = vi.fn(Reflect.ownKeys);
   const context = contextOf({ data: { table: new Proxy<{ a: number }>({ a: 1 }, { ownKeys }) } });
-  expect(renderFile("{{ table.b | default(2) }}", context)).toBe("2");
+  expect(
+    renderFile("{{ table.b | default(2) }} {{ 'b' in table.keys() }} {{ 'a' in table.keys() }}", context),
+  ).toBe("2 False True");
   expect(ownKeys).not.toHaveBeenCalled();
 });
 

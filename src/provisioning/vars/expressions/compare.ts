@@ -1,4 +1,5 @@
 /** Truth, equality, order and membership as Python has them. */
+import type { CompareOperator } from "./ast.ts";
 import { spendOn, spendOnLooks } from "./render-budget.ts";
 import {
   aTypeName,
@@ -171,4 +172,25 @@ export function contains(container: Value, item: Value): boolean {
     if (members !== undefined) return [...members].some((member) => equals(member, item));
   }
   throw new Fault(`${aTypeName(container)} has no members to look "in"`);
+}
+
+export function comparison(operator: CompareOperator, left: Value, right: Value): boolean {
+  switch (operator) {
+    case "==":
+      return equals(left, right);
+    case "!=":
+      return !equals(left, right);
+    case "in":
+      return contains(right, left);
+    case "not in":
+      return !contains(right, left);
+    case "<":
+      return compare(left, right, operator) < 0;
+    case "<=":
+      return compare(left, right, operator) <= 0;
+    case ">":
+      return compare(left, right, operator) > 0;
+    case ">=":
+      return compare(left, right, operator) >= 0;
+  }
 }

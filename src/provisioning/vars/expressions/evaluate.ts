@@ -2,10 +2,10 @@
 
 import type { SourceNode } from "../../source/node.ts";
 import { binary, negate, plus } from "./arithmetic.ts";
-import type { Arguments, CompareOperator, Expression, Statement } from "./ast.ts";
+import type { Arguments, Expression, Statement } from "./ast.ts";
 import { isPath } from "./authors-text.ts";
 import { renderedTerm, withBracesRendered, withVariablesRendered } from "./braces-in-terms.ts";
-import { compare, contains, equals, truth } from "./compare.ts";
+import { comparison, truth } from "./compare.ts";
 import { followed, type Operand } from "./follow-seals.ts";
 import { followSecrets } from "./follow-secrets.ts";
 import type { Frame } from "./frame.ts";
@@ -232,7 +232,8 @@ function evaluateConditional(
 function evaluateCompare(node: Extract<Expression, { type: "compare" }>, evaluation: Evaluation): boolean {
   let left = evaluate(node.first, evaluation);
   for (const { operator, operand } of node.rest) {
-    let right = evaluate(operand, evaluation);
+    const seeksText = typeof left === "string" && operator.endsWith("in") && node.rest.length === 1;
+    let right = (seeksText && !isTypeName(node.first) ? evaluateContainer : evaluate)(operand, evaluation);
     if (isTypeName(node.first)) right = withOneNameOfText(right);
     else if (isTypeName(operand)) left = withOneNameOfText(left);
     if (
@@ -254,25 +255,16 @@ function unquoted(name: Undefined): Fault {
   return new Fault(message, at, { fix: `if it is text, write '${name.name}'`, missing });
 }
 
-function comparison(operator: CompareOperator, left: Value, right: Value): boolean {
-  switch (operator) {
-    case "==":
-      return equals(left, right);
-    case "!=":
-      return !equals(left, right);
-    case "in":
-      return contains(right, left);
-    case "not in":
-      return !contains(right, left);
-    case "<":
-      return compare(left, right, operator) < 0;
-    case "<=":
-      return compare(left, right, operator) <= 0;
-    case ">":
-      return compare(left, right, operator) > 0;
-    case ">=":
-      return compare(left, right, operator) >= 0;
-  }
+/** What stands behind `in`. For `table.keys()` the table answers, without a list of all its keys. */
+function evaluateContainer(node: Expression, evaluation: Evaluation): Value {
+  if (node.type !== "call" || node.callee.type !== "attribute" || node.callee.name !== "keys")
+    return evaluate(node, evaluation);
+  const owner = evaluate(node.callee.object, evaluation);
+  const given = evaluateArguments(node.arguments, evaluation);
+  evaluation.position.at = node.callee.at;
+  return isMapping(owner) && !(owner instanceof PyObject)
+    ? owner
+    : callMember(owner, "keys", given, evaluation);
 }
 
 export function evaluateArguments(

@@ -321,8 +321,7 @@ function growable(list: readonly Value[], call: Invocation): Value[] {
 type MappingMethod = (map: Mapping, call: Invocation) => Value;
 const mappingMethods: Readonly<Record<string, MappingMethod>> = {
   items: (map) => mappingEntries(map).map(([key, value]) => tuple(key, value)),
-  // Keys.from would take several times as long, and `in table.keys()` stands in loops.
-  keys: (map) => Object.setPrototypeOf(mappingKeys(map), Keys.prototype) as Keys,
+  keys: (map) => Keys.from(mappingKeys(map)),
   values: (map) => mappingEntries(map).map(([, value]) => value),
   get(map, call) {
     const [key, usual] = keyAndUsual(call);
