@@ -121,3 +121,39 @@ test("a long list may be sent to a plugin often, but not without end, and none t
   expect(send(2000, 16_000)).toThrow("steps");
   expect(send(1, 2_000_001)).toThrow("steps");
 });
+
+test("the clock does not choose the order of hosts in a loop", async ({ onTestFinished }) => {
+  let ms = 0;
+  const clock = vi.spyOn(systemClock, "monotonic").mockImplementation(() => (ms += 7));
+  onTestFinished(() => clock.mockRestore());
+  const playbook = `${play}  tasks:
+  - group_by: key=g{{ item }}
+    with_sequence: count=30
+  - assert: {that: "groups.values() | select | map('join') | unique == ['abcd']"}`;
+  const { summary } = await runWithoutHosts({ playbook, inventory: "a\nb\nc\nd" });
+  expect(summary.exitCode).toBe(0);
+});
+
+test.for(["{% for b in lines %}{% break %}{% endfor %}", "{{ (a * 2000) is search('y') }}"])(
+  "%s in a long loop does not go on for minutes",
+  (body, { onTestFinished }) => {
+    const context = contextOf({ data: { lines: new Array<string>(1500).fill("x") } });
+    const render = () => renderFile(`{% for a in lines %}${body}{% endfor %}`, context);
+    expect(render).not.toThrow();
+    let seconds = 0;
+    const cpu = vi
+      .spyOn(process, "cpuUsage")
+      .mockImplementation(() => ({ user: seconds++ * 1e6, system: 0 }));
+    onTestFinished(() => cpu.mockRestore());
+    expect(render).toThrow("more than 40 s");
+  },
+);
+
+test("to hash the members of a set is only to look at them", () => {
+  const reports = [1, 2].map((id) => ({ id, packages: Array.from({ length: 100 }, () => ({ version: 1 })) }));
+  const late = () => {
+    spend(1_999_900);
+    return renderFile("{{ reports | unique | length }}", contextOf({ data: { reports } }));
+  };
+  expect(withinLimits(late)).toBe("2");
+});

@@ -67,7 +67,8 @@ continue.
   lookups below.
 - Limits: 8 MiB of text, 2,000,000 steps (rounds of loops, members written or compared), 1,000,000 items in a list that is made,
   100 templates deep, half a second for one regular expression (for each MiB of the text, up to 4 s). What only looks at data
-  (a round over a list that is no range, an item that is selected from) is a sixteenth of a step.
+  (a round over a list that is no range, an item that is selected from) is a sixteenth of a step; beyond 2,000,000 such looks,
+  or characters matched, a rendering has 40 s of the processor left.
 
 ## Filters
 

@@ -9,8 +9,10 @@ export const limits = {
   /** Connections being opened at once; transport/ paces them for each address, as sshd drops beyond MaxStartups. */
   connectsAtOnce: 40,
   connectTimeoutMs: 10_000,
-  /** Tasks and items follow each other so long before the event loop gets a turn. */
+  /** Tasks follow each other so long before the event loop gets a turn. */
   busyMs: 100,
+  /** And so many items of a loop. */
+  busyItems: 4,
   /** The longest timeout that a user may set. */
   longestTimeoutMs: 86_400_000,
   /** A question that was asked ahead and takes longer is given up, and asked at its task's turn. */

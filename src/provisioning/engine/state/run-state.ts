@@ -70,6 +70,7 @@ export class RunState {
   readonly #barriers = new Set<string>();
   #taskIds = 0;
   #yieldedAtMs: number;
+  #yielding: Promise<void> | undefined;
 
   constructor(request: RunRequest, { emit, signal, machines }: RunMeans) {
     this.request = request;
@@ -210,6 +211,18 @@ export class RunState {
     if (this.clock.monotonic() - this.#yieldedAtMs < limits.busyMs) return;
     await setImmediate();
     this.#yieldedAtMs = this.clock.monotonic();
+  }
+
+  /**
+   * The same within a loop, where hosts go side by side: by count and all together, or the clock would choose who comes
+   * first in a group of `group_by`.
+   */
+  async yieldBeforeItem(index: number): Promise<void> {
+    if (index === 0 || index % limits.busyItems !== 0) return;
+    this.#yielding ??= setImmediate().then(() => {
+      this.#yielding = undefined;
+    });
+    await this.#yielding;
   }
 
   /** Ends early when the run is interrupted, or by `cut`. Answers of before are old afterwards (rule: answers age). */

@@ -91,7 +91,7 @@ async function runLoop(work: HostTask, loop: Loop, reads: UnmadeReads): Promise<
   /** And what set_fact has set so far: also for a delegate, or below a parameter of the same name. */
   const set = new Map(groupsBeforeLoop(work));
   for (const [index, item] of items.entries()) {
-    await play.run.yieldIfBusy();
+    await play.run.yieldBeforeItem(index);
     // After an interrupt, items that were done ahead of their turn are still told.
     if (play.run.isInterrupted && !done.has(index)) break;
     const { pause } = loop;

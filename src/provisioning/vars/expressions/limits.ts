@@ -8,6 +8,8 @@ export const expressionLimits = {
   work: 2_000_000,
   /** What only looks at data, and keeps nothing, is so much cheaper: each of 5,000 users may meet each other. */
   looksPerStep: 16,
+  /** Of the processor, for a rendering that goes on only because looks are cheap: a round may hold any number of filters. */
+  lookingMs: 40_000,
   /** Rounds of a password hash. */
   hashRounds: 5_000_000,
   /** Characters of a password that is hashed, as in passlib: each round goes through all of them. */

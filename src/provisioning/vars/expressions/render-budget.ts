@@ -7,10 +7,20 @@ import { expressionLimits } from "./limits.ts";
 
 let spent = 0;
 let depth = 0;
+/** Steps that were not charged; at how many the time is next asked; and what it was at first. */
+let waived = 0;
+let nextTimed = 0;
+let firstCpuMs: number | undefined;
+const stepsBetweenTimes = 1000;
 
 /** Everything that an expression may make runs within this. */
 export function withinLimits<T>(work: () => T): T {
-  if (depth === 0) spent = 0;
+  if (depth === 0) {
+    spent = 0;
+    waived = 0;
+    nextTimed = expressionLimits.work;
+    firstCpuMs = undefined;
+  }
   depth++;
   try {
     return work();
@@ -29,7 +39,21 @@ export function spend(work: number): void {
 /** Counts the members of a list or mapping that is gone through. */
 export const spendOn = (members: number): void => spend(3 + members / 4);
 
-export const spendOnLooks = (looks: number): void => spend(looks / expressionLimits.looksPerStep);
+/** For work that is mostly cheap, and not charged. Once it would have filled the budget, its time is limited. */
+export function waive(work: number): void {
+  waived += work;
+  if (depth === 0 || waived <= nextTimed) return;
+  nextTimed = waived + stepsBetweenTimes;
+  const cpuMs = process.cpuUsage().user / 1000;
+  firstCpuMs ??= cpuMs;
+  if (cpuMs - firstCpuMs > expressionLimits.lookingMs)
+    throw new Fault(`it takes more than ${expressionLimits.lookingMs / 1000} s: loops and lists multiply`);
+}
+
+export function spendOnLooks(looks: number): void {
+  spend(looks / expressionLimits.looksPerStep);
+  waive(looks);
+}
 
 /** For what is made only to be sent away: it must fit into the budget, and afterwards counts as looked at. */
 export function inPassing<T>(make: () => T): T {

@@ -1,6 +1,6 @@
 /** A set of any values, lists and mappings too, that does not compare each with all the others. */
 import { equals } from "./compare.ts";
-import { spendOn } from "./render-budget.ts";
+import { spendOnLooks } from "./render-budget.ts";
 import { hashKey, isList, isMapping, mappingEntries, PyObject, Undefined, type Value } from "./value.ts";
 
 export class ValueSet {
@@ -41,7 +41,7 @@ export class ValueSet {
     if (value instanceof PyObject || value instanceof Undefined) return undefined;
     const members = isList(value) ? value : isMapping(value) ? mappingEntries(value).flat() : undefined;
     if (members === undefined) return this.#numberOf(hashKey(value));
-    spendOn(members.length);
+    spendOnLooks(1 + members.length);
     const hashes = members.map((member) => this.#hashOf(member));
     return hashes.includes(undefined) ? undefined : this.#numberOf(hashes.sort().join());
   }

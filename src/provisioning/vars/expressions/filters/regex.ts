@@ -2,7 +2,7 @@
 import { boundedRegexps } from "../../../../base/bounded-regexp.ts";
 import { pythonRegExp, pythonReplacement } from "../../../python/regexp.ts";
 import { limitText } from "../limit-size.ts";
-import { spend } from "../render-budget.ts";
+import { spend, waive } from "../render-budget.ts";
 import { asText, type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import { Fault, tuple, type Value } from "../value.ts";
 
@@ -21,6 +21,8 @@ function bounded<T>(regex: RegExp, text: string, work: () => T): T {
   const done = boundedRegexps([regex.source], text.length, work);
   if ("refused" in done) throw new Fault(done.refused);
   if (done.cpuMs > 0) spend(stepsOfWatch + done.cpuMs * stepsInMs);
+  // One that is not watched may take a millisecond, and a host may say many lines.
+  else waive(text.length);
   return done.made;
 }
 export const exec = (regex: RegExp, text: string): RegExpExecArray | null =>
