@@ -87,7 +87,7 @@ def sent(value, as_source=False, keeps=False):
         return {'__ansible_unsafe': value} if is_data and (not is_new or set(value) & set('{(|')) else value
     if value is None or isinstance(value, (int, float)): return value
     if isinstance(value, Shared): return {MARK: 'shared', 'of': [value.number, sent(value.value, as_source, keeps)]}
-    if isinstance(value, bytes): return text_of_other(value.decode('utf-8', 'replace'), as_source)
+    if isinstance(value, bytes): return text_of_other(value.decode('utf-8', 'surrogateescape'), as_source)
     if isinstance(value, datetime.date): return {MARK: 'time', 'of': str(value)}
     if isinstance(value, datetime.timedelta) and not as_source: return {MARK: 'span', 'of': value.total_seconds()}
     if isinstance(value, Mapping):
