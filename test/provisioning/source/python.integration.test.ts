@@ -76,7 +76,7 @@ result = [[sent(v) for v in values], [sent(v, True) for v in values[:4]], [repr(
         kind("span", 86_400.5),
         { ...kind("tuple", [1]), named: {} },
         { ...kind("tuple", [2]), named: { x: 2 } },
-        "é\ufffd",
+        "é\udcff",
         kind("time", "2026-01-02"),
         kind("pairs", [["1", null]]),
         "1j",
