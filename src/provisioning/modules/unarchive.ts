@@ -15,7 +15,13 @@ import type { ModuleContext, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { destQuestion } from "../module-kit/plan-file.ts";
 import { fnmatch } from "../python/fnmatch.ts";
-import { type ArchiveEntry, kindOfArchive, listArchive, listZip } from "./parts/archive-listing.ts";
+import {
+  type Account,
+  type ArchiveEntry,
+  kindOfArchive,
+  listArchive,
+  listZip,
+} from "./parts/archive-listing.ts";
 import { pathInAddress } from "./parts/file-address.ts";
 import {
   bringStep,
@@ -203,6 +209,9 @@ function planMembers(
   return { steps, diffs: [] };
 }
 
+const isOf = (account: Account | undefined, name: string, id: number): boolean =>
+  account === undefined || account.name === name || account.id === id;
+
 function isThere(
   member: ArchiveEntry,
   answer: PathAnswer | undefined,
@@ -215,6 +224,8 @@ function isThere(
   if (member.type === "link") return answer?.linkTarget === member.target;
   // Only root's tar keeps modes as they are; others have their umask taken off.
   if (isRoot && given.mode === undefined && stat.mode !== (member.mode ?? stat.mode)) return false;
+  if (isRoot && !given.owner && !isOf(member.owner, stat.owner, stat.uid)) return false;
+  if (isRoot && !given.group && !isOf(member.group, stat.group, stat.gid)) return false;
   // A new build is deployed, and its handlers run, even with the same content. Some tars drop parts of a second.
   if (Math.abs(stat.mtime - (member.mtime ?? stat.mtime)) >= 1) return false;
   return member.type === "directory" || answer?.sha256 === member.sha256;

@@ -1,6 +1,6 @@
 /** Files with a history: what a task carries over of their owners, modes and times, and what it must not. */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
@@ -93,4 +93,25 @@ test("letters of a mode leave the rest of what is new to the umask and to a fold
     expect([await changes(), await changes()]).toEqual([true, false]);
   }
   expect(sh("stat -c %a a b shared/*").split("\n")).toEqual(["740", "751", "2770", "770"]);
+});
+
+describe.skipIf(because(whyNotRoot))("an unpacked file that was given away", () => {
+  test.each([
+    ["gnu", "nobody-here:3000000", "3000000:3000000"],
+    ["pax", "nobody-here:3000000", "3000000:3000000"],
+    ["ustar", "daemon:4321", "1:1"],
+  ])("gets back the owner that a %s archive names (%s)", async (format, account, ids) => {
+    sh(`mkdir ${format}; : >f; tar -cf ${format}.tar -H ${format} --owner=${account} --group=${account} f`);
+    const args = { src: `${root}/${format}.tar`, dest: `${root}/${format}` };
+    const bytes = readFileSync(args.src);
+    const src = { kind: "file", bytes, sha256: "0", mode: 0o644, path: args.src } as const;
+    const changes = async (more = {}) => (await host.run("unarchive", { ...args, ...more }, { src })).changed;
+    expect([await changes(), await changes()]).toEqual([true, false]);
+    for (const other of ["77", ":77"]) {
+      sh(`chown ${other} ${format}/f`);
+      expect([await changes(), sh(`stat -c %u:%g ${format}/f`)]).toEqual([true, ids]);
+    }
+    const named = { owner: "root", group: "root" };
+    expect([await changes(named), await changes(named)]).toEqual([true, false]);
+  });
 });

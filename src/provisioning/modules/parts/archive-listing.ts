@@ -1,5 +1,6 @@
 /** What is in an archive that the controller has at hand: so that the host can be asked before anything is sent. */
 import { gunzipSync, inflateRawSync } from "node:zlib";
+import { compact } from "../../../base/compact.ts";
 import { digestOf } from "../../module-kit/digest.ts";
 
 export interface ArchiveEntry {
@@ -13,7 +14,16 @@ export interface ArchiveEntry {
   readonly sizeBytes?: number;
   /** Of a file in a tar: seconds since 1970. */
   readonly mtime?: number;
+  /** Of a file in a tar. */
+  readonly owner?: Account;
+  readonly group?: Account;
   readonly target?: string;
+}
+
+/** Root's tar goes by the name, or by the number where the host does not know that. */
+export interface Account {
+  readonly name: string;
+  readonly id: number;
 }
 
 export type ArchiveKind = "tar" | "gzip" | "bzip2" | "xz" | "zstd" | "zip" | "unknown";
@@ -86,6 +96,10 @@ interface TarHeader {
   readonly mode: number;
   readonly size: number;
   readonly mtime: number;
+  readonly uid: number;
+  readonly gid: number;
+  readonly uname: string;
+  readonly gname: string;
   readonly type: string;
   readonly link: string;
 }
@@ -93,6 +107,8 @@ interface TarHeader {
 function readHeader(bytes: Uint8Array): TarHeader {
   const field = (at: number, length: number) => plainText(bytes.subarray(at, at + length));
   const octal = (at: number, length: number) => Number.parseInt(field(at, length).trim() || "0", 8);
+  // GNU tar writes what seven octal digits cannot hold as a binary number, behind a mark.
+  const id = (at: number) => (bytes[at] === 0x80 ? Buffer.from(bytes).readUInt32BE(at + 4) : octal(at, 8));
   const isPosix = field(257, 6) === "ustar";
   const prefix = isPosix ? field(345, 155) : "";
   const name = field(0, 100);
@@ -101,6 +117,10 @@ function readHeader(bytes: Uint8Array): TarHeader {
     mode: octal(100, 8) & 0o7777,
     size: octal(124, 12),
     mtime: octal(136, 12),
+    uid: id(108),
+    gid: id(116),
+    uname: field(265, 32),
+    gname: field(297, 32),
     type: field(156, 1) || "0",
     link: field(157, 100),
   };
@@ -149,12 +169,18 @@ function listTar(bytes: Uint8Array): readonly ArchiveEntry[] | undefined {
         link: pax.get("linkpath") ?? over.link,
         size: number("size"),
         mtime: number("mtime"),
+        uid: number("uid"),
+        gid: number("gid"),
+        uname: pax.get("uname"),
+        gname: pax.get("gname"),
       };
     } else if (own.type !== "g") {
       const type = typeNames[own.type];
       if (type === undefined) return undefined;
-      const entry = entryOf(over.name ?? own.name, type, own, over.link ?? own.link, body);
-      entries.push(type === "file" ? { ...entry, mtime: over.mtime ?? own.mtime } : entry);
+      const { name, link, mtime, uid, gid, uname, gname } = { ...own, ...compact(over) };
+      const entry = entryOf(name, type, own, link, body);
+      const ofFile = { mtime, owner: { name: uname, id: uid }, group: { name: gname, id: gid } };
+      entries.push(type === "file" ? { ...entry, ...ofFile } : entry);
       over = {};
     }
   }
