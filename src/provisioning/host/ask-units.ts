@@ -25,6 +25,7 @@ case $said in *stop*|*'not '*run*|*'is dead'*|*'dead but'*|*'could not access pi
  * image that is being made. UA prints `also NAME` for a unit that is enabled through others (`Also=`, a template's
  * instances), if those are. It asks only where one may be, which after UT is not known. UE prints `enabled NAME` or
  * `disabled NAME` by the links on disk: `show` tells what systemd remembers, also after a link was made or removed.
+ * UL calls it for the units of which that is wanted.
  */
 const functions = `${initStatusSh}
 R() { m rc; for u do for f in /etc/rc[2345S].d/S[0-9][0-9]"\${u%.service}" /etc/runlevels/default/"\${u%.service}"; do
@@ -44,14 +45,19 @@ UA() { case $shown in *UnitFileState=indirect*) for u do
 case $(systemctl is-enabled -l -- "$u" 2>/dev/null) in indirect*/etc/*) printf 'also %s\\n' "$u";; esac; done;; esac; }
 UE() { for u do links=$(systemctl is-enabled -- "$u" 2>/dev/null)
 case $links in enabled|disabled) printf '%s %s\\n' "$links" "$u";; esac; done; }
-U() { if [ -d /run/systemd/system ]; then m systemd; US "$@"; F "$@"; UA "$@"; UE "$@"
+U() { if [ -d /run/systemd/system ]; then m systemd; US "$@"; F "$@"; UA "$@"; UL
 else m sysv; for u do i=/etc/init.d/"\${u%.service}"; [ -x "$i" ] || continue
 IS "\${u%.service}" "$i"; printf '%s %s\\n' "$?" "$u"; done
 m unbooted; for u do [ -x /etc/init.d/"\${u%.service}" ] || { UT "$u"; echo; }; done; fi; R "$@"; }
 `.trim();
 
+const namesOf = (questions: readonly UnitQuestion[]): string[] => [
+  ...new Set(questions.map(({ name }) => name)),
+];
+
 export function unitScript(questions: readonly UnitQuestion[]): string {
-  return `${functions}\nU ${shellWords([...new Set(questions.map(({ name }) => name))])}`;
+  const linked = namesOf(questions.filter(({ wantLinks }) => wantLinks));
+  return `${functions}\nUL() { UE ${shellWords(linked)}; }\nU ${shellWords(namesOf(questions))}`;
 }
 
 export function readUnits(
@@ -61,7 +67,7 @@ export function readUnits(
   const started = new Set(decodeHostText(sections.get("rc") ?? Buffer.alloc(0)).split("\n"));
   const systemd = sections.get("systemd");
   if (systemd !== undefined) {
-    const names = [...new Set(questions.map(({ name }) => name))];
+    const names = namesOf(questions);
     const blocks = blocksOf(decodeHostText(systemd));
     const onDisk = new Set(decodeHostText(sections.get("files") ?? Buffer.alloc(0)).split("\n"));
     return ({ name }) => {

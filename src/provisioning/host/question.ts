@@ -19,7 +19,12 @@ export type Question =
       /** Also ask the package lists for the newest version: slow (apt-cache policy takes 0.3 s). */
       readonly wantCandidate?: boolean;
     }
-  | { readonly of: "unit"; readonly name: string }
+  | {
+      readonly of: "unit";
+      readonly name: string;
+      /** Whether it is enabled goes by the links on disk, not by what systemd remembers: a process more. */
+      readonly wantLinks?: true;
+    }
   | { readonly of: "user" | "group"; readonly name: string }
   /** Anything else a module must know: runs with stdin from /dev/null and must not change the host. */
   | {

@@ -1,5 +1,6 @@
 /** What service, systemd and sysvinit share: from "this unit shall run" to systemctl or service. */
 import { compact } from "../../base/compact.ts";
+import type { UnitQuestion } from "../host/ask-units.ts";
 import type { ScriptQuestion, UnitAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import type { ModuleResult, Plan } from "./module.ts";
@@ -33,6 +34,12 @@ export interface ServiceGoal {
 /** Only `systemctl enable` takes the path of a unit's file: to every other verb a path means a mount point. */
 export const unitName = (name: string): string =>
   /^\/(?:.*\/)?([^/]+\.(?:service|socket|timer|target|path|mount|automount|slice))$/.exec(name)?.[1] ?? name;
+
+export const unitQuestion = (name: string, enabled: boolean | undefined): UnitQuestion => ({
+  of: "unit",
+  name: unitName(name),
+  ...(enabled !== undefined && { wantLinks: true }),
+});
 
 const running = new Set<UnitAnswer["active"]>(["active", "activating", "reloading"]);
 const isRunning = ({ active }: UnitAnswer): boolean => running.has(active);

@@ -3,7 +3,13 @@ import { namedLines } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
-import { patternQuestion, planService, serviceResult, states, unitName } from "../module-kit/service-plan.ts";
+import {
+  patternQuestion,
+  planService,
+  serviceResult,
+  states,
+  unitQuestion,
+} from "../module-kit/service-plan.ts";
 import { argumentsBehind, handOn } from "./parts/hand-on.ts";
 import { offlineSh, offlineWarning } from "./parts/in-chroot.ts";
 import systemd from "./systemd.ts";
@@ -40,7 +46,7 @@ const plain = defineModule({
   example: "",
   reads: "host",
   ask: (args, { facts }) => ({
-    unit: { of: "unit", name: unitName(args.name) },
+    unit: unitQuestion(args.name, args.enabled),
     process: args.pattern === undefined ? undefined : patternQuestion(args.pattern),
     place:
       args.state === undefined || facts.base.serviceManager === "systemd"

@@ -15,6 +15,7 @@ import {
   serviceResult,
   states,
   unitName,
+  unitQuestion,
 } from "../module-kit/service-plan.ts";
 import { offlineSh, offlineWarning } from "./parts/in-chroot.ts";
 
@@ -58,10 +59,9 @@ const isBooted = ({ facts }: ModuleContext): boolean => facts.base.serviceManage
 const needsDaemon = (args: SystemdArgs): boolean =>
   args.state !== undefined || args.daemon_reload || args.daemon_reexec;
 
-function askUnit({ name, scope }: SystemdArgs, context: ModuleContext) {
+function askUnit({ name, scope, enabled }: SystemdArgs, context: ModuleContext) {
   if (name === undefined) return {};
-  if (scope === "system" && isBooted(context))
-    return { unit: { of: "unit", name: unitName(name) } } satisfies Asking;
+  if (scope === "system" && isBooted(context)) return { unit: unitQuestion(name, enabled) } satisfies Asking;
   return { scoped: { of: "script", sh: scopedSh, args: [scope, unitName(name)] } } satisfies Asking;
 }
 

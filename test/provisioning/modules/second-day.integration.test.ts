@@ -1,8 +1,10 @@
 /** A task was done once, and since then something has changed beneath it. */
+
 import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { readUnits, unitScript } from "../../../src/provisioning/host/ask-units.ts";
 import { sectionPrologue, splitSections } from "../../../src/provisioning/host/sections.ts";
+import { unitQuestion } from "../../../src/provisioning/module-kit/service-plan.ts";
 import { listPackagesSh } from "../../../src/provisioning/modules/parts/list-packages.ts";
 import { because } from "../../support/because.ts";
 import { madeUpHost } from "../../support/made-up-host.ts";
@@ -49,7 +51,7 @@ test.each([
 ])("a unit that systemd remembers as %s, and whose links say %s, is %s", (remembered, linked, wanted) => {
   const systemctl = `case $1 in show) printf '%s\\n' Id=a.service LoadState=loaded UnitFileState=${remembered};; *) echo ${linked};; esac`;
   const host = madeUpHost({ files: { "run/systemd/system/": "" }, programs: { systemctl } });
-  const question = { of: "unit", name: "a" } as const;
+  const question = unitQuestion("a", true);
   const { stdout } = host.ask({ sh: sectionPrologue("mark") + unitScript([question]) });
   expect(readUnits(splitSections(Buffer.from(stdout), "mark"), [question])(question).enabled).toBe(wanted);
 });
