@@ -1,6 +1,7 @@
 /** What a play sees before a host is looked at: -e, its own variables, those of its roles, and the inventory's groups. */
-import { isErrorOf } from "../../../base/errors.ts";
+
 import type { Play } from "../../playbook/model.ts";
+import type { SourceNode } from "../../source/node.ts";
 import { LayeredScope, layerOf } from "../../vars/precedence.ts";
 import type { Variable } from "../../vars/variable.ts";
 import { importedRolesOf } from "../state/imported-role-vars.ts";
@@ -12,6 +13,7 @@ import { readFirstVarsFile } from "./read-vars-files.ts";
 import { renderWithoutHost } from "./render-without-host.ts";
 import { TaskVariables } from "./task-variables.ts";
 import { contextOfPlay } from "./variable-layers.ts";
+import { whereDefined } from "./where-defined.ts";
 
 export interface PlayWithoutHost {
   readonly run: RunState;
@@ -72,16 +74,10 @@ function varsFilesOf(seeing: PlayWithoutHost): readonly ReadonlyMap<string, Vari
   const known = keptFiles.get(seeing);
   if (known !== undefined) return known;
   const { run, play } = seeing;
-  const files = play.varsFiles.flatMap((node) => {
-    try {
-      const names = [renderWithoutHost(run, play, node)].flat().map(String);
-      return [readFirstVarsFile(seeing, names, node.span)];
-    } catch (error) {
-      // Only a host knows the file's name: as in Ansible, the play as a whole does without that file.
-      if (isErrorOf(error, "undefined-variable")) return [];
-      throw error;
-    }
-  });
+  const read = (node: SourceNode) =>
+    readFirstVarsFile(seeing, [renderWithoutHost(run, play, node)].flat().map(String), node.span);
+  // Where only a host knows a file's name, the play as a whole does without that file, as in Ansible.
+  const files = play.varsFiles.flatMap((node) => whereDefined(() => [read(node)]) ?? []);
   keptFiles.set(seeing, files.reverse());
   return files;
 }
