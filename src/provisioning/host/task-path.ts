@@ -6,6 +6,7 @@
  */
 import { shellQuote } from "../../base/shell-quote.ts";
 import type { RunStep } from "./step.ts";
+import { tellJobSh } from "./working-folder.ts";
 
 export const givePathSh = (path: string): string =>
   `_P=${shellQuote(path)}; export _T=${shellQuote(path === "" ? "" : `${path}:`)}\n`;
@@ -26,7 +27,11 @@ const programsOfModules: ReadonlySet<string> = new Set(
   usermod`.split(/\s+/),
 );
 
-const pathsSh = { itself: `${taskPathSh}; `, first: `${modulePathSh}; unset _T; `, within: "export _P; " };
+const pathsSh = {
+  itself: `${taskPathSh}; `,
+  first: `${modulePathSh}; unset _T; `,
+  within: `export _P; ${tellJobSh}; `,
+};
 
 /** What stands right before the program of a step. */
 export function stepPathSh({ taskPath, argv: [program = ""] }: RunStep): string {

@@ -6,12 +6,19 @@
 import { cleanUpSh } from "./clean-up.ts";
 
 /**
- * For a shell's start. _X makes that folder, in his home if he has one: tools read the settings of all folders above
+ * _X makes that folder, in his home if he has one: tools read the settings of all folders above
  * them, and anybody can put some into /tmp. _Y runs a program and stays to clear up.
  */
-export const leaveClosedFolderSh = `_W=; [ -x "$PWD" ] || { cd /; _W=_Y; _Y() { (exec "$@"); exit; }
+const ownFoldersSh = `_W=_Y; _Y() { (exec "$@"); exit; }
 _X() { _D=$({ [ -O "$HOME" ] && mktemp -d "$HOME/.provision-XXXXXX" || mktemp -d; } 2>/dev/null) || return 0
-_E=$PATH; ${cleanUpSh('cd /; PATH=$_E; rm -rf -- "$_D" 2>/dev/null')}; cd -- "$_D"; }; }`;
+_E=$PATH; ${cleanUpSh('cd /; PATH=$_E; rm -rf -- "$_D" 2>/dev/null')}; cd -- "$_D"; }`;
+
+/** For a shell's start. */
+export const leaveClosedFolderSh = `_W=; [ -x "$PWD" ] || { cd /; ${ownFoldersSh}; }`;
+
+/** A job of `async` has a shell of its own, and is told by its environment that the first one has left. */
+export const tellJobSh = `\${_W:+export _W}`;
+export const asToldSh = `[ -z "$_W" ] || { unset _W; ${ownFoldersSh}; }`;
 
 /** Before a command gets its PATH. */
 export const enterOwnFolderSh = `\${_W:+_X}; `;

@@ -3,6 +3,7 @@
  * and notes in the folder where it is started: pid, stdout, stderr and, last of all, rc, an exit code or "late".
  */
 import { shellQuote } from "../../base/shell-quote.ts";
+import { asToldSh } from "../host/working-folder.ts";
 
 /** Ansible's `poll` where a task gives none. */
 export const usualPollSeconds = 15;
@@ -28,7 +29,7 @@ command -v setsid >/dev/null && group=-$group; kill -TERM $group || return
 for t in 1 2 3 4 5; do kill -0 $group || return; sleep 0.1; done; kill -KILL $group; }`;
 
 /** $1 folder, $2 umask and $3 PATH of the job, whose script comes on descriptor 4, as it may hold secrets. */
-const beginSh = `echo $$ >group && [ ! -e stopped ] || exit; cd -- "$1" 2>/dev/null || cd /; umask "$2"; _P=$3; set --; eval "exec 4<&-; $(cat <&4)"`;
+const beginSh = `echo $$ >group && [ ! -e stopped ] || exit; cd -- "$1" 2>/dev/null || cd /; ${asToldSh}; umask "$2"; _P=$3; set --; eval "exec 4<&-; $(cat <&4)"`;
 
 /**
  * $1 the seconds after which the job is ended, $2 those after which it is late though it goes on (or empty), then what

@@ -4,6 +4,7 @@
  * sent again: it then waits for the same step.
  */
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
+import { tellJobSh } from "../host/working-folder.ts";
 import { enterSh, jobsSh, makeJobsSh } from "./async-job.ts";
 import { keeperSh, stopSh } from "./job-keeper.ts";
 
@@ -37,7 +38,7 @@ reach "$jobs/." use; umask 077; [ -n "$5" ] || [ -d "./$2" ] || mkdir "./$2" || 
 boot=$(cat /proc/sys/kernel/random/boot_id 2>/dev/null); [ -n "$5" ] || echo "at $boot" >boot || exit
 if [ ! -d "$3" ] && [ "$(cat boot)" = "at $boot" ] && mkdir "$3"; then
   if [ ! -d /proc/self/cwd ] || ! command -v setsid >/dev/null; then umask "$mask"; cd -- "$from"; set --; eval "$_script"; exit; fi
-  cd "./$3" || exit
+  cd "./$3" || exit; ${tellJobSh}
   { printf %s "$_script" 3<&- | setsid sh -c ${shellQuote(keeperSh)} sh "$4" "$8" "$from" "$mask" "$_P" 4<&0 <&3 3<&-; } 3<&0 >/dev/null 2>&1
 else cd "./$3" 2>/dev/null || unknown; fi
 while [ ! -f rc ] && lives; do sleep 0.2 2>/dev/null || sleep 1; done

@@ -5,6 +5,8 @@ import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { compileStep } from "../../../src/provisioning/host/compile-step.ts";
 import { leaveClosedFolderSh } from "../../../src/provisioning/host/working-folder.ts";
+import { startJob } from "../../../src/provisioning/module-kit/async-job.ts";
+import { lastingStepSh } from "../../../src/provisioning/module-kit/lasting-step.ts";
 import { because } from "../../support/because.ts";
 
 const user = 6001;
@@ -20,7 +22,7 @@ describe
   .skipIf(because(process.getuid?.() === 0 ? undefined : "only root can become another user"))
   .each(["dash", "bash", "busybox sh"])("under %s", (shell) => {
   /** The folder that a command has written into. */
-  function writtenInto(cwd: string, HOME: string, clock = false): string {
+  function writtenInto(cwd: string, HOME: string, clock = false, asJob = (script: string) => script): string {
     const argv = ["/bin/sh", "-c", ': >file; echo "in $PWD"; exit 7'];
     const { script } = compileStep({
       do: "run",
@@ -31,7 +33,7 @@ describe
       clock,
     });
     const [program = "", ...words] = shell.split(" ");
-    const sh = `${leaveClosedFolderSh}\n_P=/nowhere; (${script})`;
+    const sh = `${leaveClosedFolderSh}\n_P=/nowhere; (${asJob(script)})`;
     const env = { HOME, PATH: "/usr/bin:/bin" };
     const ran = spawnSync(program, [...words, "-c", sh], {
       cwd,
@@ -47,6 +49,24 @@ describe
   test.each([false, true])("a command leaves a closed folder for one in its home that goes (%s)", (clock) => {
     const home = homeOf(user);
     const folder = writtenInto(homeOf(0), home, clock);
+    expect([dirname(folder), existsSync(folder)]).toEqual([home, false]);
+  });
+
+  test("so does a job that is waited for", () => {
+    const home = homeOf(user);
+    const steps = { folder: "~/jobs", name: "j", seconds: 20, lateSeconds: 20 };
+    const asJob = (script: string) => lastingStepSh(steps, { script, number: 0, wasSent: false });
+    const folder = writtenInto(homeOf(0), home, false, asJob);
+    expect([dirname(folder), existsSync(folder)]).toEqual([home, false]);
+  });
+
+  test("and one that is not", () => {
+    const home = homeOf(user);
+    const folder = writtenInto(homeOf(0), home, false, (script) => {
+      const step = startJob({ folder: "~/jobs", jobId: "j", script, timeoutSeconds: 20, stdin: undefined });
+      const start = step.do === "run" ? compileStep(step).script : "";
+      return `job=$(${start}) && cd "$job" || exit; until [ -f rc ]; do sleep .05; done; cat stdout; exit "$(cat rc)"`;
+    });
     expect([dirname(folder), existsSync(folder)]).toEqual([home, false]);
   });
 
