@@ -9,7 +9,13 @@ import { comparison, truth } from "./compare.ts";
 import { followed, type Operand } from "./follow-seals.ts";
 import { followSecrets } from "./follow-secrets.ts";
 import type { Frame } from "./frame.ts";
-import { askedForClassName, isTypeName, tellingMethods, withOneNameOfText } from "./kind-questions.ts";
+import {
+  askedForClassName,
+  comparesMethod,
+  isTypeName,
+  tellingMethods,
+  withOneNameOfText,
+} from "./kind-questions.ts";
 import { limitText } from "./limit-size.ts";
 import { type Locals, own, ownCopy, type TextPosition } from "./locals.ts";
 import { attributeOf, itemOf, iterate, sliceOf } from "./members.ts";
@@ -244,7 +250,8 @@ function evaluateCompare(node: Extract<Expression, { type: "compare" }>, evaluat
     )
       throw unquoted(right);
     evaluation.position.at = node.at;
-    if (!comparison(operator, left, right)) return false;
+    const isOfMethod = comparesMethod(left, operator, right, evaluation.runtime);
+    if (isOfMethod ? operator === "==" : !comparison(operator, left, right)) return false;
     left = right;
   }
   return true;

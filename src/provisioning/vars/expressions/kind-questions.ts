@@ -1,6 +1,8 @@
 /** Ways in which playbooks ask what kind a value is, by what Python's objects have and ours do not. */
 import type { Expression } from "./ast.ts";
-import { isList, isMapping, type Value } from "./value.ts";
+import { hasMethod } from "./methods.ts";
+import type { Runtime } from "./runtime.ts";
+import { isList, isMapping, Undefined, type Value } from "./value.ts";
 
 /** `x.__class__.__name__`, as playbooks that are older than type_debug ask: the `x`. There is no class itself. */
 export function askedForClassName(node: Expression): Expression | undefined {
@@ -33,3 +35,13 @@ export const tellingMethods: ReadonlyMap<string, (value: Value) => boolean> = ne
     (value) => typeof value === "string",
   ]),
 ]);
+
+/** `r.stdout.find != -1`, `lines.count == 0`: Python compares the method itself, which equals no data. */
+export function comparesMethod(left: Value, operator: string, right: Value, { context }: Runtime): boolean {
+  if (operator !== "==" && operator !== "!=") return false;
+  if (!(left instanceof Undefined) || right instanceof Undefined || left.cause !== undefined) return false;
+  if (!hasMethod(left.owner, left.name)) return false;
+  const always = `".${left.name} ${operator} …" is always ${operator === "!="}`;
+  context.warn?.(`${always}: it is a method, so write .${left.name}(…)`, undefined);
+  return true;
+}

@@ -55,6 +55,10 @@ export function callMethod(object: Value, call: Invocation): Value {
   return found;
 }
 
+/** `owner` is the name of a Python type. Mappings do not count: who writes `x.update` of one means a key. */
+export const hasMethod = (owner: string | undefined, name: string): boolean =>
+  Object.hasOwn(owner === "str" ? textMethods : owner === "list" ? listMethods : {}, name);
+
 type TextMethod = (text: string, call: Invocation) => Value;
 const simple =
   (work: (text: string) => Value): TextMethod =>
