@@ -16,6 +16,8 @@ const refused = {
   "name in a command": new RegExp(String.raw`${forShell}|\$.|\\$`, "u"),
 };
 
+export const isPlainAddress = (name: string): boolean => !refused.address.test(name);
+
 export function checkName(kind: keyof typeof refused, value: string | undefined, host: string): void {
   const found = refused[kind].exec(value ?? "")?.[0];
   if (found === undefined) return;

@@ -16,6 +16,7 @@ import type { ConnectionDefaults } from "../api/run-request.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { RunState } from "../state/run-state.ts";
 import { environmentsOf, keyword } from "../state/statement-context.ts";
+import { nameInVariables } from "./name-in-variables.ts";
 
 const origin = { layer: "how the host is reached" };
 export const isImplied = (variable: Variable): boolean => variable.origin.layer === origin.layer;
@@ -106,7 +107,11 @@ export function impliedVariables({ play, host, around, task }: HostPoint, writte
     if (spelt !== undefined) return spelt;
     const name = older[given] ?? given;
     const isController = isImplicitLocalhost(host.name, run.inventory);
-    if (name === "ansible_host") return dataVariable(isController ? "127.0.0.1" : host.name, origin.layer);
+    if (name === "ansible_host")
+      return dataVariable(
+        isController ? "127.0.0.1" : nameInVariables(host.name, run.inventory),
+        origin.layer,
+      );
     if (name === "ansible_timeout")
       return dataVariable((run.request.connection.timeoutMs ?? 10_000) / 1000, origin.layer);
     if (name === "ansible_private_key_file")

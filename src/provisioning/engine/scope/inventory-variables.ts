@@ -2,12 +2,14 @@
  * Variables of a host from the inventory and its vars files. They are merged once for each inventory and playbook
  * folder, and again when a role brings another source of variables.
  */
+
 import { HostLayers } from "../../inventory/host-layers.ts";
 import type { Inventory, InventoryHost } from "../../inventory/inventory.ts";
 import { hostNamed, isImplicitLocalhost } from "../../inventory/match-pattern.ts";
 import type { Variable } from "../../vars/variable.ts";
 import type { RunState } from "../state/run-state.ts";
 import { localhostPython } from "./default-connection-variables.ts";
+import { nameInVariables } from "./name-in-variables.ts";
 
 interface Kept {
   readonly layers: HostLayers;
@@ -49,7 +51,7 @@ export function inventoryVariables(
  * would be that of the task's own host.
  */
 function ofUnlisted(name: string, layers: HostLayers, run: RunState): ReadonlyMap<string, Variable> {
-  const host: InventoryHost = { name, groups: [], vars: new Map() };
+  const host: InventoryHost = { name: nameInVariables(name, run.inventory), groups: [], vars: new Map() };
   const own = layers.ofHostAlone(host, true);
   const counts = (key: string) =>
     !/^ansible_(ssh_|paramiko_|docker_)?host$/.test(key) || own.some((vars) => vars.has(key));

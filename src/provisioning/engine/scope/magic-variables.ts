@@ -15,6 +15,7 @@ import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
 import { keyword, type RoleInUse, type StatementContext } from "../state/statement-context.ts";
 import { controllerPython } from "./default-connection-variables.ts";
+import { nameInVariables } from "./name-in-variables.ts";
 import { playTitle } from "./render-without-host.ts";
 import { searchPath } from "./search-path.ts";
 
@@ -117,8 +118,9 @@ type ListedHost = Pick<MagicRequest, "run" | "host">;
 
 /** Variables that tell how the inventory lists a host. */
 const ofListing: Readonly<Record<string, Make<ListedHost>>> = {
-  inventory_hostname: ({ host }) => host.name,
-  inventory_hostname_short: ({ host }) => /^\d+(?:\.\d+){3}$|^[^.]*/.exec(host.name)?.[0] ?? host.name,
+  inventory_hostname: ({ run, host }) => nameInVariables(host.name, run.inventory),
+  inventory_hostname_short: ({ run, host }) =>
+    /^\d+(?:\.\d+){3}$|^[^.]*/.exec(nameInVariables(host.name, run.inventory))?.[0],
   group_names: ({ run, host }) => {
     const listed = hostNamed(host.name, run.inventory);
     return listed === undefined ? [] : groupNamesOf(run.inventory, listed);
