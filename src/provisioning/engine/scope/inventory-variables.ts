@@ -46,6 +46,8 @@ export function inventoryVariables(
   return merged;
 }
 
+export const isAddress = (name: string): boolean => /^ansible_(?:ssh_|docker_|paramiko_)?host$/.test(name);
+
 /**
  * A delegate that no inventory lists has the user, key and jump host of `all`. Not its address: `"{{ private_ip }}"`
  * would be that of the task's own host.
@@ -53,8 +55,7 @@ export function inventoryVariables(
 function ofUnlisted(name: string, layers: HostLayers, run: RunState): ReadonlyMap<string, Variable> {
   const host: InventoryHost = { name: nameInVariables(name, run.inventory), groups: [], vars: new Map() };
   const own = layers.ofHostAlone(host, true);
-  const counts = (key: string) =>
-    !/^ansible_(ssh_|paramiko_|docker_)?host$/.test(key) || own.some((vars) => vars.has(key));
+  const counts = (key: string) => !isAddress(key) || own.some((vars) => vars.has(key));
   return new Map([...layers.merged(host, run.request.mergesMaps)].filter(([key]) => counts(key)));
 }
 

@@ -16,7 +16,7 @@ import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
 import type { RoleInUse } from "../state/statement-context.ts";
 import { impliedVariables, isImplied } from "./default-connection-variables.ts";
-import { inventoryVariables } from "./inventory-variables.ts";
+import { inventoryVariables, isAddress } from "./inventory-variables.ts";
 import { listingLayer, type MagicRequest, magicNames, magicVariable } from "./magic-variables.ts";
 import { MissingFacts } from "./missing-facts.ts";
 import { searchPath, varsFolders } from "./search-path.ts";
@@ -54,6 +54,7 @@ export function variablesOfTarget(point: HostPoint, seen: TaskVariables, target:
   if (target === point.host) return variables;
   const ofHost = variables.context.scope;
   const own = scopeOfDelegate(point, target);
+  const isListed = point.play.run.inventory.hosts.has(target.name);
   const names = () => own.names();
   const by = (scope: Scope) => new TaskVariables({ ...variables.context, scope });
   const lent = (name: string) => (name.startsWith(prefix) ? undefined : ofHost.lookup(name));
@@ -69,10 +70,12 @@ export function variablesOfTarget(point: HostPoint, seen: TaskVariables, target:
   const ofDelegate = (name: string, node: SourceNode): JsonValue | undefined => {
     if (isAddress(name)) return by(own).value(node);
     if (isInterpreter(name) || !name.startsWith(prefix)) return undefined;
-    const alone = whereDefined(() => by(own).value(node));
-    const isListed = point.play.run.inventory.hosts.has(target.name);
-    if (!isOfLogin(name) || (isListed && alone !== undefined)) return alone;
-    return byNameOfHost(variables, own, node) ?? alone;
+    const byOwnName = () => whereDefined(() => by(own).value(node));
+    if (!isOfLogin(name)) return byOwnName();
+    const byHost = () => byNameOfHost(variables, own, node) ?? undefined;
+    const [first, second] = isListed ? [byOwnName, byHost] : [byHost, byOwnName];
+    const value = first();
+    return value === undefined ? second() : value;
   };
   const lookup = (name: string): Variable | undefined => {
     const found = own.lookup(name) ?? unsaid(name);
@@ -85,7 +88,6 @@ export function variablesOfTarget(point: HostPoint, seen: TaskVariables, target:
 
 /** Ansible renders these with the variables of the task's own host. */
 const isInterpreter = (name: string): boolean => /^ansible_.+_interpreter$/.test(name);
-const isAddress = (name: string): boolean => /^ansible_(?:ssh_|docker_|paramiko_)?host$/.test(name);
 const isOfLogin = (name: string): boolean => /_(?:user|pass|password|private_key_file|port)$/.test(name);
 
 /**
