@@ -207,13 +207,36 @@ async function readFolder(
   const read = (await namesIn(folder)).filter((name) => !isIgnored(name, options));
   if (read.length === 0 && depth === 0)
     options.warn?.(`"${folder}" holds no inventory: it names no host`, undefined);
+  const isForTasks =
+    depth > 0 &&
+    folder
+      .split("/")
+      .slice(-depth)
+      .some((name) => foldersOfTasks.has(name));
   for (const name of read) {
     const path = join(folder, name);
     const kind = kindOf(path);
     if (kind === "folder") await readFolder(path, builder, options, depth + 1);
+    else if (kind === "file" && isForTasks && !(await isInventory(path, options)))
+      options.warn?.(`"${path}" is passed over: if it is an inventory, name it with -i`, undefined);
     else if (kind === "file")
       await readSource(path, builder, options).catch((error) => refuseAsStray(error, name));
     else throw inventoryError(path, undefined, "it is a link that leads nowhere");
+  }
+}
+
+/** Where tasks find the certificates and settings of a stage: `{{ inventory_dir }}/files`. */
+const foldersOfTasks = new Set(["files", "templates"]);
+
+/** Tried aside, or the lines of a key would stay as hosts. A program there is meant for the hosts, and is not run. */
+async function isInventory(file: string, { decrypt }: LoadInventoryOptions): Promise<boolean> {
+  const aside = new InventoryBuilder();
+  try {
+    await readSource(file, aside, { decrypt, filesOnly: true });
+    return aside.sources.length > 0;
+  } catch (error) {
+    if (error instanceof ProvisionError) return false;
+    throw error;
   }
 }
 

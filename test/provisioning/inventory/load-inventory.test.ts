@@ -131,7 +131,7 @@ describe("an inventory", () => {
   });
 
   test("in a folder may be a stray file, and the fix says how to pass it over", async () => {
-    await expect(loadInventory([filesIn({ "files/motd": "Welcome to it" })])).rejects.toMatchObject({
+    await expect(loadInventory([filesIn({ "more/motd": "Welcome to it" })])).rejects.toMatchObject({
       fix: expect.stringMatching(/^one host a line.*ignore_patterns = \^motd\$/),
     });
   });
@@ -427,6 +427,20 @@ describe("what is read", () => {
     source = ".",
     options: Parameters<typeof loadInventory>[1] = {},
   ) => [...(await loadInventory([source], { cwd: folderWith(files), ...options })).hosts.keys()];
+
+  test("of a folder is nothing of what lies in files/ and templates/ for tasks", async () => {
+    const files = {
+      hosts: "a",
+      "files/servers": "b",
+      "files/tls/key.pem": "-----BEGIN KEY-----\nsecret\n",
+      "files/start.sh": "#!/bin/sh\nexit 1",
+      "templates/motd.j2": "hello\nto {{ you }}",
+    };
+    const warnings: string[] = [];
+    expect(await hostsOf(files, ".", { warn: (text) => warnings.push(text) })).toEqual(["b", "a"]);
+    expect(warnings).toHaveLength(3);
+    await expect(hostsOf({ hosts: "a", "more/motd.j2": "to {{ you }}" })).rejects.toThrow("motd.j2");
+  });
 
   test("of a folder is all but backups, documents and variables, in the order of bytes", async () => {
     const endings = ".pyc .pyo .swp .bak ~ .rpm .md .txt .rst .orig .ini .cfg .retry".split(" ");
