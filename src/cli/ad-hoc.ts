@@ -40,8 +40,8 @@ export async function runAdHoc(
   // A playbook may name what this inventory lacks; who types a pattern means hosts.
   matchPattern(pattern, prepared.inventory, { cwd: io.cwd });
   if (options.has("list-hosts")) {
-    const { listRun } = await import("./list-run.ts");
-    return listRun(prepared, ["list-hosts"], io);
+    const { listHosts } = await import("./list-run.ts");
+    return listHosts(prepared, io);
   }
   const { runReported } = await import("./report-run.ts");
   return (await runReported({ prepared, options, io, showsOutputs: true })).exitCode;

@@ -26,6 +26,13 @@ export async function listRun(prepared: Prepared, wanted: readonly Listing[], io
   return exitCodes.fine;
 }
 
+/** Of a command without a playbook. Scripts take all lines but the first for hosts. */
+export function listHosts({ request }: Prepared, io: CliIo): number {
+  const hosts = listPlays(request).flatMap(({ plays }) => plays.flatMap((play) => play.hosts));
+  io.stdout(`  hosts (${hosts.length}):\n${hosts.map((host) => `    ${host}\n`).join("")}`);
+  return exitCodes.fine;
+}
+
 /** From here where it lies below, otherwise its whole path. */
 const asTyped = (file: string, cwd: string): string => {
   const near = relative(cwd, file);

@@ -217,7 +217,7 @@ describe("what is said", () => {
     const line = await provision("task", "a,b", "-i", "hosts.ini", "-o", "-m", "debug", "-a", "msg=hi");
     expect(line.out.split("\n").filter((text) => /^[ab] {2}ok/.test(text))).toHaveLength(2);
     const hosts = await provision("task", "web", "-i", "hosts.ini", "--list-hosts");
-    expect(hosts.out).toContain("hosts (2):");
+    expect(hosts.out).toBe("  hosts (2):\n    a\n    b\n");
   });
 
   test.each(["inventory_hostname", "hostvars[inventory_hostname]"])(
