@@ -71,6 +71,11 @@ test.each<[string, Taken | undefined, string]>([
     "Destination directory /a does not exist",
   ],
   ["", taken({ touches: ["/c/d"] }, { obstacle: "no folder" }), "Destination directory /c does not exist"],
+  [
+    "this user cannot write in /a: Permission denied",
+    taken({ do: "write", path: "/a/b" }, {}),
+    "Destination /a not writable: Permission denied",
+  ],
   ["E: Unable to locate package nope", undefined, "No package matching 'nope' is available"],
   ["chown: invalid user: 'eve'", undefined, "chown failed: failed to look up user eve"],
   ["chown: invalid user: 'eve:ops'", undefined, "chown failed: failed to look up user eve"],

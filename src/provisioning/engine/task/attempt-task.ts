@@ -212,7 +212,10 @@ async function runOnMachine(
     args: prepared.args,
     context: {
       ...context,
-      registers: work.task.register !== undefined && !isDetached,
+      // A rescue reads the result of a failed command, with its times.
+      registers:
+        (work.task.register !== undefined || (work.around.rescuable && module.alwaysActs === true)) &&
+        !isDetached,
       call: context.call && { ...context.call, isJob: isDetached, isAsync: job !== undefined },
     },
     // Without changed_when a step is a change, whose handler would be missed: that is an error before it is taken.

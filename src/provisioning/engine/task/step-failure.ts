@@ -149,6 +149,8 @@ function wordsOfProgram(
 function wordsOfTool(stderr: string, argv: readonly string[] = []): string | undefined {
   if (/^E: Packages were downgraded/m.test(stderr) && argv.at(-1)?.endsWith(".deb"))
     return "A later version is already installed";
+  const closed = /^this user cannot write in (.*): Permission denied$/m.exec(stderr)?.[1];
+  if (closed !== undefined) return `Destination ${closed} not writable: Permission denied`;
   const unknown = /^E: Unable to locate package (\S+)$/m.exec(stderr)?.[1];
   if (unknown !== undefined) return `No package matching '${unknown}' is available`;
   const [, kind, who] = /invalid (user|group): [‘']([^’']*)[’']/.exec(stderr) ?? [];
