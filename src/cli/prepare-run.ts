@@ -41,6 +41,7 @@ import { resolveFailed } from "./failed-hosts.ts";
 import { beginsOnController, usualInventory } from "./inventory-source.ts";
 import { answeredByPipe, type CliIo, warnOn } from "./io.ts";
 import { loggingErrors } from "./logging-errors.ts";
+import { optionsForPlugins } from "./options-for-plugins.ts";
 import { isOfCommand, isOwnRole, ownPlays } from "./own-role.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 import { refusePlanted, refusePlantedBeside } from "./refuse-planted.ts";
@@ -153,7 +154,18 @@ async function loadRun(
   const foreign = new ForeignModules(places);
   let hereCounts = folders.includes(io.cwd) || isOwnFolder(io.cwd);
   const counts = (folder: string): boolean => hereCounts || folder !== io.cwd;
-  const plugins = pluginsWhere(new PythonPlugins(places, foreign.usedRoles, vaults.passwords, warn), counts);
+  const chosen = {
+    check: fields.check ?? options.has("check"),
+    diff: fields.diff ?? (options.has("diff") || config.diff),
+    forks: options.number("forks", 1) ?? config.forks ?? limits.forks,
+    verbosity: config.verbosity + options.count("verbose"),
+  };
+  const commandLine = optionsForPlugins(options, inventory.sources, {
+    ...chosen,
+    tags: tagsOf(options, config),
+  });
+  const python = new PythonPlugins({ ...places, commandLine }, foreign.usedRoles, vaults.passwords, warn);
+  const plugins = pluginsWhere(python, counts);
   const loading: LoadOptions = {
     catalogue: { ...catalogue, foreign: modulesWhere(foreign, counts) },
     extraVars,
@@ -190,15 +202,10 @@ async function loadRun(
     inventory,
     extraVars,
     limit: limit.length === 0 ? undefined : limit,
-    check: fields.check ?? options.has("check"),
-    diff: fields.diff ?? (options.has("diff") || config.diff),
-    tags: {
-      only: [...new Set([...usualTags.tags, ...wordsOf(options, "tags")])],
-      skip: [...new Set([...usualTags.skipTags, ...wordsOf(options, "skip-tags")])],
-    },
+    ...chosen,
+    tags: tagsOf(options, usualTags),
     startAtTask: options.value("start-at-task") || undefined,
     confirmTask: options.has("step") ? confirmTask(io) : undefined,
-    forks: options.number("forks", 1) ?? config.forks ?? limits.forks,
     areForksUnsaid: !options.has("forks") && config.forks === undefined,
     forceHandlers: options.has("force-handlers") || config.forceHandlers,
     anyErrorsFatal: config.anyErrorsFatal,
@@ -232,7 +239,6 @@ async function loadRun(
       (options.has("flush-cache")
         ? flushedCache(config.factCache, { inventory, limit, cwd: io.cwd }, warn)
         : factCache(config.factCache, false, warn)),
-    verbosity: config.verbosity + options.count("verbose"),
     askAhead: !options.has("no-ask-ahead"),
     connection: connection ?? (await connectionOf(options, io, config)),
     prompt: io.canAsk ? (question, hidden) => io.prompt(question, { hidden }) : undefined,
@@ -349,6 +355,11 @@ export const rolePlaces = (
 });
 
 /** Comma lists of all occurrences. The empty word is a tag, as in Ansible: `--tags "$UNSET"` must not run everything. */
+const tagsOf = (options: ParsedOptions, usual: Pick<Prepared["config"], "tags" | "skipTags">) => ({
+  only: [...new Set([...usual.tags, ...wordsOf(options, "tags")])],
+  skip: [...new Set([...usual.skipTags, ...wordsOf(options, "skip-tags")])],
+});
+
 const wordsOf = (options: ParsedOptions, name: string): readonly string[] =>
   options.all(name).flatMap((text) => text.split(",").map((word) => word.trim()));
 

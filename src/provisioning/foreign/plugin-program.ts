@@ -16,6 +16,7 @@ export const pluginProgram = `
 ${kindsProgram}
 ${cachedFactsProgram}
 import collections, functools, getpass, itertools, operator, queue, re, signal, threading
+import ansible.context
 from ansible.inventory.group import Group
 from ansible.inventory.host import Host
 from ansible.template import Templar
@@ -383,7 +384,9 @@ class LoaderDisplay:
 
 # A run under nohup outlives its terminal, and this process ends with the run.
 signal.signal(signal.SIGHUP, signal.SIG_IGN)
-use_vault(hear(), lambda at: ask(asks='password', at=at)['value'])
+vault_ids, command_line = hear()
+ansible.context.CLIARGS = ansible.context.CLIArgs(command_line)
+use_vault(vault_ids, lambda at: ask(asks='password', at=at)['value'])
 loader.display = LoaderDisplay()
 while True:
     call = hear()

@@ -94,8 +94,13 @@ interface OwnNames {
 const isSameList = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every((each, at) => each === b[at]);
 
+interface Setting extends ForeignPlaces {
+  /** For `context.CLIARGS`. Its `-e` may hold secrets, so it goes over the pipe. */
+  readonly commandLine?: JsonObject;
+}
+
 export class PythonPlugins implements Plugins {
-  readonly #places: ForeignPlaces;
+  readonly #places: Setting;
   readonly #usedRoles: ReadonlySet<string>;
   readonly #secrets: readonly VaultSecret[];
   readonly #warn: Warn | undefined;
@@ -116,7 +121,7 @@ export class PythonPlugins implements Plugins {
 
   /** `usedRoles` grows while playbooks are read. */
   constructor(
-    places: ForeignPlaces,
+    places: Setting,
     usedRoles: ReadonlySet<string> = new Set(),
     secrets: readonly VaultSecret[] = [],
     warn?: Warn,
@@ -244,7 +249,7 @@ export class PythonPlugins implements Plugins {
       ANSIBLE_VARS_ENABLED: enabledVarsPlugins.join(","),
       PROVISION_PLACES_BEFORE: JSON.stringify(before),
     };
-    const firstLine = JSON.stringify(this.#secrets.map(({ id }) => id));
+    const firstLine = JSON.stringify([this.#secrets.map(({ id }) => id), this.#places.commandLine ?? {}]);
     const worker = new Worker(relay, {
       eval: true,
       workerData: { port: port2, signal, program, env, firstLine, python: this.#places.python },

@@ -83,8 +83,8 @@ test("one process answers all calls, and is given what it asks for", async () =>
 
 /** Answers with its environment, the vault ids and the question. */
 const telling = `#!/bin/sh
-read -r ids; read -r line
-echo "{\\"env\\": \\"$ANSIBLE_COLLECTIONS_PATH $ANSIBLE_VARS_ENABLED $ANSIBLE_FILTER_PLUGINS $ANSIBLE_TEST_PLUGINS $ANSIBLE_LOOKUP_PLUGINS $ANSIBLE_ACTION_PLUGINS $ANSIBLE_LIBRARY\\", \\"ids\\": $ids, \\"heard\\": $line}"
+read -r first; read -r line
+echo "{\\"env\\": \\"$ANSIBLE_COLLECTIONS_PATH $ANSIBLE_VARS_ENABLED $ANSIBLE_FILTER_PLUGINS $ANSIBLE_TEST_PLUGINS $ANSIBLE_LOOKUP_PLUGINS $ANSIBLE_ACTION_PLUGINS $ANSIBLE_LIBRARY\\", \\"first\\": $first, \\"heard\\": $line}"
 read -r line; printf 'Traceback\\nlast words\\n' >&2
 `;
 
@@ -119,7 +119,7 @@ test("the process is told where plugins lie, is started only where one may set v
   used.add(`${dir}/used`);
   expect(plugins.variables(wanted)).toEqual({
     env: `${dir}/play/collections/ansible_collections:/c  /f1:/f2 /t1:/t2 /l1:/l2 /a1:/a2 /m1:/m2`,
-    ids: ["prod"],
+    first: [["prod"], {}],
     heard: {
       kind: "vars",
       name: "host",
@@ -131,7 +131,7 @@ test("the process is told where plugins lie, is started only where one may set v
   });
   const ended = { problem: "the Python that calls plugins has ended: last words" };
   expect(plugins.variables(wanted)).toEqual(ended);
-  expect(plugins.variables(wanted)).toMatchObject({ ids: ["prod"] });
+  expect(plugins.variables(wanted)).toMatchObject({ first: [["prod"], {}] });
   for (const more of [{ enabledVarsPlugins: ["a", "b"] }, { varsPlugins: [`${dir}/used/vars_plugins`] }]) {
     const other = new PythonPlugins({ ...places, ...more });
     expect([other.variables(wanted), other.variables(wanted)]).toMatchObject([

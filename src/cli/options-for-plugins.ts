@@ -1,0 +1,34 @@
+/** The command line as plugins read it from `ansible.context.CLIARGS`. */
+import type { JsonObject } from "../base/json.ts";
+import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
+import type { ParsedOptions } from "./parse-options.ts";
+
+type Chosen = Pick<RunRequest, "check" | "diff" | "tags" | "forks" | "verbosity">;
+
+export const optionsForPlugins = (
+  options: ParsedOptions,
+  sources: readonly string[],
+  { check, diff, tags, forks, verbosity }: Chosen,
+): JsonObject => ({
+  args: options.rest,
+  inventory: sources,
+  subset: options.value("limit") ?? null,
+  extra_vars: options.all("extra-vars"),
+  tags: tags.only.length === 0 ? ["all"] : tags.only,
+  skip_tags: tags.skip,
+  start_at_task: options.value("start-at-task") ?? null,
+  check,
+  diff,
+  forks,
+  verbosity,
+  remote_user: options.value("user") ?? null,
+  private_key_file: options.value("private-key") ?? null,
+  connection: options.value("connection") ?? "ssh",
+  become: options.has("become"),
+  become_user: options.value("become-user") ?? null,
+  ask_pass: options.has("ask-pass"),
+  become_ask_pass: options.has("ask-become-pass"),
+  ask_vault_pass: options.has("ask-vault-pass"),
+  vault_ids: options.all("vault-id"),
+  vault_password_files: options.all("vault-password-file"),
+});
