@@ -354,12 +354,12 @@ export const rolePlaces = (
   collectionsPath: collections,
 });
 
-/** Comma lists of all occurrences. The empty word is a tag, as in Ansible: `--tags "$UNSET"` must not run everything. */
 const tagsOf = (options: ParsedOptions, usual: Pick<Prepared["config"], "tags" | "skipTags">) => ({
   only: [...new Set([...usual.tags, ...wordsOf(options, "tags")])],
   skip: [...new Set([...usual.skipTags, ...wordsOf(options, "skip-tags")])],
 });
 
+/** Comma lists of all occurrences. The empty word is a tag, as in Ansible: `--tags "$UNSET"` must not run everything. */
 const wordsOf = (options: ParsedOptions, name: string): readonly string[] =>
   options.all(name).flatMap((text) => text.split(",").map((word) => word.trim()));
 
