@@ -302,6 +302,8 @@ def answer(kind, name, args, options, variables, isBareMapping=False, templates=
     known = environment.filters if kind == 'filter' else environment.tests
     try: wants = getattr(known[name], 'jinja_pass_arg', None)
     except Exception: return {'unknown': True}
+    # Without an input it is only asked for.
+    if not args: return {'json': 'true'}
     if variables is None and getattr(wants, 'name', '') == 'context': return {'wants': 'variables'}
     return Watch().call(name, lambda: apply(kind, name, guarded(inert, args), {variable_name(k): guarded(inert, v) for k, v in options.items()}, variables))
 

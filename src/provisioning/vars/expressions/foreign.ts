@@ -40,6 +40,9 @@ export const argumentAt = (call: WrittenCall["node"], at: number | string): Expr
     ? call?.arguments.args[at]
     : call?.arguments.kwargs.find(({ name }) => name === at)?.value;
 
+export const hasForeign = (kind: "filter" | "test", name: string, runtime: Runtime): boolean =>
+  callForeign(kind, name, { args: [], kwargs: new Map() }, runtime) === true;
+
 /** Undefined if nobody has one of that name. */
 export function callForeign(
   kind: PluginKind,

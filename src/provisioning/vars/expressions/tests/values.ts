@@ -1,10 +1,12 @@
 /** Tests of values: types, comparisons, numbers, text, lists. */
+
 import { isVaultText } from "../../../source/readable-text.ts";
 import { binary } from "../arithmetic.ts";
 import { compare, contains, equals, truth } from "../compare.ts";
 import { DivisionByZero } from "../fault.ts";
 import { exec, regexOf } from "../filters/regex.ts";
 import { sealOfOperand } from "../follow-seals.ts";
+import { hasForeign } from "../foreign.ts";
 import { iterate } from "../members.ts";
 import { asText, flagOf, type Invocation, numberOf, parameters, type Test, textOf } from "../runtime.ts";
 import {
@@ -130,8 +132,9 @@ export const valueTests: Readonly<Record<string, Test>> = {
     asText(input) === asText(input).toLowerCase() && asText(input) !== asText(input).toUpperCase(),
   upper: (input) =>
     asText(input) === asText(input).toUpperCase() && asText(input) !== asText(input).toLowerCase(),
-  filter: (input, call) => call.runtime.hasFilter(asText(input)),
-  test: (input, call) => call.runtime.hasTest(asText(input)),
+  filter: (input, { runtime }) =>
+    runtime.hasFilter(asText(input)) || hasForeign("filter", asText(input), runtime),
+  test: (input, { runtime }) => runtime.hasTest(asText(input)) || hasForeign("test", asText(input), runtime),
   match: matching("match"),
   search: matching("search"),
   fullmatch: matching("fullmatch"),
