@@ -110,13 +110,16 @@ function plan(given: Given, state: State): Plan {
     steps.push(postgresqlStep(`${why} the role ${given.user}`, command, given, databaseOf(given)));
   const found = `SELECT 1 FROM pg_roles WHERE rolname = ${postgresqlText(given.user)}`;
   if (create !== undefined) run("make", { sh: unlessDone, words: [`${found};`], statements: [create.sql] });
-  if (rest.length > 0) run("change", { sh: "sql", statements: ["BEGIN", ...rest.map(forPsql), "COMMIT"] });
+  const changes = (...last: readonly string[]) => ["BEGIN", ...rest.map(forPsql), ...last, "COMMIT"];
+  // A role that fails to go may still be in use: it keeps its privileges.
+  const isAllOrNothing = isRemoved(given, state) && given.fail_on_user && rest.length > 0;
+  if (rest.length > 0 && !isAllOrNothing) run("change", { sh: "sql", statements: changes() });
   // psql exits with 3 when the server refuses.
   if (isRemoved(given, state))
     run("remove", {
       sh: unlessDone,
       words: [`SELECT 1 WHERE NOT EXISTS (${found});`],
-      statements: [roleRemoval(given)],
+      statements: isAllOrNothing ? changes(roleRemoval(given)) : [roleRemoval(given)],
       okCodes: given.fail_on_user ? [0] : [0, 3],
     });
   return { steps, diffs: [] };

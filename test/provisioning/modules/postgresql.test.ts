@@ -27,6 +27,24 @@ describe("postgresql_user", () => {
     (await tried("postgresql_user", { name: "u", ...args }, rows(...answer))).result?.queries;
   const setsPassword = ['ALTER USER "u" PASSWORD %(password)s'];
 
+  test.each([
+    [true, [/BEGIN;\nREVOKE .*\nDROP .*\nCOMMIT/]],
+    [false, [/REVOKE .*\nCOMMIT/, /^\nDROP /]],
+  ])(
+    "a role that cannot go keeps its privileges if the task fails for that: %s",
+    async (fail_on_user, sent) => {
+      const args = { name: "u", state: "absent", db: "d", priv: "CONNECT", fail_on_user };
+      const { runs } = await planned(
+        "postgresql_user",
+        args,
+        rows({ role, is_needed: true }, { rights: ["CONNECT"] }),
+      );
+      expect(runs.map(({ stdin }) => new TextDecoder().decode(stdin))).toEqual(
+        sent.map((sql) => expect.stringMatching(sql)),
+      );
+    },
+  );
+
   // printf pu | md5sum
   const hash = "md5534b9a3588bdd87bf7c3b9d650e43e46";
   test.each<[JsonObject, string, string[]]>([
