@@ -168,7 +168,7 @@ function read(
 function plan(given: KeyArgs, state: KeyState): Plan {
   const wanted = planKey(given, state);
   const id = idToSeek(given, state) ?? idOf(given);
-  const adds = given.state === "present" && wanted.steps.length > 0 && wanted.again !== true;
+  const adds = given.state === "present" && wanted.steps.length > 0;
   if (!adds || !state.hasGpg || id === "") return wanted;
   const judge: Step = {
     do: "run",
@@ -182,11 +182,11 @@ function plan(given: KeyArgs, state: KeyState): Plan {
 function planKey(given: KeyArgs, state: KeyState): Plan {
   if (state.distrust !== undefined) return refuse(state.distrust);
   if (given.state === "absent" && given.id !== undefined) return planAbsent(given, state, idOf(given));
-  if (given.id !== undefined && state.holders.length > 0 && planExpired(state, idOf(given)) === undefined)
+  if (given.id !== undefined && state.holders.length > 0 && expiredIn(state, idOf(given)).length === 0)
     return nothing;
   if ((given.data ?? given.file ?? given.url ?? given.keyserver) === undefined)
     return planOnlyId(given, state);
-  if (given.keyserver !== undefined) return planExpired(state, idOf(given)) ?? planKeyserver(given, state);
+  if (given.keyserver !== undefined) return planKeyserver(given, state);
   if (given.url !== undefined && state.fetched === undefined) return { ...nothing, again: true };
   if (state.fetched !== undefined && (state.fetched.failure !== undefined || state.fetched.status !== 200)) {
     const why = state.fetched.failure ?? `it answered ${state.fetched.status}`;
@@ -229,8 +229,8 @@ function planBytes(given: KeyArgs, bytes: Uint8Array, state: KeyState): Plan {
       `what was given is ${keyFingerprint(bytes) ?? "no key that can be read"}, not the key ${given.id}`,
       "if that is the key that you want, it is what id shall say",
     );
-  const renewal = planExpired(state, idOf(given) || keyFingerprint(bytes));
-  if (renewal !== undefined) return renewal;
+  const stale = expiredIn(state, idOf(given) || keyFingerprint(bytes));
+  if (stale.length > 0) return { steps: stale.map((file) => renewal(file, bytes)), diffs: [] };
   const current = isArmoured ? state.armoured : state.binary;
   // apt-key or a package may have put it into another file.
   if (given.id === undefined && given.keyring === undefined && !current.stat.exists) {
@@ -252,19 +252,12 @@ function planBytes(given: KeyArgs, bytes: Uint8Array, state: KeyState): Plan {
   });
 }
 
-/** Its makers prolong a key under the same fingerprint, and apt heeds the first that it finds: the old one goes before. */
-function planExpired({ expired }: KeyState, id: string | undefined): Plan | undefined {
-  const steps = expired
-    .filter(({ fingerprint }) => id !== undefined && fingerprint.endsWith(id))
-    .map(
-      ({ fingerprint, file }): Step => ({
-        do: "run",
-        why: `take the expired key out of ${file}`,
-        ...removal(file, fingerprint),
-      }),
-    );
-  return steps.length === 0 ? undefined : { steps, diffs: [], again: true };
-}
+/**
+ * Its makers prolong a key under the same fingerprint. It is renewed in each of these files: apt heeds the first that it
+ * finds, and a source may name any of them by signed-by.
+ */
+const expiredIn = ({ expired }: KeyState, id: string | undefined): readonly string[] =>
+  expired.filter(({ fingerprint }) => id !== undefined && fingerprint.endsWith(id)).map(({ file }) => file);
 
 /** A keyring may hold other keys too. apt passes over armour where the name does not end with .asc. */
 function keyringWith(
@@ -310,20 +303,31 @@ const homeSh = `${tempSh}
 h=$(temp -d) || exit 1; ${cleanUpSh('rm -rf -- "$h"')}; chmod 700 "$h"; GNUPGHOME=$h; export GNUPGHOME`;
 /** gpg imports no keybox, and nothing can be added at its end: it becomes the keyring of that folder. */
 const keyboxSh = `keybox() { [ "$(dd if="$1" bs=4 skip=2 count=1 2>/dev/null)" = KBXf ]; } 2>/dev/null`;
-const removeSh = `${homeSh}; ${keyboxSh}
+/** `edit` works on the keys of the file $1, which is written only if that went well. */
+const editSh = (edit: string): string => `${homeSh}; ${keyboxSh}
 case $1 in *.asc) armour=--armor;; *) armour=;; esac
 if keybox "$1"; then cat "$1" >"$h/pubring.kbx"; else gpg -q --batch --no-autostart --import "$1"; fi &&
-gpg -q --batch --no-autostart --yes --delete-keys "$2" || exit 1
+{ ${edit}; } || exit 1
 if gpg -q --batch --list-keys 2>/dev/null | grep -q .; then gpg -q --batch $armour --export >"$h/out" && cat "$h/out" >"$1"; else rm -f -- "$1"; fi`;
+const removeSh = editSh('gpg -q --batch --no-autostart --yes --delete-keys "$2"');
+const renewal = (file: string, stdin: Uint8Array): Step => ({
+  do: "run",
+  why: `renew the expired key in ${file}`,
+  argv: ["sh", "-c", editSh("gpg -q --batch --no-autostart --import"), "sh", file],
+  stdin,
+  standsFor: ["gpg", "--keyring", file, "--import"],
+});
 const removal = (file: string, id: string) => ({
   argv: ["sh", "-c", removeSh, "sh", file, id],
   standsFor: ["gpg", "--keyring", file, "--delete-keys", id],
 });
 /** Left to itself, what fetches keys for gpg heeds no proxy of the environment. */
+const proxySh = `proxy=\${HTTPS_PROXY:-\${https_proxy:-\${HTTP_PROXY:-$http_proxy}}}
+[ -z "$proxy" ] || printf 'http-proxy %s\\n' "$proxy" >"$h/dirmngr.conf"`;
+const refreshSh = editSh(`${proxySh}; gpg -q --batch --keyserver "$3" --recv-keys "$2"`);
 const receiveSh = `${homeSh}; ${keyboxSh}
 command -v gpg >/dev/null || { echo 'there is no gpg on the host: install the package gnupg' >&2; exit 1; }
-proxy=\${HTTPS_PROXY:-\${https_proxy:-\${HTTP_PROXY:-$http_proxy}}}
-[ -z "$proxy" ] || printf 'http-proxy %s\\n' "$proxy" >"$h/dirmngr.conf"
+${proxySh}
 case $3 in *.asc) armour=--armor;; *) armour=;; esac
 ! keybox "$3" || cat "$3" >"$h/pubring.kbx" || exit 1
 gpg -q --batch --keyserver "$2" --recv-keys "$1" && gpg -q --batch $armour --export "$1" >"$h/out" && [ -s "$h/out" ] || exit 1
@@ -334,11 +338,18 @@ const hasKey = (given: KeyArgs, { stat, content }: PathAnswer): boolean =>
   given.keyring === undefined ? stat.exists : content !== undefined && holdsKey(content, idOf(given));
 
 function planKeyserver(given: KeyArgs, state: KeyState): Plan {
+  const [id, server] = [idOf(given), given.keyserver ?? ""];
+  const fetching = (sh: string, ...words: readonly string[]): Step => ({
+    do: "run",
+    why: `fetch the key ${id}`,
+    argv: ["sh", "-c", sh, "sh", ...words],
+    standsFor: ["gpg", "--keyserver", server, "--recv-keys", id],
+  });
+  const steps = expiredIn(state, id).map((file) => fetching(refreshSh, file, id, server));
+  if (steps.length > 0) return { steps, diffs: [] };
   if (hasKey(given, state.binary)) return nothing;
   const place = state.common === undefined ? placeOf(given, false) : commonKeyring;
-  const argv = ["sh", "-c", receiveSh, "sh", idOf(given), given.keyserver ?? "", place];
-  const standsFor = ["gpg", "--keyserver", given.keyserver ?? "", "--recv-keys", idOf(given)];
-  return { steps: [{ do: "run", why: `fetch the key ${idOf(given)}`, argv, standsFor }], diffs: [] };
+  return { steps: [fetching(receiveSh, id, server, place)], diffs: [] };
 }
 
 /** A key that the task names by no id is known by its fingerprint. */

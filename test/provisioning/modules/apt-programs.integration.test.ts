@@ -1,6 +1,8 @@
 /** Where apt and apt_key go by which programs the host has: by real sh, with made-up ones. */
+import { existsSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/json.ts";
+import { because } from "../../support/because.ts";
 import { type MadeUpHost, madeUpHost } from "../../support/made-up-host.ts";
 import { planned } from "./tried.ts";
 
@@ -43,4 +45,23 @@ test.each([
   host.put("etc/apt/trusted.gpg.d/new.gpg", keyring);
   const ran = host.act(runs[1]);
   expect([ran.code, ran.stderr.includes("has expired")]).toEqual([code, code === 1]);
+});
+
+const key = (name: string) => readFileSync(new URL(`../../cases/keys/${name}.asc`, import.meta.url), "utf8");
+
+test.skipIf(because(existsSync("/usr/bin/gpg") ? undefined : "there is no gpg")).each([
+  ["prolonged", [0, 0], /^pub:-:/],
+  ["expired", [0, 1], /^pub:e:/],
+])("an expired key stays in the file that a source may name, when it comes %s", async (name, codes, kept) => {
+  const file = "/etc/apt/trusted.gpg.d/makers.asc";
+  const host = madeUpHost({
+    files: { [file]: key("expired") },
+    tools: `${tools} gpg mktemp chmod rm dd ls stat id`,
+  });
+  const listed = () => host.run(["gpg", "--with-colons", "--show-keys", file]).stdout;
+  const id = /^fpr:+(\w+)/m.exec(listed())?.[1] ?? "";
+  const { runs } = await plannedOn(host, "apt_key", { id, data: key(name) });
+  const ended = runs.map((step) => host.act(step).code);
+  expect([listed(), ended]).toEqual([expect.stringMatching(kept), codes]);
+  expect(host.read(file)).toMatch(/^-----BEGIN/);
 });

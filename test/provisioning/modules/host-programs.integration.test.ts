@@ -306,8 +306,8 @@ describe("apt_key", () => {
     const { scripts } = await planned("apt_key", { id, keyserver: "k" });
     const [own] = (await planned("apt_key", args)).scripts;
     const { stdout } = here.ask({ sh: scripts[0]?.sh ?? "", args: own?.args ?? [] });
-    const { runs, plan } = await planned("apt_key", args, { "script 0": { stdout } });
-    expect([runs.map(({ argv }) => argv.slice(4)), plan.again]).toEqual([[[args.keyring, `22${id}`]], true]);
+    const { runs } = await planned("apt_key", args, { "script 0": { stdout } });
+    expect(runs.slice(0, -1).map(({ argv }) => argv.slice(4))).toEqual([["/srv/ring", "ABCDEF01", "k"]]);
   });
 
   const gpg = (more: string) =>

@@ -191,10 +191,10 @@ describe("apt_key", () => {
       ["write /k.asc"],
     ],
     [
-      "an expired one goes before the prolonged one comes",
+      "an expired one is renewed where it is",
       { data },
       says(`expired ${fingerprint} /k.gpg`),
-      ["take the expired key out of /k.gpg"],
+      ["renew the expired key in /k.gpg"],
     ],
   ])("%s", async (_claim, args, answers, whys) => {
     const ran = await planned("apt_key", args, answers);
