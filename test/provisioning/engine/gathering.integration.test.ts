@@ -197,6 +197,20 @@ test("modules that gather facts are named by the settings or a variable, and nev
   expect(shown(ran)).toEqual(["a: none", "a: usual", "a: usual", "a: other"]);
 });
 
+test.each([
+  [true, { module_setup: true }, 0],
+  [true, { rack: "cacheable" }, 1],
+  [false, { module_setup: true }, 1],
+])("cached facts are renewed; smart %s with %j counts that %i times", async (gathersOnce, cached, times) => {
+  const factCache = { read: () => ({ ...cached, ansible_system: "stale" }), write: () => undefined };
+  const ran = await runText({
+    playbook: "- {hosts: all, tasks: [debug: {msg: '{{ ansible_system }}'}]}\n",
+    request: { gathersOnce, factCache },
+  });
+  expect(shown(ran)).toEqual(["a: Linux"]);
+  expect(ran.events.filter(({ type }) => type === "gathering")).toHaveLength(times);
+});
+
 describe("a host that is slow to answer", () => {
   const family = "hostvars.mute.ansible_os_family";
   async function besideIt(strategy: string, task: string) {

@@ -13,7 +13,16 @@ export function gatheringCounts(state: PlayState): ReadonlyMap<HostState, "ok" |
   const { gathersOnce } = state.run.request;
   const hosts = isGatheringChosen(state) ? state.batch : [];
   const due = hosts.filter((host) => gathersOnce !== true || !host.gathersOnDemand);
-  return new Map(due.map((host) => [host, isSkipped(state, host) ? "skipped" : "ok"]));
+  const counts = due.map((host) => [host, isSkipped(state, host) ? "skipped" : "ok"] as const);
+  return new Map(counts.filter(([host, status]) => status === "skipped" || !isOnlyRenewed(state, host)));
+}
+
+/** Under `gathering = smart` Ansible has no task for a host whose facts are cached, so fresh ones count for nothing. */
+function isOnlyRenewed({ run }: PlayState, host: HostState): boolean {
+  const { gathersOnce, factCache } = run.request;
+  if (gathersOnce !== true) return false;
+  // `clear_facts` takes them from the host at once, and from the cache only at the end.
+  return [host.factVariables, factCache?.read(host.name)].every((facts) => facts?.["module_setup"] === true);
 }
 
 /** It has the tags of its play, or else `always`. */
