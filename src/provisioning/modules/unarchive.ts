@@ -341,7 +341,7 @@ export default defineModule({
   summary: "Unpacks an archive into a folder of the host.",
   differences: [
     "Check mode tells whether a tar archive would change something. There it is left out.",
-    "A zip whose files differ only in their times is ok: those depend on the time zone. There it is unpacked anew.",
+    "A zip whose files differ only in their times, or in an owner that the task does not name, is ok: times depend on the zone, and the owner is as a rule the work of a later task. There it is unpacked anew.",
   ],
   args,
   example: "- name: the tool\n  unarchive: {src: tool.tar.gz, dest: /opt, creates: /opt/tool/bin}\n",
