@@ -66,6 +66,7 @@ export const settings: Readonly<Record<string, string>> = {
   "inventory.host_pattern_mismatch": "ANSIBLE_HOST_PATTERN_MISMATCH",
   "inventory.unparsed_is_failed": "ANSIBLE_INVENTORY_UNPARSED_FAILED",
   "inventory.any_unparsed_is_failed": "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED",
+  "inventory_plugin_yaml.yaml_valid_extensions": "ANSIBLE_INVENTORY_PLUGIN_EXTS",
   "inventory.export": "ANSIBLE_INVENTORY_EXPORT",
   "inventory.enable_plugins": "ANSIBLE_INVENTORY_ENABLED",
   "inventory.ignore_extensions": "ANSIBLE_INVENTORY_IGNORE",

@@ -57,7 +57,14 @@ export interface AnsibleConfig {
   readonly exportsInventory: boolean;
   readonly inventoryOptions: Pick<
     LoadInventoryOptions,
-    "validGroupNames" | "mergesMaps" | "ignoredEndings" | "ignoredPatterns" | "enabledPlugins" | "varsFiles"
+    | "validGroupNames"
+    | "mergesMaps"
+    | "ignoredEndings"
+    | "ignoredPatterns"
+    | "enabledPlugins"
+    | "yamlEndings"
+    | "refusesUnread"
+    | "varsFiles"
   >;
   readonly sshArguments: NonNullable<ConnectionDefaults["sshArguments"]>;
   readonly sshExecutable?: string;
@@ -219,6 +226,10 @@ function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
     mergesMaps: read.text("defaults.hash_behaviour") === "merge",
     ignoredEndings: read.has(endings) ? read.items(endings) : releaseOf(read) && ignoredByNewer,
     enabledPlugins: read.items("inventory.enable_plugins"),
+    yamlEndings:
+      itemsIfSaid("inventory_plugin_yaml.yaml_valid_extensions") ??
+      itemsIfSaid("defaults.yaml_valid_extensions"),
+    refusesUnread: read.flag("inventory.any_unparsed_is_failed", false),
     ignoredPatterns: read.patterns(patterns),
     varsFiles: {
       precedence: itemsIfSaid("defaults.precedence"),

@@ -290,7 +290,8 @@ async function sourcesOf(
   let awaited: readonly string[] = [];
   try {
     const sources = given.length > 0 ? given : usualInventory(io, config);
-    const isMissing = (source: string) => !source.includes(",") && !existsSync(resolve(io.cwd, source));
+    const isMissing = (source: string) =>
+      source === "" || (!source.includes(",") && !existsSync(resolve(io.cwd, source)));
     if (sources.every(isMissing)) {
       awaited = sources;
       await loadInventory(sources, { cwd: io.cwd });

@@ -55,6 +55,12 @@ test.each<[string, Record<string, string>, boolean, string]>([
     true,
     "to own",
   ],
+  [
+    "inventory i --graph",
+    { "i/hosts": "h", "i/more.yml": "region: x", ...config("[inventory]\nenable_plugins = own,ini") },
+    false,
+    "more.yml",
+  ],
 ])("%s says what to install", async (line, files, isFine, word) => {
   const ran = await typed(files, line);
   expect(ran).toMatchObject({ isFine, said: expect.stringContaining("apt-get install ansible") });

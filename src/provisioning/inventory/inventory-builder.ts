@@ -37,6 +37,8 @@ export interface NamedHosts {
 export class InventoryBuilder {
   /** Read so far, in order. */
   readonly sources: string[] = [];
+  /** Files of folders that were passed over. */
+  readonly strays: string[] = [];
   readonly #groups = new Map<string, GroupDraft>();
   readonly #hosts = new Map<string, HostDraft>();
   readonly #validNames: boolean;

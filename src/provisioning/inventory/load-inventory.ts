@@ -20,9 +20,10 @@ import { limits } from "./limits.ts";
 import { parseIni } from "./parse-ini.ts";
 import { parseYamlInventory } from "./parse-yaml-inventory.ts";
 import { readToml } from "./read-toml.ts";
-import { offerToPlugins, runInventoryPlugin, runInventoryScript } from "./run-script.ts";
+import { canAskPlugins, offerToPlugins, runInventoryPlugin, runInventoryScript } from "./run-script.ts";
+import { type Formats, hasYamlEnding, isOfOtherKind, isOtherYaml, whyDisabled } from "./stray-files.ts";
 
-export interface LoadInventoryOptions {
+export interface LoadInventoryOptions extends Formats {
   /** Relative sources start here. Default: the process' folder. */
   readonly cwd?: string;
   readonly decrypt?: DecryptText;
@@ -32,9 +33,9 @@ export interface LoadInventoryOptions {
   readonly vaultSecrets?: readonly VaultSecret[];
   /** Inventory plugins may lie in `inventory_plugins/` and `collections/` of these. */
   readonly pluginFolders?: readonly string[];
-  /** `enable_plugins`: one of them may take a file that does not name it. */
-  readonly enabledPlugins?: readonly string[];
-  /** Of those, the ones that never do. */
+  /** `any_unparsed_is_failed` */
+  readonly refusesUnread?: boolean;
+  /** Of the enabled plugins, those that take no file that does not name them. */
   readonly needsPluginKey?: (plugin: string) => boolean;
   /** Plugins do not answer from their caches, and fill them anew. */
   readonly isFresh?: boolean;
@@ -66,6 +67,8 @@ export async function loadInventory(
   const builder = new InventoryBuilder(options.validGroupNames, options.mergesMaps);
   const resolved: string[] = [];
   for (const source of sources) {
+    // An unset variable. As a path it would be the whole project, with all its stages and scripts.
+    if (source === "") throw inventoryError(source, undefined, "its name is empty", { fix: "-i FILE" });
     const path = resolve(options.cwd ?? process.cwd(), source);
     const kind = kindOf(path);
     if (kind === "missing" && source.includes(",")) {
@@ -132,7 +135,7 @@ const ignoredNames = new Set(["host_vars", "group_vars", "vars_plugins"]);
 const usuallyIgnored = ".pyc .pyo .swp .bak ~ .rpm .md .txt .rst .orig .ini .cfg .retry".split(" ");
 export const ignoredByNewer: readonly string[] = usuallyIgnored.filter((ending) => ending !== ".ini");
 
-/** Ansible passes over whatever it cannot read. Here only the name can tell, or one slip in a file would cost its hosts. */
+/** Not worth a warning, unlike those of stray-files.ts. */
 const neverInventories = new Set(["README", "LICENSE", "Makefile", "Vagrantfile"]);
 
 const isIgnored = (name: string, { ignoredEndings, ignoredPatterns = [] }: LoadInventoryOptions): boolean =>
@@ -190,8 +193,16 @@ async function readSoleFolder(
   );
   if (name?.endsWith(".ini") && other === undefined)
     return readFolder(folder, builder, { ...options, ignoredEndings }, 0);
-  const lack = await lackIn(folder, options);
-  if (lack === undefined) return readFolder(folder, builder, options, 0);
+  let lack = await lackIn(folder, options);
+  if (lack === undefined) {
+    await readFolder(folder, builder, options, 0);
+    const [stray] = builder.strays;
+    if (stray === undefined || builder.sources.length > 0) return;
+    lack = inventoryError(folder, undefined, "it holds no inventory", {
+      why: "all its files are passed over",
+      fix: `put one at ${join(folder, "hosts")}, or name a file: -i ${stray}`,
+    });
+  }
   if (options.onEmpty === undefined) throw lack;
   options.onEmpty(lack);
 }
@@ -220,9 +231,22 @@ async function readFolder(
     else if (kind === "file" && isForTasks && !(await isInventory(path, options)))
       options.warn?.(`"${path}" is passed over: if it is an inventory, name it with -i`, undefined);
     else if (kind === "file")
-      await readSource(path, builder, options).catch((error) => refuseAsStray(error, name));
+      await readFound(path, builder, options).catch((error) => refuseAsStray(error, name));
     else throw inventoryError(path, undefined, "it is a link that leads nowhere");
   }
+}
+
+async function readFound(
+  file: string,
+  builder: InventoryBuilder,
+  options: LoadInventoryOptions,
+): Promise<void> {
+  const whyNot = await readSource(file, builder, { ...options, mayBeStray: canAskPlugins(options) });
+  if (whyNot === undefined) return;
+  if (options.refusesUnread)
+    throw inventoryError(file, undefined, whyNot, { why: "any_unparsed_is_failed is set" });
+  builder.strays.push(file);
+  options.warn?.(`"${file}" is passed over: ${whyNot}`, undefined);
 }
 
 /** Where tasks find the certificates and settings of a stage: `{{ inventory_dir }}/files`. */
@@ -251,35 +275,76 @@ function refuseAsStray(error: unknown, name: string): never {
 
 const byBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
-async function readSource(
-  file: string,
-  builder: InventoryBuilder,
-  options: LoadInventoryOptions,
-): Promise<void> {
+interface SourceOptions extends LoadInventoryOptions {
+  /** In a folder. A file that is named is meant, and is never passed over. */
+  readonly mayBeStray?: boolean;
+}
+
+/** Why the file is passed over, if it is. */
+type WhyNot = string | undefined;
+
+async function readSource(file: string, builder: InventoryBuilder, options: SourceOptions): Promise<WhyNot> {
   const bytes = await readFile(file);
   const isProgram =
     bytes.subarray(0, 2).toString("latin1") === "#!" || bytes.subarray(0, 4).toString("latin1") === "\x7fELF";
-  if (isProgram && options.filesOnly === true) return;
-  if (isProgram) {
-    await refuseUnlessExecutable(file);
-    builder.sources.push(file);
-    return runInventoryScript(file, builder);
-  }
-  const before = [...builder.sources];
-  builder.sources.push(file);
-  if (options.filesOnly !== true && (await offerToPlugins(file, before, builder, options))) return;
-  const written = readableText(withReadableComments(bytes), file);
+  if (isProgram && options.filesOnly === true) return undefined;
+  const whyNot = isProgram
+    ? await readProgram(file, builder, options)
+    : await readText(file, withReadableComments(bytes), builder, options);
+  if (whyNot === undefined) builder.sources.push(file);
+  return whyNot;
+}
+
+async function readProgram(file: string, builder: InventoryBuilder, options: SourceOptions): Promise<WhyNot> {
+  const disabled = options.mayBeStray && whyDisabled("script", options);
+  if (disabled) return disabled;
+  await refuseUnlessExecutable(file);
+  await runInventoryScript(file, builder);
+  return undefined;
+}
+
+async function readText(
+  file: string,
+  bytes: Buffer,
+  builder: InventoryBuilder,
+  options: SourceOptions,
+): Promise<WhyNot> {
+  const { mayBeStray, filesOnly } = options;
+  if (!filesOnly && (await offerToPlugins(file, builder.sources, builder, options))) return undefined;
+  if (mayBeStray && isOfOtherKind(file, bytes, options)) return "it is no inventory by its name and kind";
+  const written = readableText(bytes, file);
   const text = clearText(written, file, options.decrypt);
-  if (extname(file) === ".toml")
-    return options.filesOnly === true
-      ? undefined
-      : parseYamlInventory(await readToml(text, file), file, builder);
-  if (!isYaml(text, file))
-    return parseIni(text, file, builder, isVaultText(written) ? options.noteSecret : undefined);
-  const node = parseYaml(text, file, options.warn);
+  const format = extname(file) === ".toml" ? "toml" : "ini";
+  if (format === "ini" && isYaml(text, file)) return readYaml(file, text, builder, options);
+  const disabled = mayBeStray && whyDisabled(format, options);
+  if (disabled) return disabled;
+  const onValue = isVaultText(written) ? options.noteSecret : undefined;
+  if (format === "ini")
+    parseIni(text, file, builder, { onValue, mayLackGroups: mayBeStray && !options.refusesUnread });
+  else if (!filesOnly) parseYamlInventory(await readToml(text, file), file, builder);
+  return undefined;
+}
+
+async function readYaml(
+  file: string,
+  text: string,
+  builder: InventoryBuilder,
+  options: SourceOptions,
+): Promise<WhyNot> {
+  const { mayBeStray, filesOnly, warn } = options;
+  if (mayBeStray && !hasYamlEnding(file, options))
+    return `YAML is not read under the ending ${extname(file)}`;
+  const node = parseYaml(text, file, warn);
+  if (isPluginSetup(node)) {
+    if (!filesOnly) await runInventoryPlugin(file, builder.sources, builder, options);
+    return undefined;
+  }
+  const whyNot =
+    mayBeStray && (isOtherYaml(file, node) ? "it holds no groups" : whyDisabled("yaml", options));
+  if (whyNot) return whyNot;
   if (isNull(node)) builder.doubt("this inventory is empty", node.span);
-  else if (!isPluginSetup(node)) parseYamlInventory(node, file, builder, options.warn);
-  else if (options.filesOnly !== true) await runInventoryPlugin(file, before, builder, options);
+  else parseYamlInventory(node, file, builder, warn);
+  return undefined;
 }
 
 /** A comment may be in any encoding. Its mark stays, so that lines keep their numbers. */
@@ -322,5 +387,7 @@ function isYaml(text: string, file: string): boolean {
   if (ending === ".ini") return false;
   if ([".yml", ".yaml", ".json"].includes(ending) && !/^\[[\w.:-]+\]\s*$/m.test(text)) return true;
   const first = text.split("\n").find((line) => line.trim() !== "" && !/^\s*[#;]/.test(line)) ?? "";
+  // Not any "name: value": that may be a host with a blank before its port.
+  if (/^(?:plugin|apiVersion|kind): /.test(first)) return true;
   return /^(?:---|\{|[^\s=[\]]+:\s*(?:#.*)?$)/.test(first.trimEnd());
 }

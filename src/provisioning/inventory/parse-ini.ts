@@ -10,11 +10,21 @@ import type { InventoryBuilder } from "./inventory-builder.ts";
 import { type Complaint, inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
 
-type OnValue = (value: SourceNode) => void;
+interface IniOptions {
+  /** Is told the value of each variable. */
+  readonly onValue?: ((value: SourceNode) => void) | undefined;
+  /** Files of a folder name each other's groups. Where one is not there, Ansible warns and keeps all else of the file. */
+  readonly mayLackGroups?: boolean;
+}
 
-/** Tells the builder what an INI inventory says, and `onValue` the value of each variable. */
-export function parseIni(text: string, file: string, builder: InventoryBuilder, onValue?: OnValue): void {
-  new IniReader(new SourceText(text, file), builder, onValue).read();
+/** Tells the builder what an INI inventory says. */
+export function parseIni(
+  text: string,
+  file: string,
+  builder: InventoryBuilder,
+  options: IniOptions = {},
+): void {
+  new IniReader(new SourceText(text, file), builder, options).read();
 }
 
 /** `[::1]:22`, and `[1:9].example.com`: a range with more than a comment behind it. */
@@ -40,17 +50,17 @@ const groupLine = /^([^:\]\s]+)\s*(?:#.*)?$/;
 class IniReader {
   readonly #source: SourceText;
   readonly #builder: InventoryBuilder;
-  readonly #onValue: OnValue | undefined;
+  readonly #options: IniOptions;
   readonly #pending = new Map<string, Pending>();
   #group = "ungrouped";
   /** Undefined after a header that could not be read: the lines below it say nothing then. */
   #kind: Kind | undefined = "hosts";
   readonly #errors = new ErrorCollector();
 
-  constructor(source: SourceText, builder: InventoryBuilder, onValue?: OnValue) {
+  constructor(source: SourceText, builder: InventoryBuilder, options: IniOptions) {
     this.#source = source;
     this.#builder = builder;
-    this.#onValue = onValue;
+    this.#options = options;
   }
 
   read(): void {
@@ -153,7 +163,7 @@ class IniReader {
 
   #value(text: string, span: Span): SourceNode {
     const node = pythonValue(text, span);
-    this.#onValue?.(node);
+    this.#options.onValue?.(node);
     return node;
   }
 
@@ -218,9 +228,11 @@ class IniReader {
           ? `[${name}:vars] is for a group that is declared nowhere`
           : `[${parents[0]?.name}:children] names group "${name}", which is declared nowhere`;
       const why = "a group is declared by a section [name] or [name:children]";
-      this.#errors.add(
-        inventoryError(this.#source.file, span, state, { why, fix: `add a section [${name}]` }),
-      );
+      if (this.#options.mayLackGroups) this.#builder.doubt(`${state} in this file or before it`, span);
+      else
+        this.#errors.add(
+          inventoryError(this.#source.file, span, state, { why, fix: `add a section [${name}]` }),
+        );
     }
   }
 

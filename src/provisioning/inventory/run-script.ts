@@ -42,6 +42,13 @@ interface PluginSettings {
 const usualPlugin =
   /^(?:ansible\.builtin\.)?(?:auto|(?:advanced_)?host_list|script|ini|yaml|toml|constructed|generator)$/;
 
+const otherPlugins = ({ enabledPlugins = [], needsPluginKey }: PluginSettings): readonly string[] =>
+  enabledPlugins.filter((name) => !usualPlugin.test(name) && !needsPluginKey?.(name));
+
+/** Else any file may be the inventory of one of them. */
+export const canAskPlugins = (settings: PluginSettings): boolean =>
+  otherPlugins(settings).length === 0 || installedAnsible(process.env).ansible !== undefined;
+
 /** False: no other plugin of `enable_plugins` wants the file. */
 export async function offerToPlugins(
   file: string,
@@ -49,8 +56,7 @@ export async function offerToPlugins(
   builder: InventoryBuilder,
   settings: PluginSettings,
 ): Promise<boolean> {
-  const { enabledPlugins = [], needsPluginKey } = settings;
-  const others = enabledPlugins.filter((name) => !usualPlugin.test(name) && !needsPluginKey?.(name));
+  const others = otherPlugins(settings);
   if (others.length === 0) return false;
   if (installedAnsible(process.env).ansible !== undefined)
     return await runInventoryPlugin(file, before, builder, settings, others);

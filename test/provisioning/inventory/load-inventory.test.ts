@@ -439,7 +439,7 @@ describe("what is read", () => {
     const warnings: string[] = [];
     expect(await hostsOf(files, ".", { warn: (text) => warnings.push(text) })).toEqual(["b", "a"]);
     expect(warnings).toHaveLength(3);
-    await expect(hostsOf({ hosts: "a", "more/motd.j2": "to {{ you }}" })).rejects.toThrow("motd.j2");
+    await expect(hostsOf({ hosts: "a", "more/motd": "to {{ you }}" })).rejects.toThrow("motd");
   });
 
   test("of a folder is all but backups, documents and variables, in the order of bytes", async () => {

@@ -1,0 +1,112 @@
+/**
+ * Which files of an inventory folder are no inventories. Ansible passes over whatever it cannot read. Here a file has to
+ * show that it is something else, or one slip in it would cost its hosts.
+ */
+
+import { basename, extname } from "node:path";
+import { ProvisionError } from "../../base/errors.ts";
+import { nearest } from "../../base/nearest.ts";
+import { isNull, type SourceNode } from "../source/node.ts";
+import { readableText } from "../source/readable-text.ts";
+import { keyText } from "../source/to-plain.ts";
+import { InventoryBuilder } from "./inventory-builder.ts";
+import { parseIni } from "./parse-ini.ts";
+import { parseYamlInventory } from "./parse-yaml-inventory.ts";
+
+export interface Formats {
+  /** `enable_plugins`: one of them may take a file that does not name it. */
+  readonly enabledPlugins?: readonly string[];
+  /** `yaml_valid_extensions` */
+  readonly yamlEndings?: readonly string[] | undefined;
+}
+
+const isNamed = (plugin: string, { enabledPlugins = [] }: Formats): boolean =>
+  enabledPlugins.some((name) => name.replace(/^ansible\.(?:builtin|legacy)\./, "") === plugin);
+
+export const whyDisabled = (
+  format: "script" | "toml" | "ini" | "yaml",
+  formats: Formats,
+): string | undefined =>
+  !formats.enabledPlugins?.length || isNamed(format, formats)
+    ? undefined
+    : `enable_plugins does not name ${format}`;
+
+/** `hosts.yml.example` and `cloud.yml.off` are well formed, and only their endings keep their hosts out of a run. */
+export function hasYamlEnding(file: string, formats: Formats): boolean {
+  const ending = extname(file);
+  if (ending === ".config" && (isNamed("constructed", formats) || isNamed("generator", formats))) return true;
+  return ["", ".yml", ".yaml", ".json", ...(formats.yamlEndings ?? [])].includes(ending);
+}
+
+const otherEndings = new Set(
+  [
+    ".j2 .jinja .jinja2 .tpl .tmpl .tftpl .template .erb .example .sample .dist .old .backup .disabled",
+    ".tf .tfvars .hcl .py .sh .rb .ps1 .sql .env .pub .pem .key .crt .csr .p12 .ppk",
+    ".csv .log .adoc .html .xml .pdf .png .jpg .svg .xlsx .zip .gz .tgz .Identifier",
+  ].flatMap((line) => line.split(" ")),
+);
+const otherNames = /known_hosts$|^(?:authorized_keys|ssh[._-]conf(?:ig)?|Dockerfile|Jenkinsfile)$/;
+
+/** A key, a template, code. If it reads as INI all the same, Ansible has its hosts, and so have we. */
+export function isOfOtherKind(file: string, bytes: Buffer, formats: Formats): boolean {
+  if (bytes.toString("latin1", 0, 11) === "-----BEGIN ") return true;
+  const isCalledSo =
+    otherNames.test(basename(file)) || (otherEndings.has(extname(file)) && !hasYamlEnding(file, formats));
+  return (
+    isCalledSo && fails((aside) => parseIni(readableText(bytes, file), file, aside, { mayLackGroups: true }))
+  );
+}
+
+/** Variables, a playbook, a manifest. */
+export const isOtherYaml = (file: string, root: SourceNode): boolean =>
+  !/hosts|inventory/.test(basename(file)) &&
+  !mayHoldGroups(root) &&
+  fails((aside) => parseYamlInventory(root, file, aside));
+
+function mayHoldGroups(root: SourceNode): boolean {
+  if (root.kind === "list")
+    return root.items.some((item) => item.kind !== "map" || (!isPlay(item) && mayHoldGroups(item)));
+  if (root.kind !== "map") return true;
+  const hasSettings = root.entries.some(({ value }) => value.kind === "scalar" && !isNull(value));
+  return root.entries.some(
+    ({ key, value }) =>
+      ["all", "hosts", "children", "ansible_host"].includes(keyText(key)) ||
+      mayBeGroup(value) ||
+      (!hasSettings && isListOfNames(value)),
+  );
+}
+
+const isPlay = (node: SourceNode): boolean =>
+  node.kind === "map" && node.entries.some(({ key, value }) => key.value === "hosts" && value.kind !== "map");
+
+const isListOfNames = (node: SourceNode): boolean =>
+  node.kind === "list" && node.items.some((item) => item.kind === "scalar");
+
+/** With a section, however it is spelt, or with hosts that lack theirs. */
+function mayBeGroup(node: SourceNode): boolean {
+  if (node.kind === "list") return node.items.some(mayBeGroup);
+  if (isReached(node)) return true;
+  return (
+    node.kind === "map" &&
+    node.entries.some(
+      ({ key, value }) =>
+        nearest(keyText(key), ["hosts", "children", "vars"]) !== undefined ||
+        isNull(value) ||
+        isReached(value),
+    )
+  );
+}
+
+const isReached = (node: SourceNode): boolean =>
+  node.kind === "map" && node.entries.some(({ key }) => keyText(key).startsWith("ansible_"));
+
+/** Tried aside, or the lines before the failure would stay as hosts. */
+function fails(read: (aside: InventoryBuilder) => void): boolean {
+  try {
+    read(new InventoryBuilder());
+    return false;
+  } catch (error) {
+    if (error instanceof ProvisionError) return true;
+    throw error;
+  }
+}

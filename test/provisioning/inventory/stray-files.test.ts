@@ -1,0 +1,96 @@
+import { expect, test } from "vitest";
+import { hostsByGroup } from "../../../src/provisioning/inventory/group-order.ts";
+import {
+  type LoadInventoryOptions,
+  loadInventory,
+} from "../../../src/provisioning/inventory/load-inventory.ts";
+import { folderWith } from "../written-files.ts";
+
+async function read(files: Record<string, string>, options: LoadInventoryOptions = {}) {
+  const said: string[] = [];
+  const inventory = await loadInventory([folderWith(files)], { ...options, warn: (text) => said.push(text) });
+  return { hosts: [...inventory.hosts.keys()], groups: hostsByGroup(inventory), said };
+}
+
+const yaml = "all:\n  hosts: b";
+
+test.each([
+  ["hosts.yml.example", yaml],
+  ["cloud.yml.off", "plugin: cloud"],
+  ["terraform.tfstate", '{"version": 4}'],
+  ["admin.conf", "kind: Config"],
+  ["hosts.j2", "[web]\nb\n{% for x in y %}"],
+  ["main.tf", 'resource "x" "y" {}'],
+  ["known_hosts", "b ssh-ed25519 AAAA"],
+  ["deploy", "-----BEGIN KEY-----\nsecret"],
+  ["map.png", "b\0"],
+  ["vault.yml", "password: secret\nports: [1]"],
+  ["users.yml", "users: [{name: b}]"],
+  ["play.yml", "- hosts: all"],
+])("%s of a folder is passed over as a whole, with a warning", async (name, text) => {
+  expect(await read({ hosts: "a", [name]: text })).toMatchObject({
+    hosts: ["a"],
+    said: [expect.stringContaining(`${name}" is passed over`)],
+  });
+});
+
+test.each([
+  ["hosts.prod", "b c"],
+  ["web", "\0locked"],
+  ["web", "b: 22"],
+  ["web.yml", "web: {hsots: {b: {x: 1}}}"],
+  ["web.yml", "web: {b: }"],
+  ["web.yml", "web: {b: {ansible_host: c}}"],
+  ["web.yml", "web: [b]"],
+  ["web.yml", "web:\nhosts: {b: {x: 1}}"],
+  ["web.yml", "- b"],
+  ["web.yml", "- web: {hosts: b}"],
+  ["web.yml", "web: {"],
+  ["hosts.yml", "web: b"],
+  ["web.py", "#!/bin/sh\nexit 1"],
+])("%s with %j may have hosts, and is never passed over", async (name, text) => {
+  await expect(read({ hosts: "a", [name]: text })).rejects.toThrow(name);
+});
+
+test("what Ansible reads is read, whatever its name", async () => {
+  const files = { a: "[g]\na", "b.inv": yaml, "c.example": "c\n[p:children]\ng" };
+  expect((await read(files, { yamlEndings: [".inv"] })).hosts).toEqual(["a", "b", "c"]);
+});
+
+test.each([
+  ["ini", "a"],
+  ["ansible.builtin.yaml", "b"],
+  ["script", "c"],
+])("with enable_plugins = %s no other format of a folder counts", async (plugin, host) => {
+  const files = { a: "a", "b.yml": yaml, c: `#!/bin/sh\necho '{"g": ["c"]}'`, "d.toml": "[" };
+  expect((await read(files, { enabledPlugins: [plugin] })).hosts).toEqual([host]);
+});
+
+test("a folder of strays alone is refused, not empty", async () => {
+  await expect(read({ "hosts.yml.example": yaml })).rejects.toThrow("holds no inventory");
+});
+
+test("a group that no file before has declared is warned of, and is no child", async () => {
+  const { groups, said } = await read({ a: "[db]\na", b: "[p:children]\nweb\ndb", c: "[web]\nc" });
+  expect([groups["p"], said]).toEqual([["a"], [expect.stringContaining('"web"')]]);
+});
+
+test.each([
+  ["hosts.yml.example", yaml],
+  ["groups", "[p:children]\ngone"],
+])("any_unparsed_is_failed refuses %s", async (name, text) => {
+  await expect(read({ hosts: "a", [name]: text }, { refusesUnread: true })).rejects.toThrow(name);
+});
+
+test("a file that ends in .config may set up the plugin constructed", async () => {
+  const options = { enabledPlugins: ["ini", "constructed"], filesOnly: true };
+  expect(await read({ a: "a", "b.config": "plugin: constructed" }, options)).toMatchObject({
+    hosts: ["a"],
+    said: [],
+  });
+});
+
+test("an empty -i, as of an unset variable, never reaches the stages of a project", async () => {
+  const cwd = folderWith({ production: "a", "site.yml": "- hosts: all" });
+  await expect(loadInventory([""], { cwd })).rejects.toThrow("its name is empty");
+});
