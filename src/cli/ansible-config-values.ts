@@ -1,5 +1,6 @@
 /** The texts of ansible.cfg as flags, numbers, lists and paths. */
 
+import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { fileAndLine, ProvisionError } from "../base/errors.ts";
@@ -109,13 +110,13 @@ export class Settings {
     if (setting === undefined) return [];
     const base = setting.span.file.startsWith("$") ? this.#io.cwd : dirname(setting.span.file);
     const home = this.#io.env["HOME"] ?? homedir();
-    const isList = key === "defaults.inventory" && setting.text.endsWith(",");
-    if (isList) return [setting.text];
-    return setting.text
+    const paths = setting.text
       .split(separator)
       .map((each) => each.trim())
       .filter((each) => each !== "")
       .map((each) => resolve(base, expandHome(this.#expanded(each), home)));
+    const isHostList = key === "defaults.inventory" && setting.text.endsWith(",") && !paths.some(existsSync);
+    return isHostList ? [setting.text] : paths;
   }
 
   /** `$NAME` of the environment, and Ansible's own name for the folder at hand. */

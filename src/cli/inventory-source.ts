@@ -1,19 +1,40 @@
-import { existsSync } from "node:fs";
+import { existsSync, lstatSync } from "node:fs";
 import { resolve } from "node:path";
 import { ProvisionError } from "../base/errors.ts";
 import type { Playbook } from "../provisioning/playbook/model.ts";
 import { toPlain } from "../provisioning/source/to-plain.ts";
 import type { AnsibleConfig } from "./ansible-config.ts";
-import type { CliIo } from "./io.ts";
+import { type CliIo, warnOn } from "./io.ts";
+
+type Configured = Pick<AnsibleConfig, "inventory"> & Partial<Pick<AnsibleConfig, "inventoryOptions">>;
 
 /**
  * What `-i` is when it is not given: $PROVISION_INVENTORY, else that of ansible.cfg, else inventory.ini, else inventory/,
  * else /etc/ansible/hosts.
  */
-export function usualInventory(io: CliIo, config: Pick<AnsibleConfig, "inventory">): readonly string[] {
+export function usualInventory(io: CliIo, config: Configured): readonly string[] {
   const named = io.env["PROVISION_INVENTORY"];
   if (named !== undefined && named !== "") return [named];
-  return config.inventory.length > 0 ? config.inventory : [inventoryHere(io)];
+  return config.inventory.length > 0 ? configured(io, config) : [inventoryHere(io)];
+}
+
+/** Projects list a file of /etc beside their own, for the machines that have one. */
+function configured(io: CliIo, { inventory, inventoryOptions }: Configured): readonly string[] {
+  const isOfMachine = (source: string): boolean => source.startsWith("/etc/");
+  if (inventoryOptions?.refusesUnread || inventory.every(isOfMachine)) return inventory;
+  const absent = inventory.filter((source) => isOfMachine(source) && isAbsent(source));
+  for (const source of absent)
+    warnOn(io)(`"${source}" is passed over: there is no such file or folder`, undefined);
+  return inventory.filter((source) => !absent.includes(source));
+}
+
+/** Not what lies behind a closed folder or a broken link: there hosts would be lost. */
+function isAbsent(path: string): boolean {
+  try {
+    return lstatSync(path, { throwIfNoEntry: false }) === undefined;
+  } catch {
+    return false;
+  }
 }
 
 function inventoryHere(io: CliIo): string {
