@@ -112,7 +112,7 @@ function compileWrite(step: WriteStep, nonce: string): CompiledStep {
     ...(step.replaces === undefined || step.follow === false
       ? []
       : [sameOwnerSh('"./$n"', step.replaces.uid)]),
-    `begin ${step.intoOld ? "into-old" : ""}`,
+    beginning(step),
     step.inherits ? "fill inheriting" : "fill",
     ...(sizeBytes === undefined ? [] : [`whole ${sizeBytes}`]),
     `[ -n "$q" ] || { ${attributes(step).join("; ")}; }`,
@@ -127,6 +127,17 @@ function compileWrite(step: WriteStep, nonce: string): CompiledStep {
     ...input,
   };
 }
+
+/** A folder that takes no new file takes no backup either: then the old file is not written into. */
+function beginning({ intoOld, backup, validate }: WriteStep): string {
+  if (!intoOld || backup) return "begin ";
+  return validate === undefined ? "begin into-old" : beginElsewhereSh;
+}
+
+/** What goes into the old file, which is held as fd 7, is validated in a temporary folder first. */
+const beginElsewhereSh = `if [ -w . ] || [ ! -f "./$n" ]; then begin; else exec 7>>"./$n" || exit
+for place in "$TMPDIR" /tmp /var/tmp "$HOME"; do [ -w "$place" ] && cd -P -- "$place" && break; done
+private; q=1; finish() { cat <"./$n" >/proc/self/fd/7; exit; }; fi`;
 
 function inputOf({ from }: WriteStep): Pick<CompiledStep, "stdin" | "stream"> {
   if ("hostFile" in from) return {};

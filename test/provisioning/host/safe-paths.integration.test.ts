@@ -372,5 +372,15 @@ chown -h 1 current other out r2/up; ln -s ../r1 his/up; chown -h ${user} his/up`
     expect(runScript(words, compileStep(step)).stderr.toString()).toContain("cannot write in");
     expect(runScript(words, compileStep({ ...step, intoOld: true })).code).toBe(0);
     expect(read("etc", "theirs")).toBe("new\n");
+    const next = { ...step, intoOld: true, from: { bytes: Buffer.from("x\n") } };
+    const ends = [{ backup: true }, { validate: "grep y %s" }, { validate: "grep x %s" }].map((more) => [
+      runScript(words, compileStep({ ...next, ...more })).code === 0,
+      read("etc", "theirs"),
+    ]);
+    expect(ends).toEqual([
+      [false, "new\n"],
+      [false, "new\n"],
+      [true, "x\n"],
+    ]);
   });
 });
