@@ -21,6 +21,7 @@ import {
   changesOf,
   type GrantChange,
   type Grants,
+  givingFirst,
   grantStatements,
   grantTexts,
   readPriv,
@@ -155,7 +156,7 @@ function update(given: Given, account: Account, hasNative: boolean): Work {
   const limits = missingLimits(given.resource_limits ?? {}, account);
   const parts: readonly (readonly [string, readonly string[]])[] = [
     ["Password", setsPassword ? [`ALTER USER ${name} ${login.sql}`] : []],
-    ["Privileges", changes.flatMap((change) => grantStatements(name, change))],
+    ["Privileges", givingFirst(changes).flatMap((change) => grantStatements(name, change))],
     [
       "TLS requires",
       required === requirementOf(account) ? [] : [`ALTER USER ${name} REQUIRE ${String(required)}`],

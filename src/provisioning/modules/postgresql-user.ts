@@ -109,7 +109,12 @@ function plan(given: Given, state: State): Plan {
   const run = (why: string, command: PostgresqlCommand) =>
     steps.push(postgresqlStep(`${why} the role ${given.user}`, command, given, databaseOf(given)));
   const found = `SELECT 1 FROM pg_roles WHERE rolname = ${postgresqlText(given.user)}`;
-  if (create !== undefined) run("make", { sh: unlessDone, words: [`${found};`], statements: [create.sql] });
+  if (create !== undefined) {
+    // No role stays without what belongs to it. The changes follow all the same: another host may have made it first.
+    const statements =
+      rest.length === 0 ? [create.sql] : ["BEGIN", create.sql, ...rest.map(forPsql), "COMMIT"];
+    run("make", { sh: unlessDone, words: [`${found};`], statements });
+  }
   const changes = (...last: readonly string[]) => ["BEGIN", ...rest.map(forPsql), ...last, "COMMIT"];
   // A role that fails to go may still be in use: it keeps its privileges.
   const isAllOrNothing = isRemoved(given, state) && given.fail_on_user && rest.length > 0;

@@ -153,6 +153,15 @@ export function changesOf(
     .filter(({ grant, revoke }) => grant.length + revoke.length > 0);
 }
 
+/**
+ * Grants know no transaction, so nothing is taken until the server has accepted all that is given. That is given again
+ * in its turn, as it may go with what is taken.
+ */
+export const givingFirst = (changes: readonly GrantChange[]): readonly GrantChange[] =>
+  changes.some(({ revoke }) => revoke.length > 0)
+    ? [...changes.map((change) => ({ ...change, revoke: [] })), ...changes]
+    : changes;
+
 /** What is taken goes first: taking ALL takes what was given. */
 export function grantStatements(account: string, { place, grant, revoke }: GrantChange): readonly string[] {
   const named = (names: readonly string[]): string => names.filter((name) => name !== "GRANT").join(", ");
