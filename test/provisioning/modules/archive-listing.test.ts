@@ -44,6 +44,7 @@ test.each(Object.entries(archives))(
     expect(listArchive(packed)).toEqual(entries);
     expect(listArchive(gunzipSync(packed))).toEqual(entries);
     expect(listArchive(packed.subarray(0, 60))).toBeUndefined();
+    expect(listArchive(gunzipSync(packed).subarray(0, 1024))).toBeUndefined();
   },
 );
 

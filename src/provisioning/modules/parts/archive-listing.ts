@@ -159,6 +159,8 @@ function listTar(bytes: Uint8Array): readonly ArchiveEntry[] | undefined {
     const size = over.size ?? own.size;
     const body = bytes.subarray(at + block, at + block + size);
     at += block + Math.ceil(size / block) * block;
+    // Of an archive that is cut off, tar would write half a file over a whole one.
+    if (at > bytes.length) return undefined;
     if (own.type === "L") over = { ...over, name: plainText(body) };
     else if (own.type === "K") over = { ...over, link: plainText(body) };
     else if (own.type === "x") {
