@@ -100,10 +100,12 @@ function tableAfter(given: MountArgs, state: MountState): string {
 /**
  * Another source cannot be had by a remount, and some options neither. Another name for what is mounted (UUID=… for
  * /dev/sda1, none for tmpfs) is no other source. Without the source, mount would add the options of the old entry.
+ * If the new one cannot be mounted, the old entry of the table $6 is: programs would write to the disk beneath it.
  */
 const anewSh = `case $1 in tmpfs|devtmpfs|devpts|proc|sysfs) by=-t name=$1;; *) by=-S name=$3;; esac
 { { [ "$4" = options ] || findmnt $by "$name" -M "$5"; } && mount -t "$1" -o "remount,$2" "$3" "$5"; } >/dev/null 2>&1 && exit
-umount "$5" && mount -t "$1" -o "$2" "$3" "$5"`;
+umount "$5" || exit; mount -t "$1" -o "$2" "$3" "$5" && exit; code=$?
+if [ -n "$6" ] && mount "$5" -T "$6"; then echo "it is mounted again as $6 says"; else echo "$5 is unmounted now"; fi >&2; exit $code`;
 
 /** mount follows every link, now and at each start: whose link it is would choose what is covered, or shown. */
 function pathsToVet(given: MountArgs): readonly string[] {
@@ -146,7 +148,9 @@ function plan(given: MountArgs, state: MountState): Plan {
   // No table tells with which options an ephemeral one was mounted: it is mounted anew each time, as with Ansible.
   if (mounts && state.isMounted && (isWritten || given.state === "ephemeral")) {
     const changes = differsInSource(state.table, after, { path }) ? "source" : "options";
-    run(`mount ${path} anew`, "sh", "-c", anewSh, "sh", ...how, changes, path);
+    const hasOldEntry = isWritten && removeEntry(state.table, { path }) !== state.table;
+    const table = hasOldEntry ? [given.fstab] : [];
+    run(`mount ${path} anew`, "sh", "-c", anewSh, "sh", ...how, changes, path, ...table);
   }
   // After the mount: what cannot be mounted would keep the host from starting.
   if (isWritten) {
