@@ -40,7 +40,13 @@ test.each<[string, JsonObject, Answers, { stdout?: string; stderr?: string }, Re
   ["service", { name: "a", state: "restarted" }, { "unit a": {} }, { stdout: "no config" }, /no config/],
   ["pip", { name: "a", virtualenv: "/v" }, {}, { stdout: "no gcc\n", stderr: "ERROR" }, /no gcc\nERROR/],
   ["apt", { update_cache: true }, says("lists 3"), { stderr: "E: x" }, /^Failed to update apt cache: E: x/],
-  ["git", { ...checkout, verify_commit: true }, says(...refs), {}, /^Failed to verify GPG signature/],
+  [
+    "git",
+    { ...checkout, verify_commit: true, recursive: false },
+    says(...refs),
+    {},
+    /^Failed to verify GPG signature/,
+  ],
 ])("the msg of %s with %j has the words that are looked for", async (name, args, answers, output, words) => {
   expect((await failed(name, args, answers, output))["msg"]).toMatch(words);
 });

@@ -209,10 +209,11 @@ function afterSteps(
   );
   const readCommit = run("read the whole name of the commit", "-C", dest, "rev-parse", "HEAD");
   return [
-    ...(given.recursive ? [{ ...update, deed: deeds.submodules }] : []),
     ...(given.verify_commit
       ? [{ ...run("check the signature", "-C", dest, ...verify), failsAs: "Failed to verify GPG signature" }]
       : []),
+    // Only now: a commit that nobody has signed does not say what else is fetched.
+    ...(given.recursive ? [{ ...update, deed: deeds.submodules }] : []),
     ...(commit.length < 40 ? [{ ...readCommit, deed: deeds.commit }] : []),
   ];
 }
