@@ -106,6 +106,9 @@ const containersIn = (network: JsonObject | undefined): readonly string[] =>
     isJsonObject(each) ? [wordOf(each["Name"])] : [],
   );
 
+const subnetForm =
+  /^(?:\d{1,3}(?:\.\d{1,3}){3}\/(?:[12]?\d|3[0-2])|[\da-f]*:[\da-f:]+\/(?:\d\d?|1[01]\d|12[0-8]))$/i;
+
 function plan(given: NetworkArgs, { found, problem }: Inspected): Plan {
   const { name } = given;
   if (problem !== undefined) return refuse(problem);
@@ -135,6 +138,10 @@ function plan(given: NetworkArgs, { found, problem }: Inspected): Plan {
   // Old Engines do not say that a network has IPv4: it always has.
   const other = network === undefined ? [] : differing(body, { EnableIPv4: true, ...network });
   const isMade = network === undefined || other.length > 0 || given.force;
+  // The Engine would tell only when the old network is gone.
+  const odd = given.ipam_config?.find(({ subnet = "" }) => !subnetForm.test(subnet));
+  if (isMade && network !== undefined && odd !== undefined)
+    return refuse(`ipam_config: "${odd.subnet ?? ""}" is no subnet`, 'write "subnet: 10.1.0.0/16"');
   const wanted = given.connected === undefined || given.connected.length === 0 ? isIn : given.connected;
   const creation = requestStep(given, `make the network ${name}`, "/networks/create", {
     Name: name,

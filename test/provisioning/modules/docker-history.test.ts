@@ -67,8 +67,8 @@ test.each<[string, JsonObject, JsonObject]>([
 test.each<[JsonObject, JsonObject]>([
   [{ ipam_driver_options: {} }, { Options: { a: "1" } }],
   [
-    { ipam_config: [{ aux_addresses: { a: "1" } }] },
-    { Config: [{ AuxiliaryAddresses: { a: "1", b: "2" } }] },
+    { ipam_config: [{ subnet: "fd00::/64", aux_addresses: { a: "1" } }] },
+    { Config: [{ Subnet: "fd00::/64", AuxiliaryAddresses: { a: "1", b: "2" } }] },
   ],
 ])("a network that has more than %j is made anew", async (args, IPAM) => {
   const { whys } = await planned("docker_network", { name: "n", ...args }, inspected({ ...network, IPAM }));

@@ -263,12 +263,16 @@ describe("Docker", () => {
   });
 
   test.each<[JsonObject, boolean]>([
-    [{ ipam_config: [{ subnet: "b" }, { subnet: "a" }] }, false],
-    [{ ipam_config: [{ subnet: "a" }, { subnet: "c" }] }, true],
+    [{ ipam_config: [{ subnet: "b::/64" }, { subnet: "a::/64" }] }, false],
+    [{ ipam_config: [{ subnet: "a::/64" }, { subnet: "c::/64" }] }, true],
     [{ ingress: false }, false],
     [{ ingress: true }, true],
   ])("a network is made anew only if it lacks something of %j", async (args, isMade) => {
-    const network = { Name: "n", Driver: "bridge", IPAM: { Config: [{ Subnet: "a" }, { Subnet: "b" }] } };
+    const network = {
+      Name: "n",
+      Driver: "bridge",
+      IPAM: { Config: [{ Subnet: "a::/64" }, { Subnet: "b::/64" }] },
+    };
     const { whys } = await planned("docker_network", { name: "n", ...args }, { "script 0": found(network) });
     expect(whys).toEqual(isMade ? ["remove the network n", "make the network n"] : []);
   });

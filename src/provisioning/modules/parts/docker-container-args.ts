@@ -225,6 +225,7 @@ function check(given: {
   readonly restart_retries: number | undefined;
   readonly log_driver: string | undefined;
   readonly log_options: object | undefined;
+  readonly ulimits: readonly string[] | undefined;
 }): string | ArgumentProblem | undefined {
   if (given.state === "present" && given.image === undefined)
     return requires("image", 'with state "present"');
@@ -232,6 +233,10 @@ function check(given: {
     return requires("restart_policy", "with restart_retries");
   if (given.log_options !== undefined && given.log_driver === undefined)
     return requires("log_driver", "with log_options");
+  // The Engine would take it for 0, in place of a container that works.
+  const limit = given.ulimits?.find((each) => !/^[^:]*(?::\s*[-+]?\d+\s*)*$/.test(each));
+  if (limit !== undefined)
+    return { message: `ulimits: "${limit}" wants numbers`, fix: 'write "nofile:1024:2048"; -1 is no limit' };
   if (isJsonObject(given.command)) return "command wants text, or a list of words";
   const split = typeof given.command === "string" ? splitWords(given.command) : undefined;
   return split !== undefined && "refused" in split
