@@ -464,7 +464,7 @@ describe("user", () => {
     [
       { password: "x", update_password: "on_create", expires: -1 },
       { user: { exists: false }, hasOwnGroup: true },
-      ["useradd -N -e  -M u", "chpasswd -e"],
+      ["sh useradd -N -e  -M u", "chpasswd -e"],
     ],
     [{ password_lock: true, non_unique: true }, { user: { exists: false } }, ["useradd -M u"]],
     [{ state: "absent", remove: true }, {}, ["userdel -r u"]],

@@ -198,7 +198,10 @@ function planFolder(args: RemoteArgs, state: RemoteState, context: ModuleContext
     const letters = modeLetters(args.mode) || (stat === undefined ? ofNew : "");
     const copy = copyFolder(args, { src: paths(args, context).src, path, letters, isCopy });
     const vetting = args.local_follow === true ? [vetLinks(paths(args, context).src)] : [];
-    return { steps: [...vetting, ...closedFolder(path, stat, args.mode, bits), ...copy], diffs: [] };
+    return {
+      steps: [...vetting, ...tryOwner(args, path), ...closedFolder(path, stat, args.mode, bits), ...copy],
+      diffs: [],
+    };
   }
   return { steps: stat === undefined ? [] : planAttributes(path, stat, args).steps, diffs: [] };
 }
@@ -320,6 +323,16 @@ const vetLinks = (src: string): Step => ({
   touches: [],
 });
 
+const whoOf = ({ owner = "", group }: RemoteArgs): string =>
+  `${owner}${group === undefined ? "" : `:${group}`}`;
+
+/** Without force, later runs take an empty folder for the copy. So the owner is tried before it is made, on a pipe. */
+function tryOwner(args: RemoteArgs, path: string): readonly Step[] {
+  if (args.force || whoOf(args) === "") return [];
+  const argv = ["sh", "-c", ': | LC_ALL=C chown -- "$1" /proc/self/fd/0', "sh", whoOf(args)];
+  return [{ do: "run", why: `find the owner for ${path}`, argv, touches: [] }];
+}
+
 interface FolderCopy {
   readonly src: string;
   readonly path: string;
@@ -330,8 +343,7 @@ interface FolderCopy {
 }
 
 function copyFolder(args: RemoteArgs, { src, path, letters, isCopy }: FolderCopy): readonly Step[] {
-  const { owner = "", group } = args;
-  const who = `${owner}${group === undefined ? "" : `:${group}`}`;
+  const who = whoOf(args);
   const set = (what: string, ...argv: readonly string[]): Step => ({
     do: "run",
     why: `set the ${what} of ${path}`,

@@ -3,6 +3,7 @@ import type { UserAnswer } from "../../host/question.ts";
 import { safePathsSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
 import type { Step } from "../../host/step.ts";
+import { modulePathSh } from "../../host/task-path.ts";
 import { bytesOf } from "../../module-kit/answers.ts";
 import { makeFolder } from "../../module-kit/copy-file.ts";
 import { folderOf } from "../../module-kit/host-path.ts";
@@ -117,19 +118,34 @@ export function planUser(args: UserArgs, state: UserState, mayGetGroups = false)
   }
   const unknown = args.group !== undefined && state.groupName === "" ? args.group : state.unknownGroups[0];
   if (unknown !== undefined && !mayGetGroups) return refuse(noGroup(unknown));
+  // chpasswd would tell only when the user is there, and no longer new.
+  if (!state.user.exists && args.password?.includes(":"))
+    return refuse('"password" has a colon', "give the hash alone, without a name before it");
   const main = (state.user.exists ? modify(args, state) : create(args, state)).map((step) =>
     unknown === undefined || step.do !== "run" || !/^l?user(?:add|mod)$/.test(step.argv[0] ?? "")
       ? step
       : { ...step, why: `${step.why}, once there is a group "${unknown}"` },
   );
   const steps = [
-    ...main,
+    ...main.map((step) => withFirstPassword(step, args)),
     ...passwordSteps(args, state),
     ...agingSteps(args, state),
     ...keySteps(args, state),
     ...(main.length === 0 ? [] : [lookUp(name)]),
   ];
   return { steps, diffs: diffsOf(args, state) };
+}
+
+/** With code 12 useradd has made the user, but not his home. */
+const evenWithoutHomeSh = `${modulePathSh}; "$@" </dev/null; code=$?
+[ $code != 12 ] || chpasswd -e >/dev/null 2>&1; exit $code`;
+
+/** With on_create no later run makes up for the password. useradd's own -p would show it to all who list processes. */
+function withFirstPassword(step: Step, { name, password, password_lock, update_password }: UserArgs): Step {
+  const isOnlyChance = password !== undefined && update_password === "on_create";
+  if (!isOnlyChance || step.do !== "run" || step.argv[0] !== "useradd") return step;
+  const stdin = bytesOf(`${name}:${password_lock ? password.replace(/^!?/, "!") : password}\n`);
+  return { ...step, argv: ["sh", "-c", evenWithoutHomeSh, "sh", ...step.argv], standsFor: step.argv, stdin };
 }
 
 /** getent takes a name of digits for a number. */
