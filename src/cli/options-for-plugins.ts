@@ -1,14 +1,16 @@
 /** The command line as plugins read it from `ansible.context.CLIARGS`. */
 import type { JsonObject } from "../base/json.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
+import type { AnsibleConfig } from "./ansible-config.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 
-type Chosen = Pick<RunRequest, "check" | "diff" | "tags" | "forks" | "verbosity">;
+type Chosen = Pick<RunRequest, "check" | "diff" | "tags" | "forks" | "verbosity"> &
+  Pick<AnsibleConfig, "timeoutSeconds" | "becomeMethod" | "forceHandlers">;
 
 export const optionsForPlugins = (
   options: ParsedOptions,
   sources: readonly string[],
-  { check, diff, tags, forks, verbosity }: Chosen,
+  { check, diff, tags, forks, verbosity, timeoutSeconds, becomeMethod, forceHandlers }: Chosen,
 ): JsonObject => ({
   args: options.rest,
   inventory: sources,
@@ -17,6 +19,14 @@ export const optionsForPlugins = (
   tags: tags.only.length === 0 ? ["all"] : tags.only,
   skip_tags: tags.skip,
   start_at_task: options.value("start-at-task") ?? null,
+  step: options.has("step"),
+  syntax: options.has("syntax-check"),
+  listhosts: options.has("list-hosts"),
+  listtasks: options.has("list-tasks"),
+  listtags: options.has("list-tags"),
+  flush_cache: options.has("flush-cache"),
+  force_handlers: options.has("force-handlers") || forceHandlers,
+  module_path: options.has("module-path") ? options.all("module-path") : null,
   check,
   diff,
   forks,
@@ -24,6 +34,10 @@ export const optionsForPlugins = (
   remote_user: options.value("user") ?? null,
   private_key_file: options.value("private-key") ?? null,
   connection: options.value("connection") ?? "ssh",
+  timeout: options.number("timeout", 1) ?? timeoutSeconds ?? 10,
+  ssh_common_args: options.value("ssh-common-args") ?? null,
+  ssh_extra_args: options.value("ssh-extra-args") ?? null,
+  become_method: options.value("become-method") ?? becomeMethod ?? "sudo",
   become: options.has("become"),
   become_user: options.value("become-user") ?? null,
   ask_pass: options.has("ask-pass"),

@@ -161,6 +161,7 @@ async function loadRun(
     verbosity: config.verbosity + options.count("verbose"),
   };
   const commandLine = optionsForPlugins(options, inventory.sources, {
+    ...config,
     ...chosen,
     tags: tagsOf(options, config),
   });
