@@ -34,6 +34,11 @@ export class AllVariables extends PyObject {
   override attribute(name: string): Value | undefined {
     return this.#read(name);
   }
+  /** A template is not rendered for this: it may run a command, or fail. */
+  override has(name: Value): true | undefined {
+    const found = typeof name === "string" ? this.#renderer.context.scope.lookup(name) : undefined;
+    return found?.kind === "template" ? true : undefined;
+  }
   #read(name: string): Value | undefined {
     if (unsealedObjects.has(this)) {
       const open = apart(() => this.#renderer.variable(name));

@@ -169,10 +169,10 @@ export function contains(container: Value, item: Value): boolean {
     return container.some((member) => equals(member, item));
   }
   if (container instanceof Dict) return container.has(item);
+  const isIn = container instanceof PyObject ? container.has(item) : undefined;
+  if (isIn !== undefined) return isIn;
   if (isMapping(container)) return mappingGet(container, item) !== undefined;
   if (container instanceof PyObject) {
-    const isIn = container.has(item);
-    if (isIn !== undefined) return isIn;
     const members = container.iterate();
     if (members !== undefined) return [...members].some((member) => equals(member, item));
   }
