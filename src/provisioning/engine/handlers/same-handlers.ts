@@ -8,8 +8,8 @@ import { connectionOf } from "../scope/connection-plan.ts";
 import { MissingFacts } from "../scope/missing-facts.ts";
 import { handlerTitle, writtenName } from "../scope/task-titles.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
-import { isUnknownAhead } from "../scope/unknown-ahead.ts";
-import { variablesAhead } from "../scope/variable-layers.ts";
+import { isUnknownAhead, withoutEffects } from "../scope/unknown-ahead.ts";
+import { variablesOf } from "../scope/variable-layers.ts";
 import type { HandlerEntry } from "../state/handler-types.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -31,7 +31,7 @@ export function workOf(
     const set = new Set<string>();
     const parts = withNotified(use, chain).map(({ handler, around }) => {
       const point = { play, host, around, task: handler };
-      const variables = variablesAhead(point, new Set());
+      const variables = withoutEffects(variablesOf(point));
       const read = new Reading(play, variables, set);
       return [
         handlerTitle(handler, variables),

@@ -29,7 +29,8 @@ import { connectionOf } from "../scope/connection-plan.ts";
 import { flagOf } from "../scope/keyword-values.ts";
 import { MissingFacts, withKnownFacts } from "../scope/missing-facts.ts";
 import type { TaskVariables } from "../scope/task-variables.ts";
-import { variablesOf } from "../scope/variable-layers.ts";
+import { isUnknownAhead } from "../scope/unknown-ahead.ts";
+import { variablesAhead, variablesOf } from "../scope/variable-layers.ts";
 import type { HostState, PlayFacts } from "../state/host-state.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
@@ -137,6 +138,7 @@ export function contactAll(play: PlayState, start: Start): ReadonlyMap<HostState
     try {
       await contact(play, host, start);
     } catch (error) {
+      if (isUnknownAhead(error)) return;
       if (!(error instanceof ProvisionError)) throw error;
       if (onlyLooksAtVariables(play)) host.gathersOnDemand = false;
       if (host.gathersOnDemand) refuse(play, host, outcomeOfError(error));
@@ -173,14 +175,16 @@ export async function lateOnes(
 async function contact(play: PlayState, host: HostState, start: Start): Promise<void> {
   const { upcoming, hasModules, wantsFacts } = start;
   const point = { play, host, around: play.around, task: undefined };
-  host.firstContact.become = becomeAtFirst(point, variablesOf(point));
+  const asker = host.gathersOnDemand ? "play" : "ahead";
+  // A task may yet stop the host, whose name or variables another host may have chosen (rule: nothing acts ahead).
+  const variables = () => (asker === "ahead" ? variablesAhead(point, new Set()) : variablesOf(point));
+  host.firstContact.become = becomeAtFirst(point, variables());
+  const readPlan = () => withKnownFacts(() => connectionOf(point, variables()));
+  const plan = asker === "ahead" ? readPlan() : told(play, host, readPlan);
   host.firstContact.askAhead = async (machine) => {
     await hasModules;
     return questionsFromStart(play, host, machine, upcoming);
   };
-  const asker = host.gathersOnDemand ? "play" : "ahead";
-  const readPlan = () => withKnownFacts(() => connectionOf(point, variablesOf(point)));
-  const plan = asker === "ahead" ? readPlan() : told(play, host, readPlan);
   const connect = () => play.run.machines.connected(host.name, plan, asker);
   reachMachine(play, host, await (wantsFacts ? bringingFacts(host, connect) : connect()));
   if (!wantsFacts || host.factKinds !== undefined) return;
@@ -213,7 +217,8 @@ function becomeAtFirst(point: HostPoint, variables: TaskVariables): Become | und
     return become?.user === "root" ? become : undefined;
   } catch (error) {
     // This is a hint only: a task that becomes somebody tells what is wrong.
-    if (error instanceof ProvisionError || error instanceof MissingFacts) return undefined;
+    if (error instanceof ProvisionError || error instanceof MissingFacts || isUnknownAhead(error))
+      return undefined;
     throw error;
   }
 }

@@ -87,6 +87,8 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
   // A template may only repeat what the run is: "{{ ansible_check_mode }}".
   const written = keyword(point.around, task, "checkMode");
   const isAlways = written?.kind === "scalar" && written.value === true;
+  // It may be there to end a host whose password must not be looked up, or cannot be.
+  const isMeta = task.module === "meta";
   return {
     ...argsOf(module, point, variables),
     target,
@@ -97,8 +99,8 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
     diff: flag("diff", play.run.request.diff),
     noLog: noLogWith(point, variables),
     // As in Ansible, nothing is put around the text of raw.
-    environment: module.name === "raw" ? {} : environmentOf(point, variables),
-    become: becomeOf(point, variables, target),
+    environment: module.name === "raw" || isMeta ? {} : environmentOf(point, variables),
+    become: isMeta ? null : becomeOf(point, variables, target),
     timeoutMs,
   };
 }

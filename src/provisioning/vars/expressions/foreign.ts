@@ -52,6 +52,8 @@ export function callForeign(
 ): Value | undefined {
   const { plugins, searchPath: near } = runtime.context;
   if (plugins?.mayHave(kind, name, near) !== true) return undefined;
+  // Nobody knows what it does with text that a task before its own would refuse (rule: nothing acts ahead).
+  runtime.context.onDear?.(name);
   const missing: Undefined[] = [];
   const special = (value: Value): JsonValue | undefined => {
     // Whoever wrote the plugin decides what an undefined value comes to.
