@@ -211,6 +211,17 @@ test.each([
   expect(ran.events.filter(({ type }) => type === "gathering")).toHaveLength(times);
 });
 
+test("under smart gathering a host that is down has its cached facts, until a task needs it", async () => {
+  const factCache = { read: () => ({ module_setup: true, ansible_system: "old" }), write: () => undefined };
+  const ran = await runText({
+    inventory: "a ansible_host=127.0.0.1 ansible_port=1",
+    playbook: "- {hosts: all, tasks: [debug: {msg: '{{ ansible_system }}'}, ping: {}, debug: {}]}\n",
+    request: { gathersOnce: true, factCache },
+  });
+  expect(shown(ran)).toEqual(["a: old"]);
+  expect(ran.events).toContainEqual(expect.objectContaining({ type: "task-host", status: "unreachable" }));
+});
+
 describe("a host that is slow to answer", () => {
   const family = "hostvars.mute.ansible_os_family";
   async function besideIt(strategy: string, task: string) {

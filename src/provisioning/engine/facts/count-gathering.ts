@@ -18,7 +18,7 @@ export function gatheringCounts(state: PlayState): ReadonlyMap<HostState, "ok" |
 }
 
 /** Under `gathering = smart` Ansible has no task for a host whose facts are cached, so fresh ones count for nothing. */
-function isOnlyRenewed({ run }: PlayState, host: HostState): boolean {
+export function isOnlyRenewed({ run }: PlayState, host: HostState): boolean {
   const { gathersOnce, factCache } = run.request;
   if (gathersOnce !== true) return false;
   // `clear_facts` takes them from the host at once, and from the cache only at the end.

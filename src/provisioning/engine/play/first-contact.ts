@@ -2,6 +2,7 @@
  * The first message to a machine. It asks what the machine is, which network mounts it has, which handlers it owes
  * and, if the play uses them, its facts.
  */
+
 import pLimit from "p-limit";
 import { ProvisionError } from "../../../base/errors.ts";
 import { atMost } from "../../../base/timers.ts";
@@ -10,6 +11,7 @@ import { namedLines } from "../../module-kit/answers.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import type { Frame, FrameResult } from "../../transport/session.ts";
 import { limits } from "../api/run-limits.ts";
+import { isOnlyRenewed } from "../facts/count-gathering.ts";
 import {
   allFacts,
   bringingFacts,
@@ -140,12 +142,18 @@ export function contactAll(play: PlayState, start: Start): ReadonlyMap<HostState
     } catch (error) {
       if (isUnknownAhead(error)) return;
       if (!(error instanceof ProvisionError)) throw error;
-      if (onlyLooksAtVariables(play)) host.gathersOnDemand = false;
+      const isCached = host.gathersOnDemand && isCacheEnough(play, host);
+      if (isCached) run.tell(`${host.name} cannot be reached: its facts are the cached ones`, undefined);
+      if (onlyLooksAtVariables(play) || isCached) host.gathersOnDemand = false;
       if (host.gathersOnDemand) refuse(play, host, outcomeOfError(error));
     }
   };
   return new Map(batch.map((host) => [host, gate(reach, host)]));
 }
+
+/** Under `gathering = smart` a host that is down stays in the play, until a task needs more than its cached facts. */
+const isCacheEnough = (play: PlayState, host: HostState): boolean =>
+  play.run.request.isOwnPlay?.(play) !== true && isOnlyRenewed(play, host);
 
 /**
  * Waits for the contacts. Where hosts go by themselves a slow or silent one must not hold the others, so those that
@@ -185,7 +193,8 @@ async function contact(play: PlayState, host: HostState, start: Start): Promise<
     await hasModules;
     return questionsFromStart(play, host, machine, upcoming);
   };
-  const connect = () => play.run.machines.connected(host.name, plan, asker);
+  const connect = () =>
+    play.run.machines.connected(host.name, plan, isCacheEnough(play, host) ? "ahead" : asker);
   reachMachine(play, host, await (wantsFacts ? bringingFacts(host, connect) : connect()));
   if (!wantsFacts || host.factKinds !== undefined) return;
   // Facts tell how the host was before the play changed it, also where no first message has brought them.
