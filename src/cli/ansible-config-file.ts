@@ -11,8 +11,16 @@ import type { CliIo } from "./io.ts";
 
 export interface Setting {
   readonly text: string;
+  /** Of `'a', 'b'` as it is written: in a list its outer quotes are no pair. */
+  readonly asList?: string;
   readonly span: Span;
 }
+
+const settingOf = (written: string, span: Span): Setting => ({
+  text: unquote(written),
+  ...(/^(['"]).*\1\s*,/.test(written) && { asList: written }),
+  span,
+});
 
 /** $ANSIBLE_CONFIG, here, at home, in /etc: the first that can be read. */
 export function findConfig(io: CliIo): string | undefined {
@@ -112,7 +120,7 @@ export function parseConfig(
       const span = { file, line: index + 1, column: 1, length: raw.length, sourceLine: raw };
       const earlier = values.get(last);
       if (earlier !== undefined) throw settingTwice(last, span, earlier.span);
-      values.set(last, { text: unquote((pair[2] ?? "").trim()), span });
+      values.set(last, settingOf((pair[2] ?? "").trim(), span));
     } else if (goesOn && last !== undefined) {
       values.set(last, {
         text: isFree ? `${before.text}${breaks}${line.trim()}` : `${before.text} ${line.trim()}`.trim(),

@@ -38,7 +38,7 @@ export class Settings {
   }
 
   words(key: string): readonly string[] {
-    return (this.text(key) ?? "").split(/[,\s]+/).filter((word) => word !== "");
+    return this.items(key).flatMap((item) => item.match(/\S+/g) ?? []);
   }
 
   /** Names or numbers. A shell takes each as it stands. */
@@ -55,7 +55,8 @@ export class Settings {
 
   /** A setting that is there and empty has one item. */
   itemsWithEmpty(key: string): readonly string[] {
-    return (this.#values.get(key)?.text.split(",") ?? []).map((item) => unquote(item.trim()));
+    const { text, asList = text } = this.#values.get(key) ?? {};
+    return (asList?.split(",") ?? []).map((item) => unquote(item.trim()));
   }
 
   patterns(key: string): readonly RegExp[] {
