@@ -253,10 +253,10 @@ async function readFound(
 const foldersOfTasks = new Set(["files", "templates"]);
 
 /** Tried aside, or the lines of a key would stay as hosts. A program there is meant for the hosts, and is not run. */
-async function isInventory(file: string, { decrypt }: LoadInventoryOptions): Promise<boolean> {
+async function isInventory(file: string, { decrypt, yamlEndings }: LoadInventoryOptions): Promise<boolean> {
   const aside = new InventoryBuilder();
   try {
-    await readSource(file, aside, { decrypt, filesOnly: true });
+    await readSource(file, aside, { decrypt, yamlEndings, filesOnly: true, mayBeStray: true });
     return aside.sources.length > 0;
   } catch (error) {
     if (error instanceof ProvisionError) return false;
@@ -378,16 +378,20 @@ const isPluginSetup = (node: SourceNode): boolean =>
     ({ key, value }) => key.value === "plugin" && value.kind === "scalar" && value.value !== null,
   );
 
+const hostLine = /^(?!null\s*$)\w[\w.-]*(?::\d+)?(?:\s+\w+=|\s*$)/;
+
 /**
  * By the ending; without one that says it, by the first line that counts. As in Ansible, INI may be called hosts.yml: a
- * section tells it then.
+ * section tells it then, or that each line is a host.
  */
 function isYaml(text: string, file: string): boolean {
   const ending = extname(file);
   if (ending === ".ini") return false;
+  const lines = text.split("\n").filter((line) => line.trim() !== "" && !/^\s*[#;]/.test(line));
+  const [first = ""] = lines;
+  if (first !== "" && lines.every((line) => hostLine.test(line))) return false;
   if ([".yml", ".yaml", ".json"].includes(ending) && !/^\[[\w.:-]+\]\s*$/m.test(text)) return true;
-  const first = text.split("\n").find((line) => line.trim() !== "" && !/^\s*[#;]/.test(line)) ?? "";
   // Not any "name: value": that may be a host with a blank before its port.
   if (/^(?:plugin|apiVersion|kind): /.test(first)) return true;
-  return /^(?:---|\{|[^\s=[\]]+:\s*(?:#.*)?$)/.test(first.trimEnd());
+  return /^(?:---|\{|[^\s=[\]]+:(?:\s+[&{]|\s*(?:#.*)?$))/.test(first.trimEnd());
 }

@@ -94,3 +94,15 @@ test("an empty -i, as of an unset variable, never reaches the stages of a projec
   const cwd = folderWith({ production: "a", "site.yml": "- hosts: all" });
   await expect(loadInventory([""], { cwd })).rejects.toThrow("its name is empty");
 });
+
+test("an inventory in files/ may name the groups of another file", async () => {
+  expect((await read({ a: "[g]\na", "files/hosts": "b\n[p:children]\ng" })).hosts).toEqual(["a", "b"]);
+});
+
+test.each(["web: &web\n  hosts: b", "web: {hosts: b}"])("%j is YAML without an ending too", async (hosts) => {
+  expect((await read({ hosts })).hosts).toEqual(["b"]);
+});
+
+test("lines of hosts without a section may be called hosts.yml", async () => {
+  expect((await read({ "hosts.yml": "# Ours.\na x=1\nb:22\n" })).hosts).toEqual(["a", "b"]);
+});
