@@ -57,6 +57,7 @@ export function modulesWhere(modules: ForeignModules, counts: Counts): ModuleCat
   const within = (search: ModuleSearch): ModuleSearch => ({ ...search, near: search.near.filter(counts) });
   return {
     useRole: modules.useRole,
+    expectRole: modules.expectRole,
     takes: modules.takes,
     miss: modules.miss,
     deprecations: modules.deprecations,

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, parse } from "node:path";
 import { statPath } from "../../base/stat-path.ts";
-import { collectionIn, type ForeignPlaces, foldersIn } from "./places.ts";
+import { collectionIn, type ForeignPlaces, filesIn, foldersIn } from "./places.ts";
 import { type Route, routeIn } from "./routing.ts";
 
 export interface ModuleSearch {
@@ -49,18 +49,20 @@ export function findModule(
   if (name.split(".").length > 2) return findByFullName(name, places);
   const named = findInNamed(name, search, usual);
   if (named !== undefined) return named;
-  const action = actionIn([...near, ...used, ...rolesBeside(near, seen)], name, places);
   const usualOne = firstOf(name, ["ansible.builtin", ...collections], places);
-  // Ansible does not look into the folders of a library/, so what lies there replaces nothing.
-  const isDeep = usualOne === undefined;
-  const own = findOwn(name, search, usual, { seen, isDeep });
+  const usedAction = actionIn([...near, ...used], name, places);
+  const usedOwn = findOwn(name, search, usual, { seen, isWide: false });
+  // Ansible looks neither into the folders of a library/ nor into roles that are not in use: what lies there replaces nothing.
+  const isWide = usualOne === undefined && usedOwn === undefined;
+  const own = isWide ? findOwn(name, search, usual, { seen, isWide }) : usedOwn;
+  const action = usedAction ?? (isWide ? actionIn(rolesBeside(near, seen), name, places) : undefined);
   const companion = action ?? usualAction(name, places);
   if (own !== undefined) return { found: companion === undefined ? own : { ...own, companion } };
   if (action !== undefined)
     return { found: { name, file: action, pythonName: "", moduleUtils: [], places, companion: action } };
   if (usualOne !== undefined) return usualOne;
   // A file with _ before its name is a module that its author has deprecated.
-  const old = findOwn(`_${name}`, search, usual, { seen, isDeep });
+  const old = findOwn(`_${name}`, search, usual, { seen, isWide });
   return old && { found: { ...old, name } };
 }
 
@@ -121,18 +123,23 @@ function findOwn(
   name: string,
   { near, used = [] }: ModuleSearch,
   usual: ForeignPlaces,
-  { seen, isDeep }: { readonly seen: RolesWithCode; readonly isDeep: boolean },
+  { seen, isWide }: { readonly seen: RolesWithCode; readonly isWide: boolean },
 ): FoundModule | undefined {
   // As in Ansible, the playbook's module replaces a role's, and that of the first role those of later ones.
-  const folders = [...new Set([...near.slice(-1), ...used, ...near, ...rolesBeside(near, seen)])];
+  const folders = [...new Set([...near.slice(-1), ...used, ...near])];
+  const unused = rolesBeside(near, seen).filter((role) => !folders.includes(role));
+  const utilsOf = (folder: string): string => join(folder, "module_utils");
   const libraries = [
-    ...folders.map((folder) => ({ library: join(folder, "library"), owners: [folder, ...folders] })),
+    ...[...folders, ...(isWide ? unused : [])].map((folder) => ({
+      library: join(folder, "library"),
+      owners: [folder, ...folders],
+    })),
     ...usual.library.map((library) => ({ library, owners: folders })),
   ];
   for (const { library, owners } of libraries) {
-    const file = fileIn(library, name, isDeep);
+    const file = fileIn(library, name, isWide);
     if (file === undefined) continue;
-    const moduleUtils = owners.map((each) => join(each, "module_utils"));
+    const moduleUtils = [...owners.map(utilsOf), ...usual.moduleUtils, ...unused.map(utilsOf)];
     return { name, file, pythonName: ownPythonName(name), moduleUtils, places: withNear(usual, near) };
   }
   return undefined;
@@ -172,18 +179,17 @@ function fileIn(folder: string, name: string, isDeep: boolean): string | undefin
   const direct = [`${name}.py`, name].map((each) => join(folder, each));
   const found = direct.find((file) => existsSync(file) && statPath(file)?.isFile());
   if (found !== undefined || !existsSync(folder)) return found;
-  const entries = readdirSync(folder, { withFileTypes: true });
-  const other = entries.find((entry) => !entry.isDirectory() && isModuleFile(entry.name, name));
-  if (other !== undefined) return join(folder, other.name);
-  if (!isDeep) return undefined;
-  return entries
+  const other = filesIn(folder).find((file) => isModuleFile(file, name));
+  if (other !== undefined) return join(folder, other);
+  if (!isDeep || !statPath(folder)?.isDirectory()) return undefined;
+  return readdirSync(folder, { withFileTypes: true })
     .filter((entry) => entry.isDirectory() && entry.name !== "__pycache__")
     .map((entry) => fileIn(join(folder, entry.name), name, true))
     .find((each) => each !== undefined);
 }
 
 const isModuleFile = (file: string, name: string): boolean =>
-  parse(file).name === name && !/\.(?:pyc|pyo|md|txt|ya?ml|rst|ini|json|orig|bak|swp)$/.test(file);
+  parse(file).name === name && !/\.(?:pyc|pyo|md|txt|ya?ml|rst|ini|json|orig|bak|swp|rpm)$|~$/.test(file);
 
 const mostRedirects = 5;
 

@@ -1,5 +1,6 @@
 /** The modules of others that playbooks name, by names that no two of them share. Each is read when a task uses it. */
 import { readFileSync } from "node:fs";
+import { basename } from "node:path";
 import type { CollectionAdvice } from "../../base/collection-advice.ts";
 import type { AnyModule } from "../module-kit/module.ts";
 import { loadModule, resolveModule } from "../modules/index.ts";
@@ -14,6 +15,7 @@ import {
   isOwnModule,
   type ModuleSearch,
   type RolesWithCode,
+  rolesBeside,
   withNear,
 } from "./find-module.ts";
 import { isInGroup, modulesOfGroup } from "./module-groups.ts";
@@ -36,6 +38,7 @@ export class ForeignModules {
   readonly #arguments = new Map<string, readonly string[]>();
   readonly #deprecations = new Map<string, readonly string[]>();
   readonly #roles: RolesWithCode = new Map();
+  readonly #expected = new Set<string>();
   /** Those with code. */
   readonly usedRoles = new Set<string>();
 
@@ -46,6 +49,12 @@ export class ForeignModules {
   useRole = (dir: string): void => {
     if (hasCode(dir)) this.usedRoles.add(dir);
   };
+
+  expectRole = (name: string): void => void this.#expected.add(basename(name));
+
+  /** A template may name any. */
+  #isExpected = (role: string): boolean =>
+    [...this.#expected].some((name) => name === basename(role) || name.includes("}"));
 
   /** What counts before what is built in: `library/`, `action_plugins/`, and `collections:`. */
   beside = (name: string, search: ModuleSearch): string | undefined => {
@@ -69,7 +78,8 @@ export class ForeignModules {
   }
 
   find = (name: string, search: ModuleSearch): string | undefined => {
-    const found = findModule(name, { ...search, used: [...this.usedRoles] }, this.#places, this.#roles);
+    const used = [...this.usedRoles, ...rolesBeside(search.near, this.#roles).filter(this.#isExpected)];
+    const found = findModule(name, { ...search, used }, this.#places, this.#roles);
     if (found === undefined) return undefined;
     if ("gone" in found) {
       this.#known.set(name, { missing: name, why: found.gone });

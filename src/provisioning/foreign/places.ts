@@ -92,6 +92,14 @@ const withInner = (folder: string): readonly string[] => [
   folder,
 ];
 
+/** The names of its files, without links that lead nowhere (the locks of Emacs). None if it is no folder. */
+export function filesIn(folder: string): readonly string[] {
+  if (!existsSync(folder) || !statPath(folder)?.isDirectory()) return [];
+  return readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => (entry.isSymbolicLink() ? statPath(join(folder, entry.name)) : entry)?.isFile())
+    .map(({ name }) => name);
+}
+
 export function foldersIn(folder: string): string[] {
   try {
     const entries = readdirSync(folder, { withFileTypes: true });

@@ -337,11 +337,13 @@ for each in loader.filter_loader, loader.test_loader:
 # Sources of variables are all called, without being named: their folders come with the call.
 by_name = [each for _, each in loader.get_all_plugin_loaders() if each.subdir and each is not loader.vars_loader]
 def look_near(call):
-    for folder in call.pop('near', ()):
-        for each in () if folder in near else by_name:
+    for rank, folder in [(rank, folder) for rank in ('near', 'unused') for folder in call.pop(rank, ()) if (rank, folder) not in near]:
+        for each in by_name:
             inner = os.path.join(folder, each.subdir)
-            if os.path.isdir(inner): each.add_directory(inner)
-        near.add(folder)
+            if rank == 'near' and os.path.isdir(inner): each.add_directory(inner)
+            # A role that is not in use comes behind the folders of ansible.cfg.
+            elif os.path.isdir(inner): each.config = [*each.config, inner]; each._clear_caches()
+        near.add((rank, folder))
 
 def take(call):
     if 'reply' in call: return waiting.pop(call['number']).put(call['reply'])

@@ -2,7 +2,7 @@
  * Filters, tests, lookups, actions and sources of variables in Python, by one process on the controller. It is started
  * when an expression uses one, and does nothing but call them: names, variables and everything else are ours.
  */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { ProvisionError } from "../../base/errors.ts";
@@ -13,7 +13,7 @@ import type { PluginAnswer, PluginCall, PluginKind, Plugins, VariablesWanted } f
 import { passwordAmong, type VaultSecret } from "../vars/vault/vault.ts";
 import { type RolesWithCode, rolesBeside } from "./find-module.ts";
 import { killWithChildren } from "./kill-with-children.ts";
-import type { ForeignPlaces } from "./places.ts";
+import { type ForeignPlaces, filesIn } from "./places.ts";
 import { pluginProgram as program } from "./plugin-program.ts";
 import { routeIn } from "./routing.ts";
 
@@ -156,7 +156,9 @@ export class PythonPlugins implements Plugins {
       existsSync(join(ansible, "plugins", kind, `${short}.py`)) ||
       routeIn(join(ansible, "config/ansible_builtin_runtime.yml"), kind, short).redirect !== undefined;
     if (short !== name) return isAnsibles;
-    const beside = this.#folders(near).map((folder) => join(folder, `${kind}_plugins`));
+    const beside = [...this.#folders(near), ...rolesBeside(near, this.#roles)].map((folder) =>
+      join(folder, `${kind}_plugins`),
+    );
     return isAnsibles || [...beside, ...this.#places.plugins[kind]].some(hasPython);
   }
 
@@ -194,7 +196,9 @@ export class PythonPlugins implements Plugins {
       const secret = this.#secrets[wish.at];
       return Buffer.from((secret && passwordAmong(this.#secrets, secret)) ?? []).toString("base64");
     };
-    return converse(process, { ...call, near: this.#folders(near) } as JsonObject, grant);
+    const folders = this.#folders(near);
+    const unused = rolesBeside(near, this.#roles).filter((role) => !folders.includes(role));
+    return converse(process, { ...call, near: folders, unused } as JsonObject, grant);
   }
 
   variables({ of, name, folder, isOfInventory, near, inventory }: VariablesWanted): PluginAnswer | undefined {
@@ -264,7 +268,7 @@ export class PythonPlugins implements Plugins {
 
   /** As in Ansible, the playbook's plugin replaces a role's, and that of the first role those of later ones. */
   #folders(near: readonly string[]): readonly string[] {
-    return [...new Set([...near.slice(-1), ...this.#usedRoles, ...near, ...rolesBeside(near, this.#roles)])];
+    return [...new Set([...near.slice(-1), ...this.#usedRoles, ...near])];
   }
 
   #collections(near: readonly string[]): readonly string[] {
@@ -320,7 +324,7 @@ function exchange(process: Process, line: JsonObject): Said {
 
 /** By the look of the files, as nothing is started to find out: the names in what `def filters` or `def tests` returns. */
 function namesIn(folder: string, kind: PluginKind): ReadonlySet<string> {
-  const files = hasPython(folder) ? readdirSync(folder).filter((name) => name.endsWith(".py")) : [];
+  const files = pluginsIn(folder);
   if (kind === "lookup") return new Set(files.map((name) => basename(name, ".py")));
   return new Set(files.flatMap((name) => namesInTable(readFileSync(join(folder, name), "utf8"))));
 }
@@ -345,9 +349,7 @@ function refuseVarsPlugins(folders: readonly string[], enabled: readonly string[
     names.includes(basename(file, ".py")) ||
     !/^\s+REQUIRES_(?:ENABLED|WHITELIST)\s*=\s*True\b/m.test(readFileSync(file, "utf8"));
   const plugin =
-    folders
-      .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
-      .find((file) => file.endsWith(".py") && basename(file) !== "__init__.py" && counts(file)) ??
+    folders.flatMap((folder) => pluginsIn(folder).map((name) => join(folder, name))).find(counts) ??
     names.find((name) => name.includes("."));
   if (plugin === undefined) return;
   throw new ProvisionError({
@@ -361,5 +363,7 @@ function refuseVarsPlugins(folders: readonly string[], enabled: readonly string[
 
 const varsPluginsOf = (folder: string): string => join(folder, "vars_plugins");
 
-export const hasPython = (folder: string): boolean =>
-  existsSync(folder) && readdirSync(folder).some((name) => name.endsWith(".py"));
+const pluginsIn = (folder: string): readonly string[] =>
+  filesIn(folder).filter((name) => name.endsWith(".py") && !name.startsWith(".") && name !== "__init__.py");
+
+export const hasPython = (folder: string): boolean => pluginsIn(folder).length > 0;

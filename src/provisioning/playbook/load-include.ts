@@ -186,11 +186,13 @@ function includeRole(request: IncludeRequest): IncludeRole {
   const { map, entry, context } = request;
   const args = argumentsOf(request, "name");
   const validates = isOn(args, "rolespec_validate", request);
+  const roleName = nodeAt(args, "role") ?? needed(args, "name", entry);
+  if (roleName.kind === "scalar") context.options.catalogue.foreign?.expectRole?.(String(roleName.value));
   return {
     kind: "include-role",
     action: keyOf(entry),
     ...commonOf(map, args, context),
-    roleName: nodeAt(args, "role") ?? needed(args, "name", entry),
+    roleName,
     tasksFrom: nodeAt(args, "tasks_from"),
     varsFrom: nodeAt(args, "vars_from"),
     defaultsFrom: nodeAt(args, "defaults_from"),

@@ -294,6 +294,8 @@ export interface IncludeRole extends Inherited, MayFail {
 interface ForeignCatalogue {
   /** From now on the modules and plugins of this role count for every task. */
   useRole(dir: string): void;
+  /** Of an `include_role`, as written: the tasks behind it are read before the role is, and may mean its modules. */
+  expectRole?(name: string): void;
   /** Of `library/` beside a role in use or the playbook, or of ansible.cfg, which counts before what is built in. */
   beside(name: string, search: ModuleSearch): string | undefined;
   find(name: string, search: ModuleSearch): string | undefined;

@@ -71,6 +71,7 @@ const places = {
   ansible: join(root, "ansible"),
   collections: [join(root, "shared")],
   library: [join(root, "library")],
+  moduleUtils: [],
   actionPlugins: [],
   plugins: { filter: [] },
 } as unknown as ForeignPlaces;

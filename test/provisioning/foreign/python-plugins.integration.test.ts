@@ -126,7 +126,8 @@ test("the process is told where plugins lie, is started only where one may set v
       args: ["/inventory", "h", 1],
       variables: null,
       options: { sources: [`${dir}/play/vars_plugins`, `${dir}/used/vars_plugins`], stages: ["task"] },
-      near: ["play", "bare", "used", "play/roles/beside"].map((each) => join(dir, each)),
+      near: ["play", "bare", "used"].map((each) => join(dir, each)),
+      unused: [`${dir}/play/roles/beside`],
     },
   });
   const ended = { problem: "the Python that calls plugins has ended: last words" };

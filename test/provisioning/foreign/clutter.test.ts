@@ -1,0 +1,39 @@
+import { symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { findModule, isOwnModule } from "../../../src/provisioning/foreign/find-module.ts";
+import type { ForeignPlaces } from "../../../src/provisioning/foreign/places.ts";
+import { hasPython, PythonPlugins } from "../../../src/provisioning/foreign/python-plugins.ts";
+import { folderWith } from "../written-files.ts";
+
+const places: ForeignPlaces = {
+  ansible: undefined,
+  python: "python3",
+  collections: [],
+  library: [],
+  moduleUtils: [],
+  varsPlugins: [],
+  enabledVarsPlugins: [],
+  actionPlugins: [],
+  plugins: { filter: [], test: [], lookup: [] },
+};
+
+test.each(["library/ping.py~", "library"])("a file %s is no module", (file) => {
+  const search = { near: [folderWith({ [file]: "" })], collections: [] };
+  expect([isOwnModule("ping", search, places), findModule("ping", search, places)]).toEqual([
+    false,
+    undefined,
+  ]);
+});
+
+test.each(["vars_plugins/._a.py", "vars_plugins"])("a file %s is no plugin", (file) => {
+  expect(hasPython(join(folderWith({ [file]: "" }), "vars_plugins"))).toBe(false);
+});
+
+test("a link that leads nowhere is neither", () => {
+  const dir = folderWith({ "library/.keep": "", "filter_plugins/a.py": "" });
+  for (const link of ["library/ping.py", "filter_plugins/.#a.py", "filter_plugins/b.py"])
+    symlinkSync("gone", join(dir, link));
+  expect(isOwnModule("ping", { near: [dir], collections: [] }, places)).toBe(false);
+  expect(new PythonPlugins(places).hasOwn("filter", "upper", [dir])).toBe(false);
+});
