@@ -378,7 +378,7 @@ const isPluginSetup = (node: SourceNode): boolean =>
     ({ key, value }) => key.value === "plugin" && value.kind === "scalar" && value.value !== null,
   );
 
-const hostLine = /^(?!null\s*$)\w[\w.-]*(?::\d+)?(?:\s+\w+=|\s*$)/;
+const hostLine = /^\w[\w.-]*(?::\d+)?(?:\s+\w+=|\s*$)/;
 
 /**
  * By the ending; without one that says it, by the first line that counts. As in Ansible, INI may be called hosts.yml: a
@@ -389,7 +389,8 @@ function isYaml(text: string, file: string): boolean {
   if (ending === ".ini") return false;
   const lines = text.split("\n").filter((line) => line.trim() !== "" && !/^\s*[#;]/.test(line));
   const [first = ""] = lines;
-  if (first !== "" && lines.every((line) => hostLine.test(line))) return false;
+  // Bare words alone may be anything.
+  if (lines.some((line) => /[.=]/.test(line)) && lines.every((line) => hostLine.test(line))) return false;
   if ([".yml", ".yaml", ".json"].includes(ending) && !/^\[[\w.:-]+\]\s*$/m.test(text)) return true;
   // Not any "name: value": that may be a host with a blank before its port.
   if (/^(?:plugin|apiVersion|kind): /.test(first)) return true;

@@ -143,9 +143,7 @@ function commonOf(map: MapNode, args: MapNode, context: LoadContext) {
 }
 
 export function includeStatement(request: IncludeRequest): IncludeTasks | IncludeRole {
-  return withoutBuiltin(keyOf(request.entry)) === "include_role"
-    ? includeRole(request)
-    : includeTasks(request);
+  return (withoutBuiltin(keyOf(request.entry)) === "include_role" ? includeRole : includeTasks)(request);
 }
 
 function includeTasks(request: IncludeRequest): IncludeTasks {
