@@ -143,9 +143,7 @@ function commonOf(map: MapNode, args: MapNode, context: LoadContext) {
 }
 
 export function includeStatement(request: IncludeRequest): IncludeTasks | IncludeRole {
-  return withoutBuiltin(keyOf(request.entry)) === "include_role"
-    ? includeRole(request)
-    : includeTasks(request);
+  return (withoutBuiltin(keyOf(request.entry)) === "include_role" ? includeRole : includeTasks)(request);
 }
 
 function includeTasks(request: IncludeRequest): IncludeTasks {
@@ -186,11 +184,13 @@ function includeRole(request: IncludeRequest): IncludeRole {
   const { map, entry, context } = request;
   const args = argumentsOf(request, "name");
   const validates = isOn(args, "rolespec_validate", request);
+  const roleName = nodeAt(args, "role") ?? needed(args, "name", entry);
+  if (roleName.kind === "scalar") context.options.catalogue.foreign?.expectRole?.(String(roleName.value));
   return {
     kind: "include-role",
     action: keyOf(entry),
     ...commonOf(map, args, context),
-    roleName: nodeAt(args, "role") ?? needed(args, "name", entry),
+    roleName,
     tasksFrom: nodeAt(args, "tasks_from"),
     varsFrom: nodeAt(args, "vars_from"),
     defaultsFrom: nodeAt(args, "defaults_from"),
