@@ -118,7 +118,7 @@ function compileWrite(step: WriteStep, nonce: string): CompiledStep {
     `[ -n "$q" ] || { ${attributes(step).join("; ")}; }`,
     ...(step.validate === undefined ? [] : [validation(step.validate)]),
     ...(step.backup ? [`backup ${nonce}`] : []),
-    "finish",
+    (step.owner ?? step.group ?? step.mode) === undefined ? "finish" : finishAlikeSh,
   ];
   return {
     script: lines.join("\n"),
@@ -164,9 +164,18 @@ while old=$n.$number.$second~; [ -e "../$old" ] || [ -L "../$old" ]; do number=$
 how=-a; ! (cd -P .. && ours) || how=-aL; cp $how -- "../$n" "./$old" || exit
 [ -L "./$old" ] || { [ ! -u "./$old" ] && [ ! -g "./$old" ]; } || chmod ug-s "./$old" || exit; mv -f -- "./$old" .. || exit
 printf '%s backup %s\\n' "$1" "\${d%/}/$old"; }
-finish() { said=$(LC_ALL=C mv -f -- "./$n" .. 2>&1) || case $said in *'esource busy') cat <"./$n" >"../$n" || exit;; *) fail "$said";; esac
+pour() { cat <"./$n" >"../$n"; }
+finish() { said=$(LC_ALL=C mv -f -- "./$n" .. 2>&1) || case $said in *'esource busy') \${1:-pour} || exit;; *) fail "$said";; esac
 clean; exit 0; }
 `.trim();
+
+/** A mounted file gets the new one's owner and mode before its content, which may be a secret. */
+const finishAlikeSh = `like() { as=$(stat -c $2 "./$n") && { [ "$as" = "$(stat -Lc $2 /proc/self/fd/7)" ] || $1 "$as" /proc/self/fd/7; }; }
+alike() { [ -z "$q" ] || { pour; return; }; exec 7>>"../$n" || exit
+[ "$(stat -c %d:%i "../$n")" = "$(stat -Lc %d:%i /proc/self/fd/7)" ] || fail "$path was changed meanwhile"
+like chown %u:%g && like chmod %a &&
+{ [ -w /proc/self/fd/7 ] || chmod u+w /proc/self/fd/7; } && cat <"./$n" >/proc/self/fd/7 && like chmod %a; }
+finish alike`;
 
 /** chown before chmod: it clears setuid and setgid, which are kept from nobody's old file. */
 function attributes(step: WriteStep): string[] {

@@ -328,7 +328,10 @@ chown -h 1 current other out r2/up; ln -s ../r1 his/up; chown -h ${user} his/up`
     for (const name of ["a", "b"]) expect(statSync(at("home", name)).uid).toBe(user);
   });
 
-  test("a file that is mounted is written into", () => {
+  test.each([
+    [{}, "644", 0],
+    [{ mode: "0400", owner: String(user) }, "400", user],
+  ])("a file that is mounted is written into, and gets %j", (wanted, mode, uid) => {
     writeFileSync(at("home", "f"), "old\n");
     writeFileSync(at("home", "source"), "old\n");
     const { script } = compileStep({
@@ -336,11 +339,13 @@ chown -h 1 current other out r2/up; ln -s ../r1 his/up; chown -h ${user} his/up`
       why: "test",
       path: at("home", "f"),
       from: { bytes: Buffer.from("new\n") },
+      ...wanted,
     });
     const mounted = `mount --bind "$1/source" "$1/f" && shift && exec "$@"`;
     const words = ["-m", "sh", "-c", mounted, "sh", home, ...argv, "-c", script];
     expect(spawnSync("unshare", words, { input: "new\n" }).status).toBe(0);
     expect([read("home", "source"), read("home", "f")]).toEqual(["new\n", "old\n"]);
+    expect([modeOf("home", "source"), statSync(at("home", "source")).uid]).toEqual([mode, uid]);
     expect(readdirSync(home)).toEqual(["f", "releases", "source"]);
   });
 
