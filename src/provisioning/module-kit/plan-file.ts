@@ -101,6 +101,12 @@ export function fileAt(answer: PathAnswer): PathStat | undefined {
   return stat?.type === "file" ? stat : undefined;
 }
 
+/** Of a file whose content was asked for. Taken for empty, it would lose all its lines to the one that is added. */
+export const whyUnread = (path: string, answer: PathAnswer): string | undefined =>
+  fileAt(answer) === undefined || answer.content !== undefined
+    ? undefined
+    : `"${path}" ${answer.contentTooLarge ? "is too large to be edited" : "may not be read by this user: become: true may help"}`;
+
 /**
  * A word of `validate` as sh, with each %s outside of quotes: `bash -c 'check %s'` gets the file too. A word with blanks
  * is a script, whose variables are its own.

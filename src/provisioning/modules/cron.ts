@@ -12,7 +12,7 @@ import { tableLines } from "../module-kit/file-text.ts";
 import { joinPath } from "../module-kit/host-path.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
-import { fileAt } from "../module-kit/plan-file.ts";
+import { fileAt, whyUnread } from "../module-kit/plan-file.ts";
 import { cronNames, editCron, hasVariable } from "./parts/cron-table.ts";
 
 const specialTimes = ["reboot", "yearly", "annually", "monthly", "weekly", "daily", "hourly"] as const;
@@ -64,6 +64,7 @@ export type CronArgs = z.infer<typeof args>;
 interface CronState {
   readonly distrust?: string | undefined;
   readonly table: string;
+  readonly unread?: string | undefined;
   readonly stat?: PathStat | undefined;
   readonly hasCrontab: boolean;
 }
@@ -87,10 +88,11 @@ function ask(args: CronArgs) {
   return { file: askContent(path) };
 }
 
-function read({ own, file }: Answered<ReturnType<typeof ask>>): CronState {
+function read({ own, file }: Answered<ReturnType<typeof ask>>, args: CronArgs): CronState {
   if (own !== undefined) return { table: decodeHostText(own.stdout), hasCrontab: own.code !== 7 };
   const table = file.content === undefined ? "" : decodeHostText(file.content);
-  return { table, stat: fileAt(file), hasCrontab: true, distrust: file.distrust };
+  const unread = whyUnread(pathOf(args) ?? "", file);
+  return { table, unread, stat: fileAt(file), hasCrontab: true, distrust: file.distrust };
 }
 
 const installSh = `${moduleProgramSh("crontab")}
@@ -116,6 +118,7 @@ function plan(args: CronArgs, state: CronState, context: ModuleContext): Plan {
   }
   const after = editCron(state.table, args);
   if (after === state.table) return nothing;
+  if (state.unread !== undefined) return refuse(state.unread);
   const path = pathOf(args);
   const user = args.user ?? context.facts.base.user;
   const where = path ?? `crontab of ${user}`;

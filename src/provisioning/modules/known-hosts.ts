@@ -14,7 +14,7 @@ import { tableOf } from "../module-kit/file-text.ts";
 import { folderOf, hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
-import { fileAt } from "../module-kit/plan-file.ts";
+import { fileAt, whyUnread } from "../module-kit/plan-file.ts";
 import { fnmatch } from "../python/fnmatch.ts";
 
 const args = defineArgs(
@@ -174,7 +174,8 @@ export default defineModule({
   read: (answers) => answers,
   plan(given, { file, folder }, context): Plan {
     const path = hostPath(given.path, context);
-    if (file.distrust !== undefined) return refuse(file.distrust);
+    const unread = file.distrust ?? whyUnread(path, file);
+    if (unread !== undefined) return refuse(unread);
     if (given.state === "present" && shortKey(given).length === 0) {
       return refuse("key must have the form: HOST TYPE DATA");
     }

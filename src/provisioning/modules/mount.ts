@@ -11,7 +11,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
-import { backupOf, fileAt } from "../module-kit/plan-file.ts";
+import { backupOf, fileAt, whyUnread } from "../module-kit/plan-file.ts";
 import { differsInSource, fstabLine, isMountedAt, removeEntry, setEntry } from "./parts/fstab.ts";
 
 const states = [
@@ -58,6 +58,7 @@ type MountArgs = z.infer<typeof args>;
 
 interface MountState {
   readonly table: string;
+  readonly unread: string | undefined;
   readonly stat: PathStat | undefined;
   readonly isMounted: boolean;
   /** Of ephemeral, which no table tells of: something else is mounted there. */
@@ -134,6 +135,7 @@ function plan(given: MountArgs, state: MountState): Plan {
   const path = pathOf(given);
   const after = tableAfter(given, state);
   const isWritten = after !== state.table;
+  if (isWritten && state.unread !== undefined) return refuse(state.unread);
   const steps: Step[] = [];
   const run = (why: string, ...argv: readonly string[]) => steps.push({ do: "run", why, argv });
   const mounts = given.state === "mounted" || given.state === "ephemeral";
@@ -193,6 +195,7 @@ const read = (
   given: MountArgs,
 ): MountState => ({
   table: table.content === undefined ? "" : decodeHostText(table.content),
+  unread: whyUnread(given.fstab, table),
   stat: fileAt(table),
   folderExists: folder.stat.exists,
   distrust: mounts.code === 7 ? textOf(mounts.stdout).trim() : table.distrust,

@@ -12,7 +12,7 @@ import { tableOf } from "../module-kit/file-text.ts";
 import { trimmed } from "../module-kit/loose-arguments.ts";
 import type { Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
-import { fileAt } from "../module-kit/plan-file.ts";
+import { fileAt, whyUnread } from "../module-kit/plan-file.ts";
 
 const args = defineArgs(
   {
@@ -36,7 +36,7 @@ const args = defineArgs(
 type SysctlArgs = z.infer<typeof args>;
 
 interface SysctlState {
-  readonly distrust: string | undefined;
+  readonly unread: string | undefined;
   readonly file: string;
   readonly stat: PathStat | undefined;
   readonly live: string | undefined;
@@ -82,7 +82,7 @@ function tidied(line: string): string {
 }
 
 function plan(given: SysctlArgs, state: SysctlState): Plan {
-  if (state.distrust !== undefined) return refuse(state.distrust);
+  if (state.unread !== undefined) return refuse(state.unread);
   const after = edited(state.file, given);
   const isWritten = after !== state.file;
   const ignore = given.ignoreerrors ? ["-e"] : [];
@@ -125,10 +125,10 @@ export default defineModule({
     file: askContent(given.sysctl_file),
     live: { of: "script", sh: `${modulePathSh} sysctl -n -- "$1" 2>/dev/null`, args: [given.name] },
   }),
-  read: ({ file, live }): SysctlState => ({
+  read: ({ file, live }, given): SysctlState => ({
     file: file.content === undefined ? "" : decodeHostText(file.content),
     stat: fileAt(file),
-    distrust: file.distrust,
+    unread: file.distrust ?? whyUnread(given.sysctl_file, file),
     live: live.code === 0 ? collapsed(textOf(live.stdout)) : undefined,
   }),
   plan,

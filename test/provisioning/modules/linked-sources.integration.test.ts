@@ -345,3 +345,11 @@ test.skipIf(because(whyNotRoot)).each([
     expect(stderr).toMatch(isHis ? /^$/ : /by a link that others can put into/);
   },
 );
+
+test.skipIf(because(whyNotRoot))("a user never loses keys that he may not read", async () => {
+  sh("chmod 755 .; mkdir his; echo old >his/keys; chmod 600 his/keys; chown nobody his");
+  const shell = ["setpriv", "--reuid=nobody", "--regid=65534", "--clear-groups", "sh"];
+  const args = { user: "nobody", key, path: `${root}/his/keys`, manage_dir: false };
+  const { fail } = await new LocalHost({ shell, facts: localFacts(root) }).run("authorized_key", args);
+  expect([sh("cat his/keys"), fail]).toEqual(["old\n", expect.stringContaining("may not be read")]);
+});
