@@ -164,7 +164,8 @@ function compareQuestion(
     membersWords(given, "zip"),
   ];
   const listing = given.list_files ? ["--list"] : [];
-  const options = [...listing, ...tarExcludes(given.exclude), "--", ...given.include];
+  const keeping = given.keep_newer ? ["--keep-newer"] : [];
+  const options = [...listing, ...keeping, ...tarExcludes(given.exclude), "--", ...given.include];
   const words = [archivePath(given, known, context), hostPath(given.dest, context), ...wanted, ...options];
   return { of: "script", sh: compareSh, args: words };
 }

@@ -81,7 +81,16 @@ each() { printf '%s\\n' "$files" | tr '\\n' '\\0' | xargs -0 "$@"; }
 sum=$(each cat | sha256sum) && [ "$sum" = "$(eval "unzip -p \\"\\$f\\" $z" | sha256sum)" ]; }`;
 
 /**
- * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 more words for GNU tar, $7 which members of a zip, perhaps --list, then --exclude=…, --, members. Prints named lines:
+ * keepNewer ZIP FOLDER notes the files that are newer than the zip's, and butKept takes them out of a list of names: they are
+ * neither compared nor given attributes.
+ */
+const keptSh = `kept=
+keepNewer() { kept=$(unzip -Z -T "$1" | while read -r p v s a t c y n; do [ -f "$2/$n" ] && [ ! -L "$2/$n" ] &&
+  [ "$(date -r "$2/$n" +%Y%m%d%H%M%S)" -gt "\${y%.*}\${y#*.}" ] 2>/dev/null && printf '%s\\n' "$n"; done); }
+butKept() { if [ -z "$kept" ]; then cat; else { printf '%s\\n' "$kept" | LC_ALL=C grep -vxFf /proc/self/fd/3 3<&0 <&9; } 9<&0; fi; }`;
+
+/**
+ * $1 archive, $2 folder, $3 owner, $4 group, $5 mode, $6 more words for GNU tar, $7 which members of a zip, perhaps --list and --keep-newer, then --exclude=…, --, members. Prints named lines:
  * the archive's kind, each member that is listed, each mode that is there if $5 is in letters, and the verdict: same, differs,
  * missing, no-file, no-tar, no-unzip or unreadable. GNU tar compares by itself; what it says of owners and modes
  * that the task sets, or that only root can set, does not count. Other tars (busybox) are asked for the members, which
@@ -91,6 +100,7 @@ sum=$(each cat | sha256sum) && [ "$sum" = "$(eval "unzip -p \\"\\$f\\" $z" | sha
 export const compareSh = `${unpackersSh}
 ${memberSh}
 ${wholeSh}
+${keptSh}
 ${directSh}
 ${safeReadsSh}
 [ -e "$1" ] || { echo verdict missing; exit 0; }
@@ -99,6 +109,7 @@ ${safeReadsSh}
 # To unzip the archive's name is a pattern, and to tar one with a colon is of another host.
 take "$1"; f=/proc/self/fd/5
 d=$2 o=$3 g=$4 m=$5 x=$6 z=$7; shift 7; w=; [ "$1" != --list ] || { w=1; shift; }
+keeps=; [ "$1" != --keep-newer ] || { keeps=1; shift; }
 k=tar; case $(head -c 2 -- "$f") in PK) k=zip;; esac; echo "kind $k"
 echo "packed $(head -c 4 -- "$f" | od -An -tx1 | tr -d ' \\n')"
 if [ $k = zip ]; then
@@ -125,6 +136,7 @@ if [ -n "$escapes" ]; then
   case $( (cd -- "$d" && eval "LC_ALL=C tar $x"' -df "$f" "$@"') 2>&1 | grep -Ev "$s" | unkept) in *differs) echo verdict differs; exit 0;;
   *link) case $x in *--keep-dir*) ;; *) linked=yes;; esac;; esac
 else
+  [ $k$keeps != zip1 ] || { keepNewer "$f" "$d"; l=$(printf '%s\\n' "$l" | butKept); [ -n "$l" ] || { echo verdict same; exit 0; }; }
   { [ $k = zip ] && (whole) 2>/dev/null; } || printf '%s\\n' "$l" | { while IFS= read -r n; do case $n in
     */) [ -d "$d/$n" ] || exit 1;;
     *) if [ -L "$d/$n" ]; then :; elif [ ! -f "$d/$n" ]; then exit 1; else
@@ -133,7 +145,8 @@ else
          if [ $k = zip ]; then unzip -p "$f" "$p"; else tar -xOf "$f" "$p" 2>/dev/null; fi | cmp -s - "$d/$n" || exit 1; fi;;
   esac; done; } || { echo verdict differs; exit 0; }
   # Modes that unzip sets: those of a zip from Unix, but for the bits that it takes off. Folders inherit setgid.
-  modes=; [ $k = tar ] || [ -n "$m" ] || modes=$(eval "unzip -Z \\"\\$f\\" $z" | while read -r p v s a t c y h n; do
+  # With -u it passes over a file of the same age, whatever its mode.
+  modes=; [ $k = tar ] || [ -n "$m$keeps" ] || modes=$(eval "unzip -Z \\"\\$f\\" $z" | while read -r p v s a t c y h n; do
     case $s$p in *[sStT]*) ;; unx-*|unxd*) printf '%s ./%s\\n' "$p" "$n";; esac; done)
   [ -z "$modes" ] || [ "$modes" = "$(cd -- "$d" && printf '%s\\n' "$modes" | cut -c12- | tr '\\n' '\\0' |
     xargs -0 stat -c '%A %n' | sed 's/^\\(d.....\\)s/\\1x/')" ] || { echo verdict differs; exit 0; }
@@ -161,6 +174,7 @@ ${takeSh}
 ${vetSh}
 ${directSh}
 ${memberSh}
+${keptSh}
 archive=$1 to=$2 owner=$3 group=$4 mode=$5 own=$6 place=$7 extra=$8 which=$9; shift 9
 drop() { [ -z "$own" ] || rm -f -- "$archive"; }
 ${cleanUpSh("drop")}
@@ -197,6 +211,7 @@ if [ -z "$place$staged" ] && [ -w . ] && ours; then spool; folders | alone membe
   [ "$place" != through ] || [ ! -L "./$n" ] || vet "./$n" || exit 1
 done; } || exit 1
 [ -z "$w" ] || { spool; exec 4<.. && : >../began && folders | inherit member "$replaces"; } || exit
+[ "$1 $2" != "unzip -uo" ] || [ -z "$owner$group$mode" ] || keepNewer "$file" .
 "$@" || exit 1
 [ -z "$w" ] || : >../ended
 # A folder that the archive names has its time from it. One that was made on the way says nothing of what is in its place.
@@ -210,7 +225,7 @@ giveAll() { [ $# != 0 ] || return 0
   giveTo chown -user "$owner" "$@" && giveTo chgrp -group "$group" "$@" || return
   [ -n "$mode" ] || return 0; for x do shift; [ -L "$x" ] || set -- "$@" "$x"; done; [ $# = 0 ] || chmod "$mode" -- "$@"; }
 # Many at a time, but a folder only after what is in it: its new owner could put links in the way.
-[ -z "$owner$group$mode" ] || { names; names | ${topFoldersSh}; } | LC_ALL=C sort -r | { set --; while member; do
+[ -z "$owner$group$mode" ] || { names | butKept; names | ${topFoldersSh}; } | LC_ALL=C sort -r | { set --; while member; do
   case $n in /|"") continue;; esac
   [ -e "./$n" ] || [ -L "./$n" ] || continue
   if [ -d "./$n" ] || [ $# -ge 200 ]; then giveAll "$@" || exit 1; set --; fi

@@ -309,6 +309,18 @@ describe.skipIf(because(whyNo("zip", "unzip", "busybox")))("unarchive", () => {
     expect(t.act(step)).toMatchObject({ code: 0, stderr: "" });
   }
 
+  test("a newer file that is kept from a zip keeps its mode, and is no difference", () => {
+    const t = scratch();
+    t.sh(`${tree}; touch -d 2020-01-01 s/.h; ${pack.zip}; mkdir d; printf mine >d/.h; chmod 600 d/.h`);
+    const verdict = (mode = "") => compare(t, ["", "", mode, "", "--keep-newer"]).stdout.split(" ").at(-1);
+    expect(verdict()).toBe("differs\n");
+    unpack(t, "zip", { keep_newer: true });
+    expect(verdict()).toBe("same\n");
+    unpack(t, "zip", { keep_newer: true, mode: octal(0o755) });
+    expect(t.tree("d")).toMatchObject({ ".h": "600 mine", "a b/f g": "755 one" });
+    expect(verdict("0755")).toBe("same\n");
+  });
+
   asRoot.each([{}, { creates: "x" }, { keep_newer: true }])(
     "with %j the members and the top get the attributes, and nothing else does",
     (more) => {
