@@ -582,7 +582,7 @@ test.each<[string, JsonObject, Answers, string[], More?]>([
     says("no", "yes"),
     ["dnf -y -q --setopt=clean_requirements_on_remove=0 remove b"],
   ],
-  ["dnf", { name: "a", validate_certs: false }, says("no"), ["dnf -y -q --setopt=sslverify=0 install a"]],
+  ["dnf", { name: "a", validate_certs: false }, says("no"), ["dnf -y -q install a"]],
   ["docker_network", { name: "ab", state: "absent" }, says('[{"Id": "abc", "Name": "abx"}]'), []],
   [
     "docker_network",

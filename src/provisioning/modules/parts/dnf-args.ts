@@ -67,6 +67,10 @@ export interface Transaction {
 
 const given = (condition: boolean, ...flags: readonly string[]) => (condition ? flags : []);
 
+/** validate_certs is about packages that are named by an address, not about repositories. */
+const takesAnyCertificate = (args: DnfArgs): boolean =>
+  !args.validate_certs && namesOf(args).some((name) => name.includes("://"));
+
 /**
  * What every command of dnf takes. Of two words about one repository the later counts.
  * --enablerepo would fail for one that the host lacks, which roles for several releases name (epel, crb).
@@ -78,7 +82,7 @@ export const flagsOf = (args: DnfArgs): readonly string[] => [
   ...given(args.cacheonly, "--cacheonly"),
   ...given(args.update_cache, "--refresh"),
   ...given(args.disable_gpg_check, "--nogpgcheck"),
-  ...given(!args.sslverify || !args.validate_certs, "--setopt=sslverify=0"),
+  ...given(!args.sslverify || takesAnyCertificate(args), "--setopt=sslverify=0"),
   ...given(Boolean(args.disable_excludes), `--disableexcludes=${args.disable_excludes}`),
   ...args.disable_plugin.map((name) => `--disableplugin=${name}`),
   ...args.enable_plugin.map((name) => `--enableplugin=${name}`),
