@@ -102,6 +102,10 @@ export function finalPath(goal: CopyGoal, state: CopyState, context: ModuleConte
   return goesInside(goal, state) && goal.fileName !== undefined ? joinPath(dest, goal.fileName) : dest;
 }
 
+/** Without force, nothing that the task says is meant for a file that is there. */
+export const isLeftAlone = (goal: CopyGoal, state: CopyState): boolean =>
+  !goal.force && ((goesInside(goal, state) && state.inside) || state.dest).stat.exists;
+
 export function planCopy(goal: CopyGoal, source: Source, state: CopyState, context: ModuleContext): Plan {
   const inside = goesInside(goal, state);
   const path = finalPath(goal, state, context);
@@ -110,7 +114,7 @@ export function planCopy(goal: CopyGoal, source: Source, state: CopyState, conte
   if (!inside && goal.fileName === undefined && isFolder) {
     return refuse(contentIntoFolder(path));
   }
-  if (current.stat.exists && !goal.force) return nothing;
+  if (isLeftAlone(goal, state)) return nothing;
   const plan = planFile({
     path,
     current,

@@ -28,6 +28,7 @@ import {
   keepsNames,
   mainCommand,
   namesOf,
+  removesPatterns,
   simulates,
   upgradeOf,
   upgradesAll,
@@ -192,8 +193,10 @@ function planFree(args: AptArgs, state: AptState, context: ModuleContext): Plan 
 }
 
 function planNames(args: AptArgs, state: AptState, context: ModuleContext): Plan {
-  // What there is not need not go.
-  if (state.refusals.length > 0 && goalOf(args) !== "absent") return planRefused(args, state, context);
+  // What there is not need not go. Of patterns apt-get has heard only what is there.
+  const isKnown = removesPatterns(args) && !state.refusals.some((line) => line.includes("Unable to locate"));
+  if (state.refusals.length > 0 && (goalOf(args) !== "absent" || isKnown))
+    return planRefused(args, state, context);
   const changes = changesOf(args, state);
   if (changes.length === 0 && state.configFiles.length === 0) return nothing;
   const refreshes = isStale(args, state, context);
@@ -215,7 +218,8 @@ function planNames(args: AptArgs, state: AptState, context: ModuleContext): Plan
 function planRefused(args: AptArgs, state: AptState, context: ModuleContext): Plan {
   const command = mainCommand(args);
   if (context.check && isStale(args, state, context) && command !== undefined) {
-    return { steps: [aptStep(`install ${namesOf(args).join(", ")}`, command, args)], diffs: [] };
+    const verb = goalOf(args) === "absent" ? "remove" : "install";
+    return { steps: [aptStep(`${verb} ${namesOf(args).join(", ")}`, command, args)], diffs: [] };
   }
   return refuse(refusalOf(state.refusals));
 }

@@ -21,6 +21,7 @@ import {
   copyResult,
   fileNameOf,
   finalPath,
+  isLeftAlone,
   planCopy,
   readCopy,
   sizeOf,
@@ -120,6 +121,7 @@ function treeGoal(args: CopyArgs, context: ModuleContext): TreeGoal | undefined 
     force: args.force,
     backup: args.backup,
     validate: args.validate,
+    unsafeWrites: args.unsafe_writes,
     diff: context.diff,
     follow: args.follow,
   };
@@ -162,8 +164,9 @@ function plan(args: CopyArgs, state: State, context: ModuleContext): Plan {
   const source = fileSource(args, context);
   if (source === undefined) return refuse(`"${args.src}" is not a file`);
   const wrong = wrongChecksum(args, source, context);
-  if (wrong !== undefined) return refuse(wrong);
-  return planCopy(goalOf(args, context), source, state.file, context);
+  const goal = goalOf(args, context);
+  if (wrong !== undefined && !isLeftAlone(goal, state.file)) return refuse(wrong);
+  return planCopy(goal, source, state.file, context);
 }
 
 function wrongChecksum(args: CopyArgs, source: Source, { sources }: ModuleContext): Refusal | undefined {
@@ -236,9 +239,11 @@ export default defineFlagged(
   {
     candidates: (args, context) => copyPlaces({ dest: args.dest, fileName: nameOf(args) }, context),
     path(args, state, context) {
-      if (state.kind === "file") return finalPath(goalOf(args, context), state.file, context);
-      return state.kind === "tree"
-        ? undefined
+      if (state.kind === "tree") return undefined;
+      const goal = goalOf(args, context);
+      if (isLeftAlone(goal, state.kind === "file" ? state.file : state.remote.file)) return undefined;
+      return state.kind === "file"
+        ? finalPath(goal, state.file, context)
         : remotePath({ ...args, src: args.src ?? "" }, state.remote, context);
     },
   },

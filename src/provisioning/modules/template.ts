@@ -10,6 +10,7 @@ import {
   copyResult,
   fileNameOf,
   finalPath,
+  isLeftAlone,
   planCopy,
   readCopy,
   sizeOf,
@@ -122,6 +123,9 @@ export default defineFlagged(
   },
   {
     candidates: (args, context) => copyPlaces(goalOf(args, context), context),
-    path: (args, state, context) => finalPath(goalOf(args, context), state, context),
+    path(args, state, context) {
+      const goal = goalOf(args, context);
+      return isLeftAlone(goal, state) ? undefined : finalPath(goal, state, context);
+    },
   },
 );

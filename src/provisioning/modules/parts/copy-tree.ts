@@ -27,6 +27,7 @@ export interface TreeGoal {
   readonly force: boolean;
   readonly backup: boolean;
   readonly validate?: string | undefined;
+  readonly unsafeWrites?: boolean;
   readonly diff: boolean;
   readonly follow?: boolean;
 }
@@ -99,6 +100,7 @@ function planEntry(goal: TreeGoal, { path: relative, mode, entry }: TreeEntry, a
     wanted,
     backup: goal.backup,
     validate: goal.validate,
+    unsafeWrites: goal.unsafeWrites,
     follow: goal.follow === true && stat !== undefined,
   });
 }

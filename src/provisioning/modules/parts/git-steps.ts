@@ -192,10 +192,15 @@ function afterSteps(
   context: ModuleContext,
   isForced = false,
 ): readonly Step[] {
-  if (given.bare) return [];
   const run = runner(given, context);
   const dest = destOf(given, context);
-  const verify = annotatedTag === undefined ? ["verify-commit", "HEAD"] : ["verify-tag", annotatedTag];
+  // The HEAD of a bare repository need not be the version.
+  const signed = given.bare ? commit : "HEAD";
+  const verify = annotatedTag === undefined ? ["verify-commit", signed] : ["verify-tag", annotatedTag];
+  const checks = given.verify_commit
+    ? [{ ...run("check the signature", "-C", dest, ...verify), failsAs: "Failed to verify GPG signature" }]
+    : [];
+  if (given.bare) return checks;
   const flags = [...(given.track_submodules ? ["--remote"] : []), ...(isForced ? ["--force"] : [])];
   const update = run(
     "update submodules",
@@ -209,9 +214,7 @@ function afterSteps(
   );
   const readCommit = run("read the whole name of the commit", "-C", dest, "rev-parse", "HEAD");
   return [
-    ...(given.verify_commit
-      ? [{ ...run("check the signature", "-C", dest, ...verify), failsAs: "Failed to verify GPG signature" }]
-      : []),
+    ...checks,
     // Only now: a commit that nobody has signed does not say what else is fetched.
     ...(given.recursive ? [{ ...update, deed: deeds.submodules }] : []),
     ...(commit.length < 40 ? [{ ...readCommit, deed: deeds.commit }] : []),

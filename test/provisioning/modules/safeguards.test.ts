@@ -1,0 +1,43 @@
+/** What guards a module's usual way guards its rare ones too. */
+import { expect, test } from "vitest";
+import { planned, says } from "./tried.ts";
+
+test.each([
+  ["known_hosts", { name: "h", key: "h ssh-ed25519 AAAA", path: "/f" }],
+  ["mount", { path: "/m", src: "a", fstype: "b", state: "present", fstab: "/f" }],
+  ["sysctl", { name: "a.b", value: "1", sysctl_file: "/f" }],
+  ["cron", { name: "a", job: "b", user: "ann", cron_file: "/f" }],
+])("%s never takes a file that it may not read for an empty one", async (name, args) => {
+  const { plan } = await planned(name, args, { "path /f": { type: "file", denied: true } });
+  expect(plan.fail).toContain("may not be read");
+});
+
+test("a bare clone has its signature checked", async () => {
+  const commit = "a".repeat(40);
+  const args = { repo: "r", dest: "/d", bare: true, verify_commit: true };
+  const { commands } = await planned("git", args, says("refs", `${commit}\tHEAD`));
+  expect(commands.at(-1)).toBe(`git -C /d verify-commit ${commit}`);
+});
+
+test.each<Record<string, string>>([{ attributes: "+i" }, { checksum: "abc" }])(
+  "without force, %j is not for a file that is there",
+  async (more) => {
+    const args = { content: "new", dest: "/f", force: false, ...more };
+    const { plan } = await planned("copy", args, { "path /f": { content: "old" } });
+    expect([plan.steps, plan.fail]).toEqual([[], undefined]);
+  },
+);
+
+test("unsafe_writes is for the files of a folder too", async () => {
+  const entry = { type: "file", file: "/s/a", sha256: "0", sizeBytes: 1 } as const;
+  const src = { kind: "tree", entries: [{ path: "a", mode: 0o644, entry }] } as const;
+  const args = { src: "s/", dest: "/d", unsafe_writes: true };
+  const { plan } = await planned("copy", args, {}, { context: { sources: { src } } });
+  expect(plan.steps.at(-1)).toMatchObject({ path: "/d/a", intoOld: true });
+});
+
+test("a removal by a pattern that apt-get refuses is never ok", async () => {
+  const answers = { "script 1": { stdout: "E: Held packages were changed\n" } };
+  const { plan } = await planned("apt", { name: "tool*", state: "absent" }, answers);
+  expect(plan.fail).toContain("Held packages");
+});
