@@ -46,6 +46,8 @@ const fileOf = (given: RepositoryArgs, source: string): string => {
 };
 
 interface RepositoryState {
+  /** A list that may not be read: the source may stand in it. */
+  readonly unread: string | undefined;
   readonly files: readonly SourceFile[];
   readonly stats: ReadonlyMap<string, Pick<PathStat, "uid" | "gid" | "mode">>;
   readonly ppa: PpaState | undefined;
@@ -107,6 +109,8 @@ function plan(given: RepositoryArgs, state: RepositoryState): Plan {
   const { files, ppa } = state;
   const source = sourceOf(given, state);
   if (typeof source !== "string") return refuse(source);
+  if (state.unread !== undefined)
+    return refuse(`"${state.unread}" may not be read by this user: become: true may help`);
   const edits = edited(given, source, files);
   if (edits.length === 0) return nothing;
   const changed = withOthers(edits, files);
@@ -150,6 +154,7 @@ export default defineModule({
   }),
   read: ({ ppa, sources, stats }) => ({
     ppa: readPpa(ppa),
+    unread: sources.code === 8 ? recordsSaid({ stdout: sources.stderr })[0] : undefined,
     files: readSources(sources.stdout),
     stats: readStats(stats),
   }),

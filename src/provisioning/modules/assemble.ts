@@ -29,23 +29,35 @@ const args = defineArgs({
 });
 type AssembleArgs = z.infer<typeof args>;
 
+/** One that may not be read matters only if it is chosen. */
+type Found = Fragment & { readonly isUnread?: boolean };
+
 interface AssembleState {
-  readonly fragments: readonly Fragment[] | undefined;
+  readonly fragments: readonly Found[] | undefined;
   readonly dest: PathAnswer;
   /** Why a fragment that is there was not read. */
   readonly refused?: string;
 }
 
-/** Code 7: no such folder. */
+/** Code 7: no such folder. A slash ends the name of what may not be read. */
 const fragmentsSh = `${safeReadsSh}
 (cd -- "$1") 2>/dev/null || exit 7
-for file in "$1"/.[!.]* "$1"/*; do [ -f "$file" ] && [ -r "$file" ] || continue
+[ -r "$1" ] || fail "$1 may not be read by this user: become: true may help"
+for file in "$1"/.[!.]* "$1"/*; do [ -f "$file" ] || continue
+[ -r "$file" ] || { printf '%s/\\0%s\\n' "\${file##*/}" 0; continue; }
 take "$file"; printf '%s\\0%s\\n' "\${file##*/}" "$(wc -c </proc/self/fd/5)"; cat <&5; done; exit 0`;
+
+const readFragments = (said: Uint8Array): readonly Found[] =>
+  readNamedFiles(said).map(({ name, bytes }) => ({
+    name: name.replace("/", ""),
+    bytes,
+    isUnread: name.endsWith("/"),
+  }));
 
 const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t" };
 
 /** Each fragment ends with a newline before the next one, or the delimiter, begins. */
-function assembled(given: AssembleArgs, fragments: readonly Fragment[]): Uint8Array | Refusal {
+function assembled(given: AssembleArgs, fragments: readonly Found[]): Uint8Array | Refusal {
   const compiled = given.regexp === undefined ? undefined : pythonRegExp(given.regexp);
   if (compiled !== undefined && "refused" in compiled) return compiled;
   const sorted = fragments.toSorted((a, b) => (a.name < b.name ? -1 : 1));
@@ -57,6 +69,11 @@ function assembled(given: AssembleArgs, fragments: readonly Fragment[]): Uint8Ar
   );
   if ("refused" in picked) return picked;
   const chosen = picked.made;
+  const unread = chosen.find(({ isUnread }) => isUnread);
+  if (unread !== undefined)
+    return {
+      refused: `"${unread.name}" in "${given.src}" may not be read by this user: become: true may help`,
+    };
   const delimiter = given.delimiter?.replace(
     /\\([nrt\\'"]|x[0-7][\da-fA-F])/g,
     (_, code: string) =>
@@ -129,7 +146,7 @@ export default defineFlagged(
         return { fragments: source?.kind === "fragments" ? source.files : undefined, dest };
       if (fragments.code !== 0 && fragments.code !== 7)
         return { fragments: undefined, dest, refused: textOf(fragments.stderr).trim() };
-      return { fragments: fragments.code === 7 ? undefined : readNamedFiles(fragments.stdout), dest };
+      return { fragments: fragments.code === 7 ? undefined : readFragments(fragments.stdout), dest };
     },
     plan,
     after: (given, _state, context) => askAfter(hostPath(given.dest, context)),

@@ -63,16 +63,18 @@ export type CronArgs = z.infer<typeof args>;
 
 interface CronState {
   readonly distrust?: string | undefined;
+  /** Why crontab did not print the table. */
+  readonly failure?: string | undefined;
   readonly table: string;
   readonly unread?: string | undefined;
   readonly stat?: PathStat | undefined;
   readonly hasCrontab: boolean;
 }
 
-/** A user's table as crontab prints it; code 7: there is no cron on the host. */
+/** A user's table as crontab prints it; code 1: he has none; code 7: there is no cron on the host. */
 const tableSh = `${moduleProgramSh("crontab")}
 command -v crontab >/dev/null || exit 7
-if [ -n "$1" ] && [ "$1" != "$(id -un)" ]; then crontab -l -u "$1"; else crontab -l; fi 2>/dev/null; exit 0`;
+if [ -n "$1" ] && [ "$1" != "$(id -un)" ]; then crontab -l -u "$1"; else crontab -l; fi`;
 
 const filePath = (args: CronArgs): string | undefined =>
   args.cron_file === undefined
@@ -89,7 +91,11 @@ function ask(args: CronArgs) {
 }
 
 function read({ own, file }: Answered<ReturnType<typeof ask>>, args: CronArgs): CronState {
-  if (own !== undefined) return { table: decodeHostText(own.stdout), hasCrontab: own.code !== 7 };
+  if (own !== undefined) {
+    const failure =
+      own.code > 1 ? `crontab -l ended with code ${own.code}: ${textOf(own.stderr).trim()}` : undefined;
+    return { table: decodeHostText(own.stdout), hasCrontab: own.code !== 7, failure };
+  }
   const table = file.content === undefined ? "" : decodeHostText(file.content);
   const unread = whyUnread(pathOf(args) ?? "", file);
   return { table, unread, stat: fileAt(file), hasCrontab: true, distrust: file.distrust };
@@ -111,6 +117,7 @@ function plan(args: CronArgs, state: CronState, context: ModuleContext): Plan {
   if (!state.hasCrontab) {
     return refuse("there is no crontab on the host: install the package cron");
   }
+  if (state.failure !== undefined) return refuse(state.failure);
   const anchor = args.insertafter ?? args.insertbefore;
   const isNew = args.state === "present" && !hasVariable(state.table, args.name);
   if (anchor !== undefined && isNew && !hasVariable(state.table, anchor)) {

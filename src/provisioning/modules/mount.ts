@@ -135,7 +135,8 @@ function plan(given: MountArgs, state: MountState): Plan {
   const path = pathOf(given);
   const after = tableAfter(given, state);
   const isWritten = after !== state.table;
-  if (isWritten && state.unread !== undefined) return refuse(state.unread);
+  const needsTable = isWritten || given.state === "absent" || given.state === "absent_from_fstab";
+  if (needsTable && state.unread !== undefined) return refuse(state.unread);
   const steps: Step[] = [];
   const run = (why: string, ...argv: readonly string[]) => steps.push({ do: "run", why, argv });
   const mounts = given.state === "mounted" || given.state === "ephemeral";

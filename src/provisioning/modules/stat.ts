@@ -21,8 +21,12 @@ if [ -n "$3" ] && command -v file >/dev/null; then printf 'mime %s\\n' "$(file -
 if [ -n "$5" ] && command -v lsattr >/dev/null; then printf '\\0flags %s\\n\\0' "$(lsattr -vd -- "$f" 2>/dev/null)"; fi
 s=$(LC_ALL=C stat \${4:+-L} -c 'blocks size=%o\tcount=%b\tmajor=%t\tminor=%T' -- "$f" 2>&1) && echo "$s" || echo "error \${s##*: }"`;
 
-/** Besides a closed folder: why the system cannot say whether a path is there. */
+/** Why the system cannot say whether a path is there. */
 const obstacles: readonly string[] = [
+  "Permission denied",
+  "Input/output error",
+  "Stale file handle",
+  "Transport endpoint is not connected",
   "Not a directory",
   "Too many levels of symbolic links",
   "File name too long",

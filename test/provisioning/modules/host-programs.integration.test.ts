@@ -42,6 +42,11 @@ describe("cron", () => {
     expect([here.calls(), here.read("table")]).toEqual([calls, "A=1\n#Ansible: n\n* * * * * j\n"]);
   });
 
+  test("never replaces a table that crontab failed to print", async () => {
+    const { plan } = await host({ crontab: "echo broken >&2; exit 2" }).task("cron", { name: "n", job: "j" });
+    expect(plan.fail).toBe("crontab -l ended with code 2: broken");
+  });
+
   test("keeps the old table in a file that only its owner reads", async () => {
     const here = host(programs, { table: "A=1\n" });
     const task = await here.task("cron", { name: "n", job: "j", backup: true });

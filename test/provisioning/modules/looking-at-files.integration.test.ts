@@ -85,10 +85,10 @@ echo hit >top/a/b/four; touch top/a/b/c/five; echo hit >away/six; ln -s ../away 
   });
 });
 
-test("assemble takes hidden fragments too, but neither folders nor what may not be read", async () => {
-  const src = await folder("printf 'a\\nb\\n' >.a; echo c >'c d'; echo e >e; chmod 0 e; mkdir f");
+test("assemble takes hidden fragments too, but no folders", async () => {
+  const src = await folder("printf 'a\\nb\\n' >.a; echo c >'c d'; echo e >e; mkdir f");
   const { plan } = await looked(user, "assemble", { src, dest: "/d" });
-  expect(plan.diffs).toMatchObject([{ after: "a\nb\nc\n" }]);
+  expect(plan.diffs).toMatchObject([{ after: "a\nb\nc\ne\n" }]);
   expect((await looked(here, "assemble", { src: `${src}/e`, dest: "/d" })).plan.fail).toBe(
     `"${src}/e" is not a folder`,
   );

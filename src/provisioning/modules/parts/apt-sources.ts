@@ -21,8 +21,9 @@ export const orElseBack = (step: RunStep, old: readonly SourceFile[]): RunStep =
   return { ...step, argv: ["sh", "-c", orElseBackSh, "sh", ...step.argv], stdin: bytesOf(shellWords(files)) };
 };
 
-/** All .list files. One that cannot be read would be taken for empty, and removed. */
-export const sourcesSh = `for f in /etc/apt/sources.list /etc/apt/sources.list.d/*.list; do [ -f "$f" ] && [ -r "$f" ] || continue
+/** All .list files. Code 8: the one that stderr names may not be read. */
+export const sourcesSh = `for f in /etc/apt/sources.list /etc/apt/sources.list.d/*.list; do [ -f "$f" ] || continue
+[ -r "$f" ] || { printf %s "$f" >&2; exit 8; }
 ${printNamedFileSh}; done`;
 
 export const readSources = (bytes: Uint8Array): readonly SourceFile[] =>

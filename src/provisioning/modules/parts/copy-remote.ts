@@ -49,6 +49,8 @@ export interface RemoteState {
   /** For folders: does anything of src lack or differ in its place? */
   readonly differs: boolean;
   readonly insideDiffers: boolean;
+  /** src is a folder that may not be listed. */
+  readonly isShut?: boolean;
   /** Of src, where it is a file. */
   readonly sha1: string;
 }
@@ -56,10 +58,11 @@ export interface RemoteState {
 /**
  * Prints "differs" when something of folder $1 is missing in $2, is not the same, or is not owned by $3 and group $4.
  * $5 is -L where links stand for what they lead to. A link need not be root's: see `linkOwnersSh`.
+ * What cannot be read differs too: the copy then fails, and says why. Code 8: that is $1 itself.
  */
 const compareSh = `[ -d "$1" ] || exit 0
 case $2 in /*) ;; *) set -- "$1" "$PWD/$2" "$3" "$4" "$5";; esac
-cd -- "$1" || exit 1
+[ -r "$1" ] && cd -- "$1" || exit 8
 command -v find >/dev/null || echo differs
 find $5 . -type f -exec sh -c '
   to=$1; shift
@@ -73,7 +76,7 @@ find $5 . ! -type d ! -type f -exec sh -c '
     if [ -L "$f" ]; then [ "$(readlink -- "$f")" = "$(readlink -- "$to/$f")" ] || echo differs
     else [ "$(stat -c %F:%t:%T -- "$f")" = "$(stat -c %F:%t:%T -- "$to/$f" 2>/dev/null)" ] || echo differs; fi
   done' sh "$2" {} + | head -n 1
-find $5 . -type d -exec sh -c 'to=$1; shift; for f do [ -d "$to/$f" ] || echo differs; done' sh "$2" {} + | head -n 1
+find $5 . -type d -exec sh -c 'to=$1; shift; for f do [ -r "$f/." ] && [ -d "$to/$f" ] || echo differs; done' sh "$2" {} + | head -n 1
 [ -z "$3$4" ] || find $5 . -exec sh -c '
   to=$1 o=$2 g=$3; shift 3; cd -- "$to" 2>/dev/null || exit 0
   stat -c "%A %U %u %G %g" -- "$@" 2>/dev/null | while read -r letters user uid group gid; do
@@ -111,6 +114,7 @@ export const readRemote = (answers: Answered<ReturnType<typeof askRemote>>): Rem
   src: answers.src,
   differs: answers.differs.stdout.length > 0,
   insideDiffers: answers.insideDiffers.stdout.length > 0,
+  isShut: answers.differs.code === 8,
   sha1: textOf(answers.sha1.stdout).trim(),
   file: readCopy(answers.file),
 });
@@ -166,10 +170,10 @@ export function planRemote(args: RemoteArgs, state: RemoteState, context: Module
   if (args.checksum !== undefined && args.checksum !== state.sha1)
     return refuse(`"${src}" has the checksum ${state.sha1}, not ${args.checksum}`);
   const wanted = { ...args, mode: keptMode(args, stat, context) };
-  if (stat.type === "directory") return planFolder(wanted, state, context);
+  const unread = `"${src}" may not be read by this user: become: true may help`;
+  if (stat.type === "directory") return state.isShut ? refuse(unread) : planFolder(wanted, state, context);
   if (stat.type !== "file") return refuse(`"${src}" is not a file but a ${stat.type}`);
-  if (state.src.sha256 === undefined)
-    return refuse(`"${src}" may not be read by this user: become: true may help`);
+  if (state.src.sha256 === undefined) return refuse(unread);
   const from = { hostFile: src, sha256: state.src.sha256, sizeBytes: stat.size };
   return planCopy(goalOf(wanted), from, state.file, context);
 }

@@ -184,7 +184,8 @@ describe("apt", () => {
     t.put("etc/apt/sources.list", "open");
     t.put("etc/apt/sources.list.d/closed.list", "closed", 0);
     const asAnybody = process.getuid?.() === 0 ? "setpriv --reuid=4321" : "";
-    const { stdout } = t.ask({ sh: `${asAnybody} sh -c ${shellQuote(sourcesSh)}`, args: [] });
+    const { code, stdout } = t.ask({ sh: `${asAnybody} sh -c ${shellQuote(sourcesSh)}`, args: [] });
+    expect(code).toBe(8);
     expect(readSources(Buffer.from(stdout))).toEqual([{ path: "/etc/apt/sources.list", text: "open" }]);
   });
 

@@ -1,0 +1,47 @@
+/** What could not be looked at is not taken for empty, absent or right. */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { because, whyNotRoot } from "../../support/because.ts";
+import { LocalHost, localFacts } from "./local-host.ts";
+import { planned } from "./tried.ts";
+
+const root = mkdtempSync(join(tmpdir(), "provision-looks-"));
+const sh = (script: string): string => execFileSync("sh", ["-c", script], { cwd: root }).toString();
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+describe.skipIf(because(whyNotRoot))("where a user may not read", () => {
+  const shell = ["setpriv", "--reuid=nobody", "--regid=65534", "--clear-groups", "sh"];
+  const host = new LocalHost({ shell, facts: localFacts(root) });
+  beforeAll(() => {
+    sh(`umask 022; mkdir -p parts to/shut; echo old >out; chown -R nobody .; mkdir -m 700 parts/shut; mkdir -m 711 blind
+echo a | tee parts/a to/a blind/a >parts/shut/é; echo b >parts/b; chmod 600 parts/b; mkdir from; cp -a parts/shut from`);
+  });
+
+  test.each<[string, JsonObject]>([
+    ["assemble", { src: `${root}/parts`, dest: `${root}/out` }],
+    ["assemble", { src: `${root}/blind`, dest: `${root}/out` }],
+    ["copy", { src: `${root}/from/shut/`, dest: `${root}/to`, remote_src: true }],
+    ["copy", { src: `${root}/blind/`, dest: `${root}/to`, remote_src: true }],
+    ["copy", { src: `${root}/from/`, dest: `${root}/to`, remote_src: true }],
+    ["mount", { path: `${root}/disk`, fstab: `${root}/parts/b`, state: "absent" }],
+    ["stat", { path: `${root}/parts/shut/é` }],
+  ])("%s fails (%#)", async (module, args) => {
+    expect((await host.run(module, args)).fail).toMatch(/may not be read|Permission denied/);
+    expect(sh("cat out")).toBe("old\n");
+  });
+
+  test("assemble needs no fragment that it leaves out", async () => {
+    await host.run("assemble", { src: `${root}/parts`, dest: `${root}/some`, regexp: "a" });
+    expect(sh("cat some")).toBe("a\n");
+  });
+});
+
+test("apt_repository does not call a source absent while a list is unread", async () => {
+  const answers = { "script 0": { code: 8, stderr: "/a.list\n" } };
+  const { plan } = await planned("apt_repository", { repo: "deb file:/r a b", state: "absent" }, answers);
+  expect(plan.fail).toContain('"/a.list" may not be read');
+});
