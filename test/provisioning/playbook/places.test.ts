@@ -163,6 +163,7 @@ describe("beside modules of others", () => {
     collections: [],
     library: [],
     actionPlugins: [],
+    moduleUtils: [],
     plugins: { lookup: [] },
     ansible: undefined,
   } as unknown as ForeignPlaces;
