@@ -21,7 +21,14 @@ import { parseIni } from "./parse-ini.ts";
 import { parseYamlInventory } from "./parse-yaml-inventory.ts";
 import { readToml } from "./read-toml.ts";
 import { canAskPlugins, offerToPlugins, runInventoryPlugin, runInventoryScript } from "./run-script.ts";
-import { type Formats, hasYamlEnding, isOfOtherKind, isOtherYaml, whyDisabled } from "./stray-files.ts";
+import {
+  type Formats,
+  hasYamlEnding,
+  isForTasks,
+  isOfOtherKind,
+  isOtherYaml,
+  whyDisabled,
+} from "./stray-files.ts";
 
 export interface LoadInventoryOptions extends Formats {
   /** Relative sources start here. Default: the process' folder. */
@@ -218,17 +225,11 @@ async function readFolder(
   const read = (await namesIn(folder)).filter((name) => !isIgnored(name, options));
   if (read.length === 0 && depth === 0)
     options.warn?.(`"${folder}" holds no inventory: it names no host`, undefined);
-  const isForTasks =
-    depth > 0 &&
-    folder
-      .split("/")
-      .slice(-depth)
-      .some((name) => foldersOfTasks.has(name));
   for (const name of read) {
     const path = join(folder, name);
     const kind = kindOf(path);
     if (kind === "folder") await readFolder(path, builder, options, depth + 1);
-    else if (kind === "file" && isForTasks && !(await isInventory(path, options)))
+    else if (kind === "file" && isForTasks(folder, depth) && !(await isInventory(path, options)))
       options.warn?.(`"${path}" is passed over: if it is an inventory, name it with -i`, undefined);
     else if (kind === "file")
       await readFound(path, builder, options).catch((error) => refuseAsStray(error, name));
@@ -248,9 +249,6 @@ async function readFound(
   builder.strays.push(file);
   options.warn?.(`"${file}" is passed over: ${whyNot}`, undefined);
 }
-
-/** Where tasks find the certificates and settings of a stage: `{{ inventory_dir }}/files`. */
-const foldersOfTasks = new Set(["files", "templates"]);
 
 /** Tried aside, or the lines of a key would stay as hosts. A program there is meant for the hosts, and is not run. */
 async function isInventory(file: string, { decrypt, yamlEndings }: LoadInventoryOptions): Promise<boolean> {

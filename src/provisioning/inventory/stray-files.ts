@@ -38,6 +38,17 @@ export function hasYamlEnding(file: string, formats: Formats): boolean {
   return ["", ".yml", ".yaml", ".json", ...(formats.yamlEndings ?? [])].includes(ending);
 }
 
+/**
+ * Where tasks find the certificates and settings of a stage: `{{ inventory_dir }}/files`.
+ * `depth`: how far the folder lies below the one that was named.
+ */
+export const isForTasks = (folder: string, depth: number): boolean =>
+  depth > 0 &&
+  folder
+    .split("/")
+    .slice(-depth)
+    .some((name) => name === "files" || name === "templates");
+
 const otherEndings = new Set(
   [
     ".j2 .jinja .jinja2 .tpl .tmpl .tftpl .template .erb .example .sample .dist .old .backup .disabled",

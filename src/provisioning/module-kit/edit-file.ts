@@ -21,7 +21,7 @@ import { defineFlagged } from "./file-flags.ts";
 import { decodeFile, encodeFile } from "./file-text.ts";
 import { folderOf, hostPath } from "./host-path.ts";
 import type { AnyModule, ModuleContext, ModuleResult, Outcome, Plan } from "./module.ts";
-import { nothing, refuse, told } from "./plan.ts";
+import { mayNotBeRead, nothing, refuse, told } from "./plan.ts";
 import { backupOf, planFile, registersBlankDiff, writeArgs } from "./plan-file.ts";
 
 export const editArgs = {
@@ -158,7 +158,7 @@ const fileText = <Args extends EditArgs>(
 
 function whyUnreadable(answer: PathAnswer): string | undefined {
   const stat = statOf(answer);
-  if (answer.denied === true) return "may not be read by this user: become: true may help";
+  if (answer.denied === true) return mayNotBeRead;
   if (answer.contentTooLarge === true) return "is too large to be edited";
   if (stat === undefined || answer.content !== undefined) return undefined;
   return `is not a file but a ${stat.type}`;

@@ -18,7 +18,7 @@ import {
 } from "./attributes.ts";
 import { shownContent } from "./file-text.ts";
 import type { Diff, ModuleContext, ModuleResult, Outcome, Plan } from "./module.ts";
-import { refuse, told } from "./plan.ts";
+import { mayNotBeRead, refuse, told } from "./plan.ts";
 
 export const writeArgs = {
   backup: flag("Keep the old file beside the new one, with the time in its name.", { default: false }),
@@ -82,9 +82,7 @@ export function planFile(goal: FileGoal): Plan {
     return refuse(`"${goal.path}" is a directory`);
   }
   if (goal.current.denied === true && !goesUnread(goal)) {
-    return refuse(
-      goal.current.distrust ?? `"${goal.path}" may not be read by this user: become: true may help`,
-    );
+    return refuse(goal.current.distrust ?? `"${goal.path}" ${mayNotBeRead}`);
   }
   if (stat?.type === "file" && goal.current.sha256 === goal.sha256) {
     const attributes = planAttributes(goal.path, stat, goal.wanted);
@@ -105,7 +103,7 @@ export function fileAt(answer: PathAnswer): PathStat | undefined {
 export const whyUnread = (path: string, answer: PathAnswer): string | undefined =>
   fileAt(answer) === undefined || answer.content !== undefined
     ? undefined
-    : `"${path}" ${answer.contentTooLarge ? "is too large to be edited" : "may not be read by this user: become: true may help"}`;
+    : `"${path}" ${answer.contentTooLarge ? "is too large to be edited" : mayNotBeRead}`;
 
 /**
  * A word of `validate` as sh, with each %s outside of quotes: `bash -c 'check %s'` gets the file too. A word with blanks

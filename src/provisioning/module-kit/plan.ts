@@ -11,6 +11,9 @@ export const told = (refused: string, msg: string, more: Omit<Refusal, "refused"
   registers: { ...more.registers, msg },
 });
 
+/** Behind the name of a file. Scripts have it between double quotes. */
+export const mayNotBeRead = "may not be read by this user: become: true may help";
+
 export const refuse = (why: string | Refusal, fix?: string): Plan =>
   typeof why === "string"
     ? { ...nothing, fail: why, fix }

@@ -9,7 +9,7 @@ import { defineModule } from "../module-kit/define-module.ts";
 import { octalDigits, resolveMode } from "../module-kit/file-mode.ts";
 import { baseName } from "../module-kit/host-path.ts";
 import type { Plan } from "../module-kit/module.ts";
-import { nothing, refuse } from "../module-kit/plan.ts";
+import { mayNotBeRead, nothing, refuse } from "../module-kit/plan.ts";
 import { passedOver, updateStep } from "./parts/apt-command.ts";
 import { askPpa, isPpa, type PpaState, planPpaKey, ppaSource, readPpa, samePpa } from "./parts/apt-ppa.ts";
 import {
@@ -109,8 +109,7 @@ function plan(given: RepositoryArgs, state: RepositoryState): Plan {
   const { files, ppa } = state;
   const source = sourceOf(given, state);
   if (typeof source !== "string") return refuse(source);
-  if (state.unread !== undefined)
-    return refuse(`"${state.unread}" may not be read by this user: become: true may help`);
+  if (state.unread !== undefined) return refuse(`"${state.unread}" ${mayNotBeRead}`);
   const edits = edited(given, source, files);
   if (edits.length === 0) return nothing;
   const changed = withOthers(edits, files);

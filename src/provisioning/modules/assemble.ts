@@ -12,7 +12,7 @@ import { defineFlagged } from "../module-kit/file-flags.ts";
 import { hostPath } from "../module-kit/host-path.ts";
 import type { Fragment, ModuleContext, Plan } from "../module-kit/module.ts";
 import { readNamedFiles } from "../module-kit/named-files.ts";
-import { refuse, told } from "../module-kit/plan.ts";
+import { mayNotBeRead, refuse, told } from "../module-kit/plan.ts";
 import { backupResult, destQuestion, planFile, writeArgs } from "../module-kit/plan-file.ts";
 import { pythonRegExp } from "../python/regexp.ts";
 
@@ -42,7 +42,7 @@ interface AssembleState {
 /** Code 7: no such folder. A slash ends the name of what may not be read. */
 const fragmentsSh = `${safeReadsSh}
 (cd -- "$1") 2>/dev/null || exit 7
-[ -r "$1" ] || fail "$1 may not be read by this user: become: true may help"
+[ -r "$1" ] || fail "$1 ${mayNotBeRead}"
 for file in "$1"/.[!.]* "$1"/*; do [ -f "$file" ] || continue
 [ -r "$file" ] || { printf '%s/\\0%s\\n' "\${file##*/}" 0; continue; }
 take "$file"; printf '%s\\0%s\\n' "\${file##*/}" "$(wc -c </proc/self/fd/5)"; cat <&5; done; exit 0`;
@@ -72,7 +72,7 @@ function assembled(given: AssembleArgs, fragments: readonly Found[]): Uint8Array
   const unread = chosen.find(({ isUnread }) => isUnread);
   if (unread !== undefined)
     return {
-      refused: `"${unread.name}" in "${given.src}" may not be read by this user: become: true may help`,
+      refused: `"${unread.name}" in "${given.src}" ${mayNotBeRead}`,
     };
   const delimiter = given.delimiter?.replace(
     /\\([nrt\\'"]|x[0-7][\da-fA-F])/g,

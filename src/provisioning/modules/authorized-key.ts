@@ -12,7 +12,7 @@ import { tableOf } from "../module-kit/file-text.ts";
 import { folderOf, hostPath } from "../module-kit/host-path.ts";
 import { download } from "../module-kit/http-request.ts";
 import type { Answered, Asking, ModuleContext, Plan } from "../module-kit/module.ts";
-import { nothing, refuse } from "../module-kit/plan.ts";
+import { mayNotBeRead, nothing, refuse } from "../module-kit/plan.ts";
 
 const args = defineArgs({
   user: text("Who may log in with the key.", { required: true }),
@@ -148,7 +148,7 @@ function ask(given: KeyArgs, context: ModuleContext) {
 h=$(getent passwd "$1" | cut -d: -f6); p=\${2:-$h/.ssh/authorized_keys}; printf 'path %s\\n' "$p"
 d=$(dirname -- "$p"); [ -d "$d" ] && stat -c 'folder mode=%a\towner=%U\tgroup=%G' -- "$d"
 show() ([ -f "$1" ] && [ -r "$1" ] || exit 0; take "$1" && { cat <&5; echo; } | LC_ALL=C sed "s/^/$2 /")
-[ ! -f "$p" ] || [ -r "$p" ] || fail "$p may not be read by this user: become: true may help"
+[ ! -f "$p" ] || [ -r "$p" ] || fail "$p ${mayNotBeRead}"
 show "$p" line && show "$3" key`;
   const path = given.path === undefined ? "" : hostPath(given.path, context);
   return {

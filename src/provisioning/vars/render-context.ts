@@ -23,7 +23,7 @@ export interface RenderContext {
   /** Called before anything whose value may be another next time (pipe, password, now(), random): may throw. */
   readonly onImpure?: ((what: string) => void) | undefined;
   /** Called before a filter that takes long (a password hash, any of a very long list or text), and before a plugin: may throw. */
-  readonly onDear?: ((what: string) => void) | undefined;
+  readonly onDearOrPlugin?: ((what: string) => void) | undefined;
   /** Called when a lookup has run a command on the controller, or written a file of it. */
   readonly onAct?: (() => void) | undefined;
   /** Is told of slips that Ansible lets pass. */

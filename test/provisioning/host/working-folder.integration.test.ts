@@ -71,7 +71,7 @@ describe
   });
 
   test("who has no home gets one in /tmp", () => {
-    const folder = writtenInto(homeOf(0), "/nonexistent");
+    const folder = writtenInto(homeOf(0), join(homeOf(user), "missing"));
     expect([dirname(folder), existsSync(folder)]).toEqual(["/tmp", false]);
   });
 

@@ -54,7 +54,7 @@ describe.skipIf(because(whyNoHaproxy))("the bridge", () => {
   });
 
   test("--check blames no template for an app that HAProxy refuses, and leaves its files alone", async () => {
-    serve(app("/bad", other, { labels: { HAPROXY_0_SSL_CERT: "/nonexistent" } }));
+    serve(app("/bad", other, { labels: { HAPROXY_0_SSL_CERT: "/nonexistent/missing.pem" } }));
     const before = await readdir(folder);
     const own = { ...options.haproxy, serviceAddress: "127.0.0.1" };
     await checkBridge({ ...options, haproxy: own, template: haproxyTemplate });
@@ -79,7 +79,7 @@ describe.skipIf(because(whyNoHaproxy))("the bridge", () => {
     ["a link-local address", { HAPROXY_0_BIND_ADDR: "fe80::1" }, "is no address of this node"],
     [
       "a certificate that is missing",
-      { HAPROXY_0_SSL_CERT: "/nonexistent" },
+      { HAPROXY_0_SSL_CERT: "/nonexistent/missing.pem" },
       "left out, for haproxy refuses it",
     ],
   ])("an app with %s is named, and its neighbour served", async (_, labels, told) => {

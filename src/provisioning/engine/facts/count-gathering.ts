@@ -20,9 +20,9 @@ export function gatheringCounts(state: PlayState): ReadonlyMap<HostState, "ok" |
 /** Under `gathering = smart` Ansible has no task for a host whose facts are cached, so fresh ones count for nothing. */
 export function isOnlyRenewed({ run }: PlayState, host: HostState): boolean {
   const { gathersOnce, factCache } = run.request;
-  if (gathersOnce !== true) return false;
   // `clear_facts` takes them from the host at once, and from the cache only at the end.
-  return [host.factVariables, factCache?.read(host.name)].every((facts) => facts?.["module_setup"] === true);
+  if (gathersOnce !== true || host.factVariables["module_setup"] !== true) return false;
+  return factCache?.read(host.name)?.["module_setup"] === true;
 }
 
 /** It has the tags of its play, or else `always`. */

@@ -28,7 +28,7 @@ export const withUnknown = ({ context }: TaskVariables, unknown: ReadonlySet<str
   new TaskVariables({
     ...context,
     scope: scopeWithout(context.scope, unknown),
-    onDear: (what) => {
+    onDearOrPlugin: (what) => {
       throw new UnknownAhead(what);
     },
   });

@@ -34,7 +34,7 @@ import type {
   Outcome,
   Plan,
 } from "../../module-kit/module.ts";
-import { nothing, refuse, told } from "../../module-kit/plan.ts";
+import { mayNotBeRead, nothing, refuse, told } from "../../module-kit/plan.ts";
 import { fileQuestion } from "../../module-kit/plan-file.ts";
 
 export interface RemoteArgs extends Omit<CopyGoal, "fileName"> {
@@ -170,7 +170,7 @@ export function planRemote(args: RemoteArgs, state: RemoteState, context: Module
   if (args.checksum !== undefined && args.checksum !== state.sha1)
     return refuse(`"${src}" has the checksum ${state.sha1}, not ${args.checksum}`);
   const wanted = { ...args, mode: keptMode(args, stat, context) };
-  const unread = `"${src}" may not be read by this user: become: true may help`;
+  const unread = `"${src}" ${mayNotBeRead}`;
   if (stat.type === "directory") return state.isShut ? refuse(unread) : planFolder(wanted, state, context);
   if (stat.type !== "file") return refuse(`"${src}" is not a file but a ${stat.type}`);
   if (state.src.sha256 === undefined) return refuse(unread);

@@ -25,7 +25,10 @@ export const args = defineArgs(
     recursive: flag("Submodules too.", { default: true }),
     track_submodules: flag("Submodules follow their branches.", { default: false }),
     reference: path("A repository of the host to borrow objects from.", { emptyIsNone: true }),
-    verify_commit: flag("The commit must have a good signature.", { default: false }),
+    verify_commit: flag(
+      "The commit must have a good signature. Of a `bare` repository that is checked only when it is cloned, as by Ansible.",
+      { default: false },
+    ),
     accept_hostkey: flag("Accept any host key.", { default: false }),
     accept_newhostkey: flag("Accept the key of a host that is not known yet.", { default: false }),
     key_file: path("Private key to log in with.", { emptyIsNone: true }),

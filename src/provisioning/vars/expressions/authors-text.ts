@@ -85,7 +85,7 @@ class Makers {
         variables: never,
       },
       onImpure: never,
-      onDear: never,
+      onDearOrPlugin: never,
       allowCommands: false,
       warn: undefined,
     };

@@ -53,7 +53,7 @@ export function callForeign(
   const { plugins, searchPath: near } = runtime.context;
   if (plugins?.mayHave(kind, name, near) !== true) return undefined;
   // Nobody knows what it does with text that a task before its own would refuse (rule: nothing acts ahead).
-  runtime.context.onDear?.(name);
+  runtime.context.onDearOrPlugin?.(name);
   const missing: Undefined[] = [];
   const special = (value: Value): JsonValue | undefined => {
     // Whoever wrote the plugin decides what an undefined value comes to.

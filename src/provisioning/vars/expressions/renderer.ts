@@ -86,8 +86,9 @@ export class Renderer implements Runtime {
     if (!hosts.has(name)) {
       const context = this.context.hosts?.context(name);
       // What must not happen here must not happen by way of another host's variables either.
-      const { onImpure, onDear, allowCommands } = this.context;
-      const made = context === undefined ? undefined : { ...context, onImpure, onDear, allowCommands };
+      const { onImpure, onDearOrPlugin, allowCommands } = this.context;
+      const made =
+        context === undefined ? undefined : { ...context, onImpure, onDearOrPlugin, allowCommands };
       hosts.set(name, made === undefined ? undefined : new Renderer(made, this.#shared));
     }
     return hosts.get(name);
@@ -102,7 +103,7 @@ export class Renderer implements Runtime {
   }
 
   filter(name: string, input: Value, call: CallArgs): Value {
-    if (this.context.onDear !== undefined && isDear(name, input)) this.context.onDear(name);
+    if (this.context.onDearOrPlugin !== undefined && isDear(name, input)) this.context.onDearOrPlugin(name);
     return callFilter(input, { name, runtime: this, ...call });
   }
   test(name: string, input: Value, call: CallArgs): boolean {
