@@ -96,6 +96,8 @@ export default defineConfig({
       tier({
         name: "rehearsal",
         include: ["test/rehearsal/**/*.test.ts"],
+        // A second cluster. It is the example of the docs word for word, so it cannot skip itself.
+        exclude: isLong ? [] : ["test/rehearsal/shop.test.ts"],
         testTimeout: 1_200_000,
         groupOrder: 3,
         // The cluster's test waits much, and the small ones fit beside it. The long tier has several such clusters.

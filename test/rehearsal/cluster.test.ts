@@ -422,7 +422,7 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
     await vi.waitFor(async () => expect(await diagnosisOf(inventoryArgs())).toEqual([]), settling);
   });
 
-  test("restarting ZooKeeper goes host by host and leaves every app answering", async () => {
+  test.runIf(isLong)("restarting ZooKeeper goes host by host and leaves every app answering", async () => {
     const watch = watchApp(`http://${address("master1")}/`, "www.example.com");
     const ran = await timed("rolling restart of ZooKeeper", () =>
       provision(["restart", "zookeeper", ...inventoryArgs(), "--json"], { timeoutMs: provisionTimeoutMs }),
