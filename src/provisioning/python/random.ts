@@ -18,7 +18,11 @@ export class PythonRandom {
 
   /** A whole number of 0 … n - 1. */
   below(n: number): number {
-    if (n <= 1) return 0;
+    return Number(this.bigBelow(BigInt(n)));
+  }
+
+  bigBelow(n: bigint): bigint {
+    if (n <= 1n) return 0n;
     const bits = n.toString(2).length;
     let drawn = this.#bits(bits);
     while (drawn >= n) drawn = this.#bits(bits);
@@ -34,13 +38,11 @@ export class PythonRandom {
     return mixed;
   }
 
-  #bits(count: number): number {
-    let value = 0;
-    let scale = 1;
+  #bits(count: number): bigint {
+    let value = 0n;
     for (let left = count; left > 0; left -= 32) {
       const word = this.#word();
-      value += (left < 32 ? word >>> (32 - left) : word) * scale;
-      scale *= 2 ** 32;
+      value += BigInt(left < 32 ? word >>> (32 - left) : word) << BigInt(count - left);
     }
     return value;
   }

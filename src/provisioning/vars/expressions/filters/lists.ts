@@ -1,7 +1,7 @@
 /** Filters that walk over a list: map, select, sort, groupby, batch, join and their kin. */
 
 import { PythonRandom } from "../../../python/random.ts";
-import { binary } from "../arithmetic.ts";
+import { binary, fromBigInt } from "../arithmetic.ts";
 import { compare, equals, truth } from "../compare.ts";
 import { KeptObject } from "../kept-object.ts";
 import { limitItems, limitText } from "../limit-size.ts";
@@ -309,15 +309,23 @@ function random(input: Value, call: Invocation): Value {
     return items[below(items.length)] ?? null;
   }
   if (!isInt(input)) throw new Fault("random can only be used on lists, texts and whole numbers");
-  const from = wholeOf(start, 0);
-  const by = wholeOf(step, 1);
-  const count = Math.ceil((wholeOf(end, 0) - from) / by);
-  if (count <= 0) throw new Fault("random of an empty range");
-  return from + by * below(count);
+  const from = exactly(start);
+  const by = exactly(step) || 1n;
+  const count = (exactly(end) - from + by - (by > 0n ? 1n : -1n)) / by;
+  if (count <= 0n) throw new Fault("random of an empty range");
+  if (count <= Number.MAX_SAFE_INTEGER) return fromBigInt(from + by * BigInt(below(Number(count))));
+  // Secrets are made of such numbers, and one draw has too few bits for them.
+  const source = seeded(seed ?? Array.from(count.toString(32), () => call.runtime.random()).join());
+  return fromBigInt(from + by * source.bigBelow(count));
 }
+
+const exactly = (value: Value | undefined): bigint =>
+  typeof value === "bigint" ? value : BigInt(wholeOf(value, 0));
+
+const seeded = (seed: Value): PythonRandom => new PythonRandom(isInt(seed) ? seed : str(seed));
 
 function randomBelow(call: Invocation, seed: Value | undefined): (n: number) => number {
   if (seed === undefined || seed === null) return (n) => Math.floor(call.runtime.random() * n);
-  const source = new PythonRandom(isInt(seed) ? seed : str(seed));
+  const source = seeded(seed);
   return (n) => source.below(n);
 }

@@ -24,6 +24,7 @@ const round: Filter = (input, call) => {
   const digits = wholeOf(precision, 0);
   const method = textOf(how, "common");
   if (method === "common") {
+    if (typeof input === "bigint" && digits >= 0) return input;
     const result = rounded(value, digits);
     return isFloat(input) ? float(result) : result;
   }

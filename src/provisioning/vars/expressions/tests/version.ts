@@ -36,10 +36,10 @@ define(["le", "<="], (order) => order <= 0);
 define(["gt", ">"], (order) => order > 0);
 define(["ge", ">="], (order) => order >= 0);
 
-type Part = number | string;
+type Part = bigint | string;
 /** Runs of digits and of letters, one after another. */
 const looseParts = (version: string): Part[] =>
-  (version.match(/\d+|[a-z]+|[^\d.a-z]+/g) ?? []).map((part) => (/^\d/.test(part) ? Number(part) : part));
+  (version.match(/\d+|[a-z]+|[^\d.a-z]+/g) ?? []).map((part) => (/^\d/.test(part) ? BigInt(part) : part));
 
 function compareParts(a: readonly Part[], b: readonly Part[]): number {
   const length = Math.max(a.length, b.length);
@@ -66,7 +66,7 @@ export const isSemantic = (version: string): boolean => semanticForm.test(versio
 function semantic(version: string): Semantic {
   const [, core, pre = ""] = semanticForm.exec(version.trim()) ?? [];
   if (core === undefined) throw new Fault(`"${version}" is no version of that kind`);
-  const parts = pre === "" ? [] : pre.split(".").map((part) => (/^\d+$/.test(part) ? Number(part) : part));
+  const parts = pre === "" ? [] : pre.split(".").map((part) => (/^\d+$/.test(part) ? BigInt(part) : part));
   return { core: trimZeros(core.split(".").map(Number)), pre: parts };
 }
 const trimZeros = (numbers: readonly number[]): number[] =>
@@ -82,7 +82,7 @@ export function compareSemantic(a: string, b: string): number {
     if (one === undefined) return -1;
     if (other === undefined) return 1;
     if (one === other) continue;
-    if (typeof one !== typeof other) return typeof one === "number" ? -1 : 1;
+    if (typeof one !== typeof other) return typeof one === "bigint" ? -1 : 1;
     return one < other ? -1 : 1;
   }
   return 0;
