@@ -247,9 +247,16 @@ function containsPatterns({
 }: FindArgs): readonly [string, string, string] {
   if (contains === undefined) return ["", "", ""];
   return isWhole
-    ? [`(*UCP)${overLines(contains)}`, contains, "-z"]
-    : [`(*UCP)^(?:${contains})`, `^(${contains})`, ""];
+    ? [`(*UCP)(*ANYCRLF)${withReturns(overLines(contains))}`, contains, "-z"]
+    : [`(*UCP)(*ANYCRLF)^(?:${withReturns(contains)})`, `^(${contains})`, ""];
 }
+
+/** Python reads CR LF as LF, and grep does not. What looks behind must keep its one length. */
+const withReturns = (pattern: string): string =>
+  pattern.replace(/\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|\$/gs, (part) => {
+    if (part === "$") return "(?=\\r?$)";
+    return part === "\\n" && !pattern.includes("(?<") ? "(?:\\r?\\n)" : part;
+  });
 
 const asResult = ({ path, stat }: Found, sums: ReadonlyMap<string, string>): JsonObject => ({
   // Playbooks compare it with paths of their own, and remove what they do not know.

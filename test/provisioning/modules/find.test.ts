@@ -65,8 +65,8 @@ test.each<[JsonObject, string[], boolean]>([
   [{ recurse: true, follow: true }, ["", "", "-L", ""], false],
   [{ recurse: true, depth: 3 }, ["3", "4", "-H", ""], false],
   [{ recurse: true, depth: 0 }, ["", "", "-H", ""], false],
-  [{ contains: "a|b" }, ["1", "", "-H", "(*UCP)^(?:a|b)"], true],
-  [{ contains: "a\nb$", read_whole_file: true }, ["1", "", "-H", "(*UCP)a\\nb\\Z"], true],
+  [{ contains: "a|b" }, ["1", "", "-H", "(*UCP)(*ANYCRLF)^(?:a|b)"], true],
+  [{ contains: "a\nb$", read_whole_file: true }, ["1", "", "-H", "(*UCP)(*ANYCRLF)a(?:\\r?\\n)b\\Z"], true],
   [{ get_checksum: true }, ["1", "", "-H", ""], true],
 ])("%j asks with %j, and opens files: %s", async (args, words, opens) => {
   const [question] = (await planned("find", { paths: "/x", ...args })).questions;
@@ -129,9 +129,9 @@ test("counts of two digits are read whole, and names of files are no counts", as
 });
 
 test.each([
-  ["a$|\n\n(b$)\\$", "(*UCP)a\\Z|\\n\\n(b\\Z)\\$"],
-  ["[$a]", "(*UCP)[$a]"],
-  ["(?m)a$\n\n", "(*UCP)(?m)a$\\n\\n"],
+  ["a$|\n\n(b$)\\$", "(*UCP)(*ANYCRLF)a\\Z|(?:\\r?\\n)(?:\\r?\\n)(b\\Z)\\$"],
+  ["[$a]", "(*UCP)(*ANYCRLF)[$a]"],
+  ["(?m)a$\n\n", "(*UCP)(*ANYCRLF)(?m)a(?=\\r?$)(?:\\r?\\n)(?:\\r?\\n)"],
 ])("in whole files grep seeks %j as %j", async (contains, pattern) => {
   const { scripts } = await planned("find", { paths: ["/x", "~/y"], contains, read_whole_file: true });
   expect(scripts[0]?.args?.slice(3)).toEqual([pattern, contains, "-z", "", "/x", "/root/y"]);
