@@ -1,6 +1,8 @@
 /** The answer to a 401: Basic, or Digest (RFC 7616) as WildFly's management and many devices want it. */
+
 import { createHash, randomBytes } from "node:crypto";
 import { basicHeader } from "./basic-header.ts";
+import { requestTarget } from "./request-target.ts";
 
 const hashes = new Map([
   ["MD5", "md5"],
@@ -36,12 +38,20 @@ function digestLogin(login: string, { url, method }: Asked, ways: string): strin
   const sum = (...parts: readonly (string | undefined)[]) =>
     createHash(hash).update(parts.join(":")).digest("hex");
   const [username, ...password] = login.split(":");
-  const { pathname, search } = new URL(url);
-  const uri = pathname + search;
+  const uri = requestTarget(url);
   const cnonce = said.has("qop") ? randomBytes(8).toString("hex") : undefined;
   const counted = cnonce === undefined ? [] : ["00000001", cnonce, "auth"];
   const response = sum(sum(username, realm, ...password), nonce, ...counted, sum(method, uri));
-  const quoted = Object.entries({ username, realm, nonce, uri, response, opaque: said.get("opaque"), cnonce })
+  const escaped = uri.replace(/["\\]/g, "\\$&");
+  const quoted = Object.entries({
+    username,
+    realm,
+    nonce,
+    uri: escaped,
+    response,
+    opaque: said.get("opaque"),
+    cnonce,
+  })
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `${name}="${value}"`);
   const plain = [`algorithm=${algorithm}`, ...(cnonce === undefined ? [] : ["qop=auth", "nc=00000001"])];

@@ -7,6 +7,7 @@ import type { Duplex } from "node:stream";
 import { connect as connectTls } from "node:tls";
 import { createGunzip } from "node:zlib";
 import { percentDecoded } from "../../base/percent-decoded.ts";
+import { requestTarget } from "../../base/request-target.ts";
 import type { HttpAnswer, HttpRequest } from "../host/question.ts";
 import type { Ways } from "./dial.ts";
 import { type HttpProxy, proxyFor, tunnel } from "./http-proxy.ts";
@@ -96,7 +97,7 @@ function exchange({ url, request, socket, signal, moves, proxy }: Exchange): Pro
       method: request.method,
       host: url.hostname,
       port: url.port,
-      path: `${proxy === undefined ? "" : `http://${url.host}`}${url.pathname}${url.search}`,
+      path: `${proxy === undefined ? "" : `http://${url.host}`}${requestTarget(request.url)}`,
       headers: { host: url.host, connection: "close", ...length, ...proxy?.headers, ...request.headers },
     });
     outgoing.once("error", (error) => reject(signal.aborted ? signal.reason : error));
