@@ -1,4 +1,5 @@
 import { TooMuchJson, tooMuchIn } from "./json-limits.ts";
+import { reprFloat } from "./repr-float.ts";
 
 /** Plain data: what YAML, JSON, facts and results hold. */
 export type JsonValue = string | number | boolean | null | readonly JsonValue[] | JsonObject;
@@ -16,7 +17,7 @@ export class Float {
     this.value = value;
   }
   toString(): string {
-    return `${this.value}.0`;
+    return reprFloat(this.value);
   }
   toJSON(): number {
     return this.value;
@@ -128,6 +129,7 @@ export function pythonJson(value: JsonValue): string {
   }
   if (value instanceof Float || typeof value === "bigint") return String(value);
   if (typeof value === "number" && !Number.isFinite(value)) return String(value);
+  if (typeof value === "number" && !Number.isInteger(value)) return reprFloat(value);
   return JSON.stringify(value).replace(
     /[\x7f-\uffff]/g,
     (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,

@@ -189,7 +189,7 @@ function commandOf(
     return {
       argv: ["/bin/sh", "-c", "$1 /dev/stdin", "sh", interpreter],
       taskPath: "itself",
-      stdin: bytesOf(style.source.replaceAll(argumentsMark, pythonJson(told))),
+      stdin: bytesOf(style.source.replaceAll(argumentsMark, () => pythonJson(told))),
     };
   const text = style.takes === "json" ? pythonJson(told) : pairsOf(told);
   return {

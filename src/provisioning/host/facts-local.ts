@@ -1,5 +1,5 @@
 /** A host's own facts, /etc/ansible/facts.d/NAME.fact: JSON, or INI as Python's configparser reads it. */
-import { type JsonObject, type JsonValue, parsePythonData } from "../../base/json.ts";
+import { type JsonObject, type JsonValue, objectOfPairs, parsePythonData } from "../../base/json.ts";
 import type { RawFacts } from "./facts-output.ts";
 
 export function localFacts({ sections }: RawFacts): JsonObject {
@@ -9,7 +9,7 @@ export function localFacts({ sections }: RawFacts): JsonObject {
     ),
     ...sections("factrefused").map(([file, why]) => [file, why.trim()] as const),
   ]);
-  return Object.fromEntries(
+  return objectOfPairs(
     sections("local").map(([file, text]) => [
       file.replace(/\.fact$/, ""),
       failed.get(file) ?? parse(text, file),
@@ -34,10 +34,10 @@ function parseIni(text: string): JsonObject | undefined {
   const defaults = sections.get("DEFAULT") ?? new Map();
   sections.delete("DEFAULT");
   const budget = { characters: fillCharacters };
-  return Object.fromEntries(
+  return objectOfPairs(
     [...sections].map(([name, own]) => {
       const all: Section = new Map([...defaults, ...own]);
-      return [name, Object.fromEntries([...all].map(([key, value]) => [key, filledIn(value, all, budget)]))];
+      return [name, objectOfPairs([...all].map(([key, value]) => [key, filledIn(value, all, budget)]))];
     }),
   );
 }

@@ -1,3 +1,4 @@
+import { objectOfPairs } from "../../base/json.ts";
 import type { Inventory, InventoryGroup, InventoryHost } from "./inventory.ts";
 
 /** A group's hosts and those of all groups below, in Ansible's order: level by level. The magic variable `groups`. */
@@ -19,9 +20,9 @@ const keptGroups = new WeakMap<Inventory, Readonly<Record<string, readonly strin
 export function hostsByGroup(inventory: Inventory): Readonly<Record<string, readonly string[]>> {
   const known = keptGroups.get(inventory);
   if (known !== undefined) return known;
-  const made = Object.fromEntries(
+  const made = objectOfPairs(
     [...inventory.groups.keys()].map((name) => [name, hostsOfGroup(inventory, name)]),
-  );
+  ) as Readonly<Record<string, readonly string[]>>;
   keptGroups.set(inventory, made);
   return made;
 }

@@ -5,7 +5,8 @@
  */
 
 import { z } from "zod";
-import { Float, isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../base/json.ts";
+import { Float, isJsonObject, parseData, pythonJson } from "../../base/json.ts";
 import { nearest } from "../../base/nearest.ts";
 import { ownEntry } from "../../base/own-entry.ts";
 import { dataOfLiteral } from "../python/literal.ts";
@@ -114,7 +115,6 @@ export function field<T>(kind: string, read: Read<T>, choices?: readonly string[
 
 export function readText(value: JsonValue): string {
   if (typeof value === "string") return value;
-  if (typeof value === "number") return String(value);
   if (typeof value === "boolean") return value ? "True" : "False";
   return pythonJson(value);
 }
@@ -186,7 +186,7 @@ export function readMap(value: JsonValue): JsonObject {
     const text = value.trim();
     if (text.startsWith("{")) {
       try {
-        const parsed: unknown = JSON.parse(text);
+        const parsed = parseData(text);
         if (isJsonObject(parsed)) return parsed;
       } catch {
         // As a template prints one: {'a': True}.

@@ -49,7 +49,9 @@ function edit(before: string | undefined, args: BlockArgs): Edited {
   if (before === undefined && args.state === "absent")
     return { missing: `File ${args.path} not present`, makesFolder: true };
   const lines = wholeLines(before ?? "");
-  const markers = [args.marker_begin, args.marker_end].map((mark) => args.marker.replaceAll("{mark}", mark));
+  const markers = [args.marker_begin, args.marker_end].map((mark) =>
+    args.marker.replaceAll("{mark}", () => mark),
+  );
   const [begin = "", end = ""] = markers;
   const first = lines.findLastIndex((line) => withoutEnd(line) === begin);
   const last = lines.findLastIndex((line) => withoutEnd(line) === end);

@@ -1,7 +1,8 @@
 /** Values as Python prints them: what scripts that read `ansible-inventory` expect, to the byte. */
+import { reprFloat } from "../../base/repr-float.ts";
 import type { ScalarNode, SourceNode } from "../source/node.ts";
 import { keyText } from "../source/to-plain.ts";
-import { reprFloat, reprString } from "./repr.ts";
+import { reprString } from "./repr.ts";
 
 /** `json.dumps(sort_keys=True, indent=4, ensure_ascii=False)`, with vault text and unsafe text as Ansible wraps them. */
 export function pythonJson(value: PrintValue, indent = ""): string {

@@ -1,13 +1,13 @@
-/** `repr()` of text, of floats and of plain data, to the byte. */
-import { isJsonObject, type JsonValue } from "../../base/json.ts";
+/** `repr()` of text and of plain data, to the byte. */
+import { isJsonObject, type JsonValue, pairsIn, pythonJson } from "../../base/json.ts";
 
 export function reprData(value: JsonValue): string {
   if (value === null) return "None";
   if (typeof value === "boolean") return value ? "True" : "False";
   if (typeof value === "string") return reprString(value);
   if (Array.isArray(value)) return `[${value.map(reprData).join(", ")}]`;
-  if (!isJsonObject(value)) return String(value);
-  const entries = Object.entries(value).map(([name, each]) => `${reprString(name)}: ${reprData(each)}`);
+  if (!isJsonObject(value)) return pythonJson(value);
+  const entries = pairsIn(value).map(([name, each]) => `${reprString(String(name))}: ${reprData(each)}`);
   return `{${entries.join(", ")}}`;
 }
 
@@ -24,19 +24,4 @@ export function escapeCode(code: number): string {
   if (code < 0x100) return `\\x${code.toString(16).padStart(2, "0")}`;
   if (code < 0x10000) return `\\u${code.toString(16).padStart(4, "0")}`;
   return `\\U${code.toString(16).padStart(8, "0")}`;
-}
-
-/** Shortest digits that read back the same; an exponent below 1e-4 and from 1e16. */
-export function reprFloat(value: number): string {
-  if (Number.isNaN(value)) return "nan";
-  if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
-  if (value === 0) return Object.is(value, -0) ? "-0.0" : "0.0";
-  const [digits = "", exponentText = "0"] = value.toExponential().split("e");
-  const exponent = Number(exponentText);
-  if (exponent < -4 || exponent >= 16) {
-    const size = Math.abs(exponent).toString().padStart(2, "0");
-    return `${digits}e${exponent < 0 ? "-" : "+"}${size}`;
-  }
-  const plain = value.toString();
-  return plain.includes(".") ? plain : `${plain}.0`;
 }

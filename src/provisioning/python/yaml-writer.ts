@@ -2,7 +2,7 @@
  * YAML as PyYAML writes it (with libyaml, as Ansible uses it): lines are folded after the width, a list under a key
  * stands at the key's own column, every line of a long text is indented once more.
  */
-import { reprFloat } from "./repr.ts";
+import { reprFloat } from "../../base/repr-float.ts";
 import { escaped, styleOf } from "./yaml-scalar.ts";
 
 export interface YamlOptions {

@@ -2,10 +2,11 @@
 
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { JsonValue } from "../../../src/base/json.ts";
+import { reprFloat } from "../../../src/base/repr-float.ts";
 import { parsePythonLiteral, pythonValue } from "../../../src/provisioning/python/literal.ts";
 import { pythonJson, pythonRepr, pythonStr } from "../../../src/provisioning/python/print.ts";
 import { pythonTime } from "../../../src/provisioning/python/python-time.ts";
-import { reprData, reprFloat } from "../../../src/provisioning/python/repr.ts";
+import { reprData } from "../../../src/provisioning/python/repr.ts";
 import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
 
 test.each<[string, JsonValue]>([

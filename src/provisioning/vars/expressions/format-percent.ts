@@ -1,5 +1,5 @@
 /** "%s and %05.1f" % (a, b): text formatting with the percent sign. */
-import { reprFloat } from "../../python/repr.ts";
+import { reprFloat } from "../../../base/repr-float.ts";
 import { exponentText, fixedText } from "./decimal-text.ts";
 import { limitText } from "./limit-size.ts";
 import { asciiRepr, characters, repr, str } from "./text.ts";

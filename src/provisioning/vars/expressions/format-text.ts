@@ -1,6 +1,6 @@
 /** "{0:>8} {name}".format(…): members by own data only, the usual format specifications. */
 
-import { reprFloat } from "../../python/repr.ts";
+import { reprFloat } from "../../../base/repr-float.ts";
 import { formatFloat } from "./format-percent.ts";
 import { limitText } from "./limit-size.ts";
 import { attributeOf, itemOf } from "./members.ts";

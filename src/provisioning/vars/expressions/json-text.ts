@@ -1,6 +1,6 @@
 /** JSON as Python writes it: a blank after colons and commas, 1.0 for floats, keys in order when asked. */
 
-import { reprFloat } from "../../python/repr.ts";
+import { reprFloat } from "../../../base/repr-float.ts";
 import { compareKeys } from "./compare.ts";
 import { limitText } from "./limit-size.ts";
 import { spendOn } from "./render-budget.ts";

@@ -1,5 +1,6 @@
 /** str() and repr() as Python writes them. */
-import { escapeCode, reprFloat, reprString } from "../../python/repr.ts";
+import { reprFloat } from "../../../base/repr-float.ts";
+import { escapeCode, reprString } from "../../python/repr.ts";
 import { spendOn } from "./render-budget.ts";
 import { blankText, Float, isList, mappingEntries, PyObject, Tuple, Undefined, type Value } from "./value.ts";
 
