@@ -14,16 +14,18 @@ export function decodeHostText(bytes: Uint8Array): string {
 
 export function encodeHostText(text: string): Buffer {
   if (text.isWellFormed()) return Buffer.from(text, "utf8");
-  const parts: Buffer[] = [];
+  const bytes = Buffer.alloc(Buffer.byteLength(text));
+  let end = 0;
   let from = 0;
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
     if (unit < 0xdc80 || unit > 0xdcff || isPaired(text, i)) continue;
-    parts.push(Buffer.from(text.slice(from, i), "utf8"), Buffer.of(unit - 0xdc00));
+    if (from < i) end += bytes.write(text.slice(from, i), end);
+    bytes[end++] = unit - 0xdc00;
     from = i + 1;
   }
-  parts.push(Buffer.from(text.slice(from), "utf8"));
-  return Buffer.concat(parts);
+  end += bytes.write(text.slice(from), end);
+  return bytes.subarray(0, end);
 }
 
 const isPaired = (text: string, i: number): boolean => {
@@ -31,28 +33,40 @@ const isPaired = (text: string, i: number): boolean => {
   return before >= 0xd800 && before <= 0xdbff;
 };
 
-/** Takes the longest valid UTF-8 sequences and escapes the bytes between them. */
+/** In one pass and one buffer: a command may print 64 MiB that are no text at all. */
 function decodeEscaped(bytes: Uint8Array): string {
-  let text = "";
-  let i = 0;
-  while (i < bytes.length) {
-    const length = validSequenceLength(bytes, i);
-    if (length === 0) text += String.fromCharCode(0xdc00 + (bytes[i] ?? 0));
-    else text += decoder.decode(bytes.subarray(i, i + length));
-    i += Math.max(length, 1);
+  const units = Buffer.allocUnsafe(2 * bytes.length);
+  let end = 0;
+  const put = (unit: number): void => {
+    units[end++] = unit & 0xff;
+    units[end++] = unit >> 8;
+  };
+  for (let at = 0; at < bytes.length; ) {
+    const code = characterAt(bytes, at);
+    if (code === undefined) put(0xdc00 + (bytes[at] ?? 0));
+    else if (code < 0x10000) put(code);
+    else {
+      put(0xd800 + ((code - 0x10000) >> 10));
+      put(0xdc00 + (code & 0x3ff));
+    }
+    at += code === undefined ? 1 : lengthOf(code);
   }
-  return text;
+  return units.toString("utf16le", 0, end);
 }
 
-function validSequenceLength(bytes: Uint8Array, at: number): number {
+const lengthOf = (code: number): number => (code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4);
+
+function characterAt(bytes: Uint8Array, at: number): number | undefined {
   const first = bytes[at] ?? 0;
-  if (first < 0x80) return 1;
-  const length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : first >= 0xc2 ? 2 : 0;
-  if (length === 0 || at + length > bytes.length) return 0;
-  try {
-    decoder.decode(bytes.subarray(at, at + length));
-    return length;
-  } catch {
-    return 0;
+  if (first < 0x80) return first;
+  if (first < 0xc2 || first > 0xf4) return undefined;
+  const length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
+  let code = first & (0x7f >> length);
+  for (let next = at + 1; next < at + length; next++) {
+    const byte = bytes[next] ?? 0;
+    if ((byte & 0xc0) !== 0x80) return undefined;
+    code = (code << 6) | (byte & 0x3f);
   }
+  const isSurrogate = code >= 0xd800 && code <= 0xdfff;
+  return lengthOf(code) === length && code <= 0x10ffff && !isSurrogate ? code : undefined;
 }

@@ -1,4 +1,5 @@
 /** Finds secrets in text by their values, and learns what is made of them. */
+import { encodeHostText } from "./host-text.ts";
 import { formsOf } from "./secret-forms.ts";
 import { stripControls } from "./strip-controls.ts";
 import { presentIn, TextTree } from "./text-tree.ts";
@@ -115,6 +116,9 @@ export class SecretMask {
       if (shown !== form && shown.trim().length >= shortestSecret) this.#forms.add(shown);
     }
     this.#learn(stripControls(secret));
+    // Bytes that are no UTF-8 are U+FFFD in messages, and Latin-1 in diffs.
+    if (!secret.isWellFormed())
+      for (const as of ["utf8", "latin1"] as const) this.#learn(encodeHostText(secret).toString(as));
   }
 
   /** Those that the text has in no form. The forms that it has are secrets now: what was quoted may be quoted again. */

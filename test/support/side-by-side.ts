@@ -38,7 +38,7 @@ export const quickCases: ReadonlySet<string> = new Set(
   more-suites names no-hosts none not-reached notify odd-but-fine only-looking pardons public-roles
   published rare-arguments read-closely refusals registered rendered-again rescues result-keys results
   role-suites sealed search shared slips spellings strangers suite-findings suites suites-behind tags
-  taken-names truth types used-files`
+  taken-names truth types unaltered used-files`
     .split(/\s+/)
     .map((name) => `${name}.txt`),
 );

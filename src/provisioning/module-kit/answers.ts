@@ -5,6 +5,7 @@ import type { ScriptAnswer } from "../host/question.ts";
 import { splitLines } from "../python/split-lines.ts";
 import type { Outcome } from "./module.ts";
 
+/** For what we read ourselves. It loses a byte order mark and bytes that are no UTF-8: a user's data need `decodeHostText`. */
 export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 /** What `b64decode` or a lookup made of bytes that are no UTF-8 becomes those bytes again. */
 export const bytesOf = (text: string): Uint8Array =>
@@ -78,7 +79,7 @@ export function outcomeOutput(outcome: Outcome): Output {
   const results = outcome.steps.map(({ result }) => result);
   return {
     code: results.at(-1)?.code ?? 0,
-    stdout: results.map(({ stdout }) => textOf(stdout)).join(""),
-    stderr: results.map(({ stderr }) => textOf(stderr)).join(""),
+    stdout: results.map(({ stdout }) => decodeHostText(stdout)).join(""),
+    stderr: results.map(({ stderr }) => decodeHostText(stderr)).join(""),
   };
 }

@@ -14,7 +14,8 @@ export function encodeText(text: string, encoding: string): Uint8Array | undefin
     ? firstCharacters(name.endsWith("ascii") ? 0x80 : 0x100)
     : singleBytes(name.replace(/^latin-/, "latin"));
   if (table === undefined) return undefined;
-  const bytes = [...text].map((char) => table.get(char));
+  // A template that is itself in this encoding has bytes that are no UTF-8.
+  const bytes = [...text].map((char) => (char.isWellFormed() ? table.get(char) : bytesOf(char)[0]));
   return bytes.includes(undefined) ? undefined : Uint8Array.from(bytes as number[]);
 }
 

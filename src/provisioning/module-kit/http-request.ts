@@ -3,6 +3,7 @@
 import { withBasicLogin } from "../../base/basic-header.ts";
 import { compact } from "../../base/compact.ts";
 import { cookieLines } from "../../base/cookie-lines.ts";
+import { decodeHostText } from "../../base/host-text.ts";
 import type { JsonObject } from "../../base/json.ts";
 import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { HttpAnswer, HttpQuestion, HttpRequest, PathQuestion } from "../host/question.ts";
@@ -248,10 +249,13 @@ export function shownUrl(url: string): string {
 /** A body as text, in the encoding that it is said to be in. */
 export function bodyText(answer: HttpAnswer): string {
   const charset = /charset="?([\w-]+)/i.exec(headerOf(answer, "content-type") ?? "")?.[1] ?? "utf-8";
+  if (/^(?:utf-?8|(?:us-)?ascii)$/i.test(charset)) return decodeHostText(answer.body);
+  // To TextDecoder these names mean Windows' variant.
+  if (/^(?:latin-?1|iso-?8859-1)$/i.test(charset)) return Buffer.from(answer.body).toString("latin1");
   try {
     return new TextDecoder(charset).decode(answer.body);
   } catch {
-    return new TextDecoder().decode(answer.body);
+    return decodeHostText(answer.body);
   }
 }
 

@@ -1,6 +1,7 @@
+import { decodeHostText } from "../../base/host-text.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { ScriptAnswer } from "../host/question.ts";
-import { namedLines, outputResult, textOf, withoutLastLineEnds } from "../module-kit/answers.ts";
+import { namedLines, outputResult, withoutLastLineEnds } from "../module-kit/answers.ts";
 import { choice, defineArgs, text } from "../module-kit/arguments.ts";
 import { isJobId, jobStatusSh, jobsFolder, noOutput, removeJobSh } from "../module-kit/async-job.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -29,8 +30,8 @@ function read(answer: ScriptAnswer): JobState {
   const split = Number(said.one("stdout-bytes"));
   const job = {
     folder: said.one("folder"),
-    stdout: textOf(printed.subarray(0, split)),
-    stderr: textOf(printed.subarray(split)),
+    stdout: decodeHostText(printed.subarray(0, split)),
+    stderr: decodeHostText(printed.subarray(split)),
   };
   if (!said.has("code")) return { ...job, status: said.has("runs") ? "runs" : "lost", code: 0 };
   const clock = { start: said.one("start"), end: said.one("end") };

@@ -1,9 +1,10 @@
 import { createHmac } from "node:crypto";
 import type { z } from "zod";
+import { decodeHostText } from "../../base/host-text.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { PathAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
-import { bytesOf, linesOf, textOf } from "../module-kit/answers.ts";
+import { bytesOf, linesOf } from "../module-kit/answers.ts";
 import { requires } from "../module-kit/argument-problem.ts";
 import { choice, defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { askAfter, askContentAndLink, isLink, pathAfter, statOf } from "../module-kit/attributes.ts";
@@ -137,7 +138,7 @@ function edited(file: string, given: KnownArgs): string {
 
 /** Playbooks look at it whether diffs are shown or not: keys of hosts are public. */
 function registeredDiff(file: PathAnswer, given: KnownArgs, context: ModuleContext): JsonObject {
-  const before = file.content === undefined ? "" : textOf(file.content);
+  const before = file.content === undefined ? "" : decodeHostText(file.content);
   const path = hostPath(given.path, context);
   const beforeHeader = file.content === undefined ? "/dev/null" : path;
   return { before_header: beforeHeader, after_header: path, before, after: edited(before, given) };
@@ -192,7 +193,7 @@ export default defineModule({
         ),
       );
     }
-    const before = file.content === undefined ? "" : textOf(file.content);
+    const before = file.content === undefined ? "" : decodeHostText(file.content);
     const after = edited(before, given);
     if (after === before) return nothing;
     const isNew = statOf(folder) === undefined;

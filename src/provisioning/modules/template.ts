@@ -1,6 +1,6 @@
 import type { z } from "zod";
+import { decodeHostText } from "../../base/host-text.ts";
 import type { Source } from "../host/step.ts";
-import { textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, directoryMode, flag, path, text } from "../module-kit/arguments.ts";
 import { askAfter, attributeArgs } from "../module-kit/attributes.ts";
 import {
@@ -84,7 +84,7 @@ function encodedSource(args: TemplateArgs, { sources }: ModuleContext): Source |
   const source = sourceOf(sources.src);
   const isUsual = /^(?:utf-?8)?$/i.test(args.output_encoding);
   if (source === undefined || isUsual || !("bytes" in source)) return source;
-  const bytes = encodeText(textOf(source.bytes), args.output_encoding);
+  const bytes = encodeText(decodeHostText(source.bytes), args.output_encoding);
   return bytes === undefined ? undefined : { bytes };
 }
 

@@ -4,12 +4,13 @@ import {
   isJsonObject,
   type JsonObject,
   type JsonValue,
+  pairsIn,
   parsePythonData,
   pythonJson,
 } from "../../base/json.ts";
 import { percentDecoded } from "../../base/percent-decoded.ts";
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
-import { bytesOf, textOf } from "../module-kit/answers.ts";
+import { bytesOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, path, raw, text, whole, wholes } from "../module-kit/arguments.ts";
 import {
   askAfter,
@@ -158,7 +159,7 @@ const bodyFile = (path: string) =>
 function formPairs(body: JsonValue): [string, string][] {
   const pairs: readonly (readonly JsonValue[])[] = Array.isArray(body)
     ? body.filter(Array.isArray)
-    : Object.entries(isJsonObject(body) ? body : {});
+    : pairsIn(isJsonObject(body) ? body : {});
   return pairs.flatMap(([name, value = ""]) =>
     (Array.isArray(value) ? value : [value])
       .filter((item: JsonValue) => item !== null)
@@ -331,7 +332,7 @@ function jsonOf(answer: HttpAnswer): JsonObject {
   const type = headerOf(answer, "content-type") ?? "";
   if (!/^(application|text)\/([\w.-]+\+)?(json|javascript)/i.test(type)) return {};
   try {
-    return { json: parsePythonData(textOf(answer.body)) };
+    return { json: parsePythonData(bodyText(answer).replace(/^\ufeff/, "")) };
   } catch {
     return {};
   }

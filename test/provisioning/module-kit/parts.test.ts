@@ -306,7 +306,7 @@ describe("an answer", () => {
     const decoded = ['x; Charset="ISO-8859-1"', "x; charset=none"].map((type) =>
       bodyText(answer({ "Content-Type": type })),
     );
-    expect(decoded).toEqual(["é", "\ufffd"]);
+    expect(decoded).toEqual(["é", "\udce9"]);
     const named = answer({ "Content-Disposition": 'attachment; filename="../a b"' });
     expect(
       [named, answer({}, { url: "http://h/f?q" }), answer({}, { url: "http://h" })].map(nameOfBody),

@@ -6,7 +6,7 @@ import { readPasswordFile } from "../../../src/provisioning/vars/vault/password-
 import { folderWith } from "../written-files.ts";
 import { contextOf, renderText, span } from "./contexts.ts";
 
-vi.mock("node:child_process", () => ({ execFileSync: vi.fn(() => "answer") }));
+vi.mock("node:child_process", () => ({ execFileSync: vi.fn(() => Buffer.from("answer")) }));
 
 const lastOptions = () => vi.mocked(execFileSync).mock.lastCall?.[2];
 function optionsOf(lookup: string) {
@@ -29,7 +29,6 @@ test.each([
   const options = optionsOf(`'url', 'https://127.0.0.1:1/'${option}`);
   expect(options).toMatchObject({
     timeout: timeoutMs + 5000,
-    encoding: "utf8",
     maxBuffer: 2 ** 26,
     stdio: ["pipe", "pipe", "pipe"],
   });

@@ -1,5 +1,7 @@
 /** multipart/form-data: a map of names to text or {content, filename, mime_type, multipart_encoding}. */
+
 import { posix } from "node:path";
+import { encodeHostText } from "../../../base/host-text.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
 import { readText } from "../../module-kit/arguments.ts";
@@ -40,7 +42,7 @@ export function multipart(fields: JsonObject, files: readonly Uint8Array[] = [])
   const parts = inOrder(fields).flatMap(([name, value]) => {
     const file = fileOf(value) === undefined ? undefined : left.next().value;
     const sent = file !== undefined && isEncoded(value) ? base64Of(file) : file;
-    const content = sent ?? Buffer.from(readText(isJsonObject(value) ? (value.content ?? "") : value));
+    const content = sent ?? encodeHostText(readText(isJsonObject(value) ? (value.content ?? "") : value));
     return [Buffer.from(`--${boundary}\r\n${head(name, value)}\r\n\r\n`), content, Buffer.from("\r\n")];
   });
   return {

@@ -4,6 +4,7 @@
  * one whose id the text names first, and remembers what it opened so that output can be masked. Where passwords come
  * from is `password-source.ts`; nothing here asks or prints.
  */
+
 import {
   createCipheriv,
   createDecipheriv,
@@ -14,6 +15,7 @@ import {
   timingSafeEqual,
 } from "node:crypto";
 import { isErrorOf, ProvisionError, type Span } from "../../../base/errors.ts";
+import { decodeHostText } from "../../../base/host-text.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { parseYaml } from "../../source/parse-yaml.ts";
 import { defaultVaultId, type Envelope, formatEnvelope, parseEnvelope } from "./envelope.ts";
@@ -131,10 +133,10 @@ export class Vault {
     return opened;
   }
 
-  /** As UTF-8 text, remembered for masking. */
+  /** As text that keeps every byte (a keytab goes through `b64encode`), remembered for masking. */
   openText(text: string, span?: Span): string {
     const opened = this.open(text, span);
-    const found = opened.plaintext.toString("utf8");
+    const found = decodeHostText(opened.plaintext);
     if (!this.#searched.has(opened)) for (const secret of secretsIn(found)) this.#plaintexts.add(secret);
     this.#searched.add(opened);
     return found;
@@ -149,7 +151,7 @@ export class Vault {
   openFile(text: string, span?: Span): Buffer {
     const { plaintext } = this.open(text, span);
     if (plaintext.length <= maskedFileBytes && !plaintext.includes(0))
-      this.#plaintexts.add(plaintext.toString("utf8").trim());
+      this.#plaintexts.add(decodeHostText(plaintext).trim());
     return plaintext;
   }
 

@@ -1,4 +1,5 @@
 /** Text to vault text and back, with a password that the playbook has. */
+import { decodeHostText, encodeHostText } from "../../../../base/host-text.ts";
 import { isVaultText } from "../../../source/readable-text.ts";
 import { parseEnvelope } from "../../vault/envelope.ts";
 import { decryptEnvelope, encryptVault } from "../../vault/vault.ts";
@@ -18,7 +19,7 @@ const vault: Filter = (input, call) => {
   const password = new TextEncoder().encode(textOf(secret, ""));
   const given = salt === undefined || salt === null ? "" : asText(salt);
   return encryptVault(
-    new TextEncoder().encode(asText(input)),
+    encodeHostText(asText(input)),
     { id: textOf(id ?? oldId, usualId), password: () => password },
     given === "" ? undefined : Buffer.from(given),
   );
@@ -30,7 +31,7 @@ const unvault: Filter = (input, call) => {
   if (!isVaultText(text)) return text;
   const opened = decryptEnvelope(parseEnvelope(text), new TextEncoder().encode(textOf(secret, "")));
   if (opened === undefined) throw new Fault("the password does not open this vault text");
-  const plain = opened.toString("utf8");
+  const plain = decodeHostText(opened);
   if (input instanceof Sealed) call.runtime.context.mask?.add(plain);
   return plain;
 };

@@ -146,17 +146,17 @@ function command(text: string, call: LookupCall): string {
     throw new Fault(`the command "${text}" may not run here`);
   call.renderer.context.onAct?.();
   try {
-    return execFileSync("/bin/sh", ["-c", text], {
+    const printed = execFileSync("/bin/sh", ["-c", text], {
       // The playbook's folder, for a task of a role too.
       cwd: call.renderer.context.searchPath.at(-1),
-      encoding: "utf8",
       timeout: expressionLimits.pipeTimeoutMs,
       maxBuffer: expressionLimits.lookupBytes,
       stdio: ["ignore", "pipe", "pipe"],
     });
+    return decodeHostText(printed);
   } catch (error) {
-    const { status, stderr } = error as { readonly status?: number | null; readonly stderr?: string };
-    const said = stderr?.trim().split("\n").at(-1) ?? "";
+    const { status, stderr } = error as { readonly status?: number | null; readonly stderr?: Buffer };
+    const said = stderr?.toString().trim().split("\n").at(-1) ?? "";
     throw new Fault(
       `the command "${text}" ended with ${status ?? "no exit code"}${said === "" ? "" : `: ${said}`}`,
       undefined,

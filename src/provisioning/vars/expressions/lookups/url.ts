@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { basicHeader } from "../../../../base/basic-header.ts";
+import { decodeHostText } from "../../../../base/host-text.ts";
 import { askedLogin } from "../../../../base/http-digest.ts";
 import { loginIn } from "../../../../base/netrc-login.ts";
 import { percentDecoded } from "../../../../base/percent-decoded.ts";
@@ -96,19 +97,19 @@ function read(address: string, call: LookupCall, again?: Again): string {
   const isProxied = flagOf(call.options.get("use_proxy"), true);
   const proxyEnv = proxyVariables(isProxied ? (call.renderer.context.env ?? {}) : {});
   try {
-    return execFileSync(process.execPath, ["-e", fetching], {
+    const body = execFileSync(process.execPath, ["-e", fetching], {
       input: JSON.stringify({ ...request, proxyEnv }),
-      encoding: "utf8",
       env: { ...process.env, NODE_OPTIONS: "", ...(checks ? {} : { NODE_TLS_REJECT_UNAUTHORIZED: "0" }) },
       maxBuffer: expressionLimits.lookupBytes,
       timeout: timeoutMs + startMs,
       stdio: ["pipe", "pipe", "pipe"],
     });
+    return decodeHostText(body);
   } catch (error) {
-    const { status, stdout = "", stderr } = error as { status?: number; stdout?: string; stderr?: string };
-    const next = status === asksLogin && login !== undefined ? answered(login, stdout) : undefined;
+    const { status, stdout = "", stderr } = error as { status?: number; stdout?: Buffer; stderr?: Buffer };
+    const next = status === asksLogin && login !== undefined ? answered(login, String(stdout)) : undefined;
     if (next !== undefined) return read(address, call, next);
-    const said = stderr?.trim().split("\n").at(-1) ?? "";
+    const said = stderr?.toString().trim().split("\n").at(-1) ?? "";
     throw new Fault(`"${address}" cannot be read${said === "" ? "" : `: ${said}`}`);
   }
 }
