@@ -138,6 +138,14 @@ raise SystemExit
     ]);
   });
 
+  test("a Python that has come into the PATH since ends the one that stays", async () => {
+    const bin = mkdtempSync(join(folder, "bin-"));
+    const asks = { ...frame(parent), script: `PATH=${bin}:$PATH\n${frame(parent).script}` };
+    const [first, , second] = await run(asks, ask(`ln -s /usr/bin/python3 ${bin}`), asks);
+    expect(second).toMatch(/^0:\d+\n\|$/);
+    expect(second).not.toBe(first);
+  });
+
   test("any length of arguments and of output comes whole", async () => {
     const long = "x $%\\".repeat(60_000);
     const echo = module(
