@@ -76,7 +76,7 @@ def connection(context, told, variables, templar):
         def _connect(self): return self
         def close(self): pass
         def reset(self):
-            if kind != 'local': ask(resets=True)
+            if kind != 'local': ask_host(resets=True)
         def set_option(self, name, value): given[name] = value
         def get_option(self, name, hostvars=None):
             if name in given: return given[name]
@@ -89,7 +89,7 @@ def connection(context, told, variables, templar):
         def exec_command(self, cmd, in_data=None, sudoable=True):
             cmd = cmd.decode() if isinstance(cmd, bytes) else cmd
             stdin = in_data.encode() if isinstance(in_data, str) else in_data or b''
-            ran = ask(runs=cmd, stdin=base64.b64encode(stdin).decode(), isJob=JOB in cmd)
+            ran = ask_host(runs=cmd, stdin=base64.b64encode(stdin).decode(), isJob=JOB in cmd)
             if 'lost' in ran: raise AnsibleConnectionFailure(ran['lost'])
             self.job = as_data({k: ran[k] for k in ('ansible_job_id', 'started', 'finished', 'results_file') if k in ran})
             # A job that nobody waits for.
@@ -163,7 +163,23 @@ def handler_of(name):
     found = loader.module_loader.find_plugin_with_context(name) if '.' in name else None
     return getattr(found, 'action_plugin', None) or name
 
-def act(name, given, options, variables):
+# The result of an action is JSON, as that of a module.
+def plain(value):
+    if ciphertext(value): return str(value)
+    if isinstance(value, Mapping): return {str(k): plain(v) for k, v in value.items()}
+    if value is None or isinstance(value, (str, int, float)): return value
+    if isinstance(value, bytes): return value.decode('utf-8', 'surrogateescape')
+    # Since 2.19 the warnings and errors of a module are objects.
+    if type(value).__name__ == 'DeprecationSummary': return {'msg': value.event.msg}
+    if type(value).__name__.endswith(('WarningSummary', 'ErrorSummary')): return value.event.msg
+    return [plain(v) for v in value] if hasattr(value, '__iter__') else str(value)
+
+def act(name, *more):
+    plugin = loader.action_loader.get(handler_of(name), class_only=True)
+    if plugin is None: return {'unknown': True}
+    with own_state.of(plugin): return run_action(name, *more)
+
+def run_action(name, given, options, variables):
     from ansible.errors import AnsibleConnectionFailure
     from ansible.playbook.play_context import PlayContext
     adapt_actions()

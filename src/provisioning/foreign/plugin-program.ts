@@ -1,6 +1,10 @@
 import { cachedFactsProgram } from "../python/cached-facts-program.ts";
 import { kindsProgram } from "../python/kinds-program.ts";
 import { actionProgram } from "./action-program.ts";
+import { asForkedProgram } from "./as-forked-program.ts";
+
+/** Said in the place of an answer, before anything was called: the next process is to be asked. */
+export const outdatedProblem = "a library has been installed since";
 
 /**
  * What calls plugins on the controller, in the Python of the installed Ansible. Each line that it hears is answered by
@@ -39,17 +43,6 @@ def restore_places(before):
         if any(each['name'] in before for each in about.get('env') or ()):
             setattr(constants, setting, constants.config.get_config_value(setting, variables=vars(constants)))
 restore_places(dict(json.loads(os.environ.pop('PROVISION_PLACES_BEFORE', '[]'))))
-
-# The result of an action is JSON, as that of a module.
-def plain(value):
-    if ciphertext(value): return str(value)
-    if isinstance(value, Mapping): return {str(k): plain(v) for k, v in value.items()}
-    if value is None or isinstance(value, (str, int, float)): return value
-    if isinstance(value, bytes): return value.decode('utf-8', 'surrogateescape')
-    # Since 2.19 the warnings and errors of a module are objects.
-    if type(value).__name__ == 'DeprecationSummary': return {'msg': value.event.msg}
-    if type(value).__name__.endswith(('WarningSummary', 'ErrorSummary')): return value.event.msg
-    return [plain(v) for v in value] if hasattr(value, '__iter__') else str(value)
 
 def has_braces(text): return any(mark in text for mark in ('{{', '{%', '{#'))
 
@@ -199,6 +192,7 @@ if not is_new:
     usual_json = AnsibleJSONEncoder.default
     AnsibleJSONEncoder.default = lambda self, value: dict(value) if isinstance(value, Asked) else usual_json(self, value)
 
+${asForkedProgram}
 ${actionProgram}
 
 @functools.lru_cache(maxsize=4)
@@ -392,8 +386,14 @@ vault_ids, command_line = hear()
 ansible.context.CLIARGS = ansible.context.CLIArgs(command_line)
 use_vault(vault_ids, lambda at: ask(asks='password', at=at)['value'])
 loader.display = LoaderDisplay()
+call = hear()
 while True:
-    call = hear()
-    while 'task' in call: call = in_copy(call)
-    take(call)
+    if 'task' in call: call = in_copy(call)
+    else:
+        take(call)
+        call = hear()
+    # Actions that wait would be lost with this process.
+    if not waiting and missed_libraries.have_come():
+        say({'problem': ${JSON.stringify(outdatedProblem)}})
+        os._exit(0)
 `.trim();

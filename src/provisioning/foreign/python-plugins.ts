@@ -14,7 +14,7 @@ import { passwordAmong, type VaultSecret } from "../vars/vault/vault.ts";
 import { type RolesWithCode, rolesBeside } from "./find-module.ts";
 import { killWithChildren } from "./kill-with-children.ts";
 import { type ForeignPlaces, filesIn } from "./places.ts";
-import { pluginProgram as program } from "./plugin-program.ts";
+import { outdatedProblem, pluginProgram as program } from "./plugin-program.ts";
 import { routeIn } from "./routing.ts";
 
 /** As long as `pipe` may take: a plugin may wait for a cloud, or for a person to unlock a store of passwords. */
@@ -198,7 +198,10 @@ export class PythonPlugins implements Plugins {
     };
     const folders = this.#folders(near);
     const unused = rolesBeside(near, this.#roles).filter((role) => !folders.includes(role));
-    return converse(process, { ...call, near: folders, unused } as JsonObject, grant);
+    const line = { ...call, near: folders, unused } as JsonObject;
+    const answer = converse(process, line, grant);
+    const isOutdated = "problem" in answer && answer.problem === outdatedProblem;
+    return isOutdated ? converse(this.#start(near), line, grant) : answer;
   }
 
   variables({ of, name, folder, isOfInventory, near, inventory }: VariablesWanted): PluginAnswer | undefined {
