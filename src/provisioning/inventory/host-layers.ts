@@ -28,6 +28,7 @@ interface VarsHome {
 
 /** Reads each file once, however many hosts there are. */
 export class HostLayers {
+  hasAskedPlugins = false;
   readonly #inventory: Inventory;
   readonly #inventoryHomes: readonly VarsHome[];
   readonly #playbookHomes: readonly VarsHome[];
@@ -128,6 +129,7 @@ export class HostLayers {
       near: this.#playbookDirs,
       inventory: this.#described,
     });
+    this.hasAskedPlugins ||= found !== undefined;
     return found === undefined ? [] : [pluginVariables(found, `plugins, of ${of} ${name}`, folder)];
   }
 

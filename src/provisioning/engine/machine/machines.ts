@@ -162,6 +162,11 @@ export class Machines {
     return [...states].reduce((sum, { epoch }) => sum + epoch, 0);
   }
 
+  get controllerEpoch(): number {
+    const local = [...this.#entries.values()].filter(({ plan }) => plan.connection === "local");
+    return local.reduce((sum, { machine }) => sum + machine.answers.epoch, 0);
+  }
+
   roundTripsOf(host: string): number {
     return this.#of(host).reduce((sum, { machine }) => sum + machine.roundTrips, 0);
   }

@@ -12,6 +12,7 @@ import { gatheringCounts } from "../facts/count-gathering.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import { gathersFacts, wantsFacts } from "../facts/wants-facts.ts";
 import { handlersOf } from "../handlers/play-handlers.ts";
+import { renewPluginVariables } from "../scope/inventory-variables.ts";
 import { playBeforeHosts, variablesOfPlay } from "../scope/play-scope.ts";
 import { readPlayVarsFiles } from "../scope/read-vars-files.ts";
 import { checkTags } from "../scope/render-and-choose-tags.ts";
@@ -41,6 +42,7 @@ export async function runPlay(
   { play, playbookFile }: PlaybookPlay,
 ): Promise<string | undefined> {
   const startedAt = run.clock.monotonic();
+  renewPluginVariables(run);
   // An answer may say where the play runs. If it cannot, nobody is asked for a play without hosts.
   const asksFirst = play.varsPrompt.length > 0 && JSON.stringify(toPlain(play.hosts)).includes("{{");
   const early = asksFirst ? await askVarsPrompt(playBeforeHosts(run, play)) : undefined;

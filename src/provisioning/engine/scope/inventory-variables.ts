@@ -46,6 +46,17 @@ export function inventoryVariables(
   return merged;
 }
 
+const controllerEpochs = new WeakMap<RunState, number>();
+
+/** For a play's start. Ansible asks sources of variables for each task, so a play may write what they read. Files stay as they were read. */
+export function renewPluginVariables(run: RunState): void {
+  const epoch = run.machines.controllerEpoch;
+  if (epoch === (controllerEpochs.get(run) ?? 0)) return;
+  controllerEpochs.set(run, epoch);
+  for (const { layers, merged } of keptOf.get(run.inventory)?.values() ?? [])
+    if (layers.hasAskedPlugins) merged.clear();
+}
+
 export const isAddress = (name: string): boolean => /^ansible_(?:ssh_|docker_|paramiko_)?host$/.test(name);
 
 /**
