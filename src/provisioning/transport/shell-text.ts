@@ -38,7 +38,8 @@ const openingFiles = [
  * frame's stdout goes) says that nobody reads any more.
  *
  * _w follows a script that is watched, and says "outdated" if the opening files are no longer as _O found them at first.
- * It goes by their content: pam_limits and its kin write a file anew though nothing in it changes.
+ * It goes by their content: pam_limits and its kin write a file anew though nothing in it changes. It says so too
+ * if the name of the shell's folder has come to mean another one, as when a disk is mounted on /home.
  */
 const functions = `
 _e() { printf '\\n%s end %s %s\\n' "$_n" "$1" "$2"; }
@@ -48,7 +49,7 @@ _q() { _t=$2; set --; eval "$_t"; }
 _B() { printf '\\n%s begin %s 0\\n' "$_n" "$1"; }
 _l() { printf '\\n%s clean %s 0\\n' "$_n" "$1"; }
 _O() { set --; for _F in ${openingFiles}; do [ ! -f "$_F" ] || set -- "$@" "$_F"; done; exec cksum "$@" </dev/null 2>/dev/null; }
-_w() { [ -z "$4" ] || [ "$(_O)" = "$_O" ] || printf '\\n%s outdated %s 0\\n' "$_n" "$1"; }
+_w() { [ -z "$4" ] || { [ . -ef "$PWD" ] || [ ! -x "$PWD" ] && [ "$(_O)" = "$_O" ]; } || printf '\\n%s outdated %s 0\\n' "$_n" "$1"; }
 _a() { ( _q "$@" ) </dev/null 5>&- 6>&-; _r=$?; _w "$@"; _e $1 $_r; _e $1 $_r >&2; _c $1 $_r "$3"; }
 _y() { [ -n "$_z" ] || { printf "$_i" 2>/dev/null 8>&-; return; }
 while IFS= read -r _h; do case $_h in "$_n "*) ;; *[!" "]*) kill -KILL $$; exit 1;; *) continue;; esac

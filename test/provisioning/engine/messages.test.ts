@@ -663,6 +663,16 @@ test("what the items of a loop do to users and mounts counts as what a task does
   ]);
 });
 
+test("what a variable in a path means is asked anew over a new connection", async () => {
+  const { machine, sent } = world();
+  const one = await machine();
+  const expand = () => one.paths.expanding(root, async () => one.paths.of(root, "$TOOLS/bin"));
+  await expand();
+  await one.dropSession();
+  await expand();
+  expect(sent).toHaveLength(2);
+});
+
 test("who becomes the login user needs no other shell, and all questions of another user go together", async () => {
   const { send, sent } = world();
   const ann = actingUserOf({ user: "ann", method: "sudo" }, {});

@@ -7,6 +7,7 @@ import {
   wantsUsersAway,
 } from "../../../src/provisioning/engine/machine/account-changes.ts";
 import { actingAsLogin } from "../../../src/provisioning/engine/machine/acting-user.ts";
+import { MachineState } from "../../../src/provisioning/engine/machine/answer-store.ts";
 import { mayHaveMounted } from "../../../src/provisioning/engine/machine/network-mounts.ts";
 import { UserShells } from "../../../src/provisioning/engine/machine/user-shells.ts";
 import type { Step } from "../../../src/provisioning/host/step.ts";
@@ -25,6 +26,7 @@ async function usedBy(...users: string[]) {
   } as unknown as Session;
   const shells = new UserShells({
     session: async () => session,
+    forgetSaid: () => void done.push("forget"),
     run: async (_as, [frame]) => {
       done.push(`wait for ${/for user in (.*?);/.exec(frame?.script ?? "")?.[1]}`);
       return [];
@@ -71,6 +73,22 @@ test("root's shell is renewed only after what surely changes accounts, and nobod
 const writing = (path: string): readonly Step[] => [
   { do: "write", why: "", path, from: { bytes: new Uint8Array() } },
 ];
+
+test.each<[readonly Step[], string[]]>([
+  [running("usermod", "-d", "/srv/ann", "ann"), ["end non-root", "end logins"]],
+  [writing("/etc/environment"), ["end all"]],
+  [writing("/home/bob/.bashrc.d/tools"), ["end all"]],
+])(
+  "what is done by another way to the machine ends shells when one is next wanted: %#",
+  async (steps, ended) => {
+    const [acting, idle, machine] = [await usedBy(), await usedBy("ann"), new MachineState()];
+    for (const { shells } of [acting, idle]) shells.share(machine);
+    await acting.shells.renewAfter(steps, as("root"));
+    expect(idle.done).toEqual(["forget"]);
+    for (const _ of [1, 2]) await idle.shells.of(as("ann"));
+    expect(idle.done).toEqual(["forget", ...ended]);
+  },
+);
 
 test.each<[Partial<Become>, boolean]>([
   [{ flags: ["-i"] }, true],

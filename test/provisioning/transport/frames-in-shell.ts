@@ -265,6 +265,14 @@ export function testFrames({ argv }: TestShell): void {
     ).toEqual(["a 0 false", "b 0 true", "c 3 true", "x 0 true", "x 0 true", " 0 false"]);
   });
 
+  test("a watched script tells that another folder has come in the place of the shell's", async () => {
+    const own = shellSession(argv, ["env", "-C", mkdtempSync(join(folder, "home-"))]);
+    const frames = ['mv "$PWD" "$PWD-old"', 'mkdir "$PWD"'].map((sh) => ({ ...step(sh), isWatched: true }));
+    const results = await (await own.shell(null)).exchange(frames);
+    await own.close();
+    expect(results.map(({ isOutdated }) => isOutdated === true)).toEqual([false, true]);
+  });
+
   test("retired shells are opened anew", async () => {
     const [first] = brief(await shell.exchange([ask("echo $$")]));
     await session.retireShells("all");

@@ -13,7 +13,7 @@ export function accountChange(steps: readonly Step[]): AccountChange {
 }
 
 /** The login user's own shell reads these even for a single command, and what it sets may be kept by sudo. */
-const startUpPaths = /\/\.(?:bashrc|zshenv|pam_environment|ssh\/environment)$/;
+const startUpPaths = /\/\.(?:bashrc|bashrc\.d\/[^/]+|bash_aliases|zshenv|pam_environment|ssh\/environment)$/;
 
 const wordsOfAccountChanges = (argv: readonly string[]): readonly string[] =>
   (argv.join(" ").match(/\b(?:usermod|gpasswd|adduser|chsh)\b.*/g) ?? []).flatMap((line) =>

@@ -3,6 +3,7 @@
  * done to the machine or time has passed (rules: same question, stale after a step, answers age).
  */
 import type { Answer, Question } from "../../host/question.ts";
+import type { WhoseShells } from "../../transport/session.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
 
 export interface Stored {
@@ -18,6 +19,8 @@ const volatile: ReadonlySet<Question["of"]> = new Set(["unit", "script", "tcp", 
 export const questionKey = (question: Question, actingUser: string): string =>
   `${actingUser}\u0000${JSON.stringify(question)}`;
 
+export type Outdated = WhoseShells | "homes";
+
 /** What is true of a machine by whatever name it is reached. */
 export class MachineState {
   /** Counts what was done to the machine: an answer of another epoch is stale. */
@@ -30,6 +33,8 @@ export class MachineState {
   isUnsure = false;
   /** Keeps tasks apart that change the same file (rule: in turn). */
   readonly fileMutex = new KeyedMutex();
+  /** One for each way of reaching the machine: it hears what steps by another way have outdated (rule: fresh shells). */
+  readonly ways = new Set<(outdated: Outdated) => void>();
   /** Folders of network file systems. */
   networkMounts: readonly string[] = [];
 }

@@ -19,6 +19,7 @@ import {
   byActingUser,
   framedQuestions,
   type Heard,
+  type MachineOptions,
   type Message,
   type OwnFrames,
   type QuestionBy,
@@ -40,15 +41,6 @@ import { UserShells } from "./user-shells.ts";
 const nothingAsked = { asked: [], answers: [], atMs: 0, isWhole: true };
 /** For messages whose time belongs to no task. */
 const untold = (): Timing => ({ networkMs: 0, hostMs: 0 });
-
-export interface MachineOptions {
-  readonly open: () => Promise<Session>;
-  /** A clock that never jumps. */
-  readonly now: () => number;
-  /** Called after a slow step: the answers of all machines are old then (rule: answers age). */
-  readonly onSlowStep: () => void;
-  readonly onStep: () => void;
-}
 
 export interface Contacted {
   readonly base: HostFacts["base"];
@@ -92,6 +84,7 @@ export class Machine {
   noteContact(contact: Contacted): void {
     this.#contact = contact;
     this.answers.share(contact.state);
+    this.shells.share(contact.state);
   }
 
   get isContacted(): boolean {
@@ -145,10 +138,15 @@ export class Machine {
   /** The next message connects anew, and nothing that was learnt before is believed (rule: lost message). */
   async dropSession(): Promise<void> {
     this.answers.bump(this.#options.now());
-    this.#requests.shellsEnd();
+    this.forgetSaid();
     this.pythons.clear();
     // The connection is gone or unwanted: an error at its end no longer matters.
     await this.close().catch(() => undefined);
+  }
+
+  forgetSaid(): void {
+    this.#requests.shellsEnd();
+    this.paths.outdate();
   }
 
   known({ actingUser, question }: QuestionBy): Answer | undefined {
@@ -230,8 +228,7 @@ export class Machine {
       const acted = [...message.steps, ...ran.doneItems.flatMap(({ steps }) => steps)];
       const known = { isOutdated: ran.isOutdated, loginUser: this.#contact?.base.user };
       const isRenewed = await this.shells.renewAfter(acted, message.actingUser, known);
-      if (isRenewed) this.#requests.shellsEnd();
-      if (isRenewed || wantsUsersAway(acted)) this.paths.outdate();
+      if (isRenewed || wantsUsersAway(acted)) this.forgetSaid();
       if (mayHaveMounted(acted)) await this.#lookAtMounts();
       const own = await this.#answered(
         message,

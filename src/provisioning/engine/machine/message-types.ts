@@ -2,7 +2,7 @@
 
 import type { Answers, Question } from "../../host/question.ts";
 import type { Step, StepResult } from "../../host/step.ts";
-import type { Frame } from "../../transport/session.ts";
+import type { Frame, Session } from "../../transport/session.ts";
 import type { ActingUser } from "./acting-user.ts";
 import type { Bulk, DoneItem } from "./bulk-steps.ts";
 import { isFramed } from "./question-frames.ts";
@@ -108,4 +108,13 @@ export function byActingUser(asked: readonly QuestionBy[], first?: OwnFrames): M
     stepTimeoutMs: 0,
     ...(group.actingUser.key === first?.actingUser.key ? { before: first.frames } : {}),
   }));
+}
+
+export interface MachineOptions {
+  readonly open: () => Promise<Session>;
+  /** A clock that never jumps. */
+  readonly now: () => number;
+  /** Called after a slow step: the answers of all machines are old then (rule: answers age). */
+  readonly onSlowStep: () => void;
+  readonly onStep: () => void;
 }

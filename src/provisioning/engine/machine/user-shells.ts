@@ -23,9 +23,12 @@ import {
   wantsUsersAway,
 } from "./account-changes.ts";
 import { type ActingUser, actingAsLogin } from "./acting-user.ts";
+import type { MachineState, Outdated } from "./answer-store.ts";
 
 export interface ShellsOwner {
   session(): Promise<Session>;
+  /** Drops what shells have said of homes and variables. */
+  forgetSaid(): void;
   run(actingUser: ActingUser, frames: readonly Frame[]): Promise<readonly FrameResult[]>;
 }
 
@@ -36,13 +39,31 @@ export class UserShells {
   /** Those whose shells were sessions of logind. */
   readonly #withSessions = new Set<string>();
   #hasLogins = false;
+  #ways: MachineState["ways"] = new Set();
+  /** By steps that came another way. They are ended when a shell is next wanted: this way may be closed. */
+  readonly #outdated = new Set<WhoseShells>();
 
   constructor(machine: ShellsOwner) {
     this.#machine = machine;
   }
 
+  /** Another name of the inventory, or another `remote_user`, has shells of its own on the same machine. */
+  share({ ways }: MachineState): void {
+    this.#ways = ways.add(this.#hear);
+  }
+
+  readonly #hear = (outdated: Outdated): void => {
+    if (outdated === "all" || outdated === "homes") this.#machine.forgetSaid();
+    if (outdated !== "homes") this.#outdated.add(outdated);
+  };
+
+  #tellOthers(outdated: Outdated): void {
+    for (const hear of this.#ways) if (hear !== this.#hear) hear(outdated);
+  }
+
   async of({ become }: Pick<ActingUser, "become">): Promise<Shell> {
     const session = await this.#machine.session();
+    for (const whose of this.#outdated) await this.#retire(whose);
     if (become !== null) this.#users.add(become.user);
     if (become?.method === "machinectl") this.#withSessions.add(become.user);
     this.#hasLogins ||= logsIn(become);
@@ -77,9 +98,13 @@ export class UserShells {
   ): Promise<boolean> {
     const change = accountChange(steps);
     if (isOutdated || change === "certain" || changesOwnStart(steps, loginUser)) {
+      this.#tellOthers("all");
       await this.#retire("all");
       return true;
     }
+    if (wantsUsersAway(steps)) this.#tellOthers("homes");
+    if (change === "possible" && !becomesNonRoot(become)) this.#tellOthers("non-root");
+    this.#tellOthers("logins");
     // A command may have changed which groups a user is in, but hardly who root is.
     const hasOthers = [...this.#users].some((user) => user !== "root");
     if (change === "possible" && hasOthers && !becomesNonRoot(become)) await this.#retire("non-root");
@@ -89,6 +114,7 @@ export class UserShells {
   }
 
   async #retire(whose: WhoseShells): Promise<void> {
+    this.#outdated.delete(whose);
     if (whose !== "non-root") this.#hasLogins = false;
     if (whose !== "logins") for (const user of this.#users) if (user !== "root") this.#users.delete(user);
     await (await this.#machine.session()).retireShells(whose);
