@@ -1,6 +1,6 @@
 /** group_vars/ and host_vars/ beside an inventory or a playbook: found as Ansible finds them, read with their places. */
 
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { isErrorOf, ProvisionError } from "../../base/errors.ts";
 import { readBounded } from "../../base/read-bounded.ts";
@@ -28,12 +28,14 @@ export interface VarsReading {
   readonly parse?: ParseText;
 }
 
-/** A folder that may hold group_vars/ and host_vars/. Looks and reads once. */
+/**
+ * A folder that may hold group_vars/ and host_vars/. It looks once for each name, when that is first wanted: a task may
+ * write the files of a later play's hosts.
+ */
 export class VarsFolder {
   readonly #folder: string;
   readonly #reading: VarsReading;
   readonly #endings: readonly string[];
-  readonly #listings = new Map<VarsKind, ReadonlySet<string>>();
   readonly #read = new Map<string, readonly VarsFile[]>();
 
   constructor(folder: string, reading: VarsReading = {}, endings = usualEndings) {
@@ -43,13 +45,12 @@ export class VarsFolder {
   }
 
   read(kind: VarsKind, name: string): readonly VarsFile[] {
-    const [top = name] = name.split("/");
-    const listing = this.#listing(kind);
-    if (!this.#endings.some((ending) => listing.has(top + ending)) && !listing.has(top)) return none;
     const key = `${kind}/${name}`;
     const known = this.#read.get(key);
     if (known !== undefined) return known;
-    const files = findVarsFiles(this.#folder, kind, name, this.#reading.warn, this.#endings).map((path) => {
+    const isFolder = statPath(join(this.#folder, kind))?.isDirectory() === true;
+    const paths = isFolder ? findVarsFiles(this.#folder, kind, name, this.#reading.warn, this.#endings) : [];
+    const files = paths.map((path) => {
       try {
         return readVarsFile(path, this.#reading);
       } catch (error) {
@@ -59,19 +60,7 @@ export class VarsFolder {
     this.#read.set(key, files);
     return files;
   }
-
-  #listing(kind: VarsKind): ReadonlySet<string> {
-    const known = this.#listings.get(kind);
-    if (known !== undefined) return known;
-    const folder = join(this.#folder, kind);
-    const isFolder = statPath(folder)?.isDirectory() === true;
-    const listing = new Set(isFolder ? readdirSync(folder) : []);
-    this.#listings.set(kind, listing);
-    return listing;
-  }
 }
-
-const none: readonly VarsFile[] = [];
 
 /** The files below `folder` that hold variables of one group or host, weakest first. */
 export function findVarsFiles(

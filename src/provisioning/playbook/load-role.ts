@@ -51,7 +51,16 @@ export function loadRole(request: RoleRequest, outer: LoadContext): Role {
   // But for parts with a path, an import and an include read the same: what is wrong there is told once.
   const isCut =
     request.isImport === true && Object.values(request.from ?? {}).some((from) => from?.includes("/"));
-  const key = JSON.stringify([dir, name, request.from, request.validates, isCut, collections]);
+  // The roles and modules that it names may lie beside the playbook.
+  const key = JSON.stringify([
+    dir,
+    name,
+    request.from,
+    request.validates,
+    isCut,
+    collections,
+    outer.playbookDir,
+  ]);
   const known = outer.roles.get(key);
   const use = { happened: false };
   const names = { ...outer.names, use };

@@ -70,9 +70,10 @@ test("a file is read once, and again when its time, its size or the file itself 
     renameSync(at(path), at("d/a"));
     return read(ofFiles("d/a"));
   };
-  expect([change("1", 1), change("2", 1), change("3", 2), change("44", 2), change("55", 2, "new")]).toEqual(
-    ["1", "1", "3", "44", "55"].map(file),
+  expect([change("1", 1), change("3", 2), change("44", 2), change("55", 2, "new")]).toEqual(
+    ["1", "3", "44", "55"].map(file),
   );
+  expect(read(ofFiles("d/a"))).toBe(read(ofFiles("d/a")));
 });
 
 test("what is too large for a message is only hashed", () => {

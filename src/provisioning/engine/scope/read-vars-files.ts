@@ -94,7 +94,7 @@ export function readPlayVarsFiles(state: PlayState, host: HostState, early: bool
     const variables = variablesForFileNames(state, host);
     try {
       const names = textsOneByOne(node.kind === "list" ? node.items : [node], variables);
-      const file = firstVarsFile(names, state.play.baseDir, node.span);
+      const file = firstVarsFile(names, state.play.baseDir, node.span, (path) => stamps.set(path, undefined));
       stamps.set(file, stampOf(file));
       for (const [name, variable] of readVarsFile(state.run, file, "vars_files").variables)
         merged.set(name, variable);
@@ -154,14 +154,18 @@ export const readFirstVarsFile = (
   readVarsFile(run, firstVarsFile(names, play.baseDir, span), "vars_files").variables;
 
 /** The names behind it are not rendered. */
-function firstVarsFile(names: Iterable<string>, baseDir: string, span: Span): string {
+function firstVarsFile(
+  names: Iterable<string>,
+  baseDir: string,
+  span: Span,
+  missed?: (path: string) => void,
+): string {
   let first: string | undefined;
   for (const name of names) {
-    if (exists(expandHome(name), baseDir)) return findVarsFile(name, [baseDir], span);
+    const paths = [join(baseDir, "vars", expandHome(name)), resolve(baseDir, expandHome(name))];
+    if (paths.some((path) => statPath(path) !== undefined)) return findVarsFile(name, [baseDir], span);
+    for (const path of paths) missed?.(path);
     first ??= name;
   }
   return findVarsFile(first ?? "", [baseDir], span);
 }
-
-const exists = (name: string, baseDir: string): boolean =>
-  [join(baseDir, "vars", name), resolve(baseDir, name)].some((path) => statPath(path) !== undefined);

@@ -221,26 +221,23 @@ function find(path: string, folder: Folder, search: FileSearch): string {
 const notFound = (path: string): string => `Could not find or access '${path}' on the Ansible Controller.`;
 
 interface Kept {
-  readonly mtimeMs: number;
-  readonly size: number;
-  readonly inode: number;
+  readonly stamp: string;
   readonly answer: SourceAnswer;
 }
-/** By path. A file is read again when its time, size or inode has changed. */
+/** By path. A file is read again when anything about it has changed: chmod, and an archive with fixed times, leave its mtime. */
 const kept = new Map<string, Kept>();
 const keptLimit = 2_000;
 
 function readFile(path: string, search: FileSearch): SourceAnswer {
   const stat = statSync(path);
   const old = kept.get(path);
-  if (old !== undefined && old.mtimeMs === stat.mtimeMs && old.size === stat.size && old.inode === stat.ino) {
-    return old.answer;
-  }
+  const stamp = `${stat.ino} ${stat.size} ${stat.mtimeMs} ${stat.ctimeMs}`;
+  if (old?.stamp === stamp) return old.answer;
   const answer = readAnew(path, stat, search);
   // Whether a vault opens depends on the passwords of the run.
   if (isOpenedVault(path, search)) return answer;
   if (kept.size >= keptLimit) kept.clear();
-  kept.set(path, { mtimeMs: stat.mtimeMs, size: stat.size, inode: stat.ino, answer });
+  kept.set(path, { stamp, answer });
   return answer;
 }
 
