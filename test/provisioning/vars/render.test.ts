@@ -363,3 +363,10 @@ test.each(["wurd | default(1)", "wurd is defined", "vars.wurd | default(1)", "br
     expect(names).not.toHaveBeenCalled();
   },
 );
+
+test("random does not draw from Math.random, whose next numbers follow from a few that were seen", () => {
+  const foreseeable = vi.spyOn(Math, "random").mockReturnValue(0.5);
+  const drawn = [1, 2].map(() => renderText("{{ (10 ** 15) | random }}", { ...context, random: undefined }));
+  foreseeable.mockRestore();
+  expect(drawn[0]).not.toEqual(drawn[1]);
+});

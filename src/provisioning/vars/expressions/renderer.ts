@@ -121,12 +121,7 @@ export class Renderer implements Runtime {
   }
   random(): number {
     this.markImpure("random");
-    return (this.context.random ?? Math.random)();
-  }
-  /** Random numbers for secrets. They are never seeded, but a test may give its own source. */
-  secureRandom(): number {
-    this.markImpure("random");
-    return this.context.random?.() ?? randomInt(0, 2 ** 40) / 2 ** 40;
+    return this.context.random?.() ?? (randomInt(2 ** 26) * 2 ** 27 + randomInt(2 ** 27)) / 2 ** 53;
   }
   now(): number {
     this.markImpure("now()");

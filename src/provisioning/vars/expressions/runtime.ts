@@ -37,9 +37,8 @@ export interface Runtime {
   within(context: RenderContext): Runtime;
   /** What is being computed may be another value next time: it must not be kept. */
   markImpure(what?: string): void;
+  /** From 0 to below 1, and not to be foreseen: playbooks make secrets with `| random`. */
   random(): number;
-  /** Random numbers for secrets. */
-  secureRandom(): number;
   now(): number;
   /** The runtime of another host. Both count against the same limits. */
   host(name: string): Runtime | undefined;

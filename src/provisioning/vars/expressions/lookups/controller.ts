@@ -292,7 +292,7 @@ function keepPassword(file: string, plain: string, salt: string | undefined, cal
   writeFileSync(held.fd, `${plain}${salt === undefined ? "" : ` salt=${salt}`}\n`);
 }
 const randomPassword = (length: number, chars: string, call: LookupCall): string =>
-  Array.from({ length }, () => chars[Math.floor(call.renderer.secureRandom() * chars.length)] ?? "").join("");
+  Array.from({ length }, () => chars[Math.floor(call.renderer.random() * chars.length)] ?? "").join("");
 
 function seededPassword(seed: Value | undefined, length: number, chars: string): string | undefined {
   if (seed === undefined || seed === null) return undefined;
