@@ -5,6 +5,7 @@ stdin: [{"cwd": folder, "argv": [...]}]; each prints into "stdout", "stderr" and
 import json
 import os
 import sys
+import tempfile
 
 jobs = json.load(sys.stdin)
 at_once = int(sys.argv[1])
@@ -16,6 +17,7 @@ os.environ.update(
     ANSIBLE_PIPELINING="1",
 )
 
+import ansible.constants  # noqa: E402
 import ansible.executor.playbook_executor  # noqa: E402, F401
 import ansible.plugins.strategy.linear  # noqa: E402, F401
 from ansible.cli.playbook import PlaybookCLI  # noqa: E402
@@ -32,6 +34,8 @@ def run(job):
         # Settings are read when Ansible is loaded.
         code = os.waitstatus_to_exitcode(os.spawnvp(os.P_WAIT, argv[0], argv) << 8)
     else:
+        # Packed modules are kept there by name: a case would get the library/ of another.
+        ansible.constants.DEFAULT_LOCAL_TMP = tempfile.mkdtemp(dir=ansible.constants.DEFAULT_LOCAL_TMP)
         try:
             PlaybookCLI.cli_executor(argv)
             code = 0
