@@ -366,7 +366,7 @@ test.each(["wurd | default(1)", "wurd is defined", "vars.wurd | default(1)", "br
 
 test("random does not draw from Math.random, whose next numbers follow from a few that were seen", () => {
   const foreseeable = vi.spyOn(Math, "random").mockReturnValue(0.5);
-  const drawn = [1, 2].map(() => renderText("{{ (10 ** 15) | random }}", { ...context, random: undefined }));
+  const drawn = [1, 2].map(() => render(nodeOf("{{ (10 ** 15) | random }}"), context));
   foreseeable.mockRestore();
   expect(drawn[0]).not.toEqual(drawn[1]);
 });
