@@ -70,9 +70,15 @@ export interface AptState {
 /** Which of the names are not installed, but have files: what a removal left, or an installation that failed. */
 const configFilesSh = `${rowsSh}
 for name do rows "$name" | grep -qE '^(config-files|unpacked|half-)' && printf '%s\\n' "$name"; done; exit 0`;
-/** The same for every task, so that one message asks it once. */
-const providesSh = `dpkg-query -W -f='\${db:Status-Status} \${Provides}\\n' 2>/dev/null |
-sed -n 's/^installed \\(.\\)/\\1/p' | tr ',' '\\n' | sed 's/^ *//; s/[ :].*//' | sort -u`;
+/**
+ * Each name with the architecture that it is provided for, and alone unless that is by a library of another one than dpkg's
+ * own. The same for every task, so that one message asks it once.
+ */
+const providesSh = `dpkg-query -W -f='\${db:Status-Status};\${Package};\${Architecture};\${Multi-Arch};\${Provides}\\n' 2>/dev/null |
+awk -F';' '$2 == "dpkg" { native = $3 } $1 == "installed" && $5 != "" { rows[NR] = $0 }
+END { for (at in rows) { split(rows[at], row, ";"); arch = row[3] == "all" ? native : row[3]
+for (n = split(row[5], names, ", *"); n > 0; n--) { sub(/[ :].*/, "", names[n]); print names[n] ":" arch
+if (arch == native || row[4] != "same") print names[n] } } }' | sort -u`;
 
 /** The same for every task, too. `apt-mark showauto` says this as well, but reads all package lists for it. */
 const automaticSh = `sed -n '/^Package: /{s///;h;}; /^Auto-Installed: 1/{g;p;}' /var/lib/apt/extended_states 2>/dev/null`;

@@ -110,7 +110,7 @@ describe("apt", () => {
   test("what is provided, what came by itself and what lies in the cache are told", () => {
     const t = scratch({
       "dpkg-query":
-        "printf '%s\\n' 'installed mta (= 1), awk:any, vi' 'installed ' 'config-files gone' 'installed awk'",
+        "printf '%s\\n' 'installed;a;all;;mta (= 1), awk:any' 'installed;dpkg;arm64;;' 'config-files;e;all;;gone' 'installed;l;armhf;same;lib' 'installed;v;armhf;foreign;vi'",
       "apt-get": "printf '%s\\n' 'Del a' 'No Del' 'Del b'",
     });
     const ask = (script?: { sh: string }) => t.ask({ sh: script?.sh ?? "", args: [] });
@@ -123,13 +123,13 @@ describe("apt", () => {
     for (const name of ["a.deb", "b.deb", "c.deb", "lock"]) t.put(`var/cache/apt/archives/${name}`, "");
     const old = askApt({ ...aptArgs, autoclean: true }, context).archives;
     expect([asked.provided, asked.automatic, asked.archives, old].map(ask)).toEqual([
-      printed("awk", "mta", "vi"),
+      printed("awk", "awk:arm64", "lib:armhf", "mta", "mta:arm64", "vi", "vi:armhf"),
       printed("a", "c"),
       printed("3"),
       printed("2"),
     ]);
     expect(t.calls()).toEqual([
-      `dpkg-query|-W|-f=\${db:Status-Status} \${Provides}\\n`,
+      `dpkg-query|-W|-f=\${db:Status-Status};\${Package};\${Architecture};\${Multi-Arch};\${Provides}\\n`,
       "apt-get|-s|-o|Debug::NoLocking=true|autoclean",
     ]);
   });
