@@ -32,7 +32,7 @@ function mayLag(given: GitArgs, { refs, localRefs, branch }: GitState, target: T
     return true;
   if (given.refspec !== undefined) return true;
   // With depth only the version itself is fetched, unless it is a commit, which has no name to be fetched by.
-  if (!given.bare && given.depth && target.commit !== given.version) {
+  if (!given.bare && given.depth && !target.isByHash) {
     const isNewTag = ([name, id]: readonly [string, string]) =>
       name.startsWith("refs/tags/") && id === target.commit && !localRefs.has(name);
     // Its tags come with it. Only of a depth of one is it known that the checkout has as much.

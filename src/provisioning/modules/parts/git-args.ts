@@ -66,7 +66,9 @@ export const repoOf = ({ repo }: GitArgs): GitLogin =>
 
 /** A clone by hand, or by Ansible from `$HOME/x`, names a repository of the host by its bare path. */
 export const isRepo = (url: string, given: GitArgs): boolean =>
-  [url, `file://${url}`].includes(repoOf(given).address);
+  [url, `file://${url}`].map(withoutLastSlash).includes(withoutLastSlash(repoOf(given).address));
+
+const withoutLastSlash = (address: string): string => address.replace(/\/$/, "");
 
 export function sshCommand(given: GitArgs, context: ModuleContext): string {
   const options = [

@@ -57,7 +57,7 @@ find . -type d ! -name . -exec sh -c 'cd -P /proc/self/fd/8/. && mkdir -- "$@"' 
 export function cloneSteps(given: GitArgs, target: Target, context: ModuleContext): readonly Step[] {
   const run = runner(given, context);
   const dest = destOf(given, context);
-  const byCommit = target.commit === given.version || target.ref !== undefined;
+  const byCommit = target.isByHash || target.ref !== undefined;
   const more = given.refspec ?? target.ref;
   const isNamed = !byCommit && given.version !== "HEAD";
   // A whole clone has the repository's default branch too, which --branch would leave out.
@@ -134,9 +134,7 @@ export function updateSteps(
     : [run("set the address", "-C", dest, "config", `remote.${given.remote}.url`, repoOf(given).address)];
   // A commit that is no branch's last would not be among the few.
   const depth =
-    given.depth && (target.commit !== given.version || given.refspec !== undefined)
-      ? ["--depth", String(given.depth)]
-      : [];
+    given.depth && (!target.isByHash || given.refspec !== undefined) ? ["--depth", String(given.depth)] : [];
   const only = onlyRef(given, state, target);
   const heads = given.bare ? "+refs/heads/*:refs/heads/*" : `+refs/heads/*:refs/remotes/${given.remote}/*`;
   const specs = [only ?? heads, ...[given.refspec ?? target.ref ?? []].flat()];

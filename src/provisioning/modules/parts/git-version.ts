@@ -17,8 +17,17 @@ export const wrongVersion = (version: string) =>
       }
     : undefined;
 
-/** Whole, or as much of it as is unique. */
-const isCommit = (version: string): boolean => /^[0-9a-f]{5,40}$/.test(version);
+/** Whole, or as much of it as is unique; also as `git describe` writes it: v1.2-3-gabcdef0. */
+const objectIn = (version: string): string | undefined =>
+  /^(?:.+-\d+-g)?([0-9a-fA-F]{5,40})$/.exec(version)?.[1]?.toLowerCase();
+
+/** A tag with a message is an object of its own, which `git ls-remote` and `git rev-parse` tell in its commit's place. */
+function targetByHash(version: string, refs: ReadonlyMap<string, string>): Target | undefined {
+  const object = objectIn(version);
+  if (object === undefined) return undefined;
+  const tag = [...refs].find(([name, id]) => id.startsWith(object) && refs.has(`${name}^{}`));
+  return { commit: (tag && refs.get(`${tag[0]}^{}`)) ?? object, isByHash: true };
+}
 
 /** As git reads them, tags/v1, refs/heads/main and origin/main are v1 and main. */
 export const plainName = ({ version, remote }: Wanted): string => {
@@ -41,6 +50,8 @@ function fetchedAs({ refspec = "", version }: Wanted): string | undefined {
 
 export interface Target {
   readonly commit: string;
+  /** It has no name to be fetched by. */
+  readonly isByHash?: true;
   readonly branch?: string;
   /** `origin/main` means that branch's commit. The checkout's own `main` stays as it is, with what was not pushed. */
   readonly isDetached?: boolean;
@@ -84,7 +95,7 @@ export function targetOf(
   const ref = fetchedAs(given) ?? version;
   const other = refs.get(ref);
   if (other !== undefined) return { commit: other, ref };
-  return keptTarget(version, state) ?? (isCommit(version) ? { commit: version } : undefined);
+  return keptTarget(version, state) ?? targetByHash(version, refs);
 }
 
 /** What only the checkout has: a tag or branch that was made there, or that the repository has dropped since. */

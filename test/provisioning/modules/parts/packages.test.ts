@@ -20,6 +20,7 @@ import {
   suggestedName,
 } from "../../../../src/provisioning/modules/parts/apt-sources.ts";
 import { askApt, readApt } from "../../../../src/provisioning/modules/parts/apt-state.ts";
+import { args as gitArgs, isRepo } from "../../../../src/provisioning/modules/parts/git-args.ts";
 import { noAnswer, readGit } from "../../../../src/provisioning/modules/parts/git-state.ts";
 import { targetOf, wrongVersion } from "../../../../src/provisioning/modules/parts/git-version.ts";
 import { argumentsBehind, handOn } from "../../../../src/provisioning/modules/parts/hand-on.ts";
@@ -310,7 +311,7 @@ describe("git", () => {
     "refs/heads/main": "h",
     "refs/heads/dev": "d",
     "refs/tags/v1": "t",
-    "refs/tags/v2": "o",
+    "refs/tags/v2": "0b1ec7",
     "refs/tags/v2^{}": "a",
     "refs/tags/up/x": "x",
     "refs/pull/7/head": "p",
@@ -359,9 +360,12 @@ describe("git", () => {
     ["refs/pull/7/head", pull],
     ["up/pr/7/x", pull, "+refs/pull/*/head:refs/remotes/up/pr/*/x"],
     ["mine", pull, "refs/pull/7/head:refs/heads/mine"],
-    ["abcdef0", { commit: "abcdef0" }],
-    ["a".repeat(40), { commit: "a".repeat(40) }],
-    ["abcde", { commit: "abcde" }],
+    ["abcdef0", { commit: "abcdef0", isByHash: true }],
+    ["ABCDEF0", { commit: "abcdef0", isByHash: true }],
+    ["v1-3-gabcdef0", { commit: "abcdef0", isByHash: true }],
+    ["0b1ec7", { commit: "a", isByHash: true }],
+    ["a".repeat(40), { commit: "a".repeat(40), isByHash: true }],
+    ["abcde", { commit: "abcde", isByHash: true }],
     ["abcd", undefined],
     ["xabcdef0", undefined],
     ["abcdef0x", undefined],
@@ -370,6 +374,11 @@ describe("git", () => {
     expect(targetOf({ version, remote: "up", refspec }, new Map(Object.entries(refs)), state)).toEqual(
       target,
     );
+  });
+
+  test("a slash at the end makes no other repository", () => {
+    const given = gitArgs.parse({ repo: "/srv/r/", dest: "/d" });
+    expect(["/srv/r", "/srv/r2"].map((url) => isRepo(url, given))).toEqual([true, false]);
   });
 
   test("HEAD stays on a branch that the repository has dropped, but not on one of the checkout's own", () => {
