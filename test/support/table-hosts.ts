@@ -91,6 +91,8 @@ const usualModules: Record<string, AnyModule> = {
 export interface World extends Pick<PlaybookText, "inventory" | "files" | "request" | "signal" | "onEvent"> {
   /** What all hosts have: the text of a file, or the kind of something else. */
   readonly paths?: Readonly<Record<string, string | Partial<PathStat>>>;
+  /** The numbers of users and groups, by their names. */
+  readonly accounts?: Readonly<Record<string, number>>;
   /** "ansibles.NAME" is Ansible's own module of that name. */
   readonly modules?: Readonly<Record<string, AnyModule>>;
   /** How steps end, by what they are for. All others end well. */
@@ -174,6 +176,11 @@ class Hosts {
   }
 
   #answer(question: Question): Answer {
+    if (question.of === "user" || question.of === "group") {
+      const id = this.#world.accounts?.[question.name];
+      const value = { exists: id !== undefined, uid: id, gid: id };
+      return { of: question.of, value };
+    }
     if (question.of !== "path") return { of: question.of, value: {} } as Answer;
     const there = this.paths[question.path];
     if (there === undefined) return { of: "path", value: { stat: { exists: false } } };

@@ -94,6 +94,9 @@ export interface PathStat {
   readonly gid: number;
   readonly owner: string;
   readonly group: string;
+  /** Other names of these two, where a task has given one and the engine has looked it up. */
+  readonly ownerAlias?: string | undefined;
+  readonly groupAlias?: string | undefined;
   readonly size: number;
   /** Seconds since the epoch, with a fraction where the host's stat tells one. */
   readonly mtime: number;
@@ -153,6 +156,8 @@ export interface UserAnswer {
   readonly shell?: string;
   /** Supplementary group names. */
   readonly groups?: readonly string[];
+  /** Those that he is in although /etc/group does not list him by this name: usermod cannot take him out of them. */
+  readonly directoryGroups?: readonly string[] | undefined;
   readonly primaryGroup?: string;
   /** The shadow hash, when root asks. */
   readonly passwordHash?: string;

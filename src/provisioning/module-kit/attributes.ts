@@ -41,9 +41,9 @@ export const statOf = (answer: PathAnswer): PathStat | undefined =>
   answer.stat.exists ? answer.stat : undefined;
 
 export const isOwner = (stat: PathStat, owner: string): boolean =>
-  stat.owner === owner || String(stat.uid) === owner;
+  stat.owner === owner || stat.ownerAlias === owner || String(stat.uid) === owner;
 const isGroup = (stat: PathStat, group: string): boolean =>
-  stat.group === group || String(stat.gid) === group;
+  stat.group === group || stat.groupAlias === group || String(stat.gid) === group;
 
 /** The mode that a path shall have, as octal digits; undefined when the task does not care. */
 export function wantedMode(

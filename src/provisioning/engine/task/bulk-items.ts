@@ -26,6 +26,7 @@ import { isForItsTurn } from "./ask-ahead.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { ChangedPaths, changesContentOnly } from "./paths-changed-in-bulk.ts";
 import { actingUserOfTask, moduleContext, prepareTask } from "./prepare-task.ts";
+import { doubtedAccounts, withSecondNames } from "./second-names.ts";
 
 export interface BulkRequest {
   readonly work: HostTask;
@@ -153,6 +154,9 @@ function itemAt(
       return undefined;
     const { steps } = plan;
     if (!steps.every(isFramedStep)) return undefined;
+    const doubted = doubtedAccounts(steps, questions, answers);
+    const accounts = doubted.flatMap((question) => machine.known({ actingUser, question }) ?? []);
+    if (accounts.length < doubted.length || withSecondNames(answers, doubted, accounts)) return undefined;
     const delivery = deliveryOf({ steps, questions, answers }, changed);
     if (delivery === undefined) return undefined;
     const after = task.register === undefined ? [] : (module.after?.(prepared.args, state, context) ?? []);

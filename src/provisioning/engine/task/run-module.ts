@@ -19,6 +19,7 @@ import {
   nobodyKnows,
 } from "../machine/steps-after-lost-reply.ts";
 import { DeadlinePassed, timeIsOver } from "../machine/task-deadline.ts";
+import { doubtedAccounts, withSecondNames } from "./second-names.ts";
 import { missingProgram, registeredFailure, stepFailure, type Taken, takenSteps } from "./step-failure.ts";
 
 export interface ModuleRequest {
@@ -182,7 +183,11 @@ class ModuleRun {
       const written = this.#planAsDone(context);
       if (written !== undefined) return written;
     }
-    return this.#planFrom(answers, context);
+    const plan = this.#planFrom(answers, context);
+    const doubted = doubtedAccounts(plan.steps, questions, answers);
+    if (doubted.length === 0) return plan;
+    const named = withSecondNames(answers, doubted, await this.#host.ask(doubted));
+    return named === undefined ? plan : this.#planFrom(named, context);
   }
 
   /**
