@@ -4,6 +4,7 @@
  */
 import { decodeHostText } from "../../base/host-text.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
+import { entrySh } from "./account-entry.ts";
 import type { GroupAnswer, Question, UserAnswer } from "./question.ts";
 import { badAnswer, type Sections } from "./sections.ts";
 
@@ -16,13 +17,16 @@ FILENAME == "/etc/shadow" && ($1 in u) { print "s:" $1 ":" $2; next }
 FILENAME == "/etc/group" { hit = ($1 in g) || ($3 in id); n = split($4, a, ","); for (i = 1; i <= n; i++) if (a[i] in u) hit = 1
 if (hit) print "g:" $0 }`;
 
-/** The account names must stand in the files alone for awk's word to be final. */
-const functions = `
+/**
+ * The account names must stand in the files alone for awk's word to be final. A directory answers with its own spelling
+ * of a name ("Ann" is "ann@example.com"), so its lines get the name that was asked for.
+ */
+const functions = `${entrySh}
 A() { m accounts; f='/etc/passwd /etc/group'; [ -r /etc/shadow ] && f="$f /etc/shadow"; awk '${program}' $f 2>/dev/null || m noawk
 x=; [ -r /etc/nsswitch.conf ] && while read -r d s; do case $d in passwd:|group:) case " $s " in *" ldap "*|*" sss "*|*" winbind "*|*" nis"*|*" db "*|*" extrausers "*) x=1;; esac;; esac; done </etc/nsswitch.conf
 [ -n "$x" ] && command -v getent >/dev/null 2>&1 && { m getent
-printf '%s' "$PU" | while read -r n || [ -n "$n" ]; do getent passwd "$n" | while read -r l; do printf 'u:%s\\n' "$l"; printf 'i:%s:%s\\n' "$n" "$(id -Gn "$n" 2>/dev/null)"; done; done
-printf '%s' "$PG" | while read -r n || [ -n "$n" ]; do getent group "$n" | while read -r l; do printf 'g:%s\\n' "$l"; done; done; }; }
+printf '%s' "$PU" | while read -r n || [ -n "$n" ]; do entry passwd "$n" | while read -r l; do printf 'u:%s:%s\\n' "$n" "\${l#*:}"; printf 'i:%s:%s\\n' "$n" "$(id "$n" 2>/dev/null)"; done; done
+printf '%s' "$PG" | while read -r n || [ -n "$n" ]; do entry group "$n" | while read -r l; do printf 'd:%s:%s\\n' "$n" "\${l#*:}"; done; done; }; }
 `.trim();
 
 const possible = (name: string): boolean => name !== "" && !/[\n:\0]/.test(name);
@@ -41,6 +45,7 @@ interface Accounts {
   readonly users: Map<string, string[]>;
   readonly hashes: Map<string, string>;
   readonly groups: Map<string, string[]>;
+  readonly directoryGroups: Map<string, string[]>;
   readonly memberships: Map<string, string[]>;
 }
 
@@ -51,6 +56,7 @@ export function readAccounts(sections: Sections): (question: AccountQuestion) =>
     users: new Map(),
     hashes: new Map(),
     groups: new Map(),
+    directoryGroups: new Map(),
     memberships: new Map(),
   };
   for (const line of decodeHostText(text).split("\n")) readLine(accounts, line);
@@ -68,7 +74,14 @@ function readLine(accounts: Accounts, line: string): void {
   if (line.startsWith("u:")) put(accounts.users, fields);
   if (line.startsWith("s:")) put(accounts.hashes, fields[1] ?? "");
   if (line.startsWith("g:")) put(accounts.groups, fields);
-  if (line.startsWith("i:")) put(accounts.memberships, (fields[1] ?? "").split(" "));
+  if (line.startsWith("d:")) put(accounts.directoryGroups, fields);
+  if (line.startsWith("i:")) put(accounts.memberships, furtherGroups(fields[1] ?? ""));
+}
+
+/** Of `uid=7(ann) gid=8(domain users) groups=8(domain users),9(ops)`: with -Gn, blanks would part names too. */
+function furtherGroups(said: string): string[] {
+  const [, own, ...all] = said.matchAll(/[=,](\d+)(?:\((.*?)\))?(?=,\d| \S+=|$)/g);
+  return all.flatMap(([, gid, name]) => (gid === own?.[1] ? [] : (name ?? [])));
 }
 
 const members = (fields: readonly string[]): string[] => (fields[3] ?? "").split(",").filter((m) => m !== "");
@@ -80,7 +93,6 @@ function userAnswer({ users, hashes, groups, memberships }: Accounts, name: stri
   const all = [...groups.values()];
   const primary = all.find((group) => group[2] === gid)?.[0];
   const listed = all.filter((group) => members(group).includes(name)).map((group) => group[0] ?? "");
-  const known = memberships.get(name) ?? listed;
   const hash = hashes.get(name);
   return {
     exists: true,
@@ -89,13 +101,14 @@ function userAnswer({ users, hashes, groups, memberships }: Accounts, name: stri
     gecos,
     home,
     shell,
-    groups: known.filter((group) => group !== primary || listed.includes(group)),
+    groups: listed,
+    directoryGroups: memberships.get(name)?.filter((group) => !listed.includes(group)),
     primaryGroup: primary,
     passwordHash: hash,
   };
 }
 
-function groupAnswer({ groups }: Accounts, name: string): GroupAnswer {
-  const fields = groups.get(name);
+function groupAnswer({ groups, directoryGroups }: Accounts, name: string): GroupAnswer {
+  const fields = groups.get(name) ?? directoryGroups.get(name);
   return fields ? { exists: true, gid: Number(fields[2]), members: members(fields) } : { exists: false };
 }

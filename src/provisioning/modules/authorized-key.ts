@@ -1,5 +1,6 @@
 import type { z } from "zod";
 import { namedFields } from "../../base/named-fields.ts";
+import { entrySh } from "../host/account-entry.ts";
 import type { HttpAnswer, PathAnswer } from "../host/question.ts";
 import { safeReadsSh } from "../host/safe-paths.ts";
 import type { Step } from "../host/step.ts";
@@ -145,7 +146,8 @@ interface KeyState {
 /** The user's home decides the path, so the host puts it together. */
 function ask(given: KeyArgs, context: ModuleContext) {
   const show = `${safeReadsSh}
-h=$(getent passwd "$1" | cut -d: -f6); p=\${2:-$h/.ssh/authorized_keys}; printf 'path %s\\n' "$p"
+${entrySh}
+h=$(entry passwd "$1" | cut -d: -f6); p=\${2:-$h/.ssh/authorized_keys}; printf 'path %s\\n' "$p"
 d=$(dirname -- "$p"); [ -d "$d" ] && stat -c 'folder mode=%a\towner=%U\tgroup=%G' -- "$d"
 show() ([ -f "$1" ] && [ -r "$1" ] || exit 0; take "$1" && { cat <&5; echo; } | LC_ALL=C sed "s/^/$2 /")
 [ ! -f "$p" ] || [ -r "$p" ] || fail "$p may not be read by this user: become: true may help"

@@ -10,7 +10,8 @@ import { isUnlisted, libuserNote, libuserSh } from "./parts/libuser.ts";
 const showStep = (name: string) => ({
   do: "run" as const,
   why: `look up the group ${name}`,
-  argv: ["getent", "group", name],
+  // getent takes a name of digits for a number.
+  argv: /^\d+$/.test(name) ? ["grep", `^${name}:`, "/etc/group"] : ["getent", "group", name],
 });
 
 const ask = (name: string, local: boolean) =>

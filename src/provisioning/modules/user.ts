@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import type { z } from "zod";
+import { entrySh } from "../host/account-entry.ts";
 import { safeReadsSh, vetSh } from "../host/safe-paths.ts";
 import { linesOf, namedLines, outcomeOutput } from "../module-kit/answers.ts";
 import {
@@ -114,10 +115,12 @@ const isHash = (password: string): boolean =>
  * $1 the user, $2 the group asked for, $3 the home, $4 the key's file; then the other groups. A home need be no folder:
  * /dev/null. That of a user who is yet to be made may be there, and his key in it.
  */
-const moreSh = `printf 'shadow %s\\n' "$(getent shadow "$1" 2>/dev/null)"
+const moreSh = `${entrySh}
+printf 'shadow %s\\n' "$(getent shadow "$1" 2>/dev/null)"
 getent group "$1" >/dev/null 2>&1 && echo own-group
+case $1 in *[!0-9]*) ;; *) entry group "$1" >/dev/null && echo own-group;; esac
 [ -z "$2" ] || printf 'group %s\\n' "$(getent group "$2" | cut -d: -f1,3)"
-h=$3; [ -n "$h" ] || h=$(getent passwd "$1" | cut -d: -f6); [ -n "$h" ] && [ -e "$h" ] && echo home
+h=$3; [ -n "$h" ] || h=$(entry passwd "$1" | cut -d: -f6); [ -n "$h" ] && [ -e "$h" ] && echo home
 b=$h; [ -n "$b" ] || b=$(useradd -D 2>/dev/null | sed -n 's/^HOME=//p')/$1
 k=$4; case $k in /*) ;; *) k=$b/$k;; esac; [ -e "$k" ] || [ -e "$k.pub" ] && echo key
 printf 'host %s\\n' "$(hostname)"; shift 4
@@ -135,7 +138,7 @@ fi`;
 const newHomeSh = `[ -d "$h" ] || said=$(vet "$h" 2>&1) || printf 'distrust %s\\n' "$said"`;
 
 /** The same of the way to a home that userdel removes, or usermod moves. */
-const oldHomeSh = `old=$(getent passwd "$name" | cut -d: -f6)
+const oldHomeSh = `old=$(entry passwd "$name" | cut -d: -f6)
 [ -z "$old" ] || said=$(vet "$(dirname -- "$old")" use 2>&1) || printf 'distrust %s\\n' "$said"`;
 
 function scriptOf(args: UserArgs): string {

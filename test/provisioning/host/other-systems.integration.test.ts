@@ -107,16 +107,19 @@ describe("accounts", () => {
     "passwd: db",
     "group: extrausers",
   ])("are asked of getent too with %j", (line) => {
-    const getent = `case $1 in passwd) printf '%s:*:7:100::/h:/s\\n' "$2";; group) printf '%s:*:9:x\\n' "$2";; esac`;
+    const getent = `case $1 in passwd) echo 'eve@ad:*:7:100::/h:/s';; group) echo 'all@ad:*:9:x';; esac`;
     const host = {
       files: { ...files, "/etc/nsswitch.conf": `# first\n${line}\n` },
-      programs: { getent, id: `[ "$*" = '-Gn AD\\eve' ] && echo staff far` },
+      programs: {
+        getent,
+        id: `[ "$*" = 'AD\\eve' ] && echo 'uid=7(eve@ad) gid=100(staff) groups=100(staff),5(far off)'`,
+      },
     };
     expect(
       ask(host, [...named("user", "ann AD\\eve"), ...named("group", "staff AD\\all")]).answers,
     ).toMatchObject([
       { uid: 1000 },
-      { uid: 7, primaryGroup: "staff", groups: ["far"] },
+      { uid: 7, primaryGroup: "staff", groups: [], directoryGroups: ["far off"] },
       { gid: 100 },
       { gid: 9, members: ["x"] },
     ]);

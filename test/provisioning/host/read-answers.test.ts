@@ -175,7 +175,8 @@ describe("packages", () => {
 test("a user that only a directory service knows has its groups from there", () => {
   const sections = {
     accounts: "g:wheel:x:10:bob\n",
-    getent: "u:eve:*:7000:7000:Eve:/home/eve:/bin/bash\ni:eve:staff ops\n",
+    getent:
+      "u:eve:*:7000:7000:Eve:/home/eve:/bin/bash\ni:eve:uid=7000(eve) gid=7000 groups=7000,1(staff (all)),2,3(ops) context=u:r\n",
   };
   expect(values({ ...sections }, [{ of: "user", name: "eve" }])).toEqual([
     {
@@ -185,7 +186,8 @@ test("a user that only a directory service knows has its groups from there", () 
       gecos: "Eve",
       home: "/home/eve",
       shell: "/bin/bash",
-      groups: ["staff", "ops"],
+      groups: [],
+      directoryGroups: ["staff (all)", "ops"],
     },
   ]);
 });

@@ -1,5 +1,6 @@
 /** copy with remote_src: from one path of the host to another. A file goes as any other, a folder with all that is in it. */
 import { shellQuote } from "../../../base/shell-quote.ts";
+import { meansSh } from "../../host/account-entry.ts";
 import type { PathAnswer, PathStat } from "../../host/question.ts";
 import { directSh, safeReadsSh, vetSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
@@ -79,10 +80,11 @@ find $5 . ! -type d ! -type f -exec sh -c '
 find $5 . -type d -exec sh -c 'to=$1; shift; for f do [ -r "$f/." ] && [ -d "$to/$f" ] || echo differs; done' sh "$2" {} + | head -n 1
 [ -z "$3$4" ] || find $5 . -exec sh -c '
   to=$1 o=$2 g=$3; shift 3; cd -- "$to" 2>/dev/null || exit 0
-  stat -c "%A %U %u %G %g" -- "$@" 2>/dev/null | while read -r letters user uid group gid; do
+  ${meansSh}
+  seen=; stat -c %A:%U:%u:%G:%g -- "$@" 2>/dev/null | while IFS=: read -r letters user uid group gid; do
     case $o:$letters in root:l*|0:l*) user=$o;; esac
-    [ -z "$o" ] || [ "$user" = "$o" ] || [ "$uid" = "$o" ] || echo differs
-    [ -z "$g" ] || [ "$group" = "$g" ] || [ "$gid" = "$g" ] || echo differs
+    [ "$seen" != "$user:$uid:$gid" ] || continue; seen=$user:$uid:$gid
+    means passwd "$o" "$uid" "$user" && means group "$g" "$gid" "$group" || { echo differs; break; }
   done' sh "$2" "$3" "$4" {} + | head -n 1`;
 
 const paths = (args: RemoteArgs, context: ModuleContext) => {

@@ -1,5 +1,6 @@
 /** The sh behind unarchive: comparing an archive with a folder, and unpacking it. */
 import { shellWords } from "../../../base/shell-quote.ts";
+import { meansSh } from "../../host/account-entry.ts";
 import { cleanUpSh } from "../../host/clean-up.ts";
 import { directSh, safeReadsSh, takeSh, vetSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
@@ -100,6 +101,7 @@ butKept() { if [ -z "$kept" ]; then cat; else { printf '%s\\n' "$kept" | LC_ALL=
 export const compareSh = `${unpackersSh}
 ${memberSh}
 ${wholeSh}
+${meansSh}
 ${keptSh}
 ${directSh}
 ${safeReadsSh}
@@ -157,8 +159,7 @@ fi
   [ -z "$linked" ] || direct "$d/\${n%/}" "$d" || continue; printf '%s\\0' "$d/$n"; done |
 { xargs -0 -r stat -c %A:%a:%u:%U:%g:%G -- || echo missing; } | sort -u | { while IFS=: read -r letters bits uid user gid group; do
   case $letters in missing) exit 1;; l*) continue;; esac
-  case $o in ""|"$uid"|"$user") ;; *) exit 1;; esac
-  case $g in ""|"$gid"|"$group") ;; *) exit 1;; esac
+  means passwd "$o" "$uid" "$user" && means group "$g" "$gid" "$group" || exit 1
   case $m in "") ;; [0-7]*) [ $((0$bits)) = $((0$m)) ] || exit 1;; *) echo "mode $letters";; esac
 done; } && echo verdict same || echo verdict differs`;
 

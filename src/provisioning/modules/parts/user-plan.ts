@@ -1,4 +1,6 @@
 /** What useradd, usermod, chpasswd, chage and ssh-keygen must do for a user. */
+
+import { entrySh } from "../../host/account-entry.ts";
 import type { UserAnswer } from "../../host/question.ts";
 import { safePathsSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
@@ -207,7 +209,9 @@ function wantedGroups(args: UserArgs, state: UserState): readonly string[] | und
   const wanted = args.groups
     .map((given) => state.groupNames.get(given) ?? given)
     .filter((name) => name !== "");
-  const missing = wanted.filter((name) => !current.includes(name));
+  const missing = wanted.filter(
+    (name) => !current.includes(name) && !state.user.directoryGroups?.includes(name),
+  );
   if (args.append) return missing.length === 0 ? undefined : missing;
   const extra = current.filter((name) => !wanted.includes(name));
   return missing.length === 0 && extra.length === 0 ? undefined : args.groups;
@@ -326,7 +330,8 @@ function agingSteps(args: UserArgs, state: UserState): readonly Step[] {
  * stdin, never in an argv; ssh-keygen reads it there when it has no terminal to ask at, which setsid sees to.
  */
 const keySh = `${safePathsSh}
-who=$1:$(id -g -- "$1") key=$2; case $key in /*) ;; *) key=$(getent passwd "$1" | cut -d: -f6)/$key;; esac; shift 2
+${entrySh}
+who=$1:$(id -g -- "$1") key=$2; case $key in /*) ;; *) key=$(entry passwd "$1" | cut -d: -f6)/$key;; esac; shift 2
 if [ ! -d "\${key%/*}" ]; then grow "\${key%/*/*}" / && reach "\${key%/*}" && private &&
 mkdir -m 700 "./$n" && chown -- "$who" "./$n" && publish "./$n" || exit; fi
 reach "$key"; private; alone=; command -v setsid >/dev/null && alone=setsid
