@@ -42,7 +42,10 @@ export function pythonRegExp(pattern: string, flags = ""): PythonRegExp {
   };
   const rest = [...flags].filter((letter) => !"aimsuv".includes(letter)).join("");
   try {
-    const source = new Translation(pattern.slice(leading.length), wanted).source();
+    const translation = new Translation(pattern.slice(leading.length), wanted);
+    const source = translation.source();
+    const late = [...translation.lateFlags].filter((letter) => !has(letter)).join("");
+    if (late !== "") return pythonRegExp(`(?${late})${pattern}`, flags);
     const Kind = source.includes(`(?<${hiddenName}`) ? WithHiddenGroups : RegExp;
     return { regexp: new Kind(source, `${rest}${has("i") ? "i" : ""}v`) };
   } catch (error) {
@@ -91,6 +94,8 @@ interface OpenGroup {
 }
 
 class Translation {
+  /** As in `^(?i)`. Before Python 3.11, which many hosts lack, they count for the whole pattern wherever they stand. */
+  readonly lateFlags = new Set<string>();
   readonly #text: string;
   #at = 0;
   #flags: Flags;
@@ -129,6 +134,9 @@ class Translation {
   #next(): string {
     if (this.#flags.verbose && this.#take(/\s+|#[^\n]*/y)) return "";
     if (this.#take(/\(\?#[^)]*\)/y)) return "";
+    const late = this.#take(/\(\?([aiLmsux]+)\)/y)?.[1];
+    for (const letter of late ?? "") this.lateFlags.add(letter);
+    if (late !== undefined) return "";
     const quantifier = this.#take(/[*+?]|\{(?=\d|,)(\d*)(,?)(\d*)\}/y);
     if (quantifier !== undefined) return this.#quantifier(quantifier);
     const char = this.#char();
@@ -175,7 +183,6 @@ class Translation {
     if (plain !== undefined) return `(${plain[0]}`;
     const scoped = this.#take(/\?([aiLmsux]*)(?:-([imsx]+))?:/y);
     if (scoped !== undefined) return this.#scoped(scoped[1] ?? "", scoped[2] ?? "");
-    if (this.#take(/\?[a-zA-Z]+\)/y)) throw new NotTranslatable("flags such as (?i) stand at the beginning");
     if (this.#take(/\?/y)) throw new NotTranslatable("there is no such group");
     return "(";
   }

@@ -69,9 +69,18 @@ describe("means what Python's re means", () => {
 });
 
 test.each([
+  ["^(?i)port", "Port", true],
+  ["^a.(?s)b|(?i)c", "A\nB", true],
+  ["a[(?i)]", "Ai", false],
+  ["a(\\(?i)", "Ai", false],
+])("flags count for the whole pattern, wherever they stand: %s", (pattern, text, isFound) => {
+  const made = pythonRegExp(pattern);
+  expect("regexp" in made ? made.regexp.test(text) : made).toBe(isFound);
+});
+
+test.each([
   ["(", "unterminated group"],
   ["a\\q", "there is no escape \\q"],
-  ["a(?i)b", "flags such as (?i) stand at the beginning"],
   ["[a", "a class, [, has no end"],
   ["[\\w-z]", "a range needs two characters"],
   ["*", "nothing to repeat"],
@@ -157,7 +166,7 @@ test.each([
 
 test.each([
   ["[\\A]", "there is no escape \\A"],
-  ["a(?is)", "flags such as (?i) stand at the beginning"],
+  ["a(?q)", "there is no such group"],
   ["(?)", "there is no such group"],
 ])("%s is no expression: %s", (pattern, why) =>
   expect(pythonRegExp(pattern)).toHaveProperty("refused", expect.stringContaining(why)),
