@@ -66,6 +66,12 @@ describe("a text", () => {
     expect(renderFile("{{ said | lower | length }}", context)).toBe(String(most + 1));
   });
 
+  test("that came longer is printed, but never twice", () => {
+    const context = contextOf({ data: { said: `${data.half}${data.half}x` } });
+    expect(renderFile("#{{ said }}#", context).length).toBe(most + 3);
+    expect(() => renderFile("{{ said }}{{ said }}", context)).toThrow("the text would have");
+  });
+
   test("is not printed piece by piece either", () => {
     expect(said("{{ half }}{{ half }}!{{ gone }}")).toMatch(`would have ${most + 1} characters`);
     expect(said("{{ half }}{{ half }}{{ 10 }}")).toMatch(`would have ${most + 2} characters`);
@@ -75,7 +81,7 @@ describe("a text", () => {
 test.each([
   ["long + long", 1_000_002],
   ["[1, 2] * 500001", 1_000_002],
-  ["range(1000001)", 1_000_001],
+  ["range(1000001) | list", 1_000_001],
   ["[1] | batch(1000001, 0)", 1_000_001],
   ["[1] | slice(1000001)", 1_000_001],
   ["query('sequence', 'end=1000001')", 1_000_001],

@@ -3,7 +3,9 @@
 import { makeDateTime } from "./date-time.ts";
 import { copyOfHostvars, delegatedVariablesOf, hostVariablesOf, VariablesOfHost } from "./host-variables.ts";
 import { limitItems } from "./limit-size.ts";
+import { expressionLimits } from "./limits.ts";
 import { ownCopy } from "./locals.ts";
+import { LongRange } from "./long-range.ts";
 import { Cycler, Joiner, Namespace, NativeFunction } from "./loop.ts";
 import { pairsOf } from "./members.ts";
 import { omitPlaceholder } from "./omit-placeholder.ts";
@@ -63,9 +65,11 @@ export function globalValue(name: string, renderer: Runtime): Value | undefined 
   return globals[name]?.(renderer);
 }
 
-function range(start: number, stop: number, step: number): number[] {
+function range(start: number, stop: number, step: number): Value {
   if (step === 0) throw new Fault("the step of range() cannot be 0");
   const count = Math.max(0, Math.ceil((stop - start) / step));
+  const isExact = [start, stop, stop - start].every(Number.isSafeInteger);
+  if (count > expressionLimits.listItems && isExact) return new LongRange(start, step, count);
   limitItems(count);
   return Array.from({ length: count }, (_, index) => start + index * step);
 }

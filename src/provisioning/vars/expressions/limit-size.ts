@@ -7,6 +7,7 @@ export function limitText(chars: number): void {
     throw new Fault(`the text would have ${chars} characters, more than ${expressionLimits.outputChars}`);
 }
 export function limitItems(count: number): void {
-  if (count > expressionLimits.listItems)
-    throw new Fault(`the list would have ${count} items, more than ${expressionLimits.listItems}`);
+  if (count > expressionLimits.listItems) throw tooManyItems(count);
 }
+export const tooManyItems = (count: number): Fault =>
+  new Fault(`the list would have ${count} items, more than ${expressionLimits.listItems}`);

@@ -1,5 +1,6 @@
 /** What a template puts out, kept in pieces: one piece alone keeps its type. */
 import { limitText } from "./limit-size.ts";
+import { expressionLimits } from "./limits.ts";
 import { spend } from "./render-budget.ts";
 import { str } from "./text.ts";
 import { blankText, Dict, isList, isMapping, Undefined, type Value } from "./value.ts";
@@ -13,6 +14,8 @@ export class Output {
   /** The texts of lists and mappings, by their places. */
   readonly #printed = new Map<number, string>();
   #chars = 0;
+  /** Of the one piece that is only handed on, and does not count. */
+  #readChars = 0;
   /** Where a list or mapping stands that may still change. */
   #changeable: number | undefined;
   /** A string of a playbook may come to a list or a mapping; a file and a macro come to text. */
@@ -26,7 +29,8 @@ export class Output {
     }
     if (typeof value === "string") {
       if (value === "") return;
-      this.#chars += value.length;
+      if (this.#readChars === 0 && wasRead(value)) this.#readChars = value.length;
+      else this.#chars += value.length;
       limitText(this.#chars);
     } else if (this.#pieces.length > freePieces) spend(1);
     if (value !== null) this.#print();
@@ -55,7 +59,7 @@ export class Output {
     const text = this.asPrinted()
       .map((piece) => (piece === null ? none : str(piece)))
       .join("");
-    limitText(text.length);
+    limitText(text.length - this.#readChars);
     return text;
   }
   /** A piece that stands alone keeps its type, several become text. Pieces that print as nothing do not count. */
@@ -65,6 +69,10 @@ export class Output {
     return second === undefined && this.#pieces.length > 0 ? wholly(first) : this.text(none);
   }
 }
+
+/** No expression makes so long a text: it is a file's, or what a host said. */
+const wasRead = ({ length }: string): boolean =>
+  length > expressionLimits.outputChars && length <= expressionLimits.lookupBytes;
 
 const isSeen = (piece: Value): boolean => piece !== null;
 

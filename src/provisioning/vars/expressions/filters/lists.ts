@@ -6,6 +6,7 @@ import { compare, equals, truth } from "../compare.ts";
 import { KeptObject } from "../kept-object.ts";
 import { limitItems, limitText } from "../limit-size.ts";
 import { own } from "../locals.ts";
+import { LongRange } from "../long-range.ts";
 import { iterate } from "../members.ts";
 import { spend, spendOn, spendOnLooks } from "../render-budget.ts";
 import { choices, type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
@@ -301,12 +302,12 @@ function random(input: Value, call: Invocation): Value {
     "seed",
   ]);
   const below = randomBelow(call, seed);
-  if (isList(input) || typeof input === "string") {
+  if (isList(input) || typeof input === "string" || input instanceof LongRange) {
     if (flagOf(start, false) || flagOf(step, false))
       throw new Fault("start and step can only be used where random is given a whole number");
-    const items = iterate(input);
+    const items = input instanceof LongRange ? input : iterate(input);
     if (items.length === 0) throw new Fault("random of an empty list");
-    return items[below(items.length)] ?? null;
+    return items.at(below(items.length)) ?? null;
   }
   if (!isInt(input)) throw new Fault("random can only be used on lists, texts and whole numbers");
   const from = wholeOf(start, 0);

@@ -1,0 +1,35 @@
+import { tooManyItems } from "./limit-size.ts";
+import { isInt, isNumeric, PyObject, toNumber, type Value } from "./value.ts";
+
+/** A range that is too long to be a list. Ids are drawn from such ones and checked against them, which needs no items. */
+export class LongRange extends PyObject {
+  readonly typeName = "range";
+  readonly length: number;
+  readonly #start: number;
+  readonly #step: number;
+  constructor(start: number, step: number, length: number) {
+    super();
+    this.#start = start;
+    this.#step = step;
+    this.length = length;
+  }
+  at(index: number): number | undefined {
+    const place = index < 0 ? index + this.length : index;
+    return this.#hasPlace(place) ? this.#start + place * this.#step : undefined;
+  }
+  #hasPlace(place: number): boolean {
+    return Number.isInteger(place) && place >= 0 && place < this.length;
+  }
+  override item(key: Value): Value | undefined {
+    return isInt(key) ? this.at(toNumber(key)) : undefined;
+  }
+  override has(item: Value): boolean {
+    return isNumeric(item) && this.#hasPlace((toNumber(item) - this.#start) / this.#step);
+  }
+  override iterate(): never {
+    throw tooManyItems(this.length);
+  }
+  override text(): never {
+    throw tooManyItems(this.length);
+  }
+}
