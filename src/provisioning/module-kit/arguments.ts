@@ -21,6 +21,7 @@ import {
   wantsOneOf,
   wantsType,
 } from "./argument-problem.ts";
+import { type Doubt, doubtsByKind } from "./doubts-by-kind.ts";
 import { doubtOfMode, type Mode, readMode } from "./file-mode.ts";
 
 // A task's arguments are parsed once or a few times: compiling a parser for each module would take longer (20 ms a run).
@@ -41,8 +42,6 @@ export interface ArgumentInfo {
   readonly doubt?: Doubt | undefined;
 }
 
-/** Of a value that is taken as Ansible takes it: why it is probably not what was meant. */
-type Doubt = (value: JsonValue) => string | undefined;
 type Read<T> = (value: JsonValue) => T;
 interface Common {
   readonly aliases?: readonly string[];
@@ -64,17 +63,6 @@ interface FieldOptions extends Common {
   readonly required?: boolean;
   readonly default?: JsonValue;
 }
-
-const doubtOfText: Doubt = (value) => {
-  if (Array.isArray(value))
-    return `is a list, and is taken as the text that Python shows of it: for a task each, loop with "{{ item }}" here`;
-  return isJsonObject(value) ? "is a mapping, and is taken as the text that Python shows of it" : undefined;
-};
-const doubtsByKind: Readonly<Record<string, Doubt>> = {
-  text: doubtOfText,
-  path: doubtOfText,
-  mode: doubtOfMode,
-};
 
 export function field<T>(kind: string, read: Read<T>, choices?: readonly string[]): MakeField<T> {
   const make = (about: string, options: FieldOptions = {}): z.ZodType<T | undefined> => {
@@ -226,7 +214,8 @@ export const path: MakeField<string> = field("path", readPath);
 export const flag: MakeField<boolean> = field("bool", readFlag);
 export const whole: MakeField<number> = field("int", readWhole);
 export const decimal: MakeField<number> = field("number", readNumber);
-export const readList = (value: JsonValue): readonly string[] => readItems(value).map(readPlainText);
+export const readList = (value: JsonValue): readonly string[] =>
+  readItems(value).map((item) => readPlainText(item ?? "None"));
 export const list: MakeField<readonly string[]> = field("list of text", readList);
 export const wholes: MakeField<readonly number[]> = field("list of int", (value) =>
   readItems(value).map(readWhole),

@@ -68,16 +68,6 @@ const goesUnread = ({ replacesUnread, backup, current }: FileGoal): boolean =>
 
 export function planFile(goal: FileGoal): Plan {
   const stat = statOf(goal.current);
-  if (goal.validate && !goal.validate.includes("%s")) {
-    return refuse(
-      told(
-        `validate must contain %s, which stands for the file: "${goal.validate}"`,
-        `validate must contain %s: ${goal.validate}`,
-      ),
-    );
-  }
-  const validation = splitWords(goal.validate ?? "");
-  if ("refused" in validation) return refuse(`cannot read validate: ${validation.refused}`, validation.fix);
   if (stat?.type === "directory") {
     return refuse(`"${goal.path}" is a directory`);
   }
@@ -90,6 +80,16 @@ export function planFile(goal: FileGoal): Plan {
     const attributes = planAttributes(goal.path, stat, goal.wanted);
     return { steps: attributes.steps, diffs: attributeDiffs(goal.path, attributes) };
   }
+  if (goal.validate && !goal.validate.includes("%s")) {
+    return refuse(
+      told(
+        `validate must contain %s, which stands for the file: "${goal.validate}"`,
+        `validate must contain %s: ${goal.validate}`,
+      ),
+    );
+  }
+  const validation = splitWords(goal.validate ?? "");
+  if ("refused" in validation) return refuse(`cannot read validate: ${validation.refused}`, validation.fix);
   // What was written into keeps its attributes.
   const attributes = goal.unsafeWrites && stat ? planAttributes(goal.path, stat, goal.wanted).steps : [];
   return { steps: [writeWhole(goal, validation.words), ...attributes], diffs: contentDiffs(goal) };

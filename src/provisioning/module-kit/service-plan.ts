@@ -90,7 +90,7 @@ function planUnit(goal: ServiceGoal, unit: UnitAnswer): Plan {
       ),
     );
   }
-  if (unit.enabled === "masked" && goal.masked !== false && startsOrEnables(goal)) {
+  if (unit.enabled === "masked" && goal.masked !== false && startsOrEnables(goal, unit)) {
     return refuse(`unit "${goal.name}" is masked (masked: false would unmask it)`);
   }
   const steps = [...maskSteps(goal, unit), ...enableSteps(goal, unit), ...stateSteps(goal, unit)];
@@ -108,8 +108,8 @@ function planUnit(goal: ServiceGoal, unit: UnitAnswer): Plan {
   };
 }
 
-const startsOrEnables = (goal: ServiceGoal): boolean =>
-  goal.enabled === true || (goal.state !== undefined && goal.state !== "stopped");
+const startsOrEnables = (goal: ServiceGoal, unit: UnitAnswer): boolean =>
+  goal.enabled === true || (goal.state !== "stopped" && stateSteps(goal, unit).length > 0);
 
 const shownState = (unit: UnitAnswer, goal: ServiceGoal) => ({
   state: goal.state && (isRunning(unit) ? "started" : "stopped"),

@@ -27,7 +27,7 @@ const args = defineArgs(
     }),
     data: text("The key itself, in armour."),
     file: path("A file of the host with the key."),
-    url: text("Where the key is fetched from."),
+    url: text("Where the key is fetched from.", { emptyIsNone: true }),
     keyserver: text("Where the key with that id is fetched from. Needs gpg on the host."),
     keyring: path(
       "The file that the key is kept in. Default: /etc/apt/trusted.gpg; on a host without apt-key or gpg, a file in trusted.gpg.d.",

@@ -42,7 +42,7 @@ const plain = defineModule({
   kind: "host",
   name: "service",
   summary: "",
-  args: defineArgs(own, { oneOf: [["state", "enabled"]] }),
+  args: defineArgs(own),
   example: "",
   reads: "host",
   ask: (args, { facts }) => ({
@@ -68,11 +68,6 @@ const plain = defineModule({
 
 const ofSystemd = argumentsBehind([systemd], own);
 
-const hasNoGoal = ({ state, enabled, ...others }: Readonly<Record<string, unknown>>): boolean =>
-  state === undefined &&
-  enabled === undefined &&
-  !Object.keys(ofSystemd).some((name) => others[name] !== undefined);
-
 export default handOn({
   name: "service",
   summary: "Starts, stops, restarts and enables a service, under systemd or init scripts.",
@@ -85,9 +80,9 @@ export default handOn({
     {
       check(args: Readonly<Record<string, unknown>>) {
         const isOfNoUnit = (args["daemon_reload"] ?? args["daemon_reexec"]) !== undefined;
-        if (args["name"] === undefined && !isOfNoUnit)
-          return requires("name", "unless systemd is only to reload");
-        return hasNoGoal(args) ? { message: "one of state, enabled is required" } : undefined;
+        return args["name"] === undefined && !isOfNoUnit
+          ? requires("name", "unless systemd is only to reload")
+          : undefined;
       },
     },
   ),

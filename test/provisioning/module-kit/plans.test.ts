@@ -116,6 +116,12 @@ describe("a service", () => {
       { exists: false, manager: "sysvinit" },
       { runs: [], fail: `there is no init script "${file}" on the host` },
     ],
+    [
+      "that runs is started, though masked",
+      { state: "started" },
+      { enabled: "masked", active: "active" },
+      { runs: [] },
+    ],
     ["that is missing cannot be started", { state: "started" }, { exists: false }, missing],
     [
       "that is missing is not made by unmasking",

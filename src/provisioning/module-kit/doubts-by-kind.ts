@@ -1,0 +1,20 @@
+import { isJsonObject, type JsonValue } from "../../base/json.ts";
+import { doubtOfMode } from "./file-mode.ts";
+
+/** Of a value that is taken as Ansible takes it: why it is probably not what was meant. */
+export type Doubt = (value: JsonValue) => string | undefined;
+
+const doubtOfText: Doubt = (value) => {
+  if (Array.isArray(value))
+    return `is a list, and is taken as the text that Python shows of it: for a task each, loop with "{{ item }}" here`;
+  return isJsonObject(value) ? "is a mapping, and is taken as the text that Python shows of it" : undefined;
+};
+export const doubtsByKind: Readonly<Record<string, Doubt>> = {
+  text: doubtOfText,
+  path: doubtOfText,
+  mode: doubtOfMode,
+  "list of text": (value) =>
+    Array.isArray(value) && value.includes(null)
+      ? 'has an empty item, which is taken as the word "None"'
+      : undefined,
+};
