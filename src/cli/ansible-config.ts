@@ -314,7 +314,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     neededInventory: neededInventoryOf(read),
     exportsInventory: read.flag("inventory.export", false),
     inventoryOptions: inventoryOptionsOf(read),
-    timeoutSeconds: read.number("ssh_connection.timeout") ?? read.number("defaults.timeout"),
+    timeoutSeconds: read.number("ssh_connection.timeout", 0) ?? read.number("defaults.timeout", 0),
     remotePort: read.number("defaults.remote_port"),
     passwordFile: read.path("defaults.connection_password_file"),
     becomePasswordFile: read.path("defaults.become_password_file"),

@@ -495,6 +495,7 @@ test.each<[string, Given["env"], object]>([
   ["#\n;\n [defaults] ;\r\nremote_user = bob  #\r\nforks=12", {}, { remoteUser: "bob", forks: 12 }],
   ["[defaults]\nansible_managed = see [docs]", {}, { ansibleManaged: "see [docs]" }],
   ["[defaults]\nremote_user =\n  bob", { ANSIBLE_REMOTE_USER: "" }, { remoteUser: "bob" }],
+  ["[defaults]\ntimeout = 0", {}, { timeoutSeconds: 0 }],
   ["[defaults]\ntimeout = 5\n[ssh_connection]\ntimeout = 6", {}, { timeoutSeconds: 6 }],
   ["[defaults]\nlibrary = a : :b,", {}, { library: [`${work}/a`, `${work}/b,`] }],
   ["[defaults]\nprivate_key_file = a:b,c", {}, { privateKeyFile: `${work}/a:b,c` }],

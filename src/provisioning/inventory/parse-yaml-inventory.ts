@@ -56,7 +56,7 @@ function readGroup({ key, value }: MapEntry, reading: Reading): void {
     throw inventoryError(file, key.span, `the group ${name} is no text`, { fix: `write "${name}":` });
   }
   builder.addGroup(name, key.span);
-  if (isNull(value)) return;
+  if (isEmpty(value)) return;
   if (value.kind !== "map") {
     throw inventoryError(file, value.span, `group "${name}" is a ${value.kind}`, {
       why: "a group holds hosts:, children: and vars:",
@@ -80,7 +80,7 @@ function readSection(group: string, { key, value }: MapEntry, reading: Reading):
       fix: near === undefined ? `if it is a host: indent it below "hosts:"` : `write "${near}:"`,
     });
   }
-  if (isNull(value)) return;
+  if (isEmpty(value)) return;
   for (const entry of sectionMap(group, section, value, file).entries) {
     errors.attempt(() => readEntry(group, section, entry, reading));
   }

@@ -348,6 +348,8 @@ describe("the way to a host", () => {
   test.each<[string, object]>([
     ["", { isTimeoutGiven: false, hostKeyChecking: "strict", sshOptions: { before: [], behind: [] } }],
     ["ansible_timeout=86400", { connectTimeoutMs: 86_400_000, isTimeoutGiven: true }],
+    ["ansible_timeout=0", { connectTimeoutMs: 86_400_000, isTimeoutGiven: true }],
+    ["ansible_timeout=86401", { connectTimeoutMs: 86_400_000, isTimeoutGiven: true }],
     ["ansible_user=u ansible_ssh_user=''", { user: "u" }],
     ["ansible_host_key_checking=false", { hostKeyChecking: "off" }],
     [
@@ -364,7 +366,7 @@ describe("the way to a host", () => {
     expect(await planOf(variables)).toMatchObject(plan);
   });
 
-  test.each(["ansible_port=22.5", "ansible_timeout=0", "ansible_timeout=86401"])("is not %s", async (bad) => {
+  test.each(["ansible_port=22.5", "ansible_timeout=-1"])("is not %s", async (bad) => {
     expect(await planOf(bad)).toContain(`is "${bad.split("=")[1]}"`);
   });
 
@@ -540,7 +542,7 @@ test.each([
   ["ansible_connection=dokker", "connection is ssh, local or docker", "ansible_connection=docker"],
   ["ansible_connection=winrm", "connection is ssh, local or docker", "ansible_connection=ssh"],
   ["ansible_port=x", "a port is a whole number from 1 to 65535", undefined],
-  ["ansible_timeout=x", "a timeout is a number of seconds, from above 0 to 86400", undefined],
+  ["ansible_timeout=x", "a timeout is a number of seconds", undefined],
 ])("a host with %s is told what is allowed", async (variable, why, fix) => {
   const { events } = await run("- {hosts: all, tasks: []}", { inventory: `a ${variable}\n` });
   expect(events.filter(({ type }) => type === "connect")).toMatchObject([

@@ -147,8 +147,7 @@ describe("the way to a host", () => {
     ["ansible_port=0", "its port is"],
     ["ansible_port=65536", "its port is"],
     ["ansible_port=1.5", "its port is"],
-    ["ansible_timeout=0", "its ansible_timeout is"],
-    ["ansible_timeout=1e12", "its ansible_timeout is"],
+    ["ansible_timeout=-1", "its ansible_timeout is"],
     ["ansible_connection=lokal", "ansible_connection=local"],
   ])("%s is refused", async (variables, words) => {
     expect(

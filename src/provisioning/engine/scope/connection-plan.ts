@@ -140,8 +140,9 @@ function connectionPlan(request: ConnectionRequest): ConnectionPlan {
         : undefined,
     trustedUsers: defaults.trustedUsers,
     retries: Number(ofSsh("retries") ?? defaults.sshRetries) || undefined,
-    connectTimeoutMs:
+    connectTimeoutMs: boundedMs(
       seconds === undefined ? (defaults.timeoutMs ?? limits.connectTimeoutMs) : timeoutMs(name, seconds),
+    ),
     isTimeoutGiven: seconds !== undefined || defaults.timeoutMs !== undefined,
     hostKeyChecking: hostKeyChecking(request, text),
     acceptsNewJumps: defaults.hostKeyChecking === "accept-new" || undefined,
@@ -213,14 +214,17 @@ function portNumber(name: string, text: string): number {
   });
 }
 
+/** To ssh, 0 is no limit. */
+const boundedMs = (ms: number): number => Math.min(ms || Number.POSITIVE_INFINITY, limits.longestTimeoutMs);
+
 function timeoutMs(name: string, seconds: string): number {
   const ms = Number(seconds) * 1000;
-  if (ms > 0 && ms <= limits.longestTimeoutMs) return ms;
+  if (ms >= 0) return ms;
   throw new ProvisionError({
     code: "bad-argument",
     action: `reach "${name}"`,
     state: `its ansible_timeout is "${seconds}"`,
-    why: `a timeout is a number of seconds, from above 0 to ${limits.longestTimeoutMs / 1000}`,
+    why: "a timeout is a number of seconds",
   });
 }
 

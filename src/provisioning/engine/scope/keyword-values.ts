@@ -66,7 +66,8 @@ export function wholeNumberOf(node: SourceNode, point: AroundTask, what: string,
   const value = variablesOf({ task: undefined, ...point }).value(node);
   const number = typeof value === "string" && /^\s*\d+\s*$/.test(value) ? Number(value) : value;
   // Where 0 means no limit, so does less, and a fraction is cut off: both come of reckoning with the number of hosts.
-  if (least === 0 && typeof number === "number") return Math.max(0, Math.trunc(number));
+  if (least === 0 && (typeof number === "number" || typeof number === "boolean"))
+    return Math.max(0, Math.trunc(Number(number)));
   if (typeof number === "number" && Number.isInteger(number) && number >= least) return number;
   throw new ProvisionError({
     code: "bad-argument",
