@@ -87,17 +87,17 @@ def connection(context, told, variables, templar):
             except Exception: raise KeyError(name)
             return templar.template(value)
         def exec_command(self, cmd, in_data=None, sudoable=True):
-            cmd = cmd.decode() if isinstance(cmd, bytes) else cmd
-            stdin = in_data.encode() if isinstance(in_data, str) else in_data or b''
+            cmd = cmd.decode(errors='surrogateescape') if isinstance(cmd, bytes) else cmd
+            stdin = in_data.encode(errors='surrogateescape') if isinstance(in_data, str) else in_data or b''
             ran = ask_host(runs=cmd, stdin=base64.b64encode(stdin).decode(), isJob=JOB in cmd)
             if 'lost' in ran: raise AnsibleConnectionFailure(ran['lost'])
             self.job = as_data({k: ran[k] for k in ('ansible_job_id', 'started', 'finished', 'results_file') if k in ran})
             # A job that nobody waits for.
             if 'rc' not in ran: return 0, b'{"changed": true}', b''
-            return ran['rc'], ran['stdout'].encode(), ran['stderr'].encode()
+            return ran['rc'], ran['stdout'].encode(errors='surrogateescape'), ran['stderr'].encode(errors='surrogateescape')
         def must(self, cmd, stdin=None):
             code, out, err = self.exec_command(cmd, stdin)
-            if code != 0: raise OSError(err.decode().strip())
+            if code != 0: raise OSError(err.decode(errors='replace').strip())
             return out
         @functools.cache
         def steady(self, folder):

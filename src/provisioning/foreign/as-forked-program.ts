@@ -3,10 +3,10 @@ export const asForkedProgram = `
 import copy as copying, importlib.machinery
 
 # A plugin that has missed a library when it was loaded never tries again, though a task may install it.
-# This finder stands last, so it is asked only for what is not there.
+# This finder stands behind Python's own, so it is asked only for what is in none of the folders.
 class MissedLibraries:
     def __init__(self): self.names, self.stamps = set(), None
-    def find_spec(self, name, path=None, target=None): self.names.add((name, path and tuple(path)))
+    def find_spec(self, name, path=None, target=None): self.names.add((name, tuple(sys.path if path is None else path)))
     def have_come(self):
         before, self.stamps = self.stamps, []
         for folder in sys.path:
@@ -19,7 +19,7 @@ sys.meta_path.append(missed_libraries)
 
 def data_in(holder):
     kinds = dict, list, set, str, int, float, bool, type(None), collections.defaultdict, collections.OrderedDict
-    return {k: v for k, v in vars(holder).items() if type(v) in kinds and not k.startswith('__')}
+    return {k: v for k, v in vars(holder).items() if type(v) in kinds and not str(k).startswith('__')}
 
 def copied(value, memo):
     # Objects in it stay themselves: a marker is known by its identity, and a lock cannot be copied.
@@ -30,15 +30,22 @@ def copied(value, memo):
             for key in range(len(value)) if isinstance(value, list) else value: made[key] = copied(value[key], memo)
     return memo[id(value)]
 
+# What a plugin has imported stays itself too: the file that it comes from would not see the copy.
+@functools.cache
+def data_beside(holders):
+    others = [file for file in list(sys.modules.values()) if type(file) is type(sys) and file not in holders]
+    return {id(value): value for file in others for value in data_in(file).values()}
+
 # Actions are threads, of which one runs at a time. Each has its own environment, and its own copy of the data in its
 # plugin's file and class: else a host would get what was noted there for another one.
 class OwnState(threading.local):
     aside = None
     @contextlib.contextmanager
     def of(self, plugin):
-        ansibles, memo = os.path.dirname(ansible.__file__) + os.sep, {}
+        ansibles = os.path.dirname(ansible.__file__) + os.sep
         kinds = [(kind, sys.modules.get(kind.__module__)) for kind in plugin.__mro__ if hasattr(kind, '_execute_module')]
         holders = {each for kind, file in kinds if not getattr(file, '__file__', ansibles).startswith(ansibles) for each in (kind, file)}
+        memo = dict(data_beside(frozenset(holders)))
         self.aside = dict(os.environ), {(each, k): copied(v, memo) for each in holders for k, v in data_in(each).items()}
         self.swap()
         try: yield
