@@ -248,10 +248,10 @@ function containsPatterns({
   if (contains === undefined) return ["", "", ""];
   return isWhole
     ? [`(*UCP)(*ANYCRLF)${withReturns(overLines(contains))}`, contains, "-z"]
-    : [`(*UCP)(*ANYCRLF)^(?:${withReturns(contains)})`, `^(${contains})`, ""];
+    : [`(*UCP)(*ANYCRLF)(?:^|\\r(?=.))(?:${withReturns(contains)})`, `^(${contains})`, ""];
 }
 
-/** Python reads CR LF as LF, and grep does not. What looks behind must keep its one length. */
+/** Python reads CR LF and CR as LF, and grep does not. What looks behind must keep its one length. */
 const withReturns = (pattern: string): string =>
   pattern.replace(/\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|\$/gs, (part) => {
     if (part === "$") return "(?=\\r?$)";

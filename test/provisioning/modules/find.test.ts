@@ -65,7 +65,7 @@ test.each<[JsonObject, string[], boolean]>([
   [{ recurse: true, follow: true }, ["", "", "-L", ""], false],
   [{ recurse: true, depth: 3 }, ["3", "4", "-H", ""], false],
   [{ recurse: true, depth: 0 }, ["", "", "-H", ""], false],
-  [{ contains: "a|b" }, ["1", "", "-H", "(*UCP)(*ANYCRLF)^(?:a|b)"], true],
+  [{ contains: "a|b" }, ["1", "", "-H", "(*UCP)(*ANYCRLF)(?:^|\\r(?=.))(?:a|b)"], true],
   [{ contains: "a\nb$", read_whole_file: true }, ["1", "", "-H", "(*UCP)(*ANYCRLF)a(?:\\r?\\n)b\\Z"], true],
   [{ get_checksum: true }, ["1", "", "-H", ""], true],
 ])("%j asks with %j, and opens files: %s", async (args, words, opens) => {

@@ -22,13 +22,14 @@ const playbook = String.raw`
         headers: '{"id": 12345678901234567891}'
         body_format: form-multipart
         body: {a: "{{ latin.json.name | urlencode }}", b: "-{{ plain.content }}"}
+    - uri: {url: "{{ at }}/", method: POST, body_format: form-urlencoded, body: {z: a, "20": b, "10": c}}
 `;
 
 test("uri alters neither the address, nor what is sent, nor what comes back", async () => {
   const body = '{"name": "Müller"}';
   let heard = "";
   await using server = createServer(async (request, answer) => {
-    heard = `${request.url} ${request.headers["id"]} ${(await buffer(request)).toString("latin1")}`;
+    heard += `${request.url} ${request.headers["id"]} ${(await buffer(request)).toString("latin1")}`;
     answer
       .setHeader("content-type", `application/json; charset=${request.url?.slice(1)}`)
       .end(body, "latin1");
@@ -38,6 +39,6 @@ test("uri alters neither the address, nor what is sent, nor what comes back", as
   writeFileSync(join(folder.path, "site.yml"), playbook);
   const at = `at=http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   await runHere(folder.path, ["site.yml", "-e", at], { ...process.env, XDG_STATE_HOME: folder.path });
-  for (const part of ["/CORP\\joe?q='a'", "12345678901234567891", "M%C3%BCller", body])
+  for (const part of ["/CORP\\joe?q='a'", "12345678901234567891", "M%C3%BCller", body, "z=a&20=b&10=c"])
     expect.soft(heard).toContain(part);
 });
