@@ -170,3 +170,19 @@ test.each([
   await requests.send({ http } as unknown as Session, request, actingUserOf(null, own));
   expect(asked.at(-1)).toEqual([bundles[0], { ...proxies, ...own }]);
 });
+
+test.each<[Record<string, string>, Record<string, string>]>([
+  [{ SSL_CERT_FILE: "my cas/0123abcd.0" }, {}],
+  [{ SSL_CERT_DIR: "my cas" }, {}],
+  [{ SSL_CERT_DIR: "none" }, { SSL_CERT_DIR: "none:my cas" }],
+])(
+  "a request believes the authorities that the login names by %j, and the task by %j",
+  async (login, own) => {
+    put({ "my cas/0123abcd.0": "hashed", "my cas/other.pem": "loose" });
+    const requests = new HostRequests(async (script) => Buffer.from(sh(script, login).stdout));
+    const http = async ({ tls }: HttpRequest) => ({ failedBy: "trust", reason: tls?.ca?.toString().trim() });
+    const request = { url: "https://inside/" } as HttpRequest;
+    const answer = await requests.send({ http } as unknown as Session, request, actingUserOf(null, own));
+    expect(answer.reason).toBe("hashed");
+  },
+);

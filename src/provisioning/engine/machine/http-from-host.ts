@@ -11,9 +11,18 @@ import { netrcScript } from "./netrc.ts";
 /** Runs a script that changes nothing. Gives what it prints. */
 type AskHost = (script: string, actingUser: ActingUser) => Promise<Uint8Array>;
 
-/** Prints the host's bundle of certificate authorities: the one that the task names, else Debian's, else Red Hat's. */
-const authoritiesScript = ({ SSL_CERT_FILE = "" }: Env): string =>
-  `for f in ${shellQuote(SSL_CERT_FILE)} /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt
+/** A word of sh: the task's value of a variable, else the login's. */
+const valueSh = (name: string, env: Env): string =>
+  env[name] === undefined ? `"$${name}"` : shellQuote(env[name]);
+
+/**
+ * Prints the host's certificate authorities. Of named folders OpenSSL reads only the files that are called by a hash. Then
+ * one bundle: the one that is named, else Debian's, else Red Hat's.
+ */
+const authoritiesScript = (env: Env): string =>
+  `rest=${valueSh("SSL_CERT_DIR", env)}:; while [ -n "$rest" ]; do d=\${rest%%:*}; rest=\${rest#*:}
+[ -z "$d" ] || for f in "$d"/${"[0-9a-f]".repeat(8)}.[0-9]; do [ ! -f "$f" ] || { cat -- "$f"; echo; }; done; done
+for f in ${valueSh("SSL_CERT_FILE", env)} /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt
 do [ ! -f "$f" ] || exec cat -- "$f"; done`;
 
 const proxiesScript = "env | grep -i '^[a-z]*_proxy='";
