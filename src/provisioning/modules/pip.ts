@@ -132,7 +132,8 @@ function ask(given: PipArgs, context: ModuleContext, known: PipState | undefined
 
 function rehearsalOf(given: PipArgs, pip: readonly string[], context: ModuleContext): ScriptQuestion {
   const words = commandOf(given, pip, context);
-  return { of: "script", sh: rehearsalSh, args: [folderOf(given, context), ...words, "--dry-run"] };
+  const leave = given.break_system_packages ? "export PIP_BREAK_SYSTEM_PACKAGES=1; " : "";
+  return { of: "script", sh: leave + rehearsalSh, args: [folderOf(given, context), ...words, "--dry-run"] };
 }
 
 function read(

@@ -51,7 +51,14 @@ systemctl "--$1" is-enabled -l -- "$2" 2>/dev/null | sed 's/^/is-enabled /'
 
 const scopeFlags = ({ scope }: SystemdArgs) => (scope === "system" ? [] : [`--${scope}`]);
 const runtimeEnv = (args: SystemdArgs, context: ModuleContext) =>
-  args.scope === "user" ? { env: { XDG_RUNTIME_DIR: `/run/user/${context.facts.base.uid}` } } : {};
+  args.scope === "user"
+    ? {
+        env: {
+          XDG_RUNTIME_DIR:
+            context.call?.environment["XDG_RUNTIME_DIR"] || `/run/user/${context.facts.base.uid}`,
+        },
+      }
+    : {};
 
 const isBooted = ({ facts }: ModuleContext): boolean => facts.base.serviceManager === "systemd";
 
