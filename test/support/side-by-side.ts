@@ -34,7 +34,7 @@ import { runHere } from "./run-here.ts";
 export const quickCases: ReadonlySet<string> = new Set(
   `anew as-it-does audited audited-files conditions conformed corners data delegates doors drawn empty-src
   engine-read errors expressions facts failures-on-purpose fatal filters first-sight folders fresh generic
-  habits included-roles jinja-read keys late leniencies lenient links lookups magic misc module-habits
+  habits heeded included-roles jinja-read keys late leniencies lenient links lookups magic misc module-habits
   more-suites names no-hosts none not-reached notify odd-but-fine only-looking pardons public-roles
   published rare-arguments read-closely refusals registered rendered-again rescues result-keys results
   role-suites sealed search shared slips spellings strangers suite-findings suites suites-behind tags

@@ -1,3 +1,4 @@
+import { shellQuote } from "../../base/shell-quote.ts";
 import { programKeys, textOf } from "../module-kit/answers.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
@@ -18,6 +19,9 @@ function vettingSh({ dest, repo, reference, key_file }: GitArgs, context: Module
     used: [dest && `${whole(dest)}/.git`],
   });
 }
+
+/** `git status` writes the index anew. */
+const umaskSh = ({ umask }: GitArgs): string => (umask ? `umask ${shellQuote(umask)}\n` : "");
 
 function isRight(given: GitArgs, state: GitState, target: Target): boolean {
   // A bare repository stays on its branch, whatever the version is.
@@ -130,7 +134,7 @@ export default defineModule({
     const given = withHome(written, context);
     return {
       of: "script",
-      sh: vettingSh(given, context) + lookSh,
+      sh: vettingSh(given, context) + umaskSh(given) + lookSh,
       args: [
         given.executable,
         destOf(given, context),

@@ -11,6 +11,7 @@ import {
   runResult,
   stdinOf,
 } from "../module-kit/run-guards.ts";
+import { usualShell } from "./parts/usual-shell.ts";
 
 export default defineModule({
   kind: "host",
@@ -32,7 +33,7 @@ export default defineModule({
   plan(args, state, context) {
     if (state.needless !== undefined) return nothing;
     if (args.cmd.trim() === "") return refuse("there is no command to run");
-    const shell = args.executable ?? String(context.call?.variable("ansible_shell_executable") ?? "/bin/sh");
+    const shell = args.executable ?? usualShell(context);
     return {
       steps: [
         {

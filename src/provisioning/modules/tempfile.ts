@@ -9,7 +9,8 @@ import { notSupported } from "../module-kit/run-guards.ts";
 
 /** mktemp's suffixes are not POSIX: the name is made first, where nobody can put another thing in its place. */
 const makeSh = `${safePathsSh}
-cd -- "\${1:-\${TMPDIR:-/tmp}}" || exit 1; folder=$PWD; reach "$folder/."
+for usual in "$TMPDIR" "$TEMP" "$TMP" /tmp; do [ -d "$usual" ] && [ -w "$usual" ] && break; done
+cd -- "\${1:-$usual}" || exit 1; folder=$PWD; reach "$folder/."
 if [ -z "$3" ]; then name=$(mktemp $4 "$2XXXXXXXX") || exit 1
 else private; name=$(mktemp $4 "$2XXXXXXXX") && mv -- "./$name" "./$name$3" && publish "./$name$3" || exit 1; fi
 printf '%s/%s\\n' "$folder" "$name$3" | LC_ALL=C sed 's/^/path /'

@@ -5,7 +5,7 @@ import { terminalResult } from "../../../src/provisioning/modules/parts/terminal
 import { planned } from "./tried.ts";
 
 test.each([true, false])("as on a terminal (%s), raw has one output, with CR LF", async (is) => {
-  const context = { call: { isAsOnTerminal: () => is } as TaskCall };
+  const context = { call: { variable: () => undefined, isAsOnTerminal: () => is } as unknown as TaskCall };
   const { commands } = await planned("raw", { cmd: "x" }, {}, { context });
   expect(commands.join().includes("2>&1")).toBe(is);
   const result = { code: 0, stdout: Buffer.from("a\nb\n"), stderr: Buffer.alloc(0) };
@@ -18,7 +18,12 @@ test.each([
   [true, { TERM: "own" }, undefined],
   [false, {}, undefined],
 ])("as on a terminal (%s), and with the environment %j, TERM is set to %s", async (is, environment, TERM) => {
-  const call = { isAsOnTerminal: () => is, terminalType: "vt100", environment } as TaskCall;
+  const call = {
+    variable: () => undefined,
+    isAsOnTerminal: () => is,
+    terminalType: "vt100",
+    environment,
+  } as unknown as TaskCall;
   const { runs } = await planned("raw", { cmd: "x" }, {}, { context: { call } });
   expect(runs.map((step) => step.env?.["TERM"])).toEqual([TERM]);
 });

@@ -18,7 +18,7 @@ test.each([
   [false, {}, "/bin/sh -c x"],
   [true, { executable: "zsh" }, "zsh -c x"],
 ])("raw, where a login shell is at hand (%s), with %j runs %s", async (has, more, command) => {
-  const context = { call: { hasLoginShell: () => has } as TaskCall };
+  const context = { call: { variable: () => undefined, hasLoginShell: () => has } as unknown as TaskCall };
   expect((await planned("raw", { cmd: "x", ...more }, {}, { context })).commands).toEqual([command]);
 });
 
@@ -121,7 +121,7 @@ test("a file that is touched for its owner alone is never there with another mod
 const synchronized = async (args: object, src = "/a") => {
   const onController = (word: string) => word.replace("$USER", "me");
   const context = {
-    call: { ...plain.call, sudoUser: "www", onController } as TaskCall,
+    call: { ...plain.call, sudoUser: "www", onController } as unknown as TaskCall,
     beside: () => "/play",
   };
   return (await planned("synchronize", { src, dest: "/b", ...args }, {}, { context, places: { src } })).plan;

@@ -72,7 +72,9 @@ export const isRepo = (url: string, given: GitArgs): boolean =>
   [url, `file://${url}`].includes(repoOf(given).address);
 
 export function sshCommand(given: GitArgs, context: ModuleContext): string {
+  const { GIT_SSH_COMMAND: command, GIT_SSH: program, GIT_SSH_OPTS: more } = context.call?.environment ?? {};
   const options = [
+    ...(more ? [more] : []),
     ...(given.key_file === undefined
       ? []
       : ["-i", shellQuote(hostPath(given.key_file, context)), "-o", "IdentitiesOnly=yes"]),
@@ -81,7 +83,6 @@ export function sshCommand(given: GitArgs, context: ModuleContext): string {
     ...(given.ssh_opts === undefined ? [] : [given.ssh_opts]),
   ];
   // The task's own way to ssh stays, and gets the options.
-  const { GIT_SSH_COMMAND: command, GIT_SSH: program } = context.call?.environment ?? {};
   const ssh = command ?? (program === undefined ? "ssh" : shellQuote(program));
   return options.length === 0 ? "" : `${ssh} -o BatchMode=yes ${options.join(" ")}`;
 }

@@ -81,7 +81,7 @@ export function cloneSteps(given: GitArgs, target: Target, context: ModuleContex
   const { address } = repoOf(given);
   const clone = run(`clone ${address}`, "clone", ...flags, "--", address, dest);
   return [
-    makeFolder(folderOf(dest)),
+    { ...makeFolder(folderOf(dest)), umask: given.umask },
     {
       ...clone,
       taskPath: undefined,
