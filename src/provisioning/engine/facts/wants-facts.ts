@@ -6,7 +6,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { filesBelow } from "../../../base/files-below.ts";
-import type { Play } from "../../playbook/model.ts";
+import type { Play, Role, Statement } from "../../playbook/model.ts";
 import { isNoFact } from "../../python/no-facts.ts";
 import { inventoryVariables } from "../scope/inventory-variables.ts";
 import { flagOf } from "../scope/keyword-values.ts";
@@ -55,42 +55,61 @@ export function wantsFacts(state: PlayState, batch: readonly HostState[]): boole
   );
 }
 
-interface RoleLike {
-  readonly dir: string;
-  readonly tasks: unknown;
-  readonly handlers: unknown;
-  readonly defaults: unknown;
-  readonly vars: unknown;
-}
-
 const kept = new WeakMap<object, boolean>();
 
 function playWants(play: Play): boolean {
   const known = kept.get(play);
   if (known !== undefined) return known;
-  const { roles, ...own } = play;
-  const text = textOf(own);
+  const text = textOf(play);
   const wants =
     mentions(text) ||
     includesRole.test(text) ||
     includesFile.test(text) ||
     play.varsFiles.length > 0 ||
-    (usesTemplate.test(text) &&
-      [...textsIn(play.baseDir, "templates"), ...textsNamed(play.baseDir, text)].some(mentions)) ||
-    roles.some(({ role, ...invocation }) => mentions(textOf(invocation)) || roleWants(role));
+    rolesOrTemplatesWant(play, text);
   kept.set(play, wants);
   return wants;
 }
 
-function roleWants(role: RoleLike): boolean {
+function rolesOrTemplatesWant(play: Play, playText: string): boolean {
+  const used = play.roles.map(({ role }) => role);
+  const statements = [play.preTasks, play.tasks, play.postTasks, ...used.map(({ tasks }) => tasks)];
+  const imported = statementsIn(statements.flat()).flatMap(
+    (each) => (each.kind === "block" && each.role) || [],
+  );
+  const roles = [...new Set([...used, ...imported])];
+  if (roles.some(roleWants)) return true;
+  // A role finds the playbook's templates too.
+  const text = playText + roles.map(textOfRole).join("");
+  return (
+    usesTemplate.test(text) &&
+    [...textsIn(play.baseDir, "templates"), ...textsNamed(play.baseDir, text)].some(mentions)
+  );
+}
+
+const statementsIn = (statements: readonly Statement[]): readonly Statement[] =>
+  statements.flatMap((each) =>
+    each.kind === "block" ? [each, ...statementsIn([...each.block, ...each.rescue, ...each.always])] : each,
+  );
+
+/** Tasks that the user of a role names may lie anywhere. */
+const isHook = (each: Statement): boolean =>
+  each.kind === "include-tasks" &&
+  each.file.kind === "scalar" &&
+  /^\{\{.*\}\}(?:$|\/)/.test(String(each.file.value));
+
+const textOfRole = ({ tasks, handlers, defaults, vars }: Role): string =>
+  textOf({ tasks, handlers, defaults, vars });
+
+function roleWants(role: Role): boolean {
   const known = kept.get(role);
   if (known !== undefined) return known;
-  const { tasks, handlers, defaults, vars } = role;
-  const text = textOf({ tasks, handlers, defaults, vars });
+  const text = textOfRole(role);
   const folders = ["templates", ...(includesFile.test(text) ? ["tasks", "vars"] : [])];
   const wants =
     mentions(text) ||
     includesRole.test(text) ||
+    statementsIn(role.tasks).some(isHook) ||
     (usesTemplate.test(text) && textsNamed(role.dir, text).some(mentions)) ||
     folders.some((name) => textsIn(role.dir, name).some(mentions));
   kept.set(role, wants);
@@ -117,13 +136,22 @@ function textsIn(dir: string, name: string): string[] {
   }
 }
 
-/** Templates need not lie in templates/. */
+/** Templates need not lie in templates/. Of `files/{{ item }}.j2` and `files/*.j2` the folder is known. */
 function textsNamed(dir: string, text: string): string[] {
-  const names = new Set(text.match(/[\w./-]+/g)?.filter((word) => word.includes(".")));
-  return [...names].flatMap((name) => {
+  const names = new Set(text.match(/[\w./-]+/g)?.filter((word) => /[./]/.test(word)));
+  const places = (name: string) => [
+    join(dir, name),
+    ...(name.startsWith("../") ? [join(dir, "tasks", name)] : []),
+  ];
+  return [...names].flatMap(places).flatMap((path) => {
     try {
-      const stats = statSync(join(dir, name));
-      return stats.isFile() && stats.size <= templateLimitBytes ? readFileSync(join(dir, name), "utf8") : [];
+      const files = path.endsWith("/")
+        ? filesBelow(path, { depth: 1 }).filter((file) => file.endsWith(".j2"))
+        : [path];
+      return files.flatMap((file) => {
+        const stats = statSync(file, { throwIfNoEntry: false });
+        return stats?.isFile() && stats.size <= templateLimitBytes ? readFileSync(file, "utf8") : [];
+      });
     } catch {
       // The word names no file that we may read.
       return [];
