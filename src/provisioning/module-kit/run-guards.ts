@@ -43,9 +43,10 @@ function existsQuestion(
 ): PathQuestion | ScriptQuestion {
   const folder = args.chdir === undefined ? "" : hostPath(args.chdir, context);
   const own = hostPath(pattern, context);
-  const path = own.startsWith("/") || folder === "" ? own : joinPath(folder, own);
-  if (/[*?[]/.test(path)) return { of: "script", sh: anyMatch, args: [path] };
-  return { of: "path", path, want: ["stat"] };
+  const below = (start: string) => (own.startsWith("/") || start === "" ? own : joinPath(start, own));
+  if (!/[*?[]/.test(own)) return { of: "path", path: below(folder), want: ["stat"] };
+  // The folder is no pattern.
+  return { of: "script", sh: anyMatch, args: [below(folder.replace(/[*?[]/g, "[$&]"))] };
 }
 
 export const askGuards = (args: Guarded, context: ModuleContext) => ({

@@ -670,7 +670,7 @@ describe("a program that is run", () => {
     ["out/a", "~/src", { of: "path", path: "/root/src/out/a", want: ["stat"] }],
     ["~/a", "/src", { of: "path", path: "/root/a", want: ["stat"] }],
     ["a?", "/src", { of: "script", args: ["/src/a?"] }],
-    ["a", "/src[12]", { of: "script", args: ["/src[12]/a"] }],
+    ["a", "/src[12]", { of: "path", path: "/src[12]/a" }],
   ])("looks for %s from %s", (removes, chdir, question) => {
     expect(askGuards({ removes, chdir }, contextOf({ claim: "", args: {} }))).toMatchObject({
       creates: undefined,
