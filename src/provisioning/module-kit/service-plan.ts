@@ -48,6 +48,10 @@ const isRunning = ({ active }: UnitAnswer): boolean => running.has(active);
 const isEnabled = ({ enabled, properties }: UnitAnswer): boolean =>
   ["enabled", "static", "alias"].includes(enabled) && properties.UnitFileState !== "enabled-runtime";
 
+/** Whether a reload may show another unit: one that is new, or one that has an [Install] now, as an own rc-local.service has. */
+export const isUnsettled = (goal: ServiceGoal, { exists, enabled, properties }: UnitAnswer): boolean =>
+  !exists || (goal.enabled === true && (enabled === "static" || properties.UnitFileState === "generated"));
+
 /** Of the module's context. */
 interface PlanMoment {
   readonly check: boolean;
@@ -66,7 +70,7 @@ export function planService(goal: ServiceGoal, unit: UnitAnswer, { check, round 
     why: "let systemd read its files",
     argv: ["systemctl", ...(goal.flags ?? []).filter((flag) => flag === "--user"), "daemon-reload"],
   };
-  if (!unit.exists || unit.enabled === "masked")
+  if (isUnsettled(goal, unit) || unit.enabled === "masked")
     return { steps: [reload], diffs: [], unchanged: true, again: true };
   const plan = planUnit(goal, unit);
   if (plan.fail !== undefined) return plan;

@@ -10,6 +10,7 @@ import type { Answered, Asking, ModuleContext, Outcome, Plan } from "../module-k
 import { refuse, told } from "../module-kit/plan.ts";
 import {
   doubtfulMask,
+  isUnsettled,
   planService,
   type ServiceGoal,
   serviceResult,
@@ -152,8 +153,8 @@ function plan(args: SystemdArgs, { unit, isOffline, noBus }: SystemdState, conte
 function planUnit(args: SystemdArgs, state: UnitAnswer | undefined, context: ModuleContext): Plan {
   const before = daemonSteps(args, context);
   if (state === undefined) return { steps: before, diffs: [], unchanged: true };
-  // Only after a reload is it known whether a unit that is missing now is really not there.
-  if (!state.exists && before.length > 0) return { steps: before, diffs: [], unchanged: true, again: true };
+  if (isUnsettled(goalOf(args), state) && before.length > 0)
+    return { steps: before, diffs: [], unchanged: true, again: true };
   const isRead = before.length > 0;
   const known = isRead ? { ...state, isUnread: false } : state;
   const { steps, ...rest } = planService(goalOf(args), known, context);
