@@ -69,7 +69,12 @@ export const repoOf = ({ repo }: GitArgs): GitLogin =>
 
 /** A clone by hand, or by Ansible from `$HOME/x`, names a repository of the host by its bare path. */
 export const isRepo = (url: string, given: GitArgs): boolean =>
-  [url, `file://${url}`].map(withoutLastSlash).includes(withoutLastSlash(repoOf(given).address));
+  [url, `file://${url}`].map(withoutLastSlash).includes(withoutLastSlash(repoOf(given).address)) ||
+  isMadeWhole(url, given);
+
+/** git notes a relative path behind the folder in which it cloned. From within the checkout it would lead elsewhere. */
+const isMadeWhole = (url: string, { repo }: GitArgs): boolean =>
+  url.startsWith("/") && withoutLastSlash(url).endsWith(`/${withoutLastSlash(repo)}`);
 
 const withoutLastSlash = (address: string): string => address.replace(/\/$/, "");
 

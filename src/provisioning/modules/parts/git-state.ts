@@ -87,7 +87,7 @@ export function readGit(answer: ScriptAnswer): GitState {
     defaultBranch: refs.find((ref) => ref[0] === "HEAD" && isLink(ref))?.[1].replace("ref: refs/heads/", ""),
     lacksSubmodule: own.includes("lacks-submodule"),
     isDirty: own.includes("dirty"),
-    refs: answer.code === 0 ? new Map(refs.filter((ref) => !isLink(ref))) : undefined,
+    refs: answer.code === 0 ? new Map(refs.filter((ref) => ref.length > 1 && !isLink(ref))) : undefined,
     problem: textOf(answer.stderr).trim(),
     code: answer.code,
   };
