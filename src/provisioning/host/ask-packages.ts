@@ -33,6 +33,7 @@ interface Installed {
   readonly arch: string;
   readonly version: string;
   readonly installed: boolean;
+  readonly isHeld: boolean;
   /** A library of another architecture, which lies beside the host's own: a bare name means that one. */
   readonly isBeside: boolean;
   /** The architecture of the host, where dpkg tells it. */
@@ -53,6 +54,7 @@ export function readPackages(sections: Sections): (question: PackageQuestion) =>
       installed: row?.installed ?? false,
       version: row?.installed ? row.version : undefined,
       candidate,
+      ...(row?.installed && row.isHeld && { isHeld: true }),
       ...(arch === undefined && row?.installed && !fits(row, "native") && { isForeign: true }),
     };
   };
@@ -74,9 +76,16 @@ function readInstalled(sections: Sections): Map<string, Installed[]> {
     const { name, arch = "", multi, version, status } = namedFields(line);
     if (!name || version === undefined || status === undefined) continue;
     // dpkg's three words: what is wanted, whether it is broken, how far it is.
-    const [, , state = ""] = status.split(" ");
+    const [wanted, , state = ""] = status.split(" ");
     const isBeside = multi === "same" && Boolean(native) && arch !== native;
-    const row = { arch, version, installed: workingStates.has(state), isBeside, native };
+    const row = {
+      arch,
+      version,
+      installed: workingStates.has(state),
+      isHeld: wanted === "hold",
+      isBeside,
+      native,
+    };
     found.set(name, [...(found.get(name) ?? []), row]);
   }
   return found;

@@ -128,6 +128,7 @@ export interface PackageAnswer {
   readonly candidate?: string;
   /** What is installed under a name without an architecture is of another than the host's own. */
   readonly isForeign?: boolean;
+  readonly isHeld?: boolean;
 }
 export interface UnitAnswer {
   readonly manager: "systemd" | "sysvinit";

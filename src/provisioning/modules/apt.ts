@@ -11,6 +11,7 @@ import { type Change, changesOf, diffOf, isProvided, needed } from "./parts/apt-
 import {
   aptStep,
   finishStep,
+  holdRefusal,
   isUpdate,
   lockRefusal,
   noPackage,
@@ -28,6 +29,7 @@ import {
   keepsNames,
   mainCommand,
   namesOf,
+  plainName,
   removesPatterns,
   simulates,
   upgradeOf,
@@ -125,22 +127,40 @@ const namesWork = (args: AptArgs): boolean =>
 /** Ansible's module ends with the first thing that it has done: packages or an upgrade, else the lists, else autoclean. */
 function heeded(args: AptArgs): AptArgs {
   if (namesWork(args)) return { ...args, autoclean: false };
-  if (args.update_cache === true || args.cache_valid_time > 0)
-    return { ...args, autoclean: false, autoremove: false };
+  if (asksForLists(args)) return { ...args, autoclean: false, autoremove: false };
   return args.autoclean ? { ...args, autoremove: false } : args;
 }
 
 /** Between two looks at who holds the lock. */
 const lockWaitMs = 1000;
 
+/** Mirrors drop the files that older lists name. */
+const imageListsAgeSeconds = 86_400;
+
+const asksForLists = (args: AptArgs): boolean => args.update_cache === true || args.cache_valid_time > 0;
+
+/** On a fresh image Ansible fetches the lists to install its own python3-apt, and playbooks count on them. */
+function countsOnLists(args: AptArgs, state: AptState): boolean {
+  const { lists, packages, deb, now = 0 } = state;
+  if (args.update_cache !== undefined || goalOf(args) === "absent") return false;
+  if (lists === 0 && packages.some(({ installed }) => !installed)) return true;
+  if (!state.lacksPythonApt) return false;
+  const installs =
+    state.refusals.length > 0 ||
+    changesOf(args, state).some(({ after }) => after !== "") ||
+    (deb?.known === "package" && deb.state.installed !== deb.state.version);
+  if (lists > 0) return installs && now - state.fetchedAt > imageListsAgeSeconds;
+  return installs || deb?.known === "nothing" || goalOf(args) === "latest" || upgradeOf(args) !== "no";
+}
+
+/** Where the task has not asked for it, the lists that are there may still do. */
+const refreshStep = (args: AptArgs, { lists }: AptState): Step =>
+  asksForLists(args) || lists === 0
+    ? updateStep(args, lists > 0)
+    : { ...updateStep({ ...args, update_cache_retries: 1 }, true), okCodes: [0, 100] };
+
 function isStale(args: AptArgs, state: AptState, context: ModuleContext): boolean {
-  // On a fresh image Ansible fetches the lists to install its own python3-apt, and playbooks count on them.
-  const isBare =
-    args.update_cache === undefined &&
-    state.lists === 0 &&
-    goalOf(args) !== "absent" &&
-    state.packages.some(({ installed }) => !installed);
-  const wants = args.update_cache === true || args.cache_valid_time > 0 || isBare;
+  const wants = asksForLists(args) || countsOnLists(args, state);
   if (!wants || (context.round > 0 && !context.check)) return false;
   // Lists of a moment ago know nothing of a source that was added since.
   if (state.lists === 0 || args.cache_valid_time <= 0) return true;
@@ -165,7 +185,7 @@ function plan(args: AptArgs, state: AptState, context: ModuleContext): Plan {
 }
 
 function planFree(args: AptArgs, state: AptState, context: ModuleContext): Plan {
-  const refresh = isStale(args, state, context) && !context.check ? [updateStep(args, state.lists > 0)] : [];
+  const refresh = isStale(args, state, context) && !context.check ? [refreshStep(args, state)] : [];
   const hasMore = mainCommand(args) !== undefined || args.deb !== undefined;
   // As with Ansible, fetching lists that bring nothing new changes nothing. That shows when they have been fetched.
   if (!hasMore && refresh.length > 0) return { steps: refresh, diffs: [], unchanged: true, again: true };
@@ -205,6 +225,9 @@ function planNames(args: AptArgs, state: AptState, context: ModuleContext): Plan
     const fail = `package "${unknown.name}" is unknown, and this host has no package lists: add update_cache: true to the task`;
     return refuse(told(fail, noPackage(unknown.name)));
   }
+  // In a real run apt-get says so itself. A task that check mode has left out may lift the hold.
+  const held = context.check && !context.isUnsure ? heldAmong(changes, args, state) : undefined;
+  if (held !== undefined) return refuse(holdRefusal(held));
   const command = state.isByAptitude ? aptitudeCommand(args) : mainCommand(needed(args, state, changes));
   if (command === undefined) return nothing;
   const [why, diffs] = [whyOf(args, changes), diffOf(changes)];
@@ -212,6 +235,13 @@ function planNames(args: AptArgs, state: AptState, context: ModuleContext): Plan
   if (context.check && context.registers === true)
     return { steps: [rehearsalStep(why, command)], diffs, unchanged: true, hasChanged: true };
   return { steps: [aptStep(why, command, args)], diffs };
+}
+
+function heldAmong(changes: readonly Change[], args: AptArgs, { packages }: AptState): string | undefined {
+  if (args.allow_change_held_packages || args.force || simulates(args)) return undefined;
+  return namesOf(args)
+    .map(plainName)
+    .find((name, index) => packages[index]?.isHeld && changes.some((change) => change.name === name));
 }
 
 /** Lists that would be fetched first may know more: only check mode cannot tell. */
@@ -294,7 +324,7 @@ export default defineModule({
   name: "apt",
   summary: "Installs, upgrades and removes Debian packages.",
   differences: [
-    "A host without package lists gets them whenever a package is missing, unless `update_cache: false`. Ansible fetches them only where it has to install python3-apt.",
+    "A host without package lists gets them whenever a package is missing, unless `update_cache: false`; one without python3-apt also for an upgrade, and before it installs by lists that are older than a day. Ansible fetches them only where it has to install python3-apt.",
     "A source that does not answer is warned of where the host has lists, as by apt-get: one dead mirror does not hold up the others' updates. There it fails.",
     "`absent` of a pattern that matches nothing is ok. There it fails.",
     "Check mode does not `clean`. There it removes the files.",

@@ -121,14 +121,14 @@ describe("packages", () => {
       ["a", "b", "c", "c:i386", "c:amd64", "d", "e", "a=1:2-4"].map(ask),
     );
     expect(packages).toEqual([
-      { installed: true, version: "1:2-3", candidate: "1:2-4" },
+      { installed: true, version: "1:2-3", candidate: "1:2-4", isHeld: true },
       { installed: false },
       { installed: true, version: "5" },
       { installed: true, version: "5" },
       { installed: false },
       { installed: false },
       { installed: false },
-      { installed: true, version: "1:2-3", candidate: "1:2-4" },
+      { installed: true, version: "1:2-3", candidate: "1:2-4", isHeld: true },
     ]);
   });
 

@@ -141,6 +141,12 @@ export function refusalOf(errors: readonly string[]): string | Refusal {
   );
 }
 
+export const holdRefusal = (name: string): Refusal =>
+  asFailedAptGet(
+    `package "${name}" is on hold (allow_change_held_packages: true changes it all the same)`,
+    "E: Held packages were changed",
+  );
+
 /** Playbooks try again while `msg` has Ansible's words for the lock, or apt-get's. */
 export function lockRefusal(why: string): Refusal {
   const stderr = "E: Could not get lock /var/lib/dpkg/lock-frontend";
@@ -228,6 +234,7 @@ for f in /var/lib/apt/periodic/update-success-stamp /var/lib/apt/lists; do
   [ -e "$f" ] && stat -c %Y -- "$f"
 done | sort -n | sed -n '$s/^/fetched /p'
 echo "now $(date +%s)"
+[ -e /var/lib/dpkg/info/python3-apt.list ] || echo no-python-apt
 ${heldSh}
 ${interruptedSh}`;
 

@@ -39,6 +39,7 @@ interface Asked extends AptRequest {
 export interface AptState {
   readonly lists: number;
   readonly fetchedAt: number;
+  readonly lacksPythonApt: boolean;
   /** By the host's clock, in seconds too. */
   readonly now: number | undefined;
   /** Whether the lists were asked for the names that are provided. */
@@ -147,6 +148,7 @@ export function readApt(
     isInterrupted: lists?.has("interrupted") ?? false,
     lists: Number(lists?.one("lists") ?? 0),
     fetchedAt,
+    lacksPythonApt: lists?.has("no-python-apt") ?? false,
     now: lists?.has("now") ? Number(lists.one("now")) : undefined,
     knowsCandidates: known !== undefined || goalOf(args) === "latest",
     isRenewed: known !== undefined && (known.isRenewed || known.fetchedAt !== fetchedAt),

@@ -51,7 +51,8 @@ describe("apt", () => {
   test("the lists are counted and dated, and a holder of the lock and an interrupted dpkg are told", () => {
     const t = scratch({ date: "echo 2000" });
     const ask = () => t.ask({ sh: listsSh, args: [] });
-    expect(ask()).toEqual(printed("lists 0", "now 2000"));
+    expect(ask()).toEqual(printed("lists 0", "now 2000", "no-python-apt"));
+    t.sh("mkdir -p var/lib/dpkg/info; touch var/lib/dpkg/info/python3-apt.list");
     t.sh(`mkdir -p var/lib/apt/lists var/lib/apt/periodic var/lib/dpkg/updates proc/1/fd proc/2/fd proc/3/fd proc/47/fd; cd var/lib
       touch apt/lists/a_Packages apt/lists/b_Packages.lz4 apt/lists/c_Sources apt/lists/d_Release dpkg/lock-frontend dpkg/updates/0001 dpkg/updates/0002
       touch -d @1000 apt/periodic/update-success-stamp; touch -d @999 apt/lists; i=$(stat -c %i dpkg/lock-frontend); cd ../../proc
