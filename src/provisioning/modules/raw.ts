@@ -3,7 +3,7 @@ import { defineArgs, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { notSupported } from "../module-kit/run-guards.ts";
 import { terminalEnv, terminalRedirect, terminalResult } from "./parts/terminal-output.ts";
-import { usualShell } from "./parts/usual-shell.ts";
+import { usualShellWords } from "./parts/usual-shell.ts";
 
 /** What is written for bash means something else to sh: `test -e x &>/dev/null || install`. */
 const ownShellSh = `exec "\${SHELL:-/bin/sh}" -c "$1"`;
@@ -37,7 +37,7 @@ export default defineModule({
     const around = redirect === "" ? [] : ["/bin/sh", "-c", `exec "$@"${redirect}`, "sh"];
     const argv = isOwn
       ? ["/bin/sh", "-c", ownShellSh + redirect, "sh", cmd]
-      : [...around, executable ?? usualShell(context), "-c", cmd];
+      : [...around, ...(executable === undefined ? usualShellWords(context) : [executable]), "-c", cmd];
     const env = terminalEnv(context);
     return { steps: [{ do: "run", why: "run as it stands", argv, env, taskPath: "itself" }], diffs: [] };
   },

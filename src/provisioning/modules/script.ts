@@ -18,7 +18,7 @@ import {
 } from "../module-kit/run-guards.ts";
 import { splitWords } from "../python/split-words.ts";
 import { terminalEnv, terminalRedirect, terminalResult } from "./parts/terminal-output.ts";
-import { usualShell } from "./parts/usual-shell.ts";
+import { usualShellWords } from "./parts/usual-shell.ts";
 
 /**
  * $1: the folder that ansible_remote_tmp names, or nothing. $2 and $3 stand before and behind the script, and are read
@@ -29,7 +29,7 @@ import { usualShell } from "./parts/usual-shell.ts";
  * of a large one, which comes in pieces. What is missing of $1 is made for the while: left behind by root, it would shut
  * out the next user.
  */
-const runSh = (shell: string): string => `t=$1 own= made= levels=
+const runSh = (shell: readonly string[]): string => `t=$1 own= made= levels=
 ${cleanUpSh(`[ -z "$own" ] || rm -rf -- "$own"; for l in $levels; do rmdir -- "$made" 2>/dev/null; made=\${made%/*}; done`)}
 ${steadySh}
 provide() { if [ -e "$1/" ]; then at=$(steady "$1/")
@@ -45,7 +45,7 @@ done
 [ -n "$own" ] || { echo 'no folder of the host takes programs: set ansible_remote_tmp to one that does' >&2; exit 1; }
 cat >"$f" || exit 1
 [ -z "$5" ] || [ "$(wc -c <"$f")" -eq "$5" ] || { echo 'the script has not arrived whole' >&2; exit 1; }
-(${taskPathSh}; exec ${shellQuote(shell)} -c "$2 \\"\\$0\\" $3" "$f") </dev/null`;
+(${taskPathSh}; exec ${shell.map(shellQuote).join(" ")} -c "$2 \\"\\$0\\" $3" "$f") </dev/null`;
 
 const behindFirstWord = (cmd: string): string =>
   cmd.trim().replace(/^(?:[^\s'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+\s*/s, "");
@@ -102,7 +102,7 @@ export default defineModule({
           argv: [
             "sh",
             "-c",
-            runSh(usualShell(context)) + terminalRedirect(context),
+            runSh(usualShellWords(context)) + terminalRedirect(context),
             "sh",
             folder,
             args.executable ?? "",

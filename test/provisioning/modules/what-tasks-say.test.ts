@@ -1085,6 +1085,12 @@ test("shell runs with the PATH of the task, in the shell of the host", async () 
   expect((await planned("shell", { cmd: "a" })).commands).toEqual(["/bin/sh -c a"]);
 });
 
+test.each(["raw", "script"])("%s takes a shell of several words", async (module) => {
+  const { call } = contextOf({ claim: "", args: {}, values: { ansible_shell_executable: "env bash -l" } });
+  const { runs } = await planned(module, { cmd: "a" }, {}, { context: { call }, sources: { src: "" } });
+  expect(runs[0]?.argv.join("|")).toMatch(/env\|bash\|-l\|-c|exec env bash -l -c/);
+});
+
 test("script leaves a relative folder's name to the shell", async () => {
   const { runs } = await planned("script", { cmd: "a", chdir: "b/c" }, {}, { sources: { src: "" } });
   expect(runs).toMatchObject([{ cwd: "b/c", env: undefined }]);
