@@ -153,10 +153,10 @@ function countsOnLists(args: AptArgs, state: AptState): boolean {
   return installs || deb?.known === "nothing" || goalOf(args) === "latest" || upgradeOf(args) !== "no";
 }
 
-/** Where the task has not asked for it, the lists that are there may still do. */
+/** Where the task has not asked for it, the sources that answer, or the lists that are there, may still do. */
 const refreshStep = (args: AptArgs, { lists }: AptState): Step =>
   asksForLists(args) || lists === 0
-    ? updateStep(args, lists > 0)
+    ? updateStep(args, lists > 0 || !asksForLists(args))
     : { ...updateStep({ ...args, update_cache_retries: 1 }, true), okCodes: [0, 100] };
 
 function isStale(args: AptArgs, state: AptState, context: ModuleContext): boolean {

@@ -24,6 +24,15 @@ test("an image's old lists are renewed only for what is missing, and that never 
   expect((await planned("apt", { name: "a" }, { ...old, "package a": {} })).whys).toEqual([]);
 });
 
+test("on a bare image only a task that asks for lists needs every source to answer", async () => {
+  const passesOver = async (more: JsonObject) => {
+    const { runs } = await planned("apt", { upgrade: "dist", ...more }, says("lists 0", "no-python-apt"));
+    return runs[0]?.argv.includes("lists");
+  };
+  expect(await passesOver({})).toBe(true);
+  expect(await passesOver({ update_cache: true })).toBe(false);
+});
+
 test("check mode tells that a hold is in the way", async () => {
   const held = { ...says("lists 3"), "package a": { isHeld: true } };
   const failure = async (more: JsonObject) =>

@@ -159,7 +159,7 @@ export const finishStep = (options: AptOptions): Step =>
 
 /**
  * The lists have a lock that apt-get does not wait for, and mirrors have bad moments: a few tries, further apart. A source
- * that stays silent, or whose key has expired, is only a warning to apt-get: where $4 says that there are lists, those do.
+ * that stays silent, or whose key has expired, is only a warning to apt-get: with $4, the lists that there are do.
  */
 const updateSh = `n=0; wait=1; all='-o APT::Update::Error-Mode=any'
 while :; do
@@ -175,7 +175,7 @@ export interface UpdateOptions {
   readonly update_cache_retry_max_delay: number;
 }
 
-export const updateStep = (options: UpdateOptions, hasLists: boolean): Step & { readonly do: "run" } => ({
+export const updateStep = (options: UpdateOptions, mayPassOver: boolean): Step & { readonly do: "run" } => ({
   do: "run",
   why: "update the package lists",
   failsAs: "Failed to update apt cache",
@@ -187,7 +187,7 @@ export const updateStep = (options: UpdateOptions, hasLists: boolean): Step & { 
     String(Math.max(1, options.update_cache_retries)),
     String(options.update_cache_retry_max_delay),
     String(options.lock_timeout),
-    ...(hasLists ? ["lists"] : []),
+    ...(mayPassOver ? ["lists"] : []),
   ],
   env: aptEnv,
 });
