@@ -341,7 +341,7 @@ export default defineModule({
     if (outcome.failed && !hasFailedAtWork(outcome)) return {};
     // Whether the lists brought anything new is known only where they were looked at again.
     const fetched = context.round > 0 ? state.isRenewed : outcome.steps.some(({ step }) => isUpdate(step));
-    const updated = context.check ? isStale(args, state, context) : fetched;
+    const updated = asksForLists(args) && (context.check ? isStale(args, state, context) : fetched);
     const idle = (["autoremove", "autoclean"] as const).filter((name) => args[name] && !heeded(args)[name]);
     const warnings = [
       ...idle.map((name) => `${name} has no effect beside the rest: give it a task of its own`),

@@ -107,7 +107,7 @@ describe("apt", () => {
       { ...says("lists 0"), "package a": {} },
     );
     expect(whys).toEqual([expect.stringContaining("lists"), "install b"]);
-    expect(result()).toMatchObject({ cache_updated: true });
+    expect(result()).toMatchObject({ cache_updated: false });
   });
 
   test.each([

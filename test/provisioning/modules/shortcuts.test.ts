@@ -19,7 +19,8 @@ test.each<JsonObject>([{ upgrade: "dist" }, { name: "a", state: "latest" }, { na
 
 test("an image's old lists are renewed only for what is missing, and that never fails the task", async () => {
   const old = says("lists 3", "fetched 1", "now 900000", "no-python-apt");
-  const { plan } = await planned("apt", { name: "a" }, old);
+  const { plan, result } = await planned("apt", { name: "a" }, old);
+  expect(result()).toMatchObject({ cache_updated: false });
   expect(plan.steps).toMatchObject([{ why: fetches, okCodes: [0, 100] }, { why: "install a" }]);
   expect((await planned("apt", { name: "a" }, { ...old, "package a": {} })).whys).toEqual([]);
 });
