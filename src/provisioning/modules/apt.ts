@@ -153,10 +153,10 @@ function countsOnLists(args: AptArgs, state: AptState): boolean {
   return installs || deb?.known === "nothing" || goalOf(args) === "latest" || upgradeOf(args) !== "no";
 }
 
-/** Where the task has not asked for it, the lists that are there may still do. */
+/** Where the task has not asked for it, the sources that answer, or the lists that are there, may still do. */
 const refreshStep = (args: AptArgs, { lists }: AptState): Step =>
   asksForLists(args) || lists === 0
-    ? updateStep(args, lists > 0)
+    ? updateStep(args, lists > 0 || !asksForLists(args))
     : { ...updateStep({ ...args, update_cache_retries: 1 }, true), okCodes: [0, 100] };
 
 function isStale(args: AptArgs, state: AptState, context: ModuleContext): boolean {
@@ -341,7 +341,7 @@ export default defineModule({
     if (outcome.failed && !hasFailedAtWork(outcome)) return {};
     // Whether the lists brought anything new is known only where they were looked at again.
     const fetched = context.round > 0 ? state.isRenewed : outcome.steps.some(({ step }) => isUpdate(step));
-    const updated = context.check ? isStale(args, state, context) : fetched;
+    const updated = asksForLists(args) && (context.check ? isStale(args, state, context) : fetched);
     const idle = (["autoremove", "autoclean"] as const).filter((name) => args[name] && !heeded(args)[name]);
     const warnings = [
       ...idle.map((name) => `${name} has no effect beside the rest: give it a task of its own`),
