@@ -1,12 +1,13 @@
 import type { z } from "zod";
 import type { Step } from "../host/step.ts";
-import { linesOf, outcomeOutput, textOf } from "../module-kit/answers.ts";
+import { outcomeOutput, textOf } from "../module-kit/answers.ts";
 import { choice, defineArgs, flag, list, text, whole } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { pathOrAddress, wholeOrNo } from "../module-kit/loose-arguments.ts";
 import type { ModuleContext, ModuleResult, Outcome, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { fnmatch } from "../python/fnmatch.ts";
+import { splitLines } from "../python/split-lines.ts";
 import { type Change, changesOf, diffOf, isProvided, needed } from "./parts/apt-changes.ts";
 import {
   aptStep,
@@ -263,19 +264,22 @@ function outputOf(
   outcome: Outcome,
   context: ModuleContext,
 ): ModuleResult {
-  const ran = outcomeOutput(outcome);
+  // Ansible fetches the lists in silence, and playbooks look for "0 upgraded" or count lines.
+  const steps = outcome.steps.filter(({ step }) => !isUpdate(step));
+  const ran = outcomeOutput({ ...outcome, steps });
   if (keepsNames(args) && !outcome.changed && !outcome.failed) return {};
   const none = args.deb !== undefined ? "" : summary === undefined ? undefined : `${summary}\n`;
-  const stdout = outcome.steps.length === 0 ? none : ran.stdout;
+  // `clean` is a step that says nothing.
+  const stdout = steps.length === 0 ? none : outcome.failed ? ran.stdout : ran.stdout || (none ?? "");
   if (stdout === undefined) return {};
   const prepared = context.diff ? announcementIn(stdout) : undefined;
   return {
     diff: prepared === undefined ? undefined : { prepared },
     ...(upgradeOf(args) !== "no" && !outcome.failed && { msg: stdout }),
     stdout,
-    stdout_lines: linesOf(stdout),
+    stdout_lines: splitLines(stdout),
     stderr: ran.stderr,
-    stderr_lines: linesOf(ran.stderr),
+    stderr_lines: splitLines(ran.stderr),
   };
 }
 

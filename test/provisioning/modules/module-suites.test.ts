@@ -68,6 +68,23 @@ describe("apt", () => {
     expect(result({ printed })?.["stdout_lines"]).toContain("Inst tool (1.0 stable [all])");
   });
 
+  test("registers what the upgrade or the installation says, and nothing of the fetching of lists", async () => {
+    const upgrade = { upgrade: "dist", update_cache: true };
+    const idle = { ...host, "script 1": { stdout: "|kept back:\n|  tool\n0 upgraded, 1 not.\n" } };
+    const { steps } = (await planned("apt", upgrade, idle)).plan;
+    const said = "kept back:\n  tool\n0 upgraded, 1 not.\n";
+    const { result } = await planned("apt", upgrade, [idle, idle]);
+    expect(result({ steps, printed: "Hit:1\n" })).toMatchObject({ stdout: said, msg: said });
+    const install = await planned("apt", { name: "tool", update_cache: true }, host);
+    const each = { "update the package lists": "Hit:1\n", "install tool": printed };
+    expect(install.result({ printed: each })?.["stdout"]).toBe(printed);
+  });
+
+  test("each step of dpkg's progress is a line", async () => {
+    const { result } = await planned("apt", { name: "tool" }, host);
+    expect(result({ printed: "5%\r10%\r\n" })?.["stdout_lines"]).toEqual(["5%", "10%"]);
+  });
+
   test("registers as its diff what apt-get announces", async () => {
     const { result } = await planned("apt", { name: "tool" }, host, { context: { diff: true } });
     expect(result({ printed })?.["diff"]).toEqual({ prepared: announced });

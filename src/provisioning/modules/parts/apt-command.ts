@@ -231,11 +231,14 @@ echo "now $(date +%s)"
 ${heldSh}
 ${interruptedSh}`;
 
+const sumLine = "^[0-9]+ (packages )?upgraded, ";
+
 /**
  * What apt-get would do, a line each: Inst NAME …, Conf NAME …, Remv NAME …, Purg NAME …; or why it would not, as "E: …".
- * And how many they are: "1 upgraded, 0 newly installed, …".
+ * And how many they are: "1 upgraded, 0 newly installed, …". What it says before that sum stands behind a "|".
  */
-export const simulateSh = `"$@" 2>&1 | grep -E '^(Inst |Conf |Remv |Purg |E: |[0-9]+ (packages )?upgraded, )|${unmetLine}'; exit 0`;
+export const simulateSh = `"$@" 2>&1 | sed -nE '/^(Inst |Conf |Remv |Purg |E: )|${sumLine}|${unmetLine}/p
+/^Reading package lists/,/${sumLine}/{/${sumLine}/!s/^/|/p;}'; exit 0`;
 
 /** Of these two one speaks. aptitude says its name first, and has apt-get's lines only with -v. */
 export const simulateByAptitudeSh = `command -v aptitude >/dev/null || exit 0; echo aptitude; set -- "$@" -v

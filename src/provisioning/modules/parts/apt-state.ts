@@ -50,7 +50,7 @@ export interface AptState {
   readonly simulation: readonly string[];
   /** They are aptitude's, which is to do the work. */
   readonly isByAptitude: boolean;
-  /** "1 upgraded, 0 newly installed, …" */
+  /** What apt-get announces (kept back, no longer required), down to "1 upgraded, 0 newly installed, …". */
   readonly summary: string | undefined;
   /** Why apt-get would not do it. */
   readonly refusals: readonly string[];
@@ -133,6 +133,16 @@ export function askApt(args: Asked, context: ModuleContext, known?: AptState) {
 
 const isRefusal = (line: string): boolean => /^(?:E:)? /.test(line);
 
+function summaryOf(lines: readonly string[]): string | undefined {
+  const sum = lines.find((line) => /^\d/.test(line));
+  if (sum === undefined) return undefined;
+  const announced = lines
+    .slice(0, lines.indexOf(sum))
+    .filter((line) => line.startsWith("|"))
+    .map((line) => line.slice(1));
+  return [...announced, sum].join("\n");
+}
+
 export function readApt(
   answers: Answered<ReturnType<typeof askApt>>,
   args: Asked,
@@ -141,7 +151,8 @@ export function readApt(
   const said = (answer: ScriptAnswer | undefined) => (answer === undefined ? [] : linesSaid(answer));
   const lists = answers.lists && namedLines(answers.lists);
   const fetchedAt = Number(lists?.one("fetched") ?? 0);
-  const simulation = [...new Set([answers.simulation, answers.least, answers.aptitude].flatMap(said))];
+  const simulations = [answers.simulation, answers.least, answers.aptitude].map(said);
+  const simulation = [...new Set(simulations.flat())];
   return {
     holder: holderOf(said(answers.lists)),
     isInterrupted: lists?.has("interrupted") ?? false,
@@ -152,7 +163,7 @@ export function readApt(
     isRenewed: known !== undefined && (known.isRenewed || known.fetchedAt !== fetchedAt),
     simulation: simulation.filter((line) => /^[A-Z]/.test(line) && !isRefusal(line)),
     isByAptitude: simulation.includes("aptitude"),
-    summary: simulation.find((line) => /^\d/.test(line)),
+    summary: simulations.map(summaryOf).find(Boolean),
     refusals: simulation.filter(isRefusal),
     configFiles: said(answers.configFiles),
     archives: Number(said(answers.archives)[0] ?? "0"),

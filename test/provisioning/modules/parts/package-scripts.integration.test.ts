@@ -73,6 +73,15 @@ describe("apt", () => {
     ]);
   });
 
+  test("what a rehearsal announces before its sum is kept apart", () => {
+    const t = scratch({
+      "apt-get": "printf '%s\\n' NOTE 'Reading package lists...' '  held' '0 upgraded, 1 not' 'W: late'",
+    });
+    expect(t.ask(askApt({ ...aptArgs, name: ["a*"] }, context).simulation)).toEqual(
+      printed("|Reading package lists...", "|  held", "0 upgraded, 1 not"),
+    );
+  });
+
   const dpkgQuery = `for name do :; done; case $name in
     'b*') printf '%s\\n' 'installed bc 1' 'not-installed bd' 'config-files be 1';; ?) echo "installed $name 1.5";; esac`;
   test.each([
