@@ -139,6 +139,7 @@ function findOwn(
   for (const { library, owners } of libraries) {
     const file = fileIn(library, name, isWide);
     if (file === undefined) continue;
+    // Those of ansible.cfg would come last by themselves, but count before those of roles that are not used.
     const moduleUtils = [...owners.map(utilsOf), ...usual.moduleUtils, ...unused.map(utilsOf)];
     return { name, file, pythonName: ownPythonName(name), moduleUtils, places: withNear(usual, near) };
   }

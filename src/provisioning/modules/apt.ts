@@ -329,7 +329,7 @@ export default defineModule({
   summary: "Installs, upgrades and removes Debian packages.",
   differences: [
     "A host without package lists gets them whenever a package is missing, unless `update_cache: false`; one without python3-apt also for an upgrade, and before it installs by lists that are older than a day. Ansible fetches them only where it has to install python3-apt.",
-    "A source that does not answer is warned of where the host has lists, as by apt-get: one dead mirror does not hold up the others' updates. There it fails.",
+    "A source that does not answer is warned of where the host has lists or the task has not asked for them, as by apt-get: one dead mirror does not hold up the others' updates. There it fails.",
     "`absent` of a pattern that matches nothing is ok. There it fails.",
     "Check mode does not `clean`. There it removes the files.",
   ],

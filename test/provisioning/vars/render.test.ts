@@ -370,3 +370,7 @@ test("random does not draw from Math.random, whose next numbers follow from a fe
   foreseeable.mockRestore();
   expect(drawn[0]).not.toEqual(drawn[1]);
 });
+
+test("a range that is too long to be a list is a sequence all the same", () => {
+  expect(render(nodeOf("{{ range(2 ** 32) is sequence }}"), context)).toBe(true);
+});

@@ -7,6 +7,7 @@ import { DivisionByZero } from "../fault.ts";
 import { exec, regexOf } from "../filters/regex.ts";
 import { sealOfOperand } from "../follow-seals.ts";
 import { hasForeign } from "../foreign.ts";
+import { LongRange } from "../long-range.ts";
 import { iterate } from "../members.ts";
 import { asText, flagOf, type Invocation, numberOf, parameters, type Test, textOf } from "../runtime.ts";
 import {
@@ -47,7 +48,8 @@ const isIterable = (input: Value): boolean =>
   isList(input) ||
   isMapping(input) ||
   (input instanceof PyObject && input.iterate() !== undefined);
-const isSequence = (input: Value): boolean => typeof input === "string" || isList(input) || isMapping(input);
+const isSequence = (input: Value): boolean =>
+  typeof input === "string" || isList(input) || isMapping(input) || input instanceof LongRange;
 
 /** match: at the start; search: anywhere; fullmatch: all of it; regex: as its match_type says. */
 const matching =
