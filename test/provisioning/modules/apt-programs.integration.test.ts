@@ -27,7 +27,7 @@ test.each<[JsonObject, boolean, RegExp]>([
     "apt-get": "echo 'Inst old [1] (2 r)'",
     ...(has && { aptitude: "echo 'Remv unused [1]'" }),
   };
-  const host = madeUpHost({ programs, tools });
+  const host = madeUpHost({ programs, tools, files: { "/var/lib/dpkg/info/python3-apt.list": "" } });
   const { whys, commands } = await plannedOn(host, "apt", args);
   expect(`${whys}: ${commands}`).toMatch(wanted);
   expect(host.calls()).toEqual([expect.stringContaining("|-s|")]);
