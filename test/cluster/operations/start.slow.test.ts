@@ -15,6 +15,11 @@ Restart=always
 RestartSec=4
 `;
 
+const lateSystemctl = `#!/bin/sh
+/bin/systemctl "$@" || exit
+case $* in "show -p NRestarts "*) until /bin/systemctl --quiet is-active marathon; do sleep 0.1; done;; esac
+`;
+
 describe.skipIf(because(image === undefined && "there is no image provision/host"))("start", () => {
   const folder = mkdtempSync(join(tmpdir(), "provision-start-"));
   const inventory = join(folder, "inventory.ini");
@@ -42,6 +47,8 @@ describe.skipIf(because(image === undefined && "there is no image provision/host
     onHost("touch /etc/flags");
     // A reload is no end: the bridge orders one as soon as its HAProxy is back.
     docker("exec", "-d", host, "sh", "-c", "while sleep 0.5; do systemctl reload marathon; done");
+    // As on a busy host: systemd's next start comes while the answer from before it is on its way.
+    onHost('printf %s "$0" >/usr/local/bin/systemctl; chmod +x /usr/local/bin/systemctl', lateSystemctl);
     const started = await start();
     expect(started.code, started.stdout + started.stderr).toBe(0);
   });

@@ -28,8 +28,12 @@
               - sh
               - -c
               - |
-                # By the exit code: "reloading" is no end.
-                now() { systemctl show -p NRestarts "$0"; systemctl --quiet is-active "$0"; }
+                # In one question: a start between two would pair the old count with the new state. "reloading" is no end.
+                now() {
+                  said=$(systemctl show -p NRestarts -p ActiveState "$0")
+                  echo "$said" | grep ^NRestarts=
+                  echo "$said" | grep -Eqx 'ActiveState=(active|reloading|refreshing)'
+                }
                 # Its last end may be from before it was mended: systemd's next start counts.
                 for _ in $(seq 50); do before=$(now) && break; sleep 0.2; done
                 for _ in $(seq 25); do
