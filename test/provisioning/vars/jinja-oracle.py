@@ -22,7 +22,6 @@ class Missing(jinja2.StrictUndefined):
 environment = jinja2.Environment(
     undefined=Missing,
     trim_blocks=True,
-    keep_trailing_newline=True,
     extensions=["jinja2.ext.do", "jinja2.ext.loopcontrols"],
     finalize=lambda value: "" if value is None else value,
 )

@@ -60,6 +60,8 @@ function isMeant(template: string, python: Answer, own: Answer): boolean {
   if (/truncate/.test(template)) return true;
   // A list with an undefined item does not print "Undefined", and escaped text is text like any other.
   if (/Undefined|Markup\(/i.test(python.text ?? "")) return true;
+  // So it can be escaped twice. And the blank of an "if" without "else" is no sequence.
+  if (/\| escape \| escape|^\{\{ \(\w+ if (?:(?! else ).)*\) is sequence/.test(template)) return true;
   // A slice of what has none is an error at once, also where Jinja only notes it as undefined.
   if (/cannot be sliced/.test(own.error ?? "")) return true;
   // "is none", "is string" … of what is undefined, and an attribute that no item has, are errors.
