@@ -1,6 +1,6 @@
 import { basename } from "node:path";
 import type { JsonObject } from "../../base/json.ts";
-import { shellQuote } from "../../base/shell-quote.ts";
+import { shellWords } from "../../base/shell-quote.ts";
 import { cleanUpSh } from "../host/clean-up.ts";
 import { steadySh } from "../host/steady-folder.ts";
 import { taskPathSh } from "../host/task-path.ts";
@@ -45,7 +45,7 @@ done
 [ -n "$own" ] || { echo 'no folder of the host takes programs: set ansible_remote_tmp to one that does' >&2; exit 1; }
 cat >"$f" || exit 1
 [ -z "$5" ] || [ "$(wc -c <"$f")" -eq "$5" ] || { echo 'the script has not arrived whole' >&2; exit 1; }
-(${taskPathSh}; exec ${shell.map(shellQuote).join(" ")} -c "$2 \\"\\$0\\" $3" "$f") </dev/null`;
+(${taskPathSh}; exec ${shellWords(shell)} -c "$2 \\"\\$0\\" $3" "$f") </dev/null`;
 
 const behindFirstWord = (cmd: string): string =>
   cmd.trim().replace(/^(?:[^\s'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+\s*/s, "");

@@ -49,7 +49,12 @@ const coreFilterExamples = table([
   ["difference", "what is in the first list only", "[1, 2, 3] | difference([2])", "[1, 3]"],
   ["dirname", "the path without its last part", "'/etc/mesos/zk' | dirname", "/etc/mesos"],
   ["e", "the same as escape", "'<a>' | e", "&lt;a&gt;"],
-  ["escape", "text for HTML", "'a & b' | escape", "a &amp; b"],
+  [
+    "escape",
+    "text for HTML; unlike in Jinja, also of what is escaped already",
+    "'a & b' | escape",
+    "a &amp; b",
+  ],
   ["expanduser", "~ as the home folder", "'/a' | expanduser", "/a"],
   [
     "expandvars",
