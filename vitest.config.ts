@@ -22,7 +22,7 @@ interface Tier {
 /** Vitest would keep a core for itself, which it hardly uses. */
 const cores = Math.max(2, availableParallelism());
 /** Tests of real programs spend much of their time waiting: for a session to end, for a task to be drained. */
-const waitingWorkers = Math.max(3, cores);
+const waitingWorkers = Math.max(4, cores);
 
 const tier = ({
   name,
@@ -99,9 +99,8 @@ export default defineConfig({
         // A second cluster. It is the example of the docs word for word, so it cannot skip itself.
         exclude: isLong ? [] : ["test/rehearsal/shop.test.ts"],
         testTimeout: 1_200_000,
-        groupOrder: 3,
-        // The cluster's test waits much, and the small ones fit beside it. The long tier has several such clusters.
-        maxWorkers: isLong ? 1 : 2,
+        // The cluster's test waits much, and unit tests never do. The long tier has several such clusters.
+        ...(isLong ? { groupOrder: 3, maxWorkers: 1 } : { groupOrder: 1, maxWorkers: cores }),
       }),
     ],
   },

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { shellWords } from "../../src/base/shell-quote.ts";
 import { because } from "../support/because.ts";
+import { program } from "../support/provision.ts";
 
 let dir = "";
 beforeAll(() => {
@@ -20,8 +21,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-const main = join(import.meta.dirname, "../../src/main.ts");
-const provision = shellWords([process.execPath, "--disable-warning=ExperimentalWarning", main]);
+const provision = shellWords([program]);
 const ctrlC = "\u0003";
 
 interface Typed {

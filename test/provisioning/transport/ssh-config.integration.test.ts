@@ -24,7 +24,7 @@ interface Understood {
 
 function bySsh(file: string, given: readonly string[], host: string): Understood {
   const words = given.flatMap((option) => ["-o", option]);
-  const text = execFileSync("ssh", ["-G", "-F", file, ...words, host], { encoding: "utf8" });
+  const text = execFileSync("ssh", ["-G", "-F", file, ...words, host], { encoding: "utf8", stdio: "pipe" });
   const all = (name: string): string[] =>
     [...text.matchAll(new RegExp(`^${name} (.*)$`, "gm"))].map(([, value = ""]) => value);
   const one = (name: string): string => all(name)[0] ?? "";
