@@ -3,7 +3,7 @@
  * files, folders and links that stay inside there is nothing to fear, and nothing else is let in.
  */
 import { createHash } from "node:crypto";
-import { createWriteStream } from "node:fs";
+import { createWriteStream, existsSync, readdirSync } from "node:fs";
 import { copyFile, cp, lstat, mkdir, readdir, readlink, realpath, rm, symlink } from "node:fs/promises";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { Transform } from "node:stream";
@@ -48,7 +48,7 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
     await refuseMissing("copy", origin.path);
     if (statPath(origin.path)?.isDirectory() === false)
       throw failed(`copy ${origin.path}`, "it is no folder");
-    await cp(origin.path, tree, { recursive: true, verbatimSymlinks: true }).catch((error: unknown) => {
+    await copyWithout(options.workFolder, origin.path, tree).catch((error: unknown) => {
       throw failed(`copy ${origin.path}`, reasonOf(error));
     });
     await rm(join(tree, ".git"), { recursive: true, force: true });
@@ -67,6 +67,14 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
     throw error instanceof ProvisionError ? error : failed("take what came", reasonOf(error));
   });
   return join(tree, subfolder);
+}
+
+/** The work folder may lie within what is copied: `install . -p collections`. */
+async function copyWithout(workFolder: string, from: string, to: string): Promise<void> {
+  const way = relative(from, workFolder);
+  if (way === "") return;
+  if (goesUp(way)) return cp(from, to, { recursive: true, verbatimSymlinks: true });
+  for (const name of await readdir(from)) await copyWithout(workFolder, join(from, name), join(to, name));
 }
 
 const timely = <T>(action: string, options: BringOptions, work: (timed: BringOptions) => Promise<T>) =>
@@ -99,6 +107,10 @@ async function refuseMissing(verb: string, path: string): Promise<void> {
       : `write "${near}" instead of "${basename(path)}"`;
   throw failed(`${verb} ${path}`, "there is no such file or folder", fix);
 }
+
+/** An empty folder, as git leaves one for a submodule, is free for a tree. */
+export const isTaken = (path: string): boolean =>
+  statPath(path)?.isDirectory() ? readdirSync(path).length > 0 : existsSync(path);
 
 const goesUp = (path: string): boolean => path.split("/").includes("..");
 
@@ -134,7 +146,7 @@ async function fromGit(
   ).catch((error: unknown) => {
     throw failed(`bring ${shown}`, said(error));
   });
-  const take = keepsGit ? ["checkout", "--quiet"] : ["archive", `--output=${archive}`];
+  const take = keepsGit ? ["checkout", "--quiet"] : ["--git-dir=.", "archive", `--output=${archive}`];
   await git("-C", clone, ...take, version, "--").catch((error: unknown) => {
     const action = `bring "${version}" of ${shown}`;
     if (!/not a valid object name|invalid reference/i.test(said(error))) throw failed(action, said(error));
@@ -196,6 +208,8 @@ async function keepHarmless(
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
     const name = relative(tree, path);
+    // Node reads other bytes as this character, and would look through a harmless twin that has it in its name.
+    if (name.includes("\ufffd")) throw strange(name, "not named in UTF-8");
     if (entry.isSymbolicLink()) {
       const target = await readlink(path);
       // Behind a name, ".." may be the parent of what another link leads to.
@@ -214,8 +228,8 @@ async function keepHarmless(
         else options.tell?.(`"${name}" is left out: it is a link that leads out of what came`);
       }
     } else if (!entry.isFile() && !entry.isDirectory()) throw strange(name, "neither file nor folder");
-    else if (((await lstat(path)).mode & 0o6000) !== 0) throw strange(name, "a program with others' rights");
     else if (entry.isDirectory()) await keepHarmless(path, tree, options, copies);
+    else if (((await lstat(path)).mode & 0o6000) !== 0) throw strange(name, "a program with others' rights");
   }
 }
 

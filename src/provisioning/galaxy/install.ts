@@ -7,7 +7,7 @@ import { ProvisionError } from "../../base/errors.ts";
 import { statPath } from "../../base/stat-path.ts";
 import type { SourceNode } from "../source/node.ts";
 import { entryOf } from "../source/to-plain.ts";
-import { bringTree, failed, type KnownOrigin, removeTree, standingAlone } from "./bring-tree.ts";
+import { bringTree, failed, isTaken, type KnownOrigin, removeTree, standingAlone } from "./bring-tree.ts";
 import { type Candidate, chooseVersions, refuseTooMany, suits, type Wish } from "./choose-versions.ts";
 import {
   collectionRoots,
@@ -218,7 +218,7 @@ async function installRole(role: Requirement, isNamed: boolean, options: Course)
   const { name } = role;
   const [folder = "roles"] = options.rolesPath;
   // A stranger's dependency must not come to stand before a role of a later folder.
-  const present = (isNamed ? [folder] : options.rolesPath).map((each) => join(each, name)).find(existsSync);
+  const present = (isNamed ? [folder] : options.rolesPath).map((each) => join(each, name)).find(isTaken);
   if (present !== undefined && !options.replaces("role", name)) {
     const version = installedVersion(present);
     const isOther = role.version !== undefined && version !== undefined && version !== role.version;

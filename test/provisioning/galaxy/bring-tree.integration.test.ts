@@ -57,7 +57,9 @@ test("a link that leads out is left out and named, and what lies behind it is no
   ]);
 });
 
-test("any version of what git holds is its HEAD", async () => {
+test("any version of what git holds is its HEAD, also where git looks for no bare clones", async () => {
+  vi.stubEnv("GIT_CONFIG_PARAMETERS", "'safe.bareRepository=explicit'");
+  onTestFinished(() => void vi.unstubAllEnvs());
   const url = folderWith({ a: "" });
   const sh = "git init -q && git add a && git -c user.name=a -c user.email=a@b commit -qm one";
   execFileSync("sh", ["-c", sh], { cwd: url, stdio: "pipe" });

@@ -39,6 +39,29 @@ async function galaxy(...argv: readonly string[]) {
 const commit = "git -c user.name=x -c user.email=x@x commit -qm x";
 
 describe("galaxy install", () => {
+  test("a link never hides in a folder whose name reads as that of another", async () => {
+    write({ "web/tasks/main.yml": "[]", "web/\ufffd/a": "" });
+    sh(String.raw`d=web/$(printf '\377'); mkdir "$d"; ln -s /etc "$d/out"; tar cf web.tar web; rm -r web`);
+    expect((await galaxy("install", "-p", "to", "./web.tar")).stderr).toContain("UTF-8");
+    expect(readdirSync(join(folder, "to"))).toEqual([]);
+  });
+
+  test.each([
+    ["a folder that hands down its group", "mkdir -m 2775 to"],
+    ["the empty folder that a submodule left", "mkdir -p to/web"],
+  ])("a role comes into %s", async (_, prepare) => {
+    write({ "web/tasks/main.yml": "[]" });
+    sh(`tar cf web.tar web; ${prepare}`);
+    await galaxy("install", "-p", "to", "./web.tar");
+    expect(existsSync(join(folder, "to/web/tasks/main.yml"))).toBe(true);
+  });
+
+  test("a collection is installed into a folder of its own source", async () => {
+    write({ "galaxy.yml": "{namespace: a, name: b, version: 1.0.0}", "tests/a": "" });
+    expect(await galaxy("collection", "install", "-p", "tests/to", ".")).toMatchObject({ exitCode: 0 });
+    expect(sh("cd tests/to/*/a/b; find . -type f | sort")).toBe("./galaxy.yml\n./tests/a\n");
+  });
+
   test("a role from git, of the version that is wanted, with what it depends on; twice is once", async () => {
     write({
       "web/tasks/main.yml": "- debug: {msg: old}\n",
