@@ -108,10 +108,10 @@ export const isAttachedRun = (step: Step): boolean => step.do === "run" && step.
 
 const healthySh = `name=$1 left=$2; shift 2; while :; do
 is=$("$@" container inspect --format '{{if .State.Health}}{{.State.Health.Status}}{{end}}' -- "$name") || exit
-case $is in healthy) exit 0;; '') echo 'it has no health check, or has ended' >&2; exit 1;; esac
+case $is in healthy|'') exit 0;; esac
 [ "$left" -ne 0 ] || { echo "it is still $is" >&2; exit 1; }; left=$((left - 1)); sleep 1; done`;
 
-/** Waits until its health check succeeds. */
+/** Waits until its health check succeeds, if it has one. */
 export const untilHealthy = (given: ContainerArgs): Step => ({
   do: "run",
   why: `wait until ${given.name} is healthy`,

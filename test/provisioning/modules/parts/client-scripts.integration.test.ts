@@ -79,7 +79,7 @@ describe("docker", () => {
     ["echo healthy", 2, 0, "", 0],
     ["echo starting", 1.2, 1, "it is still starting\n", 2],
     ["[ -e slept ] && echo healthy || echo starting", 0, 0, "", 1],
-    ["", 2, 1, "it has no health check, or has ended\n", 0],
+    ["", 2, 0, "", 0],
     ["exit 4", 2, 4, "", 0],
   ])(
     "the wait for health where docker does `%s`, for %d s, ends with %i",
