@@ -49,7 +49,7 @@ interface State {
 
 /** A line for each name: "yes" for a package, "some" for a pattern or what a package provides, else "no". */
 const installedSh = `command -v rpm >/dev/null || exit 127
-r=$1; shift; q() { rpm --root "$r" "$@" 2>/dev/null; }
+r=$1; shift; q() { LC_ALL=C rpm --root "$r" "$@"; }
 for n do case $n in
   @*|*.rpm|*://*) echo no;;
   *[*?[]*) [ -n "$(q -qa -- "$n")" ] && echo some || echo no;;
@@ -89,8 +89,10 @@ function transactionsOf(args: DnfArgs, found: (name: string) => string): readonl
   const upgrade = (some: readonly string[]) =>
     isAll ? [{ verb: "upgrade", names: [] } as const] : of("upgrade", some);
   if (args.update_only) return upgrade(there);
+  // allowerasing is how a package takes the place of one that provides its name: curl that of curl-minimal.
+  const mayLack = (name: string) => (args.allowerasing ? found(name) !== "yes" : found(name) === "no");
   // A pattern may match more than is installed.
-  const wanted = names.filter((name) => (isPattern(name) ? !(isAll && name === "*") : !there.includes(name)));
+  const wanted = names.filter((name) => (isPattern(name) ? !(isAll && name === "*") : mayLack(name)));
   if (goal === "present") return of("install", wanted);
   // A group that is not installed yet would fail the upgrade of all that is named with it.
   const groups = names.filter(isGroup).flatMap((group) => of("upgrade", [group]));
@@ -174,6 +176,20 @@ function refusalOfHost({ installed, trials = [], listed = [] }: Heard): Refusal 
   return failed && failure(`Cannot list packages: ${textOf(failed.stderr).trim()}`);
 }
 
+function refusalOfRemoval(
+  { installed }: Heard,
+  args: DnfArgs,
+  found: (name: string) => string,
+): Refusal | undefined {
+  if (installed === undefined || goalOf(args) !== "absent") return undefined;
+  const broken = /cannot open Packages database.*/.exec(textOf(installed.stderr))?.[0];
+  // Another root may have none yet.
+  if (broken !== undefined && args.installroot === "/") return failure(`rpm ${broken}`);
+  // dnf would remove the provider, also where the name is that of a package which is not installed.
+  const isProvided = namesOf(args).some((name) => isPlain(name) && found(name) === "some");
+  return isProvided ? forAnsible("removing a name that another package provides") : undefined;
+}
+
 function readRpm(heard: Heard, args: DnfArgs): State {
   const [names, said] = [namesOf(args), heard.installed ? linesSaid(heard.installed) : []];
   const found = (name: string) => said[names.indexOf(name)] ?? "no";
@@ -181,9 +197,11 @@ function readRpm(heard: Heard, args: DnfArgs): State {
   const isSure = ({ verb, names }: Transaction) =>
     verb === "remove"
       ? args.exclude.length === 0 && names.every((name) => found(name) === "yes")
-      : verb === "install" && !args.skip_broken && names.every(isPlain);
+      : verb === "install" &&
+        !args.skip_broken &&
+        names.every((name) => isPlain(name) && found(name) === "no");
   return {
-    refusal: refusalOfHost(heard) ?? refusalOfNames(args),
+    refusal: refusalOfHost(heard) ?? refusalOfNames(args) ?? refusalOfRemoval(heard, args, found),
     transactions,
     trials: undefined,
     missing: names.filter((name) => found(name) === "no"),
@@ -278,7 +296,7 @@ export default defineModule({
   kind: "host",
   name: "dnf",
   summary: "Installs, upgrades and removes packages where dnf is the host's package manager.",
-  note: "Removing a module (`@name:stream`), an address with `?` or `%`, and `update_only` with files or groups, are left to the installed Ansible's module.",
+  note: "Removing a module (`@name:stream`) or a name that another package provides, an address with `?` or `%`, and `update_only` with files or groups, are left to the installed Ansible's module.",
   args: dnfArgs,
   example: "- name: the proxy\n  dnf: {name: haproxy, state: present}\n",
   reads: "host",
