@@ -21,7 +21,7 @@ import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { splitWords } from "../python/split-words.ts";
-import { packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
+import { optionsProblem, packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
 import {
   askMysql,
   type MysqlSession,
@@ -58,7 +58,9 @@ const args = defineArgs(
       default: 0,
     }),
     skip_lock_tables: flag("Dump without locking tables.", { default: false }),
-    dump_extra_args: text("More arguments of mysqldump."),
+    dump_extra_args: text(
+      "More arguments of mysqldump. With a pipe, a `$` or an output file they are left to the installed Ansible's module.",
+    ),
     chdir: path("Folder that target and what it names are relative to.", { emptyIsNone: true }),
     restrict_config_file: flag("Of dump and import: read no other option files of the client.", {
       default: false,
@@ -72,7 +74,7 @@ const args = defineArgs(
     ...mysqlLoginArgs,
   },
   {
-    check({ name, state, target, master_data }) {
+    check({ name, state, target, master_data, dump_extra_args = "" }) {
       const isFile = state === "dump" || state === "import";
       if (isFile && target === undefined) return requires("target", `with state "${state}"`);
       if (!isFile && name.includes("all")) return `"all" is for dump and import: name the databases`;
@@ -80,7 +82,8 @@ const args = defineArgs(
       // Newer collections pack it, older ones do not: the installed one knows what the project's dumps are.
       if (isFile && target?.endsWith(".zst"))
         return { message: "a target is packed as .gz, .bz2 or .xz, not as .zst", isForAnsible: true };
-      return master_data >= 0 && master_data <= 2 ? undefined : "master_data is 0, 1 or 2";
+      if (master_data < 0 || master_data > 2) return "master_data is 0, 1 or 2";
+      return state === "dump" ? optionsProblem(dump_extra_args, /(?:^|\s)(?:-r|--result.file)/) : undefined;
     },
   },
 );

@@ -13,7 +13,7 @@ import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { refuse } from "../module-kit/plan.ts";
 import { vetFirstSh } from "../module-kit/vet-paths.ts";
 import { splitWords } from "../python/split-words.ts";
-import { packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
+import { optionsProblem, packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
 import {
   databaseChanges,
   databaseCreation,
@@ -54,8 +54,11 @@ const args = defineArgs(
     target: path(
       "The host's file for dump and restore: .sql, .tar, .pgc (custom) or .dir, .gz, .bz2 and .xz are packed; default: DB.sql in the working folder. For rename: the new name.",
     ),
-    target_opts: text("More arguments of pg_dump, pg_restore or psql.", { default: "" }),
-    dump_extra_args: text("More arguments of pg_dump.", { default: "" }),
+    target_opts: text(
+      "More arguments of pg_dump, pg_restore or psql. With a pipe, a `$` or an output file they are left to the installed Ansible's module.",
+      { default: "" },
+    ),
+    dump_extra_args: text("More arguments of pg_dump, as target_opts.", { default: "" }),
     maintenance_db: text("The database to connect to meanwhile.", { default: "postgres" }),
     trust_input: trustInput,
     ...postgresqlLoginArgs,
@@ -67,7 +70,11 @@ const args = defineArgs(
       if (state === "rename" && db === target) return "the new name is the old one";
       if (!/^(-1|\d*)$/.test(conn_limit)) return `conn_limit wants a number, not "${conn_limit}"`;
       const names = ["db", "owner", "encoding", "template", "tablespace", "session_role"] as const;
-      return injectionProblem(given, names) ?? loginProblem(given);
+      const problem = injectionProblem(given, names) ?? loginProblem(given);
+      if (problem !== undefined) return problem;
+      if (state !== "dump") return state === "restore" ? optionsProblem(given.target_opts) : undefined;
+      const ownOutput = target.endsWith(".dir") ? undefined : /\s(?:-f|--file|--format=d)/;
+      return optionsProblem(` ${given.dump_extra_args} ${given.target_opts}`, ownOutput);
     },
   },
 );

@@ -276,3 +276,17 @@ test("the name of a database that is dumped is never taken for an option", async
   const { runs } = await planned("mysql_db", args, says("login 0", "-d\texists"));
   expect(runs[0]?.argv.slice(-3)).toEqual(["--no-data", "--", "-d"]);
 });
+
+test.each([
+  ["mysql_db", "--routines | sed s/a/b/", false],
+  ["mysql_db", `--where="day < '$(date +%F)'"`, false],
+  ["mysql_db", "--result-file=/d", false],
+  ["mysql_db", `-f --where="id > 1" 'a$b' a\\$c`, true],
+  ["postgresql_db", "-Z $LEVEL", false],
+  ["postgresql_db", "-Fc -f /d", false],
+  ["postgresql_db", "--format=directory", false],
+  ["postgresql_db", "--format=c -T 'a|b'", true],
+])("a dump of %s with %s is ours, not for Ansible's module: %s", async (module, dump_extra_args, isOurs) => {
+  expect(await isTaken(module, { name: "d", state: "dump", target: "/d", dump_extra_args })).toBe(isOurs);
+  expect(await isTaken(module, { name: "d", dump_extra_args })).toBe(true);
+});

@@ -1,11 +1,26 @@
 /** Dumps of databases, packed as their names say: .gz, .bz2, .xz. */
 import { keepAclSh } from "../../host/keep-acl.ts";
 import { safePathsSh, safeReadsSh } from "../../host/safe-paths.ts";
+import type { ArgumentProblem } from "../../module-kit/argument-problem.ts";
 
 const packers: Readonly<Record<string, string>> = { gz: "gzip", bz2: "bzip2", xz: "xz" };
 
 /** What packs a file of that name; `cat` where nothing does. */
 export const packerOf = (target: string): string => packers[/[^.]*$/.exec(target)?.[0] ?? ""] ?? "cat";
+
+/**
+ * A task's options are plain words to us, and the dump is what the client prints: an empty one would take the place of a
+ * file that it writes by itself. `ownOutput` finds the options for that.
+ */
+export function optionsProblem(options: string, ownOutput?: RegExp): ArgumentProblem | undefined {
+  const unquoted = options.replaceAll(/\\.|'[^']*'|"(?:\\.|[^"\\])*"/gs, (part) =>
+    /^"(?:\\.|[^\\])*(?:`|\$[\w({])/s.test(part) ? "$" : "_",
+  );
+  if (/[|&;<>$`]/.test(unquoted))
+    return { message: "the client's options are words, not text for a shell", isForAnsible: true };
+  if (!ownOutput?.test(unquoted)) return undefined;
+  return { message: "target says where the dump goes, not the client's options", isForAnsible: true };
+}
 
 /** After reach. Whoever has laid a pipe there would get the dump, or keep us waiting. */
 const ownPipeSh = `[ ! -e "./$n" ] || [ -f "./$n" ] || [ -O "./$n" ] || ours || fail "$target is no regular file, and another user's"`;
