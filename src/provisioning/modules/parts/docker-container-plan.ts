@@ -184,7 +184,8 @@ function planPresent(given: ContainerArgs, state: ContainerState, { settings, co
     ...runs.steps,
   ];
   const isHealthy =
-    steps.length === 0 && valueAt(container ?? {}, ["State", "Health", "Status"]) === "healthy";
+    steps.length === 0 &&
+    (valueAt(container ?? {}, ["State", "Health", "Status"]) ?? "healthy") === "healthy";
   const waits = given.state === "healthy" && !isHealthy ? [untilHealthy(given)] : [];
   return {
     steps: [...steps, ...waits],
