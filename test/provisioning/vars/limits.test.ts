@@ -36,9 +36,8 @@ describe("a text", () => {
     ["half + half + 'x'", most + 1],
     ["half ~ half ~ 'x'", most + 1],
     ["half * 3", 3 * half],
-    ["[half, half] | join('--')", most + 4],
+    ["[1, 2, 3] | join(half)", 3 * half],
     ["'-'.join([half, half])", most + 1],
-    ["[half, half] | to_json", most + 8],
     ["'{0}{0}!'.format(half)", most + 1],
     ["'%5.9000000f' % 1", 9_000_005],
     ["wide | to_json", 8_400_000],
@@ -64,6 +63,11 @@ describe("a text", () => {
   test("that came longer may go through a filter that does not lengthen it", () => {
     const context = contextOf({ data: { said: `${data.half}${data.half}x` } });
     expect(renderFile("{{ said | lower | length }}", context)).toBe(String(most + 1));
+  });
+
+  test.each(["join", "to_json", "join | b64encode"])("may by %s be as long as one that is read", (filter) => {
+    expect(rendered(`{{ [half, half, 'x'] | ${filter} }}`).length).toBeGreaterThan(most);
+    expect(said(made(`([half] * 17) | ${filter}`))).toContain(`more than ${expressionLimits.lookupBytes}`);
   });
 
   test("that came longer is printed, but never twice", () => {
@@ -206,4 +210,8 @@ test.each([
   [new Error("Invalid array length in the call stack"), undefined],
 ])("where Node itself gives up with %s, the user is told: %s", (error, message) => {
   expect(faultOf(error)?.message).toBe(message);
+});
+
+test("unique does not compare each with each where only the order of members differs", () => {
+  expect(rendered("{{ range(7) | permutations | unique | length }}")).toBe("5040");
 });

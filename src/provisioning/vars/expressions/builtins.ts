@@ -22,6 +22,7 @@ import { followSecrets } from "./follow-secrets.ts";
 import { argumentAt, callForeign, type ForeignArgs, isProjectsOwn, lacksAnsible } from "./foreign.ts";
 import { handingOnUndefined } from "./handing-on-undefined.ts";
 import { limitText } from "./limit-size.ts";
+import { expressionLimits } from "./limits.ts";
 import type { Filter, Invocation, Test } from "./runtime.ts";
 import { Sealed, unsealed } from "./sealed.ts";
 import { hostTests } from "./tests/results.ts";
@@ -110,6 +111,9 @@ function sealedFor(name: string, input: Value, { name: fullName, kwargs }: Invoc
   return ciphertext === undefined ? input : new Sealed(ciphertext);
 }
 
+/** They only put what is there into another form, so they may make as much as may be read. */
+const carriers: ReadonlySet<string> = new Set(["b64encode", "join", "to_json", "to_nice_json", "tojson"]);
+
 export function callFilter(open: Value, call: Invocation): Value {
   const name = shortName(call.name);
   const input = sealedFor(name, open, call);
@@ -132,7 +136,7 @@ export function callFilter(open: Value, call: Invocation): Value {
   );
   // What a host has said may be longer than what may be made, and is still trimmed or decoded.
   if (typeof made === "string" && !(typeof input === "string" && made.length <= input.length))
-    limitText(made.length);
+    limitText(made.length, carriers.has(name) ? expressionLimits.lookupBytes : undefined);
   return recodeNothing.has(name) ? made : followSecrets(input, made, call.runtime, call);
 }
 

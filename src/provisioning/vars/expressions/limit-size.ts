@@ -2,9 +2,8 @@
 import { expressionLimits } from "./limits.ts";
 import { Fault } from "./value.ts";
 
-export function limitText(chars: number): void {
-  if (chars > expressionLimits.outputChars)
-    throw new Fault(`the text would have ${chars} characters, more than ${expressionLimits.outputChars}`);
+export function limitText(chars: number, mostChars: number = expressionLimits.outputChars): void {
+  if (chars > mostChars) throw new Fault(`the text would have ${chars} characters, more than ${mostChars}`);
 }
 export function limitItems(count: number): void {
   if (count > expressionLimits.listItems) throw tooManyItems(count);

@@ -70,7 +70,7 @@ export class Output {
   }
 }
 
-/** No expression makes so long a text: it is a file's, or what a host said. */
+/** So long a text is a file's, or what a host said: as it came, or encoded or joined. */
 const wasRead = ({ length }: string): boolean =>
   length > expressionLimits.outputChars && length <= expressionLimits.lookupBytes;
 

@@ -1,7 +1,16 @@
 /** A set of any values, lists and mappings too, that does not compare each with all the others. */
 import { equals } from "./compare.ts";
 import { spendOnLooks } from "./render-budget.ts";
-import { hashKey, isList, isMapping, mappingEntries, PyObject, Undefined, type Value } from "./value.ts";
+import {
+  hashKey,
+  isList,
+  isMapping,
+  Keys,
+  mappingEntries,
+  PyObject,
+  Undefined,
+  type Value,
+} from "./value.ts";
 
 export class ValueSet {
   readonly #keys = new Set<unknown>();
@@ -40,14 +49,20 @@ export class ValueSet {
     return buckets.some((bucket) => bucket?.some((other) => equals(other, value)));
   }
 
-  /** The same for equal values, so the order of members has no part in it. Undefined: only a comparison can tell. */
+  /** The same for equal values: the order counts in a list, and not in a mapping. Undefined: only a comparison can tell. */
   #hashOf(value: Value): number | undefined {
-    if (value instanceof PyObject || value instanceof Undefined) return undefined;
-    const members = isList(value) ? value : isMapping(value) ? mappingEntries(value).flat() : undefined;
-    if (members === undefined) return this.#numberOf(hashKey(value));
-    spendOnLooks(1 + members.length);
-    const hashes = members.map((member) => this.#hashOf(member));
-    return hashes.includes(undefined) ? undefined : this.#numberOf(hashes.sort().join());
+    if (value instanceof PyObject || value instanceof Undefined || value instanceof Keys) return undefined;
+    if (isList(value)) {
+      spendOnLooks(1 + value.length);
+      const hashes = value.map((item) => this.#hashOf(item));
+      return hashes.includes(undefined) ? undefined : this.#numberOf(hashes.join());
+    }
+    if (!isMapping(value)) return this.#numberOf(hashKey(value));
+    const entries = mappingEntries(value);
+    spendOnLooks(1 + 2 * entries.length);
+    const pairs = entries.map(([key, member]) => [this.#hashOf(key), this.#hashOf(member)]);
+    if (pairs.some((pair) => pair.includes(undefined))) return undefined;
+    return this.#numberOf(pairs.map(String).sort().join());
   }
 
   #numberOf(key: unknown): number {

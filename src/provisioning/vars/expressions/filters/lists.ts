@@ -5,6 +5,7 @@ import { binary, fromBigInt } from "../arithmetic.ts";
 import { compare, equals, truth } from "../compare.ts";
 import { KeptObject } from "../kept-object.ts";
 import { limitItems, limitText } from "../limit-size.ts";
+import { expressionLimits } from "../limits.ts";
 import { own } from "../locals.ts";
 import { LongRange } from "../long-range.ts";
 import { iterate } from "../members.ts";
@@ -166,7 +167,9 @@ const join: Filter = (input, call) => {
     str(attribute === undefined || attribute === null ? item : lookInto(item, attribute)),
   );
   const between = separator === undefined ? "" : str(separator);
-  limitText(items.reduce((sum, item) => sum + item.length + between.length, 0));
+  limitText(items.length * between.length);
+  const chars = items.reduce((sum, item) => sum + item.length + between.length, 0);
+  limitText(chars, expressionLimits.lookupBytes);
   return items.join(between);
 };
 
