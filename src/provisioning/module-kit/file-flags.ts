@@ -13,8 +13,8 @@ interface FlagArgs {
 export interface FlaggedFile<Args, State> {
   /** Where the file may be, as far as the arguments tell. */
   candidates(args: Args, context: ModuleContext): readonly string[];
-  /** Where it is; undefined: there is none that could have flags. */
-  path(args: Args, state: State, context: ModuleContext): string | undefined;
+  /** Where it is, or where they are; undefined: there is none that could have flags. */
+  path(args: Args, state: State, context: ModuleContext): string | readonly string[] | undefined;
 }
 
 type FlaggedAsked<Asked> = {
@@ -55,7 +55,9 @@ export function defineFlagged<
       const plan = module.plan(args, own, context);
       const isDone = plan.fail === undefined && plan.skip === undefined && plan.again !== true;
       const path = isDone && args.attributes !== undefined ? file.path(args, own, context) : undefined;
-      return path === undefined ? plan : withFlags(plan, path, args.attributes ?? "", flags.get(path) ?? "");
+      return [path ?? []]
+        .flat()
+        .reduce((sum, each) => withFlags(sum, each, args.attributes ?? "", flags.get(each) ?? ""), plan);
     },
     after: after && ((args, { own }, context) => after(args, own, context)),
     result: result && (({ own }, outcome, args, context) => result(own, outcome, args, context)),

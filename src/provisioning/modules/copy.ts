@@ -44,7 +44,7 @@ import {
   remotePath,
   remoteResult,
 } from "./parts/copy-remote.ts";
-import { askTree, planTree, type TreeGoal, type TreeState } from "./parts/copy-tree.ts";
+import { askTree, flaggedIn, planTree, type TreeGoal, type TreeState } from "./parts/copy-tree.ts";
 
 const args = defineArgs(
   {
@@ -157,9 +157,7 @@ function plan(args: CopyArgs, state: State, context: ModuleContext): Plan {
   if (state.kind === "tree") {
     const goal = treeGoal(args, context);
     if (goal === undefined) throw new Error("a tree was read that is not there");
-    return args.attributes === undefined
-      ? planTree(goal, state.tree)
-      : refuse("attributes are set of a file: src is a folder");
+    return planTree(goal, state.tree);
   }
   const source = fileSource(args, context);
   if (source === undefined) return refuse(`"${args.src}" is not a file`);
@@ -237,9 +235,16 @@ export default defineFlagged(
     },
   },
   {
-    candidates: (args, context) => copyPlaces({ dest: args.dest, fileName: nameOf(args) }, context),
+    candidates(args, context) {
+      const tree = treeGoal(args, context);
+      return (
+        tree?.entries.map(({ path }) => joinPath(tree.root, path)) ??
+        copyPlaces({ dest: args.dest, fileName: nameOf(args) }, context)
+      );
+    },
     path(args, state, context) {
-      if (state.kind === "tree") return undefined;
+      const tree = treeGoal(args, context);
+      if (state.kind === "tree") return tree && flaggedIn(tree, state.tree);
       const goal = goalOf(args, context);
       if (isLeftAlone(goal, state.kind === "file" ? state.file : state.remote.file)) return undefined;
       return state.kind === "file"

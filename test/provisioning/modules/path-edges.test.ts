@@ -191,10 +191,9 @@ describe("copy", () => {
     expect(result()).toEqual({ src, dest: only, state: "file" });
   });
 
-  test("flags are set of a file, also of one from the host, and never of a folder", async () => {
-    expect((await copy(tree, { attributes: "+i" })).plan.fail).toBe(
-      "attributes are set of a file: src is a folder",
-    );
+  test("flags are set of a file, also of one from the host, and of what a folder brings", async () => {
+    const into = await copy(tree, { src: "s/", dest: "/d", attributes: "+i" });
+    expect(into.whys.slice(2)).toEqual(["set the attributes of /d/a", "set the attributes of /d"]);
     const remote = await planned(
       "copy",
       { src: "/s", dest: "/x", remote_src: true, attributes: "+i" },

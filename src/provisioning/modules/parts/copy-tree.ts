@@ -71,6 +71,17 @@ export function planTree(goal: TreeGoal, { root, above, entries }: TreeState): P
   return { steps, diffs };
 }
 
+/** What gets `attributes`: the files, and of folders only new ones. One that was there, as /etc, holds other things too. */
+export function flaggedIn(goal: TreeGoal, { root, entries }: TreeState): readonly string[] {
+  const flagged = goal.entries.filter(({ entry }, index) =>
+    entries[index]?.stat.exists ? entry.type === "file" && goal.force : entry.type !== "link",
+  );
+  return [
+    ...flagged.map(({ path }) => joinPath(goal.root, path)).reverse(),
+    ...(root.stat.exists ? [] : [goal.root]),
+  ];
+}
+
 function planEntry(goal: TreeGoal, { path: relative, mode, entry }: TreeEntry, answer: PathAnswer): Plan {
   const path = joinPath(goal.root, relative);
   const stat = statOf(answer);
