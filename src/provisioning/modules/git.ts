@@ -5,7 +5,16 @@ import { hostPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { vetFirstSh } from "../module-kit/vet-paths.ts";
-import { args, destOf, type GitArgs, isRepo, repoOf, sshCommand, withHome } from "./parts/git-args.ts";
+import {
+  args,
+  destOf,
+  type GitArgs,
+  isRepo,
+  repoOf,
+  sshOptions,
+  taskSsh,
+  withHome,
+} from "./parts/git-args.ts";
 import { asFailedGit, foreignCheckout, type GitState, lookSh, noAnswer, readGit } from "./parts/git-state.ts";
 import { cloneSteps, deeds, updateSteps } from "./parts/git-steps.ts";
 import { ownBranch, type Target, targetOf } from "./parts/git-version.ts";
@@ -141,13 +150,14 @@ export default defineModule({
         repoOf(given).address,
         given.remote,
         given.bare ? "bare" : "",
-        sshCommand(given, context),
+        sshOptions(given, context),
         repoOf(given).config,
+        taskSsh(context),
       ],
     };
   },
   read: readGit,
-  plan: (given, state, context) => plan(withHome(given, context), state, context),
+  plan: (given, state, context) => plan({ ...withHome(given, context), hostSsh: state.ssh }, state, context),
   result(state, { failed, steps }, written, context) {
     const given = withHome(written, context);
     const target = state.refs && targetOf(given, state.refs, state);

@@ -365,9 +365,9 @@ describe("git", () => {
     ["~/r", "file:///root/r", ""],
   ])("%s is asked, and named in the step, as %s", async (repo, address, config) => {
     const { scripts, whys } = await planned("git", { ...task, repo, accept_hostkey: true }, says(...refs));
-    const ssh = "ssh -o BatchMode=yes -o StrictHostKeyChecking=no";
+    const ssh = "-o BatchMode=yes -o StrictHostKeyChecking=no";
     expect([scripts[0]?.args, whys[1]]).toEqual([
-      ["git", "/d", address, "up", "", ssh, config],
+      ["git", "/d", address, "up", "", ssh, config, ""],
       `clone ${address}`,
     ]);
   });
@@ -375,8 +375,9 @@ describe("git", () => {
   test.each<[Record<string, string>, string]>([
     [{ GIT_SSH: "/my ssh" }, "'/my ssh'"],
     [{ GIT_SSH: "/my ssh", GIT_SSH_COMMAND: "ssh -4" }, "ssh -4"],
-  ])("the task's own way to ssh gets the options: %j", async (environment, ssh) => {
-    const { runs } = await planned("git", { ...task, ssh_opts: "-v" }, there(b), {
+    [{}, "of-login"],
+  ])("the task's, or else the login's way to ssh gets the options: %j", async (environment, ssh) => {
+    const { runs } = await planned("git", { ...task, ssh_opts: "-v" }, there(b, "ssh of-login"), {
       context: { call: { environment } as never },
     });
     expect(runs[0]?.env).toEqual({

@@ -51,7 +51,10 @@ export const args = defineArgs(
           : wrongVersion(args.version),
   },
 );
-export type GitArgs = z.infer<typeof args>;
+export type GitArgs = z.infer<typeof args> & {
+  /** The host's way to ssh, once it has told. */
+  readonly hostSsh?: string | undefined;
+};
 
 /** Empty where only the repository is asked. Without a slash at its end: the folder above a new one is found by the last. */
 export const destOf = ({ dest }: GitArgs, context: ModuleContext): string =>
@@ -78,8 +81,8 @@ const isMadeWhole = (url: string, { repo }: GitArgs): boolean =>
 
 const withoutLastSlash = (address: string): string => address.replace(/\/$/, "");
 
-export function sshCommand(given: GitArgs, context: ModuleContext): string {
-  const { GIT_SSH_COMMAND: command, GIT_SSH: program, GIT_SSH_OPTS: more } = context.call?.environment ?? {};
+export function sshOptions(given: GitArgs, context: ModuleContext): string {
+  const more = context.call?.environment["GIT_SSH_OPTS"];
   const options = [
     ...(more ? [more] : []),
     ...(given.key_file === undefined
@@ -89,7 +92,16 @@ export function sshCommand(given: GitArgs, context: ModuleContext): string {
     ...(given.accept_newhostkey ? ["-o", "StrictHostKeyChecking=accept-new"] : []),
     ...(given.ssh_opts === undefined ? [] : [given.ssh_opts]),
   ];
-  // The task's own way to ssh stays, and gets the options.
-  const ssh = command ?? (program === undefined ? "ssh" : shellQuote(program));
-  return options.length === 0 ? "" : `${ssh} -o BatchMode=yes ${options.join(" ")}`;
+  return options.length === 0 ? "" : `-o BatchMode=yes ${options.join(" ")}`;
+}
+
+export function taskSsh({ call }: ModuleContext): string {
+  const { GIT_SSH_COMMAND: command, GIT_SSH: program } = call?.environment ?? {};
+  return command || (program ? shellQuote(program) : "");
+}
+
+/** The task's or the login's own way to ssh stays, and gets the options. */
+export function sshCommand(given: GitArgs, context: ModuleContext): string {
+  const options = sshOptions(given, context);
+  return options && `${taskSsh(context) || given.hostSsh || "ssh"} ${options}`;
 }

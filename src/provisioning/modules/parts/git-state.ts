@@ -9,9 +9,11 @@ import { distrustIn } from "../../module-kit/vet-paths.ts";
 /**
  * Prints head, address, dirty and exists of the checkout $2, then what the repository $3 offers: that is asked from within
  * the checkout, whose configuration may hold the proxy or the credentials. Code 7: no git.
+ * $6: options for ssh; $8: the task's way to ssh, without which that of the login is taken and printed.
  */
 export const lookSh = `g=$1 d=$2 r=$3 o=$4 b=$5; export GIT_TERMINAL_PROMPT=0
-[ -z "$6" ] || export GIT_SSH_COMMAND="$6"
+if [ -n "$6" ]; then ssh=ssh; [ -z "$GIT_SSH" ] || ssh='"$GIT_SSH"'; ssh=\${8:-\${GIT_SSH_COMMAND:-$ssh}}
+  [ -n "$8" ] || printf 'ssh %s\\n' "$ssh"; export GIT_SSH_COMMAND="$ssh $6"; fi
 [ -z "$7" ] || export GIT_CONFIG_PARAMETERS="$7"
 own=$PATH; ${modulePathSh}; command -v "$g" >/dev/null || exit 7
 if [ -n "$b" ]; then i=$d/config; else i=$d/.git; fi
@@ -29,6 +31,7 @@ echo refs; set --; case $r in *:*) [ -z "$d" ] || [ ! -e "$i" ] || set -- -C "$d
 export interface GitState {
   readonly distrust: string | undefined;
   readonly hasGit: boolean;
+  readonly ssh: string;
   readonly isThere: boolean;
   readonly isOccupied: boolean;
   /** git does not work in it, as it is another user's. */
@@ -62,6 +65,7 @@ export function readGit(answer: ScriptAnswer): GitState {
   return {
     distrust: distrustIn(answer),
     hasGit: answer.code !== 7,
+    ssh: value("ssh"),
     isThere: own.includes("exists"),
     isOccupied: own.includes("occupied"),
     // The name of the setting is the same in each of git's languages.

@@ -399,8 +399,8 @@ describe("the look at a checkout", () => {
     });
     t.sh("mkdir -p c/.git; touch c/.gitmodules");
     const look = (git: string) =>
-      t.ask({ sh: lookSh, args: [git, "c", "r", "o", "", "ssh -i k", "'a=b c'"] });
-    expect(look("g").stdout).toBe(`exists\nhead \nurl \nbranch \n${told}refs\n0,ssh -i k,'a=b c'\n`);
-    expect(look("no-git")).toEqual({ ...silent, code: 7 });
+      t.ask({ sh: `GIT_SSH_COMMAND=own; ${lookSh}`, args: [git, "c", "r", "o", "", "-i k", "'a=b c'"] });
+    expect(look("g").stdout).toBe(`ssh own\nexists\nhead \nurl \nbranch \n${told}refs\n0,own -i k,'a=b c'\n`);
+    expect(look("no-git")).toMatchObject({ stderr: "", code: 7 });
   });
 });
