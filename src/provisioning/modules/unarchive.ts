@@ -21,6 +21,7 @@ import {
   kindOfArchive,
   listArchive,
   listZip,
+  namesInTar,
 } from "./parts/archive-listing.ts";
 import { pathInAddress } from "./parts/file-address.ts";
 import {
@@ -371,7 +372,8 @@ export default defineModule({
   after: (given, _state, context) => askAfter(hostPath(given.dest, context)),
   result(state, outcome, given, context) {
     if (state.isCreated) return {};
-    const members = membersOf(given, context);
+    const members = given.list_files ? membersOf(given, context) : undefined;
+    const names = members && (namesInTar(bytesFor(given, context)) ?? members.map(listedAs));
     return {
       ...pathAfter(outcome, statOf(state.dest), {}),
       ...extractResults(outcome),
@@ -379,7 +381,7 @@ export default defineModule({
       dest: hostPath(given.dest, context),
       state: "directory",
       handler: handlerOf(given, state, context),
-      files: given.list_files ? (members?.map(listedAs) ?? listedIn(state)) : undefined,
+      files: given.list_files ? (names ?? listedIn(state)) : undefined,
     };
   },
 });

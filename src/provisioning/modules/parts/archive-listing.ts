@@ -43,16 +43,24 @@ export const kindOfArchive = (bytes: Uint8Array): ArchiveKind =>
 
 const unpackedLimitBytes = 64 * 1024 * 1024;
 
-/** Undefined: the host must look into the archive itself. */
-export function listArchive(bytes: Uint8Array): readonly ArchiveEntry[] | undefined {
+/** Undefined: the host must look into the archive itself. `onName` hears each name as it is written, `./` too. */
+export function listArchive(
+  bytes: Uint8Array,
+  onName?: (name: string) => void,
+): readonly ArchiveEntry[] | undefined {
   const kind = kindOfArchive(bytes);
-  if (kind === "tar") return listTar(bytes);
+  if (kind === "tar") return listTar(bytes, onName);
   if (kind !== "gzip") return undefined;
   try {
-    return listTar(gunzipSync(bytes, { maxOutputLength: unpackedLimitBytes }));
+    return listTar(gunzipSync(bytes, { maxOutputLength: unpackedLimitBytes }), onName);
   } catch {
     return undefined;
   }
+}
+
+export function namesInTar(bytes: Uint8Array | undefined): readonly string[] | undefined {
+  const names: string[] = [];
+  return bytes && listArchive(bytes, (name) => names.push(name.replace(/^\//, ""))) && names;
 }
 
 /** By the directory at its end. Undefined for what is not plain: zip64, encrypted, packed otherwise, very long. */
@@ -148,7 +156,7 @@ const typeNames: Readonly<Record<string, ArchiveEntry["type"]>> = {
   "2": "link",
 };
 
-function listTar(bytes: Uint8Array): readonly ArchiveEntry[] | undefined {
+function listTar(bytes: Uint8Array, onName?: (name: string) => void): readonly ArchiveEntry[] | undefined {
   const entries: ArchiveEntry[] = [];
   let over: Partial<TarHeader> = {};
   let at = 0;
@@ -180,6 +188,7 @@ function listTar(bytes: Uint8Array): readonly ArchiveEntry[] | undefined {
       const type = typeNames[own.type];
       if (type === undefined) return undefined;
       const { name, link, mtime, uid, gid, uname, gname } = { ...own, ...compact(over) };
+      onName?.(name);
       const entry = entryOf(name, type, own, link, body);
       const ofFile = { mtime, owner: { name: uname, id: uid }, group: { name: gname, id: gid } };
       entries.push(type === "file" ? { ...entry, ...ofFile } : entry);
