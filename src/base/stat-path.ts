@@ -11,3 +11,7 @@ export function statPath(path: string): Stats | undefined {
     throw error;
   }
 }
+
+/** Another one when anything about the file has changed: chmod, and an archive with fixed times, leave its mtime. */
+export const fileStamp = ({ ino, size, mtimeMs, ctimeMs }: Stats): string =>
+  `${ino} ${size} ${mtimeMs} ${ctimeMs}`;

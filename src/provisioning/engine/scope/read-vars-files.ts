@@ -4,7 +4,7 @@ import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { expandHome } from "../../../base/expand-home.ts";
 import { fileFix } from "../../../base/file-fix.ts";
 import { readBounded } from "../../../base/read-bounded.ts";
-import { statPath } from "../../../base/stat-path.ts";
+import { fileStamp, statPath } from "../../../base/stat-path.ts";
 import type { Play } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
 import { isVaultText } from "../../source/readable-text.ts";
@@ -120,7 +120,7 @@ const readFrom = new WeakMap<ReadonlyMap<string, Variable>, Reading>();
 
 function stampOf(file: string): string | undefined {
   const stats = statPath(file);
-  return stats?.isFile() === true ? `${stats.ino} ${stats.size} ${stats.ctimeMs}` : undefined;
+  return stats?.isFile() === true ? fileStamp(stats) : undefined;
 }
 
 /**

@@ -20,7 +20,7 @@ import { extname, isAbsolute, join, resolve } from "node:path";
 import { ProvisionError, type Span } from "../../../base/errors.ts";
 import { fileFix } from "../../../base/file-fix.ts";
 import { decodeHostText, encodeHostText } from "../../../base/host-text.ts";
-import { statPath } from "../../../base/stat-path.ts";
+import { fileStamp, statPath } from "../../../base/stat-path.ts";
 import type { SourceAnswer, SourceRequest, Sources, TreeEntry } from "../../module-kit/module.ts";
 import { isVaultText, vaultMark } from "../../source/readable-text.ts";
 import { unquote } from "../../source/split-key-values.ts";
@@ -224,14 +224,14 @@ interface Kept {
   readonly stamp: string;
   readonly answer: SourceAnswer;
 }
-/** By path. A file is read again when anything about it has changed: chmod, and an archive with fixed times, leave its mtime. */
+/** By path. */
 const kept = new Map<string, Kept>();
 const keptLimit = 2_000;
 
 function readFile(path: string, search: FileSearch): SourceAnswer {
   const stat = statSync(path);
   const old = kept.get(path);
-  const stamp = `${stat.ino} ${stat.size} ${stat.mtimeMs} ${stat.ctimeMs}`;
+  const stamp = fileStamp(stat);
   if (old?.stamp === stamp) return old.answer;
   const answer = readAnew(path, stat, search);
   // Whether a vault opens depends on the passwords of the run.
