@@ -82,6 +82,8 @@ export const settings: Readonly<Record<string, string>> = {
   "defaults.show_custom_stats": "ANSIBLE_SHOW_CUSTOM_STATS",
   "defaults.display_ok_hosts": "ANSIBLE_DISPLAY_OK_HOSTS",
   "defaults.display_skipped_hosts": "ANSIBLE_DISPLAY_SKIPPED_HOSTS",
+  "defaults.force_color": "ANSIBLE_FORCE_COLOR",
+  "defaults.nocolor": "ANSIBLE_NOCOLOR",
   "defaults.log_path": "ANSIBLE_LOG_PATH",
   "defaults.retry_files_enabled": "ANSIBLE_RETRY_FILES_ENABLED",
   "defaults.retry_files_save_path": "ANSIBLE_RETRY_FILES_SAVE_PATH",

@@ -118,6 +118,8 @@ export interface AnsibleConfig {
   readonly release?: TemplateSettings["release"];
   readonly allowsUndefined: boolean;
   readonly diff: boolean;
+  readonly forcesColour: boolean;
+  readonly forbidsColour: boolean;
   readonly showsStats: boolean;
   readonly hiddenStatuses: readonly string[];
   /** Of stdout_callback. */
@@ -359,6 +361,8 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     becomeMethod: read.text("privilege_escalation.become_method"),
     forceHandlers: read.flag("defaults.force_handlers", false),
     diff: read.flag("diff.always", false),
+    forcesColour: read.flag("defaults.force_color", false),
+    forbidsColour: read.flag("defaults.nocolor", false),
     showsStats: read.flag("defaults.show_custom_stats", false),
     hiddenStatuses: ["ok", "skipped"].filter((each) => !read.flag(`defaults.display_${each}_hosts`, true)),
     writesRetryFile: read.flag("defaults.retry_files_enabled", false),

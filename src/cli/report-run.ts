@@ -54,7 +54,7 @@ export async function runReported(run: ReportedRun): Promise<RunSummary> {
     showsStats: config.showsStats,
     write: (text) => io.stdout(text),
     writeAside: (text) => io.stderr(text),
-    colour: io.colour && !options.has("no-color"),
+    colour: (config.forcesColour || (io.colour && !config.forbidsColour)) && !options.has("no-color"),
     get columns() {
       return io.columns;
     },

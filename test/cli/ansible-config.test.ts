@@ -243,6 +243,8 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ["galaxy", "ignore_certs", "ANSIBLE_GALAXY_IGNORE", "y", { galaxyIgnoresCerts: true }],
   ["defaults", "log_path", "ANSIBLE_LOG_PATH", "/var/a.log", { logPath: "/var/a.log" }],
   ["defaults", "show_custom_stats", "ANSIBLE_SHOW_CUSTOM_STATS", "y", { showsStats: true }],
+  ["defaults", "force_color", "ANSIBLE_FORCE_COLOR", "y", { forcesColour: true }],
+  ["defaults", "nocolor", "ANSIBLE_NOCOLOR", "y", { forbidsColour: true }],
   ["defaults", "display_ok_hosts", "ANSIBLE_DISPLAY_OK_HOSTS", "no", { hiddenStatuses: ["ok"] }],
   [
     "defaults",

@@ -276,3 +276,11 @@ test("who watches a run sees each of its events", async () => {
   await runReported({ prepared, options, io, watch });
   expect([watch.mock.calls.flat(), reported[0]?.type]).toEqual([reported, "run-start"]);
 });
+
+test.each([
+  [{ ANSIBLE_FORCE_COLOR: "true", ANSIBLE_NOCOLOR: "1" }, false, true],
+  [{ ANSIBLE_NOCOLOR: "1" }, true, false],
+])("%j turns colour from %s to %s", async (env, usual, colour) => {
+  await played("site.yml", undefined, { env: { HOME: dir, ...env }, colour: usual });
+  expect(lastReporter()).toMatchObject({ colour });
+});
