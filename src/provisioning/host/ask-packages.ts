@@ -10,6 +10,7 @@ export type PackageQuestion = Extract<Question, { of: "package" }>;
 const functions = `
 P() { if command -v dpkg-query >/dev/null 2>&1; then m dpkg; echo "native=$(dpkg --print-architecture 2>/dev/null)"
 dpkg-query -W -f 'name=\${Package}\\tarch=\${Architecture}\\tmulti=\${Multi-Arch}\\tversion=\${Version}\\tstatus=\${Status}\\n' -- "$@" 2>/dev/null
+[ $? -le 1 ] || m unreadable-packages
 elif command -v rpm >/dev/null 2>&1; then m rpm
 rpm -q --qf 'name=%{NAME}\\tarch=%{ARCH}\\tversion=%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\\tstatus=install ok installed\\n' -- "$@" 2>/dev/null
 elif command -v apk >/dev/null 2>&1; then m apk; for p do v=$(apk info -e -v -- "$p" 2>/dev/null) && printf 'name=%s\\tversion=%s\\tstatus=install ok installed\\n' "$p" "\${v#"$p"-}"; done
@@ -54,6 +55,7 @@ export function readPackages(sections: Sections): (question: PackageQuestion) =>
       installed: row?.installed ?? false,
       version: row?.installed ? row.version : undefined,
       candidate,
+      ...(sections.get("unreadable-packages") && { isUnreadable: true }),
       ...(row?.installed && row.isHeld && { isHeld: true }),
       ...(arch === undefined && row?.installed && !fits(row, "native") && { isForeign: true }),
     };

@@ -129,6 +129,8 @@ export interface PackageAnswer {
   /** What is installed under a name without an architecture is of another than the host's own. */
   readonly isForeign?: boolean;
   readonly isHeld?: boolean;
+  /** dpkg cannot read its database, so "not installed" says nothing. */
+  readonly isUnreadable?: boolean;
 }
 export interface UnitAnswer {
   readonly manager: "systemd" | "sysvinit";

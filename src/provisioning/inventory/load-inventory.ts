@@ -19,6 +19,7 @@ import { inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
 import { parseIni } from "./parse-ini.ts";
 import { parseYamlInventory } from "./parse-yaml-inventory.ts";
+import { isHandedPipe, readPipe } from "./read-pipe.ts";
 import { readToml } from "./read-toml.ts";
 import { canAskPlugins, offerToPlugins, runInventoryPlugin, runInventoryScript } from "./run-script.ts";
 import {
@@ -98,7 +99,7 @@ function kindOf(path: string): Kind {
   const found = statPath(path);
   if (found === undefined) return "missing";
   if (found.isDirectory()) return "folder";
-  if (found.isFile() || path === "/dev/null") return "file";
+  if (found.isFile() || path === "/dev/null" || isHandedPipe(path)) return "file";
   throw inventoryError(path, undefined, "it is a pipe, a socket or a device", {
     why: "an inventory is read as a whole, and read again when it is refreshed",
     fix: "write it into a file, or give the program that prints it",
@@ -282,7 +283,7 @@ interface SourceOptions extends LoadInventoryOptions {
 type WhyNot = string | undefined;
 
 async function readSource(file: string, builder: InventoryBuilder, options: SourceOptions): Promise<WhyNot> {
-  const bytes = await readFile(file);
+  const bytes = isHandedPipe(file) ? readPipe(file) : await readFile(file);
   const isProgram =
     bytes.subarray(0, 2).toString("latin1") === "#!" || bytes.subarray(0, 4).toString("latin1") === "\x7fELF";
   if (isProgram && options.filesOnly === true) return undefined;

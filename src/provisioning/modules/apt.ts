@@ -170,6 +170,12 @@ function isStale(args: AptArgs, state: AptState, context: ModuleContext): boolea
 
 /** What another program is doing to the packages is waited for, and what was learnt before it is asked once more. */
 function plan(args: AptArgs, state: AptState, context: ModuleContext): Plan {
+  // For any other goal apt-get is called, and tells.
+  if (goalOf(args) === "absent" && state.packages.some(({ isUnreadable }) => isUnreadable))
+    return refuse({
+      refused: "dpkg cannot read which packages are installed",
+      fix: "see why: provision exec HOST -- dpkg --audit",
+    });
   const wanted = planFree(args, state, context);
   if (wanted.steps.length === 0 || context.check) return wanted;
   if (state.holder === undefined)

@@ -89,7 +89,7 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
   const isAlways = written?.kind === "scalar" && written.value === true;
   // It may be there to end a host whose password must not be looked up, or cannot be.
   const isMeta = task.module === "meta";
-  return {
+  return withUnsafeWrites({
     ...argsOf(module, point, variables),
     target,
     delegatedTo: target === host ? undefined : delegatedTo,
@@ -102,7 +102,15 @@ export function prepareTask(point: TaskPoint, variables: TaskVariables): Prepare
     environment: module.name === "raw" || isMeta ? {} : environmentOf(point, variables),
     become: isMeta ? null : becomeOf(point, variables, target),
     timeoutMs,
-  };
+  });
+}
+
+/** The environment gives the default of `unsafe_writes`, for each module that has that argument. */
+function withUnsafeWrites(prepared: PreparedTask): PreparedTask {
+  const { args, given, environment } = prepared;
+  if (!isTrue(environment["ANSIBLE_UNSAFE_WRITES"]) || "unsafe_writes" in given) return prepared;
+  const takesIt = typeof args === "object" && args !== null && "unsafe_writes" in args;
+  return takesIt ? { ...prepared, args: { ...args, unsafe_writes: true } } : prepared;
 }
 
 /** All that `argsOf` renders. Were one left out, what a host said in it would pass for an expression of the project. */

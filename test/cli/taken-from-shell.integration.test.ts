@@ -1,0 +1,46 @@
+/** What a run takes from the shell that starts it, and a task from its environment. */
+import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test, vi } from "vitest";
+import { planFile } from "../../src/provisioning/module-kit/plan-file.ts";
+import { program } from "../support/provision.ts";
+import { inNewFolders, runText } from "../support/run-playbook.ts";
+
+vi.mock("../../src/provisioning/module-kit/plan-file.ts", { spy: true });
+
+let folder = "";
+inNewFolders((made) => {
+  folder = made;
+});
+
+const playOf = (tasks: string): string => `- {hosts: all, gather_facts: false, tasks: [${tasks}]}\n`;
+
+function played(tasks: string, inventory: string): string {
+  writeFileSync(join(folder, "site.yml"), playOf(tasks));
+  const env = { HOME: folder, PATH: `${folder}:${process.env["PATH"]}` };
+  return spawnSync("bash", ["-c", `"$0" site.yml -c local -i ${inventory} 2>&1`, program], {
+    cwd: folder,
+    env,
+    encoding: "utf8",
+  }).stdout;
+}
+
+test("an inventory of <(…) is read, and outlasts a refresh", () => {
+  expect(played("meta: refresh_inventory, debug: {var: word}", "<(echo a word=piped)")).toContain("piped");
+});
+
+test("apt never takes a package for absent where dpkg cannot tell", () => {
+  writeFileSync(join(folder, "dpkg-query"), "#!/bin/sh\nexit 2\n", { mode: 0o755 });
+  expect(played("{apt: {name: a, state: absent}, check_mode: true}", "a,")).toContain("dpkg cannot read");
+});
+
+test.each([
+  ["", true],
+  ["unsafe_writes=no", false],
+])("with ANSIBLE_UNSAFE_WRITES and %j, unsafe writes are %s", async (own, unsafeWrites) => {
+  await runText({
+    playbook: playOf(`{copy: content=a dest=${folder}/f ${own}, environment: {ANSIBLE_UNSAFE_WRITES: true}}`),
+  });
+  expect(vi.mocked(planFile).mock.lastCall?.[0]).toMatchObject({ unsafeWrites });
+});
