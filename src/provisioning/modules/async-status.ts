@@ -96,6 +96,8 @@ export default defineModule({
       started: 1,
       finished: state.status === "runs" ? 0 : 1,
       ...(state.status === "ended" && !state.isLate ? { changed: true } : {}),
+      // A command always has one, and reports over good and failed jobs read it of each.
+      ...(state.status === "ended" && state.code === 0 ? { msg: "" } : {}),
       ...(state.status === "ended"
         ? { ...outputResult(withoutEmptyEnds(state)), ...runTimes(state.clock) }
         : noOutput),

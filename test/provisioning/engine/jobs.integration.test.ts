@@ -54,10 +54,10 @@ describe("jobs", () => {
       until: r.finished
       retries: 20
       delay: 1
-    - debug: {msg: "{{ r.stdout | trim }}"}
+    - debug: {msg: "{{ r.stdout | trim }}, msg={{ r.msg }}."}
 `,
     );
-    expect(shown(ran)).toEqual(["a: done"]);
+    expect(shown(ran)).toEqual(["a: done, msg=."]);
   });
 
   test("a job that has ended leaves no process that waits for its time limit", async () => {
