@@ -43,6 +43,7 @@ firm "$@" && printf '%s\\n' "$PWD" )`;
  * sudo may leave root with the home of somebody else, and a login may have one where all can write (/tmp). Who has no
  * home to himself, or no room there, gets a folder beside those of others; if one of them has taken its name, one with a
  * name that nobody can guess. An archive counts while it has the checksum that it had when it came.
+ * An empty home is spared: it is often the folder of an app, which git or initdb will fill only while it is empty.
  */
 const searchSh = `u=$(id -u); ${ownSh}
 ${closedSh}
@@ -53,7 +54,8 @@ look() { own "$d" && [ -f "$d/$a" ] && [ -s "$d/$a" ] && [ -f "$d/$a.sum" ] || r
 room() { df -Pk -- "$1" 2>/dev/null | { read -r _; read -r _ _ _ k _; echo "\${k:-0}"; }; }
 shared() { for d in /tmp/.provision-$u /tmp/.provision-$u-*; do [ -O "$d" ] && own "$d" rwx------ && return; done
 d=/tmp/.provision-$u; if [ -e "$d" ] || [ -L "$d" ]; then d=$(mktemp -u "$d-XXXXXXXXXX"); fi; }
-[ -w "$h" ] && { look || { k=$(room "$h"); [ "$k" -ge ${roomKilobytes} ] || [ "$k" -ge "$(room /tmp)" ]; }; } || { shared; look; }`;
+spared() { [ ! -e "$d" ] && [ -z "$(ls -A -- "$h")" ] && [ -w /tmp ] && [ "$(room /tmp)" -ge ${roomKilobytes} ]; }
+[ -w "$h" ] && ! spared && { look || { k=$(room "$h"); [ "$k" -ge ${roomKilobytes} ] || [ "$k" -ge "$(room /tmp)" ]; }; } || { shared; look; }`;
 
 /**
  * The search starts four programs, and each task asks anew. So a shell notes that it has found an archive whole in the home,

@@ -16,6 +16,7 @@ import { askPlaces } from "../../../src/provisioning/foreign/host-places.ts";
 import { folderWith } from "../written-files.ts";
 
 const home = mkdtempSync(join(tmpdir(), "provision-home-"));
+writeFileSync(join(home, ".profile"), "");
 afterAll(() => rmSync(home, { recursive: true }));
 
 test.each([
@@ -86,6 +87,14 @@ test("a home without room is left alone, if there is more elsewhere", () => {
     "/.provision/modules",
     "/.provision/modules",
   ]);
+});
+
+test("an empty home stays empty, if there is room elsewhere", () => {
+  const { sh, args } = askPlaces("a", undefined);
+  const env = { ...process.env, HOME: folderWith({}) };
+  const isUsed = (df: string) =>
+    execFileSync("sh", ["-c", `${df}\n${sh}`, "sh", ...args], { env }).includes(env.HOME);
+  expect([room(90_000, 50_000), room(90_000, 500)].map(isUsed)).toEqual([false, true]);
 });
 
 test("where the name in /tmp is taken, another is made up, and found again", () => {
