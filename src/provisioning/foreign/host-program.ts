@@ -9,7 +9,7 @@ import { taskPathSh } from "../host/task-path.ts";
  * What stays hears by a pipe, which the shell opens in /proc: "HASH NAME ARGUMENTS", and answers "begun" and the exit
  * code by another. It passes on what the forked child writes to the shell's own streams until the child ends: programs
  * that a module leaves behind may hold its pipes, and nobody has to wait for them. A task that ran out of time takes what
- * stays with it: whoever has not heard "begun" starts anew. So does who comes after a library or a Python was installed.
+ * stays with it: whoever has not heard "begun" starts anew. So does who comes after a library, a locale or a Python was installed.
  */
 
 /**
@@ -97,6 +97,8 @@ def run(own, name, given):
         try: f.flush()
         except (OSError, ValueError): pass
     for f in sys.stdout, sys.stderr: f.flush()
+    # It would also let the module's objects clear up: a temporary file with a key, a session at a server.
+    gc.collect()
     os._exit(code)
 
 def changed(folder):
@@ -121,7 +123,9 @@ class Stays:
         if hasattr(site, 'getsitepackages'): folders += site.getsitepackages() + [site.getusersitepackages()]
         # Its name may come to mean another Python: by a link, or by a new venv in the PATH.
         programs = [os.path.join(p, os.path.basename(sys.executable)) for p in os.get_exec_path()] + [sys.executable]
-        self.libraries = {path: changed(path) for path in folders + programs}
+        # The C library never looks again for a locale that it has missed.
+        locales = ['/usr/lib/locale', '/usr/lib/locale/locale-archive'] + os.environ.get('LOCPATH', '').split(':')
+        self.libraries = {path: changed(path) for path in folders + programs + locales}
 
     # Whether what is imported already has the same text in this archive. Its index is read here for all children.
     def fits(self, own):

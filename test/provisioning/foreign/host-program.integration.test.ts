@@ -146,6 +146,14 @@ raise SystemExit
     expect(second).not.toBe(first);
   });
 
+  test("a locale that was made since ends the Python that stays", async () => {
+    const locales = join(mkdtempSync(join(folder, "locales-")), "new");
+    const asks = { ...frame(parent), script: `export LOCPATH=${locales}\n${frame(parent).script}` };
+    const [first, , second] = await run(asks, ask(`mkdir ${locales}`), asks);
+    expect(second).toMatch(/^0:\d+\n\|$/);
+    expect(second).not.toBe(first);
+  });
+
   test("any length of arguments and of output comes whole", async () => {
     const long = "x $%\\".repeat(60_000);
     const echo = module(
@@ -202,6 +210,19 @@ raise SystemExit(4)
       frame(module(`def main(): raise SystemExit(0)\nf = open('${file}', 'w')\nf.write('kept')\nmain()`)),
     );
     expect(readFileSync(file, "utf8")).toBe("kept");
+  });
+
+  test("a temporary file that a module still holds goes with it", async () => {
+    const dir = mkdtempSync(join(folder, "held-"));
+    const holds = module(`
+import io, sys, tempfile
+def main(): raise SystemExit(0)
+key = tempfile.NamedTemporaryFile(dir='${dir}')
+out = io.TextIOWrapper(sys.stdout.buffer)
+print('said')
+main()
+`);
+    expect(await run(frame(holds), ask(`ls ${dir}`))).toEqual(["0:said\n|", "0:|"]);
   });
 
   test("a module whose Python ended before it was begun runs in a new one", async () => {
