@@ -370,6 +370,11 @@ describe.skipIf(because(whyNoAnsible))("odd modules and hosts", () => {
     expect(shown(ran)).toEqual(["a: /"]);
   });
 
+  test("a job whose module is missing says so", async () => {
+    const ran = await run("    - {no.such.m: , async: 9, poll: 0}\n");
+    expect(failures(ran).join()).toContain("is not installed");
+  });
+
   test("a module that was never started has no exit code", async () => {
     const ran = await run(
       `    - {m: , vars: {ansible_python_interpreter: /no}, register: r, ignore_errors: true}

@@ -48,6 +48,8 @@ export function jobOf(
   const seconds = task.async === undefined ? 0 : Number(variables.value(task.async));
   if (!(seconds > 0)) return undefined;
   const module = play.run.module(task.module);
+  // What to install is the news, not that its refusal can be no job.
+  if (module.kind === "controller" && module.missing !== undefined) return undefined;
   const isForeign = runs.judgesItself === true;
   const poll = Number(
     task.poll === undefined ? (play.run.request.pollSeconds ?? usualPollSeconds) : variables.value(task.poll),
