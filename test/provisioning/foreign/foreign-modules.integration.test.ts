@@ -1,7 +1,7 @@
 /** Modules of others on this machine, by a real Python: some of the installed Ansible, some written here. */
 
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
@@ -343,6 +343,7 @@ describe.skipIf(because(whyNoAnsible))("odd modules and hosts", () => {
   });
 
   test("a HOME that a task names gets no archives", async () => {
+    writeFileSync(join(dir, ".profile"), ""); // An empty home never gets any.
     const ran = await run('    - {m: , environment: {HOME: "{{ d }}"}}\n', {
       files: { "library/m.py": named },
     });
@@ -350,6 +351,7 @@ describe.skipIf(because(whyNoAnsible))("odd modules and hosts", () => {
   });
 
   test("archives that are damaged heal", async ({ onTestFinished }) => {
+    writeFileSync(join(dir, ".profile"), ""); // An empty home never gets any.
     vi.stubEnv("HOME", dir);
     onTestFinished(() => void vi.unstubAllEnvs());
     const damages = [
