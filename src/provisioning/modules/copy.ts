@@ -244,7 +244,7 @@ export default defineFlagged(
     },
     path(args, state, context) {
       const tree = treeGoal(args, context);
-      if (state.kind === "tree") return tree && flaggedIn(tree, state.tree);
+      if (state.kind === "tree") return tree && flaggedIn(tree, state.tree, args.attributes);
       const goal = goalOf(args, context);
       if (isLeftAlone(goal, state.kind === "file" ? state.file : state.remote.file)) return undefined;
       return state.kind === "file"

@@ -203,6 +203,13 @@ describe("copy", () => {
     expect(remote.askedAfter()).toMatchObject([{ path: "/x" }, { of: "script", args: ["/x"] }]);
   });
 
+  test("a flag is taken from the folders within, which got it when they were new", async () => {
+    const entries = [{ path: "sub", mode: 0o755, entry: { type: "directory" } }] as const;
+    const answers = { "path /x": folder, "path /x/sub": folder, "script 0": { stdout: "--i-\n" } };
+    const { commands } = await copy({ kind: "tree", entries }, { src: "s/", attributes: "-i" }, answers);
+    expect(commands).toEqual(["chattr -i -- /x/sub"]);
+  });
+
   test("folders that are made for a file are its owner's", async () => {
     const { commands } = await copy(large, { dest: "/a/b/c/", owner: "ann" }, { "path /a": folder });
     expect(commands).toEqual(["mkdir -p -- /a/b/c", "chown ann -- /a/b /a/b/c"]);

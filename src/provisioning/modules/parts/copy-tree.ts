@@ -71,11 +71,15 @@ export function planTree(goal: TreeGoal, { root, above, entries }: TreeState): P
   return { steps, diffs };
 }
 
-/** What gets `attributes`: the files, and of folders only new ones. One that was there, as /etc, holds other things too. */
-export function flaggedIn(goal: TreeGoal, { root, entries }: TreeState): readonly string[] {
-  const flagged = goal.entries.filter(({ entry }, index) =>
-    entries[index]?.stat.exists ? entry.type === "file" && goal.force : entry.type !== "link",
-  );
+/**
+ * What gets `attributes`: the files, and of folders only new ones. One that was there, as /etc, holds other things too;
+ * but it may lose a flag, or nothing would undo `+i`.
+ */
+export function flaggedIn(goal: TreeGoal, { root, entries }: TreeState, flags = ""): readonly string[] {
+  const flagged = goal.entries.filter(({ entry }, index) => {
+    if (entry.type === "link") return false;
+    return !entries[index]?.stat.exists || (entry.type === "file" ? goal.force : flags.startsWith("-"));
+  });
   return [
     ...flagged.map(({ path }) => joinPath(goal.root, path)).reverse(),
     ...(root.stat.exists ? [] : [goal.root]),
