@@ -3,7 +3,7 @@
  * files, folders and links that stay inside there is nothing to fear, and nothing else is let in.
  */
 import { createHash } from "node:crypto";
-import { createWriteStream, existsSync, readdirSync } from "node:fs";
+import { createWriteStream, existsSync, lstatSync, readdirSync } from "node:fs";
 import { copyFile, cp, lstat, mkdir, readdir, readlink, realpath, rm, symlink } from "node:fs/promises";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { Transform } from "node:stream";
@@ -48,7 +48,8 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
     await refuseMissing("copy", origin.path);
     if (statPath(origin.path)?.isDirectory() === false)
       throw failed(`copy ${origin.path}`, "it is no folder");
-    await copyWithout(options.workFolder, origin.path, tree).catch((error: unknown) => {
+    const [work, from] = [await realpath(options.workFolder), await realpath(origin.path)];
+    await copyWithout(work, from, await realpath(tree)).catch((error: unknown) => {
       throw failed(`copy ${origin.path}`, reasonOf(error));
     });
     await rm(join(tree, ".git"), { recursive: true, force: true });
@@ -69,7 +70,7 @@ export async function bringTree(origin: KnownOrigin, options: BringOptions): Pro
   return join(tree, subfolder);
 }
 
-/** The work folder may lie within what is copied: `install . -p collections`. */
+/** The work folder may lie within what is copied: `install . -p collections`. The paths are real ones, so no link is entered. */
 async function copyWithout(workFolder: string, from: string, to: string): Promise<void> {
   const way = relative(from, workFolder);
   if (way === "") return;
@@ -110,7 +111,7 @@ async function refuseMissing(verb: string, path: string): Promise<void> {
 
 /** An empty folder, as git leaves one for a submodule, is free for a tree. */
 export const isTaken = (path: string): boolean =>
-  statPath(path)?.isDirectory() ? readdirSync(path).length > 0 : existsSync(path);
+  existsSync(path) && (!lstatSync(path).isDirectory() || readdirSync(path).length > 0);
 
 const goesUp = (path: string): boolean => path.split("/").includes("..");
 

@@ -62,6 +62,19 @@ describe("galaxy install", () => {
     expect(sh("cd tests/to/*/a/b; find . -type f | sort")).toBe("./galaxy.yml\n./tests/a\n");
   });
 
+  test("what lies behind a link to where it is installed never becomes part of a collection", async () => {
+    write({ "own/galaxy.yml": "{namespace: a, name: b, version: 1.0.0}", "out/secret": "" });
+    sh("ln -s ../out own/to");
+    await galaxy("collection", "install", "-p", "own/to", "./own");
+    expect(sh("ls out/*/a/b")).toBe("galaxy.yml\n");
+  });
+
+  test("a link in a role's place stays, also to an empty folder", async () => {
+    write({ "web/tasks/main.yml": "[]" });
+    sh("tar cf web.tar web; mkdir to own; ln -s ../own to/web");
+    expect(await galaxy("install", "-p", "to", "./web.tar")).toMatchObject({ exitCode: 0 });
+  });
+
   test("a role from git, of the version that is wanted, with what it depends on; twice is once", async () => {
     write({
       "web/tasks/main.yml": "- debug: {msg: old}\n",
