@@ -65,9 +65,9 @@ describe("a text", () => {
     expect(renderFile("{{ said | lower | length }}", context)).toBe(String(most + 1));
   });
 
-  test.each(["join", "to_json", "join | b64encode"])("may by %s be as long as one that is read", (filter) => {
+  test.each(["join", "to_json", "join | b64encode"])("may by %s be longer", (filter) => {
     expect(rendered(`{{ [half, half, 'x'] | ${filter} }}`).length).toBeGreaterThan(most);
-    expect(said(made(`([half] * 17) | ${filter}`))).toContain(`more than ${expressionLimits.lookupBytes}`);
+    expect(said(made(`([half] * 5) | ${filter}`))).toContain(`more than ${2 * most}`);
   });
 
   test("that came longer is printed, but never twice", () => {
@@ -214,4 +214,9 @@ test.each([
 
 test("unique does not compare each with each where only the order of members differs", () => {
   expect(rendered("{{ range(7) | permutations | unique | length }}")).toBe("5040");
+});
+
+test("nor views of keys, whose order does not count", () => {
+  const views = "{% set l = [] %}{% for i in range(9000) %}{{ l.append({i: 0, -1: 0}.keys()) }}{% endfor %}";
+  expect(rendered(`${views}{{ (l + [{-1: 0, 0: 0}.keys(), [5, -1]]) | unique | length }}`)).toBe("9000");
 });

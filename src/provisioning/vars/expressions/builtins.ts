@@ -111,7 +111,7 @@ function sealedFor(name: string, input: Value, { name: fullName, kwargs }: Invoc
   return ciphertext === undefined ? input : new Sealed(ciphertext);
 }
 
-/** They only put what is there into another form, so they may make as much as may be read. */
+/** They only put what is there into another form, so they may make more than others. */
 const carriers: ReadonlySet<string> = new Set(["b64encode", "join", "to_json", "to_nice_json", "tojson"]);
 
 export function callFilter(open: Value, call: Invocation): Value {
@@ -136,7 +136,7 @@ export function callFilter(open: Value, call: Invocation): Value {
   );
   // What a host has said may be longer than what may be made, and is still trimmed or decoded.
   if (typeof made === "string" && !(typeof input === "string" && made.length <= input.length))
-    limitText(made.length, carriers.has(name) ? expressionLimits.lookupBytes : undefined);
+    limitText(made.length, carriers.has(name) ? expressionLimits.carriedChars : undefined);
   return recodeNothing.has(name) ? made : followSecrets(input, made, call.runtime, call);
 }
 

@@ -2,6 +2,8 @@
 export const expressionLimits = {
   /** Characters of one rendered text, of one repeated or padded string. */
   outputChars: 8 * 1024 * 1024,
+  /** Of what is only put into another form. A short expression makes as much, and escaping 64 Mi ends the process. */
+  carriedChars: 16 * 1024 * 1024,
   /** Items of one range() or one repeated list. */
   listItems: 1_000_000,
   /** Rounds of loops, calls of macros and the like, of one rendering together. */

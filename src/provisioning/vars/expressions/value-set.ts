@@ -17,13 +17,15 @@ export class ValueSet {
   /** Lists and mappings, by their hash. */
   readonly #buckets = new Map<number | undefined, Value[]>();
   readonly #hashes = new Map<unknown, number>();
+  /** Of lists, until a view of keys comes: that equals a list, and also a view of another order. */
+  #heedsOrder = true;
 
   constructor(values: readonly Value[] = []) {
     for (const value of values) this.add(value);
   }
 
   has(value: Value): boolean {
-    return isKey(value) ? this.#keys.has(hashKey(value)) : this.#holds(value, this.#hashOf(value));
+    return isKey(value) ? this.#keys.has(hashKey(value)) : this.#holds(value, this.#bucketOf(value));
   }
 
   /** False when it was there already. */
@@ -33,7 +35,7 @@ export class ValueSet {
       this.#keys.add(hashKey(value));
       return isNew;
     }
-    const hash = this.#hashOf(value);
+    const hash = this.#bucketOf(value);
     if (this.#holds(value, hash)) return false;
     const bucket = this.#buckets.get(hash) ?? [];
     bucket.push(value);
@@ -49,12 +51,24 @@ export class ValueSet {
     return buckets.some((bucket) => bucket?.some((other) => equals(other, value)));
   }
 
-  /** The same for equal values: the order counts in a list, and not in a mapping. Undefined: only a comparison can tell. */
+  #bucketOf(value: Value): number | undefined {
+    const heededOrder = this.#heedsOrder;
+    const hash = this.#hashOf(value);
+    if (heededOrder === this.#heedsOrder) return hash;
+    const known = [...this.#buckets.values()].flat();
+    this.#buckets.clear();
+    for (const each of known) this.add(each);
+    return this.#hashOf(value);
+  }
+
+  /** The same for equal values. Undefined: only a comparison can tell. */
   #hashOf(value: Value): number | undefined {
-    if (value instanceof PyObject || value instanceof Undefined || value instanceof Keys) return undefined;
+    if (value instanceof PyObject || value instanceof Undefined) return undefined;
     if (isList(value)) {
       spendOnLooks(1 + value.length);
       const hashes = value.map((item) => this.#hashOf(item));
+      if (value instanceof Keys) this.#heedsOrder = false;
+      if (!this.#heedsOrder) hashes.sort();
       return hashes.includes(undefined) ? undefined : this.#numberOf(hashes.join());
     }
     if (!isMapping(value)) return this.#numberOf(hashKey(value));

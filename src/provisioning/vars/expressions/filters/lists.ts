@@ -169,7 +169,7 @@ const join: Filter = (input, call) => {
   const between = separator === undefined ? "" : str(separator);
   limitText(items.length * between.length);
   const chars = items.reduce((sum, item) => sum + item.length + between.length, 0);
-  limitText(chars, expressionLimits.lookupBytes);
+  limitText(chars, expressionLimits.carriedChars);
   return items.join(between);
 };
 
