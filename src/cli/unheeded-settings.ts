@@ -46,6 +46,13 @@ export const unheeded: Readonly<Record<string, Unheeded>> = {
     variable: "ANSIBLE_NULL_REPRESENTATION",
     follows: "none is not replaced (write | default(…, true) where it should be)",
   },
+  "defaults.jinja2_extensions": {
+    variable: "ANSIBLE_JINJA2_EXTENSIONS",
+    // Ansible's example file names i18n, so many projects do that never use it.
+    matters: (text) => text.split(",").some((name) => !name.trim().startsWith("jinja2.ext.")),
+    follows:
+      "templates do not know the tags of your own extensions (a macro or filter_plugins/ can do their work)",
+  },
   "jinja2.dont_type_filters": {
     variable: "ANSIBLE_STRING_TYPE_FILTERS",
     follows:

@@ -622,6 +622,8 @@ test.each<[Given, RegExp]>([
   ],
   [{ cfg: "[defaults]\nvars_plugins_enabled = sops" }, /is not heeded: group_vars/],
   [{ env: { ANSIBLE_STRING_TYPE_FILTERS: "trim" } }, /^\$ANSIBLE_STRING_TYPE_FILTERS is not heeded: text/],
+  [{ cfg: "[defaults]\njinja2_extensions = jinja2.ext.do, own.Tags" }, /not heeded: templates do not know/],
+  [{ cfg: "[defaults]\njinja2_extensions = jinja2.ext.do, jinja2.ext.loopcontrols" }, /^$/],
   [{ env: { ANSIBLE_CACHE_PLUGIN: "pickle" } }, /pickle is not heeded: no facts/],
   [{ cfg: "[defaults]\nallow_unsafe_lookups = no\nstring_conversion_action = warn" }, /^$/],
   [{ cfg: "[defaults]\nenable_task_debugger = 1", env: { ANSIBLE_ENABLE_TASK_DEBUGGER: "0" } }, /^$/],
