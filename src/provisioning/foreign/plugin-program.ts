@@ -217,7 +217,7 @@ def entity_of(kind, name, number):
 def has_object(value):
     if isinstance(value, dict): value = list(value.values())
     if isinstance(value, list): return any(map(has_object, value))
-    return not (value is None or isinstance(value, (str, bytes, int, float, Mapping, Set, Undefined)))
+    return not (value is None or isinstance(value, (str, bytes, int, float, Mapping, Undefined)))
 
 def evaluate(form, variables, *values):
     given, objects = [], []

@@ -101,6 +101,7 @@ def sent(value, as_source=False, keeps=False):
         return {MARK: 'object', 'of': [handle, type(value).__name__, str(value)]}
     if not hasattr(value, '__iter__'): return text_of_other(str(value), as_source)
     items = [sent(v, as_source, keeps) for v in value]
+    if keeps and isinstance(value, Set): return {MARK: 'set', 'of': items}
     if as_source or not isinstance(value, tuple): return items
     return {MARK: 'tuple', 'of': items, 'named': {k: sent(v) for k, v in members(value)} if hasattr(value, '_fields') else {}}
 

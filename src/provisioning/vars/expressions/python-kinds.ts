@@ -11,6 +11,7 @@ import {
   isList,
   isMapping,
   isNumeric,
+  Keys,
   mappingEntries,
   mappingGet,
   PyObject,
@@ -88,6 +89,7 @@ export function fromPython(
     return shared.get(number) ?? null;
   }
   if (kind === "object") return new KeptObject(of, operate);
+  if (kind === "set") return Keys.from(of);
   if (kind === "pairs") return Dict.of(of.filter(isList).map(([key = null, member = null]) => [key, member]));
   return NamedTuple.with(of, inner(mappingGet(value, "named")));
 }

@@ -54,7 +54,7 @@ export const tuple = (...items: readonly Value[]): Tuple => {
   return made;
 };
 
-/** What `keys()` gives: a list, but for `==` and `-`, to which it is a set. */
+/** What `keys()` gives, and a plugin's set: a list, but for `==` and `-`, to which it is a set. */
 export class Keys extends Array<Value> {
   /** Their mapping, if it may have more than it lists: `hostvars` has the implicit localhost. */
   declare owner?: PyObject;
