@@ -79,7 +79,7 @@ export function defineForeignModule(found: FoundModule, builtIn?: AnyModule): An
       const bring = host.hasArchive ? [] : bringArchive(host.folder, archive.name, archive.bytes());
       const src = broughtSource(args, host.folder, context);
       if (src !== undefined && "refused" in src) return refuse(src);
-      const inner = internals(found.name, version, temp || host.folder, context);
+      const inner = internals(found.name, version, temp || host.emptyHome || host.folder, context);
       // Ours write no arguments to the host's syslog, where the token in a header would stand in clear.
       const told = { ...args, ...src?.args, ...inner, ...(builtIn && { _ansible_no_log: true }) };
       const run = {
@@ -104,9 +104,14 @@ export function defineForeignModule(found: FoundModule, builtIn?: AnyModule): An
 const askGuarded = (builtIn: AnyModule, args: Args, context: ModuleContext) =>
   askVetted(guardedPaths(builtIn, args, (path) => hostPath(path, context)));
 
-function askTemp(context: ModuleContext): ScriptQuestion | undefined {
+function namedTemp(context: ModuleContext): string | undefined {
   const named = callOf(context).variable("ansible_remote_tmp");
-  return named ? { of: "script", sh: steadyPlaceSh, args: [hostPath(String(named), context)] } : undefined;
+  return named ? hostPath(String(named), context) : undefined;
+}
+
+function askTemp(context: ModuleContext): ScriptQuestion | undefined {
+  const named = namedTemp(context);
+  return named ? { of: "script", sh: steadyPlaceSh, args: [named] } : undefined;
 }
 
 const hasUtils = ({ places, moduleUtils }: FoundModule): boolean =>
@@ -193,7 +198,7 @@ function commandOf(
     };
   const text = style.takes === "json" ? pythonJson(told) : pairsOf(told);
   return {
-    argv: programArgv(interpreter, `${folder}/${archive.name}`),
+    argv: programArgv(interpreter, `${folder}/${archive.name}`, namedTemp(context)),
     stdin: bytesOf(text),
     taskPath: "within",
   };

@@ -11,6 +11,8 @@ export interface HostPlaces {
   readonly python: string | undefined;
   /** The user's own. */
   readonly folder: string;
+  /** One that is spared archives. It takes what a module clears up itself, and may want to run: /tmp is often noexec. */
+  readonly emptyHome: string | undefined;
   readonly hasArchive: boolean;
 }
 
@@ -54,7 +56,8 @@ look() { own "$d" && [ -f "$d/$a" ] && [ -s "$d/$a" ] && [ -f "$d/$a.sum" ] || r
 room() { df -Pk -- "$1" 2>/dev/null | { read -r _; read -r _ _ _ k _; echo "\${k:-0}"; }; }
 shared() { for d in /tmp/.provision-$u /tmp/.provision-$u-*; do [ -O "$d" ] && own "$d" rwx------ && return; done
 d=/tmp/.provision-$u; if [ -e "$d" ] || [ -L "$d" ]; then d=$(mktemp -u "$d-XXXXXXXXXX"); fi; }
-spared() { [ ! -e "$d" ] && [ -z "$(ls -A -- "$h")" ] && [ -w /tmp ] && [ "$(room /tmp)" -ge ${roomKilobytes} ]; }
+spared() { [ ! -e "$d" ] && [ -z "$(ls -A -- "$h")" ] && [ -w /tmp ] && [ "$(room /tmp)" -ge ${roomKilobytes} ] || return
+[ "$(room "$h")" -lt ${roomKilobytes} ] || printf 'empty-home %s\\n' "$h"; }
 [ -w "$h" ] && ! spared && { look || { k=$(room "$h"); [ "$k" -ge ${roomKilobytes} ] || [ "$k" -ge "$(room /tmp)" ]; }; } || { shared; look; }`;
 
 /**
@@ -86,6 +89,7 @@ export function readPlaces(answer: ScriptAnswer): HostPlaces {
   return {
     folder: said.one("folder"),
     python: said.one("python") || undefined,
+    emptyHome: said.one("empty-home") || undefined,
     hasArchive: said.has("archive"),
   };
 }

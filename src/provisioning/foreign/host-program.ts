@@ -1,4 +1,5 @@
 import { cleanUpSh } from "../host/clean-up.ts";
+import { runnableFileSh } from "../host/steady-folder.ts";
 import { taskPathSh } from "../host/task-path.ts";
 
 /**
@@ -310,12 +311,14 @@ ${cleanUpSh('rm -f -- "$given"')}
 cat >"$given" || exit
 (${taskPathSh}; exec $program "$file" "$given") </dev/null`;
 
-/** `interpreter`: a command with its words; empty for a program of its own. */
-export const programArgv = (interpreter: string, file: string): string[] => [
-  "sh",
-  "-c",
-  programSh,
-  "sh",
-  interpreter,
-  file,
-];
+/** Where the archive may not be executed (a mount with noexec, a chmod of the whole home), a copy is. */
+const binarySh = `start() { ${programSh}; }
+if [ -x "$2" ]; then start "$@"; exit; fi
+${runnableFileSh("$3", "module")}
+cat -- "$2" >"$f" && (start "" "$f")`;
+
+/** `interpreter`: a command with its words; empty for a program of its own. `temp`: what ansible_remote_tmp names. */
+export const programArgv = (interpreter: string, file: string, temp = ""): string[] =>
+  interpreter === ""
+    ? ["sh", "-c", binarySh, "sh", "", file, temp]
+    : ["sh", "-c", programSh, "sh", interpreter, file];

@@ -1,8 +1,7 @@
 import { basename } from "node:path";
 import type { JsonObject } from "../../base/json.ts";
 import { shellWords } from "../../base/shell-quote.ts";
-import { cleanUpSh } from "../host/clean-up.ts";
-import { steadySh } from "../host/steady-folder.ts";
+import { runnableFileSh } from "../host/steady-folder.ts";
 import { taskPathSh } from "../host/task-path.ts";
 import { defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
@@ -23,26 +22,10 @@ import { usualShellWords } from "./parts/usual-shell.ts";
 /**
  * $1: the folder that ansible_remote_tmp names, or nothing. $2 and $3 stand before and behind the script, and are read
  * by the shell, as with Ansible: variables, patterns, pipes. The script arrives on stdin, lives in a file only while it
- * runs, and its own stdin is empty. Where /tmp runs no programs (noexec), it lives elsewhere. No folder is taken
- * whose way another user can change: he could put his own script in its place. It lies in a folder of its own, as Python and others
- * import what stands beside a script, and keeps its name $4, by which some programs tell its language. $5: the size
- * of a large one, which comes in pieces. What is missing of $1 is made for the while: left behind by root, it would shut
- * out the next user.
+ * runs, and its own stdin is empty. It keeps its name $4, by which some programs tell its language. $5: the size
+ * of a large one, which comes in pieces.
  */
-const runSh = (shell: readonly string[]): string => `t=$1 own= made= levels=
-${cleanUpSh(`[ -z "$own" ] || rm -rf -- "$own"; for l in $levels; do rmdir -- "$made" 2>/dev/null; made=\${made%/*}; done`)}
-${steadySh}
-provide() { if [ -e "$1/" ]; then at=$(steady "$1/")
-else provide "\${1%/*}" && at=\${at%/}/\${1##*/} && mkdir -m 700 -- "$at" && made=$at levels="$levels +"; fi; }
-case $t in /*) provide "$t" 2>/dev/null ;; esac
-for d in "$t" "\${TMPDIR:-/tmp}" /var/tmp "$HOME"; do
-  case $d in '') false;; /tmp|/var/tmp) [ -O "$d" ] || [ "$(id -u)" != 0 ];; *) d=$(steady "$d");; esac &&
-  own=$(mktemp -d "$d/tmp.XXXXXXXXXX" 2>/dev/null) || continue
-  f=$own/$4
-  true >"$f" && chmod 700 "$f" && [ -x "$f" ] && break
-  rm -rf -- "$own"; own=
-done
-[ -n "$own" ] || { echo 'no folder of the host takes programs: set ansible_remote_tmp to one that does' >&2; exit 1; }
+const runSh = (shell: readonly string[]): string => `${runnableFileSh("$1", "$4")}
 cat >"$f" || exit 1
 [ -z "$5" ] || [ "$(wc -c <"$f")" -eq "$5" ] || { echo 'the script has not arrived whole' >&2; exit 1; }
 (${taskPathSh}; exec ${shellWords(shell)} -c "$2 \\"\\$0\\" $3" "$f") </dev/null`;

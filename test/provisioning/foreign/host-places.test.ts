@@ -93,8 +93,15 @@ test("an empty home stays empty, if there is room elsewhere", () => {
   const { sh, args } = askPlaces("a", undefined);
   const env = { ...process.env, HOME: folderWith({}) };
   const isUsed = (df: string) =>
-    execFileSync("sh", ["-c", `${df}\n${sh}`, "sh", ...args], { env }).includes(env.HOME);
+    execFileSync("sh", ["-c", `${df}\n${sh}`, "sh", ...args], { env }).includes(`folder ${env.HOME}`);
   expect([room(90_000, 50_000), room(90_000, 500)].map(isUsed)).toEqual([false, true]);
+});
+
+test("an empty home still takes the temporary files of a module", () => {
+  const { sh, args } = askPlaces("a", undefined);
+  const env = { ...process.env, HOME: folderWith({}) };
+  const said = execFileSync("sh", ["-c", `${room(90_000, 90_000)}\n${sh}`, "sh", ...args], { env });
+  expect(String(said)).toContain(`empty-home ${env.HOME}\n`);
 });
 
 test("where the name in /tmp is taken, another is made up, and found again", () => {

@@ -1,0 +1,18 @@
+import { spawnSync } from "node:child_process";
+import { chmodSync, readdirSync } from "node:fs";
+import { expect, test } from "vitest";
+import { programArgv } from "../../../src/provisioning/foreign/host-program.ts";
+import { folderWith } from "../written-files.ts";
+
+// A mode stands in for a mount with noexec: `test -x` answers the same of both.
+test.each([
+  [0o700, /^\/module given$/],
+  [0o600, /^\/named\/tmp\.\w+\/module given$/],
+])("a program runs from a copy only where it must, and none is left: mode %i", (mode, said) => {
+  const root = folderWith({ module: '#!/bin/sh\nprintf "%s " "$0"; cat "$1"; exit 3\n' });
+  chmodSync(`${root}/module`, mode);
+  const [, ...args] = programArgv("", `${root}/module`, `${root}/named`);
+  const { stdout, status } = spawnSync("sh", args, { input: "given", encoding: "utf8" });
+  expect(stdout.slice(root.length)).toMatch(said);
+  expect([status, readdirSync(root)]).toEqual([3, ["module"]]);
+});
