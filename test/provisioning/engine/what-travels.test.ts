@@ -104,6 +104,12 @@ describe("questions of a dear module (rule: dear once)", () => {
     const asked = trips.join(" ").replaceAll("write /", "").match(/\//g);
     expect([asked?.length, trips.length]).toEqual([questions, messages]);
   });
+
+  test("are not repeated behind each change of the tasks before them", async () => {
+    const changes = many.slice(0, 20).map((n) => `put: {path: /${n}}`);
+    const { trips } = await runTasks([...changes, "dear: {path: /z}"], { modules, paths: { "/z": "new" } });
+    expect([trips.filter((trip) => trip.includes("/z")).length, trips.length]).toEqual([3, 21]);
+  });
 });
 
 describe("later messages", () => {

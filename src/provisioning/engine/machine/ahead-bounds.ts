@@ -12,6 +12,9 @@ export class AheadBounds {
   #window: number = limits.aheadTasks;
   /** What tasks of dear modules were asked ahead for already. */
   readonly #dear = new Set<string>();
+  /** Those of them that were asked for again behind steps. */
+  readonly #repeated = new Set<string>();
+  #acts = false;
   #dearWindow = 1;
   /** By module: how many of these the message at hand asks for again. */
   readonly #again = new Map<string, number>();
@@ -25,11 +28,15 @@ export class AheadBounds {
     this.#window = acts ? limits.aheadTasksWhileChanging : Math.min(limits.aheadTasks, this.#window * 4);
     this.#dearWindow = acts ? 1 : Math.min(limits.aheadDearAgain, this.#dearWindow * 2);
     this.#again.clear();
+    this.#acts = acts;
     return this.#window;
   }
 
-  /** Whether the message at hand may ask these questions of one task or item (rule: dear once). */
-  admitsDear(module: string, questions: readonly Question[]): boolean {
+  /**
+   * Whether the message at hand may ask these questions of one task or item (rule: dear once). `isNext`: no other that
+   * asks stands before it, whose change would waste the answer once more.
+   */
+  admitsDear(module: string, questions: readonly Question[], isNext: boolean): boolean {
     const key = JSON.stringify(questions);
     if (!this.#dear.has(key)) {
       this.#dear.add(key);
@@ -37,7 +44,11 @@ export class AheadBounds {
     }
     const again = (this.#again.get(module) ?? 0) + 1;
     this.#again.set(module, again);
-    return again <= this.#dearWindow;
+    if (again > this.#dearWindow) return false;
+    if (!this.#acts || isNext) return true;
+    if (this.#repeated.has(key)) return false;
+    this.#repeated.add(key);
+    return true;
   }
 
   isAskedAtItsTurn(question: Question): boolean {

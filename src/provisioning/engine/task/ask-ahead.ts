@@ -116,6 +116,7 @@ class Search {
   #left: number;
   /** The task whose turn it is, while its further items are looked at. */
   #atTurn: TaskPoint | undefined;
+  #hasMetQuestions = false;
 
   constructor(from: Viewpoint) {
     this.#from = from;
@@ -239,10 +240,12 @@ class Search {
     const actingUser = actingUserOfTask(prepared);
     const open = questions.filter((question) => this.#isOpen({ actingUser, question }));
     const isDear = module.asksDearly === true && open.length > 0;
+    const isNext = !this.#hasMetQuestions;
+    this.#hasMetQuestions ||= questions.length > 0;
     const tells = open.length === 0 ? [] : secretsAtStake(point, prepared, open);
     if (tells.some((secret) => !machine.ahead.told.has(secret)) && !this.#isSureToCome(point, variables))
       this.#noteBarrier(point, "its questions may hold a secret, so they wait for its turn");
-    else if (!isDear || machine.ahead.admitsDear(module.name, questions))
+    else if (!isDear || machine.ahead.admitsDear(module.name, questions, isNext))
       for (const question of open) this.#add({ actingUser, question });
     // A command without `creates` or `removes`, and a module of others, is executed for sure: answers to what follows
     // would be stale.
