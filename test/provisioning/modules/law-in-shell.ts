@@ -15,11 +15,16 @@ afterAll(() => rmSync(root, { recursive: true, force: true }));
 /** Their programs take seconds to start. */
 export const isSlowModule = (module: string): boolean => module === "pip" || module === "npm";
 
-export function testLaw(shell: readonly [string, ...string[]], isChosen: (module: string) => boolean): void {
+/** `every`: 3 takes each third case of a module. */
+export function testLaw(
+  shell: readonly [string, ...string[]],
+  isChosen: (module: string) => boolean,
+  every = 1,
+): void {
   const [program] = shell;
   const isMissing = spawnSync("sh", ["-c", `command -v ${program}`]).status !== 0;
   describe.each([...lawCases("law")].filter(([module]) => isChosen(module)))("%s", (module, cases) => {
-    const indexed = cases.map((law, index) => ({ ...law, index }));
+    const indexed = cases.map((law, index) => ({ ...law, index })).filter(({ index }) => index % every === 0);
     test.skipIf(because(isMissing && `${program} is missing`)).for(indexed)(
       "$claim",
       async (law, { skip }) => {
