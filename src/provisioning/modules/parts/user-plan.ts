@@ -273,7 +273,7 @@ defined() { awk -v key="$1" '$1 == key { value = $2 } END { print value }' /etc/
 mask=$(defined UMASK) usual=$(defined HOME_MODE)
 set -- "$1" "$2" "$3" "\${4:-\${usual:-$(printf %o $((0777 & ~0\${mask:-22})))}}"
 who=$1:$(id -g -- "$1") start=$PWD from=; [ ! -d "$3" ] || { exec 5<"$3" && from=/proc/self/fd/5/.; } || exit
-grow "$2" "$start" && cd -P -- "$start" && stage "$2" always && { [ -z "$from" ] || cp -R -- "$from" .; } &&
+grow "$2" "$start" && cd -P -- "$start" && stage "$2" always && { [ -z "$from" ] || (umask 0; cp -R -- "$from" .); } &&
   chown -R -h -- "$who" . && chmod "$4" . && bits=$4 && settle 'chown -- "$who" . && chmod "$bits" .'`;
 
 export function homeStep(args: Pick<UserArgs, "name" | "umask" | "skeleton">, home: string): Step {

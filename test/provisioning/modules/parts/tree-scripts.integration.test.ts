@@ -425,6 +425,13 @@ describe.skipIf(because(whyNotRoot))("a user", () => {
     },
   );
 
+  test("gets the skeleton's files with their modes, whatever the login's umask", () => {
+    const t = scratch({ id });
+    t.sh("mkdir -m 775 s s/team; printf x >s/team/f; chmod 664 s/team/f");
+    expect(t.act(homeStep({ name: "12", skeleton: t.at("s") }, t.at("h")))).toEqual(silent);
+    expect(t.tree("h")).toEqual({ team: "775", "team/f": "664 x" });
+  });
+
   test.skipIf(because(whyNo("ssh-keygen")))(
     "gets a key in a closed folder of his home, and is told its public half and fingerprint",
     () => {
