@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { ProvisionError } from "../../../src/base/errors.ts";
-import type { JsonObject } from "../../../src/base/json.ts";
+import { Float, type JsonObject } from "../../../src/base/json.ts";
 import { TaskVariables } from "../../../src/provisioning/engine/scope/task-variables.ts";
 import type { ControllerModule, Module } from "../../../src/provisioning/module-kit/module.ts";
 import { failures, shown, warnings } from "../../support/run-playbook.ts";
@@ -22,6 +22,7 @@ describe("arguments", () => {
     [`echo: , args: "{{ {'a': omit, 'b': 1} }}"`, "", { b: 1 }],
     ["echo: , module_defaults: {echo: {a: 1}}", "echo: {a: 0, b: 0}", { a: 1 }],
     ["echo: ", "put: {a: 0}", {}],
+    [`echo: , args: "{{ dict(a=8.0) }}"`, "echo: {b: [2.0]}", { a: new Float(8), b: [new Float(2)] }],
     ["echo: ", "ansible.builtin.echo: {a: 0}", { a: 0 }],
     ["echo: ", "echo: {a: 1}, group/of_echo: {a: 0, b: 0}, group/of_put: {c: 0}", { a: 1, b: 0 }],
     [`echo: {a: 1}, args: "{{ {'a': 2, 'b': 2} }}"`, "echo: {a: 3, b: 3, c: 3}", { a: 1, b: 2, c: 3 }],

@@ -129,10 +129,10 @@ function argsOf(
   const { play, task } = point;
   const given: Record<string, JsonValue> = {};
   for (const node of moduleDefaults(module, point))
-    Object.assign(given, objectOf(variables.value(node), task));
+    Object.assign(given, objectOf(variables.data(node), task));
   if (task.args.slip !== undefined) throw task.args.slip;
   if (task.args.variable !== undefined)
-    Object.assign(given, objectOf(variables.value(task.args.variable), task));
+    Object.assign(given, objectOf(variables.data(task.args.variable), task));
   const texts = textNames(module.args);
   const written = variables.object(task.args.map, (name) => texts.has(name));
   for (const { key } of task.args.map.entries)
@@ -231,7 +231,7 @@ function defaultsOf(name: string, point: TaskPoint, variables: TaskVariables): J
     namesModule(String(key.value), [name], name, point),
   );
   if (own === undefined) return undefined;
-  const entries = Object.entries(objectOf(variables.value(own.value), point.task));
+  const entries = Object.entries(objectOf(variables.data(own.value), point.task));
   return Object.fromEntries(entries.filter(([, value]) => value !== omitPlaceholder));
 }
 
