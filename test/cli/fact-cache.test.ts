@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { asFloat } from "../../src/base/json.ts";
 import { factCache } from "../../src/cli/fact-cache.ts";
 import { inNewFolders } from "../support/run-playbook.ts";
 
@@ -57,7 +58,7 @@ test("facts are kept as YAML in blocks, and texts that look like something else 
   expect(readFileSync(join(folder, "a"), "utf8")).toBe("list:\n- 1\n- '1'\nmap:\n  'on': 'no'\n");
   const facts = {
     a: ["2026-01-02", "12:30:00", "010", "", "größe\n x", "{{ x }}"],
-    b: [1e-7, null, true, {}, []],
+    b: [1e-7, asFloat(8), null, true, {}, []],
   };
   yaml.write("b", facts);
   expect(yaml.read("b")).toEqual(facts);

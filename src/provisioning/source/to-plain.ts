@@ -8,6 +8,13 @@ export function toPlain(node: SourceNode): JsonValue {
   return objectOfPairs(node.entries.map(({ key, value }) => [keyOf(key), toPlain(value)]));
 }
 
+/** The same for what becomes a variable: `8.0` keeps its point. */
+export function toPlainWithFloats(node: SourceNode): JsonValue {
+  if (node.kind === "scalar") return keyOf(node);
+  if (node.kind === "list") return node.items.map(toPlainWithFloats);
+  return objectOfPairs(node.entries.map(({ key, value }) => [keyOf(key), toPlainWithFloats(value)]));
+}
+
 /** A key as Python has it: `8.0` is not written "8". */
 export const keyOf = ({ value, float }: ScalarNode): JsonValue =>
   float === true ? asFloat(Number(value)) : (value as JsonValue);
