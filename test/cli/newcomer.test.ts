@@ -54,8 +54,8 @@ test("show_custom_stats prints what set_stats has noted", async () => {
   const site = `- hosts: web
   gather_facts: false
   tasks:
-    - set_stats: {data: {n: 2, l: [x], m: {a: 1}, last: 1}}
-    - set_stats: {data: {m: {b: 2}, n: text}}
+    - set_stats: {data: {n: 2, l: [x], m: {a: 1}, last: 1, gb: 2.0}}
+    - set_stats: {data: {m: {b: 2}, n: text, gb: 0.25}}
     - set_stats: {data: {last: 7}, aggregate: false}
     - set_stats: {data: {own: "{{ item }}"}, per_host: true}
       loop: [1, 2]
@@ -64,7 +64,7 @@ test("show_custom_stats prints what set_stats has noted", async () => {
   expect((await run({ "site.yml": site })).text).not.toContain("stats of");
   const { text } = await run({ "ansible.cfg": "[defaults]\nshow_custom_stats = true\n" });
   expect(text.split("\n").slice(-4, -1)).toEqual([
-    'stats of the run: {"n":4,"l":["x","x"],"m":{"a":1,"b":2},"last":7}',
+    'stats of the run: {"n":4,"l":["x","x"],"m":{"a":1,"b":2},"last":7,"gb":4.5}',
     'stats of a: {"own":3}',
     'stats of b: {"own":3}',
   ]);

@@ -1,5 +1,12 @@
 /** What `set_stats` has noted in a run, for `show_custom_stats` of ansible.cfg. */
-import { isJsonObject, type JsonObject, type JsonValue, pythonJson } from "../../base/json.ts";
+import {
+  asFloat,
+  Float,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+  pythonJson,
+} from "../../base/json.ts";
 import type { EmitEvent } from "../engine/api/events.ts";
 
 interface CustomStats {
@@ -45,9 +52,12 @@ function joined(old: JsonObject, next: JsonObject, join: Join): JsonObject {
 const merged: Join = (old, next) =>
   isJsonObject(old) && isJsonObject(next) ? joined(old, next, merged) : next;
 
+const isNumber = (value: unknown): boolean => typeof value === "number" || value instanceof Float;
+
 /** A value of another kind than the first is passed over, as in Ansible. */
 function added(old: JsonValue, next: JsonValue): JsonValue {
   if (typeof old === "number" && typeof next === "number") return old + next;
+  if (isNumber(old) && isNumber(next)) return asFloat(Number(old) + Number(next));
   if (typeof old === "string" && typeof next === "string") return old + next;
   if (Array.isArray(old) && Array.isArray(next)) return [...old, ...next];
   return isJsonObject(old) && isJsonObject(next) ? merged(old, next) : old;
