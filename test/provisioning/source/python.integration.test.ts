@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { Float } from "../../../src/base/json.ts";
 import { kindsProgram } from "../../../src/provisioning/python/kinds-program.ts";
-import { pythonValue } from "../../../src/provisioning/python/literal.ts";
+import { dataOfLiteral, pythonValue } from "../../../src/provisioning/python/literal.ts";
 import { pythonRepr } from "../../../src/provisioning/python/print.ts";
 import type { SourceNode } from "../../../src/provisioning/source/node.ts";
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
@@ -148,3 +149,7 @@ function valueUnder(yaml: string): string {
   const [entry] = root.kind === "map" ? root.entries : [];
   return entry === undefined ? "nothing" : pythonRepr(entry.value);
 }
+
+test("as data, a whole float keeps its point", () => {
+  expect(dataOfLiteral("{'php': 8.0, 'workers': 8}")).toEqual({ php: new Float(8), workers: 8 });
+});

@@ -9,7 +9,7 @@ import type { Effect } from "../../module-kit/module.ts";
 import { isNoFact } from "../../python/no-facts.ts";
 import { pythonTime } from "../../python/python-time.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
-import { toPlain } from "../../source/to-plain.ts";
+import { toPlainWithFloats } from "../../source/to-plain.ts";
 import { withInnerBraces } from "../../vars/inner-braces.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { keepingTimes } from "../../vars/keeping-times.ts";
@@ -130,7 +130,7 @@ function addsSomething({ hosts, groups: known }: Inventory, { name, groups, vars
   const isKnown = hosts.has(name) && groups.every((group) => known.get(group)?.hosts.includes(name));
   const before = (key: string): JsonValue | undefined => {
     const variable = hosts.get(name)?.vars.get(key);
-    return variable?.kind === "template" ? toPlain(variable.node) : variable?.value;
+    return variable?.kind === "template" ? toPlainWithFloats(variable.node) : variable?.value;
   };
   return !isKnown || Object.entries(vars).some(([key, value]) => !isDeepStrictEqual(before(key), value));
 }
