@@ -202,3 +202,7 @@ test.each([[[]], [["-i", "a,b,", "-l", "localhost"]]])(
     expect((await played("", words)).text).toContain("site.yml on 1 host\n");
   },
 );
+
+test("texts of a result keep their CR LF", async () => {
+  expect((await played('{debug: {msg: "a\\r\\nb"}}', ["--ansible-output"])).text).toContain('"a\\r\\nb"');
+});

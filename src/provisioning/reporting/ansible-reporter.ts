@@ -8,6 +8,7 @@ import { AnsibleStatuses } from "./ansible-statuses.ts";
 import { paintStatus, palette } from "./colour.ts";
 import { visibleWidth } from "./fit-text.ts";
 import { formatError } from "./format-error.ts";
+import { cleanJsonText } from "./json-reporter.ts";
 import { TaskProfile } from "./profile.ts";
 import type { Reporter, ReporterOptions } from "./reporter.ts";
 import {
@@ -240,7 +241,7 @@ class AnsibleLayout {
     isTall: boolean,
     { indent = "\n", style = this.#style, shows }: JsonPlace = {},
   ): string {
-    if (typeof value === "string") return JSON.stringify(cleanText(style, value));
+    if (typeof value === "string") return JSON.stringify(cleanJsonText(value, style.mask));
     const isList = Array.isArray(value);
     if (!isList && !isJsonObject(value)) return style.mask(pythonJson(value));
     const inner = `${indent}    `;

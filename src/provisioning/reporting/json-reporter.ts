@@ -20,7 +20,7 @@ export function jsonReporter({
 }
 
 /** Lines keep their CR LF where nothing else is taken out: it hides nothing on a terminal, and programs split at it. */
-function shownOf(text: string, mask: Masker): string {
+export function cleanJsonText(text: string, mask: Masker): string {
   const shown = mask(stripControls(text));
   return shown === text.replaceAll("\r\n", "\n") ? text : shown;
 }
@@ -30,7 +30,7 @@ class Masked {
   readonly text: string;
 
   constructor(text: string, mask: Masker) {
-    this.text = shownOf(text, mask);
+    this.text = cleanJsonText(text, mask);
   }
 }
 
@@ -81,7 +81,7 @@ function lineOf(event: object, mask: Masker): string {
     if (typeof value === "string")
       return this === hosts || (fixedWords.has(key) && ours.has(this))
         ? stripControls(value)
-        : shownOf(value, mask);
+        : cleanJsonText(value, mask);
     if (value instanceof Masked) return value.text;
     if (!(value instanceof ProvisionError)) return value;
     const fields = fieldsOf(value);
