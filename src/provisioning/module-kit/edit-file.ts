@@ -21,6 +21,7 @@ import { defineFlagged } from "./file-flags.ts";
 import { decodeFile, encodeFile } from "./file-text.ts";
 import { folderOf, hostPath } from "./host-path.ts";
 import type { AnyModule, ModuleContext, ModuleResult, Outcome, Plan } from "./module.ts";
+import { isOutOfSight, outOfSightWarning } from "./out-of-sight.ts";
 import { mayNotBeRead, nothing, refuse, told } from "./plan.ts";
 import { backupOf, planFile, registersBlankDiff, writeArgs } from "./plan-file.ts";
 
@@ -110,7 +111,11 @@ export function defineEditor<Args extends EditArgs>(editor: Editor<Args>): AnyMo
         if (isRefused || (answer.stat.exists && answer.content === undefined)) return base;
         const before = fileText(editor, args, answer);
         const edited = editInTime(editor, args, before);
-        if ("missing" in edited && edited.makesFolder !== true) return { msg: edited.missing };
+        if ("missing" in edited && edited.makesFolder !== true)
+          return {
+            msg: edited.missing,
+            ...(isOutOfSight(answer) && { warnings: [outOfSightWarning(path)] }),
+          };
         if (!("text" in edited)) return "missing" in edited ? { ...base, msg: edited.missing } : base;
         const hasTexts = context.registers === true && context.diff;
         const texts = hasTexts &&
@@ -172,6 +177,10 @@ function planEdit<Args extends EditArgs>(
 ): Plan {
   const path = hostPath(args.path, context);
   if (answer.distrust !== undefined) return refuse(answer.distrust);
+  if (isOutOfSight(answer)) {
+    const edited = editInTime(editor, args, undefined);
+    if ("missing" in edited && edited.makesFolder !== true) return nothing;
+  }
   const unreadable = whyUnreadable(answer);
   if (statOf(answer)?.type === "directory")
     return refuse(

@@ -17,6 +17,7 @@ import { defineFlagged } from "../module-kit/file-flags.ts";
 import { bitsOf, chmodDigits, resolveMode } from "../module-kit/file-mode.ts";
 import { foldersAbove, joinPath } from "../module-kit/host-path.ts";
 import type { Answered, Asking, ModuleContext, ModuleResult, Outcome, Plan } from "../module-kit/module.ts";
+import { isOutOfSight, outOfSightWarning } from "../module-kit/out-of-sight.ts";
 import { nothing, refuse, told } from "../module-kit/plan.ts";
 import { contentOf, contentSh, stateDiff } from "./parts/file-diff.ts";
 import { pathOf, planHard, planLink, sourcePath, trimmed } from "./parts/file-links.ts";
@@ -182,7 +183,7 @@ function stateOf(args: FileArgs, current: Current): FileState {
 
 function plan(args: FileArgs, current: Seen, context: ModuleContext): Plan {
   const { path } = current;
-  if (current.own.denied === true && !current.own.stat.exists) {
+  if (isOutOfSight(current.own) && args.state !== "absent") {
     return refuse(`this user may not look at "${path}": become: true may help`);
   }
   const state = stateOf(args, current);
@@ -323,6 +324,7 @@ function result(
   const lacksSource = current.src?.stat.exists === false;
   if (outcome.failed && state === "hard") return { dest: path, src: args.src, ...found };
   if (outcome.failed) return { path, src: lacksSource ? args.src : undefined, ...found };
+  if (isOutOfSight(current.own)) return { path, state, warnings: [outOfSightWarning(path)] };
   const now = outcome.after && statOf(outcome.after);
   const diff = stateDiff(
     path,
@@ -368,8 +370,8 @@ export default defineFlagged(
       return state === "absent" ? undefined : askAfter(current.path, args.follow && state !== "link");
     },
     result: (current, outcome, args, context) => ({
-      ...result(current, outcome, args, context),
       warnings: current.unknown.length > 0 ? current.unknown : undefined,
+      ...result(current, outcome, args, context),
     }),
   },
   {

@@ -15,7 +15,9 @@ test.each<[string, JsonObject, JsonObject, string]>([
   ["copy", copy, { denied: true }, "may not be read by this user"],
   ["copy", copy, { denied: true, distrust: "a stranger's link" }, "a stranger's link"],
   ["copy", { ...copy, validate: "check '%s" }, {}, "cannot read validate"],
-  ["file", { path: "/x", state: "absent" }, { exists: false, denied: true }, "may not look at"],
+  ["file", { path: "/x", state: "touch" }, { exists: false, denied: true }, "may not look at"],
+  ["lineinfile", { ...line, create: true }, { exists: false, denied: true }, "may not be read by this user"],
+  ["lineinfile", { ...line, state: "absent" }, { denied: true }, "may not be read by this user"],
   ["file", { path: "/x/", state: "touch" }, {}, "can only be a folder"],
   ["file", { path: "/x/", state: "file", mode: "0600" }, {}, "can only be a folder"],
 ])("%s %j is refused where the path is %j", async (name, args, found, why) => {
@@ -40,6 +42,16 @@ test.each([
 ])("to remove %s, a %s, takes %d steps", async (path, type, count) => {
   const { steps, fail } = await tried("file", { path, state: "absent" }, { "path /x": { type } });
   expect([steps.length, fail]).toEqual([count, undefined]);
+});
+
+test.each([
+  ["file", { path: "/x" }],
+  ["lineinfile", line],
+])("%s calls absent what is behind a closed folder, and warns", async (name, args) => {
+  const host = { "path /x": { exists: false, denied: true } };
+  const { plan, result } = await planned(name, { ...args, state: "absent" }, host);
+  expect([plan.steps, plan.fail]).toEqual([[], undefined]);
+  expect(result()).toMatchObject({ warnings: [expect.stringContaining("may still be there")] });
 });
 
 test("fragments that cannot be read are never assembled into an empty file", async () => {
