@@ -13,6 +13,7 @@ import { limits } from "./limits.ts";
 import { obstacleCodes, safePathsSh, sameOwnerSh, takeSh } from "./safe-paths.ts";
 import type { Env, RunStep, StepResult, WriteStep } from "./step.ts";
 import { modulePathSh, stepPathSh } from "./task-path.ts";
+import { terminalInputSh } from "./terminal-input.ts";
 import { validatedFileSh } from "./validated-file.ts";
 import { enterOwnFolderSh, execOrStaySh } from "./working-folder.ts";
 
@@ -54,7 +55,8 @@ function compileRun(step: RunStep, nonce: string): CompiledStep {
       : step.clock
         ? clocked(`${start}exec ${command}`, nonce)
         : [`${start}${exec} ${command}`];
-  lines.push(`${enter}${runsForeignCode ? `${textIsUtf8}; ` : ""}${work.join("\n")}`);
+  const input = step.terminalInput && step.stdin === undefined ? terminalInputSh : "";
+  lines.push(`${input}${enter}${runsForeignCode ? `${textIsUtf8}; ` : ""}${work.join("\n")}`);
   return {
     script: lines.join("\n"),
     okCodes: step.okCodes ?? [0],

@@ -23,6 +23,8 @@ export type Step =
        */
       readonly inShell?: boolean;
       readonly stdin?: Uint8Array;
+      /** The task's program reads from a terminal at which nobody types. `stdin` goes before that. */
+      readonly terminalInput?: boolean;
       /** A file of the controller as stdin. It may end too early, so the program must count. */
       readonly stream?: { readonly from: string; readonly sizeBytes: number };
       readonly env?: Env;

@@ -2,6 +2,7 @@ import { outcomeOutput, outputResult } from "../module-kit/answers.ts";
 import { defineArgs, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { notSupported } from "../module-kit/run-guards.ts";
+import { wantsTerminalInput } from "./parts/terminal-input.ts";
 import { terminalEnv, terminalRedirect, terminalResult } from "./parts/terminal-output.ts";
 import { usualShellWords } from "./parts/usual-shell.ts";
 
@@ -39,7 +40,11 @@ export default defineModule({
       ? ["/bin/sh", "-c", ownShellSh + redirect, "sh", cmd]
       : [...around, ...(executable === undefined ? usualShellWords(context) : [executable]), "-c", cmd];
     const env = terminalEnv(context);
-    return { steps: [{ do: "run", why: "run as it stands", argv, env, taskPath: "itself" }], diffs: [] };
+    const terminalInput = wantsTerminalInput(cmd, context);
+    return {
+      steps: [{ do: "run", why: "run as it stands", argv, env, terminalInput, taskPath: "itself" }],
+      diffs: [],
+    };
   },
   result: (_state, outcome, _args, context) => ({
     ...outputResult(outcomeOutput(outcome)),

@@ -3,6 +3,8 @@ import type { JsonObject } from "../../base/json.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import { runnableFileSh } from "../host/steady-folder.ts";
 import { taskPathSh } from "../host/task-path.ts";
+import { terminalInputSh } from "../host/terminal-input.ts";
+import { textOf } from "../module-kit/answers.ts";
 import { defineArgs, flag, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
@@ -16,6 +18,7 @@ import {
   runResult,
 } from "../module-kit/run-guards.ts";
 import { splitWords } from "../python/split-words.ts";
+import { wantsTerminalInput } from "./parts/terminal-input.ts";
 import { terminalEnv, terminalRedirect, terminalResult } from "./parts/terminal-output.ts";
 import { usualShellWords } from "./parts/usual-shell.ts";
 
@@ -25,10 +28,10 @@ import { usualShellWords } from "./parts/usual-shell.ts";
  * runs, and its own stdin is empty. It keeps its name $4, by which some programs tell its language. $5: the size
  * of a large one, which comes in pieces.
  */
-const runSh = (shell: readonly string[]): string => `${runnableFileSh("$1", "$4")}
+const runSh = (shell: readonly string[], terminalInput: boolean): string => `${runnableFileSh("$1", "$4")}
 cat >"$f" || exit 1
 [ -z "$5" ] || [ "$(wc -c <"$f")" -eq "$5" ] || { echo 'the script has not arrived whole' >&2; exit 1; }
-(${taskPathSh}; exec ${shellWords(shell)} -c "$2 \\"\\$0\\" $3" "$f") </dev/null`;
+(${terminalInput ? terminalInputSh : ""}${taskPathSh}; exec ${shellWords(shell)} -c "$2 \\"\\$0\\" $3" "$f") </dev/null`;
 
 const behindFirstWord = (cmd: string): string =>
   cmd.trim().replace(/^(?:[^\s'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+\s*/s, "");
@@ -77,6 +80,7 @@ export default defineModule({
     }
     const folder = hostPath(String(context.call?.variable("ansible_remote_tmp") ?? ""), context);
     const cwd = args.chdir && hostPath(args.chdir, context);
+    const terminalInput = source.kind === "file" && wantsTerminalInput(textOf(source.bytes), context);
     return {
       steps: [
         {
@@ -85,7 +89,7 @@ export default defineModule({
           argv: [
             "sh",
             "-c",
-            runSh(usualShellWords(context)) + terminalRedirect(context),
+            runSh(usualShellWords(context), terminalInput) + terminalRedirect(context),
             "sh",
             folder,
             args.executable ?? "",
@@ -97,6 +101,7 @@ export default defineModule({
             ? { stream: { from: source.file, sizeBytes: source.sizeBytes } }
             : { stdin: source.bytes }),
           cwd,
+          terminalInput,
           taskPath: "within",
           // Unlike a command, a script knows its folder by the name that the task gave, links and all.
           env: cwd?.startsWith("/") ? { ...terminalEnv(context), PWD: cwd } : terminalEnv(context),

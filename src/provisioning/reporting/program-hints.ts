@@ -87,7 +87,7 @@ const hints: readonly Hint[] = [
   // Last, since scripts also say such things in passing, and fail for another reason.
   {
     when: /input device is not a TTY/,
-    fix: () => "tasks have no terminal: leave out -t (docker exec -i, docker compose exec -T)",
+    fix: () => "this task has no terminal: leave out -t (docker exec -i, docker compose exec -T)",
   },
   {
     when: /gpg: cannot open '\/dev\/tty'/,

@@ -8,8 +8,8 @@ test.each([true, false])("as on a terminal (%s), raw has one output, with CR LF"
   const context = { call: { variable: () => undefined, isAsOnTerminal: () => is } as unknown as TaskCall };
   const { commands } = await planned("raw", { cmd: "x" }, {}, { context });
   expect(commands.join().includes("2>&1")).toBe(is);
-  const result = { code: 0, stdout: Buffer.from("a\nb\n"), stderr: Buffer.alloc(0) };
-  const outcome = { steps: [{ result }] } as unknown as Outcome;
+  const result = { code: 0, stdout: Buffer.from("a\r\nb\n"), stderr: Buffer.alloc(0) };
+  const outcome = { steps: [{ step: { do: "run", terminalInput: true }, result }] } as unknown as Outcome;
   expect(terminalResult(outcome, context as ModuleContext)).toEqual(is ? { stdout: "a\r\nb\r\n" } : {});
 });
 

@@ -15,5 +15,9 @@ export const terminalEnv = ({ call }: ModuleContext): Env | undefined =>
     ? { TERM: call.terminalType }
     : undefined;
 
-export const terminalResult = (outcome: Outcome, { call }: ModuleContext): ModuleResult =>
-  call?.isAsOnTerminal?.() ? { stdout: outcomeOutput(outcome).stdout.replaceAll("\n", "\r\n") } : {};
+export function terminalResult(outcome: Outcome, { call }: ModuleContext): ModuleResult {
+  if (!call?.isAsOnTerminal?.()) return {};
+  // The lines of `docker exec -it` have their CR already, and it keeps the terminal from adding another.
+  const isRaw = outcome.steps.some(({ step }) => step.do === "run" && step.terminalInput);
+  return { stdout: outcomeOutput(outcome).stdout.replace(isRaw ? /\r?\n/g : /\n/g, "\r\n") };
+}

@@ -1,0 +1,44 @@
+import { spawnSync } from "node:child_process";
+import { expect, test } from "vitest";
+import type { JsonObject } from "../../../src/base/json.ts";
+import { compileStep } from "../../../src/provisioning/host/compile-step.ts";
+import type { TaskCall } from "../../../src/provisioning/module-kit/module.ts";
+import { planned } from "./tried.ts";
+
+async function stepsOf(name: string, args: JsonObject, isBySsh = true) {
+  const call = {
+    variable: () => undefined,
+    isAsOnTerminal: () => isBySsh,
+    environment: {},
+  } as unknown as TaskCall;
+  return (await planned(name, args, {}, { context: { call } })).runs;
+}
+
+test.each([
+  ["docker exec -it db psql", true],
+  ["sudo /usr/bin/docker container run --rm -ti x", true],
+  ["docker run -i \\\n  --tty=true x", true],
+  ["su - app -c 'docker exec -itu root db id'", true],
+  ["docker-compose -f x.yml exec db id", true],
+  ["docker-compose exec -T db id", false],
+  ["docker exec -i db cat", false],
+  ["docker build -t x -i .", false],
+  ["docker run x -initiate", false],
+  ["# docker exec -it db sh\ncat", false],
+  ["cat", false],
+])("%j gets a terminal as its input: %s", async (cmd, is) => {
+  expect(await stepsOf("shell", { cmd })).toMatchObject([{ terminalInput: is }]);
+});
+
+const cmd = "sh -c 'test -t 0' docker exec -it";
+
+test.each([
+  ["command", { cmd }, true, 0],
+  ["shell", { cmd }, true, 0],
+  ["raw", { cmd }, true, 0],
+  ["shell", { cmd }, false, 1],
+  ["shell", { cmd, stdin: "given" }, true, 1],
+])("%s %j, by ssh: %s, ends with %d", async (name, args, isBySsh, code) => {
+  const scripts = (await stepsOf(name, args, isBySsh)).map((step) => compileStep(step).script);
+  expect(scripts.map((script) => spawnSync("sh", ["-c", script]).status)).toEqual([code]);
+});
