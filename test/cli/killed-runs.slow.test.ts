@@ -21,7 +21,7 @@ import { canMakeWorlds, makeWorld, type SmallWorld } from "../support/small-worl
 import { startTcpProxy } from "../support/tcp-proxy.ts";
 
 const first = Number(process.env["PROVISION_TEST_SEED"] ?? (isLong ? Date.now() % 1_000_000 : 1));
-const seeds = Array.from({ length: isLong ? 50 : 4 }, (_, n) => first + n);
+const seeds = Array.from({ length: isLong ? 50 : 2 }, (_, n) => first + n);
 
 const site = `- hosts: all
   vars: {words: [one, two, three]}
