@@ -1,5 +1,5 @@
 /** The argument `attributes` of modules that make a file: its flags, as chattr writes them. Asked only when it is given. */
-import type { ScriptAnswer, ScriptQuestion } from "../host/question.ts";
+import type { ScriptQuestion } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import { textOf } from "./answers.ts";
 import { defineModule } from "./define-module.ts";
@@ -24,7 +24,7 @@ type FlaggedAsked<Asked> = {
 };
 interface FlaggedState<State> {
   readonly own: State;
-  /** By path; none where nothing is, and where the file system knows no flags. */
+  /** By path, with the dashes of lsattr; empty where nothing is, and where the file system knows no flags. */
   readonly flags: ReadonlyMap<string, string>;
 }
 
@@ -48,7 +48,9 @@ export function defineFlagged<
     }),
     read(answers, args, context, known): FlaggedState<State> {
       const own = module.read(answers.own, args, context, known?.own);
-      const flags = Object.entries(answers.flags).map(([path, said]) => [path, lettersOf(said)] as const);
+      const flags = Object.entries(answers.flags).map(
+        ([path, said]) => [path, textOf(said.stdout).trim()] as const,
+      );
       return { own, flags: new Map(flags) };
     },
     plan(args, { own, flags }, context) {
@@ -64,17 +66,17 @@ export function defineFlagged<
   });
 }
 
-const lettersOf = ({ stdout }: ScriptAnswer): string => textOf(stdout).trim().replaceAll("-", "");
-
-function withFlags(plan: Plan, path: string, wanted: string, before: string): Plan {
+function withFlags(plan: Plan, path: string, wanted: string, listed: string): Plan {
+  const before = listed.replaceAll("-", "");
   const [, sign = "=", letters = ""] = /^([-+=]?)([A-Za-z]+)$/.exec(wanted) ?? [];
   if (letters === "") {
     return refuse(`attributes are flags as chattr takes them, such as +i, -i or =e, not "${wanted}"`);
   }
   // A file that is written whole is a new one.
   const now = plan.steps.some((step) => step.do === "write") && sign !== "-" ? "" : before;
-  const after = flagsAfter(now, sign, letters);
-  if (sorted(after) === sorted(now)) return plan;
+  // As with Ansible, -i is a change each time, and so is +i beside another flag, such as the e of ext4.
+  const isRight = sign === "-" ? listed === "" : sorted(now) === sorted(letters);
+  if (isRight) return plan;
   const step: Step = {
     do: "run",
     why: `set the attributes of ${path}`,
@@ -87,7 +89,7 @@ function withFlags(plan: Plan, path: string, wanted: string, before: string): Pl
     ...plan,
     // What cannot be changed is set free first.
     steps: sign === "-" ? [step, ...plan.steps] : [...plan.steps, step],
-    diffs: [...plan.diffs, diff],
+    diffs: diff.before === diff.after ? plan.diffs : [...plan.diffs, diff],
     unchanged: false,
   };
 }
