@@ -86,6 +86,8 @@ interface Seen {
   /** Of the path. */
   readonly stat?: PathStat | undefined;
   readonly isLong?: boolean;
+  /** Of a long file: where the next piece begins. */
+  readonly searchedBytes?: number;
   readonly refusal?: Refusal;
   /** Why the file was not read. It is waited for all the same: it may just have been rotated. */
   readonly distrust?: string;
@@ -95,9 +97,17 @@ const isIdle = (given: WaitArgs): boolean => !given.port && !given.path;
 const isLooking = (given: WaitArgs, context: ModuleContext): boolean =>
   !isIdle(given) && !context.check && (given.delay === 0 || context.round > 0);
 
-/** Of a log that is too long to be read whole, the end is searched. */
+/** Of a log that is too long to be read whole, each look searches the end, and one more piece from its start on. */
+const pieceBytes = 8 * 1024 * 1024;
+/** For a match that lies across the end of a piece. */
+const overlapBytes = 64 * 1024;
 const tailSh = `${safeReadsSh}
-take "$1"; tail -c ${8 * 1024 * 1024} <&5`;
+take "$1"; tail -c ${pieceBytes} <&5`;
+const pieceSh = `${safeReadsSh}
+take "$1"; tail -c "+$2" <&5 | head -c ${pieceBytes + overlapBytes}`;
+
+const hasPiecesLeft = ({ isLong, stat, searchedBytes = 0 }: Seen): boolean =>
+  isLong === true && searchedBytes + pieceBytes < (stat?.size ?? 0);
 
 function ask(given: WaitArgs, context: ModuleContext, known: Seen | undefined) {
   if (!isLooking(given, context)) return {};
@@ -112,6 +122,10 @@ function ask(given: WaitArgs, context: ModuleContext, known: Seen | undefined) {
   return {
     file: { of: "path", path: hostPath(path, context), want, follow: true },
     tail: known?.isLong ? { of: "script", sh: tailSh, args: [hostPath(path, context)] } : undefined,
+    piece:
+      known && hasPiecesLeft(known)
+        ? { of: "script", sh: pieceSh, args: [hostPath(path, context), `${(known.searchedBytes ?? 0) + 1}`] }
+        : undefined,
   } satisfies Asking;
 }
 
@@ -126,7 +140,11 @@ function listening(given: WaitArgs, { elapsedMs }: ModuleContext): Listening | u
 /** One question must not outlive an interrupt by more. */
 const mostListeningMs = 10_000;
 
-function read({ connections, port, file, tail }: Answered<ReturnType<typeof ask>>, given: WaitArgs): Seen {
+function read(
+  { connections, port, file, tail, piece }: Answered<ReturnType<typeof ask>>,
+  given: WaitArgs,
+  known: Seen | undefined,
+): Seen {
   if (connections !== undefined) {
     const count = countConnections(connections, given);
     return typeof count === "number" ? { isSo: count === 0 } : { isSo: false, refusal: count };
@@ -146,7 +164,10 @@ function read({ connections, port, file, tail }: Answered<ReturnType<typeof ask>
   if (given.search_regex === undefined || content === undefined) {
     return { isSo: stat !== undefined && given.search_regex === undefined, stat, isLong };
   }
-  return { ...readMatch(given.search_regex, textOf(content)), stat, isLong };
+  const early = piece && readMatch(given.search_regex, textOf(piece.stdout));
+  const seen = early?.isSo ? early : readMatch(given.search_regex, textOf(content));
+  const searchedBytes = isLong ? (known?.searchedBytes ?? 0) + (piece ? pieceBytes : 0) : 0;
+  return { ...seen, stat, isLong, searchedBytes };
 }
 
 function readMatch(pattern: string, text: string): Seen {
@@ -169,7 +190,7 @@ function plan(given: WaitArgs, seen: Seen, context: ModuleContext): Plan {
   if (seen.isSo) return nothing;
   if (context.elapsedMs >= timeoutMs)
     return refuse(seen.distrust ?? given.msg ?? tooLate({ ...given, port: given.port || undefined }));
-  return { ...nothing, again: true, waitMs: given.sleep * 1000 };
+  return { ...nothing, again: true, waitMs: hasPiecesLeft(seen) ? 1 : given.sleep * 1000 };
 }
 
 function lateWords({ host, path, port, state }: WaitArgs): string {
@@ -205,7 +226,7 @@ export default defineModule({
   name: "wait_for",
   summary: "Waits until a port is open or closed, a path is there or gone, a file contains something.",
   differences: [
-    "Of a file beyond 24 MiB the last 8 MiB are searched.",
+    "A file beyond 24 MiB is fetched in pieces within `timeout`, its end first: `match_groups` may be of a later match than the first.",
     "`search_regex` of a port fills `match_groups` too.",
   ],
   args,
@@ -215,7 +236,7 @@ export default defineModule({
   failsWith: "result",
   readOnly: true,
   ask,
-  read,
+  read: (answers, given, _context, known): Seen => read(answers, given, known),
   plan,
   result(seen, { failed }, given, context) {
     const elapsed = Math.round(context.elapsedMs / 1000);

@@ -158,6 +158,13 @@ describe("wait_for", () => {
     expect(await scriptsAfter({ "path /log": { content: "" } })).toEqual([]);
   });
 
+  test("searches such a log from its start too, without sleeping between the pieces", async () => {
+    const long = { "path /log": { contentTooLarge: true, size: 30_000_000 } };
+    const { scripts, plan } = await planned("wait_for", search, long, { earlier: long });
+    expect([scripts[1]?.args, plan.waitMs]).toEqual([["/log", "1"], 1]);
+    expect(await isOver(search, { ...long, "script 1": { stdout: "up" } }, long)).toBe(true);
+  });
+
   test("waits on for a file whose path is refused, and tells why in the end", async () => {
     const answers = { "path /log": { distrust: "a link of eve" } };
     expect(await isOver(search, answers)).toBe(false);
