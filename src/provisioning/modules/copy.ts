@@ -187,7 +187,6 @@ export default defineFlagged(
     differences: [
       "With `remote_src` and a folder, links are copied as links. There some are left out.",
       "With `remote_src` and a folder, the owner may write to the new folders, unless root copies: only root can move the others into their place.",
-      "With `remote_src` and a folder, `owner` and `group` go to what is copied. There all that was in `dest` before is given away too.",
       "With `remote_src` and a folder, extended attributes are not copied, nor times where `cp` is busybox's.",
       "With `remote_src` and a folder, a new folder is never more open than its source. There the topmost is, if `dest` was missing too.",
       "The registered `src` is the task's own, with `content` the file that was written. There it is a temporary file that is gone.",

@@ -95,11 +95,15 @@ function bytesFor(given: UnarchiveArgs, context: ModuleContext): Uint8Array | un
   return !isRemote(given) && source?.kind === "file" ? source.bytes : undefined;
 }
 
+/** What root takes out of a zip is his. */
+const root: Account = { name: "root", id: 0 };
+
 /** Members that can be asked for one by one; undefined when only the host can tell. */
 function membersOf(given: UnarchiveArgs, context: ModuleContext): readonly ArchiveEntry[] | undefined {
   const bytes = bytesFor(given, context);
   // Check mode brings nothing to the host, where a zip is compared otherwise.
-  if (context.check && bytes !== undefined && kindOfArchive(bytes) === "zip") return zipMembers(given, bytes);
+  if (context.check && bytes !== undefined && kindOfArchive(bytes) === "zip")
+    return zipMembers(given, bytes)?.map((member) => ({ ...member, owner: root, group: root }));
   const chooses = given.exclude.length > 0 || given.include.length > 0 || given.extra_opts.length > 0;
   return bytes === undefined || chooses || given.keep_newer ? undefined : listArchive(bytes);
 }
@@ -343,7 +347,7 @@ export default defineModule({
   summary: "Unpacks an archive into a folder of the host.",
   differences: [
     "Check mode tells whether a tar archive would change something. There it is left out.",
-    "A zip whose files differ only in their times, or in an owner that the task does not name, is ok: times depend on the zone, and the owner is as a rule the work of a later task. There it is unpacked anew.",
+    "Of a zip from the controller check mode compares no times, which depend on the host's zone, and owners that the task does not name only for root.",
   ],
   args,
   example: "- name: the tool\n  unarchive: {src: tool.tar.gz, dest: /opt, creates: /opt/tool/bin}\n",

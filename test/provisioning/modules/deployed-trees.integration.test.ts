@@ -25,6 +25,25 @@ describe.skipIf(because(whyNotRoot))("a release that root puts into the folder o
     expect(sh("cat app/x app/y/in")).toBe("new\nnew\n");
   });
 
+  test("gives what else is in the folder to root, but never a link, nor what it leads to", async () => {
+    sh(
+      `mkdir app/old; touch out app/old/f app/su; ln -s ../../out app/old/l; chown -Rh 4321 app/old out; chown 0 app; chmod 4755 app/su`,
+    );
+    const changes = async () => (await deploy("copy", "new/", { owner: "root" })).changed;
+    expect([await changes(), await changes()]).toEqual([true, false]);
+    expect(sh("stat -c %u app/old app/old/f app/old/l out; stat -c %a app/su; ls -A app")).toBe(
+      "0\n0\n4321\n4321\n4755\nold\nsu\n",
+    );
+  });
+
+  test.each(["touch -d @1", "chown 4321", "chgrp 33"])("is unzipped anew after %s", async (edit) => {
+    sh("touch new/a; python3 -m zipfile -c new.zip new/a");
+    const changes = async () => (await deploy("unarchive", "new.zip")).changed;
+    await changes();
+    sh(`${edit} app/a`);
+    expect([await changes(), await changes()]).toEqual([true, false]);
+  });
+
   test("leaves the backups that tar is asked for", async () => {
     sh("echo edited >app/conf; echo new >new/conf; tar -cf new.tar -C new conf");
     await deploy("unarchive", "new.tar", { extra_opts: ["--backup=numbered"] });

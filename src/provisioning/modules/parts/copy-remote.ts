@@ -37,6 +37,7 @@ import type {
 } from "../../module-kit/module.ts";
 import { mayNotBeRead, nothing, refuse, told } from "../../module-kit/plan.ts";
 import { fileQuestion } from "../../module-kit/plan-file.ts";
+import { likeFolderSh } from "./file-steps.ts";
 
 export interface RemoteArgs extends Omit<CopyGoal, "fileName"> {
   readonly src: string;
@@ -57,7 +58,7 @@ export interface RemoteState {
 }
 
 /**
- * Prints "differs" when something of folder $1 is missing in $2, is not the same, or is not owned by $3 and group $4.
+ * Prints "differs" when something of folder $1 is missing in $2 or not the same, or anything in $2 lacks owner $3 or group $4.
  * $5 is -L where links stand for what they lead to. A link need not be root's: see `linkOwnersSh`.
  * What cannot be read differs too: the copy then fails, and says why. Code 8: that is $1 itself.
  */
@@ -78,14 +79,15 @@ find $5 . ! -type d ! -type f -exec sh -c '
     else [ "$(stat -c %F:%t:%T -- "$f")" = "$(stat -c %F:%t:%T -- "$to/$f" 2>/dev/null)" ] || echo differs; fi
   done' sh "$2" {} + | head -n 1
 find $5 . -type d -exec sh -c 'to=$1; shift; for f do [ -r "$f/." ] && [ -d "$to/$f" ] || echo differs; done' sh "$2" {} + | head -n 1
-[ -z "$3$4" ] || find $5 . -exec sh -c '
-  to=$1 o=$2 g=$3; shift 3; cd -- "$to" 2>/dev/null || exit 0
+[ -n "$3$4" ] && cd -- "$2" 2>/dev/null || exit 0
+find . -exec sh -c '
+  o=$1 g=$2; shift 2
   ${meansSh}
   seen=; stat -c %A:%U:%u:%G:%g -- "$@" 2>/dev/null | while IFS=: read -r letters user uid group gid; do
     case $o:$letters in root:l*|0:l*) user=$o;; esac
     [ "$seen" != "$user:$uid:$gid" ] || continue; seen=$user:$uid:$gid
     means passwd "$o" "$uid" "$user" && means group "$g" "$gid" "$group" || { echo differs; break; }
-  done' sh "$2" "$3" "$4" {} + | head -n 1`;
+  done' sh "$3" "$4" {} + | head -n 1`;
 
 const paths = (args: RemoteArgs, context: ModuleContext) => {
   const src = hostPath(args.src, context);
@@ -204,10 +206,9 @@ function planFolder(args: RemoteArgs, state: RemoteState, context: ModuleContext
     const letters = modeLetters(args.mode) || (stat === undefined ? ofNew : "");
     const copy = copyFolder(args, { src: paths(args, context).src, path, letters, isCopy });
     const vetting = args.local_follow === true ? [vetLinks(paths(args, context).src)] : [];
-    return {
-      steps: [...vetting, ...tryOwner(args, path), ...closedFolder(path, stat, args.mode, bits), ...copy],
-      diffs: [],
-    };
+    const top = closedFolder(path, stat, args.mode, bits);
+    const rest = stat === undefined ? [] : giveRest(args, path);
+    return { steps: [...vetting, ...tryOwner(args, path), ...top, ...copy, ...rest], diffs: [] };
   }
   return { steps: stat === undefined ? [] : planAttributes(path, stat, args).steps, diffs: [] };
 }
@@ -337,6 +338,16 @@ function tryOwner(args: RemoteArgs, path: string): readonly Step[] {
   if (args.force || whoOf(args) === "") return [];
   const argv = ["sh", "-c", ': | LC_ALL=C chown -- "$1" /proc/self/fd/0', "sh", whoOf(args)];
   return [{ do: "run", why: `find the owner for ${path}`, argv, touches: [] }];
+}
+
+/** As with Ansible, what was in the folder before gets owner and group too. */
+function giveRest({ owner, group }: RemoteArgs, path: string): readonly Step[] {
+  const give = (what: string, program: string): Step => ({
+    do: "run",
+    why: `set the ${what} of all in ${path}`,
+    argv: ["sh", "-c", likeFolderSh, "sh", path, program],
+  });
+  return [...(owner ? [give("owner", "chown")] : []), ...(group ? [give("group", "chgrp")] : [])];
 }
 
 interface FolderCopy {

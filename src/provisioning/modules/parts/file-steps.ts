@@ -59,28 +59,49 @@ export function existingAttributes(args: TouchArgs, path: string, current: Curre
  * takes setuid and capabilities from a file even if it is given to its owner, so only those of others are given: by --from, as
  * names that find has found could be swapped for links. Where there is no --from, or nobody of that name, chown has its way.
  */
-export const ownerBelowSh = `${safePathsSh}
-reach "$1/."; if [ "$2" = chown ]; then whose=-user id=%u colon=; else whose=-group id=%g colon=:; fi
+const giveAllSh = `if [ "$2" = chown ]; then whose=-user id=%u colon=; else whose=-group id=%g colon=:; fi
 find . -prune $whose "$3" >/dev/null 2>&1 && chown --help 2>&1 | grep -q -e --from || exec "$2" -R -h -- "$3" .
 for old in $(find . ! $whose "$3" -exec stat -c $id -- {} + | sort -u); do chown -R -h --from=$colon$old -- "$colon$3" . || exit; done`;
+export const ownerBelowSh = `${safePathsSh}
+reach "$1/."; ${giveAllSh}`;
+
+/**
+ * deep runs `own` in each folder below this one and, unless `word` is empty, `each` with its files, never with a link: each
+ * folder is entered, and its files get a second name in a private one, fd 8. One at the top serves all but those on another
+ * file system. It is told by what it is, not by its name, which others can change.
+ */
+const walkSh = `files() { [ $# != 0 ] || return 0
+if ln -f -- "$@" /proc/self/fd/8/ 2>/dev/null; then held "$@"
+else (private; exec 8<.; (cd -P .. && ln -- "$@" /proc/self/fd/8/) && held "$@"); fi; }
+held() { for x do shift; x=/proc/self/fd/8/$x; [ -L "$x" ] || set -- "$@" "$x"; done; [ $# = 0 ] || each "$@"; }
+deep() { set --; for name in ./* ./.[!.]* ./..?*; do if [ -L "$name" ]; then continue
+elif [ -d "$name" ]; then (h=\${PWD%/}/\${name#./}; cd -P "$name" && [ "$PWD" = "$h" ] &&
+{ [ . -ef /proc/self/fd/8 ] || { deep && own; }; }) || exit
+elif [ -n "$word" ] && [ -e "$name" ]; then set -- "$@" "$name"; [ $# -lt 200 ] || { files "$@" || exit; set --; }; fi; done; files "$@"; }`;
+
+/**
+ * $1 a folder, $2 chown or chgrp: all that is in it gets the folder's own owner or group. No link becomes root's, as it would
+ * then be followed anywhere.
+ */
+export const likeFolderSh = `${safePathsSh}
+${walkSh}
+reach "$1/."; if [ "$2" = chown ]; then whose=-user word=$(stat -c %u .); else whose=-group word=$(stat -c %g .); fi
+spared=; [ "$2:$word" != chown:0 ] || spared='! -type l'
+[ -n "$(find . $spared ! $whose "$word" | head -n 1)" ] || exit 0
+[ -n "$spared" ] || { set -- "$1" "$2" "$word"; ${giveAllSh}; exit; }
+each() { find "$@" -prune ! -user 0 -exec chown -h 0 {} +; }; own() { each .; }
+private; (exec 8<.; cd -P .. && deep) || exit; clean`;
 
 /**
  * $1 a folder, $2 chmod's word for all that is in it, then BITS=WANTED for folders. chmod goes by names, and follows links:
- * where others can put some, each folder is entered, and its files get a second name in a private one, fd 8. One at the top
- * serves all but those on another file system. It is told by what it is, not by its name, which others can change.
+ * where others can put some, the tree is walked.
  */
 export const modeBelowSh = `${safePathsSh}
 word=$2; reach "$1/."; shift 2; pairs=$*
 own() { for bits in $pairs; do [ "$(stat -c %a .)" != "\${bits%=*}" ] || chmod "\${bits#*=}" . || exit; done
 [ -z "$word" ] || chmod "$word" . || exit; }
-files() { [ $# != 0 ] || return 0
-if ln -f -- "$@" /proc/self/fd/8/ 2>/dev/null; then held "$@"
-else (private; exec 8<.; (cd -P .. && ln -- "$@" /proc/self/fd/8/) && held "$@"); fi; }
-held() { for x do shift; x=/proc/self/fd/8/$x; [ -L "$x" ] || set -- "$@" "$x"; done; [ $# = 0 ] || chmod "$word" -- "$@"; }
-deep() { set --; for name in ./* ./.[!.]* ./..?*; do if [ -L "$name" ]; then continue
-elif [ -d "$name" ]; then (h=\${PWD%/}/\${name#./}; cd -P "$name" && [ "$PWD" = "$h" ] &&
-{ [ . -ef /proc/self/fd/8 ] || { deep && own; }; }) || exit
-elif [ -n "$word" ] && [ -e "$name" ]; then set -- "$@" "$name"; [ $# -lt 200 ] || { files "$@" || exit; set --; }; fi; done; files "$@"; }
+each() { chmod "$word" -- "$@"; }
+${walkSh}
 ours && [ -z "$(find . -type d \\( ! -user 0 ! -user "$(id -u)" -o -perm -002 \\) | head -n 1)" ] ||
 { private; (exec 8<.; cd -P .. && deep) || exit; clean; own; exit; }
 for bits do find . -type d -perm "\${bits%=*}" -exec chmod "\${bits#*=}" -- {} + || exit; done

@@ -82,6 +82,18 @@ each() { printf '%s\\n' "$files" | tr '\\n' '\\0' | xargs -0 "$@"; }
 sum=$(each cat | sha256sum) && [ "$sum" = "$(eval "unzip -p \\"\\$f\\" $z" | sha256sum)" ]; }`;
 
 /**
+ * asUnzipped: whether the members are as unzip leaves them: those of who unpacks, unless the task names another, and the files
+ * of the zip's times. So a new build is deployed, and its handlers run, even with the same content.
+ */
+const asUnzippedSh = `asUnzipped() { cd -- "$d" || return; uid='.*' gid='.*'; [ -n "$o" ] || uid=$(id -u); [ -n "$g" ] || gid=$(id -g)
+look() { sed 's|^|./|; s|/$||' | tr '\\n' '\\0' | xargs -0 -r stat -c "$1"; }
+! printf '%s\\n' "$l" | look '%A %u %g' | grep -qv -e ^l -e " $uid $gid\\$" || return
+dated=$(eval "unzip -Z -T \\"\\$f\\" $z" | while read -r p v s a t c y n; do
+  case $v in [0-9]*.[0-9]) [ ! -f "./$n" ] || [ -L "./$n" ] || printf '%s %s\\n' "\${y%.*}\${y#*.}" "$n";; esac; done)
+[ -n "$keeps" ] || [ -z "$dated" ] ||
+[ "$(printf '%s\\n' "$dated" | cut -c1-14)" = "$(printf '%s\\n' "$dated" | cut -c16- | look %y | tr -d ' :-' | cut -c1-14)" ]; }`;
+
+/**
  * keepNewer ZIP FOLDER notes the files that are newer than the zip's, and butKept takes them out of a list of names: they are
  * neither compared nor given attributes.
  */
@@ -101,6 +113,7 @@ butKept() { if [ -z "$kept" ]; then cat; else { printf '%s\\n' "$kept" | LC_ALL=
 export const compareSh = `${unpackersSh}
 ${memberSh}
 ${wholeSh}
+${asUnzippedSh}
 ${meansSh}
 ${keptSh}
 ${directSh}
@@ -146,6 +159,7 @@ else
          case $n in *[][*?\\\\]*) p=$(printf '%s\\n' "$n" | sed 's/[][*?\\\\]/\\\\&/g');; *) p=$n;; esac
          if [ $k = zip ]; then unzip -p "$f" "$p"; else tar -xOf "$f" "$p" 2>/dev/null; fi | cmp -s - "$d/$n" || exit 1; fi;;
   esac; done; } || { echo verdict differs; exit 0; }
+  [ $k = tar ] || (asUnzipped) || { echo verdict differs; exit 0; }
   # Modes that unzip sets: those of a zip from Unix, but for the bits that it takes off. Folders inherit setgid.
   # With -u it passes over a file of the same age, whatever its mode.
   modes=; [ $k = tar ] || [ -n "$m$keeps" ] || modes=$(eval "unzip -Z \\"\\$f\\" $z" | while read -r p v s a t c y h n; do

@@ -123,7 +123,7 @@ describe("copy of a folder of the host", () => {
     const t = scratch();
     t.sh(`${tree}; cp -a s d; rm d/.h d/l; chmod 4755 s/.h; touch d/other`);
     copy(t, more, there({ type: "directory" }));
-    expect([t.owners("d"), t.shown("d/.h")]).toEqual([{ ...all(whose), other: "0:0" }, "755 two"]);
+    expect([t.owners("d"), t.shown("d/.h")]).toEqual([{ ...all(whose), other: whose }, "755 two"]);
   });
 });
 
