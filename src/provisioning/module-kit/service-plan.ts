@@ -155,9 +155,10 @@ const isInPlaceOfMask = ({ properties }: UnitAnswer): boolean =>
 function enableSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {
   // A mask hides whether the unit is enabled.
   const isUncovered = unit.enabled === "masked" && goal.masked === false;
-  if (goal.enabled === undefined || (goal.enabled === isEnabled(unit) && !isUncovered)) return [];
-  const isFixed = unit.enabled === "static" || unit.enabled === "alias";
-  if (!goal.enabled && isFixed) return [];
+  // As with Ansible, a path is enabled each time: the unit of that name may be another file.
+  const isPath = goal.enabled === true && unitName(goal.name) !== goal.name;
+  if (goal.enabled === undefined || (goal.enabled === isEnabled(unit) && !isUncovered && !isPath)) return [];
+  if (!goal.enabled && unit.enabled === "alias") return [];
   const verb = goal.enabled ? "enable" : "disable";
   if (unit.manager === "systemd") return [command(goal, unit, verb)];
   const run = (...argv: readonly string[]): Step => ({

@@ -87,8 +87,6 @@ interface NpmState {
   /** Name → version; what is missing, or does not fit package.json, has none. That of a linked folder may be empty. */
   readonly packages: ReadonlyMap<string, string | undefined>;
   readonly isOutdated: boolean;
-  /** What was there ahead of this task's step. */
-  readonly before?: NpmState["packages"];
 }
 
 const membersOf = (value: JsonValue | undefined): readonly (readonly [string, JsonObject])[] =>
@@ -105,10 +103,13 @@ function jsonSaid({ stdout }: ScriptAnswer): JsonValue {
   }
 }
 
-function read(
-  { list, outdated }: { readonly list: ScriptAnswer; readonly outdated: ScriptAnswer | undefined },
-  known: NpmState | undefined,
-): NpmState {
+function read({
+  list,
+  outdated,
+}: {
+  readonly list: ScriptAnswer;
+  readonly outdated: ScriptAnswer | undefined;
+}): NpmState {
   const said = jsonSaid(list);
   const packages = membersOf(isJsonObject(said) ? said["dependencies"] : null)
     // Of an optional package that is not installed npm tells the name alone.
@@ -126,7 +127,6 @@ function read(
       membersOf(jsonSaid(outdated)).some(
         ([, { current, wanted }]) => current !== undefined && current !== wanted,
       ),
-    before: known?.packages,
   };
 }
 
@@ -159,7 +159,6 @@ function plan(args: NpmArgs, state: NpmState, context: ModuleContext): Plan {
     return args.executable === undefined
       ? refuse("there is no npm on the host", "a task before it: apt: {name: npm}")
       : refuse(`there is no program "${args.executable}" on the host`);
-  if (state.before !== undefined) return nothing;
   const isMade = state.found === "no folder" && args.path !== undefined && args.state !== "absent";
   const folder = isMade ? [makeFolder(hostPath(args.path, context))] : [];
   const run = (...verbs: readonly string[]): Plan => ({
@@ -177,11 +176,8 @@ function plan(args: NpmArgs, state: NpmState, context: ModuleContext): Plan {
     const verbs = [...given(!isWhole, "install"), ...update];
     return verbs.length === 0 ? nothing : run(...verbs);
   }
-  // Whether a range or a tag means what is there, only npm can tell. A folder, an archive or an address may bring
-  // other code under the same version.
-  const name = nameIn(wanted);
-  const isChange = packages.get(name) === undefined || /[:/]|\.(?:tgz|tar)\b/.test(wanted.slice(name.length));
-  return isChange || context.check ? run("install") : { ...run("install"), unchanged: true, again: true };
+  // As with Ansible, a range, a tag, a folder or an address is a change each time.
+  return run("install");
 }
 
 function isThere(wanted: string, packages: NpmState["packages"]): boolean {
@@ -190,25 +186,16 @@ function isThere(wanted: string, packages: NpmState["packages"]): boolean {
   return version !== undefined && [name, `${name}@${version}`].includes(wanted);
 }
 
-const shown = (packages: NpmState["packages"] | undefined): string =>
-  JSON.stringify([...(packages ?? [])].sort());
-
 export default defineModule({
   kind: "host",
   name: "npm",
   summary: "Installs and removes packages of Node.js with npm.",
-  differences: ["A version such as `latest` or `^4` is ok once it is there. There it is a change each time."],
   args,
   example: "- name: what the app needs\n  npm: {path: /srv/app, production: true}\n",
   reads: "host",
   asksDearly: true,
   failsWith: programKeys,
   ask: (args, context) => ask(args, context),
-  read: (answers, _args, _context, known): NpmState => read(answers, known),
+  read,
   plan,
-  result: ({ packages, before }, outcome) => ({
-    ...(before !== undefined && !outcome.failed && shown(before) !== shown(packages)
-      ? { changed: true }
-      : {}),
-  }),
 });

@@ -185,8 +185,7 @@ export default defineModule({
   twin: "systemd_service",
   summary: "Starts, stops, enables and masks a unit of systemd, and lets systemd read its files.",
   differences: [
-    "Enabling a unit by its path is ok once it is right. There it is a change each time.",
-    "Disabling a static unit is ok. There it is a change each time, and the unit stays as it is.",
+    "A unit that is named by its path can be disabled. There the task is ok, and the unit stays enabled.",
     "A unit that is not there can be masked and stopped in one task. There it fails.",
   ],
   args,

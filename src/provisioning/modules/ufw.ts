@@ -132,7 +132,9 @@ function hasDefault(given: UfwArgs, state: UfwState): boolean {
   return setting(state, `DEFAULT_${chain}_POLICY`) === policies[given.default];
 }
 
+/** As with Ansible, that of a firewall that is off is a change each time. */
 function hasLogging(given: UfwArgs, state: UfwState): boolean {
+  if (!isActive(state)) return false;
   const level = setting(state, "LOGLEVEL");
   return given.logging === "on" ? level !== "" && level !== "off" : level === given.logging;
 }
@@ -194,9 +196,6 @@ export default defineModule({
   kind: "host",
   name: "ufw",
   summary: "Sets up the firewall ufw: rules, defaults, on and off.",
-  differences: [
-    "`logging` of a firewall that is off is ok once it is right. There it is a change each time.",
-  ],
   args,
   example:
     "- name: the console is for the office\n  ufw: {rule: allow, to_port: '8080', proto: tcp, from_ip: 10.1.0.0/16}\n",

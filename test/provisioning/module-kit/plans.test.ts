@@ -220,7 +220,18 @@ describe("a service", () => {
       { runs: ["systemctl reload web"] },
     ],
     ["that is masked may be asked for", {}, { enabled: "masked" }, { runs: [] }],
-    ["that is static is not disabled", { enabled: false }, { enabled: "static" }, { runs: [] }],
+    [
+      "that is static is disabled each time",
+      { enabled: false },
+      { enabled: "static" },
+      { runs: ["systemctl disable web"] },
+    ],
+    [
+      "is enabled each time by its path",
+      { name: "/opt/web.service", enabled: true },
+      { enabled: "enabled" },
+      { runs: ["systemctl enable /opt/web.service"] },
+    ],
     ["that is an alias is not disabled", { enabled: false }, { enabled: "alias" }, { runs: [] }],
     [
       "is restarted in one step",

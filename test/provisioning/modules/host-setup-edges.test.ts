@@ -150,19 +150,6 @@ describe("npm", () => {
     const { plan } = await planned("npm", { path: "/app", ...args }, has({ a }));
     expect([plan.steps.length, plan.unchanged]).toEqual([1, undefined]);
   });
-
-  test.each<[string, boolean, JsonObject]>([
-    ["1", false, {}],
-    ["2", false, { changed: true }],
-    ["2", true, {}],
-  ])(
-    "that has made version %s of 1 (failed: %s) is done, and registers %j",
-    async (version, failed, told) => {
-      const args = { path: "/app", name: "a", version: "latest" };
-      const { plan, result } = await planned("npm", args, has({ a: { version } }), { earlier: has({ a }) });
-      expect([plan.steps, result({ failed })]).toEqual([[], told]);
-    },
-  );
 });
 
 describe("pip", () => {
@@ -350,9 +337,10 @@ describe("ufw", () => {
   });
 
   test.each([
-    ["LOGLEVEL=off", 1],
-    ["", 1],
-    ["LOGLEVEL=high", 0],
+    ["Status: active\nLOGLEVEL=off", 1],
+    ["Status: active", 1],
+    ["Status: active\nLOGLEVEL=high", 0],
+    ["Status: inactive\nLOGLEVEL=high", 1],
   ])("logging: on takes, where the host says %j, %i steps", async (line, count) => {
     expect((await planned("ufw", { logging: "on" }, says(line))).whys).toHaveLength(count);
   });

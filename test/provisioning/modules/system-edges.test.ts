@@ -197,7 +197,7 @@ describe("services", () => {
     [{ enabled: true }, { enabled: "enabled", properties: { UnitFileState: "enabled-runtime" } }, ["enable"]],
     [{ enabled: false }, { enabled: "alias" }, []],
     [{ enabled: false }, { enabled: "indirect" }, []],
-    [{ enabled: false }, { enabled: "static" }, []],
+    [{ enabled: false }, { enabled: "static" }, ["disable"]],
     [{ masked: true }, { enabled: "masked" }, []],
     [{ masked: true, state: "stopped" }, { exists: false }, ["mask"]],
     [{ masked: false }, { exists: false }, []],

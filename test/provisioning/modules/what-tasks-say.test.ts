@@ -1119,23 +1119,15 @@ test.each([
   expect(scripts[0]?.args).toEqual(looks ? ["/m", "/s"] : ["/m"]);
 });
 
-test.each<[string, boolean, true | undefined]>([
-  ["a", false, undefined],
-  ["@s.t/a-b.c", false, undefined],
-  ["there@2", false, true],
-  ["there@2", true, undefined],
-  ["./a", false, undefined],
-  ["a/b", false, undefined],
-])(
-  "npm with %s and check mode %s leaves it to npm whether that is a change: %s",
-  async (name, check, again) => {
+test.each(["a", "@s.t/a-b.c", "there@^1", "there@latest", "./a", "a/b"])(
+  "npm with %s is a change",
+  async (name) => {
     const { plan } = await planned(
       "npm",
       { global: true, name },
       says('{"dependencies": {"there": {"version": "1"}}}'),
-      { check },
     );
-    expect([plan.steps.length, plan.again, plan.unchanged]).toEqual([1, again, again]);
+    expect([plan.steps.length, plan.unchanged]).toEqual([1, undefined]);
   },
 );
 
