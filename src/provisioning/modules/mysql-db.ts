@@ -21,7 +21,7 @@ import { hostPath, joinPath } from "../module-kit/host-path.ts";
 import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import { splitWords } from "../python/split-words.ts";
-import { optionsProblem, packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
+import { forcedDumpSh, optionsProblem, packerOf, readDumpSh, writeDumpSh } from "./parts/dump-file.ts";
 import {
   askMysql,
   type MysqlSession,
@@ -53,7 +53,9 @@ const args = defineArgs(
     quick: flag("Dump large tables row by row.", { default: true }),
     ignore_tables: list("Tables that are not dumped: shop.sessions.", { default: [] }),
     hex_blob: flag("Dump binary columns as hexadecimal digits.", { default: false }),
-    force: flag("Go on after errors of a dump or an import.", { default: false }),
+    force: flag("Go on after errors of a dump or an import. A dump that lacks only broken views is kept.", {
+      default: false,
+    }),
     master_data: whole("Write the place in the binary log: 1 as a statement, 2 as a comment.", {
       default: 0,
     }),
@@ -70,7 +72,9 @@ const args = defineArgs(
     }),
     use_shell: flag(ofOld, { default: false }),
     unsafe_login_password: flag(ofOld, { default: false }),
-    pipefail: flag("Of Ansible: a dump that fails always fails the task.", { default: false }),
+    pipefail: flag("With force, a broken view fails the task also where the dump is packed.", {
+      default: false,
+    }),
     ...mysqlLoginArgs,
   },
   {
@@ -155,6 +159,14 @@ const loadWords = (given: Given): readonly string[] => [
   ...(isAll(given) ? [] : ["--one-database", "--", ...given.name]),
 ];
 
+function dumpSh({ force, pipefail }: Given, packer: string): string {
+  const client = `client "$(${modulePathSh}; tool mariadb-dump mysqldump)" "$@"`;
+  if (!force) return `dump() { ${client}; }\n${writeDumpSh}`;
+  // As with Ansible, a broken view fails the task unless a packer hides it. The dump stays either way.
+  const verdict = pipefail || packer === "cat" ? ' && [ "$code" = 0 ]' : "";
+  return `${forcedDumpSh}\ndump() { forced ${client}; }\n${writeDumpSh}${verdict}`;
+}
+
 interface FileCommand {
   readonly why: string;
   readonly sh: string;
@@ -184,7 +196,7 @@ function fileCommand(given: Given, context: ModuleContext): FileCommand | Refusa
   const words = dumpWords(given, more.words);
   return {
     why: `dump into ${target}`,
-    sh: `${only}dump() { client "$(${modulePathSh}; tool mariadb-dump mysqldump)" "$@"; }\n${writeDumpSh}`,
+    sh: only + dumpSh(given, packer),
     words: [target, packer, ...words],
     shown: `${shellWords(["mysqldump", ...words])} > ${shellWords([target])}`,
   };

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { readDumpSh, writeDumpSh } from "../../../src/provisioning/modules/parts/dump-file.ts";
+import { forcedDumpSh, readDumpSh, writeDumpSh } from "../../../src/provisioning/modules/parts/dump-file.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "provision-dump-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -30,4 +30,18 @@ test.each([
   ["cat", "gzip", false],
 ])("a plain file that is loaded by `%s` through %s ends well: %s", (load, packer, isWell) => {
   expect(endsWell(`load() { ${load}; }\n${readDumpSh}`, packer)).toBe(isWell);
+});
+
+const brokenView = "Got error: 1356: a view\nCouldn't execute 'SHOW FIELDS': a view (1356)";
+
+test.each([
+  [brokenView, 2, "new"],
+  [`${brokenView}\nError 2013: Lost connection`, 2, "old"],
+  [brokenView, 137, "old"],
+  ["", 2, "old"],
+  ["", 0, "new"],
+])("a forced dump that says %j and ends with %i leaves the %s one", (said, code, left) => {
+  const client = `client() { printf new; echo "${said}" >&2; return ${code}; }`;
+  endsWell(`${client}\n${forcedDumpSh}\ndump() { forced client; }\n${writeDumpSh}`, "cat");
+  expect(readFileSync(file, "utf8")).toBe(left);
 });

@@ -25,14 +25,27 @@ export function optionsProblem(options: string, ownOutput?: RegExp): ArgumentPro
 /** After reach. Whoever has laid a pipe there would get the dump, or keep us waiting. */
 const ownPipeSh = `[ ! -e "./$n" ] || [ -f "./$n" ] || [ -O "./$n" ] || ours || fail "$target is no regular file, and another user's"`;
 
+/** With this `dump` ends where it has met errors and yet written all data. No client does so by itself. */
+const flawedCode = 99;
+
+/**
+ * forced COMMAND…: mysqldump --force. It ends with 2 after a broken view (1356, 1449) as after a lost connection, so only
+ * its words tell whether the dump may take an older one's place.
+ */
+export const forcedDumpSh = `forced() { { said=$("$@" 2>&1 >&4 4>&-); set -- $?; } 4>&1
+[ -z "$said" ] || printf '%s\\n' "$said" >&2
+[ "$1" = 2 ] && errors=$(printf '%s\\n' "$said" | grep -iE "error|couldn't") || return "$1"
+printf '%s\\n' "$errors" | grep -qvE 'error: (1356|1449):|[(](1356|1449)[)]$|dump tablespaces$' && return 2
+return ${flawedCode}; }`;
+
 /**
  * $1 the file, $2 the packer, then what `dump` gets, which writes to stdout. The file is written whole or not at all, and
  * an old one's owner, mode and ACL stay. A device or a pipe is written into, unless another user may have laid it there.
- * `own` is a file that goes with the script.
+ * `own` is a file that goes with the script. Afterwards $code is what `dump` ended with.
  */
 export const writeDumpSh = `${safePathsSh}
 target=$1 packer=$2; shift 2
-write() { code=$({ { dump "$@" 3>&-; echo $? >&3; } | "$packer" >"./$n"; } 3>&1) && [ "$code" = 0 ]; }
+write() { code=$({ { dump "$@" 3>&-; echo $? >&3; } | "$packer" >"./$n"; } 3>&1) && { [ "$code" = 0 ] || [ "$code" = ${flawedCode} ]; }; }
 reach "$target" follow; [ ! -d "./$n" ] || fail "$target is a directory"
 ${ownPipeSh}
 if [ -e "./$n" ] && { [ ! -f "./$n" ] || [ ! -w . ]; }; then write "$@"; exit; fi
