@@ -230,15 +230,21 @@ function planSource(given: ImageArgs, { image, buildsFrom }: ImageState, context
 const option = (name: string, value: string | number | undefined): readonly string[] =>
   value === undefined ? [] : [name, String(value)];
 
+/** $1 the image, then the command. Engines differ in whether they print the usual registry before a name. */
+const checkedLoadSh = `name=$1; shift; said=$("$@") || exit
+short() { printf '%s\\n' "$1" | tr ' ,' '\\n\\n' | sed -E 's,^(docker[.]io/|localhost/)?(library/)?,,'; }
+short "$said" | grep -qxF -- "$(short "$name")" || { printf 'the archive holds no image "%s". %s\\n' "$name" "$said" >&2; exit 1; }`;
+
+function loadStep(given: ImageArgs, reference: string, archive: string): Step {
+  const load = dockerWords(given, "load", "--input", archive);
+  // An older image of that name would pass for the archive's.
+  const isChecked = given.force_source && tagOf(reference) !== undefined;
+  const argv = isChecked ? ["sh", "-c", checkedLoadSh, "sh", reference, ...load] : load;
+  return { do: "run", why: `load ${reference}`, deed: `Loaded image ${reference}`, argv };
+}
+
 function sourceStep(given: ImageArgs, reference: string, context: ModuleContext): Step {
-  if (given.source === "load")
-    return imageStep(
-      given,
-      { why: `load ${reference}`, deed: `Loaded image ${reference}` },
-      "load",
-      "--input",
-      hostPath(given.load_path ?? "", context),
-    );
+  if (given.source === "load") return loadStep(given, reference, hostPath(given.load_path ?? "", context));
   if (given.build === undefined || given.source === "pull")
     return imageStep(
       given,
