@@ -147,11 +147,11 @@ export const allFacts: PlayFacts = { subset: [], actingUser: actingAsLogin };
 export function learnFacts(
   run: RunState,
   host: HostState,
-  { subset, actingUser, python }: PlayFacts,
+  { subset, actingUser, python, filter = [] }: PlayFacts,
   facts: JsonObject,
 ): void {
   host.factsOf = { epoch: run.machines.epochOf(host.name), atMs: run.clock.monotonic() };
-  host.facts = { ...(host.facts ?? {}), ...asAsked(facts, subset, actingUser.env) };
+  host.facts = { ...(host.facts ?? {}), ...filtered(asAsked(facts, subset, actingUser.env), filter) };
   if (python === undefined) host.python = facts["python"];
   host.factsBy = actingUser.key;
   host.factKinds = new Set([...(host.factKinds ?? []), ...allWanted(subset)]);

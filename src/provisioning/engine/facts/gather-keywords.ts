@@ -6,6 +6,7 @@ import { allWanted, leftOutBy } from "../../host/fact-subsets.ts";
 import type { Play } from "../../playbook/model.ts";
 import { nodeAt } from "../../playbook/read-values.ts";
 import type { SourceNode } from "../../source/node.ts";
+import { omitPlaceholder } from "../../vars/expressions/omit-placeholder.ts";
 import { limits } from "../api/run-limits.ts";
 import { type ActingUser, actingAsLogin, actingUserOf } from "../machine/acting-user.ts";
 import { becomeOf } from "../scope/become.ts";
@@ -39,6 +40,7 @@ export function readGatherKeywords(state: PlayState, batch: readonly HostState[]
     const seconds = Number(gatherTimeout === undefined ? usual.timeout : variables.value(gatherTimeout));
     const request: PlayFacts = {
       subset,
+      filter: filterOf(play, host, variables),
       actingUser: gathererOf(state, host, variables),
       timeoutMs: shorterOf(seconds > 0 ? seconds * 1000 : undefined, playTimeoutMs(state, host, variables)),
       python: namedPython({ play: state, host, around: state.around, task: undefined }, variables),
@@ -51,6 +53,7 @@ export function readGatherKeywords(state: PlayState, batch: readonly HostState[]
     const hasGathered = host.playFacts !== undefined && covers(host.factKinds, subset);
     if (run.request.gathersOnce === true && hasGathered) continue;
     const isElsewhere = host.playFacts?.factPath !== request.factPath;
+    const wasFiltered = host.playFacts?.filter !== undefined;
     host.playFacts = request;
     host.looksForPython ||= looksForPython;
     const isByAnother = host.factsBy !== request.actingUser.key;
@@ -64,7 +67,7 @@ export function readGatherKeywords(state: PlayState, batch: readonly HostState[]
       run.machines.epochOf(host.name) !== epoch ||
       run.clock.monotonic() - atMs > limits.steadyAnswerAgeMs;
     const hasLearnt = host.yieldLearntFacts();
-    if (isByAnother || isElsewhere || isOld || hasLearnt || !covers(host.factKinds, subset))
+    if (isByAnother || isElsewhere || wasFiltered || isOld || hasLearnt || !covers(host.factKinds, subset))
       host.factKinds = undefined;
   }
 }
@@ -75,6 +78,16 @@ function withEarlier(subset: readonly string[], host: HostState): readonly strin
   const own = allWanted(subset);
   if (earlier === undefined || covers(host.factKinds, earlier) || covers(own, earlier)) return subset;
   return covers(allWanted(earlier), subset) ? earlier : ["!min", ...new Set([...allWanted(earlier), ...own])];
+}
+
+/** A filter takes away nothing that the host has, or that an earlier play wanted and never touched. */
+function filterOf(play: Play, host: HostState, variables: TaskVariables): readonly string[] | undefined {
+  const node = setupDefault(play, "filter");
+  const isFirst = host.playFacts === undefined && host.facts === undefined;
+  const earlier = isFirst ? [] : host.playFacts?.filter;
+  if (node === undefined || earlier === undefined) return undefined;
+  const own = namesIn(variables.value(node)).filter((pattern) => pattern !== omitPlaceholder);
+  return own.length === 0 || own.includes("*") ? undefined : [...earlier, ...own];
 }
 
 /** The play's module_defaults for setup count for the facts that it gathers by itself, too. */

@@ -44,6 +44,8 @@ export const getsCleanup = (stop: Stop | undefined): boolean =>
 /** Facts that are gathered without a task for it. As in Ansible, the play's `become` and environment count. */
 export interface PlayFacts extends FactRequest {
   readonly actingUser: ActingUser;
+  /** Patterns of the facts that are kept. Undefined: all are. */
+  readonly filter?: readonly string[] | undefined;
 }
 
 /** What goes with the first message to the host's machine. */
