@@ -27,13 +27,11 @@ const status = (play: ReturnType<typeof newPlay>, mode = "status") =>
     typeof endedJobOf
   >[1]);
 
+const unfinished = { ...noOutput, ansible_job_id: "j", results_file: "/jobs/j", started: 1, finished: 0 };
+
 test.each([
   [{}, false, { ...noOutput, ansible_job_id: "j", results_file: "/jobs/j", started: 1, finished: 1 }],
-  [
-    { timedOut: true },
-    false,
-    { ...noOutput, ansible_job_id: "j", results_file: "/jobs/j", started: 1, finished: 0 },
-  ],
+  [{ timedOut: true }, false, { ...unfinished, async_result: unfinished }],
   [{ acted: false }, false, {}],
   [{}, true, {}],
 ])("a job that ended with %j (forgotten: %s) adds %j to its result", (more, isForgotten, added) => {

@@ -598,7 +598,12 @@ describe("time", () => {
     ["look: {plan: {again: true, waitMs: 3600000}}, timeout: 0.001", over("look", 0.001)],
     [
       "act: {run: [x]}, async: 7",
-      { failed: true, finished: 0, msg: "async task did not complete within the requested time - 7s" },
+      {
+        failed: true,
+        finished: 0,
+        async_result: { finished: 0 },
+        msg: "async task did not complete within the requested time - 7s",
+      },
     ],
     ["pause: {seconds: 7}, timeout: 7", { failed: false }],
   ])("%s registers %j", async (task, result) => {

@@ -168,7 +168,8 @@ export function withJob(
     finished: outcome.timedOut ? 0 : 1,
     results_file: `${folder.replace(/^~(?=\/|$)/, () => home)}/${jobId}`,
   };
-  return { ...outcome, result: { ...noOutput, ...outcome.result, ...job } };
+  const lastPoll: JsonObject = outcome.timedOut ? { async_result: { ...noOutput, ...job } } : {};
+  return { ...outcome, result: { ...noOutput, ...outcome.result, ...job, ...lastPoll } };
 }
 
 /**
