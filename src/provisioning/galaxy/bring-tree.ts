@@ -4,7 +4,18 @@
  */
 import { createHash } from "node:crypto";
 import { createWriteStream, existsSync, lstatSync, readdirSync } from "node:fs";
-import { copyFile, cp, lstat, mkdir, readdir, readlink, realpath, rm, symlink } from "node:fs/promises";
+import {
+  copyFile,
+  cp,
+  lstat,
+  mkdir,
+  readdir,
+  readlink,
+  realpath,
+  rm,
+  symlink,
+  writeFile,
+} from "node:fs/promises";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -29,6 +40,8 @@ export interface BringOptions extends Network {
   readonly tell?: (line: string) => void;
   /** What comes from git is a clone, with its history. */
   readonly keepsGit?: boolean | undefined;
+  /** What comes from git is as in a checkout, whatever .gitattributes says of archives. Ansible takes collections so. */
+  readonly isAsCheckedOut?: boolean;
   /** For its download. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
@@ -119,7 +132,7 @@ const goesUp = (path: string): boolean => path.split("/").includes("..");
 async function fromGit(
   url: string,
   tree: string,
-  { workFolder, version: asked = "", signal, ignoreCerts, keepsGit }: BringOptions,
+  { workFolder, version: asked = "", signal, ignoreCerts, keepsGit, isAsCheckedOut }: BringOptions,
 ): Promise<void> {
   const version = asked === "" || asked === "*" ? "HEAD" : asked;
   const shown = hideUrlPasswords(url);
@@ -147,6 +160,10 @@ async function fromGit(
   ).catch((error: unknown) => {
     throw failed(`bring ${shown}`, said(error));
   });
+  if (isAsCheckedOut && !keepsGit) {
+    await mkdir(join(clone, "info"), { recursive: true });
+    await writeFile(join(clone, "info/attributes"), "* -export-ignore -export-subst\n");
+  }
   const take = keepsGit ? ["checkout", "--quiet"] : ["--git-dir=.", "archive", `--output=${archive}`];
   await git("-C", clone, ...take, version, "--").catch((error: unknown) => {
     const action = `bring "${version}" of ${shown}`;

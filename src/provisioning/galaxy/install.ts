@@ -233,7 +233,7 @@ async function installRole(role: Requirement, isNamed: boolean, options: Course)
   await inWorkFolder(folder, async (workFolder) => {
     const found = await located(role, options);
     const { version } = found;
-    const tree = await bring(found, workFolder, options, options.keepsGit);
+    const tree = await bring(found, workFolder, options, { keepsGit: options.keepsGit });
     const root = await standingAlone(await roleRoot(tree, name), options);
     await mkdir(join(root, "meta"), { recursive: true });
     const info = `install_date: ${new Date().toUTCString()}\nversion: ${JSON.stringify(version ?? "")}\n`;
@@ -264,7 +264,7 @@ async function installCollections(
 ): Promise<readonly Wish[]> {
   const [folder = "collections"] = options.collectionsPath;
   return inWorkFolder(folder, async (workFolder) => {
-    const tree = await bring(found, workFolder, options);
+    const tree = await bring(found, workFolder, options, { isAsCheckedOut: true });
     const further: Wish[] = [];
     // All of them before one is moved: they may share files.
     const roots = new Set<string>();
@@ -310,9 +310,9 @@ const bring = (
   found: Located,
   workFolder: string,
   { signal, env, ignoreCerts, timeoutMs, tell }: InstallOptions,
-  keepsGit = false,
+  ofGit: { readonly keepsGit?: boolean | undefined; readonly isAsCheckedOut?: boolean },
 ): Promise<string> =>
-  bringTree(found.origin, { ...found, workFolder, signal, env, ignoreCerts, timeoutMs, tell, keepsGit });
+  bringTree(found.origin, { ...found, workFolder, signal, env, ignoreCerts, timeoutMs, tell, ...ofGit });
 
 const downloaded = (artifact: Artifact): Located => ({
   ...artifact,

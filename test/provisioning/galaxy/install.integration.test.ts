@@ -116,6 +116,19 @@ describe("galaxy install", () => {
     );
   });
 
+  test("export-ignore counts for a role from git, and not for a collection", async () => {
+    write({
+      "c/galaxy.yml": "{namespace: a, name: b, version: 1.0.0}",
+      "c/.gitattributes": "/docs export-ignore\ngalaxy.yml export-ignore",
+      "c/docs/a": "",
+      "c/meta/main.yml": "{}",
+    });
+    sh(`cd c; git init -q; git add .; ${commit}`);
+    for (const kind of ["role", "collection"])
+      await galaxy(kind, "install", "-p", "to", `git+file://${folder}/c`);
+    expect(sh("ls to/c; ls to/*/a/b/docs")).toBe("meta\na\n");
+  });
+
   test("a link from a role to the rest of its archive does not lead elsewhere once the role is moved", async () => {
     write({ "t/a/b/r/tasks/main.yml": "[]\n", "t/shared": "theirs", shared: "mine", ".ssh/key": "mine" });
     sh(
