@@ -90,7 +90,7 @@ const followsLink = ({ before: [program = "", ...flags] }: Change): boolean =>
 function changeCall(step: RunStep): string {
   const { before, paths } = changeOf(step);
   const [program = "", ...flags] = before;
-  const follows = followsLink({ before, paths });
+  const follows = step.follow ?? followsLink({ before, paths });
   const command = [program, ...(sparing.includes(program) && follows ? ["-h"] : []), ...flags];
   // That an owner is unknown is read from their words.
   const english = program === "chown" || program === "chgrp" ? "LC_ALL=C " : "";

@@ -54,6 +54,8 @@ export type Step =
       readonly secret?: boolean;
       /** All that it can change: then it may travel with the steps of other items. Absent: nobody knows. */
       readonly touches?: readonly string[];
+      /** Of chattr, which has no flag for it: a link means the file that it leads to. */
+      readonly follow?: true;
     }
   /** Whole or not at all: made in a private folder beside its place, fsync, validate, rename. */
   | {

@@ -15,6 +15,8 @@ export interface FlaggedFile<Args, State> {
   candidates(args: Args, context: ModuleContext): readonly string[];
   /** Where it is, or where they are; undefined: there is none that could have flags. */
   path(args: Args, state: State, context: ModuleContext): string | readonly string[] | undefined;
+  /** Whether the file is written through a link in its place. */
+  follows?(args: Args, context: ModuleContext): boolean;
 }
 
 type FlaggedAsked<Asked> = {
@@ -29,8 +31,11 @@ interface FlaggedState<State> {
 }
 
 const flagsSh = `lsattr -d -- "$1" 2>/dev/null | head -n 1 | cut -d' ' -f1`;
-const askFlags = (paths: readonly string[]): Record<string, ScriptQuestion> =>
-  Object.fromEntries(paths.map((path) => [path, { of: "script", sh: flagsSh, args: [path] }]));
+const followedFlagsSh = `[ ! -L "$1" ] || set -- "$(readlink -f -- "$1")"; ${flagsSh}`;
+const askFlags = (paths: readonly string[], follows = false): Record<string, ScriptQuestion> =>
+  Object.fromEntries(
+    paths.map((path) => [path, { of: "script", sh: follows ? followedFlagsSh : flagsSh, args: [path] }]),
+  );
 
 /** A module that asks for the flags too, where some are given. */
 export function defineFlagged<
@@ -44,7 +49,10 @@ export function defineFlagged<
     ...module,
     ask: (args, context, known) => ({
       own: module.ask(args, context, known?.own),
-      flags: askFlags(args.attributes === undefined ? [] : file.candidates(args, context)),
+      flags:
+        args.attributes === undefined
+          ? {}
+          : askFlags(file.candidates(args, context), file.follows?.(args, context)),
     }),
     read(answers, args, context, known): FlaggedState<State> {
       const own = module.read(answers.own, args, context, known?.own);
@@ -55,9 +63,9 @@ export function defineFlagged<
       const plan = module.plan(args, own, context);
       const isDone = plan.fail === undefined && plan.skip === undefined && plan.again !== true;
       const path = isDone && args.attributes !== undefined ? file.path(args, own, context) : undefined;
-      return [path ?? []]
-        .flat()
-        .reduce((sum, each) => withFlags(sum, each, args.attributes ?? "", flags.get(each) ?? ""), plan);
+      if (path === undefined) return plan;
+      const goal = { wanted: args.attributes ?? "", follows: file.follows?.(args, context) === true };
+      return [path].flat().reduce((sum, each) => withFlags(sum, each, goal, flags.get(each) ?? ""), plan);
     },
     after: after && ((args, { own }, context) => after(args, own, context)),
     result: result && (({ own }, outcome, args, context) => result(own, outcome, args, context)),
@@ -66,7 +74,12 @@ export function defineFlagged<
 
 const lettersOf = ({ stdout }: ScriptAnswer): string => textOf(stdout).trim().replaceAll("-", "");
 
-function withFlags(plan: Plan, path: string, wanted: string, before: string): Plan {
+interface FlagGoal {
+  readonly wanted: string;
+  readonly follows: boolean;
+}
+
+function withFlags(plan: Plan, path: string, { wanted, follows }: FlagGoal, before: string): Plan {
   const [, sign = "=", letters = ""] = /^([-+=]?)([A-Za-z]+)$/.exec(wanted) ?? [];
   if (letters === "") {
     return refuse(`attributes are flags as chattr takes them, such as +i, -i or =e, not "${wanted}"`);
@@ -80,6 +93,7 @@ function withFlags(plan: Plan, path: string, wanted: string, before: string): Pl
     why: `set the attributes of ${path}`,
     argv: ["chattr", `${sign === "" ? "=" : sign}${letters}`, "--", path],
     touches: [path],
+    ...(follows && { follow: true }),
   };
   const shown = sorted(flagsAfter(before, sign, letters));
   const diff = { path, before: `attributes: ${sorted(before)}\n`, after: `attributes: ${shown}\n` };

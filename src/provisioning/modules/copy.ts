@@ -44,7 +44,7 @@ import {
   remotePath,
   remoteResult,
 } from "./parts/copy-remote.ts";
-import { askTree, flaggedIn, planTree, type TreeGoal, type TreeState } from "./parts/copy-tree.ts";
+import { askTree, flaggedIn, follows, planTree, type TreeGoal, type TreeState } from "./parts/copy-tree.ts";
 
 const args = defineArgs(
   {
@@ -241,6 +241,10 @@ export default defineFlagged(
         tree?.entries.map(({ path }) => joinPath(tree.root, path)) ??
         copyPlaces({ dest: args.dest, fileName: nameOf(args) }, context)
       );
+    },
+    follows(args, context) {
+      const tree = treeGoal(args, context);
+      return tree === undefined ? args.follow : follows(tree);
     },
     path(args, state, context) {
       const tree = treeGoal(args, context);

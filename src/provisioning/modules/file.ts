@@ -377,6 +377,7 @@ export default defineFlagged(
       pathOf(args, context),
       ...(mayGoInside(args) ? [pathInside(args, context)] : []),
     ],
+    follows: ({ follow, state, src }) => follow && state !== "link" && src === undefined,
     path: (args, current) => (stateOf(args, current) === "absent" ? undefined : current.path),
   },
 );

@@ -123,6 +123,7 @@ export default defineFlagged(
   },
   {
     candidates: (args, context) => copyPlaces(goalOf(args, context), context),
+    follows: ({ follow }) => follow,
     path(args, state, context) {
       const goal = goalOf(args, context);
       return isLeftAlone(goal, state) ? undefined : finalPath(goal, state, context);

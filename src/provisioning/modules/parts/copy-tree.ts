@@ -33,7 +33,7 @@ export interface TreeGoal {
 }
 
 /** As with Ansible, links at the host are written through only where the folder holds no other. */
-const follows = ({ follow, entries }: TreeGoal): boolean =>
+export const follows = ({ follow, entries }: TreeGoal): boolean =>
   follow === true && entries.every(({ entry }) => entry.type !== "directory");
 
 export const askTree = (goal: TreeGoal, follow = follows(goal)) => ({
