@@ -65,7 +65,7 @@ continue.
 - Conditions: \`-e flag=false\` gives text; a condition takes the words no, false, off and 0 for what they mean.
 - Nothing but data can be reached: no attribute of Python's or JavaScript's objects, no file and no command except through the
   lookups below.
-- Limits: 8 MiB of text (or as much as a filter was given; 16 MiB by \`b64encode\`, \`join\` and \`to_json\`; one longer text that was read may be printed besides), 2,000,000 steps (rounds of loops, members written or compared), 1,000,000 items in a list that is made,
+- Limits: 8 MiB of text (or as much as a filter was given; 16 MiB by \`b64encode\`, \`join\` and \`to_json\`; one longer text that was read may be printed besides; all texts together, half of the heap), 2,000,000 steps (rounds of loops, members written or compared), 1,000,000 items in a list that is made,
   100 templates deep, half a second for one regular expression (for each MiB of the text, up to 4 s). What only looks at data
   (a round over a list that is no range, an item that is selected from) is a sixteenth of a step; beyond 2,000,000 such looks,
   or characters matched, a rendering has 40 s of the processor left.

@@ -23,6 +23,7 @@ import { argumentAt, callForeign, type ForeignArgs, isProjectsOwn, lacksAnsible 
 import { handingOnUndefined } from "./handing-on-undefined.ts";
 import { limitText } from "./limit-size.ts";
 import { expressionLimits } from "./limits.ts";
+import { spendOnText } from "./render-budget.ts";
 import type { Filter, Invocation, Test } from "./runtime.ts";
 import { Sealed, unsealed } from "./sealed.ts";
 import { hostTests } from "./tests/results.ts";
@@ -137,6 +138,7 @@ export function callFilter(open: Value, call: Invocation): Value {
   // What a host has said may be longer than what may be made, and is still trimmed or decoded.
   if (typeof made === "string" && !(typeof input === "string" && made.length <= input.length))
     limitText(made.length, carriers.has(name) ? expressionLimits.carriedChars : undefined);
+  else if (typeof made === "string") spendOnText(made.length);
   return recodeNothing.has(name) ? made : followSecrets(input, made, call.runtime, call);
 }
 

@@ -1,9 +1,11 @@
 /** Refuses a text or a list that would be too large, before it is made. */
 import { expressionLimits } from "./limits.ts";
+import { spendOnText } from "./render-budget.ts";
 import { Fault } from "./value.ts";
 
 export function limitText(chars: number, mostChars: number = expressionLimits.outputChars): void {
   if (chars > mostChars) throw new Fault(`the text would have ${chars} characters, more than ${mostChars}`);
+  spendOnText(chars);
 }
 export function limitItems(count: number): void {
   if (count > expressionLimits.listItems) throw tooManyItems(count);

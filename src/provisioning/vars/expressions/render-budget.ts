@@ -2,6 +2,7 @@
  * What the rendering under way has cost so far. A rendering is synchronous, so there is one at a time; one within
  * another (a lookup of a template) counts with it.
  */
+import { getHeapStatistics } from "node:v8";
 import { Fault } from "./fault.ts";
 import { expressionLimits } from "./limits.ts";
 
@@ -12,12 +13,18 @@ let waived = 0;
 let nextTimed = 0;
 let firstCpuMs: number | undefined;
 const stepsBetweenTimes = 1000;
+/** Characters that were made since the heap was last looked at; the least that it held at such a look. */
+let unweighedChars = 0;
+let leastHeapBytes = Infinity;
+const charsBetweenWeighings = 32 * 1024 * 1024;
 
 /** Everything that an expression may make runs within this. */
 export function withinLimits<T>(work: () => T): T {
   if (depth === 0) {
     spent = 0;
     waived = 0;
+    unweighedChars = 0;
+    leastHeapBytes = Infinity;
     nextTimed = expressionLimits.work;
     firstCpuMs = undefined;
   }
@@ -53,6 +60,21 @@ export function waive(work: number): void {
 export function spendOnLooks(looks: number): void {
   spend(looks / expressionLimits.looksPerStep);
   waive(looks);
+}
+
+/**
+ * A sum of lengths would refuse a loop that makes many texts and keeps none. So the heap is asked: it must not be over
+ * half full with an eighth of it from this rendering.
+ */
+export function spendOnText(chars: number): void {
+  if (depth === 0 || !(chars > 0)) return;
+  unweighedChars += chars;
+  if (unweighedChars < charsBetweenWeighings) return;
+  unweighedChars = 0;
+  const { used_heap_size: used, heap_size_limit: most } = getHeapStatistics();
+  leastHeapBytes = Math.min(leastHeapBytes, used);
+  if (used > most / 2 && used - leastHeapBytes > most / 8)
+    throw new Fault("its texts together would fill the memory: loops and lists multiply");
 }
 
 /** For what is made only to be sent away: it must fit into the budget, and afterwards counts as looked at. */
