@@ -9,7 +9,7 @@ import { settings } from "../cluster/operations/settings.ts";
 import type { RunRequest } from "../provisioning/engine/api/run-request.ts";
 import { HostLayers } from "../provisioning/inventory/host-layers.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
-import { keyText, toPlain } from "../provisioning/source/to-plain.ts";
+import { asInJson, keyText, toPlain } from "../provisioning/source/to-plain.ts";
 import type { Variable } from "../provisioning/vars/variable.ts";
 import { type CliIo, warnOn } from "./io.ts";
 import { isOwnRole } from "./own-role.ts";
@@ -52,11 +52,11 @@ const ownDefaults = (playbooks: RunRequest["playbooks"], packageRoot: string): M
       .flatMap(({ plays }) => plays.flatMap(({ roles }) => roles))
       .filter(({ role }) => isOwnRole(role, packageRoot))
       .flatMap(({ role }) => role.defaults?.entries ?? [])
-      .map(({ key, value }) => [keyText(key), toPlain(value)]),
+      .map(({ key, value }) => [keyText(key), toPlain(value, asInJson)]),
   );
 
 function plainVariable(variable: Variable | undefined): FoundVariable | undefined {
   if (variable === undefined) return undefined;
-  const value = variable.kind === "data" ? variable.value : toPlain(variable.node);
+  const value = variable.kind === "data" ? variable.value : toPlain(variable.node, asInJson);
   return { value, span: variable.origin.span };
 }

@@ -17,7 +17,7 @@ import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { writeYaml, type YamlNode, yamlFloat } from "../provisioning/python/yaml-writer.ts";
 import { parseYaml } from "../provisioning/source/parse-yaml.ts";
-import { toPlainWithFloats } from "../provisioning/source/to-plain.ts";
+import { toPlain } from "../provisioning/source/to-plain.ts";
 
 export interface FactCacheSettings {
   readonly folder: string;
@@ -33,7 +33,7 @@ interface Format {
 
 const asJson: Format = { parse: parsePythonData, textOf: pythonJson };
 const asYaml: Format = {
-  parse: (text) => toPlainWithFloats(parseYaml(text, "the cache of facts")),
+  parse: (text) => toPlain(parseYaml(text, "the cache of facts")),
   textOf: (facts) =>
     writeYaml(facts, { nodeOf }, { indent: 2, width: 80, style: "block", allowUnicode: false }),
 };

@@ -3,7 +3,7 @@
 import type { Span } from "../../base/errors.ts";
 import type { JsonValue } from "../../base/json.ts";
 import type { ScalarNode, SourceNode } from "../source/node.ts";
-import { toPlainWithFloats } from "../source/to-plain.ts";
+import { toPlain } from "../source/to-plain.ts";
 import { pythonStringEscapes } from "./escapes.ts";
 
 /** Every value stands at `span`: an INI value is one line. Text that is no literal becomes a string as it is. */
@@ -248,5 +248,5 @@ const constants: Readonly<Record<string, boolean | null>> = { True: true, False:
 
 export function dataOfLiteral(text: string): JsonValue | undefined {
   const literal = parsePythonLiteral(text, { file: "", line: 1, column: 1 });
-  return literal && toPlainWithFloats(literal);
+  return literal && toPlain(literal);
 }

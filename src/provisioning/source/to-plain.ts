@@ -1,19 +1,15 @@
 import { asFloat, type JsonValue, objectOfPairs } from "../../base/json.ts";
 import type { MapNode, ScalarNode, SourceNode } from "./node.ts";
 
-/** The value alone, places and tags dropped. */
-export function toPlain(node: SourceNode): JsonValue {
-  if (node.kind === "scalar") return node.value as JsonValue;
-  if (node.kind === "list") return node.items.map(toPlain);
-  return objectOfPairs(node.entries.map(({ key, value }) => [keyOf(key), toPlain(value)]));
+/** The value alone, places and tags dropped. `8.0` keeps its point, unless `ofScalar` is `asInJson`. */
+export function toPlain(node: SourceNode, ofScalar = keyOf): JsonValue {
+  if (node.kind === "scalar") return ofScalar(node);
+  if (node.kind === "list") return node.items.map((item) => toPlain(item, ofScalar));
+  return objectOfPairs(node.entries.map(({ key, value }) => [keyOf(key), toPlain(value, ofScalar)]));
 }
 
-/** The same for what becomes a variable: `8.0` keeps its point. */
-export function toPlainWithFloats(node: SourceNode): JsonValue {
-  if (node.kind === "scalar") return keyOf(node);
-  if (node.kind === "list") return node.items.map(toPlainWithFloats);
-  return objectOfPairs(node.entries.map(({ key, value }) => [keyOf(key), toPlainWithFloats(value)]));
-}
+/** For readers that know only JavaScript's numbers. */
+export const asInJson = ({ value }: ScalarNode): JsonValue => value as JsonValue;
 
 /** A key as Python has it: `8.0` is not written "8". */
 export const keyOf = ({ value, float }: ScalarNode): JsonValue =>

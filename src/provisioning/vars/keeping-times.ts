@@ -5,7 +5,7 @@
 import type { Span } from "../../base/errors.ts";
 import { Float, isJsonObject, type JsonObject, type JsonValue, pairsIn } from "../../base/json.ts";
 import type { MapNode, ScalarNode, SourceNode } from "../source/node.ts";
-import { WrittenTime } from "./expressions/date-time.ts";
+import { WrittenTime, writtenTime } from "./expressions/date-time.ts";
 import { hasOpened, holdsSeal, sealOfItem, withSealsOf } from "./expressions/sealed.ts";
 import { Dict, isList, toData, type Value } from "./expressions/value.ts";
 import { setVariable, type Variable } from "./variable.ts";
@@ -16,6 +16,22 @@ export function keepingTimes(value: JsonValue, name: string, written: MapNode): 
   const node = memberOf(written, name);
   if (node === undefined || !hasKept(node)) return { kind: "data", value, origin, madeOf: node };
   return { kind: "template", node: settled(value, node, node.span), origin };
+}
+
+/** The same for add_host. It stays data, with which the next add_host is compared. */
+export function addedVariable(value: JsonValue, name: string, written: MapNode): Variable {
+  const withTimes = timesFrom(memberOf(written, name), value);
+  return { kind: "data", value, origin: { layer: "add_host" }, ...(holdsTime(withTimes) && { withTimes }) };
+}
+
+function timesFrom(node: SourceNode | undefined, value: JsonValue): Value {
+  if (node?.kind === "scalar" && node.time === true) return writtenTime(String(node.value));
+  if (node?.kind === "list" && Array.isArray(value) && node.items.length === value.length)
+    return value.map((item, at) => timesFrom(node.items[at], item));
+  if (node?.kind !== "map" || !isJsonObject(value)) return value;
+  return Dict.of(
+    pairsIn(value).map(([key, member]) => [key, timesFrom(memberOf(node, String(key)), member)]),
+  );
 }
 
 const memberOf = (node: SourceNode | undefined, name: string): SourceNode | undefined =>

@@ -5,7 +5,7 @@ import type { Inventory } from "../../../src/provisioning/inventory/inventory.ts
 import { InventoryBuilder } from "../../../src/provisioning/inventory/inventory-builder.ts";
 import { limits } from "../../../src/provisioning/inventory/limits.ts";
 import { parseIni } from "../../../src/provisioning/inventory/parse-ini.ts";
-import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
+import { asInJson, toPlain } from "../../../src/provisioning/source/to-plain.ts";
 import { because, whyNoAnsible } from "../../support/because.ts";
 import { iniLines } from "../../support/ini-texts.ts";
 import fc from "../../support/property.ts";
@@ -48,7 +48,10 @@ function ours(inventory: Inventory): unknown {
     vars: Inventory["hosts"] extends ReadonlyMap<string, infer H> ? (H & { vars: unknown })["vars"] : never,
   ) =>
     Object.fromEntries(
-      [...vars].map(([name, variable]) => [name, variable.kind === "data" ? null : toPlain(variable.node)]),
+      [...vars].map(([name, variable]) => [
+        name,
+        variable.kind === "data" ? null : toPlain(variable.node, asInJson),
+      ]),
     );
   return Object.fromEntries(
     [...inventory.hosts.values()].map((host) => [

@@ -7,7 +7,7 @@ import { parsePythonLiteral, pythonValue } from "../../../src/provisioning/pytho
 import { pythonJson, pythonRepr, pythonStr } from "../../../src/provisioning/python/print.ts";
 import { pythonTime } from "../../../src/provisioning/python/python-time.ts";
 import { reprData } from "../../../src/provisioning/python/repr.ts";
-import { toPlain } from "../../../src/provisioning/source/to-plain.ts";
+import { asInJson, toPlain } from "../../../src/provisioning/source/to-plain.ts";
 
 test.each<[string, JsonValue]>([
   ["True", true],
@@ -64,7 +64,7 @@ test.each<[string, JsonValue]>([
   ["'\\x41\\u00e9\\101'", "AéA"],
   ["  7  ", 7],
 ])("%j is %j", (text, value) => {
-  expect(toPlain(pythonValue(text, { file: "hosts", line: 1, column: 1 }))).toEqual(value);
+  expect(toPlain(pythonValue(text, { file: "hosts", line: 1, column: 1 }), asInJson)).toEqual(value);
 });
 
 const nodeOf = (text: string) => pythonValue(text, { file: "", line: 1, column: 1 });

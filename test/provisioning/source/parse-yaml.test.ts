@@ -8,7 +8,7 @@ import { lastName, withoutBuiltin } from "../../../src/provisioning/source/full-
 import { parseYaml } from "../../../src/provisioning/source/parse-yaml.ts";
 import { isVaultText, readableText } from "../../../src/provisioning/source/readable-text.ts";
 import { refuseHugeText, SourceText } from "../../../src/provisioning/source/source-text.ts";
-import { entryOf, keyOf, toPlain } from "../../../src/provisioning/source/to-plain.ts";
+import { asInJson, entryOf, keyOf, toPlain } from "../../../src/provisioning/source/to-plain.ts";
 import { mutatedYaml } from "../../support/mutated-yaml.ts";
 import fc from "../../support/property.ts";
 import { refusalOf } from "../written-files.ts";
@@ -90,7 +90,7 @@ describe("YAML", () => {
 
   test.each(values)("%s is read as Ansible reads it", (text, value) => {
     const root = parseYaml(`k: ${text}`, "x.yml");
-    expect(toPlain(root)).toEqual({ k: value });
+    expect(toPlain(root, asInJson)).toEqual({ k: value });
   });
 
   test.each([
@@ -100,7 +100,7 @@ describe("YAML", () => {
     ["{a: 1,\nb: [x\n]}", { a: 1, b: ["x"] }],
   ])("%j goes on in lines that are not indented", (text, value) => {
     const root = parseYaml(`- k:\n    v: ${text}\n    w: 1\n- 2`, "x.yml");
-    expect(toPlain(root)).toEqual([{ k: { v: value, w: 1 } }, 2]);
+    expect(toPlain(root, asInJson)).toEqual([{ k: { v: value, w: 1 } }, 2]);
   });
 
   test("keeps what a tag says", () => {
@@ -196,7 +196,7 @@ test.each<[string, unknown]>([
   ["'a'# b", "a"],
   ["a: ['b\nc']\nd: |\n  e\nf: 1", { a: ["b c"], d: "e\n", f: 1 }],
 ])("%j is read as Ansible reads it", (text, value) => {
-  expect(toPlain(parseYaml(text, "x.yml"))).toEqual(value);
+  expect(toPlain(parseYaml(text, "x.yml"), asInJson)).toEqual(value);
 });
 
 test("where it is asked for, JSON is read as YAML, and keys stay what is written", () => {
@@ -320,7 +320,7 @@ test.each<[string, unknown]>([
   ["!!pairs [a: 1]", [["a", 1]]],
   ["!unsafe [1, {a: 2}]", [1, { a: 2 }]],
   ["{010: a}", { 8: "a" }],
-])("%j means %j", (text, value) => expect(toPlain(parseYaml(text, "x"))).toEqual(value));
+])("%j means %j", (text, value) => expect(toPlain(parseYaml(text, "x"), asInJson)).toEqual(value));
 
 test("the old tag of a vault is the new one, and a key that stands twice names the line that does not count", () => {
   expect(parseYaml("!vault-encrypted a", "x")).toMatchObject({ tag: "!vault" });

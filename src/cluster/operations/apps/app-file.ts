@@ -4,7 +4,7 @@ import { isJsonObject, type JsonObject } from "../../../base/json.ts";
 import { nearest } from "../../../base/nearest.ts";
 import type { Warn } from "../../../base/warn.ts";
 import type { SourceNode } from "../../../provisioning/source/node.ts";
-import { toPlain } from "../../../provisioning/source/to-plain.ts";
+import { asInJson, toPlain } from "../../../provisioning/source/to-plain.ts";
 import { absoluteId, isWithin, parentOf } from "../../../scheduler/marathon/model/path-id.ts";
 import { type Environment, readFilledIn } from "./fill-in.ts";
 
@@ -54,7 +54,7 @@ function documentsIn(text: string): readonly string[] {
 }
 
 function readOne(node: SourceNode): Said {
-  const json = toPlain(node);
+  const json = toPlain(node, asInJson);
   if (!isJsonObject(json)) throw badApp(node.span, "here stands no app", "an app is a map: id, cmd, cpus, …");
   if (typeof json["id"] === "number" || typeof json["id"] === "boolean")
     throw badApp(

@@ -9,11 +9,11 @@ import type { Effect } from "../../module-kit/module.ts";
 import { isNoFact } from "../../python/no-facts.ts";
 import { pythonTime } from "../../python/python-time.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
-import { toPlainWithFloats } from "../../source/to-plain.ts";
+import { toPlain } from "../../source/to-plain.ts";
 import { withInnerBraces } from "../../vars/inner-braces.ts";
 import { isTrue } from "../../vars/is-true.ts";
-import { keepingTimes } from "../../vars/keeping-times.ts";
-import { dataVariable, type Variable } from "../../vars/variable.ts";
+import { addedVariable, keepingTimes } from "../../vars/keeping-times.ts";
+import type { Variable } from "../../vars/variable.ts";
 import { gatherForTask, noteGathered } from "../facts/gather-facts.ts";
 import { timeIsOver } from "../machine/task-deadline.ts";
 import { keywordValue, timeoutMsOf } from "../scope/keyword-values.ts";
@@ -93,7 +93,7 @@ async function applyEffect(
       return loadVarsFiles(work, targets, effect, outcome);
     case "add-host": {
       const changed = addsSomething(play.run.inventory, effect);
-      addHost(play.run, effect);
+      addHost(play.run, effect, work.task.args.map);
       return { ...outcome, changed, result: { ...outcome.result, changed } };
     }
     case "group-by": {
@@ -130,15 +130,15 @@ function addsSomething({ hosts, groups: known }: Inventory, { name, groups, vars
   const isKnown = hosts.has(name) && groups.every((group) => known.get(group)?.hosts.includes(name));
   const before = (key: string): JsonValue | undefined => {
     const variable = hosts.get(name)?.vars.get(key);
-    return variable?.kind === "template" ? toPlainWithFloats(variable.node) : variable?.value;
+    return variable?.kind === "template" ? toPlain(variable.node) : variable?.value;
   };
   return !isKnown || Object.entries(vars).some(([key, value]) => !isDeepStrictEqual(before(key), value));
 }
 
-function addHost(run: RunState, { name, groups, vars }: AddHost): void {
+function addHost(run: RunState, { name, groups, vars }: AddHost, written: MapNode): void {
   const variables = Object.entries(vars).map(([key, value]): [string, Variable] => [
     key,
-    dataVariable(value, "add_host"),
+    addedVariable(value, key, written),
   ]);
   run.growInventory({ name, groups, vars: new Map(variables) });
 }
