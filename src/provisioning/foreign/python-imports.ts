@@ -8,8 +8,9 @@ export interface PythonImport {
   readonly names: readonly string[];
 }
 
+/** A bracket in a comment does not end the list of names. */
 const statement =
-  /(?:^|[:;])[ \t]*(?:from[ \t]+(\.*)[ \t]*([\w.]*)[ \t]+import[ \t]*(\([^)]*\)|[^\n;]*)|import[ \t]+([^\n;]+))/gm;
+  /(?:^|[:;])[ \t]*(?:from[ \t]+(\.*)[ \t]*([\w.]*)[ \t]+import[ \t]*(\((?:[^)#]|#[^\n]*\n)*\)|[^\n;]*)|import[ \t]+([^\n;]+))/gm;
 
 export function importsOf(source: string): PythonImport[] {
   const joined = source.replace(/\\\r?\n/g, " ");

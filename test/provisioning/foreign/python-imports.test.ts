@@ -47,3 +47,10 @@ test("comments, stars and the middle of a line name nothing, and any number of l
   ]);
   expect(importsOf("from a import (b, c)")[0]?.names).toEqual(["b", "c"]);
 });
+
+test("a bracket in a comment does not end the names", () => {
+  expect(importsOf("from a import (  # (why)\n b,  # for f()\r\n c,\n)  # (d)\nimport e")).toEqual([
+    { level: 0, from: ["a"], names: ["b", "c"] },
+    { level: 0, from: ["e"], names: [] },
+  ]);
+});
