@@ -31,6 +31,13 @@ test("the name of a collection counts only at the start", () => {
   expect(said("lookup('liansible.builtin.st')")).toBe('there is no lookup "liansible.builtin.st"');
 });
 
+test("a filter, test or lookup of a collection that is not there says how to get it", () => {
+  const fixOf = (expression: string) => refusalOf(() => printed(expression)).fix;
+  for (const expression of ["1 | acme.net.mask", "1 is acme.net.mask", "lookup('acme.net.mask')"])
+    expect(fixOf(expression)).toMatch(/collection acme\.net .* provision galaxy install$/);
+  expect(fixOf("1 | nothing_like_it")).toBeUndefined();
+});
+
 test("the tests that old playbooks write as filters are filters too, and no other test is", () => {
   const old =
     `all any change changed directory exists failed failure file finished is_abs is_dir is_file is_link is_mount

@@ -69,6 +69,13 @@ export function nameFix(name: string, names: Iterable<string>): string | undefin
 export const unknownName = (what: string, name: string, names: readonly string[], at?: number): Fault =>
   new Fault(`there is no ${what} "${name}"`, at, { fix: nameFix(name, names) });
 
+/** It does not say to install by name: at the public server anybody may have taken that of a private collection. */
+function collectionFix(name: string): string | undefined {
+  const collection = /^(?!ansible\.(?:builtin|legacy)\.)(\w+\.\w+)\./.exec(name)?.[1];
+  if (collection === undefined) return undefined;
+  return `if the collection ${collection} is missing or too old, name it with its version in requirements.yml, then provision galaxy install`;
+}
+
 /** Without Ansible nobody can tell whether others have one of that name. */
 export function unknownPlugin(
   what: string,
@@ -77,7 +84,10 @@ export function unknownPlugin(
   lacksAnsible = false,
   at?: number,
 ): Fault {
-  if (!lacksAnsible) return unknownName(what, name, names, at);
+  if (!lacksAnsible)
+    return new Fault(`there is no ${what} "${name}"`, at, {
+      fix: nameFix(name, names) ?? collectionFix(name),
+    });
   const install = `${what}s of collections and of ${what}_plugins/ need Ansible: apt-get install ansible`;
   if (names.includes(name))
     return new Fault(
