@@ -143,6 +143,18 @@ describe("the version of a checkout", () => {
   });
 });
 
+test("copy of a folder of the host into dest walks nothing else of dest", async () => {
+  const { scripts } = await planned("copy", {
+    src: "/new/app",
+    dest: "/srv",
+    remote_src: true,
+    owner: "app",
+  });
+  expect(scripts.filter(({ args }) => args?.includes("app")).map(({ args }) => args?.[1])).toEqual([
+    "/srv/app",
+  ]);
+});
+
 describe("wait_for", () => {
   const isOver = async (args: JsonObject, answers: Answers, earlier?: Answers) =>
     (await planned("wait_for", args, answers, { earlier })).plan.again !== true;

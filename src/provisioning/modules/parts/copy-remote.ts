@@ -50,7 +50,6 @@ export interface RemoteState {
   readonly file: CopyState;
   /** For folders: does anything of src lack or differ in its place? */
   readonly differs: boolean;
-  readonly insideDiffers: boolean;
   /** src is a folder that may not be listed. */
   readonly isShut?: boolean;
   /** Of src, where it is a file. */
@@ -101,13 +100,11 @@ const following = ({ local_follow }: RemoteArgs): readonly string[] => (local_fo
 const goalOf = (args: RemoteArgs): CopyGoal => ({ ...args, fileName: baseName(args.src) });
 
 export function askRemote(args: RemoteArgs, context: ModuleContext) {
-  const { src, dest, inside } = paths(args, context);
+  const { src } = paths(args, context);
   const how = [args.owner ?? "", args.group ?? "", ...following(args)];
-  const compare = (to: string) => ({ of: "script", sh: compareSh, args: [src, to, ...how] }) as const;
   return {
     src: fileQuestion(src, { diff: false, follow: true }),
-    differs: compare(dest),
-    insideDiffers: compare(inside),
+    differs: { of: "script", sh: compareSh, args: [src, folderPath(args, context), ...how] },
     sha1: { of: "script", sh: '[ -f "$1" ] && sha1sum <"$1" | cut -c1-40', args: [src] },
     // How long src is comes with the same answer.
     file: askCopy(goalOf(args), Number.MAX_SAFE_INTEGER, context),
@@ -117,7 +114,6 @@ export function askRemote(args: RemoteArgs, context: ModuleContext) {
 export const readRemote = (answers: Answered<ReturnType<typeof askRemote>>): RemoteState => ({
   src: answers.src,
   differs: answers.differs.stdout.length > 0,
-  insideDiffers: answers.insideDiffers.stdout.length > 0,
   isShut: answers.differs.code === 8,
   sha1: textOf(answers.sha1.stdout).trim(),
   file: readCopy(answers.file),
@@ -127,7 +123,10 @@ const isFolder = ({ src }: RemoteState): boolean => statOf(src)?.type === "direc
 
 /** Where it all goes: `src: web` makes dest/web, `src: web/` fills dest itself; a file goes into a folder. */
 export function remotePath(args: RemoteArgs, state: RemoteState, context: ModuleContext): string {
-  if (!isFolder(state)) return finalPath(goalOf(args), state.file, context);
+  return isFolder(state) ? folderPath(args, context) : finalPath(goalOf(args), state.file, context);
+}
+
+function folderPath(args: RemoteArgs, context: ModuleContext): string {
   const { dest, inside } = paths(args, context);
   return args.src.endsWith("/") ? dest : inside;
 }
@@ -197,8 +196,7 @@ function planFolder(args: RemoteArgs, state: RemoteState, context: ModuleContext
   const path = remotePath(args, state, context);
   const stat = statOf(currentAt(path, args, state, context));
   if (stat !== undefined && !args.force) return nothing;
-  const differs = args.src.endsWith("/") ? state.differs : state.insideDiffers;
-  if (differs) {
+  if (state.differs) {
     // As with Ansible: a new folder is a copy with mode and times, unless the folder above it is made too.
     const isCopy = stat === undefined && (args.src.endsWith("/") || state.file.dest.stat.exists);
     const bits = (statOf(state.src)?.mode ?? 0o755) & 0o7777;

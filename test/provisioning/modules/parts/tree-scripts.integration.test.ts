@@ -78,7 +78,6 @@ describe("copy of a folder of the host", () => {
       src: there({ type: "directory", mode: 0o750 }),
       file: { dest },
       differs: true,
-      insideDiffers: true,
       sha1: "",
     };
     const { steps } = planRemote(
