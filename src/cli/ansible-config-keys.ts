@@ -126,6 +126,9 @@ export const settings: Readonly<Record<string, string>> = {
   "ssh_connection.control_path_dir": "ANSIBLE_SSH_CONTROL_PATH_DIR",
   "ssh_connection.retries": "ANSIBLE_SSH_RETRIES",
   "ssh_connection.usetty": "ANSIBLE_SSH_USETTY",
+  "ssh_connection.pipelining": "ANSIBLE_SSH_PIPELINING",
+  "connection.pipelining": "",
+  "defaults.pipelining": "ANSIBLE_PIPELINING",
   "connection.retries": "",
   "docker_connection.extra_cli_args": "",
   "diff.always": "ANSIBLE_DIFF_ALWAYS",
@@ -142,5 +145,6 @@ export const settings: Readonly<Record<string, string>> = {
 export const narrower: Readonly<Record<string, string>> = {
   "ssh_connection.host_key_checking": "ANSIBLE_HOST_KEY_CHECKING",
   "ssh_connection.timeout": "ANSIBLE_TIMEOUT",
+  "ssh_connection.pipelining": "ANSIBLE_PIPELINING",
   ...becomeKeys(() => "BECOME"),
 };

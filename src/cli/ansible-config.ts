@@ -72,6 +72,7 @@ export interface AnsibleConfig {
   readonly sshControlFolder?: string;
   readonly sshRetries?: string;
   readonly sshUseTty?: string;
+  readonly pipelining?: string;
   readonly dockerArguments?: string;
   readonly trustedUsers: readonly string[];
   /** Of `provision task` without -m. */
@@ -344,6 +345,10 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     sshControlPath: read.text("ssh_connection.control_path"),
     sshControlFolder: read.text("ssh_connection.control_path_dir"),
     sshUseTty: read.text("ssh_connection.usetty"),
+    pipelining:
+      read.text("ssh_connection.pipelining") ??
+      read.text("connection.pipelining") ??
+      read.text("defaults.pipelining"),
     sshRetries: read.text("ssh_connection.retries") ?? read.text("connection.retries"),
     dockerArguments: read.text("docker_connection.extra_cli_args"),
     trustedUsers: read.users("provision.trusted_users"),

@@ -73,6 +73,7 @@ export async function connectionOf(
     sshControlFolder: config.sshControlFolder,
     isParamiko: isParamiko(options.value("connection") ?? config.connection) || undefined,
     sshUseTty: config.sshUseTty,
+    pipelining: config.pipelining,
     sshRetries: config.sshRetries,
     dockerArguments: config.dockerArguments,
     trustedUsers: config.trustedUsers.length === 0 ? undefined : config.trustedUsers,

@@ -232,8 +232,8 @@ export interface TaskCall {
   isLocal(): boolean;
   /** The user who logs in by ssh acts himself: sshd would hand a command to his own shell. */
   hasLoginShell?(): boolean;
-  /** Ansible would run `raw` and `script` on a terminal, whose type is TERM of the controller. */
-  isAsOnTerminal?(): boolean;
+  /** Ansible would run `raw` and `script`, or a module, on a terminal, whose type is TERM of the controller. */
+  isAsOnTerminal?(what?: "module"): boolean;
   readonly terminalType?: string;
   /** Of the user who logs in, whoever acts. */
   loginHome(): string;

@@ -14,7 +14,7 @@ import {
   stdinOf,
 } from "../module-kit/run-guards.ts";
 import { splitWords, type Words } from "../python/split-words.ts";
-import { wantsTerminalInput } from "./parts/terminal-input.ts";
+import { commandWantsTerminal } from "./parts/terminal-input.ts";
 
 const args = defineArgs(
   {
@@ -82,7 +82,7 @@ export default defineModule({
           why: `run ${words[0]}`,
           argv: expands ? [sh, "-c", `exec ${words.map(expandingWord).join(" ")}`] : words,
           stdin: stdinOf(args),
-          terminalInput: wantsTerminalInput(words.join(" "), context),
+          terminalInput: commandWantsTerminal(words.join(" "), context),
           taskPath: "itself",
           clock: context.registers,
           cwd: args.chdir && hostPath(args.chdir, context),

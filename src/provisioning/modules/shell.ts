@@ -11,7 +11,7 @@ import {
   runResult,
   stdinOf,
 } from "../module-kit/run-guards.ts";
-import { wantsTerminalInput } from "./parts/terminal-input.ts";
+import { commandWantsTerminal } from "./parts/terminal-input.ts";
 import { usualShell } from "./parts/usual-shell.ts";
 
 export default defineModule({
@@ -42,7 +42,7 @@ export default defineModule({
           why: `run in ${shell}`,
           argv: [shell, "-c", args.cmd],
           stdin: stdinOf(args),
-          terminalInput: wantsTerminalInput(args.cmd, context),
+          terminalInput: commandWantsTerminal(args.cmd, context),
           taskPath: "itself",
           clock: context.registers,
           cwd: args.chdir && hostPath(args.chdir, context),

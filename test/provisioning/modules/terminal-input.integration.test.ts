@@ -5,11 +5,12 @@ import { compileStep } from "../../../src/provisioning/host/compile-step.ts";
 import type { TaskCall } from "../../../src/provisioning/module-kit/module.ts";
 import { planned } from "./tried.ts";
 
-async function stepsOf(name: string, args: JsonObject, isBySsh = true) {
+async function stepsOf(name: string, args: JsonObject, isBySsh = true, more: Partial<TaskCall> = {}) {
   const call = {
     variable: () => undefined,
     isAsOnTerminal: () => isBySsh,
     environment: {},
+    ...more,
   } as unknown as TaskCall;
   return (await planned(name, args, {}, { context: { call } })).runs;
 }
@@ -41,4 +42,12 @@ test.each([
 ])("%s %j, by ssh: %s, ends with %d", async (name, args, isBySsh, code) => {
   const scripts = (await stepsOf(name, args, isBySsh)).map((step) => compileStep(step).script);
   expect(scripts.map((script) => spawnSync("sh", ["-c", script]).status)).toEqual([code]);
+});
+
+test.each([
+  ["shell", "in a job", false, { isAsync: true }],
+  ["command", "under pipelining", false, { isAsOnTerminal: (what?: string) => what !== "module" }],
+  ["raw", "under pipelining", true, { isAsOnTerminal: (what?: string) => what !== "module" }],
+])("%s %s gets a terminal: %s", async (name, _where, is, call) => {
+  expect(await stepsOf(name, { cmd }, true, call)).toMatchObject([{ terminalInput: is }]);
 });

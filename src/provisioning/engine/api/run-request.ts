@@ -145,6 +145,7 @@ export interface ConnectionDefaults {
   readonly isParamiko?: boolean;
   readonly sshRetries?: string;
   readonly sshUseTty?: string;
+  readonly pipelining?: string;
   readonly dockerArguments?: string;
   /** No variable stands for it: a host could set one. */
   readonly trustedUsers?: readonly string[];

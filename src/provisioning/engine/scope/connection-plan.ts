@@ -64,6 +64,13 @@ export function isAsOnTerminal(point: HostPoint, variables: TaskVariables, targe
   return isTrue(own ?? point.play.run.request.connection.sshUseTty ?? true);
 }
 
+/** Is Ansible told to send its modules through the input of ssh? */
+export function isPipelined(point: HostPoint, variables: TaskVariables, target: HostState): boolean {
+  const ofTarget = variablesOfTarget(point, variables, target);
+  const own = ofTarget.getExplicit("ansible_ssh_pipelining") ?? ofTarget.getExplicit("ansible_pipelining");
+  return isTrue(own ?? point.play.run.request.connection.pipelining ?? false);
+}
+
 /** Without the keywords of a play. */
 export function planOf(
   { run, play }: PlayState,

@@ -22,7 +22,7 @@ import { dropOmitted } from "../../vars/render.ts";
 import { type ActingUser, actingUserOf } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { becomeOf } from "../scope/become.ts";
-import { connectionOf, isAsOnTerminal } from "../scope/connection-plan.ts";
+import { connectionOf, isAsOnTerminal, isPipelined } from "../scope/connection-plan.ts";
 import { usualPython } from "../scope/default-connection-variables.ts";
 import { delegateOf } from "../scope/delegated-variables.ts";
 import { environmentOf } from "../scope/environment.ts";
@@ -352,7 +352,12 @@ export function moduleContext(
       hasLoginShell: () =>
         connectionOf(point, variables, prepared.target).connection === "ssh" &&
         (prepared.become === null || prepared.become.user === machine.base.user),
-      isAsOnTerminal: () => isAsOnTerminal(point, variables, prepared.target),
+      // Under su Ansible does without pipelining.
+      isAsOnTerminal: (what) =>
+        isAsOnTerminal(point, variables, prepared.target) &&
+        (what !== "module" ||
+          prepared.become?.method === "su" ||
+          !isPipelined(point, variables, prepared.target)),
       terminalType: point.play.run.request.environment.env["TERM"],
       loginHome: () => machine.base.home,
       controllerHome: () => homedir(),

@@ -26,3 +26,9 @@ export const wantsTerminalInput = (script: string, { call }: ModuleContext): boo
     .split("\n")
     .some((line) => !line.trimStart().startsWith("#") && asksForTerminal(line)) &&
   call?.isAsOnTerminal?.() === true;
+
+/** Unlike raw and script, a command has none in a job or under pipelining, and may count on the end of its input. */
+export const commandWantsTerminal = (script: string, context: ModuleContext): boolean =>
+  wantsTerminalInput(script, context) &&
+  !context.call?.isAsync &&
+  context.call?.isAsOnTerminal?.("module") === true;
