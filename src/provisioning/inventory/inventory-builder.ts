@@ -6,6 +6,7 @@ import type { Variable } from "../vars/variable.ts";
 import type { Inventory, InventoryGroup, InventoryHost } from "./inventory.ts";
 import { inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
+import { validGroupName } from "./valid-group-name.ts";
 
 interface GroupDraft {
   readonly name: string;
@@ -58,7 +59,7 @@ export class InventoryBuilder {
   }
 
   #called(name: string): string {
-    return this.#validNames ? name.replace(/^\d|[^\p{L}\p{N}_]/gu, "_") : name;
+    return this.#validNames ? validGroupName(name) : name;
   }
 
   addGroup(given: string, declaredAt?: Span): void {

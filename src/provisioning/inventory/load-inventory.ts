@@ -90,7 +90,8 @@ export async function loadInventory(
     else await readFolder(path, builder, options, 0);
     resolved.push(path);
   }
-  return { ...builder.build(resolved, options.warn), varsFiles: options.varsFiles };
+  const { warn, varsFiles, validGroupNames } = options;
+  return { ...builder.build(resolved, warn), varsFiles, validGroupNames };
 }
 
 type Kind = "missing" | "folder" | "file";

@@ -5,6 +5,7 @@ import { ProvisionError } from "../../../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { Inventory } from "../../inventory/inventory.ts";
 import { isImplicitLocalhost } from "../../inventory/match-pattern.ts";
+import { validGroupName } from "../../inventory/valid-group-name.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { isNoFact } from "../../python/no-facts.ts";
 import { pythonTime } from "../../python/python-time.ts";
@@ -126,8 +127,13 @@ function textIfAny(node: SourceNode, variables: TaskVariables): string | undefin
 
 type AddHost = Extract<Effect, { effect: "add-host" }>;
 
-function addsSomething({ hosts, groups: known }: Inventory, { name, groups, vars }: AddHost): boolean {
-  const isKnown = hosts.has(name) && groups.every((group) => known.get(group)?.hosts.includes(name));
+const calledIn = ({ validGroupNames }: Inventory, groups: readonly string[]): readonly string[] =>
+  validGroupNames ? groups.map(validGroupName) : groups;
+
+function addsSomething(inventory: Inventory, { name, groups, vars }: AddHost): boolean {
+  const { hosts, groups: known } = inventory;
+  const isKnown =
+    hosts.has(name) && calledIn(inventory, groups).every((group) => known.get(group)?.hosts.includes(name));
   const before = (key: string): JsonValue | undefined => {
     const variable = hosts.get(name)?.vars.get(key);
     return variable?.kind === "template" ? toPlainWithFloats(variable.node) : variable?.value;
@@ -140,7 +146,7 @@ function addHost(run: RunState, { name, groups, vars }: AddHost): void {
     key,
     dataVariable(value, "add_host"),
   ]);
-  run.growInventory({ name, groups, vars: new Map(variables) });
+  run.growInventory({ name, groups: calledIn(run.inventory, groups), vars: new Map(variables) });
 }
 
 function groupingOf(
@@ -148,9 +154,10 @@ function groupingOf(
   { name }: HostState,
   { key, parents }: Extract<Effect, { effect: "group-by" }>,
 ): HostGrowth {
-  const above = parents.filter((parent) => parent !== "all");
+  const above = calledIn(inventory, parents).filter((parent) => parent !== "all");
   const isImplicit = isImplicitLocalhost(name, inventory);
-  return { name, isKnown: true, isImplicit, groups: [key], parents: above, vars: new Map() };
+  const groups = calledIn(inventory, [key]);
+  return { name, isKnown: true, isImplicit, groups, parents: above, vars: new Map() };
 }
 
 /** delegate_facts gives a task's facts to the delegate, run_once gives them to all hosts. */

@@ -2,6 +2,7 @@
 
 import { Float, isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
+import { brokenRelations, type Members } from "./argument-relations.ts";
 
 /** Sentences; none means that all is as the specification says. */
 export function argumentErrors(spec: JsonObject, given: JsonObject): readonly string[] {
@@ -55,7 +56,7 @@ function checkValue(option: JsonObject, value: JsonValue, name: string): string[
   return [
     ...outsideOf(option, read, name),
     ...(type === "list" ? checkElements(option, read, name) : []),
-    ...(isJsonObject(option["options"]) ? checkOptions(option["options"], read, name) : []),
+    ...checkOptions(option, read, name),
   ];
 }
 
@@ -91,11 +92,29 @@ function checkElements(option: JsonObject, value: JsonValue, name: string): stri
 }
 
 /** The members of a mapping, or of each mapping of a list. */
-function checkOptions(spec: JsonObject, value: JsonValue, name: string): string[] {
-  if (isJsonObject(value)) return checkMembers(spec, value, name);
-  return listOf(value).flatMap((each, index) =>
-    isJsonObject(each) ? checkMembers(spec, each, `${name}[${index}]`) : [],
-  );
+function checkOptions(option: JsonObject, value: JsonValue, name: string): string[] {
+  const spec = option["options"];
+  if (!isJsonObject(spec)) return [];
+  const check = (given: JsonObject, within: string): string[] => [
+    ...checkMembers(spec, given, within),
+    ...brokenRelations(option, membersOf(spec, given)).map((words) => words + foundIn(within)),
+  ];
+  if (isJsonObject(value)) return check(value, name);
+  return listOf(value).flatMap((each, index) => (isJsonObject(each) ? check(each, `${name}[${index}]`) : []));
+}
+
+function membersOf(spec: JsonObject, given: JsonObject): Members {
+  const written = new Set(Object.keys(given));
+  const values = new Map(Object.entries(given));
+  for (const [name, option] of Object.entries(spec)) {
+    if (!isJsonObject(option)) continue;
+    const spelling = [name, ...listOf(option["aliases"]).map(String)].find((each) => written.has(each));
+    if (spelling !== undefined) written.add(name);
+    const value = spelling === undefined ? (option["default"] ?? undefined) : given[spelling];
+    if (value !== undefined)
+      values.set(name, option["type"] === "bool" ? (converted("bool", value) ?? value) : value);
+  }
+  return { written, values };
 }
 
 const holdsSecret = ({ no_log, options }: JsonObject): boolean =>

@@ -1,0 +1,49 @@
+/** Which members of a role's argument need or exclude each other. Conditions on `argument_errors` look for these words. */
+import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+
+/** One that was given by an alias stands under its own name too. */
+export interface Members {
+  readonly written: ReadonlySet<string>;
+  /** With defaults: they meet a need, and exclude nothing. */
+  readonly values: ReadonlyMap<string, JsonValue>;
+}
+
+const itemsOf = (value: JsonValue | undefined): readonly JsonValue[] => [value ?? []].flat();
+const namesOf = (value: JsonValue | undefined): string[] => itemsOf(value).map(String);
+
+export function brokenRelations(option: JsonObject, { written, values }: Members): string[] {
+  const sets = (keyword: string) => itemsOf(option[keyword]).map(namesOf);
+  const isThere = (name: string) => values.has(name);
+  return [
+    ...sets("mutually_exclusive")
+      .filter((names) => names.filter((name) => written.has(name)).length > 1)
+      .map((names) => `parameters are mutually exclusive: ${names.join("|")}`),
+    ...sets("required_together")
+      .filter((names) => names.some(isThere) && !names.every(isThere))
+      .map((names) => `parameters are required together: ${names.join(", ")}`),
+    ...sets("required_one_of")
+      .filter((names) => !names.some(isThere))
+      .map((names) => `one of the following is required: ${names.join(", ")}`),
+    ...itemsOf(option["required_if"]).flatMap((need) => lackedByValue(need, values)),
+    ...lackedByMembers(option["required_by"], values),
+  ];
+}
+
+function lackedByValue(need: JsonValue, values: Members["values"]): string[] {
+  const [name, value, needed, isOneEnough] = itemsOf(need);
+  if (values.get(String(name)) !== value) return [];
+  const lacked = namesOf(needed).filter((each) => !values.has(each));
+  if (lacked.length === 0 || (isOneEnough && lacked.length < namesOf(needed).length)) return [];
+  const shown = value === true ? "True" : value === false ? "False" : value;
+  return [
+    `${name} is ${shown} but ${isOneEnough ? "any" : "all"} of the following are missing: ${lacked.join(", ")}`,
+  ];
+}
+
+function lackedByMembers(needs: JsonValue | undefined, values: Members["values"]): string[] {
+  const isUnset = (name: string) => (values.get(name) ?? null) === null;
+  return Object.entries(isJsonObject(needs) ? needs : {}).flatMap(([name, needed]) => {
+    const lacked = isUnset(name) ? [] : namesOf(needed).filter(isUnset);
+    return lacked.length === 0 ? [] : [`missing parameter(s) required by '${name}': ${lacked.join(", ")}`];
+  });
+}
