@@ -43,7 +43,7 @@ test("lines that an address answers are data", () => {
 });
 
 test("a server that asks for no login gets none", () => {
-  expect(at("lookup('url', base ~ '/sent', username='a', password='b')")).toBe("|||provision");
+  expect(at("lookup('url', base ~ '/sent', username='a', password='b', http_agent='x')")).toBe("|||x");
   expect(at("lookup('url', base.replace('//', '//a:b@') ~ '/sent')")).toBe("|||provision");
   expect(at("lookup('url', base.replace('//', '//a:b@') ~ '/auth')")).toBe("Basic YTpi");
 });
@@ -87,7 +87,7 @@ test("what cannot be read says why", () => {
   expect(() => at("lookup('url', base)", false)).toThrow(/may not be read here/);
 });
 
-test("a certificate of an unknown authority is refused, unless validate_certs=false", async () => {
+test("a certificate of an unknown authority is refused, unless that is named or validate_certs=false", async () => {
   const authority = new TestAuthority();
   onTestFinished(() => authority.remove());
   const servingTls = `
@@ -101,6 +101,10 @@ require("node:https").createServer({ key: pem, cert: pem }, (_, answer) => answe
   const address = `'https://127.0.0.1:${port.toString().trim()}'`;
   expect(() => at(`lookup('url', ${address})`)).toThrow(/cannot be read: .*certificate/);
   expect(at(`lookup('url', ${address}, validate_certs=false)`)).toBe("secret");
+  expect(at(`lookup('url', ${address}, ca_path='${cwd}/ca.pem')`)).toBe("secret");
+  vi.stubEnv("SSL_CERT_FILE", `${cwd}/ca.pem`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(at(`lookup('url', ${address})`)).toBe("secret");
 });
 
 test("passwords and cookies do not follow a redirect to another site", () => {

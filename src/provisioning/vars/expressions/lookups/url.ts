@@ -26,13 +26,14 @@ const asksLogin = 41;
 const fetching = `
 let text = "";
 process.stdin.on("data", (part) => { text += part; }).on("end", async () => {
-  const { url, headers, hasLogin, again, limit, timeoutMs, proxyEnv } = JSON.parse(text);
+  const { url, headers, hasLogin, again, limit, timeoutMs, proxyEnv, caPath, userAgent } = JSON.parse(text);
   const signal = AbortSignal.timeout(timeoutMs);
   const ask = async (at, redirects, more = {}) => {
     const { get, Agent } = require(at.protocol === "https:" ? "node:https" : "node:http");
     const isHome = at.origin === new URL(url).origin;
     const own = Object.entries({ ...headers, ...more }).filter(([name]) => isHome || !/^(authorization|cookie)$/i.test(name));
-    const options = { agent: new Agent({ proxyEnv }), headers: { "user-agent": "provision", ...Object.fromEntries(own) }, signal };
+    const ca = caPath && at.protocol === "https:" ? require("node:fs").readFileSync(caPath) : undefined;
+    const options = { agent: new Agent({ proxyEnv }), ca, headers: { "user-agent": userAgent, ...Object.fromEntries(own) }, signal };
     const answer = await new Promise((done, fail) => get(at, options, done).on("error", fail));
     if (answer.statusCode < 300) return answer;
     answer.destroy();
@@ -90,6 +91,8 @@ function read(address: string, call: LookupCall, again?: Again): string {
     ...to,
     hasLogin: login !== undefined,
     again,
+    caPath: textOf(call.options.get("ca_path") ?? undefined, ""),
+    userAgent: textOf(call.options.get("http_agent") ?? undefined, "provision"),
     limit: expressionLimits.lookupBytes,
     timeoutMs,
   };
@@ -97,7 +100,8 @@ function read(address: string, call: LookupCall, again?: Again): string {
   const isProxied = flagOf(call.options.get("use_proxy"), true);
   const proxyEnv = proxyVariables(isProxied ? (call.renderer.context.env ?? {}) : {});
   try {
-    const body = execFileSync(process.execPath, ["-e", fetching], {
+    // By itself Node does not believe the authority that a company has added to this machine.
+    const body = execFileSync(process.execPath, ["--use-system-ca", "-e", fetching], {
       input: JSON.stringify({ ...request, proxyEnv }),
       env: { ...process.env, NODE_OPTIONS: "", ...(checks ? {} : { NODE_TLS_REJECT_UNAUTHORIZED: "0" }) },
       maxBuffer: expressionLimits.lookupBytes,
