@@ -21,8 +21,10 @@ function checkMembers(spec: JsonObject, given: JsonObject, within: string): stri
     ...(missing.length === 0 ? [] : [`missing required arguments: ${missing.join(", ")}${foundIn(within)}`]),
     ...(unknown.length === 0 ? [] : [unsupported(unknown, spec, within)]),
     ...Object.entries(spec).flatMap(([name, option]) => {
-      const value = given[name];
-      if (!isJsonObject(option) || value === undefined || value === null) return [];
+      if (!isJsonObject(option)) return [];
+      const spelling = spellingsOf(name, option).find((each) => Object.hasOwn(given, each));
+      const value = given[spelling ?? name];
+      if (value === undefined || value === null) return [];
       return checkValue(option, value, within === "" ? name : `${within}.${name}`);
     }),
   ];
@@ -39,8 +41,12 @@ function unsupported(unknown: readonly string[], spec: JsonObject, within: strin
   return `${names.join(", ")}. Supported parameters include: ${Object.keys(spec).sort().join(", ")}.`;
 }
 
+const spellingsOf = (name: string, option: JsonObject): readonly string[] => [
+  name,
+  ...listOf(option["aliases"]).map(String),
+];
 const isGiven = (given: JsonObject, name: string, option: JsonObject): boolean =>
-  [name, ...listOf(option["aliases"])].some((each) => Object.hasOwn(given, String(each)));
+  spellingsOf(name, option).some((each) => Object.hasOwn(given, each));
 const isYes = (value: JsonValue | undefined): boolean =>
   value === true || value === "yes" || value === "true";
 const isAlias = (spec: JsonObject, name: string): boolean =>
@@ -108,7 +114,7 @@ function membersOf(spec: JsonObject, given: JsonObject): Members {
   const values = new Map(Object.entries(given));
   for (const [name, option] of Object.entries(spec)) {
     if (!isJsonObject(option)) continue;
-    const spelling = [name, ...listOf(option["aliases"]).map(String)].find((each) => written.has(each));
+    const spelling = spellingsOf(name, option).find((each) => written.has(each));
     if (spelling !== undefined) written.add(name);
     const value = spelling === undefined ? (option["default"] ?? undefined) : given[spelling];
     if (value !== undefined)
