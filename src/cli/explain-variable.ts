@@ -22,7 +22,8 @@ export interface ExplainFields {
 export function explainVariable({ host, variable: name, scope, cwd }: ExplainFields): string {
   const [winner, ...overridden] = scope.definitions(name);
   if (winner === undefined) throw unknownVariable(host, name, scope);
-  const lines = [`${name} of ${host} is ${valueText(winner)}`, `  set by    ${source(winner, cwd)}`];
+  const value = scope.lookup(name) ?? winner;
+  const lines = [`${name} of ${host} is ${valueText(value)}`, `  set by    ${source(winner, cwd)}`];
   for (const other of overridden) lines.push(`  overrides ${valueText(other)}, ${source(other, cwd)}`);
   if (winner.origin.layer !== extraVarsLayer) lines.push(`  ${runNote}`);
   return lines.join("\n");

@@ -10,6 +10,7 @@ import type { SourceNode } from "../provisioning/source/node.ts";
 import { parseYaml } from "../provisioning/source/parse-yaml.ts";
 import type { DecryptText } from "../provisioning/source/readable-text.ts";
 import { splitKeyValues } from "../provisioning/source/split-key-values.ts";
+import { layInto } from "../provisioning/vars/merge-maps.ts";
 import type { Variable } from "../provisioning/vars/variable.ts";
 import { badUsage } from "./parse-options.ts";
 
@@ -17,17 +18,23 @@ export const extraVarsLayer = "extra vars (-e)";
 
 const place: Span = { file: "--extra-vars", line: 1, column: 1 };
 
-/** `decrypt` opens files that are encrypted as a whole. */
+interface Reading {
+  /** Opens files that are encrypted as a whole. */
+  readonly decrypt?: DecryptText | undefined;
+  readonly warn?: Warn;
+  readonly mergesMaps?: boolean;
+}
+
 export function readExtraVars(
   texts: readonly string[],
   cwd: string,
-  decrypt?: DecryptText,
-  warn?: Warn,
+  { decrypt, warn, mergesMaps }: Reading = {},
 ): ReadonlyMap<string, Variable> {
   const vars = new Map<string, Variable>();
   for (const text of texts) {
     for (const [name, node] of readOne(text.trim(), cwd, decrypt, warn)) {
-      vars.set(name, { kind: "template", node, origin: { layer: extraVarsLayer, span: node.span } });
+      const origin = { layer: extraVarsLayer, span: node.span };
+      layInto(vars, [[name, { kind: "template", node, origin }]], mergesMaps);
     }
   }
   return vars;

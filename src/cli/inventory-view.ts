@@ -7,6 +7,7 @@ import type { Inventory, InventoryGroup, InventoryHost } from "../provisioning/i
 import { implicitLocalhost, matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { type PrintValue, pythonStr } from "../provisioning/python/print.ts";
 import type { SourceNode } from "../provisioning/source/node.ts";
+import { layInto } from "../provisioning/vars/merge-maps.ts";
 import type { Variable } from "../provisioning/vars/variable.ts";
 import { badUsage } from "./parse-options.ts";
 
@@ -71,6 +72,7 @@ export class InventoryView {
       this.#isExport
         ? this.#layers.ofHostAlone(host, this.#countsPlaybooks)
         : [...this.inventoryLayers(host), this.extraVars],
+      this.inventory,
     );
   }
 
@@ -197,7 +199,7 @@ export class InventoryView {
   }
 
   #groupVars(group: InventoryGroup): Values {
-    const vars = new Map(nodesOf(this.#layers.ofGroup(group, this.#countsPlaybooks)));
+    const vars = new Map(nodesOf(this.#layers.ofGroup(group, this.#countsPlaybooks), this.inventory));
     if (group.priority !== 1) vars.set("ansible_group_priority", group.priority);
     return vars;
   }
@@ -205,8 +207,9 @@ export class InventoryView {
 
 const noValues: Values = new Map();
 
-function nodesOf(layers: readonly Variables[]): Values {
-  const merged = new Map<string, Variable>(layers.flatMap((layer) => [...layer]));
+function nodesOf(layers: readonly Variables[], { mergesMaps }: Inventory): Values {
+  const merged = new Map<string, Variable>();
+  for (const layer of layers) layInto(merged, layer, mergesMaps);
   return new Map(
     [...merged].flatMap(([name, variable]): [string, SourceNode][] =>
       variable.kind === "template" && !magic.has(name) ? [[name, variable.node]] : [],

@@ -92,7 +92,8 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
     ...(playbook === undefined ? [] : [dirname(resolve(io.cwd, playbook))]),
   ];
   const pluginFolders = inventoryPluginFolders(folders, sources, io.cwd);
-  const extraVars = readExtraVars(given.all("extra-vars"), io.cwd, decrypt.decrypt, warn);
+  const { mergesMaps } = config;
+  const extraVars = readExtraVars(given.all("extra-vars"), io.cwd, { ...decrypt, warn, mergesMaps });
   const inventory = await loadInventory(sources, {
     cwd: io.cwd,
     warn,
@@ -178,12 +179,14 @@ async function explanation({ given, io, config, view, decrypt }: ExplainRequest)
     catalogue: { ...catalogue, foreign: new ForeignModules(places) },
     ...rolePlaces(io, config, places),
     decrypt,
+    mergesMaps: config.mergesMaps,
   });
-  const scope = new LayeredScope({
+  const parts = {
     ...playbookLayers({ playbook, inventory: view.inventory, host: host.name, decrypt }),
     extraVars: view.extraVars,
     inventory: view.inventoryLayers(host).toReversed(),
-  });
+  };
+  const scope = new LayeredScope(parts, undefined, config.mergesMaps);
   return explainVariable({ host: host.name, variable: given.value("explain") ?? "", scope, cwd: io.cwd });
 }
 

@@ -125,7 +125,8 @@ async function loadRun(
   if (unread !== undefined) warn(`${unread} is not read from here (${configFix})`, undefined);
   const usual = foreignPlaces(config, io.env);
   const pluginFolders = inventoryPluginFolders(folders, sources, io.cwd);
-  const extraVars = readExtraVars(options.all("extra-vars"), io.cwd, vaults.decrypt.decrypt, warn);
+  const { mergesMaps } = config;
+  const extraVars = readExtraVars(options.all("extra-vars"), io.cwd, { ...vaults.decrypt, warn, mergesMaps });
   let lack = ofSources;
   const onEmpty = (error: ProvisionError): void => {
     if (config.neededInventory !== undefined) throw error;
@@ -170,6 +171,7 @@ async function loadRun(
   const loading: LoadOptions = {
     catalogue: { ...catalogue, foreign: modulesWhere(foreign, counts) },
     extraVars,
+    mergesMaps,
     cwd: io.cwd,
     env: io.env,
     plugins,
@@ -220,7 +222,7 @@ async function loadRun(
     gatherDefaults: config.gatherDefaults,
     isOwnPlay: ownPlays(io.packageRoot),
     isOwnRole: (role) => isOwnRole(role, io.packageRoot),
-    mergesMaps: config.mergesMaps,
+    mergesMaps,
     hidesFactVars: config.hidesFactVars,
     hidesRoleVars: config.hidesRoleVars,
     duplicateKeys: config.duplicateKeys,

@@ -41,6 +41,6 @@ test.each([
 
 test("the pairs beside loose words count, and the warning shows neither", () => {
   const warn = vi.fn();
-  expect([...readExtraVars(["key=s3cret s3cret b=2"], "/", undefined, warn).keys()]).toEqual(["key", "b"]);
+  expect([...readExtraVars(["key=s3cret s3cret b=2"], "/", { warn }).keys()]).toEqual(["key", "b"]);
   expect(warn.mock.calls).toEqual([[expect.not.stringContaining("s3cret"), undefined]]);
 });

@@ -11,6 +11,7 @@ import {
   views,
   viewsOf,
 } from "../provisioning/inventory/inventory-cases.ts";
+import { folderWith } from "../provisioning/written-files.ts";
 import { capturedIo } from "../support/captured-io.ts";
 
 async function printed(name: string, argv: readonly string[]): Promise<string> {
@@ -267,4 +268,18 @@ describe("of an inventory with a group below two others", () => {
       expect.stringMatching(/^ {2}overrides 1, .* \(hosts:2:\d+\)$/),
     ]);
   });
+});
+
+test("with hash_behaviour = merge, maps are shown merged, as a run has them", async () => {
+  const cwd = folderWith({
+    "hosts.yml": "all: {vars: {m: {a: 1}}, hosts: {h: {m: {b: 2}}}}",
+    "site.yml": "- hosts: all",
+  });
+  const shown = async (...argv: string[]) => {
+    const io = capturedIo({ cwd, env: { ANSIBLE_HASH_BEHAVIOUR: "merge" } });
+    await inventoryCommand(["-i", "hosts.yml", "--host", "h", ...argv], io);
+    return io.output();
+  };
+  expect(JSON.parse(await shown())).toEqual({ m: { a: 1, b: 2 } });
+  expect(await shown("--explain", "m", "--playbook", "site.yml")).toContain("m of h is {'a': 1, 'b': 2}");
 });

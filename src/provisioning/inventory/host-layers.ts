@@ -3,7 +3,7 @@
 import { dirname } from "node:path";
 import { ownEntry } from "../../base/own-entry.ts";
 import { statPath } from "../../base/stat-path.ts";
-import { mergedVariable } from "../vars/merge-maps.ts";
+import { layInto } from "../vars/merge-maps.ts";
 import type { Plugins } from "../vars/plugins.ts";
 import type { Variable } from "../vars/variable.ts";
 import { groupsOfHost } from "./group-order.ts";
@@ -80,11 +80,7 @@ export class HostLayers {
   /** A host's variables with the winners only. `mergesMaps`: see vars/merge-maps.ts. */
   merged(host: InventoryHost, mergesMaps = false): Variables {
     const merged = new Map<string, Variable>();
-    for (const [name, variable] of this.ofHost(host).flatMap((vars) => [...vars])) {
-      const weaker = mergesMaps ? merged.get(name) : undefined;
-      const both = weaker === undefined ? variable : mergedVariable([variable, weaker]);
-      merged.set(name, both ?? variable);
-    }
+    for (const vars of this.ofHost(host)) layInto(merged, vars, mergesMaps);
     return merged;
   }
 

@@ -1,7 +1,7 @@
 import { fileAndLine, type Span } from "../../base/errors.ts";
 import type { Warn } from "../../base/warn.ts";
 import type { SourceNode } from "../source/node.ts";
-import { mergedVariable } from "../vars/merge-maps.ts";
+import { layInto } from "../vars/merge-maps.ts";
 import type { Variable } from "../vars/variable.ts";
 import type { Inventory, InventoryGroup, InventoryHost } from "./inventory.ts";
 import { inventoryError } from "./inventory-errors.ts";
@@ -119,8 +119,7 @@ export class InventoryBuilder {
   }
 
   #set(vars: Map<string, Variable>, name: string, later: Variable): void {
-    const earlier = this.#mergesMaps ? vars.get(name) : undefined;
-    vars.set(name, (earlier && mergedVariable([later, earlier])) ?? later);
+    layInto(vars, [[name, later]], this.#mergesMaps);
   }
 
   /** Of what is read as Ansible reads it, and is probably meant otherwise. */

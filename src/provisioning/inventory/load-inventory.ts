@@ -90,8 +90,8 @@ export async function loadInventory(
     else await readFolder(path, builder, options, 0);
     resolved.push(path);
   }
-  const { warn, varsFiles, validGroupNames } = options;
-  return { ...builder.build(resolved, warn), varsFiles, validGroupNames };
+  const { warn, varsFiles, validGroupNames, mergesMaps } = options;
+  return { ...builder.build(resolved, warn), varsFiles, validGroupNames, mergesMaps };
 }
 
 type Kind = "missing" | "folder" | "file";

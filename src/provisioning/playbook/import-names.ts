@@ -74,12 +74,13 @@ export function importedName(keyword: string, node: SourceNode, outer: LoadConte
     .flatMap(behindDependencies)
     .toReversed();
   const ofRoles = (part: "vars" | "defaults") => roles.flatMap((role) => role[part] ?? []).map(known);
-  const scope = new LayeredScope({
+  const seen = {
     ...parts,
     roleVars: [...(parts.roleVars ?? []), ...ofRoles("vars")],
     roleDefaults: [...(parts.roleDefaults ?? []), ...ofRoles("defaults")],
     magic,
-  });
+  };
+  const scope = new LayeredScope(seen, undefined, context.options.mergesMaps);
   try {
     return renderToString(node, {
       scope,

@@ -29,6 +29,8 @@ export interface LoadOptions {
   readonly decrypt?: ((text: string, span: Span) => string) | undefined;
   /** -e: names of imports may hold them. */
   readonly extraVars?: Layer;
+  /** hash_behaviour = merge. */
+  readonly mergesMaps?: boolean;
   /** For lookups in these names. */
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly plugins?: Plugins;

@@ -24,6 +24,7 @@ import type { Play, Playbook, Role, RoleInvocation } from "./model.ts";
 import { inheritedKeywords, isInherited, readInherited } from "./read-inherited.ts";
 import {
   checkChoice,
+  joinedVars,
   keyOf,
   nameAt,
   nodeAt,
@@ -303,7 +304,7 @@ function knownFiles(files: readonly SourceNode[], context: LoadContext): MapNode
         : new ErrorCollector().attempt(() => readYamlFile(file, context.options, context.options.parseVars));
     return found?.kind === "map" ? found : undefined;
   };
-  return files.map(read).reduce(overlay, undefined);
+  return joinedVars(files.map(read), context.options.mergesMaps);
 }
 
 function hostsOf(map: MapNode): SourceNode {

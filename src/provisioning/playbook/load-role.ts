@@ -14,6 +14,7 @@ import { loadHandlers } from "./load-handlers.ts";
 import type { Block, Inherited, Role, RoleInvocation } from "./model.ts";
 import { isInherited, readInherited } from "./read-inherited.ts";
 import {
+  joinedVars,
   keyOf,
   nodeAt,
   overlay,
@@ -187,10 +188,10 @@ function partMap(dir: string, part: string, request: PartRequest, context: LoadC
     // Ansible passes over it in a role without that folder.
     if (files === undefined && request.name !== undefined && isFolder(join(dir, part)))
       throw missingPart(part, request, { name: basename(dir), dir });
-    return files
-      ?.map((file) => readYamlFile(file, context.options))
-      .map((node) => node && readMap(`${part} of a role`, node))
-      .reduce(overlay, undefined);
+    const maps = (files ?? [])
+      .map((file) => readYamlFile(file, context.options))
+      .map((node) => node && readMap(`${part} of a role`, node));
+    return joinedVars(maps, context.options.mergesMaps);
   });
 }
 

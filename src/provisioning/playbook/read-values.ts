@@ -7,6 +7,7 @@ import type { ListNode, MapEntry, MapNode, ScalarNode, SourceNode } from "../sou
 import { isNull } from "../source/node.ts";
 import type { KeyValue } from "../source/split-key-values.ts";
 import { isTrue } from "../vars/is-true.ts";
+import { laidOver } from "../vars/merge-maps.ts";
 import type { Condition, Flag, Tag } from "./model.ts";
 
 export const keyOf = (entry: MapEntry): string => String(entry.key.value);
@@ -181,6 +182,16 @@ export function overlay(under: MapNode | undefined, over: MapNode | undefined): 
   const kept = under.entries.filter((entry) => entryOf(over, keyOf(entry)) === undefined);
   return { ...over, entries: [...kept, ...over.entries] };
 }
+
+/** Files of variables as one, the weakest first. */
+export const joinedVars = (
+  files: readonly (MapNode | undefined)[],
+  mergesMaps = false,
+): MapNode | undefined =>
+  files.reduce(
+    (under, over) => (mergesMaps && under && over ? laidOver(under, over) : overlay(under, over)),
+    undefined,
+  );
 
 export function readList(what: string, node: SourceNode): ListNode {
   if (isEmpty(node)) return { kind: "list", items: [], span: node.span };

@@ -25,7 +25,19 @@ export function mergedVariable(definitions: readonly Variable[]): Variable | und
   return { kind: "template", node, origin: first.origin };
 }
 
-function laidOver(below: MapNode, above: MapNode): MapNode {
+/** Sets `later` in `vars`. Without `mergesMaps` each replaces the one of its name whole. */
+export function layInto(
+  vars: Map<string, Variable>,
+  later: Iterable<readonly [string, Variable]>,
+  mergesMaps: boolean | undefined,
+): void {
+  for (const [name, variable] of later) {
+    const earlier = mergesMaps ? vars.get(name) : undefined;
+    vars.set(name, (earlier && mergedVariable([variable, earlier])) ?? variable);
+  }
+}
+
+export function laidOver(below: MapNode, above: MapNode): MapNode {
   const entries = new Map<string, MapEntry>(below.entries.map((entry) => [keyText(entry.key), entry]));
   for (const entry of above.entries) {
     const name = keyText(entry.key);

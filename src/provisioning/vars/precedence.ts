@@ -78,6 +78,7 @@ const strongestFirst: readonly (keyof ScopeParts)[] = Object.keys({
 export class LayeredScope implements Scope {
   /** Strongest first. */
   readonly layers: Layers;
+  readonly #parts: ScopeParts;
   readonly #missing: ((name: string) => void) | undefined;
 
   /** Merged variables by name. Undefined unless maps are merged; then a map replaces a weaker one whole. */
@@ -94,6 +95,7 @@ export class LayeredScope implements Scope {
       else layers.push(...part);
     }
     this.layers = layers;
+    this.#parts = parts;
     this.#missing = missing;
     this.#merged = mergesMaps ? new Map() : undefined;
   }
@@ -113,8 +115,16 @@ export class LayeredScope implements Scope {
   }
 
   #mergedOnce(name: string, known: Map<string, Variable | undefined>): Variable | undefined {
-    if (!known.has(name)) known.set(name, mergedVariable(this.definitions(name)));
+    if (!known.has(name)) known.set(name, this.#parts.loop?.get(name) ?? mergedVariable(this.#toMerge(name)));
     return known.get(name);
+  }
+
+  /** Among blocks, and among includes, the innermost replaces the others even where maps are merged. */
+  #toMerge(name: string): readonly Variable[] {
+    return strongestFirst.flatMap((kind) => {
+      const found = [this.#parts[kind] ?? []].flat().flatMap((layer) => layer.get(name) ?? []);
+      return kind === "taskVars" || kind === "includeParams" ? found.slice(0, 1) : found;
+    });
   }
 
   /** The weakest first, each where it was first written: in this order playbooks join the lists that `varnames` finds. */

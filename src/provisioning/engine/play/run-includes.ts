@@ -230,12 +230,14 @@ function innerContext(
     vars: include.vars === undefined ? applied.vars : mergedVars(include.vars, applied.vars),
   };
   const ofRole = include.kind === "include-role" ? around.roles.at(-1)?.params : undefined;
-  const params = [layerOf(include.includeParams, "include params"), vars, layerOf(ofRole, "role params")];
+  const written = layerOf(include.includeParams, "include params");
+  const params = [written, vars, layerOf(ofRole, "role params")];
   const notify = include.apply && nodeAt(include.apply, "notify");
   return {
     ...enter(around, own),
     notify: notify === undefined ? around.notify : readSeveral(notify),
     includeParams: [...around.includeParams, ...params.filter(({ size }) => size > 0)],
+    ...(include.kind === "include-role" && { ofRoleIncludes: [written, ...(around.ofRoleIncludes ?? [])] }),
     depth: around.depth + 1,
   };
 }

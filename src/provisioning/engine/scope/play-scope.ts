@@ -2,7 +2,8 @@
 
 import type { Play } from "../../playbook/model.ts";
 import type { SourceNode } from "../../source/node.ts";
-import { LayeredScope, layerOf } from "../../vars/precedence.ts";
+import { layInto } from "../../vars/merge-maps.ts";
+import { LayeredScope, layerOf, type ScopeParts } from "../../vars/precedence.ts";
 import type { Variable } from "../../vars/variable.ts";
 import { importedRolesOf } from "../state/imported-role-vars.ts";
 import { type PlayState, startPlayState } from "../state/play-state.ts";
@@ -43,7 +44,7 @@ export function scopeOfPlay(seeing: PlayWithoutHost, around: StatementContext): 
   const { run, play, playVars, publicRoles } = seeing;
   // Of one name the last role of the play counts, not the role that the task is in: no task is looked at yet.
   const seen = [...publicRoles.toReversed(), ...roles.toReversed()];
-  return new LayeredScope({
+  const parts: ScopeParts = {
     magic: { get: (name) => magicOfPlay({ run, play }, name) ?? magicOfRole(around, name), keys: () => [] },
     extraVars: run.request.extraVars,
     includeParams: includeParams.toReversed(),
@@ -54,23 +55,20 @@ export function scopeOfPlay(seeing: PlayWithoutHost, around: StatementContext): 
     // Read when they are looked into: they may be locked, and -e may say all that is needed.
     varsFiles: [
       {
-        get: (name) =>
-          varsFilesOf(seeing)
-            .find((file) => file.has(name))
-            ?.get(name),
-        keys: () => varsFilesOf(seeing).flatMap((file) => [...file.keys()]),
+        get: (name) => varsFilesOf(seeing).get(name),
+        keys: () => varsFilesOf(seeing).keys(),
       },
     ],
     varsPrompt: playVars,
     playVars: [layerOf(play.vars, "play vars")],
     roleDefaults: seen.map(({ role }) => layerOf(role.defaults, `defaults of role ${role.name}`)),
-  });
+  };
+  return new LayeredScope(parts, undefined, run.request.mergesMaps);
 }
 
-const keptFiles = new WeakMap<PlayWithoutHost, readonly ReadonlyMap<string, Variable>[]>();
+const keptFiles = new WeakMap<PlayWithoutHost, ReadonlyMap<string, Variable>>();
 
-/** The play's vars_files, the last one first. */
-function varsFilesOf(seeing: PlayWithoutHost): readonly ReadonlyMap<string, Variable>[] {
+function varsFilesOf(seeing: PlayWithoutHost): ReadonlyMap<string, Variable> {
   const known = keptFiles.get(seeing);
   if (known !== undefined) return known;
   const { run, play } = seeing;
@@ -78,6 +76,8 @@ function varsFilesOf(seeing: PlayWithoutHost): readonly ReadonlyMap<string, Vari
     readFirstVarsFile(seeing, [renderWithoutHost(run, play, node)].flat().map(String), node.span);
   // Where only a host knows a file's name, the play as a whole does without that file, as in Ansible.
   const files = play.varsFiles.flatMap((node) => whereDefined(() => [read(node)]) ?? []);
-  keptFiles.set(seeing, files.reverse());
-  return files;
+  const vars = new Map<string, Variable>();
+  for (const file of files) layInto(vars, file, run.request.mergesMaps);
+  keptFiles.set(seeing, vars);
+  return vars;
 }

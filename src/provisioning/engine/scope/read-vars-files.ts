@@ -10,6 +10,7 @@ import type { SourceNode } from "../../source/node.ts";
 import { isVaultText } from "../../source/readable-text.ts";
 import { unquoted } from "../../source/unquoted.ts";
 import { isTemplate } from "../../vars/expressions/compile.ts";
+import { layInto } from "../../vars/merge-maps.ts";
 import { layerOf } from "../../vars/precedence.ts";
 import type { Variable } from "../../vars/variable.ts";
 import { scalarsIn } from "../../vars/written-text.ts";
@@ -96,8 +97,7 @@ export function readPlayVarsFiles(state: PlayState, host: HostState, early: bool
       const names = textsOneByOne(node.kind === "list" ? node.items : [node], variables);
       const file = firstVarsFile(names, state.play.baseDir, node.span, (path) => stamps.set(path, undefined));
       stamps.set(file, stampOf(file));
-      for (const [name, variable] of readVarsFile(state.run, file, "vars_files").variables)
-        merged.set(name, variable);
+      layInto(merged, readVarsFile(state.run, file, "vars_files").variables, state.run.request.mergesMaps);
     } catch (error) {
       if (!early || !lacksValue(error)) throw error;
       state.lackVarsFiles.add(host);

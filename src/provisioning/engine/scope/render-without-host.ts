@@ -8,8 +8,9 @@ import { render } from "../../vars/render.ts";
 import type { RunState } from "../state/run-state.ts";
 
 export function renderWithoutHost({ request }: RunState, play: Play, node: SourceNode): JsonValue {
-  const { extraVars, openVault, mask } = request;
-  const scope = new LayeredScope({ extraVars, playVars: [layerOf(play.vars, "play vars")] });
+  const { extraVars, openVault, mask, mergesMaps } = request;
+  const playVars = [layerOf(play.vars, "play vars")];
+  const scope = new LayeredScope({ extraVars, playVars }, undefined, mergesMaps);
   return render(node, {
     scope,
     searchPath: [play.baseDir],

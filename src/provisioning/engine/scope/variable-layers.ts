@@ -177,7 +177,11 @@ function contextOf(
     setFacts: setLayer(host),
     includeVars: host.includeVars,
     taskVars: blocks.map((block) => withoutKeywords(layerOf(block.vars, "vars"), run)),
-    roleVars: varsOfRoles(play, [...own, ...(run.request.hidesRoleVars ? [] : others)], roles),
+    roleVars: [
+      ...varsOfRoles(play, [...own, ...(run.request.hidesRoleVars ? [] : others)], roles),
+      // They are the role's too, so an include within it does not replace their maps.
+      ...(run.request.mergesMaps ? (around.ofRoleIncludes ?? []) : []),
+    ],
     varsFiles: [play.varsFiles.get(host) ?? play.varsFiles.get(player) ?? noVariables],
     varsPrompt: play.playVars,
     playVars: [layerOf(play.play.vars, "play vars")],

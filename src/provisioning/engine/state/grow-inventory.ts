@@ -1,6 +1,7 @@
 /** add_host and group_by: an inventory with one more host, or a host in more groups. */
 import type { Inventory, InventoryGroup, InventoryHost } from "../../inventory/inventory.ts";
 import { hostNamed } from "../../inventory/match-pattern.ts";
+import { layInto } from "../../vars/merge-maps.ts";
 import type { Variable } from "../../vars/variable.ts";
 
 export interface HostGrowth {
@@ -29,7 +30,9 @@ export function growInventory(
   if (old !== undefined && joins.length === 0 && links.length === 0 && vars.size === 0) return inventory;
   const hosts = new Map(inventory.hosts);
   const allGroups = new Map(inventory.groups);
-  if (!isImplicit || hosts.has(name)) hosts.set(name, grownHost(name, old, joins, vars));
+  const allVars = new Map(old?.vars);
+  layInto(allVars, vars, inventory.mergesMaps);
+  if (!isImplicit || hosts.has(name)) hosts.set(name, grownHost(name, old, joins, allVars));
   for (const group of joins) join(allGroups, group, name);
   for (const link of links) adopt(allGroups, link);
   if (old === undefined && joins.length === 0) join(allGroups, "ungrouped", name);
@@ -47,7 +50,7 @@ const grownHost = (
 ): InventoryHost => ({
   ...(old ?? { file: null }),
   name,
-  vars: new Map([...(old?.vars ?? []), ...vars]),
+  vars,
   groups: [
     ...(old?.groups ?? ["ungrouped"]).filter((group) => group !== "ungrouped" || joins.length === 0),
     ...joins,

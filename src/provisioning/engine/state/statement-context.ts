@@ -25,6 +25,8 @@ export interface StatementContext {
   readonly roles: readonly RoleInUse[];
   /** Loop variables and `vars` of the includes around it, the outermost first. */
   readonly includeParams: readonly Layer[];
+  /** The `vars` of each include_role among them, the innermost first. */
+  readonly ofRoleIncludes?: readonly Layer[];
   /** `notify:` of the blocks around it. */
   readonly notify: readonly SourceNode[];
   /** A rescue further out catches a failure here. */

@@ -7,7 +7,7 @@ import type { JsonValue } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/module.ts";
 import { pythonRegExp } from "../../python/regexp.ts";
 import type { MapEntry, SourceNode } from "../../source/node.ts";
-import { mergedVariable } from "../../vars/merge-maps.ts";
+import { layInto, mergedVariable } from "../../vars/merge-maps.ts";
 import type { Variable } from "../../vars/variable.ts";
 import { findVarsFile, readVarsFile } from "../scope/read-vars-files.ts";
 import { searchPath } from "../scope/search-path.ts";
@@ -36,7 +36,7 @@ export function loadVarsFiles(
   const read = new Map(layers.flatMap((layer) => [...layer.variables]));
   const named = effect.name === undefined ? read : new Map([[effect.name, gathered(read, task.span)]]);
   const vars = effect.merge ? merged(named, variablesOf(work)) : named;
-  for (const target of targets) for (const [name, variable] of vars) target.includeVars.set(name, variable);
+  for (const target of targets) layInto(target.includeVars, vars, play.run.request.mergesMaps);
   // Only now, as the variables of a file are made of each other.
   // A variable that nobody uses must run no command and make no password, so only a registered result may have that done.
   const variables = task.register === undefined ? withoutEffects(variablesOf(work)) : variablesOf(work);
