@@ -4,6 +4,7 @@
  */
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
+import { getCACertificates } from "node:tls";
 import { ProvisionError } from "../../base/errors.ts";
 import { proxyVariables } from "../../base/proxy-variables.ts";
 import { later } from "../../base/timers.ts";
@@ -20,6 +21,9 @@ export interface Network {
 
 const mostRedirects = 10;
 
+/** By itself Node does not believe the authority that a company has added to this machine for its own hub. */
+const authorities = (): string[] => [...new Set([...getCACertificates(), ...getCACertificates("system")])];
+
 /** `headers` stay with the origin that they are meant for. The body is the caller's to read. */
 export async function get(
   address: URL,
@@ -34,6 +38,7 @@ export async function get(
       headers: { "User-Agent": "provision", ...(url.origin === address.origin ? headers : {}) },
       signal,
       timeout: timeoutMs,
+      ...(url.protocol === "https:" && { ca: authorities() }),
       ...(ignoreCerts === true && { rejectUnauthorized: false }),
     };
     const answer = await new Promise<IncomingMessage>((resolve, reject) => {

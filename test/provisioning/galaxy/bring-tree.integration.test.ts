@@ -1,6 +1,6 @@
 /** Trees from folders, archives and servers, and what is not let in. With dependencies: install.integration.test.ts. */
 
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { chmodSync, existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
@@ -8,6 +8,7 @@ import { createServer, type RequestListener } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   type BringOptions,
@@ -174,8 +175,9 @@ describe("a Galaxy server", () => {
   });
 });
 
-test("a certificate that nobody vouches for is believed only where that is asked for", async () => {
-  const made = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=own -keyout -";
+test("a certificate that nobody vouches for is believed only where that is asked for, or the machine does", async () => {
+  const made =
+    "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=own -addext subjectAltName=IP:127.0.0.1 -keyout -";
   const pem = execFileSync("openssl", made.split(" "), { stdio: "pipe" });
   const server = createTlsServer({ key: pem, cert: pem }, (_, response) => response.end()).listen(
     0,
@@ -186,6 +188,13 @@ test("a certificate that nobody vouches for is believed only where that is asked
   const url = new URL(`https://127.0.0.1:${(server.address() as AddressInfo).port}`);
   await expect(get(url, network)).rejects.toThrow("self-signed");
   expect((await get(url, { ...network, ignoreCerts: true })).resume().statusCode).toBe(200);
+  // A process reads the machine's authorities once.
+  const env = { SSL_CERT_FILE: join(folderWith({ "own.pem": String(pem) }), "own.pem") };
+  const asking =
+    "(await require(process.argv[1]).get(new URL(process.argv[2]), { env: {} })).resume().statusCode";
+  const source = join(import.meta.dirname, "../../../src/provisioning/galaxy/get.ts");
+  const words = ["-e", `(async () => console.log(${asking}))()`, source, url.href];
+  expect((await promisify(execFile)(process.execPath, words, { env })).stdout).toBe("200\n");
 });
 
 test("a server that never stops talking is left after 32 MiB", async () => {
