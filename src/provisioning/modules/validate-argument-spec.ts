@@ -3,14 +3,19 @@ import type { JsonObject, JsonValue } from "../../base/json.ts";
 import { defineArgs, map } from "../module-kit/arguments.ts";
 import { defineControllerModule } from "../module-kit/define-module.ts";
 import type { ControllerContext, ControllerOutcome } from "../module-kit/module.ts";
-import { argumentErrors } from "./parts/argument-spec.ts";
+import { argumentErrors, variablesFor } from "./parts/argument-spec.ts";
 
 /** What is not handed over is looked up among the variables. `is defined` alone would take `namespace` or `range` for one. */
 function valuesOf(spec: JsonObject, provided: JsonObject, context: ControllerContext): JsonObject {
   const values: Record<string, JsonValue> = { ...provided };
-  for (const name of Object.keys(spec)) {
-    if (Object.hasOwn(values, name) || !isPlainName(name) || context.isVariable?.(name) === false) continue;
-    if (context.evaluate(`${name} is defined`) === true) values[name] = context.evaluate(name);
+  const isSet = (name: string) =>
+    isPlainName(name) &&
+    context.isVariable?.(name) !== false &&
+    context.evaluate(`${name} is defined`) === true;
+  for (const [option, said] of Object.entries(spec)) {
+    const names = variablesFor(option, said);
+    const name = names.some((each) => Object.hasOwn(values, each)) ? undefined : names.find(isSet);
+    if (name !== undefined) values[name] = context.evaluate(name);
   }
   return values;
 }

@@ -45,6 +45,9 @@ const spellingsOf = (name: string, option: JsonObject): readonly string[] => [
   name,
   ...listOf(option["aliases"]).map(String),
 ];
+/** The variables that may stand for an option. An alias, which may be any other variable's name too, only meets a need. */
+export const variablesFor = (name: string, option: JsonValue | undefined): readonly string[] =>
+  isJsonObject(option) && isYes(option["required"]) ? spellingsOf(name, option) : [name];
 const isGiven = (given: JsonObject, name: string, option: JsonObject): boolean =>
   spellingsOf(name, option).some((each) => Object.hasOwn(given, each));
 const isYes = (value: JsonValue | undefined): boolean =>
