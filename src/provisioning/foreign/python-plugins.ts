@@ -25,7 +25,7 @@ const hasEnded = "the Python that calls plugins has ended";
 /** Its own filters that are not built in, or not with all their ways. */
 const leftToAnsible: readonly string[] = [
   "urlize",
-  ...["password_hash", "to_yaml", "to_nice_yaml"].map((name) => `ansible.builtin.${name}`),
+  ...["b64encode", "password_hash", "to_yaml", "to_nice_yaml"].map((name) => `ansible.builtin.${name}`),
 ];
 
 /**

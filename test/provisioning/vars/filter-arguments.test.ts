@@ -303,6 +303,7 @@ test.each([
     { rounds: 2 },
   ],
   ["'a' | to_nice_yaml(3, default_style='|')", "to_nice_yaml", ["a", 3], { default_style: "|" }],
+  ["'a' | b64encode('cp1251')", "b64encode", ["a", "cp1251"], {}],
 ])("%s is left to Ansible's own filter", (expression, name, args, options) => {
   const call = vi.fn((_call: PluginCall) => ({ json: '"theirs"' }));
   const none = { hasOwn: () => false, rolesWithVariables: () => [], variables: () => undefined };
@@ -310,4 +311,17 @@ test.each([
   expect(call.mock.calls).toMatchObject([
     [{ kind: "filter", name: `ansible.builtin.${name}`, args, options }],
   ]);
+});
+
+test("to_yaml names its version, and ends its lines as it is told", () => {
+  expect(printed("{'a': [1]} | to_yaml(version=(1, 1), line_break='%c%c' % (13, 10)) | to_json")).toBe(
+    JSON.stringify("%YAML 1.1\r\n---\r\na: [1]\r\n"),
+  );
+});
+
+test("a vault value stays closed in any style of YAML, and never goes to Ansible's filter", () => {
+  const none = { hasOwn: () => false, rolesWithVariables: () => [], variables: () => undefined };
+  const plugins = { ...none, mayHave: () => true, call: () => ({ json: '"theirs"' }) };
+  const expression = "{'k': 'a' | vault('pw', wrap_object=true)} | to_nice_yaml(default_style='|')";
+  expect(printed(expression, { plugins })).toMatch(/^k: !vault \|\n +\$ANSIBLE_VAULT/);
 });

@@ -52,14 +52,12 @@ function json(
   });
 }
 
+const byAnsible = (input: Value, { name, args, kwargs, runtime }: Invocation): Value | undefined =>
+  callForeign("filter", `ansible.builtin.${name}`, { args: [input, ...args], kwargs }, runtime);
+
 function yaml(input: Value, call: Invocation, usual: { indent: number; style: "block" | "leaves" }): string {
   const given = Object.fromEntries(call.kwargs);
   const flow = given.default_flow_style;
-  if ((typeof given.default_style === "string" && given.default_style !== "") || given.canonical === true) {
-    const all = { args: [input, ...call.args], kwargs: call.kwargs };
-    const made = callForeign("filter", `ansible.builtin.${call.name}`, all, call.runtime);
-    if (typeof made === "string") return made;
-  }
   // Only to_nice_yaml takes its indent without a name. What libyaml cannot use it replaces by its own defaults.
   const [asked = given.indent] = call.name === "to_nice_yaml" ? call.args : [];
   const wanted = asked === null ? 2 : wholeOf(asked, usual.indent);
@@ -75,9 +73,19 @@ function yaml(input: Value, call: Invocation, usual: { indent: number; style: "b
     allowUnicode: flagOf(given.allow_unicode, true),
     width: widthOf(given.width, indent),
   });
+  const isStyled =
+    (typeof given.default_style === "string" && given.default_style !== "") || given.canonical === true;
+  // Ansible's filter would be given the values of vaults open, and write them so.
+  if (isStyled && !text.includes("!vault ")) {
+    const made = byAnsible(input, call);
+    if (typeof made === "string") return made;
+  }
   const isBlock = (isList(input) || isMapping(input)) && !/^[[{]/.test(text);
-  const start = flagOf(given.explicit_start, false) ? `---${isBlock ? "\n" : " "}` : "";
-  return `${start}${text}${flagOf(given.explicit_end, false) ? "...\n" : ""}`;
+  const { version = null, line_break: lineEnd } = given;
+  const directive = isList(version) ? `%YAML ${version.map(asText).join(".")}\n` : "";
+  const start = directive !== "" || flagOf(given.explicit_start, false) ? `---${isBlock ? "\n" : " "}` : "";
+  const whole = `${directive}${start}${text}${flagOf(given.explicit_end, false) ? "...\n" : ""}`;
+  return lineEnd === "\r\n" || lineEnd === "\r" ? whole.replaceAll("\n", lineEnd) : whole;
 }
 
 /** By its text, since a vault value that has gone through a string carries no seal. */
@@ -198,8 +206,15 @@ export const dataFilters: Readonly<Record<string, Filter>> = {
   },
   b64encode: (input, call) => {
     const [encoding, urlsafe] = parameters(call, ["encoding", "urlsafe"]);
-    const latin = /^(?:latin-?1|iso-8859-1)$/i.test(textOf(encoding, "utf-8"));
+    const latin = /^(?:latin[-_]?1|iso-?8859-1)$/i.test(textOf(encoding, "utf-8"));
     const wide = /^utf[-_]?16(?:[-_]?le)?$/i.test(textOf(encoding, "utf-8"));
+    if (!latin && !wide && !/^(?:utf[-_]?8|(?:us-)?ascii)$/i.test(textOf(encoding, "utf-8"))) {
+      const made = byAnsible(input, call);
+      if (made !== undefined) return made;
+      throw new Fault(`the encoding "${textOf(encoding, "")}" needs Ansible's b64encode`, undefined, {
+        fix: "apt-get install ansible",
+      });
+    }
     const given = (withOrderMark.test(textOf(encoding, "utf-8")) ? "\ufeff" : "") + asText(input);
     const bytes = latin || wide ? Buffer.from(given, latin ? "latin1" : "utf16le") : encodeHostText(given);
     const text = bytes.toString("base64");

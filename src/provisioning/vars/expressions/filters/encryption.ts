@@ -3,7 +3,7 @@ import { decodeHostText, encodeHostText } from "../../../../base/host-text.ts";
 import { isVaultText } from "../../../source/readable-text.ts";
 import { parseEnvelope } from "../../vault/envelope.ts";
 import { decryptEnvelope, encryptVault } from "../../vault/vault.ts";
-import { asText, type Filter, parameters, textOf } from "../runtime.ts";
+import { asText, type Filter, flagOf, parameters, textOf } from "../runtime.ts";
 import { Sealed } from "../sealed.ts";
 import { Fault } from "../value.ts";
 
@@ -11,18 +11,19 @@ import { Fault } from "../value.ts";
 const usualId = "filter_default";
 
 const vault: Filter = (input, call) => {
-  const [secret, salt, id, , oldId] = parameters(
+  const [secret, salt, id, wraps, oldId] = parameters(
     call,
     ["secret", "salt", "vault_id", "wrap_object", "vaultid"],
     1,
   );
   const password = new TextEncoder().encode(textOf(secret, ""));
   const given = salt === undefined || salt === null ? "" : asText(salt);
-  return encryptVault(
+  const text = encryptVault(
     encodeHostText(asText(input)),
     { id: textOf(id ?? oldId, usualId), password: () => password },
     given === "" ? undefined : Buffer.from(given),
   );
+  return flagOf(wraps, false) ? new Sealed(text) : text;
 };
 
 const unvault: Filter = (input, call) => {
