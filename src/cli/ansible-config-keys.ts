@@ -1,5 +1,7 @@
 /** The keys of ansible.cfg that are read, each with its environment variable. */
+
 import { methodsWithSettings } from "../provisioning/transport/become-methods.ts";
+import { urlLookupSettings } from "../provisioning/vars/url-lookup-settings.ts";
 
 /** The keys of each become method's section, with variables that have `word` in their middle. */
 const becomeKeys = (word: (method: string) => string): Record<string, string> =>
@@ -131,6 +133,7 @@ export const settings: Readonly<Record<string, string>> = {
   "defaults.pipelining": "ANSIBLE_PIPELINING",
   "connection.retries": "",
   "docker_connection.extra_cli_args": "",
+  ...Object.fromEntries(urlLookupSettings.map(({ key, variable }) => [key, variable.toUpperCase()])),
   "diff.always": "ANSIBLE_DIFF_ALWAYS",
   "galaxy.ignore_certs": "ANSIBLE_GALAXY_IGNORE",
   "galaxy.server": "ANSIBLE_GALAXY_SERVER",

@@ -13,6 +13,7 @@ import { type DuplicateKeys, duplicateKeyWays } from "../provisioning/source/hee
 import { methodsWithSettings } from "../provisioning/transport/become-methods.ts";
 import type { PluginKind } from "../provisioning/vars/plugins.ts";
 import { newerReleases, type TemplateSettings } from "../provisioning/vars/render-context.ts";
+import { urlLookupSettings } from "../provisioning/vars/url-lookup-settings.ts";
 import { doubtAbout, findConfig, parseConfig, type Setting } from "./ansible-config-file.ts";
 import { narrower, settings } from "./ansible-config-keys.ts";
 import { Settings } from "./ansible-config-values.ts";
@@ -115,6 +116,7 @@ export interface AnsibleConfig {
   readonly shellExecutable?: string;
   readonly pythonInterpreter?: string;
   readonly ansibleManaged?: string;
+  readonly urlLookup?: TemplateSettings["urlLookup"];
   readonly jinja2Native: boolean;
   readonly release?: TemplateSettings["release"];
   readonly allowsUndefined: boolean;
@@ -287,6 +289,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     ansibleManaged: read.text("defaults.ansible_managed"),
     allowsUndefined: !read.flag("defaults.error_on_undefined_vars", true),
     release: releaseOf(read),
+    urlLookup: Object.fromEntries(urlLookupSettings.map(({ option, key }) => [option, read.text(key)])),
     jinja2Native: read.flag("defaults.jinja2_native", false),
     anyErrorsFatal: read.flag("defaults.any_errors_fatal", false),
     noLog: read.flag("defaults.no_log", false),

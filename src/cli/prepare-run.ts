@@ -230,6 +230,7 @@ async function loadRun(
     allowsMissingHandlers: config.allowsMissingHandlers,
     templates: {
       managed: config.ansibleManaged,
+      urlLookup: config.urlLookup,
       native: config.jinja2Native,
       release: config.release,
       allowsUndefined: config.allowsUndefined,

@@ -69,6 +69,14 @@ export const unheeded: Readonly<Record<string, Unheeded>> = {
     matters: (text) => !/\bhost_group_vars\b/.test(text),
     follows: "group_vars/ and host_vars/ are read, though it does not name host_group_vars",
   },
+  "defaults.vault_encrypt_salt": {
+    variable: "ANSIBLE_VAULT_ENCRYPT_SALT",
+    follows: "the same text is encrypted differently each time (the filter vault takes a salt)",
+  },
+  "ssh_connection.pkcs11_provider": {
+    variable: "ANSIBLE_PKCS11_PROVIDER",
+    follows: "no card is asked, and its PIN would go to the host as a password (give the card to ssh-add -s)",
+  },
   "galaxy.gpg_keyring": { variable: "ANSIBLE_GALAXY_GPG_KEYRING", follows: unverified },
   "galaxy.required_valid_signature_count": {
     variable: "ANSIBLE_GALAXY_REQUIRED_VALID_SIGNATURE_COUNT",

@@ -183,6 +183,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ],
   ["defaults", "vault_identity", "ANSIBLE_VAULT_IDENTITY", "a", { usualVaultId: "a" }],
   ["defaults", "vault_encrypt_identity", "ANSIBLE_VAULT_ENCRYPT_IDENTITY", "a", { encryptVaultId: "a" }],
+  ["url_lookup", "agent", "ANSIBLE_LOOKUP_URL_AGENT", "a", { urlLookup: { http_agent: "a" } }],
   ["defaults", "vault_id_match", "ANSIBLE_VAULT_ID_MATCH", "yes", { matchesVaultIds: true }],
   ["defaults", "ask_vault_pass", "ANSIBLE_ASK_VAULT_PASS", "yes", { askVaultPass: true }],
   ["defaults", "ask_pass", "ANSIBLE_ASK_PASS", "1", { askPass: true }],
@@ -393,6 +394,7 @@ test("where nothing is said, it is as with Ansible", () => {
   expect(read({ cfg: "" }).config).toMatchObject({
     allowsUndefined: false,
     jinja2Native: false,
+    urlLookup: {},
     anyErrorsFatal: false,
     allowsMissingHandlers: false,
     hidesRoleVars: false,
@@ -635,6 +637,7 @@ test.each<[Given, RegExp]>([
 
 test.each([
   ["ask_pass = Flase", { askPass: false }, /cfg:2: ask_pass is neither true nor false, and counts as false/],
+  ["vault_encrypt_salt = s", {}, /salt .* not heeded: the same text/],
   ["jinja2_native = True # why", { jinja2Native: false }, /jinja2_native has a # behind its value/],
   ["jinja2_native = True ; see #1", { jinja2Native: true }, /^$/],
   ["jinja2_native = no # why", { jinja2Native: false }, /^$/],

@@ -47,6 +47,8 @@ export interface TemplateSettings {
   readonly release?: (typeof newerReleases)[number] | undefined;
   /** Text that uses an undefined variable stays as it is written. */
   readonly allowsUndefined?: boolean | undefined;
+  /** By the names of that lookup's options. */
+  readonly urlLookup?: Readonly<Record<string, string | undefined>> | undefined;
 }
 
 /** Whether one expression alone keeps its type: `"{{ 1 + 1 }}"` is then a number. */

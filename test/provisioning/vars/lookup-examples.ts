@@ -69,7 +69,7 @@ export const lookupExamples = table([
   ["unvault", "a file, opened when it is encrypted", "lookup('unvault', 'motd') | trim", "welcome"],
   [
     "url",
-    "lines that an address answers; headers, username, password, use_netrc, validate_certs, ca_path, http_agent, split_lines, timeout",
+    "lines that an address answers; with Ansible's options, also from variables and ansible.cfg; with use_gssapi, Ansible's lookup is called",
     "lookup('url', 'http://localhost:1/', errors='ignore')",
     "",
     "it would ask the network",

@@ -15,6 +15,7 @@ const serve = (asked, answer) => {
   if (asked.url === "/moved") return answer.writeHead(302, { location: "/auth" }).end();
   if (asked.url === "/away") return answer.writeHead(302, { location: "http://127.0.0.1:" + other.address().port + "/sent" }).end();
   if (asked.url === "/sent") return answer.end(["authorization", "cookie", "x-own", "user-agent"].map((name) => asked.headers[name]).join("|"));
+  if (asked.url === "/cache") return answer.end(asked.headers["cache-control"]);
   if (asked.url === "/hops/0") return answer.end("a".repeat(1100000));
   if (asked.url.startsWith("/hops/")) return answer.writeHead(302, { location: String(asked.url.slice(6) - 1) }).end();
   if (asked.url.startsWith("http:")) return answer.end("for " + asked.url);
@@ -102,6 +103,7 @@ require("node:https").createServer({ key: pem, cert: pem }, (_, answer) => answe
   expect(() => at(`lookup('url', ${address})`)).toThrow(/cannot be read: .*certificate/);
   expect(at(`lookup('url', ${address}, validate_certs=false)`)).toBe("secret");
   expect(at(`lookup('url', ${address}, ca_path='${cwd}/ca.pem')`)).toBe("secret");
+  expect(() => at(`lookup('url', ${address}, validate_certs='no', ciphers=['none'])`)).toThrow(/no cipher/);
   vi.stubEnv("SSL_CERT_FILE", `${cwd}/ca.pem`);
   onTestFinished(() => void vi.unstubAllEnvs());
   expect(at(`lookup('url', ${address})`)).toBe("secret");
@@ -123,4 +125,26 @@ test("the NODE_OPTIONS of the run are not those of the request", () => {
   vi.stubEnv("NODE_OPTIONS", "--require /no/such/file");
   onTestFinished(() => void vi.unstubAllEnvs());
   expect(at("lookup('url', base)")).toBe("one,{{ 7 * 7 }}");
+});
+
+test("options say how a request is made", () => {
+  expect(() => at("lookup('url', base ~ '/away', follow_redirects='none')")).toThrow(/answered 302/);
+  expect(at("lookup('url', base ~ '/away', headers={'X-Own': 'o'}, unredirected_headers=['x-OWN'])")).toBe(
+    "|||provision",
+  );
+  expect(at("lookup('url', base ~ '/sent', username='a', force_basic_auth='no')")).toBe("|||provision");
+  expect(at("lookup('url', base ~ '/cache', force=true)")).toBe("no-cache");
+  expect(() => at("lookup('url', base, unix_socket='/no/socket')")).toThrow("ENOENT /no/socket");
+  expect(() => at("lookup('url', base, use_gssapi=true)")).toThrow(/needs Ansible/);
+});
+
+test.each([
+  ["vars", "|||variable"],
+  ["facts", "|||configured"],
+])("a variable counts before ansible.cfg, but never a fact: %s", (layer, sent) => {
+  const agent = { kind: "data", value: "variable", origin: { layer } } as const;
+  const lookup = (name: string) => (name === "ansible_lookup_url_agent" ? agent : undefined);
+  const settings = { urlLookup: { http_agent: "configured" } };
+  const context = contextOf({}, { scope: { lookup, names: () => [] }, settings });
+  expect(renderText(`{{ lookup('url', '${base}/sent') }}`, span, context)).toBe(sent);
 });

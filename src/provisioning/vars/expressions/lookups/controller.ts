@@ -21,11 +21,12 @@ import { limitText } from "../limit-size.ts";
 import { expressionLimits } from "../limits.ts";
 import type { Lookup, LookupCall } from "../lookup-types.ts";
 import { dataIn, literalIn } from "../rendered-string.ts";
-import { flagOf, textOf, wholeOf } from "../runtime.ts";
+import { textOf, wholeOf } from "../runtime.ts";
 import { templateFileSyntax } from "../template-syntax.ts";
 import { str } from "../text.ts";
 import { Fault, isList, isMapping, mappingEntries, mappingGet, type Value } from "../value.ts";
 import { type ReadFile, readCsv, readIni } from "./tables.ts";
+import { isOn, listed } from "./typed-options.ts";
 import { url } from "./url.ts";
 
 /** In a path that begins with / or ~, variables of the environment count too: `/home/$USER/.ssh`. */
@@ -92,8 +93,8 @@ const tablesOf =
 const file: Lookup = (call) =>
   call.terms.map((term) => {
     let text = readText(wanted(call, term, "files"), call);
-    if (flagOf(call.options.get("rstrip"), true)) text = text.trimEnd();
-    return flagOf(call.options.get("lstrip"), false) ? text.trimStart() : text;
+    if (isOn(call.options.get("rstrip"), true)) text = text.trimEnd();
+    return isOn(call.options.get("lstrip"), false) ? text.trimStart() : text;
   });
 
 const template: Lookup = (call) =>
@@ -127,7 +128,7 @@ function syntaxIn(options: LookupCall["options"]): Syntax {
   ];
   return {
     ...templateFileSyntax,
-    trimBlocks: flagOf(options.get("trim_blocks"), templateFileSyntax.trimBlocks),
+    trimBlocks: isOn(options.get("trim_blocks"), templateFileSyntax.trimBlocks),
     variable: marks("variable"),
     comment: marks("comment"),
   };
@@ -136,9 +137,9 @@ function syntaxIn(options: LookupCall["options"]): Syntax {
 /** A file that comes to a list, a mapping or a truth value is one, unless the lookup says `convert_data=False`. */
 function dataOfTemplate(text: string, { options, renderer }: LookupCall): Value | undefined {
   if (renderer.context.settings?.release !== undefined) return undefined;
-  if (!flagOf(options.get("convert_data"), true)) return undefined;
+  if (!isOn(options.get("convert_data"), true)) return undefined;
   if (renderer.context.settings?.native !== true) return dataIn(text);
-  return flagOf(options.get("jinja2_native"), false) ? literalIn(text) : undefined;
+  return isOn(options.get("jinja2_native"), false) ? literalIn(text) : undefined;
 }
 
 function command(text: string, call: LookupCall): string {
@@ -171,10 +172,6 @@ const env: Lookup = (call) =>
     return values[/\S+/.exec(str(term))?.[0] ?? ""] ?? call.options.get("default") ?? "";
   });
 
-/** An option that is a list may be written as one text, with blanks behind its commas. */
-const listed = (value: Value | undefined): Value | undefined =>
-  typeof value === "string" ? value.split(",").map((part) => unquote(part.trim())) : (value ?? undefined);
-
 const inAnyDepth = (terms: readonly Value[]): Value[] =>
   terms.flatMap((term) => (isList(term) ? inAnyDepth(term) : [term]));
 
@@ -190,7 +187,7 @@ const namesIn = (value: Value | undefined, between: RegExp): string[] =>
 const firstFound: Lookup = (call) => {
   const { searchPath } = call.renderer.context;
   const candidates: string[] = [];
-  let skips = flagOf(call.options.get("skip"), false);
+  let skips = isOn(call.options.get("skip"), false);
   const add = (files: readonly string[], paths: Value | undefined): void => {
     const folders = namesIn(listed(paths), /[,;:]/);
     if (folders.length === 0) candidates.push(...files);
@@ -202,7 +199,7 @@ const firstFound: Lookup = (call) => {
       add([str(term)], call.options.get("paths"));
       continue;
     }
-    skips ||= flagOf(mappingGet(term, "skip"), false);
+    skips ||= isOn(mappingGet(term, "skip"), false);
     add(namesIn(listed(mappingGet(term, "files")), /[,;]/), mappingGet(term, "paths"));
   }
   add(namesIn(listed(call.options.get("files")), /[,;]/), call.options.get("paths"));

@@ -5,7 +5,6 @@ import { product } from "../filters/sets.ts";
 import { formatPercent } from "../format-percent.ts";
 import { limitItems } from "../limit-size.ts";
 import type { Lookup } from "../lookup-types.ts";
-import { flagOf } from "../runtime.ts";
 import { repr, str } from "../text.ts";
 import {
   aTypeName,
@@ -20,6 +19,7 @@ import {
   tuple,
   type Value,
 } from "../value.ts";
+import { isOn } from "./typed-options.ts";
 
 /** The pairs of `zip` and `items()` stay pairs. */
 const flattened = (terms: readonly Value[]): Value[] =>
@@ -139,7 +139,7 @@ const subelements: Lookup = ({ terms }) => {
   if (isSkipped(over)) return [];
   const skips =
     flags !== undefined
-      ? flagOf(mappingEntries(flags).find(([name]) => name === "skip_missing")?.[1], false)
+      ? isOn(mappingEntries(flags).find(([name]) => name === "skip_missing")?.[1], false)
       : false;
   const members = isMapping(over) ? mappingEntries(over).map(([, value]) => value) : over;
   return members

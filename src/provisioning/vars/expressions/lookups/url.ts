@@ -11,11 +11,14 @@ import { percentDecoded } from "../../../../base/percent-decoded.ts";
 import { proxyVariables } from "../../../../base/proxy-variables.ts";
 import { readBounded } from "../../../../base/read-bounded.ts";
 import { splitLines } from "../../../python/split-lines.ts";
+import { urlLookupSettings } from "../../url-lookup-settings.ts";
+import { callForeign } from "../foreign.ts";
 import { expressionLimits } from "../limits.ts";
 import type { Lookup, LookupCall } from "../lookup-types.ts";
-import { flagOf, textOf, wholeOf } from "../runtime.ts";
+import { numberOf, textOf } from "../runtime.ts";
 import { str } from "../text.ts";
-import { Fault, isMapping, mappingEntries } from "../value.ts";
+import { Fault, isList, isMapping, mappingEntries, type Value } from "../value.ts";
+import { isOn, listed } from "./typed-options.ts";
 
 /** The exit code of that Node where a login is asked for. It has printed where, and in which ways. */
 const asksLogin = 41;
@@ -26,14 +29,15 @@ const asksLogin = 41;
 const fetching = `
 let text = "";
 process.stdin.on("data", (part) => { text += part; }).on("end", async () => {
-  const { url, headers, hasLogin, again, limit, timeoutMs, proxyEnv, caPath, userAgent } = JSON.parse(text);
+  const { url, headers, hasLogin, again, limit, timeoutMs, proxyEnv, caPath, usualHeaders, unredirected, mostRedirects, socketPath, ciphers } = JSON.parse(text);
   const signal = AbortSignal.timeout(timeoutMs);
   const ask = async (at, redirects, more = {}) => {
     const { get, Agent } = require(at.protocol === "https:" ? "node:https" : "node:http");
     const isHome = at.origin === new URL(url).origin;
-    const own = Object.entries({ ...headers, ...more }).filter(([name]) => isHome || !/^(authorization|cookie)$/i.test(name));
+    const kept = Object.entries(headers).filter(([name]) => redirects === 0 || !unredirected.includes(name.toLowerCase()));
+    const own = [...kept, ...Object.entries(more)].filter(([name]) => isHome || !/^(authorization|cookie)$/i.test(name));
     const ca = caPath && at.protocol === "https:" ? require("node:fs").readFileSync(caPath) : undefined;
-    const options = { agent: new Agent({ proxyEnv }), ca, headers: { "user-agent": userAgent, ...Object.fromEntries(own) }, signal };
+    const options = { agent: new Agent({ proxyEnv }), ca, ciphers, socketPath, headers: { ...usualHeaders, ...Object.fromEntries(own) }, signal };
     const answer = await new Promise((done, fail) => get(at, options, done).on("error", fail));
     if (answer.statusCode < 300) return answer;
     answer.destroy();
@@ -41,7 +45,7 @@ process.stdin.on("data", (part) => { text += part; }).on("end", async () => {
       process.stdout.write(JSON.stringify({ url: at.href, redirects, ways: answer.headers["www-authenticate"] ?? "" }));
       process.exitCode = ${asksLogin};
     }
-    if (answer.statusCode < 400 && answer.headers.location && redirects < 10) return ask(new URL(answer.headers.location, at), redirects + 1);
+    if (answer.statusCode < 400 && answer.headers.location && redirects < mostRedirects) return ask(new URL(answer.headers.location, at), redirects + 1);
     throw new Error("it answered " + answer.statusCode + " " + answer.statusMessage);
   };
   try {
@@ -60,11 +64,58 @@ process.stdin.on("data", (part) => { text += part; }).on("end", async () => {
 /** Time for that Node to start, on top of the request's own time limit. */
 const startMs = 5000;
 
-export const url: Lookup = (call) =>
-  call.terms.flatMap((term) => {
+const mostRedirects = 10;
+
+export const url: Lookup = (given) => {
+  const call = withSettings(given);
+  return call.terms.flatMap((term) => {
     const text = read(str(term), call);
-    return flagOf(call.options.get("split_lines"), true) ? splitLines(text) : [text];
+    return isOn(call.options.get("split_lines"), true) ? splitLines(text) : [text];
   });
+};
+
+function withSettings(call: LookupCall): LookupCall {
+  const { scope, settings } = call.renderer.context;
+  const options = new Map(call.options);
+  for (const { option, variable } of urlLookupSettings) {
+    if (options.has(option)) continue;
+    // A host has no say in where the controller connects, or in who gets a password.
+    const isFact = scope.lookup(variable)?.origin.layer === "facts";
+    const value = (isFact ? undefined : call.renderer.variable(variable)) ?? settings?.urlLookup?.[option];
+    if (value !== undefined) options.set(option, value);
+  }
+  return { ...call, options };
+}
+
+function textsOf(given: Value | undefined): string[] {
+  const list = listed(given) ?? [];
+  return (isList(list) ? list : [list]).map(str);
+}
+
+/** Kerberos is left to Ansible's lookup, which by itself would take logins along to any site that it is sent on to. */
+function readByAnsible(address: string, { options, renderer }: LookupCall): string {
+  const unredirected = [...textsOf(options.get("unredirected_headers")), "authorization", "cookie"];
+  const kwargs = new Map(options).set("split_lines", false).set("unredirected_headers", unredirected);
+  const found = callForeign("lookup", "ansible.builtin.url", { args: [address], kwargs }, renderer);
+  if (found === undefined)
+    throw new Fault("use_gssapi needs Ansible's lookup url", undefined, { fix: "apt-get install ansible" });
+  return isList(found) ? found.map(str).join("") : str(found);
+}
+
+function wayOf({ options }: LookupCall) {
+  const follows = options.get("follow_redirects") ?? true;
+  return {
+    caPath: textOf(options.get("ca_path"), ""),
+    ciphers: textsOf(options.get("ciphers")).join(":") || undefined,
+    socketPath: textOf(options.get("unix_socket"), "") || undefined,
+    mostRedirects: follows !== "none" && isOn(follows, true) ? mostRedirects : 0,
+    unredirected: textsOf(options.get("unredirected_headers")).map((name) => name.toLowerCase()),
+    usualHeaders: {
+      "user-agent": textOf(options.get("http_agent"), "provision"),
+      ...(isOn(options.get("force"), false) && { "cache-control": "no-cache" }),
+    },
+  };
+}
 
 /** Where a request goes on, with the login that was asked for there. */
 interface Again {
@@ -85,19 +136,19 @@ function read(address: string, call: LookupCall, again?: Again): string {
   const protocol = URL.canParse(address) ? new URL(address).protocol : "";
   if (protocol !== "http:" && protocol !== "https:")
     throw new Fault(`the lookup url reads http and https, not "${address}"`);
-  const timeoutMs = wholeOf(call.options.get("timeout"), 10) * 1000;
+  if (isOn(call.options.get("use_gssapi"), false)) return readByAnsible(address, call);
+  const timeoutMs = Math.ceil(numberOf(call.options.get("timeout"), 10) * 1000);
   const { login, ...to } = addressed(address, call);
   const request = {
     ...to,
     hasLogin: login !== undefined,
     again,
-    caPath: textOf(call.options.get("ca_path") ?? undefined, ""),
-    userAgent: textOf(call.options.get("http_agent") ?? undefined, "provision"),
+    ...wayOf(call),
     limit: expressionLimits.lookupBytes,
     timeoutMs,
   };
-  const checks = flagOf(call.options.get("validate_certs"), true);
-  const isProxied = flagOf(call.options.get("use_proxy"), true);
+  const checks = isOn(call.options.get("validate_certs"), true);
+  const isProxied = request.socketPath === undefined && isOn(call.options.get("use_proxy"), true);
   const proxyEnv = proxyVariables(isProxied ? (call.renderer.context.env ?? {}) : {});
   try {
     // By itself Node does not believe the authority that a company has added to this machine.
@@ -119,7 +170,7 @@ function read(address: string, call: LookupCall, again?: Again): string {
 }
 
 function netrcLogin(machine: string, call: LookupCall): string | undefined {
-  if (!flagOf(call.options.get("use_netrc"), true)) return undefined;
+  if (!isOn(call.options.get("use_netrc"), true)) return undefined;
   const { NETRC, HOME = homedir() } = call.renderer.context.env ?? {};
   try {
     return loginIn(readBounded(NETRC ?? join(HOME, ".netrc")).toString(), machine);
@@ -152,7 +203,7 @@ function addressed(address: string, call: LookupCall) {
   }
   at.username = "";
   at.password = "";
-  return flagOf(call.options.get("force_basic_auth"), false)
+  return isOn(call.options.get("force_basic_auth"), false)
     ? { url: at.href, headers: { ...headers, authorization: basicHeader(pair) } }
     : { url: at.href, headers, login: pair };
 }
