@@ -14,7 +14,8 @@ import { toPlain } from "../../source/to-plain.ts";
 import { withInnerBraces } from "../../vars/inner-braces.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { addedVariable, keepingTimes } from "../../vars/keeping-times.ts";
-import type { Variable } from "../../vars/variable.ts";
+import { mergedVariable } from "../../vars/merge-maps.ts";
+import { dataVariable, type Variable } from "../../vars/variable.ts";
 import { gatherForTask, noteGathered } from "../facts/gather-facts.ts";
 import { timeIsOver } from "../machine/task-deadline.ts";
 import { keywordValue, timeoutMsOf } from "../scope/keyword-values.ts";
@@ -134,11 +135,17 @@ function addsSomething(inventory: Inventory, { name, groups, vars }: AddHost): b
   const { hosts, groups: known } = inventory;
   const isKnown =
     hosts.has(name) && calledIn(inventory, groups).every((group) => known.get(group)?.hosts.includes(name));
-  const before = (key: string): JsonValue | undefined => {
-    const variable = hosts.get(name)?.vars.get(key);
-    return variable?.kind === "template" ? toPlain(variable.node) : variable?.value;
+  const plain = (variable: Variable | undefined): JsonValue | undefined =>
+    variable?.kind === "template" ? toPlain(variable.node) : variable?.value;
+  const changes = ([key, value]: [string, JsonValue]): boolean => {
+    const before = hosts.get(name)?.vars.get(key);
+    const after =
+      before && inventory.mergesMaps
+        ? plain(mergedVariable([dataVariable(value, "add_host"), before]))
+        : value;
+    return !isDeepStrictEqual(plain(before), after);
   };
-  return !isKnown || Object.entries(vars).some(([key, value]) => !isDeepStrictEqual(before(key), value));
+  return !isKnown || Object.entries(vars).some(changes);
 }
 
 function addHost(run: RunState, { name, groups, vars }: AddHost, written: MapNode): void {
