@@ -43,6 +43,8 @@ export interface TemplateSettings {
   readonly managed?: string | undefined;
   /** Results keep Python's types: none stays none, and text that is a number is one. */
   readonly native?: boolean | undefined;
+  /** All that is left of `native` within a template file. */
+  readonly printsNone?: boolean | undefined;
   /** The ansible-core that the project names. Then text is never read as data, and filters hand on what is undefined. */
   readonly release?: (typeof newerReleases)[number] | undefined;
   /** Text that uses an undefined variable stays as it is written. */
@@ -52,6 +54,10 @@ export interface TemplateSettings {
 /** Whether one expression alone keeps its type: `"{{ 1 + 1 }}"` is then a number. */
 export const keepsTypes = (settings: TemplateSettings | undefined): boolean =>
   settings?.native === true || settings?.release !== undefined;
+
+/** A template file does without native types, and so do the variables that it uses: "3.10" does not become 3.1 there. */
+export const settingsInFile = (settings: TemplateSettings | undefined): TemplateSettings | undefined =>
+  settings?.native === true ? { ...settings, native: false, printsNone: true } : settings;
 
 export interface HostDirectory {
   names(): Iterable<string>;

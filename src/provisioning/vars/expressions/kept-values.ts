@@ -13,4 +13,13 @@ export interface Front {
   /** Values of the scope that do not depend on them: the next file with variables of these names has them already. */
   readonly kept: Kept;
 }
-export const keptBehind = new WeakMap<Scope, Map<string, Kept>>();
+const keptForFiles = new WeakMap<Scope, Map<string, Kept>>();
+
+/** Files share values if they have the same `key`: the names of their variables, and whether types are native. */
+export function keptBehind(scope: Scope, key: string): Kept {
+  const byKey = keptForFiles.get(scope) ?? new Map<string, Kept>();
+  keptForFiles.set(scope, byKey);
+  const kept = byKey.get(key) ?? new Map<SourceNode, Value>();
+  byKey.set(key, kept);
+  return kept;
+}

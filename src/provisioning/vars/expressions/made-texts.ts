@@ -12,12 +12,20 @@ import { isList, isMapping, mappingEntries, PyObject, type Value } from "./value
 
 export class MadeTexts {
   readonly #scope: Scope;
+  /** Then numbers are read of texts too. */
+  readonly #isNative: boolean;
   /** Whether the last filter that gave a text was one of those. */
   readonly #filtered = new Map<string, boolean>();
   readonly #read = new Map<Value, { readonly name: string; readonly scope: Scope }>();
 
-  constructor(scope: Scope) {
+  constructor(scope: Scope, isNative = false) {
     this.#scope = scope;
+    this.#isNative = isNative;
+  }
+
+  /** With native types, what the lookup `template` has made is such a text too. */
+  keep(text: string): void {
+    this.#filtered.set(text, true);
   }
 
   /** A variable was read: by its name, by `hostvars` or by a lookup. */
@@ -34,7 +42,7 @@ export class MadeTexts {
         return value;
       },
       onFiltered: (filter, made) => {
-        if (typeof made === "string" && /^[[{TF]/.test(made))
+        if (typeof made === "string" && (this.#isNative || /^[[{TF]/.test(made)))
           this.#filtered.set(made, textFilters.has(filter));
       },
     };

@@ -8,7 +8,7 @@ import { randomInt } from "node:crypto";
 import type { Span } from "../../../base/errors.ts";
 import type { ScalarNode, SourceNode } from "../../source/node.ts";
 import { renderHandlebars } from "../handlebars/render-handlebars.ts";
-import { keepsTypes, type RenderContext } from "../render-context.ts";
+import { keepsTypes, type RenderContext, settingsInFile } from "../render-context.ts";
 import {
   dataVariable,
   type FileVariables,
@@ -227,7 +227,7 @@ export class Renderer implements Runtime {
     const position: TextPosition = { text, at: 0 };
     return locatingFaults({ position, span, subject: subjectOf(text, subject) }, () => {
       const template = compileString(text);
-      const texts = new MadeTexts(this.context.scope);
+      const texts = new MadeTexts(this.context.scope, this.context.settings?.native);
       const { settings = {} } = this.context;
       const dataOf = (made: string, body: Template["body"]): Value | undefined => {
         const data = renderedData(made, text, body, settings) ?? undefined;
@@ -239,7 +239,7 @@ export class Renderer implements Runtime {
         const data = asText && !/^[[{]/.test(value) ? undefined : dataOf(value, template.body);
         return data === undefined ? withLastNewlines(value, text) : asText ? str(data) : data;
       }
-      if (keepsTypes(settings)) return value;
+      if (keepsTypes(settings) || (value === null && settings.printsNone)) return value;
       return valueOfString(value, text, isPlainVariable(template, this.context.scope));
     });
   }
@@ -267,7 +267,7 @@ export class Renderer implements Runtime {
   }
 
   /** Variables of the scope are rendered with these, too: `header: "{{ ansible_managed | comment }}"`. */
-  #seeing(variables: FileVariables): Renderer {
+  #seeing(variables: FileVariables, settings = this.context.settings): Renderer {
     const front = new Map(
       [...variables].map(
         ([name, value]) =>
@@ -280,11 +280,7 @@ export class Renderer implements Runtime {
     // For a template that is rendered within another one, it is not tracked which variables are used.
     if (this.#front !== undefined) this.#front.isSeen = true;
     const { scope } = this.context;
-    const byNames = keptBehind.get(scope) ?? new Map<string, Kept>();
-    keptBehind.set(scope, byNames);
-    const names = [...variables.keys()].sort().join(" ");
-    const kept = byNames.get(names) ?? new Map<SourceNode, Value>();
-    byNames.set(names, kept);
+    const kept = keptBehind(scope, [settings?.native, ...[...variables.keys()].sort()].join(" "));
     const seen: Front = { isSeen: false, kept };
     const all = inFrontOf(scope, front);
     const noting: Scope = {
@@ -297,11 +293,12 @@ export class Renderer implements Runtime {
         return all.names();
       },
     };
-    return new Renderer({ ...this.context, scope: noting }, this.#shared, seen);
+    return new Renderer({ ...this.context, scope: noting, settings }, this.#shared, seen);
   }
 
   renderFile(file: string, text: string, { variables, ...options }: RenderFileOptions = {}): Value {
-    const renderer = variables === undefined ? this : this.#seeing(variables);
+    const settings = options.staysNative ? this.context.settings : settingsInFile(this.context.settings);
+    const renderer = variables === undefined ? this : this.#seeing(variables, settings);
     // The file itself sees what they are: a time is no text.
     const locals = new Locals();
     for (const [name, value] of variables ?? []) if (!(value instanceof LazyText)) locals.set(name, value);
@@ -316,7 +313,13 @@ export class Renderer implements Runtime {
     });
     if (typeof rendered !== "string") return rendered;
     // Ansible counts them in the file as it is, where a CR ends the count.
-    return withLastNewlines(rendered, text.endsWith("\r\n") ? "\n" : parsed.text, parsed.syntax.newline);
+    const whole = withLastNewlines(
+      rendered,
+      text.endsWith("\r\n") ? "\n" : parsed.text,
+      parsed.syntax.newline,
+    );
+    if (settings?.printsNone) this.#shared.texts?.keep(whole);
+    return whole;
   }
 
   renderHandlebars(file: string, text: string, variables: FileVariables): string {
@@ -333,7 +336,7 @@ export class Renderer implements Runtime {
 
   /** How null is printed. */
   get #none(): string {
-    return this.context.settings?.native === true ? "None" : "";
+    return this.context.settings?.native || this.context.settings?.printsNone ? "None" : "";
   }
 
   #evaluation(locals: Locals, position: TextPosition, file?: TemplateFile): Evaluation {

@@ -48,6 +48,8 @@ export interface RenderFileOptions {
   readonly variables?: FileVariables;
   readonly syntax?: Syntax;
   readonly isLookedUp?: boolean;
+  /** The lookup says `jinja2_native=True`. */
+  readonly staysNative?: boolean;
 }
 
 export interface RenderStringOptions {

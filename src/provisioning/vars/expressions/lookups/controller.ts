@@ -114,6 +114,7 @@ const template: Lookup = (call) =>
       variables,
       syntax,
       isLookedUp: true,
+      staysNative: flagOf(call.options.get("jinja2_native"), false),
     });
     if (typeof text !== "string") return text;
     // As in Ansible, a file without any template is text.
@@ -137,7 +138,8 @@ function syntaxIn(options: LookupCall["options"]): Syntax {
 function dataOfTemplate(text: string, { options, renderer }: LookupCall): Value | undefined {
   if (renderer.context.settings?.release !== undefined) return undefined;
   if (!flagOf(options.get("convert_data"), true)) return undefined;
-  if (renderer.context.settings?.native !== true) return dataIn(text);
+  const { native, printsNone } = renderer.context.settings ?? {};
+  if (!native && !printsNone) return dataIn(text);
   return flagOf(options.get("jinja2_native"), false) ? literalIn(text) : undefined;
 }
 
