@@ -131,3 +131,20 @@ test("a loop over hostvars does not come to the implicit localhost, which is the
   const { code, said } = await run([holds("hostvars | list == ['a']", ...byName)]);
   expect(code, said).toBe(0);
 });
+
+test("with the setting, private_role_vars hides all of a role that is not said to be public", async () => {
+  const files = ["a", "b", "c"].flatMap((role) =>
+    ["vars", "defaults"].map((part) => [`roles/${role}/${part}/main.yml`, `of_${role}_${part}: 1`]),
+  );
+  const config = `${newer["ansible.cfg"]}[defaults]\nprivate_role_vars = yes\n`;
+  const { code, said } = await run(
+    [
+      { import_role: { name: "a" } },
+      { import_role: { name: "b", public: true } },
+      { include_role: { name: "c", public: true } },
+      holds("q('varnames', '^of_') | sort == ['of_b_defaults', 'of_b_vars', 'of_c_defaults', 'of_c_vars']"),
+    ],
+    { ...Object.fromEntries(files), "ansible.cfg": config },
+  );
+  expect(code, said).toBe(0);
+});

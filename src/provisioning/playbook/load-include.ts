@@ -309,7 +309,7 @@ function importRole(request: IncludeRequest): Block {
     allowDuplicates,
     ...roleBlock(role, map.span, { ...inherited, invocation: { once } }),
     notify: notifyAt(map),
-    ...(isPublic ? {} : { isPrivate: true }),
+    ...(isPublic ? truthAt(args, "public") && { isSaidPublic: true } : { isPrivate: true }),
   };
 }
 

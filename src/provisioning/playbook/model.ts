@@ -152,6 +152,8 @@ export interface Block extends Inherited {
   readonly isRole?: true;
   /** With `public: false`: the play has the handlers alone. */
   readonly isPrivate?: true;
+  /** With `public: true`, which wins over private_role_vars. */
+  readonly isSaidPublic?: true;
   /** Names this import of the role: its tasks and its handlers belong together. */
   readonly use?: string;
   /** Of an imported role, `once` alone. Of one that it depends on, also what meta/main.yml says beside its name. */

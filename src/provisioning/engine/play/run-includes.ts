@@ -139,7 +139,8 @@ export async function runIncludedRoles(work: IncludeWork<IncludeRole>, point: Po
     return [{ ...each, invocation, around, item, roles: withAllDependencies(invocation) }];
   });
   for (const { request, invocation, roles } of uses) {
-    if (request.public) play.publicRoles.push(...withAllDependencies({ ...invocation, vars: include.vars }));
+    const shown = request.public ? withAllDependencies({ ...invocation, vars: include.vars }) : [];
+    play.publicRoles.push(...shown.map((use) => ({ ...use, isSaidPublic: true })));
     await play.run.loadModules(modulesIn(roles.flatMap(({ role }) => role.handlers)));
   }
   const load = play.handlers.length;

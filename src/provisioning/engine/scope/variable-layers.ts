@@ -164,7 +164,7 @@ function contextOf(
   const { run } = play;
   const roles = around.roles.toReversed();
   const own = withDependencies(roles);
-  const others = play.publicRoles.toReversed();
+  const others = rolesSeenByAll(play);
   const blocks = [...(task === undefined ? [] : [task]), ...around.chain.slice(1).toReversed()];
   const inventory = inventoryVariables(run, host.name, varsFolders(play, around, task));
   const facts = factLayer(play, host);
@@ -178,7 +178,7 @@ function contextOf(
     includeVars: host.includeVars,
     taskVars: blocks.map((block) => withoutKeywords(layerOf(block.vars, "vars"), run)),
     roleVars: [
-      ...varsOfRoles(play, [...own, ...(run.request.hidesRoleVars ? [] : others)], roles),
+      ...varsOfRoles(play, [...own, ...others.vars], roles),
       // They are the role's too, so an include within it does not replace their maps.
       ...(run.request.mergesMaps ? (around.ofRoleIncludes ?? []) : []),
     ],
@@ -189,7 +189,7 @@ function contextOf(
     weakFacts: steers ? facts : undefined,
     listing: listingLayer({ run, host }, inventory),
     inventory: [inventory],
-    roleDefaults: [...defaultsFirst(own, roles), ...others].map(({ role }) =>
+    roleDefaults: [...defaultsFirst(own, roles), ...others.defaults].map(({ role }) =>
       layerOf(role.defaults, `defaults of role ${role.name}`),
     ),
     implied: impliedVariables({ play, host, around, task }, (name) =>
@@ -219,6 +219,15 @@ const noVariables: LoopVariables = new Map();
 /** An include sees its own `vars`: the name of its file may use them. */
 const ownParams = (statement: Inherited | undefined): readonly Layer[] =>
   statement?.includeParams === undefined ? [] : [layerOf(statement.includeParams, "include params")];
+
+/** The last one first. In newer releases private_role_vars hides defaults too, and gives way to `public: true`. */
+function rolesSeenByAll(play: PlayState): Record<"vars" | "defaults", readonly RoleInUse[]> {
+  const all = play.publicRoles.toReversed();
+  if (!play.run.request.hidesRoleVars) return { vars: all, defaults: all };
+  if (templateSettings(play)?.release === undefined) return { vars: [], defaults: all };
+  const said = withDependencies(all.filter((use) => use.isSaidPublic));
+  return { vars: said, defaults: said };
+}
 
 /** In newer releases `vars:` beside a role count only within that use, and for its own tasks before its vars/. */
 function varsOfRoles(

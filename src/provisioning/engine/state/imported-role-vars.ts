@@ -32,7 +32,7 @@ function collect(statement: Statement, found: RoleInUse[], isDependency = false)
   for (const [index, inner] of [...statement.block, ...statement.rescue, ...statement.always].entries())
     collect(inner, found, index < dependencies);
   // Behind those that it imports or depends on, so that its variables win over theirs.
-  const { role, invocation, vars = invocation?.vars } = statement;
+  const { role, invocation, isSaidPublic, vars = invocation?.vars } = statement;
   if (statement.isRole === true && role !== undefined)
-    found.push({ role, params: undefined, vars, isDependency });
+    found.push({ role, params: undefined, vars, isDependency, isSaidPublic });
 }

@@ -16,6 +16,8 @@ export interface RoleInUse {
   readonly isDependent?: true;
   /** Among the roles of a play: another one has brought it. */
   readonly isDependency?: boolean;
+  /** See Block.isSaidPublic. */
+  readonly isSaidPublic?: boolean | undefined;
 }
 
 export interface StatementContext {
