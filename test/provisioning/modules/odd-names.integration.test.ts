@@ -103,3 +103,11 @@ test.each([
     }
   },
 );
+
+test("a zip of git with names beyond ASCII is unpacked once, and tells them", async () => {
+  const cwd = folderWith(["ü.ini"]);
+  execFileSync("sh", ["-c", 'git init -q && git add . && git archive -o a.zip "$(git write-tree)"'], { cwd });
+  const args = { src: `${cwd}/a.zip`, dest: folderWith([]), remote_src: true, list_files: true };
+  await host.run("unarchive", args);
+  expect(await host.run("unarchive", args)).toMatchObject({ changed: false, result: { files: ["ü.ini"] } });
+});

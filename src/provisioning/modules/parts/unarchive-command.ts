@@ -5,7 +5,7 @@ import { cleanUpSh } from "../../host/clean-up.ts";
 import { directSh, safeReadsSh, takeSh, vetSh } from "../../host/safe-paths.ts";
 import { safeTreesSh } from "../../host/safe-trees.ts";
 import type { Source, Step } from "../../host/step.ts";
-import { moduleProgramSh } from "../../host/task-path.ts";
+import { modulePathSh, moduleProgramSh } from "../../host/task-path.ts";
 import { chmodDigits, type Mode } from "../../module-kit/file-mode.ts";
 import { joinPath } from "../../module-kit/host-path.ts";
 import type { ArchiveKind } from "./archive-listing.ts";
@@ -56,7 +56,9 @@ export const extraWords = (words: readonly string[]): string => shellWords(words
 export const tarExcludes = (names: readonly string[]): readonly string[] =>
   names.map((name) => `--exclude=${name.replace(/(?<=[^/])\/+$/, "")}`);
 
-const unpackersSh = ["tar", "unzip"].map(moduleProgramSh).join("\n");
+/** In the locale C, which questions have, unzip may spell ü as #U00fc. */
+const unpackersSh = `${moduleProgramSh("tar")}
+! ${modulePathSh} command -v unzip >/dev/null || unzip() { LC_ALL=C.UTF-8 ${modulePathSh} command unzip "$@"; }`;
 const isGnuSh = "tar --version 2>/dev/null | grep -q GNU";
 
 /**
