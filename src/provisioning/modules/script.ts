@@ -25,8 +25,8 @@ import { usualShellWords } from "./parts/usual-shell.ts";
 /**
  * $1: the folder that ansible_remote_tmp names, or nothing. $2 and $3 stand before and behind the script, and are read
  * by the shell, as with Ansible: variables, patterns, pipes. The script arrives on stdin, lives in a file only while it
- * runs, and its own stdin is empty. It keeps its name $4, by which some programs tell its language. $5: the size
- * of a large one, which comes in pieces.
+ * runs, and its own stdin is empty, or an idle terminal. It keeps its name $4, by which some programs tell its language.
+ * $5: the size of a large one, which comes in pieces.
  */
 const runSh = (shell: readonly string[], terminalInput: boolean): string => `${runnableFileSh("$1", "$4")}
 cat >"$f" || exit 1
