@@ -17,7 +17,8 @@ export interface FormatErrorOptions {
   readonly mask?: Masker;
 }
 
-const shownErrorsLimit = 50;
+const wholeErrorsLimit = 50;
+const shownErrorsLimit = 1000;
 const shownLineLimit = 160;
 
 /** Any throw: a user's mistake in the documented form, a defect of ours with its stack and a request to report it. */
@@ -27,15 +28,18 @@ export function formatAnyError(error: unknown, options: FormatErrorOptions = {})
   return `${defectHeading}\n\n${(options.mask ?? same)(stripControls(stackOf(error)))}`;
 }
 
-/** One error and all that were found with it, parted by empty lines, with a count at the end. */
+/** One error and all that were found with it, parted by empty lines, with a count at the end. Of many, the later get a line each. */
 export function formatError(error: ProvisionError, options: FormatErrorOptions = {}): string {
   const all = [error, ...error.also];
   const shown = all.slice(0, shownErrorsLimit).map((each) => formatOne(each, options));
+  const parts = shown.slice(0, wholeErrorsLimit);
+  const brief = shown.slice(wholeErrorsLimit).map((text) => text.split("\n", 2).join(" "));
+  if (brief.length > 0) parts.push(brief.join("\n"));
   if (all.length > 1) {
     const hidden = all.length - shown.length;
-    shown.push(`${all.length} errors${hidden > 0 ? `, ${hidden} not shown` : ""}`);
+    parts.push(`${all.length} errors${hidden > 0 ? `, ${hidden} not shown` : ""}`);
   }
-  return shown.join("\n\n");
+  return parts.join("\n\n");
 }
 
 const same: Masker = (text) => text;

@@ -240,14 +240,16 @@ describe("an error", () => {
   });
 
   test.each([
-    [50, "50 errors"],
-    [52, "52 errors, 2 not shown"],
-  ])("among %i is shown with fifty at most", (count, last) => {
+    [50, 0, "50 errors"],
+    [52, 2, "52 errors"],
+    [1002, 950, "1002 errors, 2 not shown"],
+  ])("among %i is shown with fifty in full, and %i in a line each", (count, brief, last) => {
     const also = Array.from({ length: count - 1 }, () => error({}));
     const parts = formatError(new ProvisionError({ code: "bad-usage", action: "a", state: "s" }, also)).split(
       "\n\n",
     );
-    expect(parts.slice(50)).toEqual([last]);
+    const line = expect.stringMatching(/^error\[[\w-]+\] Cannot /);
+    expect(parts.slice(50).join("\n").split("\n")).toEqual([...Array(brief).fill(line), last]);
   });
 
   test("that is a defect has its stack, without secrets and control characters", () => {
