@@ -66,6 +66,7 @@ export default defineModule({
   example:
     "- name: the long copy is done\n  async_status: {jid: '{{ copy.ansible_job_id }}'}\n  register: job\n  until: job.finished\n  retries: 60\n",
   reads: "world",
+  programs: "awaits",
   failsWith: "result",
   ask: ({ jid }, context) => ({ of: "script", sh: jobStatusSh, args: [folderOf(context), jid] }),
   read,

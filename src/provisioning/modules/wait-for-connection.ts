@@ -16,6 +16,7 @@ export default defineModule({
   }),
   example: "- name: the new machine is up\n  wait_for_connection: {timeout: 120}\n",
   reads: "world",
+  programs: "awaits",
   failsWith: "result",
   readOnly: true,
   ask: () => undefined,

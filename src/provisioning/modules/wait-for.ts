@@ -233,6 +233,7 @@ export default defineModule({
   example: "- name: ZooKeeper listens\n  wait_for: {port: 2181, timeout: 30}\n",
   whenRefused: { elapsed: 0 },
   reads: "world",
+  programs: "awaits",
   failsWith: "result",
   readOnly: true,
   ask,

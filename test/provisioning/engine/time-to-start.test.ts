@@ -6,7 +6,12 @@ const start = "put: {run: [start web]}";
 const use = "act: ";
 const files = (count: number) => Array.from({ length: count }, (_, n) => `put: {path: /${n}}`);
 const command = (cmd: string) => `act: {result: {cmd: ${JSON.stringify(cmd)}}}`;
-const modules = { service: madeUp({ name: "service" }), uri: madeUp({ name: "uri", reads: "world" }) };
+const modules = {
+  service: madeUp({ name: "service", programs: "manages" }),
+  database: madeUp({ name: "database", programs: "uses" }),
+  wait: madeUp({ name: "wait", reads: "world", programs: "awaits" }),
+  uri: madeUp({ name: "uri", reads: "world" }),
+};
 
 /** In half seconds. */
 async function pauses(tasks: readonly string[], world: World = {}): Promise<number[]> {
@@ -22,6 +27,7 @@ test.each<[string, string[], number[]]>([
   ["many of them count as two seconds", [start, ...files(9), use, use], [4]],
   ["a file that is missing is looked for once more", [start, "put: {plan: {steps: [], fail: gone}}"], [1]],
   ["what changes nothing is never waited for", [`${start}, changed_when: false`, use], []],
+  ["what waits by itself begins at once", [start, "wait: "], []],
   ["services start in a row", [start, "service: "], []],
   ["a service waits for what was killed", [command("pkill web"), "service: "], [1]],
   ["a package starts its service", ["put: {result: {stdout: Created symlink /a.wants/b.service}}", use], [1]],
@@ -40,9 +46,20 @@ test.each<[string, number[]]>([
   expect(await pauses([command(cmd), use])).toEqual(expected);
 });
 
-test("a request waits for what another host has started", async () => {
-  const tasks = [`${start}, when: inventory_hostname == 'a'`, "uri: , when: inventory_hostname == 'b'"];
+test.each([use, "uri: ", "database: "])("%s waits for what another host has started", async (task) => {
+  const tasks = [`${start}, when: inventory_hostname == 'a'`, `${task}, when: inventory_hostname == 'b'`];
   expect(await pauses(tasks, { inventory: "a\nb\n" })).toEqual([1]);
+});
+
+test("hosts that start by one task do not wait for each other", async () => {
+  expect(await pauses([`${command("./web &")}, throttle: 1`], { inventory: "a\nb\n" })).toEqual([]);
+});
+
+test.each([
+  ["a command", `${"x".repeat(70_000)} start`],
+  ["the options of docker", `docker run ${"x".repeat(600)} -d`],
+])("the search in %s has an end, since a host may make it long", async (_where, cmd) => {
+  expect(await pauses([command(cmd), use])).toEqual([]);
 });
 
 test("the toolkit's plays never wait", async () => {

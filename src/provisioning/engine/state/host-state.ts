@@ -1,6 +1,8 @@
 /** A host of the inventory during a run: what it said, what was set for it, how it fares. */
+
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import type { FactRequest } from "../../host/facts-script.ts";
+import type { Task } from "../../playbook/model.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import type { Variable } from "../../vars/variable.ts";
 import type { HostRecap, TaskStatus } from "../api/events.ts";
@@ -212,4 +214,6 @@ export interface Starting {
   readonly dueAtMs: number;
   readonly overAtMs: number;
   readonly kind: "start" | "kill" | "job";
+  /** Hosts do not wait for each other within it. */
+  readonly task: Task;
 }

@@ -10,7 +10,7 @@ import type { Starting } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
 import type { TaskOutcome } from "./task-outcome.ts";
 
-const serviceModules = /^(?:service|systemd|sysvinit)$/;
+/** Modules of others do not show their steps, so their names must tell. */
 const othersThatStart =
   /(?:^|\.)(?:service|systemd|systemd_service|supervisorctl|monit|runit|docker_compose(?:_v2)?|(?:docker|podman)_container)$/;
 const startingCommand = new RegExp(
@@ -55,9 +55,14 @@ function whatGoesOn(
 
 function mayUseProgram(module: AnyModule): boolean {
   if (module.kind === "controller") return module.judgesItself === true;
-  if (/^(?:wait_for|async_status)/.test(module.name)) return false;
-  const isClient = module.reads === "world" || /^(?:mysql|postgresql)_/.test(module.name);
-  return isClient || module.alwaysActs === true || module.readOnly === true;
+  if (module.programs !== undefined) return module.programs === "uses";
+  return module.reads === "world" || module.alwaysActs === true || module.readOnly === true;
+}
+
+/** The host's own start, else another one's: a web server may go to the database of the play before. */
+function startBefore({ host, play, task }: TaskPoint, nowMs: number): Starting | undefined {
+  const others = play.run.lastStart?.task === task ? undefined : play.run.lastStart;
+  return [host.starting, others].find((each) => each !== undefined && nowMs < each.overAtMs) ?? host.starting;
 }
 
 /** One attempt at a task, or at an item. */
@@ -71,9 +76,7 @@ export async function withTimeToStart(
   if (module === undefined || (module.kind === "controller" && module.judgesItself !== true))
     return attempt();
   const nowMs = run.clock.monotonic();
-  // A request may go to what another host has started.
-  if (module.name === "uri" && nowMs < (run.lastStart?.overAtMs ?? nowMs)) host.starting ??= run.lastStart;
-  const { starting } = host;
+  const starting = startBefore(point, nowMs);
   // Jobs in a row are meant to run side by side.
   if (starting === undefined || (starting.kind === "job" && point.task.async !== undefined)) return attempt();
   const dueAtMs = Math.min(Math.max(starting.dueAtMs, nowMs) + limits.ansibleTaskMs, starting.overAtMs);
@@ -83,7 +86,7 @@ export async function withTimeToStart(
     await run.pause(Math.max(0, dueAtMs - run.clock.monotonic()));
     if (dueAtMs === starting.overAtMs) host.starting = undefined;
   };
-  const needsPort = starting.kind === "kill" && serviceModules.test(module.name);
+  const needsPort = starting.kind === "kill" && module.kind === "host" && module.programs === "manages";
   if (dueAtMs <= nowMs || needsPort || mayUseProgram(module)) {
     await wait();
     return attempt();
@@ -100,13 +103,16 @@ export async function withTimeToStart(
 export function noteStart(point: TaskPoint, outcome: TaskOutcome): void {
   const { run } = point.play;
   const module = run.moduleIfLoaded(point.task.module);
-  if (point.host.starting?.kind === "job" && outcome.result["finished"]) point.host.starting = undefined;
+  if (point.host.starting?.kind === "job" && outcome.result["finished"]) {
+    if (run.lastStart?.task === point.host.starting.task) run.lastStart = undefined;
+    point.host.starting = undefined;
+  }
   if (!outcome.changed || outcome.wouldAct || run.request.check || module === undefined) return;
   const kind = whatGoesOn(module, outcome);
   if (kind === undefined || isOwn(point)) return;
   const nowMs = run.clock.monotonic();
   const dueAtMs = point.host.starting?.dueAtMs ?? nowMs;
-  run.lastStart = { dueAtMs, overAtMs: nowMs + limits.timeToStartMs, kind };
+  run.lastStart = { dueAtMs, overAtMs: nowMs + limits.timeToStartMs, kind, task: point.task };
   point.host.starting = run.lastStart;
 }
 
