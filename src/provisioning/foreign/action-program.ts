@@ -3,12 +3,12 @@
  * of what engine/task/action-setting.ts tells. Whatever runs on the host is ours, and has its user and environment already.
  */
 import { steadyPlaceSh } from "../host/steady-folder.ts";
+import { actionFilesProgram } from "./action-files-program.ts";
 
 export const actionProgram = `
 STEADY_PLACE = ${JSON.stringify(steadyPlaceSh)}
 JOB, WITH_ENVIRONMENT = ': provision-job; ', '_=provision-environment '
-# A message, and the output of a command, have a limit. A host must not send for ever: the most is that of our fetch.
-PIECE, MOST_FETCHED = 8 << 20, 4 << 30
+${actionFilesProgram}
 
 # Of the function that asks: its caller is no part of Ansible.
 def is_called_by_plugin(): return not sys._getframe(2).f_code.co_filename.startswith(os.path.dirname(ansible.__file__) + os.sep)
@@ -124,7 +124,7 @@ def connection(context, told, variables, templar):
     if kind != 'local':
         given.update(host=context.remote_addr, remote_addr=context.remote_addr, remote_user=context.remote_user, port=context.port,
             password=context.password, private_key_file=context.private_key_file, timeout=context.timeout)
-    class Relayed(ConnectionBase):
+    class Relayed(MovesFiles, ConnectionBase):
         transport = _load_name = kind
         ansible_name = kind if '.' in kind else 'ansible.builtin.' + kind
         has_pipelining = always_pipeline_modules = True
@@ -172,24 +172,6 @@ def connection(context, told, variables, templar):
         @functools.cache
         def steady(self, folder, _is_for_login):
             return self.must('sh -c %s sh "$(echo %s)"' % (quote(STEADY_PLACE), folder)).decode().strip() or '/tmp'
-        def put_file(self, source, to):
-            sudoable = self.moves_with_become(to)
-            if not sudoable: self.files_of_login.add(to)
-            with open(source, 'rb') as f:
-                self.must('cat >' + quote(to), f.read(PIECE), sudoable)
-                while piece := f.read(PIECE): self.must('cat >>' + quote(to), piece, sudoable)
-        def piece_of(self, source, at):
-            code, out, err = self.exec_command('{ tail -c +%d <%s || echo not read >&2; } | head -c %d | base64' % (at + 1, quote(source), PIECE),
-                sudoable=self.moves_with_become(source))
-            piece = base64.b64decode(out)
-            # After a whole piece it is head that has stopped it.
-            if code != 0 or len(piece) < PIECE and b'not read' in err: raise OSError(err.decode(errors='replace').strip())
-            if at + len(piece) > MOST_FETCHED: raise OSError('%s is larger than %d GiB' % (source, MOST_FETCHED >> 30))
-            return piece
-        def fetch_file(self, source, to):
-            piece = self.piece_of(source, 0)
-            with open(to, 'wb') as f:
-                while f.write(piece) == PIECE: piece = self.piece_of(source, f.tell())
     made = Relayed(context, None)
     # Whose home "~" is.
     if kind == 'local': made.default_user = getpass.getuser()

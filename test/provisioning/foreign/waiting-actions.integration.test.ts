@@ -121,6 +121,19 @@ to.fetch_file('${dir}/missing', '${dir}/4')`;
     expect(readdirSync(dir)).toEqual(["1", "2", "3"]);
   });
 
+  test("brings and fetches a new file by ssh with the mode of its source", async () => {
+    const body = `to = self._connection; to.transport = 'ssh'
+def mode(path): return os.stat(path).st_mode & 0o777
+for wanted in 0o600, 0o640, 0o750, 0o777:
+    source = '${dir}/%o' % wanted
+    os.close(os.open(source, os.O_CREAT, wanted))
+    to.put_file(source, source + ' brought'); to.fetch_file(source, source + ' fetched')
+    assert mode(source + ' brought') == mode(source + ' fetched') == mode(source), source
+to.put_file(source, '${dir}/600'); to.fetch_file(source, '${dir}/600')
+assert mode('${dir}/600') == 0o600`;
+    expect(failures(await runAction(body, "{act: {}, run_once: true}"))).toEqual([]);
+  });
+
   test("may reach its host from several threads", async () => {
     const ran = await runAction(`from concurrent.futures import ThreadPoolExecutor
 said = ThreadPoolExecutor().map(lambda n: int(run('echo %d' % n)['stdout']), range(5))
