@@ -321,7 +321,7 @@ const programSh = `program=$1 file=$2 given=$(mktemp /dev/shm/provision.XXXXXXXX
 if [ -z "$given" ]; then ${taskPathSh}; $program "$file" /dev/stdin; exit; fi
 ${cleanUpSh('rm -f -- "$given"')}
 cat >"$given" || exit
-(${taskPathSh}; exec $program "$file" "$given") </dev/null`;
+(${taskPathSh}; exec $program "$file" "$given") </dev/null; exit`;
 
 /** Where the archive may not be executed (a mount with noexec, a chmod of the whole home), a copy is. */
 const binarySh = `start() { ${programSh}; }

@@ -89,7 +89,7 @@ export default defineModule({
           argv: [
             "sh",
             "-c",
-            runSh(usualShellWords(context), terminalInput) + terminalRedirect(context),
+            `${runSh(usualShellWords(context), terminalInput)}${terminalRedirect(context)}; exit`,
             "sh",
             folder,
             args.executable ?? "",

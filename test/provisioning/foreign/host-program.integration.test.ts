@@ -274,3 +274,9 @@ test("the Python of a job is told folder, archive and module, and that nobody st
     "<-E><-c></a b><d><m><><>",
   );
 });
+
+test("the file with a program's arguments goes at a timeout too, where sh is bash", () => {
+  const file = join(folderWith({ module: 'printf %s "$1"; kill $PPID $$' }), "module");
+  const { status, stdout } = spawnSync("bash", programArgv("sh", file).slice(1), { encoding: "utf8" });
+  expect([status, stdout.startsWith("/dev/"), existsSync(stdout)]).toEqual([143, true, false]);
+});

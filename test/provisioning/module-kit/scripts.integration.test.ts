@@ -1,4 +1,5 @@
 /** The sh that modules share, in a real shell. */
+import { spawnSync } from "node:child_process";
 import { existsSync, statSync } from "node:fs";
 import { beforeEach, describe, expect, test } from "vitest";
 import { expandingWord, needsExpansion } from "../../../src/base/expanding-word.ts";
@@ -208,4 +209,13 @@ test("a question ends before its program gets what is no file", () => {
     { code: 0, stdout: "on\n" },
     { code: 93, stdout: "", stderr: "pipe is no regular file\n" },
   ]);
+});
+
+test("the copy of a script goes at a timeout too, where sh is bash", async () => {
+  const bytes = Buffer.from('printf %s "$0"; kill 0');
+  const src = { kind: "file", bytes, sha256: "", mode: 0o644 } as const;
+  const { runs } = await planned("script", { cmd: "s.sh" }, {}, { context: { sources: { src } } });
+  const [, ...args] = runs[0]?.argv ?? [];
+  const { stdout } = spawnSync("setsid", ["bash", ...args], { input: bytes, encoding: "utf8" });
+  expect([stdout.endsWith("/s.sh"), existsSync(stdout)]).toEqual([true, false]);
 });
