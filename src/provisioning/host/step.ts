@@ -33,6 +33,8 @@ export type Step =
        * taskPathSh. "first": a module's program that task-path.ts does not know by name, with the system's folders behind.
        */
       readonly taskPath?: "itself" | "within" | "first";
+      /** It seems to start a program that goes on after it. */
+      readonly starts?: boolean;
       readonly cwd?: string;
       /** It may write into its current folder: see working-folder.ts. */
       readonly needsFolder?: boolean;

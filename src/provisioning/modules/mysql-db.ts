@@ -234,7 +234,7 @@ export default defineModule({
   example: "- name: the shop's data\n  mysql_db: {name: shop, encoding: utf8mb4}\n",
   reads: "host",
   asksDearly: true,
-  programs: "uses",
+  programs: "calls",
   ask: (given, context) => ({
     databases: askMysql(
       {

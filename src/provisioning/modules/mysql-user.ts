@@ -248,7 +248,7 @@ export default defineModule({
     "- name: the shop's user\n  mysql_user:\n    name: shop\n    password: '{{ shop_password }}'\n    priv: 'shop.*:ALL'\n",
   reads: "host",
   asksDearly: true,
-  programs: "uses",
+  programs: "calls",
   ask: (given, context) => askMysql(accountQuestions(given.user, given.locked !== undefined), given, context),
   read(answer, given, context): UserState {
     const session = readMysql(answer, given, context);

@@ -190,7 +190,7 @@ export default defineModule({
     "- name: the shop's data\n  postgresql_db: {name: shop, owner: shop, encoding: UTF-8, template: template0}\n  become: true\n  become_user: postgres\n",
   reads: "host",
   asksDearly: true,
-  programs: "uses",
+  programs: "calls",
   failsWith: "result",
   ask: (given, context) => ({
     database: isFile(given)

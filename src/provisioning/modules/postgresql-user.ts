@@ -141,7 +141,7 @@ export default defineModule({
     "- name: the shop's role\n  postgresql_user: {name: shop, password: '{{ shop_password }}', role_attr_flags: NOSUPERUSER}\n  become: true\n  become_user: postgres\n",
   reads: "host",
   asksDearly: true,
-  programs: "uses",
+  programs: "calls",
   ask: (given) => askPostgresql(roleQuestions(given), given, databaseOf(given)),
   read(answer): State {
     const rows = readPostgresql(answer);

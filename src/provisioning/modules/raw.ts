@@ -2,6 +2,7 @@ import { outcomeOutput, outputResult } from "../module-kit/answers.ts";
 import { defineArgs, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { notSupported } from "../module-kit/run-guards.ts";
+import { startsProgram } from "../module-kit/starts-program.ts";
 import { wantsTerminalInput } from "./parts/terminal-input.ts";
 import { terminalEnv, terminalRedirect, terminalResult } from "./parts/terminal-output.ts";
 import { usualShellWords } from "./parts/usual-shell.ts";
@@ -41,8 +42,9 @@ export default defineModule({
       : [...around, ...(executable === undefined ? usualShellWords(context) : [executable]), "-c", cmd];
     const env = terminalEnv(context);
     const terminalInput = wantsTerminalInput(cmd, context);
+    const starts = startsProgram(cmd);
     return {
-      steps: [{ do: "run", why: "run as it stands", argv, env, terminalInput, taskPath: "itself" }],
+      steps: [{ do: "run", why: "run as it stands", argv, env, terminalInput, starts, taskPath: "itself" }],
       diffs: [],
     };
   },

@@ -17,6 +17,7 @@ import {
   readGuards,
   runResult,
 } from "../module-kit/run-guards.ts";
+import { startsProgram } from "../module-kit/starts-program.ts";
 import { splitWords } from "../python/split-words.ts";
 import { wantsTerminalInput } from "./parts/terminal-input.ts";
 import { terminalEnv, terminalRedirect, terminalResult } from "./parts/terminal-output.ts";
@@ -80,7 +81,8 @@ export default defineModule({
     }
     const folder = hostPath(String(context.call?.variable("ansible_remote_tmp") ?? ""), context);
     const cwd = args.chdir && hostPath(args.chdir, context);
-    const terminalInput = source.kind === "file" && wantsTerminalInput(textOf(source.bytes), context);
+    const script = source.kind === "file" ? textOf(source.bytes) : "";
+    const terminalInput = wantsTerminalInput(script, context);
     return {
       steps: [
         {
@@ -102,6 +104,7 @@ export default defineModule({
             : { stdin: source.bytes }),
           cwd,
           terminalInput,
+          starts: startsProgram(script),
           taskPath: "within",
           // Unlike a command, a script knows its folder by the name that the task gave, links and all.
           env: cwd?.startsWith("/") ? { ...terminalEnv(context), PWD: cwd } : terminalEnv(context),

@@ -349,6 +349,7 @@ export default defineFlagged(
     example:
       "- name: the master answers\n  uri:\n    url: http://127.0.0.1:5050/health\n    status_code: 200\n  register: health\n  until: health is succeeded\n  retries: 10\n",
     reads: "world",
+    programs: "calls",
     failsWith: "result",
     sources: (given) => ({
       src: given.src === undefined || given.remote_src ? undefined : bodyFile(given.src),

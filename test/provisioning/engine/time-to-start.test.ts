@@ -1,5 +1,7 @@
 /** What may use a program that has just started comes no sooner than with Ansible (rule: time to start). */
 import { expect, test } from "vitest";
+import raw from "../../../src/provisioning/modules/raw.ts";
+import script from "../../../src/provisioning/modules/script.ts";
 import { madeUp, runTasks, type World } from "../../support/table-hosts.ts";
 
 const start = "put: {run: [start web]}";
@@ -7,15 +9,17 @@ const use = "act: ";
 const files = (count: number) => Array.from({ length: count }, (_, n) => `put: {path: /${n}}`);
 const command = (cmd: string) => `act: {result: {cmd: ${JSON.stringify(cmd)}}}`;
 const modules = {
-  service: madeUp({ name: "service", programs: "manages" }),
-  database: madeUp({ name: "database", programs: "uses" }),
+  raw,
+  script,
+  service: madeUp({ name: "service", programs: "needs" }),
+  database: madeUp({ name: "database", programs: "calls" }),
   wait: madeUp({ name: "wait", reads: "world", programs: "awaits" }),
   uri: madeUp({ name: "uri", reads: "world" }),
 };
 
 /** In half seconds. */
 async function pauses(tasks: readonly string[], world: World = {}): Promise<number[]> {
-  const { trips } = await runTasks(tasks, { modules, ...world });
+  const { trips } = await runTasks(tasks, { modules, files: { "deploy.sh": "./web &" }, ...world });
   return trips
     .filter((trip) => trip.startsWith("pause"))
     .map((trip) => Math.round(Number(trip.slice(6)) / 500));
@@ -26,9 +30,13 @@ test.each<[string, string[], number[]]>([
   ["tasks between count, and do not wait", [start, ...files(2), use], [3]],
   ["many of them count as two seconds", [start, ...files(9), use, use], [4]],
   ["a file that is missing is looked for once more", [start, "put: {plan: {steps: [], fail: gone}}"], [1]],
-  ["what changes nothing is never waited for", [`${start}, changed_when: false`, use], []],
+  ["a start is one whatever changed_when says", [`${start}, changed_when: false`, use], [1]],
+  ["a client waits after any changed command", [command("deploy"), "database: ", "database: "], [1]],
+  ["but not after one that only looks", [`${command("id")}, changed_when: false`, "database: "], []],
+  ["raw starts as a command does", ["raw: service web restart", use], [1]],
+  ["so does a script", ["script: deploy.sh", use], [1]],
   ["what waits by itself begins at once", [start, "wait: "], []],
-  ["services start in a row", [start, "service: "], []],
+  ["a service may need the one before", [start, "service: "], [1]],
   ["a service waits for what was killed", [command("pkill web"), "service: "], [1]],
   ["a package starts its service", ["put: {result: {stdout: Created symlink /a.wants/b.service}}", use], [1]],
 ])("%s", async (_claim, tasks, expected) => {
@@ -40,6 +48,8 @@ test.each<[string, number[]]>([
   ["service web restart", [1]],
   ["docker compose up -d", [1]],
   ["make 2>&1 && cat start.log", []],
+  ["/opt/web/bin/startup.sh", [1]],
+  ["# no restart here", []],
   ["kill -0 7", []],
   ["echo restart >>log", []],
 ])("after %s the pauses are %j", async (cmd, expected) => {

@@ -213,7 +213,7 @@ export interface Starting {
   /** When Ansible would have come to the last task since. */
   readonly dueAtMs: number;
   readonly overAtMs: number;
-  readonly kind: "start" | "kill" | "job";
+  readonly kind: "start" | "job";
   /** Hosts do not wait for each other within it. */
   readonly task: Task;
 }

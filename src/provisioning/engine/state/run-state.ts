@@ -60,6 +60,8 @@ export class RunState {
   readonly jobCommands = new Map<string, JsonValue>();
   /** Of any host. */
   lastStart: HostState["starting"];
+  /** When a command last ended as a change, on any host. */
+  lastCommandAtMs = Number.NEGATIVE_INFINITY;
   /** The notes of owed handlers that each machine had at its first contact, whoever owes them. */
   readonly notesOn = new Map<Machine, readonly FoundNote[]>();
   /** Handlers that were only owed and have failed on some host, by `idOf`. */

@@ -88,7 +88,7 @@ async function attempted(
   const outcome =
     attempts === undefined ? found : { ...found, result: { ...found.result, attempts: attempts.count } };
   const verdict = await withFacts(play, async () => judged(work, currentVariables, outcome));
-  noteStart(work, verdict);
+  noteStart(work, found, verdict.changed);
   return settled(work, currentVariables, verdict);
 }
 

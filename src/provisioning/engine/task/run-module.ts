@@ -79,7 +79,7 @@ export interface ModuleOutcome {
   /** A module of others has said that it knows no check mode. */
   readonly isLeftOut?: true;
   readonly acted: boolean;
-  /** A step has started a service or a container. */
+  /** A step has started a service, a container or another program that goes on. */
   readonly hasStarted?: boolean;
   /** It, or its last step, was ended because its time was over. */
   readonly timedOut: boolean;
@@ -363,7 +363,7 @@ class ModuleRun {
 
 const isStart = ({ step }: Taken): boolean =>
   step.do === "run" &&
-  !step.taskPath &&
-  ["start", "restart", "reload"].some((verb) => step.argv.includes(verb));
+  (step.starts ??
+    (!step.taskPath && ["start", "restart", "reload"].some((verb) => step.argv.includes(verb))));
 
 const isShown = ({ secret }: Diff): boolean => secret !== true;

@@ -5,6 +5,7 @@
  */
 import type { Step } from "../../host/step.ts";
 import type { AnyModule } from "../../module-kit/module.ts";
+import { startsProgram } from "../../module-kit/starts-program.ts";
 import { limits } from "../api/run-limits.ts";
 import type { Starting } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
@@ -13,19 +14,8 @@ import type { TaskOutcome } from "./task-outcome.ts";
 /** Modules of others do not show their steps, so their names must tell. */
 const othersThatStart =
   /(?:^|\.)(?:service|systemd|systemd_service|supervisorctl|monit|runit|docker_compose(?:_v2)?|(?:docker|podman)_container)$/;
-const startingCommand = new RegExp(
-  [
-    String.raw`\s(?:start|restart|reload|--now|--daemon(?:ize)?|--detach)(?![\w./-])`,
-    String.raw`\b(?:nohup|setsid|start-stop-daemon|systemd-run|screen -d|tmux new)`,
-    String.raw`\b(?:docker|podman)\b.{0,500} -[it]*d[it]*\b`,
-    String.raw`[^&|<>]&(?:[\s)]|$)`,
-  ].join("|"),
-);
-const killingCommand = /\b(?:kill|pkill|killall) (?!-0)/;
 /** Debian starts a package's service as it enables it. */
 const enabledByPackage = /^Created symlink \S{1,200}\.wants\/[^\s/]{1,200}\.service/m;
-/** The `cmd` of a module of others is a host's word, of any length. */
-const searchedLength = 65_536;
 
 /** The toolkit's roles wait for what they need by themselves. */
 const isOwn = ({ play, around }: TaskPoint): boolean =>
@@ -39,14 +29,11 @@ function whatGoesOn(
   const command = [result["cmd"]]
     .flat()
     .filter((word) => typeof word === "string")
-    .join(" ")
-    .slice(0, searchedLength)
-    .replace(/\becho [^;&|\n]*/g, "");
-  if (killingCommand.test(command)) return "kill";
+    .join(" ");
   const { stdout, started, finished } = result;
   if (started && !finished && steps.length > 0) return "job";
   const starts =
-    startingCommand.test(command) ||
+    startsProgram(command) ||
     hasStarted === true ||
     (module.judgesItself === true && othersThatStart.test(module.name)) ||
     (typeof stdout === "string" && enabledByPackage.test(stdout));
@@ -55,7 +42,7 @@ function whatGoesOn(
 
 function mayUseProgram(module: AnyModule): boolean {
   if (module.kind === "controller") return module.judgesItself === true;
-  if (module.programs !== undefined) return module.programs === "uses";
+  if (module.programs !== undefined) return module.programs !== "awaits";
   return module.reads === "world" || module.alwaysActs === true || module.readOnly === true;
 }
 
@@ -77,6 +64,10 @@ export async function withTimeToStart(
     return attempt();
   const nowMs = run.clock.monotonic();
   const starting = startBefore(point, nowMs);
+  // Any command may hold a start that we cannot see. Only clients wait for that, or all commands would be slow.
+  const afterCommandMs = run.lastCommandAtMs + limits.ansibleTaskMs - nowMs;
+  if (afterCommandMs > 0 && module.kind === "host" && module.programs === "calls")
+    await run.pause(afterCommandMs);
   // Jobs in a row are meant to run side by side.
   if (starting === undefined || (starting.kind === "job" && point.task.async !== undefined)) return attempt();
   const dueAtMs = Math.min(Math.max(starting.dueAtMs, nowMs) + limits.ansibleTaskMs, starting.overAtMs);
@@ -86,8 +77,7 @@ export async function withTimeToStart(
     await run.pause(Math.max(0, dueAtMs - run.clock.monotonic()));
     if (dueAtMs === starting.overAtMs) host.starting = undefined;
   };
-  const needsPort = starting.kind === "kill" && module.kind === "host" && module.programs === "manages";
-  if (dueAtMs <= nowMs || needsPort || mayUseProgram(module)) {
+  if (dueAtMs <= nowMs || mayUseProgram(module)) {
     await wait();
     return attempt();
   }
@@ -99,8 +89,8 @@ export async function withTimeToStart(
   return attempt();
 }
 
-/** `outcome` is as changed_when has left it: a run that changes nothing never waits. */
-export function noteStart(point: TaskPoint, outcome: TaskOutcome): void {
+/** `outcome` is the module's own, since a start is one whatever changed_when says; `isChange` is what that has said. */
+export function noteStart(point: TaskPoint, outcome: TaskOutcome, isChange: boolean): void {
   const { run } = point.play;
   const module = run.moduleIfLoaded(point.task.module);
   if (point.host.starting?.kind === "job" && outcome.result["finished"]) {
@@ -108,9 +98,11 @@ export function noteStart(point: TaskPoint, outcome: TaskOutcome): void {
     point.host.starting = undefined;
   }
   if (!outcome.changed || outcome.wouldAct || run.request.check || module === undefined) return;
-  const kind = whatGoesOn(module, outcome);
-  if (kind === undefined || isOwn(point)) return;
+  if (isOwn(point)) return;
   const nowMs = run.clock.monotonic();
+  if (isChange && module.kind === "host" && module.alwaysActs === true) run.lastCommandAtMs = nowMs;
+  const kind = whatGoesOn(module, outcome);
+  if (kind === undefined) return;
   const dueAtMs = point.host.starting?.dueAtMs ?? nowMs;
   run.lastStart = { dueAtMs, overAtMs: nowMs + limits.timeToStartMs, kind, task: point.task };
   point.host.starting = run.lastStart;
