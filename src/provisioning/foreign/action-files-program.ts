@@ -9,7 +9,9 @@ def write_sh(path, mode):
     def lacking(bits): return ''.join(right for right, bit in zip('rwx', (4, 2, 1)) if not bits & bit)
     closing = ''.join('umask %s-%s; ' % (who, lacking(bits)) for who, bits in (('g', mode >> 3), ('o', mode)) if lacking(bits))
     writing = 'if [ -e {0} ]; then cat >{0}; else cat >{0} && chmod -- +x {0}; fi' if mode & 0o100 else 'cat >{0}'
-    return closing + writing.format(shlex.quote(path))
+    # A default ACL overrides the umask, but not the mode with which cp makes the copy of an empty file.
+    making = '[ -e {0} ] || (like=$(mktemp /tmp/provision.XXXXXXXXXX) || exit; chmod {1:o} "$like" && cp -- "$like" {0}; rm -f "$like") 2>/dev/null; '
+    return closing + ((making if ~mode & 0o066 else '') + writing).format(shlex.quote(path), mode & 0o777 | 0o600)
 
 class MovesFiles:
     # By SFTP a new file is no more open than its source, and plugins that move keys count on that.

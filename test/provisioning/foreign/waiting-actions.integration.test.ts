@@ -134,6 +134,19 @@ assert mode('${dir}/600') == 0o600`;
     expect(failures(await runAction(body, "{act: {}, run_once: true}"))).toEqual([]);
   });
 
+  test.runIf(process.platform === "linux")("brings a file no more open under a default ACL", async () => {
+    const body = `import struct
+to = self._connection; to.transport = 'ssh'
+open_to_all = struct.pack('<I', 2) + b''.join(struct.pack('<HHi', who, 7, -1) for who in (1, 4, 32))
+os.setxattr('${dir}', 'system.posix_acl_default', open_to_all)
+for wanted in 0o600, 0o644, 0o750:
+    source = '${dir}/%o' % wanted
+    os.close(os.open(source, os.O_CREAT, wanted))
+    to.put_file(source, source + ' brought')
+    assert os.stat(source + ' brought').st_mode & 0o777 == wanted, source`;
+    expect(failures(await runAction(body, "{act: {}, run_once: true}"))).toEqual([]);
+  });
+
   test("may reach its host from several threads", async () => {
     const ran = await runAction(`from concurrent.futures import ThreadPoolExecutor
 said = ThreadPoolExecutor().map(lambda n: int(run('echo %d' % n)['stdout']), range(5))
