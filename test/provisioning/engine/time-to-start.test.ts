@@ -15,6 +15,7 @@ const modules = {
   database: madeUp({ name: "database", programs: "calls" }),
   wait: madeUp({ name: "wait", reads: "world", programs: "awaits" }),
   uri: madeUp({ name: "uri", reads: "world" }),
+  request: madeUp({ name: "request", reads: "world", failsWith: "result" }),
 };
 
 /** In half seconds. */
@@ -59,6 +60,19 @@ test.each<[string, number[]]>([
 test.each([use, "uri: ", "database: "])("%s waits for what another host has started", async (task) => {
   const tasks = [`${start}, when: inventory_hostname == 'a'`, `${task}, when: inventory_hostname == 'b'`];
   expect(await pauses(tasks, { inventory: "a\nb\n" })).toEqual([1]);
+});
+
+const msg = JSON.stringify("Request failed: <urlopen error [Errno 111] Connection refused>");
+const refused = (more = "") => `request: {plan: {steps: [], fail: ${msg}}, result: {msg: ${msg}, ${more}}}`;
+
+test.each<[string, string[], number]>([
+  ["is tried for five seconds after a start", [start, refused()], 10],
+  ["and after a command", [command("deploy"), refused()], 10],
+  ["for two where it may be expected", [start, `${refused()}, ignore_errors: true`], 4],
+  ["is not sent twice to a server that has redirected it", [start, refused("redirected: true")], 1],
+  ["fails at once where nothing has started", [refused()], 0],
+])("a refused request %s", async (_claim, tasks, count) => {
+  expect(await pauses(tasks)).toHaveLength(count);
 });
 
 test("hosts that start by one task do not wait for each other", async () => {

@@ -71,6 +71,8 @@ export const limits = {
   ansibleTaskMs: 500,
   /** So long after a program's start, tasks keep to that pace (rule: time to start). */
   timeToStartMs: 2_000,
+  /** So long after it, a request that finds nobody listening is sent again. */
+  timeToListenMs: 5_000,
   untilRetries: 3,
   untilDelayMs: 5_000,
   /** Files of the controller up to this size travel inside the message. */
