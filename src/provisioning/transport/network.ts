@@ -86,7 +86,9 @@ function failureOf(error: unknown, timeoutMs: number): Failure {
   const failure = error instanceof Error && error.message !== "" ? error.message : code;
   // Node advises one of its own options, though it is the host whose authorities count.
   if (isUnsigned(error)) return { failure: failure.replace(/; if the root CA .*/, ""), failedBy: "trust" };
-  return code === "ECONNREFUSED" ? { failure, failedBy: "refusal" } : { failure };
+  // Through ssh there is no code, only the words of the host.
+  const isRefusal = code === "ECONNREFUSED" || failure === "Connection refused";
+  return isRefusal ? { failure, failedBy: "refusal" } : { failure };
 }
 
 async function fetchOver(ways: Ways, request: HttpRequest): Promise<HttpAnswer> {

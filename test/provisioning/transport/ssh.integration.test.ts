@@ -202,7 +202,7 @@ describe("a session", () => {
     const port = await listen(echo);
     const session = await open({ port: closed.port });
     const tcp = (to: number) => session.tcp({ host: "127.0.0.1", port: to, timeoutMs: 30_000 });
-    expect(await tcp(1)).toEqual({ open: false, failure: "Connection refused" });
+    expect(await tcp(1)).toEqual({ open: false, failure: "Connection refused", failedBy: "refusal" });
     // More than sshd has room for in one connection.
     const many = await Promise.all(Array.from({ length: 12 }, () => tcp(port)));
     expect(many).toEqual(Array.from({ length: 12 }, () => ({ open: true })));
