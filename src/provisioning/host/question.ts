@@ -201,6 +201,8 @@ export interface HttpAnswer {
   /** No answer came: why. status is then -1. */
   readonly failure?: string;
   readonly failedBy?: FailedBy;
+  /** Nobody listened, and no server has acted on it before and redirected it. */
+  readonly isUnsent?: boolean;
 }
 
 export interface TcpAnswer {

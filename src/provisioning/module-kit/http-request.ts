@@ -13,7 +13,8 @@ import { flag, list, map, path, readText, refused, text } from "./arguments.ts";
 import { askSourceFile } from "./attributes.ts";
 import { type DigestAlgorithm, digestOf } from "./digest.ts";
 import { baseName, hostPath } from "./host-path.ts";
-import type { Answered, ModuleContext } from "./module.ts";
+import type { Answered, ModuleContext, Plan } from "./module.ts";
+import { refuse, told } from "./plan.ts";
 
 /** What a task may register. */
 const maxBodyBytes = 256 * 1024 * 1024;
@@ -236,6 +237,12 @@ export function wordsOfUrllib({ failure = "", failedBy }: HttpAnswer): string {
   const words = systemWords[/\bE[A-Z_]+\b/.exec(failure)?.[0] ?? ""];
   return words === undefined ? failure : `<urlopen error ${words}>`;
 }
+
+/** The failure of a task whose request got no answer. It registers `msg`. */
+export const unanswered = (url: string, { failure, isUnsent }: HttpAnswer, msg: string): Plan => ({
+  ...refuse(told(`no answer from ${url}: ${failure}`, msg)),
+  isUnsent,
+});
 
 /** Without the user and the password that it may hold. */
 export function shownUrl(url: string): string {

@@ -275,6 +275,8 @@ export interface Plan {
   readonly registers?: JsonObject | undefined;
   /** With `fail`: see Refusal. */
   readonly isForAnsible?: boolean;
+  /** With `fail`: nobody listened for its request, so it does no harm to send that again (rule: time to start). */
+  readonly isUnsent?: boolean | undefined;
   /** If it fails, then because the host has no Python for it. */
   readonly lacksPython?: boolean;
   /** The steps of this round only look or prepare (slurp, an upload that is compared): not a change. */

@@ -32,6 +32,7 @@ import {
   requestOf,
   shownUrl,
   tlsOf,
+  unanswered,
   wordsOfUrllib,
   wrongClient,
   wrongUrl,
@@ -251,9 +252,7 @@ function planFetched(
   if (checksum !== undefined && isRefusal(list))
     return refuse(told(`${shownUrl(checksum.value)} answered ${list?.status}`, "Request failed"));
   if (answer.failure !== undefined)
-    return refuse(
-      told(`no answer from ${given.url}: ${answer.failure}`, `Request failed: ${wordsOfUrllib(answer)}`),
-    );
+    return unanswered(given.url, answer, `Request failed: ${wordsOfUrllib(answer)}`);
   if (answer.status === 304) return keep(given, target);
   if (answer.status !== 200)
     return refuse(told(`${shownUrl(given.url)} answered ${answer.status}`, "Request failed"));

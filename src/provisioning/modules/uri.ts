@@ -38,6 +38,7 @@ import {
   requestOf,
   shownUrl,
   tlsOf,
+  unanswered,
   wordsOfUrllib,
   wrongClient,
   wrongUrl,
@@ -273,7 +274,7 @@ function plan(given: UriArgs, state: UriState, context: ModuleContext): Plan {
   if (answer.failure !== undefined) {
     if (given.status_code.includes(-1)) return nothing;
     const msg = `Status code was -1 and not [${given.status_code.join(", ")}]: Request failed: ${wordsOfUrllib(answer)}`;
-    return refuse(told(`no answer from ${given.url}: ${answer.failure}`, msg));
+    return unanswered(given.url, answer, msg);
   }
   if (!given.status_code.includes(answer.status)) {
     const wanted = given.status_code.join(", ");

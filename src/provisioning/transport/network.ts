@@ -98,8 +98,9 @@ async function fetchOver(ways: Ways, request: HttpRequest): Promise<HttpAnswer> 
   const signal = AbortSignal.any([AbortSignal.timeout(request.timeoutMs), silence.signal]);
   const jar = new CookieJar();
   let { url, method, body, headers, tls, login } = request;
+  let hop = 0;
   try {
-    for (let hop = 0; hop <= limits.redirects; hop++) {
+    for (; hop <= limits.redirects; hop++) {
       const own = { ...request, url, method, body, tls };
       const send = (headers: HttpRequest["headers"]) =>
         requestOnce(ways, { ...own, headers: jar.addedTo(headers, own.url) }, signal, silence.heard);
@@ -128,7 +129,8 @@ async function fetchOver(ways: Ways, request: HttpRequest): Promise<HttpAnswer> 
     }
     return noAnswer(url, { failure: `more than ${limits.redirects} redirects` }, performance.now() - started);
   } catch (error) {
-    return noAnswer(url, failureOf(error, request.timeoutMs), performance.now() - started);
+    const answer = noAnswer(url, failureOf(error, request.timeoutMs), performance.now() - started);
+    return hop === 0 && answer.failedBy === "refusal" ? { ...answer, isUnsent: true } : answer;
   } finally {
     silence.end();
   }

@@ -15,7 +15,6 @@ const modules = {
   database: madeUp({ name: "database", programs: "calls" }),
   wait: madeUp({ name: "wait", reads: "world", programs: "awaits" }),
   uri: madeUp({ name: "uri", reads: "world" }),
-  request: madeUp({ name: "request", reads: "world", failsWith: "result" }),
 };
 
 /** In half seconds. */
@@ -62,14 +61,13 @@ test.each([use, "uri: ", "database: "])("%s waits for what another host has star
   expect(await pauses(tasks, { inventory: "a\nb\n" })).toEqual([1]);
 });
 
-const msg = JSON.stringify("Request failed: <urlopen error [Errno 111] Connection refused>");
-const refused = (more = "") => `request: {plan: {steps: [], fail: ${msg}}, result: {msg: ${msg}, ${more}}}`;
+const refused = (isUnsent = true) => `uri: {plan: {steps: [], fail: refused, isUnsent: ${isUnsent}}}`;
 
 test.each<[string, string[], number]>([
   ["is tried for five seconds after a start", [start, refused()], 10],
   ["and after a command", [command("deploy"), refused()], 10],
   ["for two where it may be expected", [start, `${refused()}, ignore_errors: true`], 4],
-  ["is not sent twice to a server that has redirected it", [start, refused("redirected: true")], 1],
+  ["is not sent twice to a server that has redirected it", [start, refused(false)], 1],
   ["fails at once where nothing has started", [refused()], 0],
 ])("a refused request %s", async (_claim, tasks, count) => {
   expect(await pauses(tasks)).toHaveLength(count);

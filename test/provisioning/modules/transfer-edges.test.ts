@@ -218,6 +218,11 @@ describe("uri", () => {
     expect(plan.registers?.msg).toBe(`Status code was -1 and not [200]: Request failed: ${words}`);
   });
 
+  test("tells the engine of a request that nobody has got", async () => {
+    const answers = { [`http ${url}`]: { status: -1, failure: "no luck", isUnsent: true } };
+    expect((await planned("uri", { url }, answers)).plan.isUnsent).toBe(true);
+  });
+
   test("tells of an unknown name in the words that conditions look for", async () => {
     const answers = { [`http ${url}`]: { status: -1, failure: "getaddrinfo ENOTFOUND x" } };
     const { plan } = await planned("uri", { url }, answers);

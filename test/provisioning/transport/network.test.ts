@@ -168,6 +168,21 @@ test.each<[unknown, object]>([
   });
 });
 
+test("a refused POST is unsent, unless a server has redirected it, be it to the same address", async () => {
+  const request = {
+    url: "http://a/",
+    method: "POST",
+    headers: {},
+    timeoutMs: 60_000,
+    followRedirects: "all",
+  };
+  const post = () => failing("unused").http(request as HttpRequest, {});
+  const once = vi.mocked(requestOnce).mockReset().mockRejectedValue(coded("ECONNREFUSED"));
+  expect(await post()).toHaveProperty("isUnsent", true);
+  once.mockResolvedValueOnce({ status: 303, headers: { location: "/" }, body: new Uint8Array() });
+  expect(await post()).not.toHaveProperty("isUnsent");
+});
+
 test.each([
   ["is answered", { status: 200, headers: {} }, 7],
   ["fails", undefined, 7],

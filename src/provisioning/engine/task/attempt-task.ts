@@ -367,6 +367,7 @@ function outcomeOf(
     steps,
     writes,
     hasStarted: ended.hasStarted,
+    isUnsent: ended.isUnsent,
     effects: learntFacts(result),
     diffs: prepared.diff ? diffs : [],
     message,

@@ -81,6 +81,8 @@ export interface ModuleOutcome {
   readonly acted: boolean;
   /** A step has started a service, a container or another program that goes on. */
   readonly hasStarted?: boolean;
+  /** See Plan. */
+  readonly isUnsent?: boolean;
   /** It, or its last step, was ended because its time was over. */
   readonly timedOut: boolean;
   readonly result: JsonObject;
@@ -326,6 +328,7 @@ class ModuleRun {
       failure,
       ...this.#lack(failure),
       ...(this.#plans.at(-1)?.lacksPython && { lacksPython: true }),
+      ...(this.#plans.at(-1)?.isUnsent && { isUnsent: true }),
     };
   }
 

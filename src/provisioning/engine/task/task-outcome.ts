@@ -14,6 +14,8 @@ export interface TaskOutcome {
   readonly wouldAct: boolean;
   /** See ModuleOutcome. */
   readonly hasStarted?: boolean | undefined;
+  /** See Plan. */
+  readonly isUnsent?: boolean | undefined;
   /** The module knows its whole result in check mode, without taking those steps. */
   readonly isForetold?: boolean;
   /** Check mode has left it out, and its result is the one that Ansible makes up then (`rc: 0`, no output). */

@@ -16,8 +16,6 @@ const othersThatStart =
   /(?:^|\.)(?:service|systemd|systemd_service|supervisorctl|monit|runit|docker_compose(?:_v2)?|(?:docker|podman)_container)$/;
 /** Debian starts a package's service as it enables it. */
 const enabledByPackage = /^Created symlink \S{1,200}\.wants\/[^\s/]{1,200}\.service/m;
-/** The `msg` of uri and get_url where nothing listens. */
-const refusal = /^(?:Status code was -1 [^:]*: )?Request failed: <urlopen error \[Errno 111\]/;
 
 /** The toolkit's roles wait for what they need by themselves. */
 const isOwn = ({ play, around }: TaskPoint): boolean =>
@@ -54,16 +52,12 @@ function startBefore({ host, play, task }: TaskPoint, nowMs: number): Starting |
   return [host.starting, others].find((each) => each !== undefined && nowMs < each.overAtMs) ?? host.starting;
 }
 
-/** No server has got the request, so it does no harm to send it again. After a redirect, one has. */
-const wasRefused = ({ failed, steps, result }: TaskOutcome): boolean =>
-  failed && steps.length === 0 && result["redirected"] !== true && refusal.test(String(result["msg"]));
-
 /** Up to when a refused request is sent again. On a busy host programs are slower to listen, and Ansible is slower too. */
 function patienceEndMs(point: TaskPoint): number {
   const { task } = point;
   const { run } = point.play;
   const hasRetries = task.until !== undefined || task.retries !== undefined;
-  if (hasRetries || isOwn(point) || run.moduleIfLoaded(task.module)?.kind !== "host") return -Infinity;
+  if (hasRetries || isOwn(point)) return -Infinity;
   const startMs = (run.lastStart?.overAtMs ?? -Infinity) - limits.timeToStartMs;
   const mayExpectIt = task.failedWhen !== undefined || task.ignoreErrors !== undefined;
   return (
@@ -78,10 +72,10 @@ export async function withTimeToStart(
 ): Promise<TaskOutcome> {
   const { run } = point.play;
   let outcome = await atAnsiblesPace(point, attempt);
-  if (!wasRefused(outcome)) return outcome;
+  if (!outcome.isUnsent) return outcome;
   // Read once, or the commands of other hosts would move it on and on.
   const endMs = patienceEndMs(point);
-  while (wasRefused(outcome) && run.clock.monotonic() < endMs) {
+  while (outcome.isUnsent && run.clock.monotonic() < endMs) {
     await run.pause(limits.ansibleTaskMs);
     outcome = await attempt();
   }
