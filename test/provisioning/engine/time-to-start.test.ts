@@ -61,7 +61,7 @@ test.each([use, "uri: ", "database: "])("%s waits for what another host has star
   expect(await pauses(tasks, { inventory: "a\nb\n" })).toEqual([1]);
 });
 
-const refused = (isUnsent = true) => `uri: {plan: {steps: [], fail: refused, isUnsent: ${isUnsent}}}`;
+const refused = (isUnsent = true) => `far: {plan: {steps: [], fail: refused, isUnsent: ${isUnsent}}}`;
 
 test.each<[string, string[], number]>([
   ["is tried for five seconds after a start", [start, refused()], 10],
