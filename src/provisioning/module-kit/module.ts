@@ -44,11 +44,8 @@ export interface HostModule<Args, Asked extends Asking, State, After extends Ask
   readonly reads: "host" | "world";
   /** Each of its questions starts a slow program, so they are asked ahead sparingly while the host is being changed. */
   readonly asksDearly?: boolean;
-  /**
-   * What it does with programs that run (rule: time to start). "calls": it is a client of a server. "awaits": it waits by
-   * itself. Default: "needs" with `reads: "world"`, `alwaysActs` or `readOnly`.
-   */
-  readonly programs?: "calls" | "needs" | "awaits";
+  /** "calls": it is a client of a server. "awaits": it waits for a program by itself (rule: time to start). */
+  readonly programs?: "calls" | "awaits";
   /** Acts each time (command, shell, script, raw, …), so the law "a second run has nothing to do" does not hold. */
   readonly alwaysActs?: boolean;
   /** Tells all of its result without acting: what follows from it is sure in check mode, if it never counts as a change. */

@@ -126,7 +126,6 @@ export default defineModule({
     "- name: the web server runs\n  docker_container:\n    name: web\n    image: nginx:1.27\n    ports: ['8080:80']\n    restart_policy: unless-stopped\n",
   reads: "host",
   asksDearly: true,
-  programs: "needs",
   failsWith: ["changed", "status", "container"],
   ask,
   read,

@@ -88,7 +88,6 @@ export default handOn({
   ),
   example:
     "- name: HAProxy runs, now and after a reboot\n  service: {name: haproxy, state: started, enabled: true}\n",
-  programs: "needs",
   heirs: ["systemd", "sysvinit"],
   heirOf: ({ use }, { facts }) => (use === "auto" ? facts.base.serviceManager : use),
   receiverOf(args, context) {

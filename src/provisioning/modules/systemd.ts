@@ -192,7 +192,6 @@ export default defineModule({
   example:
     "- name: the new unit runs\n  systemd:\n    name: marathon\n    state: started\n    enabled: true\n    daemon_reload: true\n",
   reads: "host",
-  programs: "needs",
   ask,
   read,
   plan,

@@ -46,7 +46,6 @@ export default defineModule({
   ),
   example: "- name: an old service\n  sysvinit: {name: legacyd, state: started, enabled: true}\n",
   reads: "host",
-  programs: "needs",
   failsWith: ["rc", "stdout", "stderr"],
   ask: (args) => ({
     status: { of: "script", sh: statusSh, args: [args.name] },

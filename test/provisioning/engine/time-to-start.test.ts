@@ -11,7 +11,7 @@ const command = (cmd: string) => `act: {result: {cmd: ${JSON.stringify(cmd)}}}`;
 const modules = {
   raw,
   script,
-  service: madeUp({ name: "service", programs: "needs" }),
+  service: madeUp({ name: "service" }),
   database: madeUp({ name: "database", programs: "calls" }),
   wait: madeUp({ name: "wait", reads: "world", programs: "awaits" }),
   uri: madeUp({ name: "uri", reads: "world" }),
@@ -27,9 +27,8 @@ async function pauses(tasks: readonly string[], world: World = {}): Promise<numb
 
 test.each<[string, string[], number[]]>([
   ["commands keep the pace for two seconds", [start, ...Array(6).fill(use)], [1, 1, 1, 1]],
-  ["tasks between count, and do not wait", [start, ...files(2), use], [3]],
-  ["many of them count as two seconds", [start, ...files(9), use, use], [4]],
-  ["a file that is missing is looked for once more", [start, "put: {plan: {steps: [], fail: gone}}"], [1]],
+  ["so do files, which it may still be reading", [start, ...files(9), use], [1, 1, 1, 1]],
+  ["what waits by itself counts all the same", [start, "wait: ", use], [2]],
   ["a start is one whatever changed_when says", [`${start}, changed_when: false`, use], [1]],
   ["a client waits after any changed command", [command("deploy"), "database: ", "database: "], [1]],
   ["but not after one that only looks", [`${command("id")}, changed_when: false`, "database: "], []],

@@ -1,7 +1,7 @@
 /**
  * Ansible takes half a second or more for each task, and playbooks count on that without knowing: they start a program and
- * use it in the next task. So for a short while after a start, what may use the program comes no sooner than it would
- * there (rule: time to start).
+ * use it in the next task, or change a file that it is still reading. So for a short while after a start, tasks come no
+ * sooner than they would there (rule: time to start).
  */
 import type { Step } from "../../host/step.ts";
 import type { AnyModule } from "../../module-kit/module.ts";
@@ -40,12 +40,6 @@ function whatGoesOn(
   return starts ? "start" : undefined;
 }
 
-function mayUseProgram(module: AnyModule): boolean {
-  if (module.kind === "controller") return module.judgesItself === true;
-  if (module.programs !== undefined) return module.programs !== "awaits";
-  return module.reads === "world" || module.alwaysActs === true || module.readOnly === true;
-}
-
 /** The host's own start, else another one's: a web server may go to the database of the play before. */
 function startBefore({ host, play, task }: TaskPoint, nowMs: number): Starting | undefined {
   const others = play.run.lastStart?.task === task ? undefined : play.run.lastStart;
@@ -71,7 +65,10 @@ export async function withTimeToStart(
   attempt: () => Promise<TaskOutcome>,
 ): Promise<TaskOutcome> {
   const { run } = point.play;
-  let outcome = await atAnsiblesPace(point, attempt);
+  const waitMs = takeTurn(point);
+  // Also when no time is left: the pause drops what was asked ahead at the moment of the start.
+  if (waitMs !== undefined) await run.pause(waitMs);
+  let outcome = await attempt();
   if (!outcome.isUnsent) return outcome;
   // Read once, or the commands of other hosts would move it on and on.
   const endMs = patienceEndMs(point);
@@ -82,37 +79,24 @@ export async function withTimeToStart(
   return outcome;
 }
 
-async function atAnsiblesPace(point: TaskPoint, attempt: () => Promise<TaskOutcome>): Promise<TaskOutcome> {
+/** Counts the task as one of Ansible's, and tells how long it has to wait for that. */
+function takeTurn(point: TaskPoint): number | undefined {
   const { run } = point.play;
-  const { host } = point;
   const module = run.moduleIfLoaded(point.task.module);
   if (module === undefined || (module.kind === "controller" && module.judgesItself !== true))
-    return attempt();
+    return undefined;
+  const programs = module.kind === "host" ? module.programs : undefined;
   const nowMs = run.clock.monotonic();
-  const starting = startBefore(point, nowMs);
   // Any command may hold a start that we cannot see. Only clients wait for that, or all commands would be slow.
-  const afterCommandMs = run.lastCommandAtMs + limits.ansibleTaskMs - nowMs;
-  if (afterCommandMs > 0 && module.kind === "host" && module.programs === "calls")
-    await run.pause(afterCommandMs);
+  const afterCommandMs = programs === "calls" ? run.lastCommandAtMs + limits.ansibleTaskMs - nowMs : 0;
+  const starting = startBefore(point, nowMs);
   // Jobs in a row are meant to run side by side.
-  if (starting === undefined || (starting.kind === "job" && point.task.async !== undefined)) return attempt();
+  if (starting === undefined || (starting.kind === "job" && point.task.async !== undefined))
+    return afterCommandMs > 0 ? afterCommandMs : undefined;
   const dueAtMs = Math.min(Math.max(starting.dueAtMs, nowMs) + limits.ansibleTaskMs, starting.overAtMs);
-  host.starting = { ...starting, dueAtMs };
-  // Also when no time is left: the pause drops what was asked ahead at the moment of the start.
-  const wait = async () => {
-    await run.pause(Math.max(0, dueAtMs - run.clock.monotonic()));
-    if (dueAtMs === starting.overAtMs) host.starting = undefined;
-  };
-  if (dueAtMs <= nowMs || mayUseProgram(module)) {
-    await wait();
-    return attempt();
-  }
-  // Work on files seldom needs the program, so it waits only when it has missed something: a socket, a log.
-  const outcome = await attempt();
-  const hasMissed = outcome.failed && !outcome.unreachable && outcome.steps.length === 0;
-  if (!hasMissed || module.kind !== "host" || module.reads !== "host") return outcome;
-  await wait();
-  return attempt();
+  const waits = programs !== "awaits";
+  point.host.starting = waits && dueAtMs === starting.overAtMs ? undefined : { ...starting, dueAtMs };
+  return waits ? Math.max(0, dueAtMs - nowMs, afterCommandMs) : undefined;
 }
 
 /** `outcome` is the module's own, since a start is one whatever changed_when says; `isChange` is what that has said. */

@@ -21,7 +21,6 @@ interface HandingOn<Args> {
   readonly heirOf: (args: Args, context: ModuleContext) => string;
   readonly heirs?: readonly string[];
   readonly failsWith?: Module["failsWith"];
-  readonly programs?: Module["programs"];
   readonly isForAnsible?: Module<Args>["isForAnsible"];
   /** Or why there is none. */
   readonly receiverOf: (args: Args, context: ModuleContext) => Receiver | Refusal;
