@@ -17,17 +17,17 @@ export class DaemonUnderTest {
   output = "";
   readonly #listeners = new Set<() => void>();
 
-  /** `preload`: code that runs in the daemon before it starts. */
+  /** `preload`: code that runs in the daemon before it starts. `bundle`: the daemon bundle to run. */
   constructor(
     name: string,
     flags: readonly string[],
-    { preload, etc }: { preload?: string; etc?: string } = {},
+    { preload, etc, bundle }: { preload?: string; etc?: string; bundle?: string } = {},
   ) {
     const before =
       preload === undefined ? [] : ["--import", `data:text/javascript,${encodeURIComponent(preload)}`];
     const source = join(src, name === "standalone" ? "main.ts" : "cluster/runtime/daemon-main.ts");
     // A preload may hook the loading of single modules.
-    const entry = name === "standalone" || preload !== undefined ? source : daemonBundle();
+    const entry = bundle ?? (name === "standalone" || preload !== undefined ? source : daemonBundle());
     this.process = spawn(process.execPath, [...before, entry, name, ...flags], {
       stdio: ["ignore", "pipe", "pipe"],
       env: { ...process.env, PROVISION_ETC: etc ?? "/nonexistent" },
