@@ -1,11 +1,20 @@
 import { ProvisionError, type Span } from "../../base/errors.ts";
 import { limits } from "./limits.ts";
 
+interface Line {
+  readonly number: number;
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
+}
+
 /** A text and the offsets where its lines begin: turns offsets into places. */
 export class SourceText {
   readonly file: string;
   readonly text: string;
   readonly #starts: readonly number[];
+  /** Consecutive spans are usually on one line, and share its text. */
+  #lastLine: Line = { number: 0, start: 0, end: -1, text: "" };
 
   constructor(text: string, file: string) {
     this.file = file;
@@ -15,23 +24,20 @@ export class SourceText {
 
   /** `length` is cut at the end of the line. */
   span(offset: number, length = 1): Span {
-    const line = this.#lineAt(offset);
-    const start = this.#starts[line] ?? 0;
-    const next = this.#starts[line + 1];
-    const raw = this.text.slice(start, next === undefined ? this.text.length : next - 1);
-    const sourceLine = raw.endsWith("\r") ? raw.slice(0, -1) : raw;
+    if (offset < this.#lastLine.start || offset > this.#lastLine.end) this.#lastLine = this.#lineAt(offset);
+    const { number: line, start, text: sourceLine } = this.#lastLine;
     const column = offset - start + 1;
     const room = Math.max(1, sourceLine.length - column + 1);
     return {
       file: this.file,
-      line: line + 1,
+      line,
       column,
       length: Math.max(1, Math.min(length, room)),
       sourceLine,
     };
   }
 
-  #lineAt(offset: number): number {
+  #lineAt(offset: number): Line {
     let low = 0;
     let high = this.#starts.length - 1;
     while (low < high) {
@@ -39,7 +45,10 @@ export class SourceText {
       if ((this.#starts[middle] ?? 0) <= offset) low = middle;
       else high = middle - 1;
     }
-    return low;
+    const start = this.#starts[low] ?? 0;
+    const end = (this.#starts[low + 1] ?? this.text.length + 1) - 1;
+    const text = this.text.slice(start, this.text[end - 1] === "\r" ? end - 1 : end);
+    return { number: low + 1, start, end, text };
   }
 }
 

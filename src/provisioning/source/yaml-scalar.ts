@@ -1,8 +1,21 @@
 /** Plain scalars as PyYAML reads them (YAML 1.1), because that is what playbooks were written against. */
+import type { Span } from "../../base/errors.ts";
+import type { ScalarNode } from "./node.ts";
+
 export interface PlainValue {
   readonly value: string | number | bigint | boolean | null;
   readonly float?: true;
   readonly time?: true;
+}
+
+/** Unused fields are omitted, because a large file has millions of scalars. */
+export function scalarNode(
+  { value, float, time }: PlainValue,
+  span: Span,
+  tag?: ScalarNode["tag"],
+): ScalarNode {
+  if ((float ?? time ?? tag) === undefined) return { kind: "scalar", value, span };
+  return { kind: "scalar", value, span, float, time, tag: typeof value === "string" ? tag : undefined };
 }
 
 const booleans: ReadonlyMap<string, boolean> = new Map(
@@ -13,6 +26,7 @@ const booleans: ReadonlyMap<string, boolean> = new Map(
 );
 const nulls: ReadonlySet<string> = new Set(["", "~", "null", "Null", "NULL"]);
 
+const smallDecimal = /^[1-9][0-9]{0,14}$/;
 const decimal = /^[-+]?(?:0|[1-9][0-9_]*)$/;
 const octal = /^[-+]?0[0-7_]+$/;
 const hexadecimal = /^[-+]?0x_*[0-9a-fA-F][0-9a-fA-F_]*$/;
@@ -27,7 +41,7 @@ const time =
 const notNumber = /^\.(?:nan|NaN|NAN)$/;
 
 export function plainValue(text: string): PlainValue {
-  if (nulls.has(text)) return { value: null };
+  if (text.length <= 4 && nulls.has(text)) return { value: null };
   const first = text.charCodeAt(0);
   const mayBeNumber = (first >= 48 && first <= 57) || first === 43 || first === 45 || first === 46;
   if (mayBeNumber) return numberValue(text) ?? { value: text };
@@ -36,6 +50,7 @@ export function plainValue(text: string): PlainValue {
 }
 
 function numberValue(text: string): PlainValue | undefined {
+  if (smallDecimal.test(text)) return { value: Number(text) };
   const digits = text.replaceAll("_", "");
   const sign = digits.startsWith("-") ? -1 : 1;
   const body = digits.replace(/^[-+]/, "");
