@@ -198,6 +198,8 @@ export interface ModuleContext extends SourceContext {
   readonly isUnsure?: boolean;
   /** The project says that it is for ansible-core 2.19 or later, and so for the collections that come with it. */
   readonly isNewer?: boolean;
+  /** `startup_delays = false`. */
+  readonly skipsStartupDelays?: boolean;
   /** Diffs will be shown: only then are old contents asked for. */
   readonly diff: boolean;
   /** Later tasks see the result. Not known yet when questions are asked ahead. */
