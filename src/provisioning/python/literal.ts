@@ -12,6 +12,7 @@ export function pythonValue(text: string, span: Span): SourceNode {
 }
 
 export function parsePythonLiteral(text: string, span: Span): SourceNode | undefined {
+  if (bareString.test(text)) return undefined;
   try {
     return new LiteralReader(text, span).read();
   } catch (error) {
@@ -19,6 +20,9 @@ export function parsePythonLiteral(text: string, span: Span): SourceNode | undef
     throw error;
   }
 }
+
+/** Words, paths and IPv4 addresses are the usual values, and rejecting them with an exception is slow. */
+const bareString = /^(?:(?!True|False|None)[A-Za-z_/~](?!["'])|\d+\.\d+\.)/;
 
 class NoLiteral extends Error {}
 
