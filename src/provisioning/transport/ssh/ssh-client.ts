@@ -14,6 +14,7 @@ import { dialDirectly, unlessAborted } from "../network.ts";
 import type { ConnectionPlan } from "../session.ts";
 import { paced } from "./connect-gate.ts";
 import { acceptHostKey, knownKeyTypes } from "./host-key.ts";
+import { importSessionKeys } from "./import-session-keys.ts";
 import { loadSsh2 } from "./load-ssh2.ts";
 import { lentAgent } from "./ssh-agent.ts";
 import { keepProof, proofOf } from "./ssh-agent-binding.ts";
@@ -272,8 +273,9 @@ function handshake({ client, settings, sock, abort, deadline, ...planned }: Hand
       abort.removeEventListener("abort", abandon);
       resolve();
     });
-    client.once("handshake", () => {
+    client.on("handshake", () => {
       greeted = true;
+      importSessionKeys(client);
     });
     client.on("error", (error: Error & { level?: string }) => {
       // An agent that does not sign: ssh2 goes on with the next key.

@@ -1,0 +1,24 @@
+/**
+ * Without its native addon, ssh2 creates a cipher for every packet from a key in a Buffer. Node 24 throws and catches two
+ * errors to identify such a key, which costs more than the rest of the packet. A KeyObject avoids that.
+ */
+import { createSecretKey } from "node:crypto";
+import type { Client } from "ssh2";
+
+/** Private parts of ssh2. If they change, the keys stay Buffers. */
+interface Internals {
+  readonly _protocol?: Partial<Record<"_cipher" | "_decipher", Record<string, unknown>>>;
+}
+
+/** The AES-GCM keys, and the HMAC key that accompanies AES-CTR. */
+const keyFields = ["_encKey", "_decipherKey", "_macKey"];
+
+/** Call after each key exchange. */
+export function importSessionKeys(client: Client): void {
+  const { _cipher = {}, _decipher = {} } = (client as Internals)._protocol ?? {};
+  for (const direction of [_cipher, _decipher])
+    for (const field of keyFields) {
+      const key = direction[field];
+      if (Buffer.isBuffer(key)) direction[field] = createSecretKey(key);
+    }
+}
