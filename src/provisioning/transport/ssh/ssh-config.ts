@@ -2,7 +2,7 @@
  * What ssh_config and options of ssh's command line say of one host. There is one reader for both: options are lines that
  * stand before the files. Of an option the first value found counts; keys, certificates and the like add up.
  */
-import { globSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { ProvisionError } from "../../../base/errors.ts";
@@ -10,6 +10,7 @@ import { expandHome } from "../../../base/expand-home.ts";
 import { ownName } from "../../../base/own-name.ts";
 import { readBounded } from "../../../base/read-bounded.ts";
 import { reasonOf } from "../../../base/system-error.ts";
+import { includedFiles } from "./included-files.ts";
 import { type ConfigLine, parseConfigLines } from "./ssh-config-lines.ts";
 import { isForHost, isMatched } from "./ssh-match.ts";
 import { expandTokens, type TokenValues } from "./ssh-tokens.ts";
@@ -142,7 +143,7 @@ class Reading {
     const base = place.startsWith("/etc/") ? "/etc/ssh" : join(homedir(), ".ssh");
     const files = args
       .map((path) => expandHome(path))
-      .flatMap((name) => globSync(isAbsolute(name) ? name : join(base, name)).sort());
+      .flatMap((name) => includedFiles(isAbsolute(name) ? name : join(base, name)));
     for (const file of files) await this.apply(linesOf(file), true, depth);
   }
 }
