@@ -18,6 +18,7 @@ import {
   listedName,
   parseKnownHosts,
 } from "./known-hosts.ts";
+import { readSshFile } from "./read-ssh-file.ts";
 import { certificateSuffix, stringOf } from "./ssh-certificates.ts";
 import type { SshSettings } from "./ssh-settings.ts";
 import { isWholeKrl } from "./whole-krl.ts";
@@ -35,23 +36,33 @@ interface ReadFile {
   readonly lines: readonly KnownHostLine[];
 }
 
-async function readKnownHosts(files: readonly string[]): Promise<ReadFile[]> {
-  return Promise.all(files.map(async (file) => ({ file, lines: await linesOf(file) })));
+/** Returns the lines that list the host, with or without its port. */
+function readKnownHosts(settings: SshSettings): Promise<ReadFile[]> {
+  const names = [...new Set([nameOf(settings), principalOf(settings)])];
+  return Promise.all(
+    settings.knownHostsFiles.map(async (file) => ({ file, lines: await linesOf(file, names) })),
+  );
 }
 
 interface KeptLines {
   readonly text: string;
   readonly lines: readonly KnownHostLine[];
+  /** A login searches the file at least twice, and each hashed line costs an HMAC. */
+  readonly byNames: Map<string, readonly KnownHostLine[]>;
 }
 /** Read for every host, but taken apart only when it has changed. */
 const kept = new Map<string, KeptLines>();
 
-async function linesOf(file: string): Promise<readonly KnownHostLine[]> {
-  const text = await readBoundedAsync(file).then(String).catch(absent);
+async function linesOf(file: string, names: readonly string[]): Promise<readonly KnownHostLine[]> {
+  const text = (await readSshFile(file).catch(absent)) ?? "";
   const known = kept.get(file);
-  if (known?.text === text) return known.lines;
-  const lines = parseKnownHosts(text);
-  kept.set(file, { text, lines });
+  const parsed: KeptLines =
+    known?.text === text ? known : { text, lines: parseKnownHosts(text), byNames: new Map() };
+  kept.set(file, parsed);
+  const key = JSON.stringify(names);
+  const lines =
+    parsed.byNames.get(key) ?? parsed.lines.filter((line) => names.some((name) => isListed(line, name)));
+  parsed.byNames.set(key, lines);
   return lines;
 }
 
@@ -71,21 +82,18 @@ const nameOf = ({ hostKeyAlias, host, port }: SshSettings): string =>
 /** Key types that the host is known by: to be offered first, so that it shows a key that can be checked. */
 export async function knownKeyTypes(settings: SshSettings): Promise<string[]> {
   const name = nameOf(settings);
-  const files = await readKnownHosts(settings.knownHostsFiles);
+  const files = await readKnownHosts(settings);
   const lines = files.flatMap(({ lines }) => lines);
   const own = lines
     .filter((line) => line.marker === "" && isListed(line, name))
     .map(({ keyType }) => keyType);
-  return marked("@cert-authority", settings, files).length > 0 ? [...own, certificateSuffix] : own;
+  return marked("@cert-authority", files).length > 0 ? [...own, certificateSuffix] : own;
 }
 
 /** Lines that bear on the host's certificate. As for ssh, those that name no port hold for every port. */
-function marked(marker: KnownHostLine["marker"], settings: SshSettings, files: readonly ReadFile[]) {
-  const names = [nameOf(settings), principalOf(settings)];
+function marked(marker: KnownHostLine["marker"], files: readonly ReadFile[]) {
   return files.flatMap(({ file, lines }) =>
-    lines
-      .filter((line) => line.marker === marker && names.some((name) => isListed(line, name)))
-      .map((line) => ({ file, line })),
+    lines.filter((line) => line.marker === marker).map((line) => ({ file, line })),
   );
 }
 
@@ -199,12 +207,12 @@ const badKeys: ReadonlySet<string> = new Set(["host-key-changed", "host-key-revo
 async function judge(settings: SshSettings, shown: Shown): Promise<boolean> {
   const { key, certificate } = shown;
   const name = nameOf(settings);
-  const files = await readKnownHosts(settings.knownHostsFiles);
+  const files = await readKnownHosts(settings);
   const verdicts = files.map(({ file, lines }) => ({ file, ...judgeHostKey(lines, name, key) }));
   // As for ssh, the files are one list: in which of them a line stands does not matter.
   for (const each of verdicts) if (each.is === "revoked") throw revokedKey({ settings, key, ...each });
   if (certificate !== undefined) {
-    refuseRevoked(settings, certificate, marked("@revoked", settings, files));
+    refuseRevoked(settings, certificate, marked("@revoked", files));
     if (doubtOf(settings, shown, files) === undefined) return true;
   }
   if (verdicts.some(({ is }) => is === "known")) return true;
@@ -243,7 +251,7 @@ function doubtOf(
   { certificate, mayBeRevoked }: Shown,
   files: readonly ReadFile[],
 ): string | undefined {
-  const authorities = marked("@cert-authority", settings, files);
+  const authorities = marked("@cert-authority", files);
   const signer = authorities.find(({ line }) => line.key === certificate?.authority.toString("base64"));
   const named = signer ?? authorities[0];
   if (named === undefined) return "a host is trusted only if its key is in known_hosts or you accept the key";
@@ -263,7 +271,7 @@ const ofJump =
 
 async function confirm(settings: SshSettings, shown: Shown): Promise<void> {
   const { key, certificate } = shown;
-  const why = doubtOf(settings, shown, await readKnownHosts(settings.knownHostsFiles));
+  const why = doubtOf(settings, shown, await readKnownHosts(settings));
   if (why === undefined) return;
   const what = `${keyTypeOf(key)} key of "${nameOf(settings)}" is ${fingerprint(key)}`;
   const question = `The ${what}. This key is unknown${certificate ? `: ${why}` : ""}. Trust it and add it to known_hosts?`;

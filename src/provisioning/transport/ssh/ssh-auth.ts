@@ -1,7 +1,7 @@
 /** What a login is tried with, in order, and how that is told when nothing fits. */
 import type { AnyAuthMethod, ParsedKey, SignCallback, SigningRequestOptions } from "ssh2";
-import { readBoundedAsync } from "../../../base/read-bounded.ts";
 import type { Ssh2 } from "./load-ssh2.ts";
+import { readSshFile } from "./read-ssh-file.ts";
 import { type AgentKey, keysOfAgent, meantFor } from "./ssh-agent.ts";
 import type { Proof } from "./ssh-agent-binding.ts";
 import { certified, isCertified, readCertificate } from "./ssh-certificates.ts";
@@ -117,11 +117,7 @@ async function attemptsOf({ file, own, held, byAgent }: KeyFile, settings: SshSe
   const attempts: Attempt[] = [];
   let certificates = held.filter(({ key }) => isCertified(key));
   for (const path of new Set([...certificateFiles, `${file}-cert.pub`])) {
-    const blob = readCertificate(
-      await readBoundedAsync(path)
-        .then(String)
-        .catch(() => ""),
-    );
+    const blob = readCertificate((await readSshFile(path).catch(() => undefined)) ?? "");
     const key = blob && plain && certified(plain, blob);
     if (key === undefined) continue;
     attempts.push(attempt(`${name} with certificate "${shown(path)}"`, key));

@@ -1,9 +1,9 @@
 /** Files of keys to log in with. They are read for each login: a play may have made or replaced one. */
 import { createPrivateKey } from "node:crypto";
-import { stat } from "node:fs/promises";
+import { statSync } from "node:fs";
 import { homedir } from "node:os";
 import type { ParsedKey } from "ssh2";
-import { readBoundedAsync } from "../../../base/read-bounded.ts";
+import { readBounded, readBoundedAsync } from "../../../base/read-bounded.ts";
 import type { GivenKey } from "../session.ts";
 import type { Ssh2 } from "./load-ssh2.ts";
 import type { AgentKey } from "./ssh-agent.ts";
@@ -16,7 +16,7 @@ export const shown = (path: string): string => path.replace(homedir(), "~");
 const piped = new Map<string, Promise<string>>();
 
 async function read(file: string): Promise<string> {
-  if ((await stat(file)).isFile()) return readBoundedAsync(file).then(String);
+  if (statSync(file).isFile()) return readBounded(file).toString();
   const text = piped.get(file) ?? readBoundedAsync(file).then(String);
   piped.set(file, text);
   return text;

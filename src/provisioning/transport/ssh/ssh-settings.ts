@@ -267,7 +267,9 @@ function environmentOf(options: SshOptions): Readonly<Record<string, string>> {
       ? named.filter((each) => !wildcard(word.slice(1)).test(each))
       : [...named, word];
   const patterns = named.map((pattern) => wildcard(pattern));
-  const sent = Object.entries(process.env).filter(([name]) => patterns.some((pattern) => pattern.test(name)));
+  const sent = Object.keys(process.env)
+    .filter((name) => patterns.some((pattern) => pattern.test(name)))
+    .map((name) => [name, process.env[name]]);
   const set = options.all("setenv").map((pair) => [pair.split("=")[0], pair.replace(/^[^=]*=?/, "")]);
   return Object.fromEntries([...sent, ...set]) as Record<string, string>;
 }

@@ -1,0 +1,12 @@
+import { statSync } from "node:fs";
+import { readBounded, readBoundedAsync } from "../../../base/read-bounded.ts";
+
+/**
+ * Reads a key, certificate or known_hosts file, or returns undefined if it does not exist. Each login looks for about
+ * ten of them, so only a pipe, which may block, pays for a stream.
+ */
+export async function readSshFile(file: string): Promise<string | undefined> {
+  const stats = statSync(file, { throwIfNoEntry: false });
+  if (stats === undefined) return undefined;
+  return String(stats.isFile() ? readBounded(file) : await readBoundedAsync(file));
+}
