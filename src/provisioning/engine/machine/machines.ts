@@ -33,7 +33,6 @@ type Asker = "play" | "ahead" | "task";
 interface Entry {
   readonly machine: Machine;
   readonly host: string;
-  readonly plan: ConnectionPlan;
   contacted: Promise<void> | undefined;
   /**
    * What came of connecting ahead of a task, and `#happened` at that time. As long as that is the same, another try
@@ -47,6 +46,8 @@ interface Entry {
 export class Machines {
   readonly #options: MachinesOptions;
   readonly #entries = new Map<string, Entry>();
+  readonly #entriesByHost = new Map<string, Entry[]>();
+  readonly #localMachines: Machine[] = [];
   readonly #plans = new Map<Machine, ConnectionPlan>();
   readonly #states = new Map<string, MachineState>();
   readonly #connects: LimitFunction;
@@ -104,8 +105,10 @@ export class Machines {
         this.#happened++;
       },
     });
-    const entry: Entry = { machine, host, plan, contacted: undefined, refused: undefined };
+    const entry: Entry = { machine, host, contacted: undefined, refused: undefined };
     this.#entries.set(key, entry);
+    this.#entriesByHost.set(host, [...this.#of(host), entry]);
+    if (plan.connection === "local") this.#localMachines.push(machine);
     this.#plans.set(machine, plan);
     return entry;
   }
@@ -163,8 +166,7 @@ export class Machines {
   }
 
   get controllerEpoch(): number {
-    const local = [...this.#entries.values()].filter(({ plan }) => plan.connection === "local");
-    return local.reduce((sum, { machine }) => sum + machine.answers.epoch, 0);
+    return this.#localMachines.reduce((sum, machine) => sum + machine.answers.epoch, 0);
   }
 
   roundTripsOf(host: string): number {
@@ -172,7 +174,7 @@ export class Machines {
   }
 
   #of(host: string): Entry[] {
-    return [...this.#entries.values()].filter((entry) => entry.host === host);
+    return this.#entriesByHost.get(host) ?? [];
   }
 
   /** Time has passed in which anybody may have done anything (rule: answers age). */
@@ -190,8 +192,7 @@ export class Machines {
   /** The controller may be a host as well, and something was done to it. */
   expireController(): void {
     const now = this.#options.clock.monotonic();
-    for (const { machine, plan } of this.#entries.values())
-      if (plan.connection === "local") machine.answers.expire(now);
+    for (const machine of this.#localMachines) machine.answers.expire(now);
   }
 
   interrupt(): void {
