@@ -9,18 +9,18 @@ const lacksSh = `l=; if command -v python3 || [ -x /usr/libexec/platform-python 
 for p in awk find getent; do command -v $p || l="$l $p"; done
 p=; read -r p </proc/1/comm; [ $s != systemd ] && command -v rc-service && p=openrc
 case $s:$p in upstart:*|*:openrc*|*:procd|*:runit|*:runit-init|*:svscan) l="$l init";; esac; fi >/dev/null 2>&1
-[ -d /proc/sys/kernel ] || case $(uname -s 2>/dev/null) in Linux|'') ;; *) l="$l Linux";; esac; printf 'lacks=%s\\n' "$l"`;
+[ -d /proc/sys/kernel ] || case $(uname -s 2>/dev/null) in Linux|'') ;; *) l="$l Linux";; esac`;
 
+/** Prints once, because each write becomes an SSH packet. */
 const script = `
 PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
-printf 'id=%s\\n' "$(id -u)"; printf 'user=%s\\n' "$(id -un)"; printf 'home=%s\\n' ~; printf 'root_home=%s\\n' ~root
-i=; [ -r /etc/machine-id ] && read -r i </etc/machine-id; printf 'machine_id=%s\\n' "$i"
+i=; [ -r /etc/machine-id ] && read -r i </etc/machine-id
 if [ -d /run/systemd/system ]; then s=systemd; elif [ -e /etc/init/rc-sysinit.conf ] && command -v initctl >/dev/null 2>&1; then s=upstart
-elif [ -d /etc/init.d ]; then s=sysvinit; else s=none; fi; printf 'service_manager=%s\\n' "$s"
+elif [ -d /etc/init.d ]; then s=sysvinit; else s=none; fi
 if command -v apt-get >/dev/null 2>&1; then k=apt; elif command -v dnf >/dev/null 2>&1; then k=dnf; elif command -v apk >/dev/null 2>&1; then k=apk; else k=none; fi
-printf 'package_manager=%s\\n' "$k"
 ${lacksSh}
-printf 'end=\\n'; exit 0`;
+printf 'id=%s\\nuser=%s\\nhome=%s\\nroot_home=%s\\nmachine_id=%s\\nservice_manager=%s\\npackage_manager=%s\\nlacks=%s\\nend=\\n' \\
+"$(id -u)" "$(id -un)" ~ ~root "$i" "$s" "$k" "$l"; exit 0`;
 
 export const baseFactsScript = (): HostScript => ({ script });
 

@@ -1,13 +1,16 @@
 /**
  * Folders on network file systems: others can change what is in them, so it is asked about only when it is needed
- * (rule: world at its turn). The mounts are read with nothing but the builtins of sh.
+ * (rule: world at its turn).
  */
 import type { Step } from "../../host/step.ts";
 import type { NamedLines } from "../../module-kit/answers.ts";
 
-/** Prints `mount <folder>` for each. */
-export const networkMountsScript = `while read -r d m t r; do case $t in nfs*|cifs|smb*|ceph|glusterfs|fuse.*|9p|lustre|afs|gfs2|ocfs2|virtiofs|beegfs)
-printf 'mount %b\\n' "$m";; esac; done </proc/mounts 2>/dev/null; exit 0`;
+const networkTypes =
+  "nfs[^ ]*|cifs|smb[^ ]*|ceph|glusterfs|fuse[.][^ ]*|9p|lustre|afs|gfs2|ocfs2|virtiofs|beegfs";
+
+/** Prints `mount <folder>` for each. grep filters first, because `read` makes a system call for every byte. */
+export const networkMountsScript = `LC_ALL=C grep -E '^[^ ]* [^ ]* (${networkTypes}) ' /proc/mounts 2>/dev/null |
+while read -r d m r; do printf 'mount %b\\n' "$m"; done; exit 0`;
 
 export const readNetworkMounts = (said: NamedLines): readonly string[] => said.all("mount");
 
