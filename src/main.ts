@@ -1,11 +1,5 @@
-/** The process: argv in, exit code out. */
+/** Runs the command line from the sources. */
 import "./compile-cache.mjs";
 
-const { runCommandLine } = await import("./cli/main.ts");
-const code = await runCommandLine(process.argv.slice(2));
-const { lostOutput } = await import("./cli/process-io.ts");
-const { exit, flushed } = await import("./base/exit.ts");
-await flushed();
-const lost = lostOutput();
-if (lost !== undefined) process.stderr.write(`provision: not all of the output could be written: ${lost}\n`);
-await exit(code === 0 && lost !== undefined ? 1 : code);
+const { runProcess } = await import("./cli/run-process.ts");
+await runProcess();

@@ -165,7 +165,10 @@ test.runIf(isLong)("a tarball installs as a dependency and leaves the project's 
 });
 
 test.runIf(isLong)("reinstalling the same version from a tarball replaces the cached bundle", async () => {
-  writeFileSync(at("clone/src/main.ts"), 'console.log("changed");\n');
+  writeFileSync(
+    at("clone/src/cli/run-process.ts"),
+    'export const runProcess = () => console.log("changed");\n',
+  );
   const tarball = at(`clone/${(await run(["npm", "pack", "--silent"], at("clone"))).trim()}`);
   await run([...npmInstall, "-g", "--prefix", at("global"), tarball]);
   expect(await run([provision])).toBe("changed\n");

@@ -1,12 +1,10 @@
 /**
- * The command line as a bundle, in chunks so that a command loads only what it needs: a run starts 100 ms sooner than
- * from 400 TypeScript files. Beside it the daemons, as the one file that hosts run. A clone keeps both in .cache,
- * an installed package in the user's cache (installed-bundle.mjs).
+ * Builds the command line's chunks, its entry points and the daemons' bundle. A clone keeps them in .cache, and an
+ * installed package in the user's cache (installed-bundle.mjs).
  */
 import { existsSync, statSync } from "node:fs";
 import { mkdir, readdir, rename, rm, utimes, writeFile } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { basename, join } from "node:path";
+import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { packageRoot } from "../../base/package-root.ts";
@@ -14,10 +12,8 @@ import { buildConsole } from "../../console/build-console.ts";
 import { containerInitScript } from "../../scheduler/mesos/agent/container-init-script.ts";
 import { logWriterScript } from "../../scheduler/mesos/agent/log-writer-script.ts";
 import { schemaSources } from "../../scheduler/mesos/protobuf/schema-sources.ts";
+import { bundleChunks } from "./bundle-chunks.ts";
 import { daemonsFile } from "./daemons-file.ts";
-
-/** Large, native or full of paths of their own: loaded from node_modules when they are needed. */
-const external = ["testcontainers", "esbuild"];
 
 /** The web console goes into a bundle as it is served: nothing is built where that runs. */
 const builtConsole: Plugin = {
@@ -44,33 +40,18 @@ const embeddedFiles: Plugin = {
   },
 };
 
-/** CommonJS packages expect a `require`, which an ES module lacks. `base` is the expression it resolves from. */
-const requireBanner = (base: string): { js: string } => ({
-  js: `import { createRequire as provisionCreateRequire } from "node:module"; const require = provisionCreateRequire(${base});`,
-});
+/** CommonJS packages expect a `require`, which an ES module lacks. */
+const requireBanner =
+  'import { createRequire as provisionCreateRequire } from "node:module"; const require = provisionCreateRequire(import.meta.url);';
 
-/** A bundle outside the package cannot find roles/ or node_modules/ from its own location, so it gets absolute paths. */
-function absolutePaths(): Pick<BuildOptions, "banner" | "define" | "plugins"> {
-  const manifest = pathToFileURL(join(packageRoot, "package.json")).href;
-  const plugin: Plugin = {
-    name: "absolute paths",
-    setup({ onLoad, onResolve }) {
-      onLoad({ filter: /\/src\/base\/package-root\.ts$/ }, () => ({
-        contents: `export const packageRoot = ${JSON.stringify(packageRoot)};`,
-      }));
-      onResolve({ filter: new RegExp(`^(${external.join("|")})$`) }, ({ path }) => ({
-        path: pathToFileURL(createRequire(manifest).resolve(path)).href,
-        external: true,
-      }));
-    },
-  };
-  const base = JSON.stringify(manifest);
-  return {
-    banner: requireBanner(base),
-    define: { "import.meta.url": base },
-    plugins: [builtConsole, plugin],
-  };
-}
+/** A bundle outside the package cannot find roles/ from its own location. */
+const absoluteRoot: Plugin = {
+  name: "absolute root",
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /\/src\/base\/package-root\.ts$/ }, () => ({
+      contents: `export const packageRoot = ${JSON.stringify(packageRoot)};`,
+    })),
+};
 
 const common = {
   bundle: true,
@@ -81,52 +62,42 @@ const common = {
   legalComments: "none",
   // The output names its sources relative to this: the same bytes from every clone.
   absWorkingDir: packageRoot,
-  banner: requireBanner("import.meta.url"),
+  banner: { js: requireBanner },
   // esbuild ignores tsconfig.json below node_modules. Ignoring it everywhere gives every installation the same bytes.
   tsconfigRaw: {},
   logLevel: "silent",
   plugins: [builtConsole],
 } as const satisfies BuildOptions;
 
-const mainFile = "main.mjs";
-/** What `import … from "provision"` finds. */
-const libraryFile = "library.mjs";
-
-/**
- * Writes the bundle into `outdir`, main.mjs last. Chunks are named by their content, so a program that runs from an older
- * bundle still finds the chunks it has yet to load. main.mjs is dated to the start of the build: a source that is saved in
- * the meantime is newer.
- */
+/** Writes main.mjs last, dated to the start of the build, so that a source saved in the meantime triggers another build. */
 export async function bundleProgram(outdir: string): Promise<void> {
   const startedAt = new Date();
-  const { outputFiles } = await build({
-    ...common,
-    ...(outdir.startsWith(join(packageRoot, "/")) ? {} : absolutePaths()),
-    entryPoints: {
-      main: join(packageRoot, "src/main.ts"),
-      library: join(packageRoot, "src/cluster/rehearsal/library.ts"),
-    },
-    outdir,
-    outExtension: { ".js": ".mjs" },
-    splitting: true,
-    external,
-  });
+  const isInPackage = outdir.startsWith(join(packageRoot, "/"));
+  const manifest = join(packageRoot, "package.json");
+  // A relative URL keeps working when the clone is moved.
+  const base = JSON.stringify(isInPackage ? relative(outdir, manifest) : pathToFileURL(manifest).href);
+  const plugins = isInPackage ? common.plugins : [...common.plugins, absoluteRoot];
+  const { entry, scripts } = await bundleChunks({ ...common, plugins });
+  const load = `loadChunks({ directory: import.meta.dirname, entry: "${entry}", base: new URL(${base}, import.meta.url).href })`;
+  const files = {
+    [daemonsFile]: await bundleDaemons(),
+    "library.mjs": await bundleEntry(`export const { rehearse } = await ${load}.library();`),
+    "main.mjs": await bundleEntry(`await ${load}.main();`),
+  };
   await mkdir(outdir, { recursive: true });
-  const isMain = (path: string): boolean => basename(path) === mainFile;
-  for (const file of outputFiles) {
-    const isLibrary = basename(file.path) === libraryFile;
-    if (isLibrary || (!isMain(file.path) && !existsSync(file.path)))
-      await writeWhole(file.path, file.contents);
-  }
-  await writeWhole(join(outdir, daemonsFile), await bundleDaemons());
-  const main = outputFiles.find((file) => isMain(file.path));
-  if (main === undefined) throw new Error("esbuild gave no main.mjs");
-  await writeWhole(main.path, main.contents, startedAt);
-  await removeOldChunks(
-    outdir,
-    new Set([daemonsFile, ...outputFiles.map((file) => basename(file.path))]),
-    startedAt,
-  );
+  for (const [name, script] of scripts)
+    if (!existsSync(join(outdir, name))) await writeWhole(join(outdir, name), script, startedAt);
+  for (const [name, contents] of Object.entries(files))
+    await writeWhole(join(outdir, name), contents, startedAt);
+  await removeOldFiles(outdir, new Set(scripts.keys()), startedAt);
+}
+
+async function bundleEntry(statement: string): Promise<string> {
+  const contents = `import { loadChunks } from "./src/cluster/runtime/load-chunks.ts"; ${statement}`;
+  const [file] = (await build({ ...common, banner: {}, stdin: { contents, resolveDir: packageRoot } }))
+    .outputFiles;
+  if (file === undefined) throw new Error("esbuild produced no entry point");
+  return file.text;
 }
 
 export async function bundleDaemons(): Promise<Uint8Array> {
@@ -155,21 +126,21 @@ function withUniformPaths(bundle: string, inputs: readonly string[]): string {
   return text;
 }
 
-async function writeWhole(path: string, contents: Uint8Array, date?: Date): Promise<void> {
+async function writeWhole(path: string, contents: string | Uint8Array, date: Date): Promise<void> {
   const part = `${path}.${process.pid}`;
   await writeFile(part, contents, { flush: true });
-  if (date !== undefined) await utimes(part, date, date);
+  await utimes(part, date, date);
   await rename(part, path);
 }
 
-/** No run lasts longer than this. */
-const chunkLifeMs = 24 * 3_600_000;
+/** A running process may still load the chunks of an older bundle, and a concurrent build needs its temporary files. */
+const oldFileLifeMs = 24 * 3_600_000;
 
-async function removeOldChunks(outdir: string, used: ReadonlySet<string>, now: Date): Promise<void> {
+async function removeOldFiles(outdir: string, used: ReadonlySet<string>, now: Date): Promise<void> {
   for (const name of await readdir(outdir)) {
     const path = join(outdir, name);
     // A concurrent build may have renamed or removed the file.
     const found = used.has(name) ? undefined : statSync(path, { throwIfNoEntry: false });
-    if (found !== undefined && now.getTime() - found.mtimeMs > chunkLifeMs) await rm(path, { force: true });
+    if (found !== undefined && now.getTime() - found.mtimeMs > oldFileLifeMs) await rm(path, { force: true });
   }
 }

@@ -1,6 +1,15 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Script } from "node:vm";
 import { expect, test } from "vitest";
 import { bundleDaemons, bundleProgram } from "../../../src/cluster/runtime/bundle-program.ts";
 
@@ -22,6 +31,9 @@ test("a new bundle leaves the chunks that a program may still be running from, a
         existsSync(join(folder, name)),
       ),
     ).toEqual([true, true, true, false]);
+    // Compiling throws if an import or export statement was not converted.
+    for (const filename of readdirSync(folder).filter((name) => name.endsWith(".js")))
+      new Script(readFileSync(join(folder, filename), "utf8"), { filename });
     // What is unchanged is not written again, and stays however old it is.
     const chunks = readdirSync(folder).filter((name) => name.startsWith("chunk-"));
     for (const name of chunks) utimesSync(join(folder, name), week, week);

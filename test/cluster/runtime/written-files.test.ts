@@ -26,16 +26,13 @@ vi.mock("../../../src/base/package-root.ts", async () => {
 });
 vi.mock("../../../src/console/build-console.ts", () => ({ buildConsole: async () => ({}) }));
 vi.mock("esbuild", () => ({
-  build: vi.fn(async ({ outdir }: { outdir?: string }) => ({
-    metafile: { inputs: {} },
-    outputFiles: (outdir === undefined ? ["daemons"] : ["chunk-A", "chunk-B", "library", "main"]).map(
-      (name) => ({
-        path: `${outdir}/${name}.mjs`,
-        text: `new ${name}`,
-        contents: Buffer.from(`new ${name}`),
-      }),
-    ),
-  })),
+  build: vi.fn(async () => ({ metafile: { inputs: {} }, outputFiles: [{ text: "new" }] })),
+}));
+vi.mock("../../../src/cluster/runtime/bundle-chunks.ts", () => ({
+  bundleChunks: async () => ({
+    entry: "./chunk-A.mjs",
+    scripts: new Map(["chunk-A.mjs", "chunk-B.mjs"].map((name) => [name, "new"])),
+  }),
 }));
 vi.mock("../../../src/base/run-program.ts", () => ({
   async runProgram(program: string, args: string[], options?: { cwd: string }) {
@@ -57,7 +54,7 @@ const filesIn = (folder: string) =>
     readdirSync(at(folder)).map((name) => [name, readFileSync(join(at(folder), name), "utf8")]),
   );
 const bundle = Object.fromEntries(
-  ["chunk-A", "chunk-B", "daemons", "library", "main"].map((name) => [`${name}.mjs`, `new ${name}`]),
+  ["chunk-A", "chunk-B", "daemons", "library", "main"].map((name) => [`${name}.mjs`, "new"]),
 );
 const pin = (cpu: Cpu, integrity: string) =>
   Object.assign(nodePackages[`linux-${cpu}`], { integrity, version: "24.0.0" });
@@ -159,25 +156,4 @@ test("a runtime has another version for another CPU and for other daemons", asyn
     metafile: { inputs: {} },
   } as never);
   expect(new Set([...versions, await versionOf("x64")]).size).toBe(3);
-});
-
-test("the program is built in chunks and without the packages that cannot be bundled, the daemons as one file", async () => {
-  vi.mocked(build).mockClear();
-  await bundleProgram(at("out"));
-  const forNode = {
-    bundle: true,
-    platform: "node",
-    target: "node24",
-    format: "esm",
-    absWorkingDir: packageRoot,
-  };
-  expect(vi.mocked(build).mock.calls.flat()).toMatchObject([
-    {
-      ...forNode,
-      entryPoints: { main: at("src/main.ts"), library: at("src/cluster/rehearsal/library.ts") },
-      splitting: true,
-      external: ["testcontainers", "esbuild"],
-    },
-    { ...forNode, entryPoints: [at("src/cluster/runtime/daemon-main.ts")] },
-  ]);
 });

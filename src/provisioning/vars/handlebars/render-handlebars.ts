@@ -50,12 +50,11 @@ export function renderHandlebars(request: HandlebarsRequest): string {
   return new Evaluation(request).program(program, top);
 }
 
-/** Loaded with the first template: 25 ms that most runs do not need. */
-let loaded: typeof Handlebars | undefined;
-const handlebars = (): typeof Handlebars => {
-  loaded ??= createRequire(import.meta.url)("handlebars") as typeof Handlebars;
-  return loaded;
-};
+const require = createRequire(import.meta.url);
+
+/** Loads only the parser, on first use. The package's main file also loads a compiler and a runtime. */
+const handlebars = (): Pick<typeof Handlebars, "parse"> =>
+  require("handlebars/dist/cjs/handlebars/compiler/base.js");
 
 /** Programs by text, as many as a site has templates. */
 const parsed = new Map<string, hbs.AST.Program>();

@@ -1,0 +1,13 @@
+import { exit, flushed } from "../base/exit.ts";
+import { runCommandLine } from "./main.ts";
+import { lostOutput } from "./process-io.ts";
+
+/** Runs this process's command line, then exits. */
+export async function runProcess(): Promise<never> {
+  const code = await runCommandLine(process.argv.slice(2));
+  await flushed();
+  const lost = lostOutput();
+  if (lost !== undefined)
+    process.stderr.write(`provision: not all of the output could be written: ${lost}\n`);
+  return await exit(code === 0 && lost !== undefined ? 1 : code);
+}
