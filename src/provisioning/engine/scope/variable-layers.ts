@@ -26,9 +26,7 @@ import { templateSettings } from "./template-settings.ts";
 import { withoutEffects, withUnknown } from "./unknown-ahead.ts";
 import { whereDefined } from "./where-defined.ts";
 
-type LoopVariables = ReadonlyMap<string, Variable>;
-
-export const variablesOf = (point: HostPoint, loop?: LoopVariables): TaskVariables =>
+export const variablesOf = (point: HostPoint, loop?: Layer): TaskVariables =>
   new TaskVariables(contextOf(point, loop));
 
 /** What the play as a whole sees on a host. */
@@ -153,13 +151,13 @@ const layersOfTask: ReadonlySet<string> = new Set(["vars", "include params", "ro
 export const variablesAhead = (
   point: HostPoint,
   unknown: ReadonlySet<string>,
-  loop?: LoopVariables,
+  loop?: Layer,
 ): TaskVariables => withoutEffects(withUnknown(variablesOf(point, loop), unknown));
 
 /** `player`: whose `vars_files` count where the host is none of the play's. `steers`: see steeringVariables. */
 function contextOf(
   { play, host, around, task }: HostPoint,
-  loop: LoopVariables | undefined,
+  loop: Layer | undefined,
   { player = host, steers = false, without = {} } = {},
 ): RenderContext {
   const { run } = play;
@@ -175,7 +173,7 @@ function contextOf(
     extraVars: run.request.extraVars,
     includeParams: [...ownParams(task), ...around.includeParams.toReversed()],
     roleParams: roles.map(({ params }) => layerOf(params, "role params")),
-    setFacts: setLayer(host),
+    setFacts: host.setVars.snapshot,
     includeVars: host.includeVars,
     taskVars: blocks.map((block) => withoutKeywords(layerOf(block.vars, "vars"), run)),
     roleVars: [
@@ -215,7 +213,7 @@ function contextOf(
 export const contextOfPlay = (play: PlayState, scope: Scope): RenderContext =>
   renderContext(play, { scope, searchPath: [play.play.baseDir], hosts: directoryOf(play.run, play) });
 
-const noVariables: LoopVariables = new Map();
+const noVariables: Layer = new Map();
 
 /** An include sees its own `vars`: the name of its file may use them. */
 const ownParams = (statement: Inherited | undefined): readonly Layer[] =>
@@ -272,11 +270,6 @@ const magicLayer = (request: MagicRequest): Layer => ({
   get: (name) => magicVariable(request, name),
   keys: () => magicNames(request),
 });
-
-/** A snapshot: names that are registered later are seen by later scopes only. */
-function setLayer(host: HostState): ReadonlyMap<string, Variable> {
-  return host.setVars.size === 0 ? noVariables : new Map(host.setVars);
-}
 
 const prefix = "ansible_";
 
@@ -339,7 +332,7 @@ function scopeOfOther(play: PlayState, host: HostState, steers = false): Scope {
   const parts: ScopeParts = {
     magic: magicLayer({ run, play, host, around: undefined, task: undefined }),
     extraVars: run.request.extraVars,
-    setFacts: host.setBeforeLoop ?? setLayer(host),
+    setFacts: host.setBeforeLoop ?? host.setVars.snapshot,
     includeVars: host.includeVars,
     [steers ? "weakFacts" : "facts"]: factLayer(play, host),
     listing: listingLayer({ run, host }, inventory),

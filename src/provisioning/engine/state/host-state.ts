@@ -5,6 +5,7 @@ import type { FactRequest } from "../../host/facts-script.ts";
 import type { Task } from "../../playbook/model.ts";
 import type { Become } from "../../transport/become-methods.ts";
 import type { Variable } from "../../vars/variable.ts";
+import { type VariableSnapshot, VariableStore } from "../../vars/variable-store.ts";
 import type { HostRecap, TaskStatus } from "../api/events.ts";
 import type { ActingUser } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -96,9 +97,9 @@ export class HostState {
    */
   moduleFacts: JsonObject = {};
   /** Values of register and set_fact. They are data: never rendered. */
-  readonly setVars = new Map<string, Variable>();
+  readonly setVars = new VariableStore();
   /** What `hostvars` shows of them while a loop sets some: Ansible keeps those only after the last item. */
-  setBeforeLoop: ReadonlyMap<string, Variable> | undefined;
+  setBeforeLoop: VariableSnapshot | undefined;
   readonly includeVars = new Map<string, Variable>();
   /** An expression that touches a fact has it gathered. Off for hosts of plays with gather_facts: false only. */
   gathersOnDemand = false;

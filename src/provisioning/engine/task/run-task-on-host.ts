@@ -8,6 +8,7 @@ import { str } from "../../vars/expressions/text.ts";
 import { isTrue } from "../../vars/is-true.ts";
 import { itemWithTimes } from "../../vars/keeping-times.ts";
 import { dataVariable, type Variable } from "../../vars/variable.ts";
+import { VariableSnapshot } from "../../vars/variable-store.ts";
 import { withFacts } from "../facts/retry-with-facts.ts";
 import type { DoneItem } from "../machine/bulk-steps.ts";
 import type { LostSteps } from "../machine/steps-after-lost-reply.ts";
@@ -38,14 +39,19 @@ export async function runTaskOnHost(work: HostTask): Promise<TaskOutcome> {
   // As in Ansible, a loop that fails leaves none of the variables that its items have set.
   const setsInLoop = task.loop !== undefined && ["set_fact", "include_vars"].includes(task.module);
   const setters = setsInLoop ? sharers : [];
-  const layers = setters.flatMap((host) => [host.setVars, host.includeVars]);
-  const before = layers.map((layer) => ({ layer, entries: [...layer] }));
-  for (const host of setters) host.setBeforeLoop = new Map(host.setVars);
+  const before = setters.map((host) => ({
+    host,
+    set: host.setVars.snapshot,
+    included: task.module === "include_vars" ? [...host.includeVars] : undefined,
+  }));
+  for (const { host, set } of before) host.setBeforeLoop = set;
   const outcome = await runToOutcome(work).catch((thrown: unknown) => outcomeOfDefect(work, thrown));
   for (const host of setters) host.setBeforeLoop = undefined;
-  for (const { layer, entries } of outcome.failed ? before : []) {
-    layer.clear();
-    for (const [name, variable] of entries) layer.set(name, variable);
+  for (const { host, set, included } of outcome.failed ? before : []) {
+    host.setVars.snapshot = set;
+    if (included === undefined) continue;
+    host.includeVars.clear();
+    for (const [name, variable] of included) host.includeVars.set(name, variable);
   }
   await withFacts(work.play, async () => noteUnmade(work, outcome));
   return outcome;
@@ -89,7 +95,7 @@ async function runLoop(work: HostTask, loop: Loop, reads: UnmadeReads): Promise<
   /** As in Ansible, an item sees the result of the last one that ran: so `when` can leave out all that follow. */
   let before: JsonObject | undefined;
   /** And what set_fact has set so far: also for a delegate, or below a parameter of the same name. */
-  const set = new Map(groupsBeforeLoop(work));
+  let set = new VariableSnapshot(new Map(groupsBeforeLoop(work)));
   for (const [index, item] of items.entries()) {
     await play.run.yieldBeforeItem(index);
     // After an interrupt, items that were done ahead of their turn are still told.
@@ -98,9 +104,10 @@ async function runLoop(work: HostTask, loop: Loop, reads: UnmadeReads): Promise<
     if (index > 0 && pause !== undefined)
       await play.run.pause(Number(await withFacts(play, async () => outer().value(pause))) * 1000);
     const vars = loopVariables(named, items, index);
-    const seen = new Map([...set, ...vars]);
+    const own = new Map(vars);
     if (task.register !== undefined && before !== undefined)
-      seen.set(task.register, dataVariable(before, "register"));
+      own.set(task.register, dataVariable(before, "register"));
+    const seen = new VariableSnapshot(own, set);
     const currentVariables: CurrentVariables = () => variablesOf(work, seen);
     const progress = { items, index, done, mayBeDone, bulks };
     const ran = await runItem(work, currentVariables, new UnmadeReads(work, reads), progress).catch(
@@ -123,7 +130,7 @@ async function runLoop(work: HostTask, loop: Loop, reads: UnmadeReads): Promise<
     };
     outcomes.push(ended);
     if (!outcome.skipped || outcome.isMadeUp === true) before = outcome.result;
-    for (const [name, variable] of setBy(outcome)) set.set(name, variable);
+    set = set.with(new Map(setBy(outcome)));
     work.onItem(ended);
     if (outcome.unreachable && !(await triesNextItem(work, currentVariables))) break;
     if (await withFacts(play, async () => endsLoop(work, currentVariables, outcome))) break;
@@ -174,7 +181,7 @@ function setBy(outcome: TaskOutcome): readonly (readonly [string, Variable])[] {
   if (effect?.effect !== "set-facts" || outcome.failed) return [];
   const [target] = outcome.setOn ?? [];
   return Object.keys(effect.facts).flatMap((name) => {
-    const variable = target?.setVars.get(name);
+    const variable = target?.setVars.snapshot.get(name);
     return variable === undefined ? [] : [[name, variable] as const];
   });
 }
