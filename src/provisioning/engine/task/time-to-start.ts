@@ -26,11 +26,8 @@ function whatGoesOn(
   module: AnyModule,
   { result, steps, hasStarted }: TaskOutcome,
 ): Starting["kind"] | undefined {
-  const command = [result["cmd"]]
-    .flat()
-    .filter((word) => typeof word === "string")
-    .join(" ");
-  const { stdout, started, finished } = result;
+  const { cmd, stdout, started, finished } = result;
+  const command = typeof cmd === "string" ? cmd : [cmd].flat().filter((word) => typeof word === "string");
   if (started && !finished && steps.length > 0) return "job";
   const starts =
     startsProgram(command) ||
