@@ -245,6 +245,7 @@ async function loadRun(
     duplicateKeys: config.duplicateKeys,
     strategy: config.strategy,
     allowsMissingHandlers: config.allowsMissingHandlers,
+    skipsStartupDelays: config.skipsStartupDelays,
     templates: {
       managed: config.ansibleManaged,
       urlLookup: config.urlLookup,

@@ -141,6 +141,7 @@ export const settings: Readonly<Record<string, string>> = {
   "galaxy.server": "ANSIBLE_GALAXY_SERVER",
   "galaxy.server_list": "ANSIBLE_GALAXY_SERVER_LIST",
   "provision.ansible_version": "PROVISION_ANSIBLE_VERSION",
+  "provision.startup_delays": "PROVISION_STARTUP_DELAYS",
   "provision.trusted_users": "PROVISION_TRUSTED_USERS",
   "tags.run": "ANSIBLE_RUN_TAGS",
   "tags.skip": "ANSIBLE_SKIP_TAGS",

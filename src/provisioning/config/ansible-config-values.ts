@@ -12,7 +12,7 @@ import type { Setting } from "./ansible-config-file.ts";
 import type { ConfigIo } from "./config-io.ts";
 
 /** No slip turns these off. */
-const guards = /\.(?:host_key_checking|no_log)$/;
+const guards = /\.(?:host_key_checking|no_log|startup_delays)$/;
 
 /** Texts as what they mean; paths are relative to the file that names them. */
 export class Settings {

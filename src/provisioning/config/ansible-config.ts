@@ -117,6 +117,7 @@ export interface AnsibleConfig {
   readonly urlLookup?: TemplateSettings["urlLookup"];
   readonly jinja2Native: boolean;
   readonly release?: TemplateSettings["release"];
+  readonly skipsStartupDelays: boolean;
   readonly allowsUndefined: boolean;
   readonly diff: boolean;
   readonly forcesColour: boolean;
@@ -287,6 +288,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     ansibleManaged: read.text("defaults.ansible_managed"),
     allowsUndefined: !read.flag("defaults.error_on_undefined_vars", true),
     release: releaseOf(read),
+    skipsStartupDelays: !read.flag("provision.startup_delays", true),
     urlLookup: Object.fromEntries(urlLookupSettings.map(({ option, key }) => [option, read.text(key)])),
     jinja2Native: read.flag("defaults.jinja2_native", false),
     anyErrorsFatal: read.flag("defaults.any_errors_fatal", false),

@@ -117,6 +117,7 @@ function summarize(run: RunState, startedAt: number, stopped: string | undefined
     .map((host) => host.recap(run.machines.roundTripsOf(host.name)));
   const elapsedMs = run.clock.monotonic() - startedAt;
   const said = stopped === undefined || stopped === "" ? {} : { stopped };
-  run.emit({ type: "run-end", recap, elapsedMs, exitCode, ...said });
+  const startupDelayMs = run.startupDelays.totalMs || undefined;
+  run.emit({ type: "run-end", recap, elapsedMs, exitCode, startupDelayMs, ...said });
   return { exitCode, recap, failedHosts: [...run.failures.keys()], ...said };
 }

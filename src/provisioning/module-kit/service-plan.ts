@@ -1,4 +1,5 @@
 /** What service, systemd and sysvinit share: from "this unit shall run" to systemctl or service. */
+import { reloadDelayStep } from "./reload-delay.ts";
 import { compact } from "../../base/compact.ts";
 import type { UnitQuestion } from "../host/ask-units.ts";
 import type { ScriptQuestion, UnitAnswer } from "../host/question.ts";
@@ -56,15 +57,17 @@ export const isUnsettled = (goal: ServiceGoal, { exists, enabled, properties }: 
 interface PlanMoment {
   readonly check: boolean;
   readonly round: number;
+  readonly skipsStartupDelays?: boolean;
 }
 
 /**
  * What systemd has not read yet is read first, which is no change: so no role has to say daemon_reload. A unit that is
  * only on disk so far, or whose file may have taken the place of its mask, is looked at once more then.
  */
-export function planService(goal: ServiceGoal, unit: UnitAnswer, { check, round }: PlanMoment): Plan {
+export function planService(goal: ServiceGoal, unit: UnitAnswer, moment: PlanMoment): Plan {
+  const { check, round } = moment;
   const reloads = unit.isUnread === true && !check && round === 0;
-  if (!reloads) return planUnit(goal, unit);
+  if (!reloads) return planUnit(goal, unit, moment);
   const reload: Step = {
     do: "run",
     why: "reload systemd",
@@ -72,12 +75,12 @@ export function planService(goal: ServiceGoal, unit: UnitAnswer, { check, round 
   };
   if (isUnsettled(goal, unit) || unit.enabled === "masked")
     return { steps: [reload], diffs: [], unchanged: true, again: true };
-  const plan = planUnit(goal, unit);
+  const plan = planUnit(goal, unit, moment);
   if (plan.fail !== undefined) return plan;
   return { ...plan, steps: [reload, ...plan.steps], ...(plan.steps.length === 0 ? { unchanged: true } : {}) };
 }
 
-function planUnit(goal: ServiceGoal, unit: UnitAnswer): Plan {
+function planUnit(goal: ServiceGoal, unit: UnitAnswer, moment: PlanMoment): Plan {
   // systemd knows a file outside of its folders only while it is enabled.
   const isFile = unit.manager === "systemd" && unitName(goal.name) !== goal.name;
   const exists = unit.exists || unit.isUnread === true || isFile;
@@ -97,7 +100,7 @@ function planUnit(goal: ServiceGoal, unit: UnitAnswer): Plan {
   if (unit.enabled === "masked" && goal.masked !== false && startsOrEnables(goal, unit)) {
     return refuse(`unit "${goal.name}" is masked (masked: false would unmask it)`);
   }
-  const steps = [...maskSteps(goal, unit), ...enableSteps(goal, unit), ...stateSteps(goal, unit)];
+  const steps = [...maskSteps(goal, unit), ...enableSteps(goal, unit), ...stateSteps(goal, unit, moment)];
   const before = shownState(unit, goal);
   const after = { state: goal.state, enabled: goal.enabled, masked: goal.masked };
   const shown = (values: object) =>
@@ -170,24 +173,12 @@ function enableSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {
   return goal.enabled ? [run("defaults"), run("enable", ...levels)] : [run("disable", ...levels)];
 }
 
-/** Waits until process $1 is two seconds old. A new subshell's birth tells the time: a container's uptime may be its own. */
-const settleSh = `born() { read -r stat <"/proc/$1/stat" && set -- \${stat##*) } && echo "\${20}"; }
-began=$(born "$1" 2>/dev/null) && now=$(born self) || exit 0
-age=$(((now - began) / 100)); [ "$age" -ge 2 ] || sleep $((2 - age))`;
-
-/**
- * systemd calls these units started before their program has a handler for the signal of a reload, which then ends it.
- * Playbooks that restart and reload in a row count on the time that Ansible takes between two tasks.
- */
-function settleSteps({ name }: ServiceGoal, { properties }: UnitAnswer): readonly Step[] {
+function reloadDelaySteps({ name }: ServiceGoal, { properties }: UnitAnswer): readonly Step[] {
   const { Type = "", MainPID = "0" } = properties;
-  if (!["simple", "exec", "idle"].includes(Type) || MainPID === "0") return [];
-  return [
-    { do: "run", why: `wait if ${name} has just started`, argv: ["sh", "-c", settleSh, "sh", MainPID] },
-  ];
+  return ["simple", "exec", "idle"].includes(Type) && MainPID !== "0" ? [reloadDelayStep(name, MainPID)] : [];
 }
 
-function stateSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {
+function stateSteps(goal: ServiceGoal, unit: UnitAnswer, moment: PlanMoment): readonly Step[] {
   const runs = isRunning(unit);
   if (goal.state === "started") return runs ? [] : [command(goal, unit, "start")];
   if (goal.state === "stopped") {
@@ -195,7 +186,7 @@ function stateSteps(goal: ServiceGoal, unit: UnitAnswer): readonly Step[] {
   }
   if (goal.state === "reloaded")
     return runs
-      ? [...settleSteps(goal, unit), command(goal, unit, "reload")]
+      ? [...(moment.skipsStartupDelays ? [] : reloadDelaySteps(goal, unit)), command(goal, unit, "reload")]
       : [command(goal, unit, "start")];
   if (goal.state !== "restarted") return [];
   // No sleep here: a stop takes along the units that require this one, and a start does not bring them back.

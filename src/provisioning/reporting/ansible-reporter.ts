@@ -14,6 +14,7 @@ import type { Reporter, ReporterOptions } from "./reporter.ts";
 import {
   cleanText,
   debugStyle,
+  delayAside,
   diffLines,
   hostLabel,
   oneLine,
@@ -49,7 +50,11 @@ export function asideOf(event: EngineEvent, style: TextStyle): string | undefine
       style,
       `${event.host} has pending handlers from an earlier run: ${event.handlers.join(", ")}`,
     );
-  if (event.type === "run-end") return event.stopped && cleanText(style, event.stopped);
+  if (event.type === "startup-delay") return delayAside(event, style);
+  if (event.type === "run-end") {
+    const lines = [delayAside(event, style), event.stopped && cleanText(style, event.stopped)];
+    return lines.filter(Boolean).join("\n") || undefined;
+  }
   if (event.type === "connect") return event.error && formatError(event.error, style);
   if (event.type !== "task-host" || event.item !== undefined) return undefined;
   const isFinal = event.status === "failed" || event.status === "unreachable";

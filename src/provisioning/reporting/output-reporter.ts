@@ -6,6 +6,7 @@ import type { Reporter, ReporterOptions } from "./reporter.ts";
 import {
   cleanText,
   connectFailureLines,
+  delayAside,
   diffLines,
   type TaskHostEvent,
   type TextStyle,
@@ -16,6 +17,8 @@ export function outputReporter(options: ReporterOptions): Reporter {
   const style: TextStyle = { ...options, colours: palette(options.colour) };
   return {
     report: (event) => {
+      const aside = delayAside(event, style);
+      if (aside !== undefined) options.writeAside?.(`${aside}\n`);
       const [head, ...body] = linesOf(event, style);
       if (head === undefined) return;
       const text = options.oneLine === true ? [[head, ...body].join("  ")] : [head, ...body];

@@ -10,6 +10,7 @@ import type { Reporter, ReporterOptions } from "./reporter.ts";
 import {
   cleanText,
   connectFailureLines,
+  delayText,
   hostLabel,
   isWorthTelling,
   metaText,
@@ -112,6 +113,9 @@ class PlainLines {
       case "task-progress":
         if (this.#style.verbosity === 0) return [];
         return [this.#line(event.atMs, "…", this.#hostText(event.host, event.what))];
+      case "startup-delay":
+        if (this.#style.verbosity === 0) return [];
+        return [this.#line(event.atMs, "…", this.#hostText(event.host, delayText(event)))];
       case "meta":
         return this.#style.verbosity < 2
           ? []

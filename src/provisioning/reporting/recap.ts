@@ -3,7 +3,7 @@ import { exitCodes } from "../../base/exit-codes.ts";
 import type { EngineEvent, HostRecap } from "../engine/api/events.ts";
 import { paintStatus } from "./colour.ts";
 import { fittedName, wrapped } from "./fit-text.ts";
-import { cleanText, hostLabel, ms, type TextStyle } from "./task-lines.ts";
+import { cleanText, delayTotalText, hostLabel, ms, type TextStyle } from "./task-lines.ts";
 
 type RunEnd = Extract<EngineEvent, { type: "run-end" }>;
 
@@ -19,6 +19,7 @@ export function recapLines(
 ): string[] {
   const hosts = event.recap.length === 0 ? [] : table(event.recap, style, width);
   const lines = sentence === undefined ? hosts : wrapped(sentence, width);
+  if (event.startupDelayMs !== undefined) lines.push(...wrapped(delayTotalText(event.startupDelayMs), width));
   if (event.stopped !== undefined && event.exitCode !== exitCodes.interrupted)
     lines.push(cleanText(style, event.stopped));
   return [...lines, `${endWord(event, style)} in ${ms(event.elapsedMs)}`];

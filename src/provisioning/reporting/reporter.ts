@@ -15,7 +15,7 @@ export interface ReporterOptions {
   /** Of outputs: one line a host. */
   readonly oneLine?: boolean;
   readonly write: (text: string) => void;
-  /** Of ansible: to standard error. */
+  /** Writes to stderr, for formats whose stdout is parsed. */
   readonly writeAside?: (text: string) => void;
   /** Of ansible: these get no line, and a task without lines gets no banner. */
   readonly hiddenStatuses?: readonly string[];

@@ -182,3 +182,18 @@ export function metaText(
   const who = hosts.length > 8 ? `${hosts.length} hosts` : hosts.join(", ");
   return `${hostLabel(who)}: ${oneLine(style, `${message} (${nearPlace(place, style)})`)}`;
 }
+
+export const delayText = ({ delayMs, reason }: Extract<EngineEvent, { type: "startup-delay" }>): string =>
+  `startup delay: waited ${ms(delayMs)} because ${reason}`;
+
+export const delayTotalText = (totalMs: number): string =>
+  `startup delays: ${ms(totalMs)} (-v lists them; to disable them, set startup_delays = false under [provision] in ansible.cfg)`;
+
+/** The stderr line for a startup delay or the total, in formats whose stdout is parsed. */
+export function delayAside(event: EngineEvent, style: TextStyle): string | undefined {
+  if (event.type === "startup-delay" && style.verbosity > 0)
+    return oneLine(style, `${event.host}: ${delayText(event)}`);
+  return event.type === "run-end" && event.startupDelayMs !== undefined
+    ? delayTotalText(event.startupDelayMs)
+    : undefined;
+}

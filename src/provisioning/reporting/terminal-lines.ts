@@ -5,6 +5,7 @@ import { fitted, visibleWidth, wrapped } from "./fit-text.ts";
 import {
   cleanText,
   connectFailureLines,
+  delayText,
   hostLabel,
   isWorthTelling,
   metaText,
@@ -25,6 +26,7 @@ interface OpenTask {
   /** In the inventory's order, in which they are told however they ended. */
   readonly hosts: readonly string[];
   readonly ended: Map<TaskStatus, string[]>;
+  readonly delays: string[];
   readonly details: Detail[];
 }
 
@@ -116,6 +118,7 @@ export class TerminalLines {
           hosts: event.hosts,
           ended: new Map(),
           details: [],
+          delays: [],
         });
         return this.#heading(event.role);
       }
@@ -124,6 +127,12 @@ export class TerminalLines {
         return [];
       case "task-end":
         return this.#taskEnd(event);
+      case "startup-delay":
+        if (this.#style.verbosity > 0)
+          this.#open
+            .get(event.id)
+            ?.delays.push(`      ${hostLabel(event.host)}  ${oneLine(this.#style, delayText(event))}`);
+        return [];
       case "meta":
         return this.#style.verbosity < 2 ? [] : this.#wrap([`  meta: ${metaText(event, this.#style)}`]);
       case "show":
@@ -205,7 +214,7 @@ export class TerminalLines {
     );
     return [
       `    ${this.#icon(statuses)} ${shown}${padding}  ${tail}${time}`,
-      ...this.#wrap(this.#detailLines(task, isNamed)),
+      ...this.#wrap([...this.#detailLines(task, isNamed), ...task.delays]),
     ];
   }
 

@@ -135,6 +135,14 @@ export type EngineEvent = { readonly atMs: number } & (
       /** The fields of the result, or of its items' results, that debug was told to show. */
       readonly shows?: readonly string[];
     }
+  /** Sent after the wait (rule: time to start). */
+  | {
+      readonly type: "startup-delay";
+      readonly id: number;
+      readonly host: string;
+      readonly delayMs: number;
+      readonly reason: string;
+    }
   | { readonly type: "task-end"; readonly id: number; readonly elapsedMs: number }
   /** What kept a task's questions from being asked ahead: for --profile. */
   | { readonly type: "barrier"; readonly task: string; readonly place: string; readonly reason: string }
@@ -168,6 +176,8 @@ export type EngineEvent = { readonly atMs: number } & (
       readonly elapsedMs: number;
       readonly exitCode: number;
       readonly stopped?: string;
+      /** Time during which at least one host was in a startup delay. Absent if there was none. */
+      readonly startupDelayMs?: number | undefined;
     }
 );
 export type EmitEvent = (event: EngineEvent) => void;

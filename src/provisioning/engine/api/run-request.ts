@@ -72,6 +72,8 @@ export interface RunRequest {
   readonly isOwnPlay?: (state: PlayWithRoles) => boolean;
   /** Tells the toolkit's roles. What their handlers owe is the machine's debt, and to fail at it fails the host. */
   readonly isOwnRole?: (role: Role | undefined) => boolean;
+  /** `startup_delays = false` (rule: time to start). */
+  readonly skipsStartupDelays?: boolean;
   readonly templates?: TemplateSettings;
   /** That of the installed Ansible: in a venv it alone has the libraries that modules on the controller need. */
   readonly controllerPython?: string;

@@ -23,6 +23,7 @@ import { limits } from "../api/run-limits.ts";
 import type { RunRequest } from "../api/run-request.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { Machines } from "../machine/machines.ts";
+import { DelayTotal } from "./delay-total.ts";
 import { growInventory, type HostGrowth } from "./grow-inventory.ts";
 import type { FoundNote } from "./handler-types.ts";
 import { HostState } from "./host-state.ts";
@@ -62,6 +63,7 @@ export class RunState {
   lastStart: HostState["starting"];
   /** When a command last ended as a change, on any host. */
   lastCommandAtMs = Number.NEGATIVE_INFINITY;
+  readonly startupDelays = new DelayTotal();
   /** The notes of owed handlers that each machine had at its first contact, whoever owes them. */
   readonly notesOn = new Map<Machine, readonly FoundNote[]>();
   /** Handlers that were only owed and have failed on some host, by `idOf`. */

@@ -14,6 +14,8 @@ export interface HostTask extends TaskPoint {
   /** An item of a loop has ended. */
   readonly onItem: (item: ItemOutcome) => void;
   readonly onStep: (why: string, retriesLeft?: number) => void;
+  /** Called after each startup delay. `reason` completes the sentence "waited 500 ms because …". */
+  readonly onDelay: (delayMs: number, reason: string) => void;
 }
 
 export interface LoopProgress {

@@ -338,6 +338,7 @@ export function moduleContext(
     },
     check,
     isUnsure: check && prepared.target.isUnsure,
+    skipsStartupDelays: point.play.run.request.skipsStartupDelays,
     isNewer: templateSettings(point.play)?.release !== undefined,
     diff,
     sources: readSources(requests ?? {}, search, variables),

@@ -9,6 +9,7 @@ import type { JsonObject } from "../../../base/json.ts";
 import type { Answers, Question } from "../../host/question.ts";
 import type { Step } from "../../host/step.ts";
 import type { Diff, Module, ModuleContext, Outcome, Plan } from "../../module-kit/module.ts";
+import { reloadDelayMs } from "../../module-kit/reload-delay.ts";
 import type { ShownDiff, ShownFailure } from "../api/events.ts";
 import { limits } from "../api/run-limits.ts";
 import {
@@ -83,6 +84,7 @@ export interface ModuleOutcome {
   readonly acted: boolean;
   /** A step has started a service, a container or another program that goes on. */
   readonly hasStarted?: boolean;
+  readonly reloadDelayMs?: number | undefined;
   /** See Plan. */
   readonly isUnsent?: boolean;
   /** It, or its last step, was ended because its time was over. */
@@ -329,6 +331,7 @@ class ModuleRun {
       wouldAct,
       acted: this.#taken.length > 0,
       ...(this.#taken.some(isStart) && { hasStarted: true }),
+      reloadDelayMs: reloadDelayMs(this.#taken),
       timedOut: this.#taken.at(-1)?.result.timedOut === true,
       result: words === undefined ? result : { ...words, ...this.#plans.at(-1)?.registers },
       ...(failed && context.check && { foreseen: result }),

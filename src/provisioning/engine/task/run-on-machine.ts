@@ -95,6 +95,7 @@ export async function runOnMachine(
     });
   const changed = changedThing(module, prepared.args);
   const ran = await (changed === undefined ? run() : machine.answers.machine.fileMutex.run(changed, run));
+  if (ran.reloadDelayMs !== undefined) work.onDelay(ran.reloadDelayMs, "the unit to reload had just started");
   const ended = isDetached
     ? ran
     : ran.timedOut && ran.failed

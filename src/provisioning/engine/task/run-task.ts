@@ -169,6 +169,10 @@ class TaskRun {
         noLog ||= isHidden;
         this.#emitItem(host, item, isHidden, isItemIgnored(point, item));
       },
+      onDelay: (delayMs, reason) => {
+        run.startupDelays.add(delayMs, run.clock.monotonic());
+        run.emit({ type: "startup-delay", id: this.#id, host: host.name, delayMs, reason });
+      },
       onStep: (what, retriesLeft) => {
         if (showsSteps) run.emit({ type: "task-progress", id: this.#id, host: host.name, what, retriesLeft });
       },

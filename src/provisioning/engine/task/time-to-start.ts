@@ -3,12 +3,14 @@
  * use it in the next task, or change a file that it is still reading. So for a short while after a start, tasks come no
  * sooner than they would there (rule: time to start).
  */
+import { relative } from "node:path";
 import type { Step } from "../../host/step.ts";
 import type { AnyModule } from "../../module-kit/module.ts";
 import { startsProgram } from "../../module-kit/starts-program.ts";
 import { limits } from "../api/run-limits.ts";
 import type { Starting } from "../state/host-state.ts";
 import type { TaskPoint } from "../state/hosts-at-statement.ts";
+import type { HostTask } from "./host-task-types.ts";
 import type { TaskOutcome } from "./task-outcome.ts";
 
 /** Modules of others do not show their steps, so their names must tell. */
@@ -58,26 +60,41 @@ function patienceEndMs(point: TaskPoint): number {
 
 /** One attempt at a task, or at an item. */
 export async function withTimeToStart(
-  point: TaskPoint,
+  point: HostTask,
   attempt: () => Promise<TaskOutcome>,
 ): Promise<TaskOutcome> {
   const { run } = point.play;
-  const waitMs = takeTurn(point);
+  const delay = takeTurn(point);
   // Also when no time is left: the pause drops what was asked ahead at the moment of the start.
-  if (waitMs !== undefined) await run.pause(waitMs);
+  if (delay !== undefined) await wait(point, delay);
   let outcome = await attempt();
   if (!outcome.isUnsent) return outcome;
   // Read once, or the commands of other hosts would move it on and on.
   const endMs = patienceEndMs(point);
   while (outcome.isUnsent && run.clock.monotonic() < endMs) {
-    await run.pause(limits.ansibleTaskMs);
+    await wait(point, {
+      ms: limits.ansibleTaskMs,
+      reason: "the connection was refused and the server may still be starting",
+    });
     outcome = await attempt();
   }
   return outcome;
 }
 
+interface Delay {
+  readonly ms: number;
+  readonly reason: string;
+}
+
+async function wait({ play: { run }, onDelay }: HostTask, { ms, reason }: Delay): Promise<void> {
+  const startMs = run.clock.monotonic();
+  await run.pause(ms);
+  const delayMs = Math.round(run.isInterrupted ? run.clock.monotonic() - startMs : ms);
+  if (delayMs > 0) onDelay(delayMs, reason);
+}
+
 /** Counts the task as one of Ansible's, and tells how long it has to wait for that. */
-function takeTurn(point: TaskPoint): number | undefined {
+function takeTurn(point: TaskPoint): Delay | undefined {
   const { run } = point.play;
   const module = run.moduleIfLoaded(point.task.module);
   if (module === undefined || (module.kind === "controller" && module.judgesItself !== true))
@@ -86,19 +103,27 @@ function takeTurn(point: TaskPoint): number | undefined {
   const nowMs = run.clock.monotonic();
   // Any command may hold a start that we cannot see. Only clients wait for that, or all commands would be slow.
   const afterCommandMs = programs === "calls" ? run.lastCommandAtMs + limits.ansibleTaskMs - nowMs : 0;
+  const afterCommand = { ms: afterCommandMs, reason: "an earlier command may have started a server" };
   const starting = startBefore(point, nowMs);
   // Jobs in a row are meant to run side by side.
   if (starting === undefined || (starting.kind === "job" && point.task.async !== undefined))
-    return afterCommandMs > 0 ? afterCommandMs : undefined;
+    return afterCommandMs > 0 ? afterCommand : undefined;
   const dueAtMs = Math.min(Math.max(starting.dueAtMs, nowMs) + limits.ansibleTaskMs, starting.overAtMs);
   const waits = programs !== "awaits";
   point.host.starting = waits && dueAtMs === starting.overAtMs ? undefined : { ...starting, dueAtMs };
-  return waits ? Math.max(0, dueAtMs - nowMs, afterCommandMs) : undefined;
+  if (!waits) return undefined;
+  const ms = Math.max(0, dueAtMs - nowMs);
+  if (afterCommandMs > ms) return afterCommand;
+  const { file, line } = starting.task.span;
+  const place = `${relative(run.request.environment.cwd, file)}:${line}`;
+  return { ms, reason: `the task at ${place} may have started or stopped a program` };
 }
 
 /** `outcome` is the module's own, since a start is one whatever changed_when says; `isChange` is what that has said. */
 export function noteStart(point: TaskPoint, outcome: TaskOutcome, isChange: boolean): void {
   const { run } = point.play;
+  // Every delay in this file depends on a start recorded here.
+  if (run.request.skipsStartupDelays) return;
   const module = run.moduleIfLoaded(point.task.module);
   if (point.host.starting?.kind === "job" && outcome.result["finished"]) {
     if (run.lastStart?.task === point.host.starting.task) run.lastStart = undefined;

@@ -1,0 +1,26 @@
+/**
+ * The startup delay before a reload. systemd reports a `simple` unit as started before its process has installed signal
+ * handlers, so an immediate reload can kill it.
+ */
+import type { Step, StepResult } from "../host/step.ts";
+
+/**
+ * Sleeps until process $1 is two seconds old, and prints the seconds slept. The current time is a new subshell's start
+ * time, because a container may have its own uptime.
+ */
+const delaySh = `born() { read -r stat <"/proc/$1/stat" && set -- \${stat##*) } && echo "\${20}"; }
+began=$(born "$1" 2>/dev/null) && now=$(born self) || exit 0
+left=$((2 - (now - began) / 100)); [ "$left" -le 0 ] || { sleep "$left" && echo "$left"; }`;
+
+export const reloadDelayStep = (unit: string, pid: string): Step => ({
+  do: "run",
+  why: `wait if ${unit} has just started`,
+  argv: ["sh", "-c", delaySh, "sh", pid],
+});
+
+/** Returns how long the delay among these steps slept, or undefined if it did not. */
+export function reloadDelayMs(taken: readonly { step: Step; result: StepResult }[]): number | undefined {
+  const delay = taken.find(({ step }) => step.do === "run" && step.argv[2] === delaySh);
+  const seconds = delay === undefined ? 0 : Number(Buffer.from(delay.result.stdout).toString());
+  return seconds > 0 ? seconds * 1000 : undefined;
+}
