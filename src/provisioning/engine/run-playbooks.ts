@@ -107,6 +107,8 @@ function tellNoStart(run: RunState): void {
 }
 
 function summarize(run: RunState, startedAt: number, stopped: string | undefined): RunSummary {
+  // `clear_host_errors` may have removed these failures.
+  for (const host of run.hosts()) if (host.hasMissingModule) run.noteFailed(host, "failed");
   const kinds = new Set(run.failures.values());
   const ofHosts = kinds.has("unreachable") ? exitCodes.hostUnreachable : exitCodes.hostFailed;
   const ofRun = kinds.size === 0 ? exitCodes.fine : (run.exitCode ?? ofHosts);

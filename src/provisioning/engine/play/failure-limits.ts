@@ -39,7 +39,8 @@ export async function applyLimits(
   }
   // As in Ansible, under ignore_errors nothing is fatal, not even a host that was not reached.
   const ignores = keyword(around, statement, "ignoreErrors");
-  if ((isFatal || isForAll) && !(ignores?.kind === "scalar" && ignores.value === true)) {
+  const isRecoverable = !down.some((host) => host.hasMissingModule);
+  if ((isFatal || isForAll) && !(isRecoverable && ignores?.kind === "scalar" && ignores.value === true)) {
     const names = down.map(({ name }) => name).join(", ");
     const reason = isFatal
       ? `any_errors_fatal: ${names} failed`
@@ -47,7 +48,7 @@ export async function applyLimits(
     haltPlay(play, reason, "fatal");
   }
   // A host that a rescue may still catch is not lost yet.
-  if (limit === undefined || around.rescuable) return;
+  if (limit === undefined || (around.rescuable && isRecoverable)) return;
   const share = (play.batch.filter(hasFailed).length / (play.batch.length + (play.emptyPlaces ?? 0))) * 100;
   if (share <= limit) return;
   haltPlay(play, `max_fail_percentage is ${limit}, and ${Math.round(share)} % of the hosts failed`, "limit");

@@ -101,7 +101,7 @@ async function runOnce(play: PlayState, block: Block, { hosts, around, upcoming 
   if (inner.rescuable || block.always.length > 0) {
     for (const host of hosts) if (wasCleared(host.stop)) host.stop = undefined;
   }
-  const failed = hosts.filter(({ stop }) => isRescuable(stop));
+  const failed = hostsToRescue(play, hosts);
   if (hasRescue && failed.length > 0) {
     // A rescue within an `always` does not take back the fatal error that led there.
     if (!wasHalted) resumeAfterFatal(play, hosts);
@@ -169,6 +169,12 @@ async function runAlways(play: PlayState, block: Block, point: Point): Promise<v
 }
 
 const wasCleared = (stop: Stop | undefined): boolean => stop?.why === "ended" && stop.wasCleared === true;
+
+/** A missing module is never rescued, nor is the halt that it causes under `any_errors_fatal`. */
+function hostsToRescue(play: PlayState, hosts: readonly HostState[]): readonly HostState[] {
+  if (play.halted?.how === "fatal" && hosts.some((host) => host.hasMissingModule)) return [];
+  return hosts.filter((host) => isRescuable(host.stop) && !host.hasMissingModule);
+}
 
 const isRescuable = (stop: Stop | undefined): boolean =>
   stop?.why === "failed" || (stop?.why === "halted" && stop.rescuable);

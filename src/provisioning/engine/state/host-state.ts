@@ -110,6 +110,8 @@ export class HostState {
   stop: Stop | undefined;
   /** Failed or unreachable in an earlier play: the host takes part in none any more. */
   isLost = false;
+  /** The host reached a module that is not installed. No rescue runs for it, and the run fails. */
+  hasMissingModule = false;
   /** It has failed for good, and is active only to go through `always` or its forced handlers. */
   isWindingUp = false;
   /** How many `always` it is in. */

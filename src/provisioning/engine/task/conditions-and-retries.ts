@@ -20,7 +20,7 @@ import { type Attempts, attemptTask } from "./attempt-task.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
 import { failureToJudge } from "./outcome-of-error.ts";
 import { wordsOf } from "./registered-msg.ts";
-import { skippedOutcome, type TaskOutcome, unmetCondition } from "./task-outcome.ts";
+import { failedOutcome, skippedOutcome, type TaskOutcome, unmetCondition } from "./task-outcome.ts";
 import { noteStart, withTimeToStart } from "./time-to-start.ts";
 import type { UnmadeReads } from "./unmade-results.ts";
 
@@ -42,6 +42,8 @@ export async function runItem(
     );
     reads.decided(conditions, unmet);
     if (unmet !== undefined) return reads.told(skippedBy(unmet));
+    const missing = missingModuleOutcome(work);
+    if (missing !== undefined) return reads.told(missing);
     const isRetried = task.until !== undefined || task.retries !== undefined;
     return reads.told(await (isRetried ? retried : attempted)(work, makeNoting, loop));
   } catch (error) {
@@ -49,6 +51,14 @@ export async function runItem(
     if (unsure === undefined) throw error;
     return unsure;
   }
+}
+
+/** Fails before arguments, `until` and `failed_when` are evaluated, so that none of them can hide the cause. */
+function missingModuleOutcome({ play, task }: HostTask): TaskOutcome | undefined {
+  const module = play.run.module(task.module);
+  if (module.kind !== "controller" || module.missing === undefined) return undefined;
+  const { refused: message, fix } = module.missing;
+  return { ...failedOutcome({ message, fix }), isModuleMissing: true };
 }
 
 function skippedBy({ expression }: Condition): TaskOutcome {

@@ -187,7 +187,9 @@ class TaskRun {
     const elapsedMs = run.clock.monotonic() - startedAt;
     host.elapsedMs += elapsedMs;
     const isIgnored = await this.#ignores(host, outcome, items, noLog);
-    const isLeft = this.#statusOf(outcome, isIgnored) === "failed" && leaveFailed(play, payers);
+    const isFinal = outcome.failed && outcome.isModuleMissing === true;
+    if (isFinal) for (const each of once ? this.#sharers() : [host]) each.hasMissingModule = true;
+    const isLeft = !isFinal && this.#statusOf(outcome, isIgnored) === "failed" && leaveFailed(play, payers);
     const status = this.#settle(host, outcome, isIgnored || isLeft);
     this.#collectMetas(host, outcome);
     // Before any host goes on to a task that may depend on it (rule: shared before use).
@@ -265,7 +267,7 @@ class TaskRun {
     if (outcome.unreachable)
       return this.#asked("ignoreUnreachable", host, items.findLast((item) => item.outcome.unreachable)?.vars);
     // Who ignores errors means those that he can foresee.
-    if (!outcome.failed || outcome.defect !== undefined) return false;
+    if (!outcome.failed || outcome.defect !== undefined || outcome.isModuleMissing) return false;
     const failed = items.filter((item) => item.outcome.failed);
     try {
       if (failed.length === 0) return await this.#asked("ignoreErrors", host);
@@ -282,6 +284,7 @@ class TaskRun {
 
   #statusOf(outcome: TaskOutcome, isIgnored: boolean): TaskStatus {
     if (outcome.unreachable) return isIgnored ? "ignored" : "unreachable";
+    if (outcome.failed && outcome.isModuleMissing) return "failed";
     // Nothing runs after an interruption, and so no rescue does.
     const isRescued = this.#point.around.rescuable && !this.#play.run.isInterrupted;
     if (outcome.failed) return isIgnored ? "ignored" : isRescued ? "rescued" : "failed";

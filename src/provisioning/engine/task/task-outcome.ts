@@ -41,6 +41,8 @@ export interface TaskOutcome {
   readonly failure?: ShownFailure;
   /** It has failed by a defect of ours, and this much may be told of that under no_log. */
   readonly defect?: ShownFailure;
+  /** It failed because its module is not installed. */
+  readonly isModuleMissing?: boolean | undefined;
   /** See ModuleOutcome. */
   readonly lack?: ShownFailure | undefined;
   /** It has failed, as the host has no Python for it. */
@@ -122,6 +124,7 @@ export function loopOutcome(items: readonly ItemOutcome[]): TaskOutcome {
     isMadeUp: outcomes.some((outcome) => outcome.isMadeUp),
     readsMadeUp: outcomes.some((outcome) => outcome.readsMadeUp),
     failsNow: outcomes.find((outcome) => outcome.failsNow)?.failsNow,
+    isModuleMissing: outcomes.find((outcome) => outcome.isModuleMissing)?.isModuleMissing,
     isGuessed: !isSureToAct && outcomes.some((outcome) => outcome.isGuessed),
     result: {
       changed,
