@@ -49,6 +49,7 @@ import { optionsForPlugins } from "./options-for-plugins.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 import { refusePlanted, refusePlantedBeside } from "./refuse-planted.ts";
 import { openVaults, type Vaults } from "./vault-passwords.ts";
+import { hasUserPlays, versionWarning } from "./version-warning.ts";
 
 export interface Prepared {
   readonly request: RunRequest;
@@ -202,6 +203,10 @@ async function loadRun(
           warn,
           isRead: isOnlyRead(fields),
         });
+  const isPlaybookRun = fields.namesUnused === true && !listOptions.some((name) => options.has(name));
+  const mismatch =
+    isPlaybookRun && config.ansibleVersion === undefined ? versionWarning(usual.ansible) : undefined;
+  if (mismatch !== undefined && hasUserPlays(playbooks, io.packageRoot)) warn(mismatch, undefined);
   // Commands without a playbook, such as status, are cluster commands. Other playbooks see the groups as written.
   const isCluster =
     playbooks.length === 0 ||
@@ -246,6 +251,7 @@ async function loadRun(
     strategy: config.strategy,
     allowsMissingHandlers: config.allowsMissingHandlers,
     skipsStartupDelays: config.skipsStartupDelays,
+    ansibleVersion: config.ansibleVersion,
     templates: {
       managed: config.ansibleManaged,
       urlLookup: config.urlLookup,
@@ -285,6 +291,8 @@ async function loadRun(
   };
   return { request, inventory, sources, config, vaults, screen, load };
 }
+
+const listOptions = ["syntax-check", "list-hosts", "list-tasks", "list-tags"];
 
 function arrived(awaited: readonly string[], cwd: string): readonly string[] | undefined {
   if (!awaited.some((source) => existsSync(resolve(cwd, source)))) return undefined;

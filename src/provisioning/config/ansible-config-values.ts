@@ -6,7 +6,14 @@ import { dirname, resolve } from "node:path";
 import { fileAndLine, ProvisionError } from "../../base/errors.ts";
 import { expandHome } from "../../base/expand-home.ts";
 import { expandVariables } from "../../base/expand-variables.ts";
+import { installedAnsible, installedVersion } from "../python/installed-ansible.ts";
 import { unquote } from "../source/split-key-values.ts";
+import {
+  type AnsibleVersion,
+  newestRelease,
+  oldestMinor,
+  parseAnsibleVersion,
+} from "../vars/ansible-version.ts";
 import { isTrue, saysFalse } from "../vars/is-true.ts";
 import type { Setting } from "./ansible-config-file.ts";
 import type { ConfigIo } from "./config-io.ts";
@@ -92,6 +99,21 @@ export class Settings {
     const chosen = choices.find((each) => each === text);
     if (text === undefined || chosen !== undefined) return chosen;
     throw this.#bad(key, `the value must be one of ${choices.join(", ")}`, choices[0]);
+  }
+
+  /** Undefined if the key is unset, or is `auto` and Ansible is not installed. */
+  ansibleVersion(key: string): AnsibleVersion | undefined {
+    const text = this.text(key);
+    if (text === undefined) return undefined;
+    if (text === "auto")
+      return parseAnsibleVersion(installedVersion(installedAnsible(this.#io.env).ansible) ?? "");
+    const version = parseAnsibleVersion(text);
+    if (version !== undefined && version.minor >= oldestMinor) return version;
+    throw this.#bad(
+      key,
+      `the value must be auto, or an ansible-core version from 2.${oldestMinor} on (see ansible --version)`,
+      newestRelease,
+    );
   }
 
   number(key: string, least = 1): number | undefined {

@@ -8,8 +8,9 @@ import { ignoredByNewer, type LoadInventoryOptions } from "../inventory/load-inv
 import { type DuplicateKeys, duplicateKeyWays } from "../source/heeding-duplicates.ts";
 import { methodsWithSettings } from "../transport/become-methods.ts";
 import { pinPrompt } from "../transport/session.ts";
+import { type AnsibleVersion, templatingRelease } from "../vars/ansible-version.ts";
 import type { PluginKind } from "../vars/plugins.ts";
-import { newerReleases, type TemplateSettings } from "../vars/render-context.ts";
+import type { TemplateSettings } from "../vars/render-context.ts";
 import { urlLookupSettings } from "../vars/url-lookup-settings.ts";
 import { doubtAbout, findConfig, parseConfig, type Setting } from "./ansible-config-file.ts";
 import { narrower, settings } from "./ansible-config-keys.ts";
@@ -116,6 +117,7 @@ export interface AnsibleConfig {
   readonly ansibleManaged?: string;
   readonly urlLookup?: TemplateSettings["urlLookup"];
   readonly jinja2Native: boolean;
+  readonly ansibleVersion?: AnsibleVersion | undefined;
   readonly release?: TemplateSettings["release"];
   readonly skipsStartupDelays: boolean;
   readonly allowsUndefined: boolean;
@@ -218,9 +220,10 @@ function galaxyServersOf(read: Settings, { env }: ConfigIo): AnsibleConfig["gala
   return Object.fromEntries(entries);
 }
 
-const releaseOf = (read: Settings) => read.choice("provision.ansible_version", newerReleases);
-
-function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
+function inventoryOptionsOf(
+  read: Settings,
+  release: AnsibleConfig["release"],
+): AnsibleConfig["inventoryOptions"] {
   const [endings = "", patterns = ""] = ["ignore_extensions", "ignore_patterns"].map((name) =>
     read.has(`inventory.${name}`) ? `inventory.${name}` : `defaults.inventory_${name}`,
   );
@@ -228,7 +231,7 @@ function inventoryOptionsOf(read: Settings): AnsibleConfig["inventoryOptions"] {
   return {
     validGroupNames: /^(?:always|silently)$/.test(read.text("defaults.force_valid_group_names") ?? ""),
     mergesMaps: read.text("defaults.hash_behaviour") === "merge",
-    ignoredEndings: read.has(endings) ? read.items(endings) : releaseOf(read) && ignoredByNewer,
+    ignoredEndings: read.has(endings) ? read.items(endings) : release && ignoredByNewer,
     enabledPlugins: read.items("inventory.enable_plugins"),
     yamlEndings:
       itemsIfSaid("inventory_plugin_yaml.yaml_valid_extensions") ??
@@ -265,6 +268,8 @@ function orInHome(read: Settings, named: readonly string[], folder: string): rea
 }
 
 function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
+  const ansibleVersion = read.ansibleVersion("provision.ansible_version");
+  const release = templatingRelease(ansibleVersion);
   const collections = ["defaults.collections_path", "defaults.collections_paths"].flatMap((name) =>
     read.paths(name, /:/),
   );
@@ -287,7 +292,8 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     pythonInterpreter: read.text("defaults.interpreter_python"),
     ansibleManaged: read.text("defaults.ansible_managed"),
     allowsUndefined: !read.flag("defaults.error_on_undefined_vars", true),
-    release: releaseOf(read),
+    ansibleVersion,
+    release,
     skipsStartupDelays: !read.flag("provision.startup_delays", true),
     urlLookup: Object.fromEntries(urlLookupSettings.map(({ option, key }) => [option, read.text(key)])),
     jinja2Native: read.flag("defaults.jinja2_native", false),
@@ -319,7 +325,7 @@ function configOf(read: Settings): Omit<AnsibleConfig, "galaxyServers"> {
     patternMismatch: read.choice("inventory.host_pattern_mismatch", ["warning", "error", "ignore"]),
     neededInventory: neededInventoryOf(read),
     exportsInventory: read.flag("inventory.export", false),
-    inventoryOptions: inventoryOptionsOf(read),
+    inventoryOptions: inventoryOptionsOf(read, release),
     timeoutSeconds: read.number("ssh_connection.timeout", 0) ?? read.number("defaults.timeout", 0),
     remotePort: read.number("defaults.remote_port"),
     passwordFile: read.path("defaults.connection_password_file"),

@@ -62,3 +62,13 @@ const newestFirst = (folder: string, prefix = ""): string[] =>
     .map((name) => join(folder, name));
 
 const padded = (version: string): string => version.replace(/\d+/g, (number) => number.padStart(4, "0"));
+
+/** Reads the version of the ansible-core package in this directory. Undefined if it cannot be read. */
+export function installedVersion(ansible: string | undefined): string | undefined {
+  if (ansible === undefined) return undefined;
+  try {
+    return /__version__ = ['"]([\w.]+)/.exec(readFileSync(join(ansible, "release.py"), "utf8"))?.[1];
+  } catch {
+    return undefined;
+  }
+}

@@ -35,8 +35,6 @@ export interface RenderContext {
   readonly allowCommands?: boolean | undefined;
 }
 
-export const newerReleases = ["2.20", "2.19"] as const;
-
 /** The settings of ansible.cfg that concern templates. */
 export interface TemplateSettings {
   /** What `ansible_managed` says: `{file}`, `{host}`, `{uid}`, and `%Y` and its kin of the template's time. */
@@ -46,7 +44,7 @@ export interface TemplateSettings {
   /** All that is left of `native` within a template file. */
   readonly printsNone?: boolean | undefined;
   /** The ansible-core that the project names. Then text is never read as data, and filters hand on what is undefined. */
-  readonly release?: (typeof newerReleases)[number] | undefined;
+  readonly release?: "2.19" | "2.20" | undefined;
   /** Text that uses an undefined variable stays as it is written. */
   readonly allowsUndefined?: boolean | undefined;
   /** By the names of that lookup's options. */

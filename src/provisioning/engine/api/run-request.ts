@@ -11,6 +11,7 @@ import type { DuplicateKeys } from "../../source/heeding-duplicates.ts";
 import type { ParseText } from "../../source/parse-once.ts";
 import type { BecomeMethod } from "../../transport/become-methods.ts";
 import type { ConnectionPlan, OpenSession } from "../../transport/session.ts";
+import type { AnsibleVersion } from "../../vars/ansible-version.ts";
 import type { Plugins } from "../../vars/plugins.ts";
 import type { OpenVault, TemplateSettings } from "../../vars/render-context.ts";
 import type { Variable } from "../../vars/variable.ts";
@@ -74,6 +75,8 @@ export interface RunRequest {
   readonly isOwnRole?: (role: Role | undefined) => boolean;
   /** `startup_delays = false` (rule: time to start). */
   readonly skipsStartupDelays?: boolean;
+  /** The `ansible_version` setting, with `auto` resolved. */
+  readonly ansibleVersion?: AnsibleVersion | undefined;
   readonly templates?: TemplateSettings;
   /** That of the installed Ansible: in a venv it alone has the libraries that modules on the controller need. */
   readonly controllerPython?: string;

@@ -88,8 +88,9 @@ const ofPlay: Readonly<Record<string, Make<PlayRequest>>> = {
   ansible_playbook_python: ({ run }) => controllerPython(run),
   /** The Ansible whose language we speak, whichever is installed: playbooks ask for a least version. */
   ansible_version: ({ run }) => {
-    const full = `${run.request.templates?.release ?? "2.18"}.0`;
-    return { full, major: 2, minor: Number(full.split(".")[1]), revision: 0, string: full };
+    const { minor = 18, revision = 0 } = run.request.ansibleVersion ?? {};
+    const full = `2.${minor}.${revision}`;
+    return { full, major: 2, minor, revision, string: full };
   },
 };
 

@@ -1,4 +1,5 @@
 /** The settings by which a play's templates are rendered. */
+import { scopesRoleVars } from "../../vars/ansible-version.ts";
 import type { TemplateSettings } from "../../vars/render-context.ts";
 import type { PlayState } from "../state/play-state.ts";
 
@@ -8,4 +9,10 @@ export function templateSettings(play: PlayState): TemplateSettings | undefined 
   if (templates?.release === undefined && !templates?.native && !templates?.allowsUndefined) return templates;
   if (isOwnPlay?.(play)) return { ...templates, release: undefined, native: false, allowsUndefined: false };
   return templates.release === undefined ? templates : { ...templates, native: false };
+}
+
+/** Plays with bundled roles keep the default scoping under every `ansible_version`. */
+export function hasScopedRoleVars(play: PlayState): boolean {
+  const { ansibleVersion, isOwnPlay } = play.run.request;
+  return scopesRoleVars(ansibleVersion) && isOwnPlay?.(play) !== true;
 }

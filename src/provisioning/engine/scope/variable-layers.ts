@@ -22,7 +22,7 @@ import { MissingFacts } from "./missing-facts.ts";
 import { searchPath, varsFolders } from "./search-path.ts";
 import { withoutKeywords, withTakenNames } from "./taken-names.ts";
 import { TaskVariables } from "./task-variables.ts";
-import { templateSettings } from "./template-settings.ts";
+import { hasScopedRoleVars, templateSettings } from "./template-settings.ts";
 import { withoutEffects, withUnknown } from "./unknown-ahead.ts";
 import { whereDefined } from "./where-defined.ts";
 
@@ -224,7 +224,7 @@ function rolesSeenByAll(play: PlayState): Record<"vars" | "defaults", readonly R
   const all = play.publicRoles.toReversed();
   if (!play.run.request.hidesRoleVars) return { vars: all, defaults: all };
   // The toolkit's roles read each other's vars.
-  if (templateSettings(play)?.release === undefined)
+  if (!hasScopedRoleVars(play))
     return { vars: all.filter(({ role }) => play.run.request.isOwnRole?.(role)), defaults: all };
   const said = withDependencies(all.filter((use) => use.isSaidPublic));
   return { vars: said, defaults: said };
@@ -236,7 +236,7 @@ function varsOfRoles(
   seen: readonly RoleInUse[],
   around: readonly RoleInUse[],
 ): readonly Layer[] {
-  const isNewer = templateSettings(play)?.release !== undefined;
+  const isNewer = hasScopedRoleVars(play);
   return seen.flatMap((use) => {
     const own = layerOf(use.role.vars, `vars of role ${use.role.name}`);
     if (isNewer && !around.includes(use)) return [own];
