@@ -4,6 +4,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { isOurs } from "../base/named-place.ts";
 import { statPath } from "../base/stat-path.ts";
 import { type AnsibleConfig, readAnsibleConfig } from "../provisioning/config/ansible-config.ts";
+import { keysInConfig } from "../provisioning/config/ansible-config-file.ts";
 import type { ModuleSearch } from "../provisioning/foreign/find-module.ts";
 import type { ForeignModules } from "../provisioning/foreign/foreign-modules.ts";
 import type { ModuleCatalogue } from "../provisioning/playbook/model.ts";
@@ -40,6 +41,11 @@ export function unreadConfig(
     .map((folder) => join(folder, "ansible.cfg"))
     .find((each) => existsSync(each));
   return found === undefined || found === file ? undefined : relative(io.cwd, found);
+}
+
+/** Whether a file has only the settings that `init` writes, which do not affect the bundled plays. */
+export function isInitialConfig(file: string): boolean {
+  return keysInConfig(file)?.toSorted().join() === "provision.ansible_version,provision.startup_delays";
 }
 
 type Counts = (folder: string) => boolean;

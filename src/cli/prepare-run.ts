@@ -34,6 +34,7 @@ import { installsDaemons } from "./cluster-plays.ts";
 import {
   configuredFolders,
   inventoryPluginFolders,
+  isInitialConfig,
   isOwnFolder,
   modulesWhere,
   pluginsWhere,
@@ -126,8 +127,11 @@ async function loadRun(
   const unread = fields.namesUnused === true ? unreadConfig(folders, config, io) : undefined;
   const configFix =
     unread && `run from the directory that contains ${unread}, or set ANSIBLE_CONFIG=${shellWords([unread])}`;
-  if (unread !== undefined)
-    warn(`${unread} is ignored because it is not in the current directory (${configFix})`, undefined);
+  const unreadWarning =
+    unread && `${unread} is ignored because it is not in the current directory (${configFix})`;
+  // Other settings may be needed to load the playbooks, so that warning cannot wait.
+  const isDeferred = unread !== undefined && isInitialConfig(resolve(io.cwd, unread));
+  if (unreadWarning !== undefined && !isDeferred) warn(unreadWarning, undefined);
   const usual = foreignPlaces(config, io.env);
   const pluginFolders = inventoryPluginFolders(folders, sources, io.cwd);
   const { mergesMaps } = config;
@@ -206,7 +210,8 @@ async function loadRun(
   const isPlaybookRun = fields.namesUnused === true && !listOptions.some((name) => options.has(name));
   const mismatch =
     isPlaybookRun && config.ansibleVersion === undefined ? versionWarning(usual.ansible) : undefined;
-  if (mismatch !== undefined && hasUserPlays(playbooks, io.packageRoot)) warn(mismatch, undefined);
+  const warning = isDeferred ? unreadWarning : mismatch;
+  if (warning !== undefined && hasUserPlays(playbooks, io.packageRoot)) warn(warning, undefined);
   // Commands without a playbook, such as status, are cluster commands. Other playbooks see the groups as written.
   const isCluster =
     playbooks.length === 0 ||

@@ -9,6 +9,7 @@ import { hasCode, whileWriting } from "../../base/system-error.ts";
 import type { CliIo } from "../io.ts";
 import { badUsage, type OptionSpec, parseOptions } from "../parse-options.ts";
 import { showHelp } from "../show-help.ts";
+import { configConflict, initialConfig } from "./init-config.ts";
 import { readHosts, readName, readUser, type Start, splitHosts, startingFiles } from "./init-files.ts";
 
 const options: readonly OptionSpec[] = [
@@ -29,7 +30,7 @@ export async function initCommand(argv: readonly string[], io: CliIo): Promise<n
   if (given.has("help")) {
     showHelp(
       io,
-      "provision init [DIR]\n\nCreate inventory.ini, group_vars/all.yml and site.yml for a new cluster. Existing files are never overwritten.",
+      "provision init [DIR]\n\nCreate inventory.ini, group_vars/all.yml, site.yml and ansible.cfg for a new cluster. Existing files are never overwritten.",
       { specs: options },
     );
     return exitCodes.fine;
@@ -57,8 +58,14 @@ export async function initCommand(argv: readonly string[], io: CliIo): Promise<n
           name:
             name ?? (await ask(io, `Cluster name (default: ${usualName}): `, orNone(readName))) ?? usualName,
         };
-  write(folder, startingFiles(start, readFileSync(join(io.packageRoot, "site.yml"), "utf8")));
-  io.stdout(summary(dir, start));
+  const files = startingFiles(start, readFileSync(join(io.packageRoot, "site.yml"), "utf8"));
+  const conflict = await configConflict(folder, io);
+  write(folder, conflict === undefined ? { ...files, "ansible.cfg": initialConfig } : files);
+  io.stdout(summary(dir, start, conflict === undefined));
+  if (conflict !== undefined)
+    io.stdout(
+      `\nansible.cfg was not written: ${conflict}.\nRecommended settings for new projects:\n\n${initialConfig}`,
+    );
   return exitCodes.fine;
 }
 
@@ -103,14 +110,14 @@ async function ask<T>(io: CliIo, question: string, read: (text: string) => T): P
 }
 
 /** What came there since it was looked for is not written over either, nor written through when it is a link. */
-function write(folder: string, files: Readonly<Record<(typeof fileNames)[number], string>>): void {
+function write(folder: string, files: Readonly<Record<string, string>>): void {
   const begun: string[] = [];
-  for (const name of fileNames) {
+  for (const [name, content] of Object.entries(files)) {
     const file = join(folder, name);
     makeFolder(dirname(file));
     begun.push(file);
     try {
-      writeFileSync(file, files[name], { flag: "wx" });
+      writeFileSync(file, content, { flag: "wx" });
     } catch (error) {
       if (hasCode(error, "EEXIST")) throw isThere(file);
       // What a full disk left of them would stand in the way of the next try.
@@ -120,7 +127,7 @@ function write(folder: string, files: Readonly<Record<(typeof fileNames)[number]
   }
 }
 
-function summary(dir: string, { hosts }: Start): string {
+function summary(dir: string, { hosts }: Start, hasConfig: boolean): string {
   const { masters, slaves } = splitHosts(hosts);
   const count = (names: readonly string[], word: string): string =>
     `${names.length} ${word}${names.length === 1 ? "" : "s"}`;
@@ -129,11 +136,16 @@ function summary(dir: string, { hosts }: Start): string {
     `${count(masters, "master")}, ${count(slaves, "agent")}`,
     "SSH and cluster settings",
     "the playbook to run",
+    "settings for your own plays",
   ];
-  const inventory = shellQuote(join(dir, "inventory.ini"));
+  const names = hasConfig ? [...fileNames, "ansible.cfg"] : fileNames;
+  // ansible.cfg is read only from the current directory.
+  const needsCd = hasConfig && dir !== ".";
+  const inventory = shellQuote(join(needsCd ? "." : dir, "inventory.ini"));
   return `${[
-    ...fileNames.map((name, index) => `${join(dir, name).padEnd(width)}${says[index]}`),
+    ...names.map((name, index) => `${join(dir, name).padEnd(width)}${says[index]}`),
     "",
+    ...(needsCd ? [`Enter the project:     cd ${shellQuote(dir)}`] : []),
     `Preview the changes:   provision plan ${inventory}`,
     `Apply them:            provision ${inventory}`,
   ].join("\n")}\n`;

@@ -2,9 +2,10 @@
 import { accessSync, constants } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
-import { ProvisionError, type Span } from "../../base/errors.ts";
+import { ErrorCollector, ProvisionError, type Span } from "../../base/errors.ts";
 import { expandHome } from "../../base/expand-home.ts";
 import { realPlace } from "../../base/named-place.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { statPath } from "../../base/stat-path.ts";
 import { unquote } from "../source/split-key-values.ts";
 import type { ConfigIo } from "./config-io.ts";
@@ -164,3 +165,11 @@ const settingTwice = (key: string, span: Span, earlier: Span): ProvisionError =>
     why: `it was first set on line ${earlier.line}`,
     fix: "remove one of them",
   });
+
+/** Returns the `section.key` names that a file sets, or undefined if it cannot be read or parsed. */
+export function keysInConfig(file: string): readonly string[] | undefined {
+  if (!isReadable(file)) return undefined;
+  return new ErrorCollector().attempt(() => [
+    ...parseConfig(readBounded(file).toString(), file, () => false).keys(),
+  ]);
+}
