@@ -32,3 +32,32 @@ test.each(["--check", "--syntax-check"])("%s lists those behind include_role, on
   expect([code, named.sort()]).toEqual([0, ["h", "of.the.dependency", "of.the.part", "of.the.role"]]);
   expect(text + errors).not.toMatch(/nowhere|would-change/);
 });
+
+const missing = { "acme.db.migrate": {}, when: "inventory_hostname == 'a'" };
+const mark = (name: string) => ({ debug: { msg: `<${name} {{ inventory_hostname }}>` } });
+const guarded = (task: object) => ({ block: [task], rescue: [mark("rescue")] });
+
+test.each<[string, object, number, string[], object?]>([
+  ["ignore_errors", { ...missing, ignore_errors: true }, 2, ["next b"]],
+  ["failed_when and until", { ...missing, failed_when: false, until: false }, 2, ["next b"]],
+  ["an ignored loop", { ...missing, loop: [1, 2], ignore_errors: true }, 2, ["next b"]],
+  ["a templated action", { action: "{{ 'acme.db.migrate' }}", ignore_errors: true }, 2, []],
+  [
+    "nested rescues",
+    guarded({ ...guarded(missing), always: [mark("always")] }),
+    2,
+    ["always a", "always b", "next b"],
+  ],
+  ["run_once", guarded({ ...missing, run_once: true }), 2, []],
+  ["any_errors_fatal", guarded({ ...missing, ignore_errors: true }), 2, [], { any_errors_fatal: true }],
+  ["max_fail_percentage", guarded(missing), 2, [], { max_fail_percentage: 0 }],
+  ["clear_host_errors", { block: [missing, { meta: "clear_host_errors" }] }, 2, ["next b"]],
+  ["a false condition", { ...missing, when: false }, 0, ["next a", "next b"]],
+])("the outcome of a missing module under %s", async (_name, task, exitCode, marks, play = {}) => {
+  const site = [{ hosts: "all", gather_facts: false, tasks: [task, mark("next")], ...play }];
+  const dir = folderWith({ "site.yml": JSON.stringify(site) });
+  const env = { ...process.env, XDG_STATE_HOME: dir };
+  const { code, text } = await runHere(dir, ["-i", "a,b", "-c", "local", "site.yml"], env);
+  expect([code, text.match(/(?<=<)\w+ [ab](?=>)/g)?.sort() ?? []]).toEqual([exitCode, marks]);
+  expect(text.includes("collection install acme.db")).toBe(exitCode !== 0);
+});

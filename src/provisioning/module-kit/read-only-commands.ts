@@ -26,7 +26,7 @@ const shells: ReadonlySet<string> = new Set(["sh", "bash", "dash"]);
 
 /** A comment, a word with its quotes and redirections, or a control operator. An unclosed quote extends to the end. */
 const shellToken =
-  /#[^\n]*|(?<word>(?:\\.|'[^']*'?|"(?:\\.|[^"\\])*"?|[<>]&|&>|[^\s;&|()`])+)|(?<operator>&&|[;&|()`\n])/gs;
+  /#[^\n]*|(?<word>(?:\\.|'[^']*'?|"(?:\\.|[^"\\])*"?|[<>]&|&>|[^\s;&|()`])+)|(?<operator>[&|]&|[;&|()`\n])/gs;
 const substitution = /\$\(([^)]*)|`([^`]*)`/g;
 const maxNesting = 4;
 

@@ -1,11 +1,12 @@
 /** What service, systemd and sysvinit share: from "this unit shall run" to systemctl or service. */
-import { reloadDelayStep } from "./reload-delay.ts";
+
 import { compact } from "../../base/compact.ts";
 import type { UnitQuestion } from "../host/ask-units.ts";
 import type { ScriptQuestion, UnitAnswer } from "../host/question.ts";
 import type { Step } from "../host/step.ts";
 import type { ModuleResult, Plan } from "./module.ts";
 import { refuse, told } from "./plan.ts";
+import { reloadDelayStep } from "./reload-delay.ts";
 
 export const states = ["started", "stopped", "restarted", "reloaded"] as const;
 

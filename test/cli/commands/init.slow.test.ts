@@ -14,6 +14,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { readName, readUser, splitHosts } from "../../../src/cli/commands/init-files.ts";
 import type { CliIo } from "../../../src/cli/io.ts";
 import { runCommandLine } from "../../../src/cli/main.ts";
+import { readAnsibleConfig } from "../../../src/provisioning/config/ansible-config.ts";
 import { capturedIo } from "../../support/captured-io.ts";
 
 vi.mock("node:fs", async (real) => {
@@ -167,16 +168,18 @@ test("what was written is told, and what to type next", async () => {
     `new/inventory.ini        1 master, 2 agents
 new/group_vars/all.yml   SSH and cluster settings
 new/site.yml             the playbook to run
+new/ansible.cfg          settings for your own plays
 
-Preview the changes:   provision plan new/inventory.ini
-Apply them:            provision new/inventory.ini
+Enter the project:     cd new
+Preview the changes:   provision plan inventory.ini
+Apply them:            provision inventory.ini
 `,
   );
 });
 
 test("--hosts may be given twice, and a folder with a blank is quoted in what to type", async () => {
   const { out } = await provision("init", "my own", "--hosts", "a_1", "--hosts", "B-2.x");
-  expect(out).toContain("provision plan 'my own/inventory.ini'\n");
+  expect(out).toContain("cd 'my own'\n");
   expect(written("my own/inventory.ini")).toMatch(/\na_1 zoo_id=1\n.*\[mesos_slaves\]\nB-2.x\n$/s);
   expect(written("my own/site.yml")).toContain("\n# Add your own plays here.");
 });
@@ -224,4 +227,37 @@ test.each([
 test.each([readUser, readName])("%o takes 64 characters, and no more", (read) => {
   expect(read("x".repeat(64))).toHaveLength(64);
   expect(() => read("x".repeat(65))).toThrow(/invalid \w+ name/);
+});
+
+describe("ansible.cfg", () => {
+  test("selects the newest version and disables startup delays", async () => {
+    writeFileSync(join(dir, ".ansible.cfg"), "[defaults]\n# forks = 5\n");
+    await provision("init", "--hosts", "a");
+    const io = capturedIo({ env: { HOME: dir }, cwd: dir });
+    expect(readAnsibleConfig(io)).toMatchObject({ release: "2.20", skipsStartupDelays: true });
+    expect(io.errors()).toBe("");
+  });
+
+  test.each([
+    ["new/ansible.cfg", ""],
+    ["ansible.cfg", "[defaults]\nforks = 3\n"],
+    [".ansible.cfg", "[defaults]\nforks = 3\n"],
+    [".ansible.cfg", "unparsable\n"],
+    ["new/deploy.yml", "- hosts: all\n"],
+  ])("is printed instead of written if %s contains %j", async (file, content) => {
+    mkdirSync(join(dir, "new"));
+    writeFileSync(join(dir, file), content);
+    const { code, out } = await provision("init", "new", "--hosts", "a");
+    expect([code, written(file)]).toEqual([0, content]);
+    expect(existsSync(join(dir, "new/ansible.cfg"))).toBe(file === "new/ansible.cfg");
+    expect(out).toMatch(/provision new\/inventory.ini.*was not written.*startup_delays = false/s);
+  });
+
+  test("is reported as ignored when a user's play runs from another directory", async () => {
+    await provision("init", "new", "--hosts", "a");
+    writeFileSync(join(dir, "new/site.yml"), "- hosts: all\n");
+    expect((await provision("new/inventory.ini", "--syntax-check")).err).toContain(
+      "new/ansible.cfg is ignored",
+    );
+  });
 });

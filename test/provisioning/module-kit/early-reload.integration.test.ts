@@ -1,9 +1,10 @@
 /** A reload leaves a program that has just started the time to set its signal handlers. */
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
+import { reloadDelayMs, reloadDelayStep } from "../../../src/provisioning/module-kit/reload-delay.ts";
 import { planService } from "../../../src/provisioning/module-kit/service-plan.ts";
 
-const commandsFor = (Type: string) =>
+const commandsFor = (Type: string, skipsStartupDelays = false) =>
   planService(
     { name: "web", state: "reloaded" },
     {
@@ -13,20 +14,32 @@ const commandsFor = (Type: string) =>
       enabled: "enabled",
       properties: { Type, MainPID: "7" },
     },
-    { check: false, round: 0 },
+    { check: false, round: 0, skipsStartupDelays },
   ).steps.flatMap((step) => (step.do === "run" ? [step.argv] : []));
 
 test.each([
-  ["waits for a new process", "$$", /^[12]\n$/],
+  ["waits for a new process", "$$", /^slept ([12])\n\1\n$/],
   ["does not wait for an old process", "1", /^$/],
   ["does not wait for a process that is gone", "99999999", /^$/],
 ])("a reload %s", (_claim, pid, slept) => {
   const [wait = [], reload] = commandsFor("simple");
   expect([wait.at(-1), reload]).toEqual(["7", ["systemctl", "reload", "web"]]);
-  const script = `sleep() { echo "$1"; }; set -- ${pid}; ${wait[2]}`;
+  const script = `sleep() { echo "slept $1"; }; set -- ${pid}; ${wait[2]}`;
   expect(execFileSync("sh", ["-c", script], { encoding: "utf8" })).toMatch(slept);
 });
 
 test("a unit that says when it is ready is reloaded at once", () => {
   expect(commandsFor("notify")).toEqual([["systemctl", "reload", "web"]]);
+});
+
+test("startup_delays = false removes the wait", () => {
+  expect(commandsFor("simple", true)).toEqual([["systemctl", "reload", "web"]]);
+});
+
+test.each([
+  ["2\n", 2000],
+  ["", undefined],
+])("the output %j is reported as a delay of %s ms", (stdout, delayMs) => {
+  const result = { ok: true, code: 0, stdout: Buffer.from(stdout), stderr: Buffer.of(), elapsedMs: 0 };
+  expect(reloadDelayMs([{ step: reloadDelayStep("web", "7"), result }])).toBe(delayMs);
 });

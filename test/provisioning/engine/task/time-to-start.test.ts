@@ -1,7 +1,9 @@
 /** What may use a program that has just started comes no sooner than with Ansible (rule: time to start). */
 import { expect, test } from "vitest";
+import { DelayTotal } from "../../../../src/provisioning/engine/state/delay-total.ts";
 import raw from "../../../../src/provisioning/modules/raw.ts";
 import script from "../../../../src/provisioning/modules/script.ts";
+import { eventsOf } from "../../../support/run-playbook.ts";
 import { madeUp, runTasks, type World } from "../../../support/table-hosts.ts";
 
 const start = "put: {run: [start web]}";
@@ -50,6 +52,7 @@ test.each<[string, number[]]>([
   ["/opt/web/bin/startup.sh", [1]],
   ["# no restart here", []],
   ["kill -0 7", []],
+  ["grep -c start log", []],
   ["echo restart >>log", []],
 ])("after %s the pauses are %j", async (cmd, expected) => {
   expect(await pauses([command(cmd), use])).toEqual(expected);
@@ -103,4 +106,24 @@ test.each([
   const stop = new AbortController();
   const { acts } = await runTasks(tasks, { signal: stop.signal, beforePause: async () => stop.abort() });
   expect(acts).toHaveLength(1);
+});
+
+test.each<[string, string[], number]>([
+  ["may have started or stopped a program", [start, use, use], 2],
+  ["may have started a server", [command("deploy"), "database: "], 1],
+  ["the connection was refused", [command("deploy"), refused()], 10],
+])("the delay '%s' is reported, summed and can be disabled", async (reason, tasks, count) => {
+  const ran = await runTasks(tasks, { modules });
+  const delay = { delayMs: 500, reason: expect.stringContaining(reason) };
+  expect(eventsOf(ran, "startup-delay")).toMatchObject(Array(count).fill(delay));
+  expect(eventsOf(ran, "run-end")).toMatchObject([{ startupDelayMs: count * 500 }]);
+  expect(await pauses(tasks, { request: { skipsStartupDelays: true } })).toEqual([]);
+});
+
+test("overlapping delays count once in the total", () => {
+  const total = new DelayTotal();
+  for (const endMs of [500, 600, 3000, 4000]) total.add(500, endMs);
+  expect(total.totalMs).toBe(1600);
+  total.add(2000, 4100);
+  expect(total.totalMs).toBe(2600);
 });
