@@ -1,7 +1,7 @@
 /** The warning for a project that leaves `ansible_version` unset while the installed Ansible has other rules. */
 import { join, sep } from "node:path";
 import { ownPlays } from "../cluster/operations/own-role.ts";
-import { importedRolesOf } from "../provisioning/engine/state/imported-role-vars.ts";
+import { staticRolesOf } from "../provisioning/engine/static-roles.ts";
 import type { Playbook } from "../provisioning/playbook/model.ts";
 import { installedVersion } from "../provisioning/python/installed-ansible.ts";
 import {
@@ -16,7 +16,7 @@ export function hasUserPlays(playbooks: readonly Playbook[], packageRoot: string
   return playbooks
     .flatMap(({ plays }) => plays)
     .filter(({ span }) => !span.file.startsWith(join(packageRoot, "examples") + sep))
-    .some((play) => !isOwnPlay?.({ play, publicRoles: [...play.roles, ...importedRolesOf(play)] }));
+    .some((play) => !isOwnPlay?.({ play, publicRoles: staticRolesOf(play) }));
 }
 
 /** `ansible` is the directory of the installed package. Returns undefined if it has the default rules. */

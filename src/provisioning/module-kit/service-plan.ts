@@ -101,7 +101,11 @@ function planUnit(goal: ServiceGoal, unit: UnitAnswer, moment: PlanMoment): Plan
   if (unit.enabled === "masked" && goal.masked !== false && startsOrEnables(goal, unit)) {
     return refuse(`unit "${goal.name}" is masked (masked: false would unmask it)`);
   }
-  const steps = [...maskSteps(goal, unit), ...enableSteps(goal, unit), ...stateSteps(goal, unit, moment)];
+  const steps = [
+    ...maskSteps(goal, unit),
+    ...enableSteps(goal, unit),
+    ...stateSteps(goal, unit, moment.skipsStartupDelays),
+  ];
   const before = shownState(unit, goal);
   const after = { state: goal.state, enabled: goal.enabled, masked: goal.masked };
   const shown = (values: object) =>
@@ -179,7 +183,7 @@ function reloadDelaySteps({ name }: ServiceGoal, { properties }: UnitAnswer): re
   return ["simple", "exec", "idle"].includes(Type) && MainPID !== "0" ? [reloadDelayStep(name, MainPID)] : [];
 }
 
-function stateSteps(goal: ServiceGoal, unit: UnitAnswer, moment: PlanMoment): readonly Step[] {
+function stateSteps(goal: ServiceGoal, unit: UnitAnswer, skipsDelay = false): readonly Step[] {
   const runs = isRunning(unit);
   if (goal.state === "started") return runs ? [] : [command(goal, unit, "start")];
   if (goal.state === "stopped") {
@@ -187,7 +191,7 @@ function stateSteps(goal: ServiceGoal, unit: UnitAnswer, moment: PlanMoment): re
   }
   if (goal.state === "reloaded")
     return runs
-      ? [...(moment.skipsStartupDelays ? [] : reloadDelaySteps(goal, unit)), command(goal, unit, "reload")]
+      ? [...(skipsDelay ? [] : reloadDelaySteps(goal, unit)), command(goal, unit, "reload")]
       : [command(goal, unit, "start")];
   if (goal.state !== "restarted") return [];
   // No sleep here: a stop takes along the units that require this one, and a start does not bring them back.
