@@ -2,11 +2,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
+import pLimit from "p-limit";
 import { pause } from "../../../src/base/timers.ts";
 import { HostTls } from "../../../src/scheduler/host-tls.ts";
 import { requestBytes } from "../../../src/scheduler/http/http-client.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { DaemonUnderTest } from "../../support/daemon.ts";
+import { daemonBundle } from "../../support/daemon-bundle.ts";
 import { dieWithUs } from "../../support/die-with-us.ts";
 import { freePorts, startZooKeeper, type ZooKeeperEnsemble } from "../../support/zookeeper.ts";
 import { Reader } from "./reader.ts";
@@ -22,6 +24,8 @@ export interface Daemon {
 interface BenchOptions {
   readonly tls: boolean;
   readonly sessionSeconds: number;
+  /** The daemon bundle to run. Default: this checkout's. */
+  readonly bundle?: string | undefined;
 }
 
 /** Marathon asks for offers anew every second or two at most: a wait that the apps before have caused is no launch's. */
@@ -38,6 +42,7 @@ export class BenchCluster {
   readonly #folder: string | undefined;
   readonly #tls: HostTls | undefined;
   readonly #sessionSeconds: number;
+  readonly #bundle: string;
   readonly #daemons: Daemon[] = [];
   #agents: ChildProcess | undefined;
 
@@ -45,8 +50,9 @@ export class BenchCluster {
     zookeeper: ZooKeeperEnsemble,
     authority: TestAuthority | undefined,
     folder: string | undefined,
-    sessionSeconds: number,
+    { sessionSeconds, bundle = daemonBundle() }: BenchOptions,
   ) {
+    this.#bundle = bundle;
     this.#sessionSeconds = sessionSeconds;
     this.#zookeeper = zookeeper;
     this.#authority = authority;
@@ -54,7 +60,8 @@ export class BenchCluster {
     this.#tls = HostTls.in(folder);
   }
 
-  static async start({ tls, sessionSeconds }: BenchOptions): Promise<BenchCluster> {
+  static async start(options: BenchOptions): Promise<BenchCluster> {
+    const { tls, sessionSeconds } = options;
     const authority = tls ? new TestAuthority() : undefined;
     const folder = authority?.certify({ role: "master" });
     // As the role sets it, unless the session is longer than its servers would grant.
@@ -62,7 +69,7 @@ export class BenchCluster {
     // All simulated agents learn who leads by one session, as masters come up on ports that nobody knows before.
     const admitsSlaves = true;
     const zookeeper = await startZooKeeper({ tickMs, javaOptions: ["-Xmx1024m"], tls: folder, admitsSlaves });
-    return new BenchCluster(zookeeper, authority, folder, sessionSeconds);
+    return new BenchCluster(zookeeper, authority, folder, options);
   }
 
   get zookeeperPid(): number {
@@ -84,6 +91,7 @@ export class BenchCluster {
     const tls = this.#folder === undefined ? [] : [`--tls_dir=${this.#folder}`];
     const process = new DaemonUnderTest(name, [...flags(port), "--hostname=localhost", ...tls], {
       preload: tellLongestTurn,
+      bundle: this.#bundle,
     });
     const daemon = { port, pid: process.process.pid ?? 0, process };
     this.#daemons.push(daemon);
@@ -135,6 +143,12 @@ export class BenchCluster {
   /** An app that any agent has room for. */
   async post(marathon: Daemon, id: string, instances: number): Promise<void> {
     await this.ask(marathon, "/v2/apps", { id, instances, cmd: "exec sleep 100000", cpus: 0.01, mem: 1 });
+  }
+
+  /** Posts apps with one instance each, in ten groups. */
+  async postSmallApps(marathon: Daemon, count: number): Promise<void> {
+    const ids = Array.from({ length: count }, (_, index) => `/group${index % 10}/app${index}`);
+    await pLimit(requestsAtOnce).map(ids, (id) => this.post(marathon, id, 1));
   }
 
   untilRunning(master: Daemon, tasks: number): Promise<void> {

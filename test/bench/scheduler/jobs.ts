@@ -116,7 +116,7 @@ async function launchRate(
 export function jobsReport({ size, burst, lastStartSeconds, extraMiB, launchRates }: JobsResults): string {
   return `## Jobs
 
-${size.schedules} daily schedules in ${zones.length} time zones, of which ${size.due} are due in the same minute, on ${size.agents} simulated agents. Run this part alone with \`npm run bench:scheduler -- --jobs\`. Launch rates are the median of three apps with ${size.instances} instances each.
+${size.schedules} daily schedules in ${zones.length} time zones, of which ${size.due} are due in the same minute, on ${size.agents} simulated agents. Measured by \`npm run bench:scheduler -- --jobs\` on ${new Date().toISOString().slice(0, 10)}. Launch rates are the median of three apps with ${size.instances} instances each.
 
 | Measurement | Result |
 |---|---|

@@ -1,7 +1,5 @@
 /** docs/reference/benchmarks-scheduler.md */
-import { writeFile } from "node:fs/promises";
 import { loadavg } from "node:os";
-import { join } from "node:path";
 import type { Measured } from "./measure.ts";
 
 /** Seconds since the leader before was killed. */
@@ -25,10 +23,6 @@ export interface Results {
 
 /** Of others, before we begin. */
 const [load = 0] = loadavg();
-
-const file = join(import.meta.dirname, "../../../docs/reference/benchmarks-scheduler.md");
-
-export const writeReport = (text: string): Promise<void> => writeFile(file, text);
 
 export function report(results: Results): string {
   const { size, tls, posts, firstViewMs, launches, tasks, memory, failovers } = results;

@@ -2,6 +2,8 @@
  * `npm run bench:scheduler`: a real ZooKeeper, masters and Marathons, and agents that only pretend to run their tasks.
  *
  *   --small          small sizes, for a quick check
+ *   --standard       only apps, latency, memory and failover
+ *   --large          only 5,000 agents, compared with the baseline release
  *   --jobs           only the job scheduler
  *   --frameworks     only the third-party frameworks, in JSON and protobuf
  *   --tls            all links speak TLS
@@ -9,20 +11,21 @@
  *   --session=40     seconds that leaders keep their place: more than the usual 10 where the machine is busy
  *   --agents=1000 --apps=500 --instances=5000 --tasks=50000 --schedules=5000 --due=1000 --launches=20000
  *
- * Without any of them it writes docs/reference/benchmarks-scheduler.md.
+ * Each part rewrites its sections of docs/reference/benchmarks-scheduler.md, unless an option changes the workload.
  */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import pLimit from "p-limit";
 import { pause } from "../../../src/base/timers.ts";
 import { whyNoChromium } from "../../support/chromium.ts";
-import { BenchCluster, type Daemon, requestsAtOnce, restMs } from "./cluster.ts";
+import { BenchCluster, type Daemon, restMs } from "./cluster.ts";
 import { measureFirstView } from "./first-view.ts";
 import { frameworksReport, measureFrameworks } from "./frameworks.ts";
 import { jobsReport, measureJobs } from "./jobs.ts";
+import { largeClusterReport, measureLargeCluster } from "./large-cluster.ts";
 import { type Leaders, type Measured, measure } from "./measure.ts";
-import { type Failover, type Results, report, writeReport } from "./report.ts";
+import { type Failover, type Results, report } from "./report.ts";
 import { memoryMiBOf } from "./usage.ts";
+import { writeSections } from "./write-sections.ts";
 
 const { values } = parseArgs({
   options: {
@@ -34,6 +37,8 @@ const { values } = parseArgs({
     apps: { type: "string" },
     instances: { type: "string" },
     tasks: { type: "string" },
+    standard: { type: "boolean", default: false },
+    large: { type: "boolean", default: false },
     jobs: { type: "boolean", default: false },
     schedules: { type: "string" },
     due: { type: "string" },
@@ -63,6 +68,7 @@ const size = {
   due: Number(values.due ?? usual.due),
   launches: Number(values.launches ?? usual.launches),
 };
+const largeSize = { ...size, agents: Number(values.agents ?? 5 * usual.agents) };
 const instancesPerApp = 5_000;
 
 const say = (text: string): void => void process.stderr.write(`${text}\n`);
@@ -83,11 +89,9 @@ async function run(cluster: BenchCluster): Promise<Results> {
     return found;
   };
 
-  const limit = pLimit(requestsAtOnce);
-  const ids = Array.from({ length: size.apps }, (_, index) => `/group${index % 10}/app${index}`);
-  const posts = await measured(`${size.apps} apps posted`, async () => {
-    await Promise.all(ids.map((id) => limit(post, id, 1)));
-  });
+  const posts = await measured(`${size.apps} apps posted`, () =>
+    cluster.postSmallApps(leaders.marathon, size.apps),
+  );
   await untilRunning(size.apps);
   const canLook = whyNoChromium === undefined && !values.tls;
   const firstViewMs = canLook
@@ -158,17 +162,21 @@ async function handOver(
 
 if (values.profile !== undefined)
   process.env.NODE_OPTIONS = `--cpu-prof --cpu-prof-dir=${resolve(values.profile)}`;
-const startCluster = () => BenchCluster.start({ tls: values.tls, sessionSeconds: Number(values.session) });
-const sections: string[] = [];
-function print(section: string): void {
-  sections.push(section);
-  process.stdout.write(`${section}\n`);
+const startCluster = (bundle?: string): Promise<BenchCluster> =>
+  BenchCluster.start({ tls: values.tls, sessionSeconds: Number(values.session), bundle });
+const parts: Readonly<Record<string, () => Promise<string>>> = {
+  "--standard": async () => {
+    const cluster = await startCluster();
+    return report(await run(cluster).finally(() => cluster.stop()));
+  },
+  "--large": async () => largeClusterReport(await measureLargeCluster(startCluster, largeSize)),
+  "--jobs": async () => jobsReport(await measureJobs(startCluster, size)),
+  "--frameworks": async () => frameworksReport(await measureFrameworks(startCluster, size)),
+};
+const flags = process.argv.slice(2);
+const selected = flags.filter((flag) => flag in parts);
+for (const part of selected.length === 0 ? Object.keys(parts) : selected) {
+  const text = await parts[part]();
+  process.stdout.write(`${text}\n`);
+  if (selected.length === flags.length) await writeSections(text);
 }
-const runsAll = !values.jobs && !values.frameworks;
-if (runsAll) {
-  const cluster = await startCluster();
-  print(report(await run(cluster).finally(() => cluster.stop())));
-}
-if (runsAll || values.jobs) print(jobsReport(await measureJobs(startCluster, size)));
-if (runsAll || values.frameworks) print(frameworksReport(await measureFrameworks(startCluster, size)));
-if (process.argv.length === 2) await writeReport(sections.join("\n"));
