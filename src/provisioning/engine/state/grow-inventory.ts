@@ -16,10 +16,14 @@ export interface HostGrowth {
   readonly vars: ReadonlyMap<string, Variable>;
 }
 
-/** The same object when nothing is new. */
+/**
+ * Returns the same object when nothing is new. A caller that owns the inventory's host map and discards the old
+ * inventory passes the map as `ownHosts`, which is then updated in place.
+ */
 export function growInventory(
   inventory: Inventory,
   { name, isKnown, isImplicit, groups, parents = [], vars }: HostGrowth,
+  ownHosts?: Map<string, InventoryHost>,
 ): Inventory {
   const old = isImplicit ? hostNamed(name, inventory) : inventory.hosts.get(name);
   if (isKnown && old === undefined) return inventory;
@@ -28,7 +32,7 @@ export function growInventory(
     .flatMap((parent) => groups.map((child) => ({ parent, child })))
     .filter(({ parent, child }) => inventory.groups.get(parent)?.children.includes(child) !== true);
   if (old !== undefined && joins.length === 0 && links.length === 0 && vars.size === 0) return inventory;
-  const hosts = new Map(inventory.hosts);
+  const hosts = ownHosts ?? new Map(inventory.hosts);
   const allGroups = new Map(inventory.groups);
   const allVars = new Map(old?.vars);
   layInto(allVars, vars, inventory.mergesMaps);
@@ -61,7 +65,7 @@ type Groups = Map<string, InventoryGroup>;
 
 function join(groups: Groups, name: string, host: string): void {
   const group = groupOf(groups, name);
-  groups.set(name, { ...group, hosts: [...new Set([...group.hosts, host])] });
+  if (!group.hosts.includes(host)) groups.set(name, { ...group, hosts: group.hosts.concat(host) });
 }
 
 /** The hosts of the parent are then in the order of its children, and the child's variables win. */

@@ -6,7 +6,7 @@ import type { Clock } from "../../../base/clock.ts";
 import { fileAndLine, ProvisionError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import type { Warn } from "../../../base/warn.ts";
-import type { Inventory } from "../../inventory/inventory.ts";
+import type { Inventory, InventoryHost } from "../../inventory/inventory.ts";
 import {
   isImplicitLocalhost,
   listedName,
@@ -48,6 +48,8 @@ export class RunState {
   readonly actions: LimitFunction;
   /** Changed by add_host, group_by and refresh_inventory. */
   #inventory: Inventory;
+  /** A copy of the inventory's hosts, made once and then updated in place. */
+  #ownHosts: Map<string, InventoryHost> | undefined;
   readonly #growths: HostGrowth[] = [];
   /** Hosts that failed or could not be reached, by name. */
   readonly failures = new Map<string, "failed" | "unreachable">();
@@ -106,13 +108,13 @@ export class RunState {
   /** False if nothing is new. */
   growInventory(growth: HostGrowth): boolean {
     const before = this.#inventory;
-    this.#inventory = growInventory(before, growth);
     // A machine that is added as 127.0.0.1, with a port of its own, must not get the plays of the controller.
-    if (growth.isKnown !== true && isImplicitLocalhost(growth.name, before)) {
-      const used = this.#controller(before);
-      const controller = used && listedName(used.name, before);
-      this.#inventory = { ...this.#inventory, controller: before.controller ?? controller };
-    }
+    const hidesController = growth.isKnown !== true && isImplicitLocalhost(growth.name, before);
+    const used = hidesController ? this.#controller(before) : undefined;
+    const controller = before.controller ?? (used && listedName(used.name, before));
+    this.#ownHosts ??= new Map(before.hosts);
+    this.#inventory = growInventory(before, growth, this.#ownHosts);
+    if (hidesController) this.#inventory = { ...this.#inventory, controller };
     this.#growths.push(growth);
     return this.#inventory !== before;
   }
@@ -122,7 +124,10 @@ export class RunState {
     const fresh = await this.request.reloadInventory?.();
     if (fresh === undefined) return;
     const { controller } = this.#inventory;
-    this.#inventory = this.#growths.reduce(growInventory, { ...fresh, controller });
+    this.#ownHosts = new Map(fresh.hosts);
+    this.#inventory = { ...fresh, controller };
+    for (const growth of this.#growths)
+      this.#inventory = growInventory(this.#inventory, growth, this.#ownHosts);
   }
 
   emit(event: Unstamped<EngineEvent>): void {
