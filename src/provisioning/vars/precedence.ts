@@ -92,7 +92,7 @@ export class LayeredScope implements Scope {
       const part = parts[kind];
       if (part === undefined) continue;
       if ("get" in part) layers.push(part);
-      else layers.push(...part);
+      else for (const layer of part) if (layer !== noVariables) layers.push(layer);
     }
     this.layers = layers;
     this.#parts = parts;
@@ -145,12 +145,12 @@ export class LayeredScope implements Scope {
   }
 }
 
-const noVariables: ReadonlyMap<string, Variable> = new Map();
+export const noVariables: ReadonlyMap<string, Variable> = new Map();
 const made = new WeakMap<MapNode, ReadonlyMap<string, Variable>>();
 
 /** A map as written; made once, and named as it was then. */
 export function layerOf(node: MapNode | undefined, layer: string): ReadonlyMap<string, Variable> {
-  if (node === undefined) return noVariables;
+  if (node === undefined || node.entries.length === 0) return noVariables;
   const known = made.get(node);
   if (known !== undefined) return known;
   const variables = new Map<string, Variable>();

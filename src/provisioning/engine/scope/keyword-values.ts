@@ -6,7 +6,7 @@ import { isTrue, saysFalse } from "../../vars/is-true.ts";
 import { omitPlaceholder } from "../../vars/render.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
-import { type Keyword, settingsOf } from "../state/statement-context.ts";
+import { type Keyword, keyword, settingsOf } from "../state/statement-context.ts";
 import type { TaskVariables } from "./task-variables.ts";
 import { hostVariables, variablesOf } from "./variable-layers.ts";
 
@@ -16,6 +16,7 @@ export function keywordValue(
   name: Keyword,
   variables: TaskVariables,
 ): JsonValue | undefined {
+  if (keyword(around, task, name) === undefined) return undefined;
   for (const node of settingsOf(around, task, name)) {
     const value = repeated.has(name) ? variables.valueOfKeyword(node) : variables.value(node);
     if (value === omitPlaceholder) continue;

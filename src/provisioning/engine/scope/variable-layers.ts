@@ -3,10 +3,10 @@
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
 import { ownEntry } from "../../../base/own-entry.ts";
 import { isImplicitLocalhost, matchPattern, type Unmatched } from "../../inventory/match-pattern.ts";
-import type { Inherited, Role } from "../../playbook/model.ts";
+import type { Inherited } from "../../playbook/model.ts";
 import { isNoFact } from "../../python/no-facts.ts";
 import type { SourceNode } from "../../source/node.ts";
-import { type Layer, LayeredScope, layerOf, type ScopeParts } from "../../vars/precedence.ts";
+import { type Layer, LayeredScope, layerOf, noVariables, type ScopeParts } from "../../vars/precedence.ts";
 import type { HostDirectory, RenderContext } from "../../vars/render-context.ts";
 import { dataVariable, type Scope, type Variable } from "../../vars/variable.ts";
 import { bareNames, prefixed, tellsOfGathering } from "../state/fact-names.ts";
@@ -14,15 +14,15 @@ import type { HostState } from "../state/host-state.ts";
 import type { HostPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RunState } from "../state/run-state.ts";
-import type { RoleInUse } from "../state/statement-context.ts";
 import { impliedVariables, isImplied } from "./default-connection-variables.ts";
 import { inventoryVariables, isAddress } from "./inventory-variables.ts";
 import { listingLayer, type MagicRequest, magicNames, magicVariable } from "./magic-variables.ts";
 import { MissingFacts } from "./missing-facts.ts";
+import { roleLayers } from "./role-layers.ts";
 import { searchPath, varsFolders } from "./search-path.ts";
 import { withoutKeywords, withTakenNames } from "./taken-names.ts";
 import { TaskVariables } from "./task-variables.ts";
-import { hasScopedRoleVars, templateSettings } from "./template-settings.ts";
+import { templateSettings } from "./template-settings.ts";
 import { withoutEffects, withUnknown } from "./unknown-ahead.ts";
 import { whereDefined } from "./where-defined.ts";
 
@@ -148,11 +148,8 @@ export function steeringVariables(point: HostPoint, variables: TaskVariables): T
 const layersOfTask: ReadonlySet<string> = new Set(["vars", "include params", "role params"]);
 
 /** Variables before the task's turn: `unknown` names, and values that may change until then, cannot be had. */
-export const variablesAhead = (
-  point: HostPoint,
-  unknown: ReadonlySet<string>,
-  loop?: Layer,
-): TaskVariables => withoutEffects(withUnknown(variablesOf(point, loop), unknown));
+export const variablesAhead = (point: HostPoint, unknown: ReadonlySet<string>, loop?: Layer): TaskVariables =>
+  withoutEffects(withUnknown(variablesOf(point, loop), unknown));
 
 /** `player`: whose `vars_files` count where the host is none of the play's. `steers`: see steeringVariables. */
 function contextOf(
@@ -161,9 +158,7 @@ function contextOf(
   { player = host, steers = false, without = {} } = {},
 ): RenderContext {
   const { run } = play;
-  const roles = around.roles.toReversed();
-  const own = withDependencies(roles);
-  const others = rolesSeenByAll(play);
+  const roles = roleLayers(play, around);
   const blocks = [...(task === undefined ? [] : [task]), ...around.chain.slice(1).toReversed()];
   const inventory = inventoryVariables(run, host.name, varsFolders(play, around, task));
   const facts = factLayer(play, host);
@@ -172,12 +167,12 @@ function contextOf(
     magic: magicLayer({ run, play, host, around, task }),
     extraVars: run.request.extraVars,
     includeParams: [...ownParams(task), ...around.includeParams.toReversed()],
-    roleParams: roles.map(({ params }) => layerOf(params, "role params")),
+    roleParams: roles.params,
     setFacts: host.setVars.snapshot,
     includeVars: host.includeVars,
     taskVars: blocks.map((block) => withoutKeywords(layerOf(block.vars, "vars"), run)),
     roleVars: [
-      ...varsOfRoles(play, [...own, ...others.vars], roles),
+      ...roles.vars,
       // They are the role's too, so an include within it does not replace their maps.
       ...(run.inventory.mergesMaps ? (around.ofRoleIncludes ?? []) : []),
     ],
@@ -188,9 +183,7 @@ function contextOf(
     weakFacts: steers ? facts : undefined,
     listing: listingLayer({ run, host }, inventory),
     inventory: [inventory],
-    roleDefaults: [...defaultsFirst(own, roles), ...others.defaults].map(({ role }) =>
-      layerOf(role.defaults, `defaults of role ${role.name}`),
-    ),
+    roleDefaults: roles.defaults,
     implied: impliedVariables({ play, host, around, task }, (name) =>
       scope.layers.reduce<Variable | undefined>(
         (found, layer) => found ?? (layer === parts.implied ? undefined : layer.get(name)),
@@ -213,58 +206,9 @@ function contextOf(
 export const contextOfPlay = (play: PlayState, scope: Scope): RenderContext =>
   renderContext(play, { scope, searchPath: [play.play.baseDir], hosts: directoryOf(play.run, play) });
 
-const noVariables: Layer = new Map();
-
 /** An include sees its own `vars`: the name of its file may use them. */
 const ownParams = (statement: Inherited | undefined): readonly Layer[] =>
   statement?.includeParams === undefined ? [] : [layerOf(statement.includeParams, "include params")];
-
-/** The last one first. In newer releases private_role_vars hides defaults too, and gives way to `public: true`. */
-function rolesSeenByAll(play: PlayState): Record<"vars" | "defaults", readonly RoleInUse[]> {
-  const all = play.publicRoles.toReversed();
-  if (!play.run.request.hidesRoleVars) return { vars: all, defaults: all };
-  // The toolkit's roles read each other's vars.
-  if (!hasScopedRoleVars(play))
-    return { vars: all.filter(({ role }) => play.run.request.isOwnRole?.(role)), defaults: all };
-  const said = withDependencies(all.filter((use) => use.isSaidPublic));
-  return { vars: said, defaults: said };
-}
-
-/** In newer releases `vars:` beside a role count only within that use, and for its own tasks before its vars/. */
-function varsOfRoles(
-  play: PlayState,
-  seen: readonly RoleInUse[],
-  around: readonly RoleInUse[],
-): readonly Layer[] {
-  const isNewer = hasScopedRoleVars(play);
-  return seen.flatMap((use) => {
-    const own = layerOf(use.role.vars, `vars of role ${use.role.name}`);
-    if (isNewer && !around.includes(use)) return [own];
-    const beside = layerOf(use.vars, `vars beside role ${use.role.name}`);
-    return isNewer && use === around[0] ? [beside, own] : [own, beside];
-  });
-}
-
-/**
- * A role sees the vars and defaults of the roles that it depends on, its own first. As in Ansible, this holds for an
- * included role too.
- */
-function withDependencies(roles: readonly RoleInUse[]): readonly RoleInUse[] {
-  const found = new Map<Role, RoleInUse>();
-  const visit = (use: RoleInUse): void => {
-    if (found.has(use.role)) return;
-    found.set(use.role, use);
-    for (const dependency of use.role.dependencies.toReversed()) visit(dependency);
-  };
-  for (const use of roles) visit(use);
-  return [...found.values()];
-}
-
-/** Defaults of the roles around a task win over those of the roles that they depend on. */
-const defaultsFirst = (own: readonly RoleInUse[], around: readonly RoleInUse[]): readonly RoleInUse[] => [
-  ...around,
-  ...own.filter((use) => !around.includes(use)),
-];
 
 const magicLayer = (request: MagicRequest): Layer => ({
   get: (name) => magicVariable(request, name),
@@ -278,9 +222,10 @@ function factLayer(play: PlayState, host: HostState): Layer {
   const hides = request.hidesFactVars === true && request.isOwnPlay?.(play) !== true;
   const isHidden = (name: string): boolean => isNoFact(name) || (hides && name !== "ansible_local");
   const { facts, moduleFacts } = host;
-  const hasOwn = Object.keys(moduleFacts).length > 0;
+  const hasOwn = (): boolean => Object.keys(moduleFacts).length > 0;
   // A fact that a module learnt must not hide that the others are still to be gathered.
-  const isWhole = host.factKinds !== undefined || ((hasOwn || facts !== undefined) && !host.gathersOnDemand);
+  const isWhole =
+    host.factKinds !== undefined || ((facts !== undefined || hasOwn()) && !host.gathersOnDemand);
   // The facts are an earlier play's, and this play has not gathered its own yet.
   const isOld = host.gathersOnDemand && host.factKinds === undefined;
   const python = host.looksForPython ? host.pythonPath : undefined;
@@ -288,7 +233,7 @@ function factLayer(play: PlayState, host: HostState): Layer {
     if (name === "discovered_interpreter_python" && python !== undefined)
       return dataVariable(python, "facts");
     if (name === "ansible_facts") {
-      const known = hasOwn ? { ...facts, ...bareNames(moduleFacts) } : (facts ?? {});
+      const known = hasOwn() ? { ...facts, ...bareNames(moduleFacts) } : (facts ?? {});
       const all = python === undefined ? known : { ...known, discovered_interpreter_python: python };
       return isWhole || !host.gathersOnDemand ? dataVariable(withLocal(all), "facts") : undefined;
     }

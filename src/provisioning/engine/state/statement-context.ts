@@ -108,11 +108,15 @@ export function* settingsOf(
 }
 
 /** The innermost setting of a keyword. */
-export const keyword = (
-  around: StatementContext,
+export function keyword(
+  { chain }: StatementContext,
   statement: Inherited | undefined,
   name: Keyword,
-): SourceNode | undefined => settingsOf(around, statement, name).next().value ?? undefined;
+): SourceNode | undefined {
+  let found = statement?.[name];
+  for (let at = chain.length - 1; found === undefined && at >= 0; at--) found = chain[at]?.[name];
+  return found;
+}
 
 /** Every condition around the statement, the outermost first. */
 export const conditionsOf = (around: StatementContext, statement: Inherited): readonly Condition[] => [

@@ -1,0 +1,87 @@
+/** The variable layers that roles give a task. They are the same for all hosts and for all tasks of a role. */
+import type { Role } from "../../playbook/model.ts";
+import { type Layer, layerOf } from "../../vars/precedence.ts";
+import type { PlayState } from "../state/play-state.ts";
+import type { RoleInUse, StatementContext } from "../state/statement-context.ts";
+import { hasScopedRoleVars } from "./template-settings.ts";
+
+/** Each list has the strongest layer first. */
+interface RoleLayers {
+  readonly params: readonly Layer[];
+  readonly vars: readonly Layer[];
+  readonly defaults: readonly Layer[];
+}
+
+interface CachedLayers extends RoleLayers {
+  readonly play: PlayState;
+  /** Includes append to the play's public roles. */
+  readonly publicRoleCount: number;
+}
+const cache = new WeakMap<readonly RoleInUse[], CachedLayers>();
+
+export function roleLayers(play: PlayState, around: StatementContext): RoleLayers {
+  const publicRoleCount = play.publicRoles.length;
+  const cached = cache.get(around.roles);
+  if (cached?.play === play && cached.publicRoleCount === publicRoleCount) return cached;
+  const roles = around.roles.toReversed();
+  const own = withDependencies(roles);
+  const others = rolesSeenByAll(play);
+  const layers: CachedLayers = {
+    play,
+    publicRoleCount,
+    params: roles.map(({ params }) => layerOf(params, "role params")),
+    vars: varsOfRoles(play, [...own, ...others.vars], roles),
+    defaults: [...defaultsFirst(own, roles), ...others.defaults].map(({ role }) =>
+      layerOf(role.defaults, `defaults of role ${role.name}`),
+    ),
+  };
+  cache.set(around.roles, layers);
+  return layers;
+}
+
+/** The last one first. In newer releases private_role_vars hides defaults too, and gives way to `public: true`. */
+function rolesSeenByAll(play: PlayState): Record<"vars" | "defaults", readonly RoleInUse[]> {
+  const all = play.publicRoles.toReversed();
+  if (!play.run.request.hidesRoleVars) return { vars: all, defaults: all };
+  // The toolkit's roles read each other's vars.
+  if (!hasScopedRoleVars(play))
+    return { vars: all.filter(({ role }) => play.run.request.isOwnRole?.(role)), defaults: all };
+  const said = withDependencies(all.filter((use) => use.isSaidPublic));
+  return { vars: said, defaults: said };
+}
+
+/** In newer releases `vars:` beside a role count only within that use, and for its own tasks before its vars/. */
+function varsOfRoles(
+  play: PlayState,
+  seen: readonly RoleInUse[],
+  around: readonly RoleInUse[],
+): readonly Layer[] {
+  const isNewer = hasScopedRoleVars(play);
+  return seen.flatMap((use) => {
+    const own = layerOf(use.role.vars, `vars of role ${use.role.name}`);
+    if (isNewer && !around.includes(use)) return [own];
+    const beside = layerOf(use.vars, `vars beside role ${use.role.name}`);
+    return isNewer && use === around[0] ? [beside, own] : [own, beside];
+  });
+}
+
+/**
+ * A role sees the vars and defaults of the roles that it depends on, its own first. As in Ansible, this holds for an
+ * included role too.
+ */
+function withDependencies(roles: readonly RoleInUse[]): readonly RoleInUse[] {
+  const found = new Map<Role, RoleInUse>();
+  const visit = (use: RoleInUse): void => {
+    if (found.has(use.role)) return;
+    found.set(use.role, use);
+    for (const dependency of use.role.dependencies.toReversed()) visit(dependency);
+  };
+  for (const use of roles) visit(use);
+  return [...found.values()];
+}
+
+/** Defaults of the roles around a task win over those of the roles that they depend on. */
+const defaultsFirst = (own: readonly RoleInUse[], around: readonly RoleInUse[]): readonly RoleInUse[] => [
+  ...around,
+  ...own.filter((use) => !around.includes(use)),
+];
