@@ -8,10 +8,11 @@ import {
   objectOfPairs,
   pairsIn,
 } from "../../base/json.ts";
-import type { MapNode, SourceNode } from "../source/node.ts";
+import type { MapNode, ScalarNode, SourceNode } from "../source/node.ts";
 import { bareValue, holds, renderedHolds, renderedValue } from "./conditions.ts";
 import type { Syntax } from "./expressions/lexer.ts";
 import { faultOf } from "./expressions/locate-faults.ts";
+import { isPlain } from "./expressions/member-source.ts";
 import { omitPlaceholder } from "./expressions/omit-placeholder.ts";
 import { withinLimits } from "./expressions/render-budget.ts";
 import { Renderer } from "./expressions/renderer.ts";
@@ -25,9 +26,13 @@ import type { LazyText } from "./variable.ts";
 
 export { omitPlaceholder };
 
+/** Most arguments and keywords are plain strings or booleans, which need no renderer. */
+const isVerbatim = (node: SourceNode): node is ScalarNode & { readonly value: string | boolean } =>
+  isPlain(node) && (typeof node.value === "string" || typeof node.value === "boolean");
+
 /** A node with everything in it rendered. A string that is one expression alone keeps the expression's type. */
 export const render = (node: SourceNode, context: RenderContext): JsonValue =>
-  run(context, (renderer) => toJson(renderer.renderNode(node)), node.span);
+  isVerbatim(node) ? node.value : run(context, (renderer) => toJson(renderer.renderNode(node)), node.span);
 
 /** The same for what becomes a variable or text: whole floats stay floats. */
 export const renderData = (node: SourceNode, context: RenderContext): JsonValue =>
@@ -42,6 +47,7 @@ export const renderArguments = (
   Object.fromEntries(
     node.entries.map(({ key, value }) => {
       const name = String(key.value);
+      if (isVerbatim(value)) return [name, value.value];
       return [
         name,
         run(

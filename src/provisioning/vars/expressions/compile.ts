@@ -9,20 +9,23 @@ import { Fault, type Value } from "./value.ts";
 
 /** Texts whose trees are kept; the oldest goes first. */
 const maxCompiled = 20_000;
+const maxCompiledFiles = 500;
 
 type Kept<T> = { readonly made: T } | { readonly fault: Fault };
 
 class TextCache<T> {
   readonly #kept = new Map<string, Kept<T>>();
   readonly #make: (text: string) => T;
-  constructor(make: (text: string) => T) {
+  readonly #maxSize: number;
+  constructor(make: (text: string) => T, maxSize = maxCompiled) {
+    this.#maxSize = maxSize;
     this.#make = make;
   }
   get(text: string): T {
     let kept = this.#kept.get(text);
     if (kept === undefined) {
       kept = this.#attempt(text);
-      if (this.#kept.size >= maxCompiled) this.#kept.delete(this.#kept.keys().next().value ?? "");
+      if (this.#kept.size >= this.#maxSize) this.#kept.delete(this.#kept.keys().next().value ?? "");
       this.#kept.set(text, kept);
     }
     if ("made" in kept) return kept.made;
@@ -40,6 +43,7 @@ class TextCache<T> {
 
 const expressions = new TextCache<Expression>((text) => parseExpressionText(withPlainNewlines(text)));
 const queries = new TextCache<(data: Value) => Value>(parseJmespath);
+const filesBySyntax = new Map<string, TextCache<Template>>();
 const templates = new TextCache<Template>((given) => {
   // As in Ansible, a string may begin with such a line as a file may.
   const { text, syntax } = given.startsWith("#jinja2:")
@@ -55,7 +59,13 @@ export const compileExpression = (text: string): Expression => expressions.get(t
 export const compileString = (text: string): Template =>
   templates.get(text.endsWith("\n") ? text.replace(/\r?\n$/, "") : text);
 /** A file, or the text of one with its own `#jinja2:` line or delimiters. */
-export const compileFile = (text: string, syntax: Syntax): Template => parseTemplateText(text, syntax);
+export function compileFile(text: string, syntax: Syntax): Template {
+  const key = JSON.stringify(syntax);
+  const files =
+    filesBySyntax.get(key) ?? new TextCache((each) => parseTemplateText(each, syntax), maxCompiledFiles);
+  filesBySyntax.set(key, files);
+  return files.get(text);
+}
 
 /** Whether a string holds anything to render. */
 export const isTemplate = (text: string): boolean =>

@@ -4,7 +4,15 @@ import type { Scope } from "../variable.ts";
 import type { Value } from "./value.ts";
 
 export type Kept = Map<SourceNode, Value>;
-export const keptByScope = new WeakMap<Scope, Kept>();
+let keptByScope = new WeakMap<Scope, Kept>();
+
+export function keptIn(scope: Scope): Kept {
+  const known = keptByScope.get(scope);
+  if (known !== undefined) return known;
+  const kept: Kept = new Map();
+  keptByScope.set(scope, kept);
+  return kept;
+}
 
 /** Variables of a template file, in front of a scope. */
 export interface Front {
@@ -13,7 +21,7 @@ export interface Front {
   /** Values of the scope that do not depend on them: the next file with variables of these names has them already. */
   readonly kept: Kept;
 }
-const keptForFiles = new WeakMap<Scope, Map<string, Kept>>();
+let keptForFiles = new WeakMap<Scope, Map<string, Kept>>();
 
 /** Files share values if they have the same `key`: the names of their variables, and whether types are native. */
 export function keptBehind(scope: Scope, key: string): Kept {
@@ -22,4 +30,29 @@ export function keptBehind(scope: Scope, key: string): Kept {
   const kept = byKey.get(key) ?? new Map<SourceNode, Value>();
   byKey.set(key, kept);
   return kept;
+}
+
+let literals: WeakMap<SourceNode, Value> | undefined;
+let mayBeMutated = false;
+
+/** Renders a node without templates once for all scopes. */
+export function sharedLiteral(node: SourceNode, render: () => Value): Value {
+  literals ??= new WeakMap();
+  const value = literals.get(node) ?? render();
+  literals.set(node, value);
+  return value;
+}
+
+/** Templates normally mutate copies, but an indirect call can reach a shared literal. */
+export function noteMutation(): void {
+  mayBeMutated = literals !== undefined;
+}
+
+/** Call between renderings, so that a mutation never reaches another task or host. */
+export function dropMutatedValues(): void {
+  if (!mayBeMutated) return;
+  mayBeMutated = false;
+  literals = undefined;
+  keptByScope = new WeakMap();
+  keptForFiles = new WeakMap();
 }

@@ -4,15 +4,17 @@ import { Fault, type FaultLocation } from "./fault.ts";
 import type { TemplateFile, TextPosition } from "./locals.ts";
 import { locate, locateInFile } from "./locate.ts";
 
+interface RunningText extends Pick<FaultLocation, "span" | "expression"> {
+  readonly position: TextPosition;
+  readonly subject: () => string;
+}
+
 /** Runs `work` on a text that is the value at `span`. `position` is where the work has come to. */
-export function locatingFaults<T>(
-  { position, span, subject, expression }: { readonly position: TextPosition } & FaultLocation,
-  work: () => T,
-): T {
+export function locatingFaults<T>({ position, span, subject, expression }: RunningText, work: () => T): T {
   return located(work, ({ at = position.at }) => ({
     span: locate(span, position.text, at),
     text: position.text,
-    subject,
+    subject: subject(),
     expression,
   }));
 }

@@ -5,6 +5,7 @@ import { splitLines } from "../../python/split-lines.ts";
 import { compare, contains, equals, truth } from "./compare.ts";
 import { formatText } from "./format-text.ts";
 import { limitText } from "./limit-size.ts";
+import { noteMutation } from "./kept-values.ts";
 import { isOwn } from "./locals.ts";
 import { iterate, pairsOf, sliceOf } from "./members.ts";
 import { numberMethod } from "./number-methods.ts";
@@ -383,6 +384,7 @@ const mappingMethods: Readonly<Record<string, MappingMethod>> = {
 function changeable(map: Mapping, call: Invocation): Dict {
   if (!(map instanceof Dict)) throw new Fault(`"${call.name}" would modify a read-only value`);
   if (call.name !== "clear") spend(1);
+  noteMutation();
   return map;
 }
 

@@ -4,6 +4,7 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { Fault } from "./fault.ts";
+import { dropMutatedValues } from "./kept-values.ts";
 import { expressionLimits } from "./limits.ts";
 
 let spent = 0;
@@ -33,6 +34,7 @@ export function withinLimits<T>(work: () => T): T {
     return work();
   } finally {
     depth--;
+    if (depth === 0) dropMutatedValues();
   }
 }
 

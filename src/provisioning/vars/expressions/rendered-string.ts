@@ -17,7 +17,11 @@ import { isPlain } from "./member-source.ts";
 import { str } from "./text.ts";
 import { Dict, Fault, Float, float, Tuple, type Value } from "./value.ts";
 
-const lastNewlines = (text: string): number => /(?<!\n)\n*$/.exec(text)?.[0].length ?? 0;
+function lastNewlines(text: string): number {
+  let end = text.length;
+  while (end > 0 && text[end - 1] === "\n") end--;
+  return text.length - end;
+}
 /** Jinja drops the last newline of a template. */
 export const withoutLastNewline = (text: string): string => text.replace(/\n$/, "");
 /** Ansible adds newlines until the text ends with as many as its template. Those that a value brings count too. */

@@ -28,7 +28,8 @@ import { nameFix } from "./fault.ts";
 import { apart, asksForSeals, noteRead } from "./follow-seals.ts";
 import { Frame, type Part, partAt } from "./frame.ts";
 import { globalNames, globalValue } from "./globals.ts";
-import { type Front, type Kept, keptBehind, keptByScope } from "./kept-values.ts";
+import { type Front, keptBehind, keptIn, sharedLiteral } from "./kept-values.ts";
+import { isLargeLiteral } from "./large-literals.ts";
 import { expressionLimits } from "./limits.ts";
 import { loadTemplate } from "./load-template.ts";
 import { Locals, type TemplateFile, type TextPosition } from "./locals.ts";
@@ -72,13 +73,6 @@ export class Renderer implements Runtime {
     this.context = context;
     this.#front = front;
     this.#shared = shared ?? { calls: { depth: 0 }, impure: false, hosts: new Map(), stack: [] };
-  }
-
-  /** Made when it is needed: most scopes never render a variable. */
-  get #kept(): Kept {
-    const kept = keptByScope.get(this.context.scope) ?? new Map();
-    keptByScope.set(this.context.scope, kept);
-    return kept;
   }
 
   /** The renderer of another host, under the same limits. */
@@ -148,10 +142,12 @@ export class Renderer implements Runtime {
   /** A variable's template, or a member of one, rendered once. An undefined name in it makes it undefined itself. */
   #lazy(name: string, node: SourceNode, part: Part | undefined): Value {
     if (isPlain(node)) return node.float === true ? float(Number(node.value)) : node.value;
+    if (isLargeLiteral(node)) return sharedLiteral(node, () => this.renderNode(node));
     const front = this.#front;
     const behind = front?.kept.get(node);
     if (behind !== undefined) return behind;
-    const kept = this.#kept.get(node);
+    const ofScope = keptIn(this.context.scope);
+    const kept = ofScope.get(node);
     if (front !== undefined && kept !== undefined) front.isSeen = true;
     if (kept !== undefined) return kept;
     const { stack } = this.#shared;
@@ -165,7 +161,7 @@ export class Renderer implements Runtime {
     if (front !== undefined) front.isSeen = false;
     try {
       const value = this.renderNode(node, name, false, part);
-      const keeper = front === undefined || front.isSeen ? this.#kept : front.kept;
+      const keeper = front === undefined || front.isSeen ? ofScope : front.kept;
       if (!this.#shared.impure) keeper.set(node, value);
       return value;
     } catch (error) {
@@ -222,7 +218,7 @@ export class Renderer implements Runtime {
     { subject, locals = new Locals(), asText = false }: RenderStringOptions = {},
   ): Value {
     const position: TextPosition = { text, at: 0 };
-    return locatingFaults({ position, span, subject: subjectOf(text, subject) }, () => {
+    return locatingFaults({ position, span, subject: () => subjectOf(text, subject) }, () => {
       const template = compileString(text);
       const texts = new MadeTexts(this.context.scope, this.context.settings?.native);
       const { settings = {} } = this.context;
@@ -255,7 +251,7 @@ export class Renderer implements Runtime {
   /** `written`: what stands in the playbook, for messages. */
   expression(text: string, span: Span, written = text): Value {
     const position: TextPosition = { text, at: 0 };
-    const subject = `evaluate ${shown(written)}`;
+    const subject = () => `evaluate ${shown(written)}`;
     return locatingFaults({ position, span, subject, expression: written }, () => {
       const value = evaluate(compileExpression(text), this.#evaluation(new Locals(), position));
       if (value instanceof Undefined) throw value.fault();
