@@ -213,6 +213,7 @@ test("docs/reference/json-events.md names every event of --json, and every statu
     "task-start": true,
     "task-progress": true,
     "task-host": true,
+    "startup-delay": true,
     "task-end": true,
     meta: true,
     show: true,
