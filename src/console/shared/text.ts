@@ -35,10 +35,14 @@ export function duration(ms: number): string {
 export const plural = (count: number, one: string, many = `${one}s`): string =>
   `${number(count)} ${count === 1 ? one : many}`;
 
-const names = new Intl.Collator("en", { numeric: true });
+/** Created on first use, which takes about 10 ms. */
+let names: Intl.Collator | undefined;
 
 /** For sorting names: `slave2` comes before `slave10`. */
-export const compareNames = (a: string, b: string): number => names.compare(a, b);
+export function compareNames(a: string, b: string): number {
+  names ??= new Intl.Collator("en", { numeric: true });
+  return names.compare(a, b);
+}
 
 const plainWords: Readonly<Record<string, string>> = {
   "error.path.missing": "is required",
