@@ -9,7 +9,7 @@ const networkTypes =
   "nfs[^ ]*|cifs|smb[^ ]*|ceph|glusterfs|fuse[.][^ ]*|9p|lustre|afs|gfs2|ocfs2|virtiofs|beegfs";
 
 /** Prints `mount <folder>` for each. grep filters first, because `read` makes a system call for every byte. */
-export const networkMountsScript = `LC_ALL=C grep -E '^[^ ]* [^ ]* (${networkTypes}) ' /proc/mounts 2>/dev/null |
+export const networkMountsScript = `LC_ALL=C grep -E '^[^ ]* [^ ]* (${networkTypes}) ' 2>/dev/null </proc/mounts |
 while read -r d m r; do printf 'mount %b\\n' "$m"; done; exit 0`;
 
 export const readNetworkMounts = (said: NamedLines): readonly string[] => said.all("mount");
