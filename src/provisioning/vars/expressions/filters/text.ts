@@ -1,6 +1,6 @@
 /** Filters on text. */
 
-import { decodeHTML } from "entities/decode";
+import { createRequire } from "node:module";
 import { pythonQuote } from "../../../../base/shell-quote.ts";
 import { splitLines } from "../../../python/split-lines.ts";
 import { fixedText } from "../decimal-text.ts";
@@ -23,6 +23,10 @@ import { splitText } from "../split-text.ts";
 import { characters, str, textLength } from "../text.ts";
 import { Dict, Fault, isList, isMapping, mappingEntries, tuple, Undefined, type Value } from "../value.ts";
 import { comment } from "./comment.ts";
+
+const require = createRequire(import.meta.url);
+/** Loaded on first use, because the package decodes its tables as it loads. */
+const decodeHTML = (text: string): string => require("entities/decode").decodeHTML(text);
 
 const method =
   (name: string): Filter =>
