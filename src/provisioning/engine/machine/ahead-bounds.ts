@@ -3,6 +3,7 @@ import type { Question } from "../../host/question.ts";
 import { limits } from "../api/run-limits.ts";
 import type { AnswerStore } from "./answer-store.ts";
 import { isFramed } from "./question-frames.ts";
+import { questionIdentity } from "./question-identity.ts";
 
 export class AheadBounds {
   readonly #answers: AnswerStore;
@@ -37,7 +38,7 @@ export class AheadBounds {
    * asks stands before it, whose change would waste the answer once more.
    */
   admitsDear(module: string, questions: readonly Question[], isNext: boolean): boolean {
-    const key = JSON.stringify(questions);
+    const key = questions.map(questionIdentity).join();
     if (!this.#dear.has(key)) {
       this.#dear.add(key);
       return true;
@@ -53,7 +54,7 @@ export class AheadBounds {
 
   isAskedAtItsTurn(question: Question): boolean {
     if (!isFramed(question) || (question.of === "script" && question.atItsTurn === true)) return true;
-    if (this.#givenUp.size > 0 && this.#givenUp.has(JSON.stringify(question))) return true;
+    if (this.#givenUp.size > 0 && this.#givenUp.has(questionIdentity(question))) return true;
     if (question.of !== "path") return false;
     const { path } = question;
     return this.#answers.machine.networkMounts.some(
@@ -63,6 +64,6 @@ export class AheadBounds {
 
   /** It or one beside it took too long or said too much: asked ahead again, it would hold up every message. */
   giveUp(question: Question): void {
-    this.#givenUp.add(JSON.stringify(question));
+    this.#givenUp.add(questionIdentity(question));
   }
 }

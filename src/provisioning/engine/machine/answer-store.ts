@@ -5,6 +5,7 @@
 import type { Answer, Question } from "../../host/question.ts";
 import type { WhoseShells } from "../../transport/session.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
+import { questionIdentity } from "./question-identity.ts";
 
 export interface Stored {
   readonly answer: Answer;
@@ -17,7 +18,7 @@ export interface Stored {
 const volatile: ReadonlySet<Question["of"]> = new Set(["unit", "script", "tcp", "http"]);
 
 export const questionKey = (question: Question, actingUser: string): string =>
-  `${actingUser}\u0000${JSON.stringify(question)}`;
+  `${actingUser}\u0000${questionIdentity(question)}`;
 
 export type Outdated = WhoseShells | "homes";
 

@@ -29,6 +29,7 @@ import {
 import { mayHaveMounted, networkMountsScript, readNetworkMounts } from "./network-mounts.ts";
 import { askNetwork } from "./network-questions.ts";
 import { answersOf, isFramed, questionFrame } from "./question-frames.ts";
+import { questionIdentity } from "./question-identity.ts";
 import { ReconnectingSession } from "./reconnecting-session.ts";
 import { RoundTripTime } from "./round-trip-time.ts";
 import { runSteps } from "./run-steps.ts";
@@ -341,15 +342,15 @@ export class Machine {
       for (const { question } of message.ahead) this.ahead.giveUp(question);
       return this.#questions({ ...message, before: [], steps: [], ahead: [] }, epoch, timing);
     }
-    const byQuestion = new Map(asked.map((question, index) => [JSON.stringify(question), answers[index]]));
-    for (const question of asked) {
-      const answer = byQuestion.get(JSON.stringify(question));
+    const byQuestion = new Map(asked.map((question, index) => [questionIdentity(question), answers[index]]));
+    for (const [index, question] of asked.entries()) {
+      const answer = answers[index];
       if (answer === undefined || this.ahead.isAskedAtItsTurn(question)) continue;
       this.answers.keep(questionKey(question, message.actingUser.key), { answer, epoch, atMs });
     }
     return Promise.all(
       message.own.map(
-        (question) => byQuestion.get(JSON.stringify(question)) ?? this.#unframed(question, message),
+        (question) => byQuestion.get(questionIdentity(question)) ?? this.#unframed(question, message),
       ),
     );
   }

@@ -6,6 +6,7 @@ import type { Frame, Session } from "../../transport/session.ts";
 import type { ActingUser } from "./acting-user.ts";
 import type { Bulk, DoneItem } from "./bulk-steps.ts";
 import { isFramed } from "./question-frames.ts";
+import { questionIdentity } from "./question-identity.ts";
 import type { RsyncDelegate } from "./relay-rsync.ts";
 import type { Found } from "./steps-to-scripts.ts";
 
@@ -87,7 +88,7 @@ export function framedQuestions({ own, ahead, actingUser }: Message): readonly Q
   const byText = new Map<string, Question>();
   const ofSameUser = ahead.filter((asked) => asked.actingUser.key === actingUser.key);
   for (const question of [...own, ...ofSameUser.map(({ question }) => question)])
-    if (isFramed(question)) byText.set(JSON.stringify(question), question);
+    if (isFramed(question)) byText.set(questionIdentity(question), question);
   return [...byText.values()];
 }
 

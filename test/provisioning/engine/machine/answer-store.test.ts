@@ -95,8 +95,14 @@ describe("an answer is used only while it holds", () => {
 
 test("what scripts, ports and servers say ages as fast as a service's state (rule: answers age)", () => {
   const lasts = (of: string) => {
-    const question = { of } as Question;
+    const question = { of, sh: "" } as Question;
     return storeWith(question, group).find(questionKey(question, "root"), question, 11_001) !== undefined;
   };
   expect(["script", "tcp", "http", "unit", "group", "path"].filter(lasts)).toEqual(["group", "path"]);
+});
+
+test("script queries share a key only if script and arguments are identical (rule: same question)", () => {
+  const key = (sh: string, ...args: string[]) => questionKey({ of: "script", sh, args }, "root");
+  expect(key("id", "a")).toBe(key("id", "a"));
+  expect(new Set([key("id"), key("id", "a"), key("ls \udc80"), key("ls \udc81")]).size).toBe(4);
 });

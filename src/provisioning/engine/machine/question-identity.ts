@@ -1,0 +1,20 @@
+/** A short string that is equal only for identical queries (rule: same question). */
+import { hash } from "node:crypto";
+import type { Question } from "../../host/question.ts";
+
+/** Modules reuse a few scripts of several kilobytes, which would dominate the cost of every key. */
+const digests = new Map<string, string>();
+const maxDigests = 500;
+
+function digestOf(script: string): string {
+  const known = digests.get(script);
+  if (known !== undefined) return known;
+  if (digests.size >= maxDigests) digests.clear();
+  // JSON keeps lone surrogates distinct. They represent bytes that are not UTF-8.
+  const digest = hash("sha256", JSON.stringify(script), "base64");
+  digests.set(script, digest);
+  return digest;
+}
+
+export const questionIdentity = (question: Question): string =>
+  JSON.stringify(question.of === "script" ? { ...question, sh: digestOf(question.sh) } : question);
