@@ -222,10 +222,8 @@ function factLayer(play: PlayState, host: HostState): Layer {
   const hides = request.hidesFactVars === true && request.isOwnPlay?.(play) !== true;
   const isHidden = (name: string): boolean => isNoFact(name) || (hides && name !== "ansible_local");
   const { facts, moduleFacts } = host;
-  const hasOwn = (): boolean => Object.keys(moduleFacts).length > 0;
   // A fact that a module learnt must not hide that the others are still to be gathered.
-  const isWhole =
-    host.factKinds !== undefined || ((facts !== undefined || hasOwn()) && !host.gathersOnDemand);
+  const isWhole = host.factKinds !== undefined;
   // The facts are an earlier play's, and this play has not gathered its own yet.
   const isOld = host.gathersOnDemand && host.factKinds === undefined;
   const python = host.looksForPython ? host.pythonPath : undefined;
@@ -233,7 +231,8 @@ function factLayer(play: PlayState, host: HostState): Layer {
     if (name === "discovered_interpreter_python" && python !== undefined)
       return dataVariable(python, "facts");
     if (name === "ansible_facts") {
-      const known = hasOwn() ? { ...facts, ...bareNames(moduleFacts) } : (facts ?? {});
+      const hasOwn = Object.keys(moduleFacts).length > 0;
+      const known = hasOwn ? { ...facts, ...bareNames(moduleFacts) } : (facts ?? {});
       const all = python === undefined ? known : { ...known, discovered_interpreter_python: python };
       return isWhole || !host.gathersOnDemand ? dataVariable(withLocal(all), "facts") : undefined;
     }

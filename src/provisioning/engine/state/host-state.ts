@@ -164,9 +164,14 @@ export class HostState {
   keepFacts(facts: JsonObject): void {
     const entries = Object.entries(facts);
     const gathered = Object.fromEntries(entries.filter(([name]) => isLikeGathered(name)));
-    const others = Object.fromEntries(entries.filter(([name]) => !isLikeGathered(name)));
     this.facts = { ...this.facts, ...bareNames(gathered) };
-    this.moduleFacts = { ...this.moduleFacts, ...others };
+    this.addModuleFacts(Object.fromEntries(entries.filter(([name]) => !isLikeGathered(name))));
+  }
+
+  /** Updates in place, because a loop may add thousands. Unlike assignment, this treats `__proto__` as a plain key. */
+  addModuleFacts(facts: JsonObject): void {
+    for (const [name, value] of Object.entries(facts))
+      Object.defineProperty(this.moduleFacts, name, { value, enumerable: true, configurable: true });
   }
 
   /** What is gathered from now on replaces what modules have learnt (hostname tells ansible_fqdn). True if there is any. */

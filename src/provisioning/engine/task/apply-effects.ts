@@ -97,9 +97,7 @@ async function applyEffect(
           `the fact ${name} is not set as a variable: hosts are not allowed to override it`,
           work.task.span,
         );
-      for (const target of targets) {
-        target.moduleFacts = { ...target.moduleFacts, ...effect.facts };
-      }
+      for (const target of targets) target.addModuleFacts(effect.facts);
       return outcome;
     case "load-vars":
       return loadVarsFiles(work, targets, effect, outcome);
