@@ -2,9 +2,7 @@
 import { hostname } from "node:os";
 import { exitCodes } from "../base/exit-codes.ts";
 import { ownName } from "../base/own-name.ts";
-import { lockCluster } from "../cluster/operations/cluster-lock.ts";
 import { formatAnyError } from "../provisioning/reporting/format-error.ts";
-import { mastersAsRoot } from "./gather-cluster.ts";
 import type { CliIo } from "./io.ts";
 import type { ParsedOptions } from "./parse-options.ts";
 import type { Prepared } from "./prepare-run.ts";
@@ -38,6 +36,8 @@ export async function whileLocked(
 ): Promise<number> {
   if (request.check || !inventory.groups.has("mesos_masters"))
     return await change({ io, taken: Promise.resolve() });
+  const { lockCluster } = await import("../cluster/operations/cluster-lock.ts");
+  const { mastersAsRoot } = await import("./gather-cluster.ts");
   const lock = lockCluster({
     masters: mastersAsRoot(request, io),
     who: `${ownName()} on ${hostname()}`,
