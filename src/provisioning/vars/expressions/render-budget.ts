@@ -2,6 +2,7 @@
  * What the rendering under way has cost so far. A rendering is synchronous, so there is one at a time; one within
  * another (a lookup of a template) counts with it.
  */
+import { getHeapStatistics } from "node:v8";
 import { Fault } from "./fault.ts";
 import { dropMutatedValues } from "./kept-values.ts";
 import { expressionLimits } from "./limits.ts";
@@ -76,7 +77,6 @@ export function spendOnText(chars: number): void {
   unweighedChars += chars;
   if (unweighedChars < charsBetweenWeighings) return;
   unweighedChars = 0;
-  const { getHeapStatistics } = process.getBuiltinModule("node:v8");
   const { used_heap_size: used, heap_size_limit: most } = getHeapStatistics();
   leastHeapBytes = Math.min(leastHeapBytes, used);
   if (used > most / 2 && used - leastHeapBytes > most / 8)
