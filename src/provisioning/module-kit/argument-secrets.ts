@@ -13,9 +13,12 @@ export function secretsOf(schema: z.ZodType, args: unknown): readonly string[] {
     .map((name) => given[name])
     .filter((value): value is string => typeof value === "string" && value !== "");
   const headers = isJsonObject(given.headers) ? given.headers : {};
-  // Most arguments of a module are not given.
-  const names = Object.keys(given).filter((name) => given[name] !== undefined);
-  const inUrls = names.flatMap((name) => given[name]).flatMap(urlPasswords);
+  const urls: string[] = [];
+  for (const value of Object.values(given)) {
+    if (isUrl(value)) urls.push(value);
+    else if (Array.isArray(value)) for (const url of value.filter(isUrl)) urls.push(url);
+  }
+  const inUrls = urls.flatMap(urlPasswords);
   const ofLibpq = Object.entries(isJsonObject(given.connect_params) ? given.connect_params : {})
     .filter(([name, value]) => isLibpqSecret(name) && value !== null && value !== "")
     .map(([, value]) => String(value));
@@ -29,6 +32,7 @@ export const isLibpqSecret = (name: string): boolean =>
 /** add_host and set_fact take variables, and show them before any connection has read them. */
 export const connectionPasswords = (given: JsonObject): readonly string[] =>
   Object.keys(given)
+    .filter((name) => name.startsWith("ansible_"))
     .filter((name) => /^ansible_(?:\w+_)?pass(?:word|phrase)?$/.test(name) || isKeyText(name, given[name]))
     .map((name) => given[name])
     .flatMap((value) => (typeof value === "string" || typeof value === "number" ? String(value) : []))
@@ -40,9 +44,10 @@ const isKeyText = (name: string, value: JsonValue | undefined): boolean =>
   typeof value === "string" &&
   holdsPrivateKey(value);
 
+const isUrl = (value: JsonValue): value is string => typeof value === "string" && value.includes("://");
+
 /** scheme://user:PASSWORD@host, as it is written and as it is meant. */
-function urlPasswords(value: JsonValue | undefined): readonly string[] {
-  if (typeof value !== "string" || !value.includes("://")) return [];
+function urlPasswords(value: string): readonly string[] {
   const found = value.matchAll(/:\/\/[^\s/:@]*:([^\s/@]+)@/g);
   return [...found].flatMap(([, password = ""]) => [password, percentDecoded(password)]);
 }

@@ -28,7 +28,7 @@ import { doubtOfMode, type Mode, readMode } from "./file-mode.ts";
 // A task's arguments are parsed once or a few times: compiling a parser for each module would take longer (20 ms a run).
 z.config({ jitless: true });
 
-/** What the docs say of an argument; kept in zod's metadata. */
+/** What the docs say of an argument. */
 export interface ArgumentInfo {
   readonly about: string;
   readonly kind: string;
@@ -65,6 +65,15 @@ interface FieldOptions extends Common {
   readonly default?: JsonValue;
 }
 
+type Issues = z.core.$ZodRawIssue[];
+
+/** `defineArgs` calls `parse` directly: a zod object costs several times as much, for every host and loop item. */
+interface Field {
+  readonly info: ArgumentInfo;
+  parse(given: unknown, issues: Issues, name?: string): unknown;
+}
+const fields = new WeakMap<z.ZodType, Field>();
+
 export function field<T>(kind: string, read: Read<T>, choices?: readonly string[]): MakeField<T> {
   const make = (about: string, options: FieldOptions = {}): z.ZodType<T | undefined> => {
     const info: ArgumentInfo = {
@@ -78,25 +87,21 @@ export function field<T>(kind: string, read: Read<T>, choices?: readonly string[
       takesNull: options.takesNull,
       doubt: options.doubt ?? doubtsByKind[kind],
     };
-    return z
-      .unknown()
-      .transform((given, context): T | undefined => {
-        const isNone = given === undefined || (given === "" && options.emptyIsNone);
-        const value = isNone ? options.default : (given as JsonValue);
-        if (value === undefined) {
-          const says = options.whenMissing ?? isMissing.says;
-          if (info.required) context.issues.push({ ...issueOf({ ...isMissing, says }), input: given });
-          return undefined;
-        }
-        try {
-          return read(value);
-        } catch (error) {
-          if (!(error instanceof Refused)) throw error;
-          context.issues.push({ ...issueOf(error), input: given });
-          return z.NEVER;
-        }
-      })
-      .meta({ description: about, info });
+    const parse = (given: unknown, issues: Issues, name?: string): T | undefined => {
+      const isNone = given === undefined || (given === "" && options.emptyIsNone);
+      const value = isNone ? options.default : (given as JsonValue);
+      try {
+        if (value !== undefined) return read(value);
+        if (info.required) throw new Refused({ ...isMissing, says: options.whenMissing ?? isMissing.says });
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error;
+        issues.push({ ...issueOf(error), input: given, path: name === undefined ? [] : [name] });
+      }
+      return undefined;
+    };
+    const type = z.transform((given, { issues }) => parse(given, issues));
+    fields.set(type, { info, parse });
+    return type;
   };
   return make as MakeField<T>;
 }
@@ -292,13 +297,26 @@ export function defineArgs<S extends Shape>(shape: S, rules: Rules<ArgsOf<S>> = 
     for (const alias of infoOf(type).aliases) nameOf.set(alias, name);
   }
   const names = { nameOf, shape, passesOver: rules.passesOver === true };
-  const schema = z
-    .unknown()
-    .transform((given, context) => renamed(given, names, context))
-    .pipe(z.strictObject(shape))
-    .superRefine((args, context) => {
-      for (const problem of broken(args as ArgsOf<S>, rules)) context.addIssue(issueOf(problem));
-    }) as unknown as z.ZodType<ArgsOf<S>>;
+  const declared = Object.entries(shape).map(([name, type]) => ({ name, parse: fieldOf(type).parse }));
+  const blank = Object.fromEntries(declared.map(({ name }) => [name, undefined]));
+  const schema = z.transform((input, { issues }): ArgsOf<S> => {
+    if (!isJsonObject(input)) {
+      issues.push({ code: "custom", message: "expects named arguments", input });
+      return z.NEVER;
+    }
+    const given = renamed(input, names);
+    const parsed: Record<string, unknown> = { ...blank };
+    for (const { name, parse } of declared) {
+      const value = parse(given.get(name), issues, name);
+      if (value !== undefined) parsed[name] = value;
+    }
+    const args = parsed as ArgsOf<S>;
+    const problems = issues.length === 0 ? broken(args, rules) : [];
+    const keys = [...given.keys()].filter((name) => !nameOf.has(name));
+    if (keys.length > 0) issues.push({ code: "unrecognized_keys", keys, input });
+    for (const problem of problems) issues.push({ ...issueOf(problem), input });
+    return args;
+  });
   shapes.set(schema, shape);
   if (names.passesOver) passingOver.add(schema);
   return schema;
@@ -310,25 +328,16 @@ interface Names {
   readonly passesOver: boolean;
 }
 
-/** Canonical names; those not given stand as undefined, so that every field is read. An alias wins over the name. */
-function renamed(
-  given: unknown,
-  { nameOf, shape, passesOver }: Names,
-  context: z.RefinementCtx,
-): Record<string, unknown> {
-  if (!isJsonObject(given)) {
-    context.addIssue({ code: "custom", message: "expects named arguments" });
-    return z.NEVER;
-  }
-  const result: Record<string, unknown> = {};
-  for (const name of nameOf.values()) result[name] = undefined;
+/** The given arguments by canonical name. An alias wins over the name. */
+function renamed(given: JsonObject, { nameOf, shape, passesOver }: Names): ReadonlyMap<string, JsonValue> {
+  const result = new Map<string, JsonValue>();
   for (const [key, value] of Object.entries(given)) {
     const name = nameOf.get(key) ?? key;
-    const type = shape[name];
+    const type = ownEntry(shape, name);
     if (value === null && (type === undefined || infoOf(type).takesNull !== true)) continue;
     if (type === undefined && passesOver) continue;
-    if (key === name && result[name] !== undefined) continue;
-    result[name] = value;
+    if (key === name && result.get(name) !== undefined) continue;
+    result.set(name, value);
   }
   return result;
 }
@@ -359,11 +368,13 @@ function broken<Args>(args: Args, rules: Rules<Args>): ArgumentProblem[] {
 /** Arguments whose names are the user's own (set_fact). */
 export const anyArgs: z.ZodType<JsonObject> = z.custom<JsonObject>(isJsonObject, "expects named arguments");
 
-function infoOf(type: z.ZodType): ArgumentInfo {
-  const { info } = (type.meta() ?? {}) as { readonly info?: ArgumentInfo };
-  if (info === undefined) throw new Error("an argument was not made by module-kit/arguments.ts");
-  return info;
+function fieldOf(type: z.ZodType): Field {
+  const found = fields.get(type);
+  if (found === undefined) throw new Error("an argument was not made by module-kit/arguments.ts");
+  return found;
 }
+
+export const infoOf = (type: z.ZodType): ArgumentInfo => fieldOf(type).info;
 
 const ofText: ReadonlySet<string> = new Set(["text", "path", "choice", "mode", "list of text"]);
 

@@ -3,7 +3,7 @@
 import type { z } from "zod";
 import { compact } from "../../../base/compact.ts";
 import type { Refusal } from "../../../base/refusal.ts";
-import { type ArgumentInfo, argumentsOf, raw } from "../../module-kit/arguments.ts";
+import { argumentsOf, infoOf, raw } from "../../module-kit/arguments.ts";
 import type { AnyModule, Module, ModuleContext } from "../../module-kit/module.ts";
 import { refuse } from "../../module-kit/plan.ts";
 
@@ -31,12 +31,7 @@ export function argumentsBehind(
   modules: readonly AnyModule[],
   own: Readonly<Record<string, z.ZodType>>,
 ): Readonly<Record<string, z.ZodType>> {
-  const seen = new Set(
-    Object.entries(own).flatMap(([name, type]) => [
-      name,
-      ...((type.meta()?.["info"] as ArgumentInfo | undefined)?.aliases ?? []),
-    ]),
-  );
+  const seen = new Set(Object.entries(own).flatMap(([name, type]) => [name, ...infoOf(type).aliases]));
   const fields: Record<string, z.ZodType> = {};
   for (const module of modules) {
     for (const [name, { about, aliases }] of argumentsOf(module.args) ?? []) {
