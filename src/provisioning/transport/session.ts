@@ -23,6 +23,11 @@ export interface Frame {
   readonly okCodes?: readonly number[];
   /** Its sender can do without: too much output ends it as if its time were over, and is no error. */
   readonly isOptional?: boolean;
+  /**
+   * For an "ask" without input that makes many small writes: the host sends its output in blocks. The frame ends only when
+   * its children have closed that output, and a timeout loses the last block.
+   */
+  readonly isBuffered?: boolean;
   /** After it the shell looks whether it `isOutdated`. */
   readonly isWatched?: boolean;
   /** What its children write just after its end is its output too: behind `exec > >(tee log)` that may be all of it. */

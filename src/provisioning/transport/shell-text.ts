@@ -3,6 +3,7 @@
 import { hash } from "node:crypto";
 import { encodeHostText } from "../../base/host-text.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
+import { bufferOutputSh } from "../host/buffer-output.ts";
 import { printfFormat } from "../host/printf-format.ts";
 import { trustSh } from "../host/safe-paths.ts";
 import { systemFirstSh } from "../host/task-path.ts";
@@ -37,6 +38,8 @@ const openingFiles = [
  * piece should begin, the shell is killed before it could take a byte of a file for a command. "enough" (8 is where a
  * frame's stdout goes) says that nobody reads any more.
  *
+ * _u is _a with a buffer (_U) on each stream. It runs in a pipeline, so it cannot record a failure in _ok.
+ *
  * _w follows a script that is watched, and says "outdated" if the opening files are no longer as _O found them at first.
  * It goes by their content: pam_limits and its kin write a file anew though nothing in it changes. It says so too
  * if the name of the shell's folder has come to mean another one, as when a disk is mounted on /home.
@@ -51,6 +54,8 @@ _l() { printf '\\n%s clean %s 0\\n' "$_n" "$1"; }
 _O() { set --; for _F in ${openingFiles}; do [ ! -f "$_F" ] || set -- "$@" "$_F"; done; exec cksum "$@" </dev/null 2>/dev/null; }
 _w() { [ -z "$4" ] || { [ . -ef "$PWD" ] || [ ! -x "$PWD" ] && [ "$(_O)" = "$_O" ]; } || printf '\\n%s outdated %s 0\\n' "$_n" "$1"; }
 _a() { ( _q "$@" ) </dev/null 5>&- 6>&-; _r=$?; _w "$@"; _e $1 $_r; _e $1 $_r >&2; _c $1 $_r "$3"; }
+_U() ${bufferOutputSh}
+_u() { { _a "$@" 2>&1 >&7 7>&- | _U >&2 7>&-; } 7>&1 | _U; }
 _y() { [ -n "$_z" ] || { printf "$_i" 2>/dev/null 8>&-; return; }
 while IFS= read -r _h; do case $_h in "$_n "*) ;; *[!" "]*) kill -KILL $$; exit 1;; *) continue;; esac
 _h=\${_h#* }; [ "$_h" != 0 ] || return 0
@@ -109,9 +114,10 @@ export type Part = Uint8Array | { readonly id: number; readonly stream: Streamed
 /** All frames of a message. `succeeded`: no earlier frame of the message failed in a shell before. */
 export function encodeMessage(frames: readonly Frame[], firstId: number, succeeded: boolean): Part[] {
   const parts: Part[] = [Buffer.from(`_ok=${succeeded ? 1 : 0}\n`)];
+  const lastDependent = frames.findLastIndex((frame) => frame.onlyAfterSuccess);
   for (const [i, frame] of frames.entries()) {
     const id = firstId + i;
-    parts.push(encodeFrame(frame, id));
+    parts.push(encodeFrame(frame, id, frame.isBuffered === true && i >= lastDependent));
     if (frame.stream !== undefined) parts.push(blanks, { id, stream: frame.stream });
   }
   return parts;
@@ -124,10 +130,11 @@ const blanks = Buffer.from(`${" ".repeat(8191)}\n`);
 export const pieceOf = (nonce: string, bytes: Uint8Array): Buffer =>
   Buffer.concat([Buffer.from(`${nonce} ${bytes.length}\n`), bytes]);
 
-function encodeFrame(frame: Frame, id: number): Buffer {
+function encodeFrame(frame: Frame, id: number, isBuffered: boolean): Buffer {
   const { kind, script, stdin, stream, okCodes = [0], onlyAfterSuccess } = frame;
   const given = stream !== undefined || (stdin !== undefined && stdin.length > 0);
-  const verb = kind === "ask" ? (given ? "_A" : "_a") : given ? "_S" : "_s";
+  const askVerb = isBuffered ? "_u" : "_a";
+  const verb = kind === "ask" ? (given ? "_A" : askVerb) : given ? "_S" : "_s";
   const line = `${verb} ${id} ${quoteText(script)} '${okCodes.join(" ")}'${frame.isWatched === true ? " w" : ""}`;
   const input =
     stream !== undefined

@@ -52,6 +52,27 @@ export function testFrames({ argv }: TestShell): void {
     expect(session.roundTrips).toBe(1);
   });
 
+  test("a buffered frame keeps its bytes and its exit code", async () => {
+    const script = `cat ${folder}/mb; printf 'a\\0' >&2; exit 3`;
+    const [result, next] = await shell.exchange([ask(script, { isBuffered: true }), ask("exit 4")]);
+    expect(megabyte.equals(result?.stdout ?? all)).toBe(true);
+    expect([result?.stderr, result?.code, next?.code]).toEqual([Buffer.from("a\0"), 3, 4]);
+  });
+
+  test("a failed buffered frame skips the frames that depend on it", async () => {
+    const frames = [ask("exit 1", { isBuffered: true }), step("echo a", { onlyAfterSuccess: true })];
+    expect(brief(await shell.exchange(frames))).toEqual(["1:|", "S"]);
+  });
+
+  test("an interrupt kills a buffered frame", async () => {
+    const seconds = `77.${process.pid}`;
+    const running = shell.exchange([ask(`sleep ${seconds}`, { isBuffered: true })]);
+    await expect.poll(() => isRunning(seconds), { timeout: 10_000 }).toBe(true);
+    session.interrupt();
+    expect(await running).toMatchObject([{ timedOut: true }]);
+    await expect.poll(() => isRunning(seconds), { timeout: 10_000 }).toBe(false);
+  });
+
   test("what depends on success is skipped after a failure, and only then", async () => {
     const after = { onlyAfterSuccess: true };
     expect(
