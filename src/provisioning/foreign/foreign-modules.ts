@@ -34,6 +34,7 @@ export class ForeignModules {
   readonly #loaded = new Map<string, Promise<AnyModule>>();
   readonly #groups = new Map<string, readonly string[] | undefined>();
   readonly #named = new Map<string, string | undefined>();
+  readonly #own = new Map<string, boolean>();
   readonly #loadedNames = new Map<string, string>();
   readonly #arguments = new Map<string, readonly string[]>();
   readonly #deprecations = new Map<string, readonly string[]>();
@@ -59,12 +60,18 @@ export class ForeignModules {
   /** What counts before what is built in: `library/`, `action_plugins/`, and `collections:`. */
   beside = (name: string, search: ModuleSearch): string | undefined => {
     const named = this.#inNamed(name, search);
-    const isOther =
-      named === undefined
-        ? isOwnModule(name, { ...search, used: [...this.usedRoles] }, this.#places)
-        : !isBuiltIn(named);
+    const isOther = named === undefined ? this.#isOwn(name, search) : !isBuiltIn(named);
     return isOther ? this.find(name, search) : undefined;
   };
+
+  /** Every task asks this, and each search probes about 15 paths. */
+  #isOwn(name: string, search: ModuleSearch): boolean {
+    const key = [name, this.usedRoles.size, ...search.near].join("\0");
+    const isOwn =
+      this.#own.get(key) ?? isOwnModule(name, { ...search, used: [...this.usedRoles] }, this.#places);
+    this.#own.set(key, isOwn);
+    return isOwn;
+  }
 
   /** What `collections:` make of a built-in name: `user` of a collection is an account of its service, and none of the host. */
   #inNamed(name: string, search: ModuleSearch): string | undefined {
