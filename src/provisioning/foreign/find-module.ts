@@ -1,7 +1,9 @@
 /** The name of a module that is not built in → its file. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+
+import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join, parse } from "node:path";
 import { statPath } from "../../base/stat-path.ts";
+import { installedVersion } from "../python/installed-ansible.ts";
 import { collectionIn, type ForeignPlaces, filesIn, foldersIn } from "./places.ts";
 import { type Route, routeIn } from "./routing.ts";
 
@@ -267,7 +269,5 @@ function inPackage({ name, file, folder, rest, isCore, places }: InPackage): Fou
 
 /** As it stands in the package, for modules that ask. */
 export function ansibleVersion({ ansible }: ForeignPlaces): string {
-  const release = ansible === undefined ? "" : join(ansible, "release.py");
-  const text = existsSync(release) ? readFileSync(release, "utf8") : "";
-  return /__version__ = ['"]([\w.]+)/.exec(text)?.[1] ?? "2.14.0";
+  return installedVersion(ansible) ?? "2.14.0";
 }
