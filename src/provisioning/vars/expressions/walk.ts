@@ -1,11 +1,25 @@
 /** Every expression of a template, and those inside it, in the order in which they are written. */
 import type { Arguments, Expression, MacroDefinition, Statement } from "./ast.ts";
 
-export function* expressionsIn(body: readonly Statement[]): Generator<Expression> {
-  for (const part of body.flatMap(partsOf)) {
-    if (part === undefined) continue;
-    if ("type" in part) yield* withInner(part);
-    else yield* expressionsIn(part);
+export function expressionsIn(body: readonly Statement[]): Expression[] {
+  const found: Expression[] = [];
+  collect(body, found);
+  return found;
+}
+
+export function withInner(node: Expression): Expression[] {
+  const found: Expression[] = [];
+  collect(node, found);
+  return found;
+}
+
+function collect(part: Part, found: Expression[]): void {
+  if (part === undefined) return;
+  if ("type" in part) {
+    found.push(part);
+    for (const child of childrenOf(part)) collect(child, found);
+  } else {
+    for (const statement of part) for (const inner of partsOf(statement)) collect(inner, found);
   }
 }
 
@@ -27,13 +41,8 @@ function ownNames(statement: Statement): readonly string[] {
   return parts.flatMap((part) => {
     if (part === undefined) return [];
     if (!("type" in part)) return statement.type === "if" ? part.flatMap(ownNames) : [];
-    return [...withInner(part)].flatMap((node) => (node.type === "name" ? [node.name] : []));
+    return withInner(part).flatMap((node) => (node.type === "name" ? [node.name] : []));
   });
-}
-
-export function* withInner(node: Expression): Generator<Expression> {
-  yield node;
-  for (const child of childrenOf(node)) if (child !== undefined) yield* withInner(child);
 }
 
 type Part = Expression | readonly Statement[] | undefined;
