@@ -1,23 +1,11 @@
-import {
-  Composer,
-  type CST,
-  type Document,
-  isAlias,
-  isMap,
-  isPair,
-  isScalar,
-  isSeq,
-  Lexer,
-  type Node,
-  Parser,
-  Scalar,
-} from "yaml";
+import type { CST, Document, Lexer, Node, Scalar } from "yaml";
 import type { Span } from "../../base/errors.ts";
 import { decodeHostText } from "../../base/host-text.ts";
 import { nearest } from "../../base/nearest.ts";
 import type { Warn } from "../../base/warn.ts";
 import { jsonNode } from "./from-json.ts";
 import { limits } from "./limits.ts";
+import { yaml } from "./load-yaml-package.ts";
 import type { ListNode, MapEntry, MapNode, ScalarNode, SourceNode } from "./node.ts";
 import { pythonLexer } from "./python-lexer.ts";
 import type { SourceText } from "./source-text.ts";
@@ -28,7 +16,7 @@ import { type PlainValue, plainValue, scalarNode } from "./yaml-scalar.ts";
 
 /** Parses any YAML with the `yaml` package. All errors and warnings come from here. */
 export function parseFullYaml(source: SourceText, warn: Warn, keysAreText: boolean): SourceNode {
-  const strict = composeOne(source, new Lexer());
+  const strict = composeOne(source, new (yaml().Lexer)());
   if (strict === undefined) return nothing(source, 0);
   const [problem] = strict.errors;
   // The strict reading knows better where a quote or bracket is missing.
@@ -46,12 +34,12 @@ export function parseFullYaml(source: SourceText, warn: Warn, keysAreText: boole
 const composerOptions = { schema: "failsafe", uniqueKeys: false, merge: false, logLevel: "silent" } as const;
 
 function composeOne(source: SourceText, lexer: Lexer): Document.Parsed | undefined {
-  const parser = new Parser();
+  const parser = new (yaml().Parser)();
   const tokens: CST.Token[] = [];
   for (const lexeme of lexer.lex(source.text)) tokens.push(...parser.next(lexeme));
   tokens.push(...parser.end());
   refuseDeepNesting(tokens, source);
-  const [document, second] = [...new Composer(composerOptions).compose(tokens)];
+  const [document, second] = [...new (yaml().Composer)(composerOptions).compose(tokens)];
   if (second?.contents != null) {
     throw yamlError(
       source.span(second.range[0]),
@@ -127,7 +115,7 @@ class Conversion {
   }
 
   convert(node: Node, outerTag: KeptTag | undefined): SourceNode {
-    if (isAlias(node)) return this.#alias(node.source, this.#spanOf(node));
+    if (yaml().isAlias(node)) return this.#alias(node.source, this.#spanOf(node));
     const before = this.#expandedNodes++;
     const anchor = "anchor" in node ? node.anchor : undefined;
     if (anchor !== undefined) this.#anchors.set(anchor, "open");
@@ -143,17 +131,17 @@ class Conversion {
   }
 
   #convertHere(node: Node, tag: KeptTag | undefined): SourceNode {
-    if (isScalar(node)) return this.#scalar(node, tag);
+    if (yaml().isScalar(node)) return this.#scalar(node, tag);
     const span = this.#spanOf(node);
-    if (isSeq(node)) {
+    if (yaml().isSeq(node)) {
       const items = node.items.map((item) => this.#item(item, node, tag));
       return { kind: "list", items, span } satisfies ListNode;
     }
-    if (isMap(node)) {
+    if (yaml().isMap(node)) {
       const pairs = node.items.map(({ key, value }) => ({
         key: this.#key(key, span, tag === "!unsafe" ? tag : undefined),
         value: this.#item(value, node, tag),
-        merges: isScalar(key) && key.source === "<<" && key.type === Scalar.PLAIN,
+        merges: yaml().isScalar(key) && key.source === "<<" && key.type === "PLAIN",
       }));
       return { kind: "map", entries: this.#entries(pairs), span } satisfies MapNode;
     }
@@ -162,7 +150,7 @@ class Conversion {
 
   #item(item: unknown, parent: Node, tag: KeptTag | undefined): SourceNode {
     if (item === null || item === undefined) return nothing(this.#source, parent.range?.[0] ?? 0);
-    if (!isPair(item)) return this.convert(item as Node, tag);
+    if (!yaml().isPair(item)) return this.convert(item as Node, tag);
     // An item of `!!omap` or `!!pairs` is its key and its value.
     const items = [item.key, item.value].map((half) => this.#item(half, parent, tag));
     return { kind: "list", items, span: this.#spanOf(parent) };
@@ -178,7 +166,7 @@ class Conversion {
     // Within a list or map that is !unsafe, numbers and truth values stay what they are.
     if (tag !== undefined && node.tag?.startsWith("!") === true) return { value: text };
     const standard = node.tag?.startsWith(standardTag) ? node.tag.slice(standardTag.length) : undefined;
-    if (standard === undefined) return node.type === Scalar.PLAIN ? plainValue(text) : { value: text };
+    if (standard === undefined) return node.type === "PLAIN" ? plainValue(text) : { value: text };
     if (standard === "str" || standard === "merge" || standard === "python/unicode") return { value: text };
     if (standard === "binary") return { value: decodeHostText(Buffer.from(text, "base64")) };
     if (standard === "timestamp") return plainValue(text);
@@ -195,7 +183,7 @@ class Conversion {
   /** The library ends each block with a newline. PyYAML adds none where the file ends without one. */
   #text(node: Scalar): string {
     const text = String(node.source ?? node.value ?? "");
-    if (node.type !== Scalar.BLOCK_LITERAL && node.type !== Scalar.BLOCK_FOLDED) return text;
+    if (node.type !== "BLOCK_LITERAL" && node.type !== "BLOCK_FOLDED") return text;
     const [start = 0, end = 0] = node.range ?? [];
     if (end < this.#source.text.length) return text;
     const written = this.#source.text.slice(start);
@@ -210,9 +198,9 @@ class Conversion {
     if (tag === undefined || tag === "!") return undefined;
     if (tag === "!vault" || tag === "!vault-encrypted") return "!vault";
     if (tag === "!unsafe") return "!unsafe";
-    const fits = isScalar(node)
+    const fits = yaml().isScalar(node)
       ? /:(?:str|int|float|bool|null|binary|timestamp|merge|python\/unicode)$/
-      : isMap(node)
+      : yaml().isMap(node)
         ? /:(?:map|set|python\/dict)$/
         : /:(?:seq|omap|pairs)$/;
     if (tag.startsWith(standardTag) && fits.test(tag)) return undefined;
@@ -233,7 +221,7 @@ class Conversion {
     const node = key === null || key === undefined ? undefined : this.convert(key as Node, tag);
     if (node === undefined) return { kind: "scalar", value: null, span: parent };
     if (node.kind === "scalar")
-      return this.#keysAreText && isScalar(key) && typeof node.value !== "string"
+      return this.#keysAreText && yaml().isScalar(key) && typeof node.value !== "string"
         ? { kind: "scalar", value: String(key.source ?? ""), span: node.span }
         : node;
     const braces = /^\{\s*\{/.test(parent.sourceLine?.slice(parent.column - 1) ?? "");

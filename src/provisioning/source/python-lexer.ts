@@ -3,7 +3,8 @@
  * a long `{{ }}` is written so), takes the dash of `[tar, -f, -]` for a word, and ends the alias of `*name: 1` at
  * its colon. The library has no option for them: methods of its lexer are wrapped.
  */
-import { Lexer } from "yaml";
+import type { Lexer } from "yaml";
+import { yaml } from "./load-yaml-package.ts";
 
 type Part = Generator<string, unknown>;
 interface Inner {
@@ -18,7 +19,7 @@ interface Inner {
 }
 
 export function pythonLexer(): Lexer {
-  const lexer = new Lexer();
+  const lexer = new (yaml().Lexer)();
   const inner = lexer as unknown as Inner;
   for (const name of ["parseQuotedScalar", "parseFlowCollection"] as const) {
     const parse = inner[name].bind(lexer);

@@ -12,14 +12,14 @@ interface Line {
 export class SourceText {
   readonly file: string;
   readonly text: string;
-  readonly #starts: readonly number[];
+  /** Extended on demand, so an error near the top of a huge file is reported quickly. */
+  readonly #starts = [0];
   /** Consecutive spans are usually on one line, and share its text. */
   #lastLine: Line = { number: 0, start: 0, end: -1, text: "" };
 
   constructor(text: string, file: string) {
     this.file = file;
     this.text = text;
-    this.#starts = lineStarts(text);
   }
 
   /** `length` is cut at the end of the line. */
@@ -38,6 +38,7 @@ export class SourceText {
   }
 
   #lineAt(offset: number): Line {
+    this.#indexThrough(offset);
     let low = 0;
     let high = this.#starts.length - 1;
     while (low < high) {
@@ -50,12 +51,14 @@ export class SourceText {
     const text = this.text.slice(start, this.text[end - 1] === "\r" ? end - 1 : end);
     return { number: low + 1, start, end, text };
   }
-}
 
-function lineStarts(text: string): number[] {
-  const starts = [0];
-  for (let at = text.indexOf("\n"); at >= 0; at = text.indexOf("\n", at + 1)) starts.push(at + 1);
-  return starts;
+  #indexThrough(offset: number): void {
+    for (let start = this.#starts.at(-1) ?? 0; start <= offset; ) {
+      start = this.text.indexOf("\n", start) + 1;
+      if (start === 0) return;
+      this.#starts.push(start);
+    }
+  }
 }
 
 /** Refuses a text that would cost more than a gigabyte of memory. */
@@ -67,5 +70,6 @@ export function refuseHugeText(text: string, file: string): void {
     state: `the file is too large (${text.length} characters)`,
     span: { file, line: 1, column: 1 },
     why: `the limit for a source file is ${limits.textBytes} characters`,
+    fix: "split it into smaller files",
   });
 }

@@ -1,9 +1,10 @@
-import { type CST, Parser } from "yaml";
+import type { CST } from "yaml";
+import { yaml } from "./load-yaml-package.ts";
 
 /** Of the brackets and quotes that have no end, the last one opened at `noticed` or before. */
 export function lastUnclosed(text: string, noticed: number): number | undefined {
   let found: number | undefined;
-  const stack: CST.Token[] = [...new Parser().parse(text)];
+  const stack: CST.Token[] = [...new (yaml().Parser)().parse(text)];
   for (let token = stack.pop(); token !== undefined; token = stack.pop()) {
     if (isUnclosed(token) && token.offset <= noticed && token.offset >= (found ?? 0)) found = token.offset;
     if (token.type === "document" && token.value !== undefined) stack.push(token.value);
