@@ -72,6 +72,9 @@ const keyOfDigits = /([{,]\s*")(\d+"\s*:)/g;
 const mark = "\ufdd0";
 const isMarked = (key: string): boolean => key.startsWith(mark) && isDigits(key.slice(1));
 
+/** Also matches inside strings, which only costs time. */
+const floatOrLongInteger = /(?:^|[:,[])\s*-?(?:\d+[.eE]|\d{16})/;
+
 /** Much goes through data by recursion, and none of it may come to the end of the stack by what one host says. */
 const dataLimits = { maxDepth: 200, maxContainers: 2_000_000, maxFields: 1_000_000 };
 
@@ -83,6 +86,8 @@ export function parseData(text: string, maxDepth = mostDataDepth): JsonValue {
   if (problem !== undefined) throw new TooMuchJson(problem);
   const marked = text.replace(keyOfDigits, `$1${mark}$2`);
   const hasMarks = marked.length > text.length;
+  // A reviver makes parsing several times slower.
+  if (!hasMarks && !floatOrLongInteger.test(text)) return JSON.parse(text) as JsonValue;
   // An error must speak of the text as it was given.
   if (hasMarks) JSON.parse(text);
   // The reviver's third argument has the text of a number (ES2025), which tells 1.0 from 1.
