@@ -97,7 +97,16 @@ export class InventoryView {
   /** As a dynamic inventory prints it: groups beside each other, and _meta. */
   list(): Values {
     const printed = new Map<string, PrintValue>();
-    this.#addGroup("all", printed, new Set());
+    const seen = new Set<string>();
+    const stack = ["all"];
+    for (let name = stack.pop(); name !== undefined; name = stack.pop()) {
+      if (seen.has(name)) continue;
+      seen.add(name);
+      const group = this.#group(name);
+      const parts = this.#listEntry(group);
+      if (parts.size > 0) printed.set(name, parts);
+      for (const child of group.children.toReversed()) stack.push(child);
+    }
     const hostvars = new Map<string, PrintValue>();
     for (const name of this.#shownHosts(hostsOfGroup(this.inventory, "all"))) {
       const vars = this.#varsOf(name);
@@ -107,18 +116,14 @@ export class InventoryView {
     return printed;
   }
 
-  #addGroup(name: string, printed: Map<string, PrintValue>, seen: Set<string>): void {
-    if (seen.has(name)) return;
-    seen.add(name);
-    const group = this.#group(name);
+  #listEntry(group: InventoryGroup): Values {
     const parts = new Map<string, PrintValue>();
     const hosts = this.#hostsOf(group);
     if (hosts.length > 0) parts.set("hosts", hosts);
     if (group.children.length > 0) parts.set("children", group.children);
     const vars = this.#isExport ? this.#groupVars(group) : noValues;
     if (vars.size > 0) parts.set("vars", vars);
-    if (parts.size > 0) printed.set(name, parts);
-    for (const child of group.children) this.#addGroup(child, printed, seen);
+    return parts;
   }
 
   /** As a YAML inventory is written: groups inside each other. A host's variables stand where it is named first. */

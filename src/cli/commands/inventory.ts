@@ -130,7 +130,7 @@ export async function inventoryCommand(argv: readonly string[], io: CliIo): Prom
   });
   const text = given.has("explain")
     ? await explanation({ given, io, config, view, decrypt: decrypt.decrypt })
-    : textOf(verb, view, given, rest);
+    : refusingOverflow(() => textOf(verb, view, given, rest));
   show(text, given, io);
   return exitCodes.fine;
 }
@@ -228,6 +228,22 @@ function sourcesOf(
   const [first, ...rest] = given.rest;
   if (first !== undefined) return { sources: [first], rest };
   return { sources: usualInventory(io, config), rest };
+}
+
+/** Thousands of group levels overflow the stack in the nested formats, and any output can exceed the longest string. */
+function refusingOverflow(format: () => string): string {
+  try {
+    return format();
+  } catch (cause) {
+    if (!(cause instanceof RangeError)) throw cause;
+    throw new ProvisionError({
+      code: "bad-inventory",
+      action: "print the inventory",
+      state: "the output is too large or too deeply nested",
+      fix: "use --list --export with the default JSON format, or --host HOST",
+      cause,
+    });
+  }
 }
 
 function textOf(verb: Verb, view: InventoryView, given: ParsedOptions, rest: readonly string[]): string {

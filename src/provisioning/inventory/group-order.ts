@@ -4,12 +4,12 @@ import type { Inventory, InventoryGroup, InventoryHost } from "./inventory.ts";
 /** A group's hosts and those of all groups below, in Ansible's order: level by level. The magic variable `groups`. */
 export function hostsOfGroup(inventory: Inventory, name: string): readonly string[] {
   const hosts = new Set<string>();
-  let level: readonly string[] = [name];
-  const seen = new Set<string>(level);
-  while (level.length > 0) {
-    const groups = level.flatMap((each) => inventory.groups.get(each) ?? []);
-    for (const group of groups) for (const host of group.hosts) hosts.add(host);
-    level = groups.flatMap((group) => group.children).filter((child) => !seen.has(child) && seen.add(child));
+  const names = new Set([name]);
+  for (const each of names) {
+    const group = inventory.groups.get(each);
+    if (group === undefined) continue;
+    for (const host of group.hosts) hosts.add(host);
+    for (const child of group.children) names.add(child);
   }
   // The implicit localhost may have joined groups, and still gets no play that is for all.
   return name === "all" ? [...hosts].filter((host) => inventory.hosts.has(host)) : [...hosts];
@@ -30,13 +30,8 @@ export function hostsByGroup(inventory: Inventory): Readonly<Record<string, read
 /** Every group above a host, direct or not, from the weakest to the strongest: depth, priority, name. */
 export function groupsOfHost(inventory: Inventory, host: InventoryHost): readonly InventoryGroup[] {
   const parents = parentsOf(inventory);
-  const found = new Set<string>(["all"]);
-  const open = [...host.groups];
-  for (let name = open.pop(); name !== undefined; name = open.pop()) {
-    if (name !== "all" && found.has(name)) continue;
-    found.add(name);
-    open.push(...(parents.get(name) ?? []));
-  }
+  const found = new Set(["all", ...host.groups]);
+  for (const name of found) for (const parent of parents.get(name) ?? []) found.add(parent);
   return [...found].flatMap((name) => inventory.groups.get(name) ?? []).sort(weakestFirst);
 }
 
@@ -58,7 +53,11 @@ function parentsOf(inventory: Inventory): Parents {
   if (known !== undefined) return known;
   const parents = new Map<string, string[]>();
   for (const group of inventory.groups.values()) {
-    for (const child of group.children) parents.set(child, [...(parents.get(child) ?? []), group.name]);
+    for (const child of group.children) {
+      const others = parents.get(child);
+      if (others === undefined) parents.set(child, [group.name]);
+      else others.push(group.name);
+    }
   }
   parentsCache.set(inventory, parents);
   return parents;

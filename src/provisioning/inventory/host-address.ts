@@ -27,6 +27,7 @@ export function parseHostAddress(text: string): HostAddress | undefined {
 const isHost = (text: string): boolean => ipv4.test(text) || isIpv6(text) || hostname.test(text);
 
 function isIpv6(text: string): boolean {
+  if (!text.includes(":")) return false;
   const parts = splitOutsideBrackets(text);
   if (parts.length < 3) return false;
   const gap = text.indexOf("::");

@@ -35,6 +35,8 @@ export class HostLayers {
   readonly #files = new Map<VarsFile, Variables>();
   readonly #plugins: Plugins | undefined;
   readonly #playbookDirs: readonly string[];
+  /** The number of roles with vars plugins when a search last found no plugin. Only a new role can add one. */
+  #searchedRoles: number | undefined;
   readonly #described = () => inventoryForPlugins(this.#inventory);
 
   constructor(inventory: Inventory, { playbookDirs = [], plugins, ...reading }: HostLayersOptions = {}) {
@@ -117,6 +119,8 @@ export class HostLayers {
 
   /** Files of variables win over what plugins find by the same folder. */
   #found(of: "group" | "host", name: string, folder: string): Variables[] {
+    const roles = this.#plugins?.rolesWithVariables().length;
+    if (roles === this.#searchedRoles) return [];
     const found = this.#plugins?.variables({
       of,
       name,
@@ -126,6 +130,7 @@ export class HostLayers {
       inventory: this.#described,
     });
     this.hasAskedPlugins ||= found !== undefined;
+    if (!this.hasAskedPlugins) this.#searchedRoles = roles;
     return found === undefined ? [] : [pluginVariables(found, `plugins, of ${of} ${name}`, folder)];
   }
 

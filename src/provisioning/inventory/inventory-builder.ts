@@ -3,16 +3,14 @@ import type { Warn } from "../../base/warn.ts";
 import type { SourceNode } from "../source/node.ts";
 import { layInto } from "../vars/merge-maps.ts";
 import type { Variable } from "../vars/variable.ts";
+import { containsGroup, groupDepths, type LinkedGroup } from "./group-graph.ts";
 import type { Inventory, InventoryGroup, InventoryHost } from "./inventory.ts";
 import { inventoryError } from "./inventory-errors.ts";
 import { limits } from "./limits.ts";
 import { validGroupName } from "./valid-group-name.ts";
 
-interface GroupDraft {
-  readonly name: string;
+interface GroupDraft extends LinkedGroup {
   readonly vars: Map<string, Variable>;
-  readonly children: Set<string>;
-  readonly parents: Set<string>;
   readonly hosts: Set<string>;
   priority: number;
   declaredAt: Span | undefined;
@@ -54,6 +52,11 @@ export class InventoryBuilder {
     this.addChild("all", "ungrouped", undefined);
   }
 
+  /** A reader that collects errors must stop then: every further host would repeat the error. */
+  get hasTooManyHosts(): boolean {
+    return this.#hosts.size > limits.hosts;
+  }
+
   hasGroup(name: string): boolean {
     return this.#groups.has(this.#called(name));
   }
@@ -83,29 +86,32 @@ export class InventoryBuilder {
   addHosts({ names, port, group, file, span }: NamedHosts): void {
     if (names.length === 0)
       this.doubt("this host range is empty because its start is greater than its end", span);
+    const draft = this.#group(group);
     for (const name of names) {
       const known = this.#hosts.get(name);
-      if (known === undefined) this.#hosts.set(name, newHost(name, file, span, port));
+      const host = known ?? newHost(name, file, span, port);
+      if (known === undefined) this.#hosts.set(name, host);
       else if (port !== undefined && port !== known.port) this.doubt(otherPort(known, port), span);
-      const draft = this.#group(group);
       draft.hosts.add(name);
-      this.#hosts.get(name)?.groups.add(draft.name);
-    }
-    if (this.#hosts.size > limits.hosts) {
-      throw inventoryError(file, span, `the inventory has more than ${limits.hosts} hosts`);
+      host.groups.add(draft.name);
+      if (this.hasTooManyHosts) {
+        throw inventoryError(file, span, `the inventory has more than ${limits.hosts} hosts`, {
+          fix: "check the host ranges, or split the inventory and run each part separately",
+        });
+      }
     }
   }
 
   addChild(parent: string, child: string, span: Span | undefined): void {
     const [above, below] = [this.#group(parent), this.#group(child)];
-    if (above === below || below.name === "all" || this.#isAncestor(below.name, above.name)) {
+    if (below.name === "all" || containsGroup(below, above)) {
       throw inventoryError(span?.file ?? "inventory", span, `group "${child}" would contain itself`, {
         why: whyLoop(parent, child),
         fix: `remove "${child}" from [${parent}:children]`,
       });
     }
-    above.children.add(below.name);
-    below.parents.add(above.name);
+    above.children.add(below);
+    below.parents.add(above);
   }
 
   setGroupVar(group: string, name: string, node: SourceNode): void {
@@ -131,7 +137,7 @@ export class InventoryBuilder {
     this.#settleUngrouped();
     this.#tellSharedNames(warn);
     for (const said of this.#doubts) warn(...said);
-    const depths = this.#depths();
+    const depths = groupDepths(this.#group("all"));
     const hosts = [...this.#hosts.values()].map((draft): [string, InventoryHost] => [
       draft.name,
       {
@@ -147,10 +153,10 @@ export class InventoryBuilder {
       {
         name: draft.name,
         vars: draft.vars,
-        children: [...draft.children],
+        children: Array.from(draft.children, ({ name }) => name),
         hosts: [...draft.hosts],
         priority: draft.priority,
-        depth: depths.get(draft.name) ?? 0,
+        depth: depths.get(draft) ?? 0,
         span: draft.declaredAt,
       },
     ]);
@@ -161,18 +167,6 @@ export class InventoryBuilder {
     const group = this.#groups.get(this.#called(name));
     if (group === undefined) throw new Error(`group "${name}" was never added`);
     return group;
-  }
-
-  #isAncestor(candidate: string, of: string): boolean {
-    const open = [of];
-    const seen = new Set<string>();
-    for (let name = open.pop(); name !== undefined; name = open.pop()) {
-      if (name === candidate) return true;
-      if (seen.has(name)) continue;
-      seen.add(name);
-      open.push(...this.#group(name).parents);
-    }
-    return false;
   }
 
   #attachToAll(): void {
@@ -217,20 +211,6 @@ export class InventoryBuilder {
       const message = `"${host.name}" is both a host name and a group name (${place}): host patterns match the host, except after ! or &, where they match the group`;
       warn(message, host.declaredAt);
     }
-  }
-
-  /** The longest way down from "all". */
-  #depths(): ReadonlyMap<string, number> {
-    const depths = new Map<string, number>();
-    const depthOf = (name: string): number => {
-      const known = depths.get(name);
-      if (known !== undefined) return known;
-      const depth = Math.max(-1, ...[...this.#group(name).parents].map(depthOf)) + 1;
-      depths.set(name, depth);
-      return depth;
-    };
-    for (const name of this.#groups.keys()) depthOf(name);
-    return depths;
   }
 }
 

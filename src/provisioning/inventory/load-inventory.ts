@@ -284,7 +284,7 @@ interface SourceOptions extends LoadInventoryOptions {
 type WhyNot = string | undefined;
 
 async function readSource(file: string, builder: InventoryBuilder, options: SourceOptions): Promise<WhyNot> {
-  const bytes = isHandedPipe(file) ? readPipe(file) : await readFile(file);
+  const bytes = isHandedPipe(file) ? readPipe(file) : await readWhole(file);
   const isProgram =
     bytes.subarray(0, 2).toString("latin1") === "#!" || bytes.subarray(0, 4).toString("latin1") === "\x7fELF";
   if (isProgram && options.filesOnly === true) return undefined;
@@ -294,6 +294,18 @@ async function readSource(file: string, builder: InventoryBuilder, options: Sour
   if (whyNot === undefined) builder.sources.push(file);
   return whyNot;
 }
+
+/** A program or a skipped file may exceed `limits.fileBytes`, so only Node's own limit applies here. */
+const readWhole = (file: string): Promise<Buffer> =>
+  readFile(file).catch((error: NodeJS.ErrnoException) => {
+    throw error.code === "ERR_FS_FILE_TOO_LARGE" ? tooLarge(file) : error;
+  });
+
+const tooLarge = (file: string): ProvisionError =>
+  inventoryError(file, undefined, "the file is too large", {
+    why: `the limit for an inventory file is ${limits.fileBytes / 1_000_000} MB`,
+    fix: "move variables to group_vars/ or host_vars/",
+  });
 
 async function readProgram(file: string, builder: InventoryBuilder, options: SourceOptions): Promise<WhyNot> {
   const disabled = options.mayBeStray && whyDisabled("script", options);
@@ -313,6 +325,7 @@ async function readText(
   if (!filesOnly && (await offerToPlugins(file, builder.sources, builder, options))) return undefined;
   if (mayBeStray && isOfOtherKind(file, bytes, options))
     return "its name and file type do not match an inventory format";
+  if (bytes.length > limits.fileBytes) throw tooLarge(file);
   const written = readableText(bytes, file);
   const text = clearText(written, file, options.decrypt);
   const format = extname(file) === ".toml" ? "toml" : "ini";
@@ -379,6 +392,12 @@ const isPluginSetup = (node: SourceNode): boolean =>
     ({ key, value }) => key.value === "plugin" && value.kind === "scalar" && value.value !== null,
   );
 
+const contentLines = (text: string): IteratorObject<string> =>
+  text
+    .matchAll(/[^\n]+/g)
+    .map(([line]) => line)
+    .filter((line) => /^\s*[^\s#;]/.test(line));
+
 const hostLine = /^\w[\w.-]*(?::\d+)?(?:\s+\w+=|\s*$)/;
 
 /**
@@ -388,10 +407,15 @@ const hostLine = /^\w[\w.-]*(?::\d+)?(?:\s+\w+=|\s*$)/;
 function isYaml(text: string, file: string): boolean {
   const ending = extname(file);
   if (ending === ".ini") return false;
-  const lines = text.split("\n").filter((line) => line.trim() !== "" && !/^\s*[#;]/.test(line));
-  const [first = ""] = lines;
   // Bare words alone may be anything.
-  if (lines.some((line) => /[.=]/.test(line)) && lines.every((line) => hostLine.test(line))) return false;
+  const isHostList = () =>
+    contentLines(text).every((line) => hostLine.test(line)) &&
+    contentLines(text).some((line) => /[.=]/.test(line));
+  return looksLikeYaml(text, ending) && !isHostList();
+}
+
+function looksLikeYaml(text: string, ending: string): boolean {
+  const [first = ""] = contentLines(text);
   if ([".yml", ".yaml", ".json"].includes(ending) && !/^\[[\w.:-]+\]\s*$/m.test(text)) return true;
   // Not any "name: value": that may be a host with a blank before its port.
   if (/^(?:plugin|apiVersion|kind): /.test(first)) return true;

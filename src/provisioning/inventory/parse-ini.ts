@@ -68,7 +68,7 @@ class IniReader {
     for (const line of linesOf(this.#source.text)) {
       if (line.text === "" || line.text.startsWith("#") || line.text.startsWith(";")) continue;
       this.#errors.attempt(() => this.#line(line));
-      if (this.#errors.errors.length >= limits.errors) break;
+      if (this.#errors.errors.length >= limits.errors || this.#builder.hasTooManyHosts) break;
     }
     if (this.#errors.errors.length === 0) this.#gatherUndeclared();
     this.#errors.throwIfAny();
@@ -224,6 +224,7 @@ class IniReader {
 
   #gatherUndeclared(): void {
     for (const [name, { as, span, parents }] of this.#pending) {
+      if (this.#errors.errors.length >= limits.errors) return;
       const state =
         as === "vars"
           ? `[${name}:vars] refers to a group that is not defined`

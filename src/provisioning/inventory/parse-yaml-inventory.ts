@@ -7,6 +7,7 @@ import { keyText } from "../source/to-plain.ts";
 import { hostNames } from "./host-names.ts";
 import type { InventoryBuilder } from "./inventory-builder.ts";
 import { inventoryError } from "./inventory-errors.ts";
+import { limits } from "./limits.ts";
 
 const sections = ["hosts", "children", "vars"] as const;
 
@@ -29,6 +30,7 @@ export function parseYamlInventory(
   const reading = { file, builder, warn, errors: new ErrorCollector() };
   const hasGroups = root.entries.some(({ value }) => value.kind === "map");
   for (const entry of root.entries) {
+    if (reading.errors.errors.length >= limits.errors) break;
     if (hasGroups && isRemark(entry.value))
       warn?.(`skipping "${keyText(entry.key)}": not a valid group definition`, entry.key.span);
     else reading.errors.attempt(() => readGroup(entry, reading));
@@ -84,6 +86,7 @@ function readSection(group: string, { key, value }: MapEntry, reading: Reading):
   }
   if (isEmpty(value)) return;
   for (const entry of sectionMap(group, section, value, file).entries) {
+    if (errors.errors.length >= limits.errors || reading.builder.hasTooManyHosts) return;
     errors.attempt(() => readEntry(group, section, entry, reading));
   }
 }

@@ -337,10 +337,28 @@ describe("files of variables", () => {
     ]);
   });
 
+  const rolesWithVariables = (): readonly string[] => [];
+
+  test("a search that finds no vars plugin is repeated only after a role adds one", async () => {
+    let roles: readonly string[] = [];
+    let searches = 0;
+    const variables: Plugins["variables"] = () => {
+      searches++;
+      return roles.length === 0 ? undefined : { json: '{"found": 1}' };
+    };
+    const { layers, host } = await layersOf("play", {
+      variables,
+      rolesWithVariables: () => roles,
+    } as Plugins);
+    expect([layers.merged(host).has("found"), searches]).toEqual([false, 1]);
+    roles = ["role"];
+    expect(layers.merged(host).has("found")).toBe(true);
+  });
+
   test("plugins are looked for beside the playbook, and may ask for the inventory", async () => {
     const asked: unknown[] = [];
     const variables: Plugins["variables"] = ({ near, inventory }) => void asked.push([near, inventory()]);
-    const { layers, host } = await layersOf("play", { variables } as Plugins);
+    const { layers, host } = await layersOf("play", { variables, rolesWithVariables } as Plugins);
     layers.ofHostAlone(host, false);
     expect(asked).toMatchObject([[[expect.stringMatching(/\/play$/)], { hosts: [{ name: "h" }] }]]);
   });
@@ -352,9 +370,10 @@ describe("files of variables", () => {
   });
 
   test("what plugins find counts, below the files of the same folder", async () => {
-    const variables: Plugins["variables"] = ({ of }) =>
-      of === "host" ? { json: '{"map": 0, "found": 1}' } : undefined;
-    const { layers, host } = await layersOf("inventory", { variables } as Plugins);
+    const variables: Plugins["variables"] = ({ of }) => ({
+      json: of === "host" ? '{"map": 0, "found": 1}' : "{}",
+    });
+    const { layers, host } = await layersOf("inventory", { variables, rolesWithVariables } as Plugins);
     expect(valuesOf(layers.merged(host))).toEqual({ near: "web", far: "all", map: { b: 2 }, found: 1 });
   });
 });

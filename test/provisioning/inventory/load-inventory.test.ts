@@ -610,11 +610,12 @@ test("a host's layers stand in Ansible's order, each once and by its name, plugi
   });
   const inventory = await loadInventory(["i/a", "i/b"], { cwd });
   const [warn, beside] = [vi.fn(), join(cwd, "i")];
-  const variables = ({ name, folder }: { name: string; folder: string }) =>
-    name === "x" && folder === beside ? { json: '{"v": 1}' } : undefined;
+  const variables = ({ name, folder }: { name: string; folder: string }) => ({
+    json: name === "x" && folder === beside ? '{"v": 1}' : "{}",
+  });
   const layers = new HostLayers(inventory, {
     playbookDirs: [join(cwd, "p"), beside],
-    plugins: { variables } as never,
+    plugins: { variables, rolesWithVariables: () => [] } as never,
     warn,
   });
   const origins = [...inventory.hosts.values()]
