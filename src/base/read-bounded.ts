@@ -1,5 +1,6 @@
 /** Reads a file that somebody has named. It may be a pipe, as of `<(…)`; by mistake or by malice, also one without end. */
 import { closeSync, createReadStream, openSync, readSync, statSync } from "node:fs";
+import { stat } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import { endedBySignals } from "./ended-by-signals.ts";
 
@@ -35,9 +36,24 @@ function readToEnd(path: string, firstBytes: number, mostBytes: number): Buffer 
 
 /** The same, while other work goes on. */
 export async function readBoundedAsync(path: string, mostBytes = usualBytes): Promise<Buffer> {
+  // If stat fails, the read reports the error.
+  const stats = await stat(path).catch(() => undefined);
+  if (stats?.isFile() === true && stats.size > mostBytes) throw tooLong(path, mostBytes);
   const bytes = await buffer(createReadStream(path, { end: mostBytes }));
   if (bytes.length > mostBytes) throw tooLong(path, mostBytes);
   return bytes;
+}
+
+/** Whether a regular file starts with `prefix`. Reads no further. */
+export function fileStartsWith(path: string, prefix: string): boolean {
+  const wanted = Buffer.from(prefix);
+  const found = Buffer.alloc(wanted.length);
+  const fd = openSync(path, "r");
+  try {
+    return readSync(fd, found) === wanted.length && found.equals(wanted);
+  } finally {
+    closeSync(fd);
+  }
 }
 
 const tooLong = (path: string, mostBytes: number): Error =>

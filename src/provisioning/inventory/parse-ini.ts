@@ -25,7 +25,8 @@ export function parseIni(
   options: IniOptions = {},
 ): void {
   // A lone CR ends a line. Otherwise a leading comment would hide the whole file.
-  new IniReader(new SourceText(text.replace(/\r(?!\n)/g, "\n"), file), builder, options).read();
+  const normalized = text.includes("\r") ? text.replace(/\r(?!\n)/g, "\n") : text;
+  new IniReader(new SourceText(normalized, file), builder, options).read();
 }
 
 /** `[::1]:22`, and `[1:9].example.com`: a range with more than a comment behind it. */
