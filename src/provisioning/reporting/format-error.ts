@@ -1,9 +1,9 @@
 /** The one place where errors become text: place, sentence, source line with a caret, why, fix. */
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { isAbsolute, relative } from "node:path";
 import { defectHeading, stackOf } from "../../base/defect-text.ts";
 import { ProvisionError, type Span } from "../../base/errors.ts";
-import { readBounded } from "../../base/read-bounded.ts";
+import { fileStartsWith, readBounded } from "../../base/read-bounded.ts";
 import { stripControls } from "../../base/strip-controls.ts";
 import { systemProblem } from "../../base/system-error.ts";
 import { type Palette, palette } from "./colour.ts";
@@ -106,7 +106,7 @@ const vaultMark = "$ANSIBLE_VAULT;";
 export function isDecrypted({ file, sourceLine }: Span): boolean {
   if (sourceLine === undefined || sourceLine.startsWith(vaultMark)) return false;
   try {
-    return statSync(file).isFile() && readFileSync(file, "latin1").startsWith(vaultMark);
+    return statSync(file).isFile() && fileStartsWith(file, vaultMark);
   } catch {
     // Places like --extra-vars are no files.
     return false;
