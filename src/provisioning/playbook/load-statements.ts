@@ -166,27 +166,28 @@ function loadTask(written: MapNode, context: LoadContext): Task {
   checkModuleDefaults(inherited.moduleDefaults, context);
   return {
     kind: "task",
-    ...inherited,
-    ...(isLocal
-      ? { delegateTo: textNode("localhost", map.span), connection: textNode("local", map.span) }
-      : {}),
     name,
     span: name?.span ?? map.span,
     action,
     module,
     // Ours is one module for both, and Ansible's dnf does not know the old yum.
     findStandIn: standInFinder(module === "dnf" && action.endsWith("yum") ? "yum" : module, context),
-    ...(context.collections.length === 0 ? {} : { collections: context.collections }),
     args: slips[0] === undefined ? args : { slip: slips[0], ...args },
     loop: loadLoop(map, context),
-    ...outcome,
-    ...(mayFail ? { mayFail } : {}),
     unknownArguments: unknown,
     notify: notifyAt(map),
     listen: readListen(map, context.inHandlers),
-    ...optional(map, ["retries", "delay", "async", "poll", "rolling"]),
     role: context.role,
     baseDir: baseDirOf(context),
+    // V8 builds the fields before the first spread in one step.
+    ...inherited,
+    ...(isLocal
+      ? { delegateTo: textNode("localhost", map.span), connection: textNode("local", map.span) }
+      : {}),
+    ...(context.collections.length === 0 ? {} : { collections: context.collections }),
+    ...outcome,
+    ...(mayFail ? { mayFail } : {}),
+    ...optional(map, ["retries", "delay", "async", "poll", "rolling"]),
   };
 }
 

@@ -62,6 +62,7 @@ export function lexExpression(text: string): Token[] {
   return lexer.finish();
 }
 
+const asciiWordPattern = /[A-Za-z_]\w*/y;
 const wordPattern = /[\p{L}_][\p{L}\p{N}_\p{M}]*/uy;
 const numberPattern =
   /0[bB](?:_?[01])+|0[oO](?:_?[0-7])+|0[xX](?:_?[\da-fA-F])+|\d(?:_?\d)*(?:\.\d(?:_?\d)*)?(?:[eE][+-]?\d(?:_?\d)*)?/y;
@@ -233,7 +234,7 @@ class Lexer {
   }
 
   #lexOne(at: number, brackets: string[], plainBackslashes: boolean): number {
-    const word = this.#match(wordPattern, at);
+    const word = this.#word(at);
     if (word !== undefined) return this.#push({ type: "name", value: word, at, end: at + word.length });
     const number = this.#match(numberPattern, at);
     if (number !== undefined) return this.#pushNumber(number, at);
@@ -247,6 +248,12 @@ class Lexer {
     if (operator === undefined) throw this.#strangeness(at);
     trackBrackets(operator, brackets, at);
     return this.#push({ type: "operator", value: operator, at, end: at + operator.length });
+  }
+
+  /** The Unicode pattern takes milliseconds to compile, and few names need it. */
+  #word(at: number): string | undefined {
+    const ascii = this.#match(asciiWordPattern, at);
+    return this.#text.charCodeAt(at + (ascii?.length ?? 0)) > 127 ? this.#match(wordPattern, at) : ascii;
   }
 
   #strangeness(at: number): Fault {
