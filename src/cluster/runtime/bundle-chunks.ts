@@ -27,6 +27,8 @@ const dependencies: Plugin = {
   setup({ onLoad, onResolve }) {
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
       const source = readFileSync(path, "utf8");
+      if (/^export (?:let|var) /m.test(source))
+        throw new Error(`cannot bundle the mutable export in ${path}: export a function`);
       const contents = source
         // esbuild bundles only calls to the global `require`.
         .replace(/^const require = createRequire\(import\.meta\.url\);$/m, "")

@@ -1,10 +1,12 @@
 /** An installed package holds only sources and may be read-only, so each user builds its bundle in their own cache. */
-import { execFileSync } from "node:child_process";
-import { createHash } from "node:crypto";
-import { accessSync, constants, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { homedir } from "node:os";
-import { join, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+// An `import` of a built-in module would evaluate all of its lazy exports.
+const { execFileSync } = process.getBuiltinModule("node:child_process");
+const { createHash } = process.getBuiltinModule("node:crypto");
+const { accessSync, constants, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } =
+  process.getBuiltinModule("node:fs");
+const { homedir } = process.getBuiltinModule("node:os");
+const { join, resolve } = process.getBuiltinModule("node:path");
+const { pathToFileURL } = process.getBuiltinModule("node:url");
 
 const packageRoot = join(import.meta.dirname, "../../..");
 const stripTypes = new URL("strip-types.mjs", import.meta.url).href;

@@ -10,8 +10,25 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Script } from "node:vm";
+import { transform } from "esbuild";
 import { expect, test } from "vitest";
 import { bundleDaemons, bundleProgram } from "../../../src/cluster/runtime/bundle-program.ts";
+
+/** Declares a chunk's exported variables as constants, so that esbuild reports each assignment. */
+async function reassignedExports(script: string): Promise<string[]> {
+  const names = new Set(/^return \{([^}]*)\};\n\}\)$/m.exec(script)?.[1]?.match(/[\w$]+\b(?!:)/g));
+  const constant = script.replace(/^var ([\w$]+)( =|;)/gm, (declaration, name: string, next: string) =>
+    names.has(name) ? `const ${name} =${next === ";" ? " 0;" : ""}` : declaration,
+  );
+  if (constant === script) return [];
+  const { warnings } = await transform(constant);
+  return warnings.filter(({ id }) => id === "assign-to-constant").map(({ text }) => text);
+}
+
+test("a reassigned export is detected", async () => {
+  const script = "(function () {\nvar a;\nvar b = 0;\nvar f = () => a = b++;\nreturn { a, f };\n})";
+  expect(await reassignedExports(script)).toEqual([expect.stringContaining('"a"')]);
+});
 
 test("the bundle for the hosts holds the console as it is served, and nothing that builds it", async () => {
   const text = Buffer.from(await bundleDaemons()).toString();
@@ -31,9 +48,12 @@ test("a new bundle leaves the chunks that a program may still be running from, a
         existsSync(join(folder, name)),
       ),
     ).toEqual([true, true, true, false]);
-    // Compiling throws if an import or export statement was not converted.
-    for (const filename of readdirSync(folder).filter((name) => name.endsWith(".js")))
-      new Script(readFileSync(join(folder, filename), "utf8"), { filename });
+    for (const filename of readdirSync(folder).filter((name) => name.endsWith(".js"))) {
+      const script = readFileSync(join(folder, filename), "utf8");
+      // Compiling throws if an import or export statement was not converted.
+      new Script(script, { filename });
+      expect(await reassignedExports(script), `${filename}: importers would see a stale value`).toEqual([]);
+    }
     // What is unchanged is not written again, and stays however old it is.
     const chunks = readdirSync(folder).filter((name) => name.startsWith("chunk-"));
     for (const name of chunks) utimesSync(join(folder, name), week, week);
