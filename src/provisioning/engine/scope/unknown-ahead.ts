@@ -6,7 +6,11 @@ import { TaskVariables } from "./task-variables.ts";
 class UnknownAhead extends Error {
   override readonly name: string;
   constructor(name: string) {
+    // This is control flow: a stack trace would be slow to capture, and would keep its scopes in memory.
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 0;
     super(`"${name}" is not known yet`);
+    Error.stackTraceLimit = stackTraceLimit;
     this.name = name;
   }
 }

@@ -51,6 +51,8 @@ export class RunState {
   /** A copy of the inventory's hosts, made once and then updated in place. */
   #ownHosts: Map<string, InventoryHost> | undefined;
   readonly #growths: HostGrowth[] = [];
+  /** Counts the tasks that loaded variables files or facts, on any host. */
+  variablesEpoch = 0;
   /** Hosts that failed or could not be reached, by name. */
   readonly failures = new Map<string, "failed" | "unreachable">();
   /** Where Ansible has another exit code than the failures of the hosts would give. */

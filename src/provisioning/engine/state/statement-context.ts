@@ -1,4 +1,5 @@
 /** What stands around a statement: play, roles, blocks and includes, and what it inherits from them. */
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { Block, Condition, Inherited, Play, Role, RoleInvocation, Tag } from "../../playbook/model.ts";
 import type { MapNode, SourceNode } from "../../source/node.ts";
 import { type Layer, layerOf } from "../../vars/precedence.ts";
@@ -44,7 +45,15 @@ export const enter = (around: StatementContext, inner: Inherited): StatementCont
   chain: [...around.chain, inner],
 });
 
-export const enterBlock = (around: StatementContext, block: Block): StatementContext => ({
+const blockContexts = new WeakMap<StatementContext, WeakMap<Block, StatementContext>>();
+
+/** Returns the same object for the same arguments, so that caches can use it as a key. */
+export function enterBlock(around: StatementContext, block: Block): StatementContext {
+  const byBlock = getOrAdd(blockContexts, around, () => new WeakMap());
+  return getOrAdd(byBlock, block, () => blockContext(around, block));
+}
+
+const blockContext = (around: StatementContext, block: Block): StatementContext => ({
   ...enter(around, block),
   // A block that import_role made belongs to another role than what is around it.
   roles:
@@ -119,14 +128,21 @@ export function keyword(
 }
 
 /** Every condition around the statement, the outermost first. */
-export const conditionsOf = (around: StatementContext, statement: Inherited): readonly Condition[] => [
-  ...around.chain.flatMap(({ when }) => when),
-  ...statement.when,
-];
+export const conditionsOf = (around: StatementContext, statement: Inherited): readonly Condition[] =>
+  inheritedConditions(around).concat(statement.when);
 
-export const tagsOf = (around: StatementContext, statement: Inherited): readonly Tag[] => [
-  ...new Set([...around.chain.flatMap(({ tags }) => tags), ...statement.tags]),
-];
+export function inheritedConditions({ chain }: StatementContext): readonly Condition[] {
+  const conditions: Condition[] = [];
+  for (const { when } of chain) conditions.push(...when);
+  return conditions;
+}
+
+export function tagsOf({ chain }: StatementContext, statement: Inherited): readonly Tag[] {
+  const all: Tag[] = [];
+  for (const { tags } of chain) all.push(...tags);
+  all.push(...statement.tags);
+  return all.length < 2 ? all : [...new Set(all)];
+}
 
 /** To be merged in this order: inner ones override outer ones. */
 export const environmentsOf = (

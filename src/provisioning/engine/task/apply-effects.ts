@@ -72,7 +72,10 @@ export async function applyEffects(
   variables: TaskVariables,
 ): Promise<TaskOutcome> {
   let current = outcome;
-  for (const effect of outcome.effects) current = await applyEffect(work, variables, effect, current);
+  for (const effect of outcome.effects) {
+    current = await applyEffect(work, variables, effect, current);
+    if (findings.has(effect.effect)) work.play.run.variablesEpoch++;
+  }
   return current;
 }
 

@@ -7,10 +7,11 @@ import { withoutMessage } from "../../../base/defect-text.ts";
 import { fileAndLine, ProvisionError } from "../../../base/errors.ts";
 import type { JsonValue } from "../../../base/json.ts";
 import type { HostFacts } from "../../host/host-facts.ts";
+import type { Question } from "../../host/question.ts";
 import type { AnyModule, Module } from "../../module-kit/module.ts";
-import { metaOf, type Task } from "../../playbook/model.ts";
-import type { Variable } from "../../vars/variable.ts";
+import { type Condition, metaOf, type Task } from "../../playbook/model.ts";
 import { limits } from "../api/run-limits.ts";
+import type { ActingUser } from "../machine/acting-user.ts";
 import { questionKey } from "../machine/answer-store.ts";
 import { type Machine, NotContacted } from "../machine/machine.ts";
 import type { QuestionBy } from "../machine/message-types.ts";
@@ -26,12 +27,13 @@ import { variablesAhead, variablesOf } from "../scope/variable-layers.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { HostPoint, TaskPoint } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
-import { conditionsOf, keyword } from "../state/statement-context.ts";
+import { conditionsOf, inheritedConditions, keyword } from "../state/statement-context.ts";
 import { type SingleStatement, type Upcoming, upcomingStatements } from "../state/upcoming-statements.ts";
 import { meetsServers } from "./far-reaching-tasks.ts";
 import type { HostTask, LoopProgress } from "./host-task-types.ts";
+import { LookaheadCache, type LookaheadRequest } from "./lookahead-cache.ts";
 import { problemOf } from "./outcome-of-error.ts";
-import { actingUserOfTask, moduleContext, prepareTask } from "./prepare-task.ts";
+import { actingUserOfTask, moduleContext, type PreparedTask, prepareTask } from "./prepare-task.ts";
 import { secretsAtStake } from "./secrets-in-questions.ts";
 
 export interface LookAhead {
@@ -106,7 +108,36 @@ type AheadPoint<S extends SingleStatement = SingleStatement> = HostPoint & { rea
 
 type Verdict = "go on" | "stop";
 
+/** A task, or one item of its loop. */
+type Subject = Pick<LookaheadRequest, "owner" | "loop"> & { readonly index?: number };
+
+interface TaskQuestions {
+  readonly prepared: PreparedTask;
+  readonly module: Module<unknown, unknown>;
+  readonly actingUser: ActingUser;
+  readonly questions: readonly Question[];
+}
+
+/** Undefined if the task's queries cannot be prefetched. */
+function questionsOf(
+  point: TaskPoint,
+  machine: Machine,
+  variables: TaskVariables,
+): TaskQuestions | undefined {
+  const prepared = prepareTask(point, variables);
+  if (prepared.target !== point.host || prepared.module.kind === "controller") return undefined;
+  const module = prepared.module as Module<unknown, unknown>;
+  if (module.reads === "world") return undefined;
+  // A question that hangs would have more time now than its task gives it.
+  if ((prepared.timeoutMs ?? limits.stepTimeoutMs) < limits.aheadQuestionTimeoutMs) return undefined;
+  const context = moduleContext(point, prepared, machine, variables);
+  const facts = machine.isContacted ? context.facts : usualHost;
+  const questions = module.ask(prepared.args, { ...context, facts, round: 0, elapsedMs: 0 });
+  return { prepared, module, actingUser: actingUserOfTask(prepared), questions };
+}
+
 class Search {
+  readonly #cache: LookaheadCache;
   readonly #from: Viewpoint;
   readonly #found: QuestionBy[] = [];
   readonly #seen = new Set<string>();
@@ -120,6 +151,7 @@ class Search {
 
   constructor(from: Viewpoint) {
     this.#from = from;
+    this.#cache = LookaheadCache.of(from.play, from.host, from.machine);
     this.#left = from.machine.ahead.nextWindow(from.acts);
   }
 
@@ -172,13 +204,13 @@ class Search {
    * unknown until set).
    */
   #include(point: AheadPoint): Verdict {
-    if (point.task.loop === undefined && this.#isSkipped(point, this.#variables(point))) return "go on";
+    if (point.task.loop === undefined && this.#isSkipped(point)) return "go on";
     return this.#barrier(point, "the included tasks are not known until the include runs");
   }
 
   #task(point: AheadPoint<Task>): Verdict {
     const { play, around, task } = point;
-    const variables = this.#variables(point);
+    const { loop } = task;
     const module = play.run.module(task.module);
     const isAskable =
       module.kind === "host" &&
@@ -186,24 +218,46 @@ class Search {
       task.async === undefined &&
       keyword(around, task, "delegateTo") === undefined &&
       keyword(around, task, "runOnce") === undefined;
-    if (isAskable && task.loop !== undefined) return this.#items(point, variables.loopItems(task.loop), 0);
-    if (task.loop === undefined && this.#isSkipped(point, variables)) return "go on";
+    if (isAskable && loop !== undefined) {
+      const items = this.#cached(point, { owner: task }, "items", (variables) => variables.loopItems(loop));
+      return this.#items(point, items, 0);
+    }
+    if (loop === undefined && this.#isSkipped(point)) return "go on";
     if (task.module === "meta") return this.#meta(point);
     if (module.kind === "controller") return this.#controller(point, module);
-    return isAskable ? this.#one(point, variables) : this.#unasked(point);
+    return isAskable ? this.#one(point, { owner: task }) : this.#unasked(point);
   }
 
-  #variables(point: HostPoint, item?: ReadonlyMap<string, Variable>): TaskVariables {
-    return variablesAhead(point, this.#unknown, item);
+  #cached<T>(
+    point: HostPoint,
+    { owner, index = 0, loop }: Subject,
+    what: string,
+    evaluate: (variables: TaskVariables) => T,
+  ): T {
+    return this.#cache.get(
+      { point, owner, part: `${what} ${index}`, unknown: this.#unknown, loop },
+      evaluate,
+    );
+  }
+
+  #meetsConditions(point: AheadPoint, item: Subject | undefined): boolean {
+    const { around, task } = point;
+    const meets = (subject: Subject, conditions: readonly Condition[]): boolean =>
+      conditions.length === 0 ||
+      this.#cached(point, subject, "when", (variables) => variables.firstUnmet(conditions) === undefined);
+    // Tasks without their own variables share one evaluation of their block's conditions.
+    if ((item ?? task.vars ?? task.includeParams) === undefined)
+      return meets({ owner: around }, inheritedConditions(around)) && meets({ owner: task }, task.when);
+    return meets(item ?? { owner: task }, conditionsOf(around, task));
   }
 
   /**
    * A condition that is not known yet is taken for false. On a host that is right most such tasks are skipped ("if the
    * package changed"), and if it turns out true, the answers behind it are not used.
    */
-  #isSkipped(point: AheadPoint, variables: TaskVariables): boolean {
+  #isSkipped(point: AheadPoint, item?: Subject): boolean {
     try {
-      if (variables.firstUnmet(conditionsOf(point.around, point.task)) === undefined) return false;
+      if (this.#meetsConditions(point, item)) return false;
     } catch (error) {
       if (!isUnknownAhead(error)) throw error;
       this.#noteBarrier(point, notYet(error.name));
@@ -217,33 +271,28 @@ class Search {
     if (loop === undefined) return "go on";
     const last = Math.min(items.length, from + Math.min(this.#left, limits.aheadLoopItems));
     for (let index = from; index < last; index++) {
-      const variables = this.#variables(point, loopVariables(loop, items, index));
-      if (this.#one(point, variables) === "stop") return "stop";
+      const item = { owner: items, index, loop: () => loopVariables(loop, items, index) };
+      if (this.#one(point, item) === "stop") return "stop";
     }
     return last < items.length ? "stop" : "go on";
   }
 
-  #one(point: TaskPoint, variables: TaskVariables): Verdict {
-    const { task, host } = point;
+  #one(point: TaskPoint, subject: Subject): Verdict {
+    const { task } = point;
     this.#noteRegistered(task);
-    if (task.loop !== undefined && this.#isSkipped(point, variables)) return "go on";
-    const prepared = prepareTask(point, variables);
-    if (prepared.target !== host || prepared.module.kind === "controller") return "go on";
-    const module = prepared.module as Module<unknown, unknown>;
-    if (module.reads === "world") return "go on";
-    // A question that hangs would have more time now than its task gives it.
-    if ((prepared.timeoutMs ?? limits.stepTimeoutMs) < limits.aheadQuestionTimeoutMs) return "go on";
+    if (task.loop !== undefined && this.#isSkipped(point, subject)) return "go on";
     const { machine } = this.#from;
-    const context = moduleContext(point, prepared, machine, variables);
-    const facts = machine.isContacted ? context.facts : usualHost;
-    const questions = module.ask(prepared.args, { ...context, facts, round: 0, elapsedMs: 0 });
-    const actingUser = actingUserOfTask(prepared);
+    const found = this.#cached(point, subject, "questions", (variables) =>
+      questionsOf(point, machine, variables),
+    );
+    if (found === undefined) return "go on";
+    const { prepared, module, actingUser, questions } = found;
     const open = questions.filter((question) => this.#isOpen({ actingUser, question }));
     const isDear = module.asksDearly === true && open.length > 0;
     const isNext = !this.#hasMetQuestions;
     this.#hasMetQuestions ||= questions.length > 0;
     const tells = open.length === 0 ? [] : secretsAtStake(point, prepared, open);
-    if (tells.some((secret) => !machine.ahead.told.has(secret)) && !this.#isSureToCome(point, variables))
+    if (tells.some((secret) => !machine.ahead.told.has(secret)) && !this.#isSureToCome(point, subject))
       this.#noteBarrier(point, "the task's queries may contain a secret, so they are not sent early");
     else if (!isDear || machine.ahead.admitsDear(module.name, questions, isNext))
       for (const question of open) this.#add({ actingUser, question });
@@ -254,12 +303,13 @@ class Search {
   }
 
   /** An item that fails does not end its loop, so those behind it come to this machine all the same (rule: secrets wait). */
-  #isSureToCome(point: TaskPoint, variables: TaskVariables): boolean {
+  #isSureToCome(point: TaskPoint, { loop }: Subject): boolean {
     const { play, machine } = this.#from;
     return (
       point === this.#atTurn &&
       point.task.loop?.breakWhen.length === 0 &&
-      play.run.machines.ifEntered(connectionOf(point, variables)) === machine
+      play.run.machines.ifEntered(connectionOf(point, variablesAhead(point, this.#unknown, loop?.()))) ===
+        machine
     );
   }
 

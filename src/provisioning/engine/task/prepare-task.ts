@@ -207,6 +207,7 @@ const isTemplate = (name: unknown): boolean => String(name).includes("{{");
 function moduleDefaults(module: AnyModule, point: TaskPoint): readonly SourceNode[] {
   const { play, task } = point;
   const entries = defaultsAround(point);
+  if (entries.length === 0) return [];
   const innermost = new Map(entries.map(({ key, value }) => [String(key.value), value]));
   const { isInGroup } = play.run.request.environment;
   const ofGroups = [...innermost]

@@ -1,4 +1,5 @@
 /** What variables have been rendered to, kept as long as their scope lives. */
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { SourceNode } from "../../source/node.ts";
 import type { Scope } from "../variable.ts";
 import type { Value } from "./value.ts";
@@ -6,13 +7,7 @@ import type { Value } from "./value.ts";
 export type Kept = Map<SourceNode, Value>;
 let keptByScope = new WeakMap<Scope, Kept>();
 
-export function keptIn(scope: Scope): Kept {
-  const known = keptByScope.get(scope);
-  if (known !== undefined) return known;
-  const kept: Kept = new Map();
-  keptByScope.set(scope, kept);
-  return kept;
-}
+export const keptIn = (scope: Scope): Kept => getOrAdd(keptByScope, scope, () => new Map());
 
 /** Variables of a template file, in front of a scope. */
 export interface Front {
@@ -38,9 +33,7 @@ let mayBeMutated = false;
 /** Renders a node without templates once for all scopes. */
 export function sharedLiteral(node: SourceNode, render: () => Value): Value {
   literals ??= new WeakMap();
-  const value = literals.get(node) ?? render();
-  literals.set(node, value);
-  return value;
+  return getOrAdd(literals, node, render);
 }
 
 /** Templates normally mutate copies, but an indirect call can reach a shared literal. */
