@@ -50,6 +50,9 @@ export function questionsAhead(request: LookAhead): readonly QuestionBy[] {
   const { work, machine } = request;
   const { run } = work.play;
   if (!run.request.askAhead || machine.hasJobs || meetsServers(work.task)) return [];
+  // The following tasks query the host, not the delegate.
+  const isDelegated = keyword(work.around, work.task, "delegateTo") !== undefined;
+  if (isDelegated && run.machines.planOf(machine).name !== work.host.name) return [];
   const from = { play: work.play, host: work.host, machine, acts: request.acts };
   return unlessDefect(work.play, () => new Search(from).behind(request));
 }
@@ -288,6 +291,9 @@ class Search {
     if (found === undefined) return "go on";
     const { prepared, module, actingUser, questions } = found;
     const open = questions.filter((question) => this.#isOpen({ actingUser, question }));
+    // A read_only command must run only on its own machine, and `connection` may differ between tasks.
+    const isCommand = module.name === "command" && "read_only" in prepared.given;
+    if (isCommand && open.length > 0 && !this.#usesMachine(point, subject)) return "go on";
     const isDear = module.asksDearly === true && open.length > 0;
     const isNext = !this.#hasMetQuestions;
     this.#hasMetQuestions ||= questions.length > 0;
@@ -303,14 +309,15 @@ class Search {
   }
 
   /** An item that fails does not end its loop, so those behind it come to this machine all the same (rule: secrets wait). */
-  #isSureToCome(point: TaskPoint, { loop }: Subject): boolean {
-    const { play, machine } = this.#from;
+  #isSureToCome(point: TaskPoint, subject: Subject): boolean {
     return (
-      point === this.#atTurn &&
-      point.task.loop?.breakWhen.length === 0 &&
-      play.run.machines.ifEntered(connectionOf(point, variablesAhead(point, this.#unknown, loop?.()))) ===
-        machine
+      point === this.#atTurn && point.task.loop?.breakWhen.length === 0 && this.#usesMachine(point, subject)
     );
+  }
+
+  #usesMachine(point: TaskPoint, { loop }: Subject): boolean {
+    const plan = connectionOf(point, variablesAhead(point, this.#unknown, loop?.()));
+    return point.play.run.machines.ifEntered(plan) === this.#from.machine;
   }
 
   #isOpen(asked: QuestionBy): boolean {
