@@ -7,6 +7,8 @@ export interface LargeInput {
   /** Arguments for `provision`, with absolute paths. */
   argv: string[];
   exitCode: number;
+  /** The baseline release needs more than 25 s. */
+  skipsBaseline?: true;
 }
 
 const lines = (count: number, line: (index: number) => string): string =>
@@ -44,9 +46,19 @@ export async function writeLargeInputs(directory: string): Promise<LargeInput[]>
     { name: "5 MB variables file", argv: await run("large.yml", users(125_000)), exitCode: 0 },
     { name: "List 5,000 hosts", argv: await list("small.ini", hosts(5000)), exitCode: 0 },
     { name: "List 50,000 hosts", argv: await list("large.ini", hosts(50_000)), exitCode: 0 },
-    { name: "List 10,000 nested groups", argv: await list("chain.ini", chain), exitCode: 0 },
+    {
+      name: "List 10,000 nested groups",
+      argv: await list("chain.ini", chain),
+      exitCode: 0,
+      skipsBaseline: true,
+    },
     { name: "Reject a 100 MB variables file", argv: await run("huge.yml", users(2_500_000)), exitCode: 1 },
-    { name: "Reject 3,000,000 hosts", argv: await list("huge.ini", hosts(3_000_000)), exitCode: 1 },
+    {
+      name: "Reject 3,000,000 hosts",
+      argv: await list("huge.ini", hosts(3_000_000)),
+      exitCode: 1,
+      skipsBaseline: true,
+    },
     { name: "Reject 500 ranges of 9,999 hosts", argv: await list("ranges.ini", ranges), exitCode: 1 },
   ];
 }
