@@ -209,7 +209,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   "cluster/operations/doctor/probe/ask-daemons.ts": "why sshd could not connect: strerror of the host",
   "provisioning/inventory/expand-range.ts": "a user: the step of a range",
   "provisioning/module-kit/http-request.ts": "Node",
-  "provisioning/source/parse-yaml.ts": "the package yaml",
+  "provisioning/source/parse-full-yaml.ts": "the package yaml",
   "provisioning/transport/network.ts": "Node",
   "scheduler/mesos/protocol/reason-names.ts": "Mesos: the name of an enum value",
   "provisioning/transport/ssh/ssh-key-files.ts": "the package ssh2",
