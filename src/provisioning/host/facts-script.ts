@@ -6,6 +6,7 @@ import { expandingWord, needsExpansion } from "../../base/expanding-word.ts";
 import { decodeHostText } from "../../base/host-text.ts";
 import type { JsonObject } from "../../base/json.ts";
 import { shellQuote } from "../../base/shell-quote.ts";
+import { bufferOutputSh } from "./buffer-output.ts";
 import { type HostScript, newNonce } from "./compile-questions.ts";
 import { exportLines } from "./compile-step.ts";
 import { type FactKind, kindsWanted } from "./fact-subsets.ts";
@@ -208,7 +209,7 @@ export function gatherFactsScript(
     'P=$PATH told_in=$LC_ALL; PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"',
     `${sectionPrologue(nonce)}m kinds; printf '%s\\n' '${[...wanted].join(" ")}'`,
     readFiles,
-    `rf ${files.join(" ")}`,
+    `{ rf ${files.join(" ")}`,
     'm pwd; pwd; m uname; uname -m; m id; id; m user; u=$(id -u); if command -v getent >/dev/null 2>&1; then getent passwd "$u"; else grep "^[^:]*:[^:]*:$u:" /etc/passwd; fi',
     ...(env["TZ"] === undefined ? [] : exportLines({ TZ: env["TZ"] })),
     "m date; LC_ALL=C date '+year=%Y%nmonth=%m%nday=%d%nhour=%H%nminute=%M%nsecond=%S%nnanoseconds=%N%nepoch=%s%ntz=%Z%noffset=%z%nweekday=%A%nweekdayNumber=%w%nweek=%W'",
@@ -224,6 +225,8 @@ export function gatherFactsScript(
     ...(wanted.has("network") ? [askNetwork] : []),
     ...(wanted.has("hardware") ? [statMounts, listDisks, listVolumes] : []),
     ...(wanted.has("virtual") ? [askVirtual] : []),
+    // The scripts in facts.d stay outside the pipeline, which would wait for their background processes.
+    `} | ${bufferOutputSh}`,
     ...(wanted.has("local") ? [askLocal(factPath, env)] : []),
     "m end",
     "exit 0",

@@ -49,7 +49,7 @@ test("programs that are asked speak the C locale and are found in every sbin, wh
 });
 
 test.each(["/usr/local/sbin", "/sbin"])("facts know of a package manager in %s", (folder) => {
-  const host = madeUpHost({ tools: "id date", programs: { [`${folder}/apk`]: "" } });
+  const host = madeUpHost({ tools: "cat id date", programs: { [`${folder}/apk`]: "" } });
   const ran = (script: string) => host.runForBytes(["sh", "-c", script]);
   expect(readBaseFacts(ran(baseFactsScript().script).stdout).packageManager).toBe("apk");
   expect(readGatheredFacts(ran(gatherFactsScript(["min"]).script))["pkg_mgr"]).toBe("apk");

@@ -21,15 +21,21 @@ export interface QuestionFrameOptions {
   readonly isAhead?: boolean;
 }
 
+/** Fewer queries print too little to repay the two processes of a buffer. */
+const minBufferedQuestions = 4;
+
 export function questionFrame(questions: readonly Question[], options: QuestionFrameOptions): Frame {
   const { script, stdin } = compileQuestions(questions);
+  const isOptional = options.afterSteps === true || options.isAhead === true;
   return {
     kind: "ask",
     script: withEnvironment(script, options.env),
     timeoutMs: options.timeoutMs,
     stdin,
     onlyAfterSuccess: options.afterSteps,
-    isOptional: options.afterSteps === true || options.isAhead === true,
+    isOptional,
+    // A child that keeps the output open stalls a buffered frame. An optional one is then repeated without the buffer.
+    isBuffered: isOptional && questions.length >= minBufferedQuestions,
   };
 }
 
