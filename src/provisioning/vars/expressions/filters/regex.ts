@@ -1,15 +1,26 @@
 /** Python's regular expressions. */
 import { boundedRegexps } from "../../../../base/bounded-regexp.ts";
+import { getOrAdd } from "../../../../base/get-or-add.ts";
 import { pythonRegExp, pythonReplacement } from "../../../python/regexp.ts";
 import { limitItems, limitText } from "../limit-size.ts";
 import { spend, waive } from "../render-budget.ts";
 import { asText, type Filter, flagOf, type Invocation, parameters, textOf, wholeOf } from "../runtime.ts";
 import { Fault, tuple, type Value } from "../value.ts";
 
+const compiled = new Map<string, RegExp>();
+const maxCompiled = 200;
+
+/** The result is shared between calls, with `lastIndex` reset. */
 export function regexOf(pattern: Value | undefined, flags: string): RegExp {
-  const made = pythonRegExp(textOf(pattern, "", "a regular expression"), flags);
-  if ("refused" in made) throw new Fault(made.refused);
-  return made.regexp;
+  const text = textOf(pattern, "", "a regular expression");
+  if (compiled.size >= maxCompiled) compiled.clear();
+  const regex = getOrAdd(compiled, `${flags} ${text}`, () => {
+    const made = pythonRegExp(text, flags);
+    if ("refused" in made) throw new Fault(made.refused);
+    return made.regexp;
+  });
+  regex.lastIndex = 0;
+  return regex;
 }
 /**
  * A millisecond of matching costs as much of the budget as so many steps. Each match has a time limit of its own, and
