@@ -3,6 +3,7 @@
  * folder, and again when a role brings another source of variables.
  */
 
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import { HostLayers } from "../../inventory/host-layers.ts";
 import type { Inventory, InventoryHost } from "../../inventory/inventory.ts";
 import { hostNamed, isImplicitLocalhost } from "../../inventory/match-pattern.ts";
@@ -23,11 +24,10 @@ export function inventoryVariables(
   playbookDirs: readonly string[],
 ): ReadonlyMap<string, Variable> {
   const { inventory } = run;
-  const byDir = keptOf.get(inventory) ?? new Map<string, Kept>();
-  keptOf.set(inventory, byDir);
+  const byDir = getOrAdd(keptOf, inventory, () => new Map());
   const { plugins } = run.request.environment;
   const key = `${plugins?.rolesWithVariables().length} ${playbookDirs.join("\0")}`;
-  const kept = byDir.get(key) ?? {
+  const kept = getOrAdd(byDir, key, () => ({
     layers: new HostLayers(inventory, {
       playbookDirs,
       decrypt: run.request.openVault,
@@ -36,8 +36,7 @@ export function inventoryVariables(
       parse: run.parseVars,
     }),
     merged: new Map<string, ReadonlyMap<string, Variable>>(),
-  };
-  byDir.set(key, kept);
+  }));
   const known = kept.merged.get(name);
   if (known !== undefined) return known;
   const host = withOwnPython(name, run);

@@ -1,6 +1,8 @@
 /** The variable layers that roles give a task. They are the same for all hosts and for all tasks of a role. */
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { Role } from "../../playbook/model.ts";
-import { type Layer, layerOf } from "../../vars/precedence.ts";
+import { type Layer, layerOf, noVariables } from "../../vars/precedence.ts";
+import type { Variable } from "../../vars/variable.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { RoleInUse, StatementContext } from "../state/statement-context.ts";
 import { hasScopedRoleVars } from "./template-settings.ts";
@@ -30,13 +32,30 @@ export function roleLayers(play: PlayState, around: StatementContext): RoleLayer
     play,
     publicRoleCount,
     params: roles.map(({ params }) => layerOf(params, "role params")),
-    vars: varsOfRoles(play, [...own, ...others.vars], roles),
-    defaults: [...defaultsFirst(own, roles), ...others.defaults].map(({ role }) =>
-      layerOf(role.defaults, `defaults of role ${role.name}`),
+    vars: collapse(play, varsOfRoles(play, [...own, ...others.vars], roles)),
+    defaults: collapse(
+      play,
+      [...defaultsFirst(own, roles), ...others.defaults].map(({ role }) =>
+        layerOf(role.defaults, `defaults of role ${role.name}`),
+      ),
     ),
   };
   cache.set(around.roles, layers);
   return layers;
+}
+
+/** Searches the roles once per name: each task looks up dozens of connection variables that no role sets. */
+function collapse(play: PlayState, all: readonly Layer[]): readonly Layer[] {
+  const layers = all.filter((layer) => layer !== noVariables);
+  if (layers.length < 2 || play.run.inventory.mergesMaps) return layers;
+  const found = new Map<string, Variable | null>();
+  const search = (name: string) => layers.find((layer) => layer.get(name) !== undefined)?.get(name) ?? null;
+  return [
+    {
+      get: (name) => getOrAdd(found, name, () => search(name)) ?? undefined,
+      keys: () => layers.toReversed().flatMap((layer) => [...layer.keys()]),
+    },
+  ];
 }
 
 /** The last one first. In newer releases private_role_vars hides defaults too, and gives way to `public: true`. */

@@ -1,13 +1,19 @@
 /** Folders of the controller that relative paths are looked for in. */
 import { dirname } from "node:path";
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { Located } from "../state/hosts-at-statement.ts";
 import type { PlayState } from "../state/play-state.ts";
 import type { StatementContext } from "../state/statement-context.ts";
 
+const searchPaths = new WeakMap<StatementContext, Map<string | undefined, readonly string[]>>();
+
 /** The roles around a task, then the folders of its own file and of the playbook. */
-export const searchPath = (play: PlayState, around: StatementContext, task?: Located): readonly string[] => [
-  ...new Set([...foldersOfTask(around, task), play.play.baseDir]),
-];
+export function searchPath(play: PlayState, around: StatementContext, task?: Located): readonly string[] {
+  const byFile = getOrAdd(searchPaths, around, () => new Map());
+  return getOrAdd(byFile, task?.span.file, () => [
+    ...new Set([...foldersOfTask(around, task), play.play.baseDir]),
+  ]);
+}
 
 /** Those whose group_vars/ and host_vars/ count, besides the inventory's; the strongest last. */
 export function varsFolders(play: PlayState, around: StatementContext, task?: Located): readonly string[] {

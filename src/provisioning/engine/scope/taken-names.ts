@@ -50,7 +50,7 @@ const dropped: readonly string[] = ["tags", "when"];
 
 /** Of the `vars` of a task or a block. */
 export function withoutKeywords(vars: ReadonlyMap<string, Variable>, run: RunState): Layer {
-  if (!dropped.some((name) => vars.has(name))) return vars;
+  if (vars.size === 0 || !dropped.some((name) => vars.has(name))) return vars;
   const get = (name: string): Variable | undefined => {
     const found = vars.get(name);
     if (found === undefined || !dropped.includes(name)) return found;

@@ -155,7 +155,11 @@ export const variablesAhead = (point: HostPoint, unknown: ReadonlySet<string>, l
 function contextOf(
   { play, host, around, task }: HostPoint,
   loop: Layer | undefined,
-  { player = host, steers = false, without = {} } = {},
+  {
+    player = host,
+    steers = false,
+    without,
+  }: { player?: HostState; steers?: boolean; without?: ScopeParts } = {},
 ): RenderContext {
   const { run } = play;
   const roles = roleLayers(play, around);
@@ -192,7 +196,7 @@ function contextOf(
     ),
   };
   const scope: LayeredScope = new LayeredScope(
-    { ...parts, ...without },
+    without === undefined ? parts : { ...parts, ...without },
     missingFact(host),
     run.inventory.mergesMaps,
   );
