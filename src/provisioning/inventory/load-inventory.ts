@@ -392,11 +392,9 @@ const isPluginSetup = (node: SourceNode): boolean =>
     ({ key, value }) => key.value === "plugin" && value.kind === "scalar" && value.value !== null,
   );
 
-const contentLines = (text: string): IteratorObject<string> =>
-  text
-    .matchAll(/[^\n]+/g)
-    .map(([line]) => line)
-    .filter((line) => /^\s*[^\s#;]/.test(line));
+function* contentLines(text: string): Generator<string> {
+  for (const [line] of text.matchAll(/[^\n]+/g)) if (/^\s*[^\s#;]/.test(line)) yield line;
+}
 
 const hostLine = /^\w[\w.-]*(?::\d+)?(?:\s+\w+=|\s*$)/;
 
@@ -406,12 +404,17 @@ const hostLine = /^\w[\w.-]*(?::\d+)?(?:\s+\w+=|\s*$)/;
  */
 function isYaml(text: string, file: string): boolean {
   const ending = extname(file);
-  if (ending === ".ini") return false;
-  // Bare words alone may be anything.
-  const isHostList = () =>
-    contentLines(text).every((line) => hostLine.test(line)) &&
-    contentLines(text).some((line) => /[.=]/.test(line));
-  return looksLikeYaml(text, ending) && !isHostList();
+  return ending !== ".ini" && looksLikeYaml(text, ending) && !isHostList(text);
+}
+
+/** Bare words alone may be anything. */
+function isHostList(text: string): boolean {
+  let hasAddressOrVariable = false;
+  for (const line of contentLines(text)) {
+    if (!hostLine.test(line)) return false;
+    hasAddressOrVariable ||= /[.=]/.test(line);
+  }
+  return hasAddressOrVariable;
 }
 
 function looksLikeYaml(text: string, ending: string): boolean {
