@@ -1,9 +1,10 @@
 /** `provision INVENTORY [PLAYBOOK…]`: load everything, then run it, or only say what would be run. */
-import { existsSync, globSync, readFileSync, statSync } from "node:fs";
+import { existsSync, globSync, statSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
 import { ProvisionError } from "../../base/errors.ts";
 import { exitCodes } from "../../base/exit-codes.ts";
 import type { JsonValue } from "../../base/json.ts";
+import { readBounded } from "../../base/read-bounded.ts";
 import { shellWords } from "../../base/shell-quote.ts";
 import type { RunRequest } from "../../provisioning/engine/api/run-request.ts";
 import type { Inventory } from "../../provisioning/inventory/inventory.ts";
@@ -124,7 +125,7 @@ export const holdsPlays = (file: string): boolean => /^(?:-\s|\[\s*\{)/.test(yam
 /** Without comments and the marks of a document. Undefined if it is no file of YAML or JSON. */
 function yamlContent(file: string): string | undefined {
   if (!/\.(?:ya?ml|json)$/.test(file) || !existsSync(file) || !statSync(file).isFile()) return undefined;
-  const lines = readFileSync(file, "utf8").split("\n");
+  const lines = readBounded(file).toString().split("\n");
   const said = lines.filter((line) => !/^\s*(?:[#%]|(?:---|\.\.\.)\s*(?:#|$))/.test(line));
   return said.join("\n").trim();
 }
