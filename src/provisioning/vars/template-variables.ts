@@ -49,6 +49,7 @@ function managedText(
   named: Fields,
   { path, mtimeMs }: { readonly path: string; readonly mtimeMs: number },
 ): string | LazyText {
+  if (!/[%{}]/.test(setting)) return setting;
   const filled = (fields: Fields): string =>
     zonedTime(mtimeMs, false).format(
       setting.replace(/\{\{|\}\}|\{(file|host|uid)\}/g, (all, name: keyof Fields | undefined) =>

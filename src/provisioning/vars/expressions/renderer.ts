@@ -9,14 +9,7 @@ import type { Span } from "../../../base/errors.ts";
 import type { ScalarNode, SourceNode } from "../../source/node.ts";
 import { renderHandlebars } from "../handlebars/render-handlebars.ts";
 import { keepsTypes, type RenderContext, settingsInFile } from "../render-context.ts";
-import {
-  dataVariable,
-  type FileVariables,
-  inFrontOf,
-  LazyText,
-  type Scope,
-  seenByKeyword,
-} from "../variable.ts";
+import { type FileVariables, inFrontOf, LazyText, type Scope, seenByKeyword } from "../variable.ts";
 import { orAsWritten } from "./as-written.ts";
 import type { Expression, Template } from "./ast.ts";
 import { callFilter, callTest, hasFilter, hasTest, isDear } from "./builtins.ts";
@@ -25,6 +18,7 @@ import { compileExpression, compileFile, compileString, isTemplate } from "./com
 import { writtenTime } from "./date-time.ts";
 import { type Evaluation, evaluate, onCopies } from "./evaluate.ts";
 import { nameFix } from "./fault.ts";
+import { fileVariable } from "./file-variable.ts";
 import { apart, asksForSeals, noteRead } from "./follow-seals.ts";
 import { Frame, type Part, partAt } from "./frame.ts";
 import { globalNames, globalValue } from "./globals.ts";
@@ -50,7 +44,7 @@ import type { RenderFileOptions, RenderStringOptions, Runtime } from "./runtime.
 import { ciphertextOf, ciphertextOfVariable, noteOpened, ofMembers, unsealed } from "./sealed.ts";
 import { fileSyntax } from "./template-syntax.ts";
 import { str } from "./text.ts";
-import { type CallArgs, Fault, float, toData, Undefined, type Value } from "./value.ts";
+import { type CallArgs, Fault, float, Undefined, type Value } from "./value.ts";
 
 /** What all renderers of one call share, also those of other hosts. */
 interface Shared {
@@ -261,15 +255,7 @@ export class Renderer implements Runtime {
 
   /** Variables of the scope are rendered with these, too: `header: "{{ ansible_managed | comment }}"`. */
   #seeing(variables: FileVariables, settings = this.context.settings): Renderer {
-    const front = new Map(
-      [...variables].map(
-        ([name, value]) =>
-          [
-            name,
-            value instanceof LazyText ? value.variable : dataVariable(toData(value), "template"),
-          ] as const,
-      ),
-    );
+    const front = new Map([...variables].map(([name, value]) => [name, fileVariable(value)]));
     // For a template that is rendered within another one, it is not tracked which variables are used.
     if (this.#front !== undefined) this.#front.isSeen = true;
     const { scope } = this.context;
