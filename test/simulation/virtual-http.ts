@@ -88,6 +88,10 @@ export async function requestBytes(options: WholeCallOptions): Promise<Answer> {
   return { status: answer.status, headers: answer.headers, bytes: answer.body };
 }
 
+/** The simulated network declines upgrades, so agents send each batch of messages as a POST. */
+export const requestUpgrade = (): Promise<Answer> =>
+  Promise.resolve({ status: 400, headers: {}, bytes: Buffer.alloc(0) });
+
 export async function openRecordStream(options: RecordStreamOptions): Promise<OpenStream> {
   const { answer, pipe } = await open(options, options.answerTimeoutMs ?? 30_000);
   if (answer.status !== 200 || pipe === undefined) throw new StreamRefused(options.url, answer);

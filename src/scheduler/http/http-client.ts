@@ -203,9 +203,10 @@ const maxRejectionBytes = 64 * 1024;
 /** Returns the upgraded connection, or the response that declined the upgrade. Throws HttpCallError only. */
 export async function requestUpgrade(
   options: Omit<CallOptions, "method" | "body">,
+  protocol = upgradeHeaders.Upgrade,
 ): Promise<Socket | Answer> {
   const response = await openCall(
-    { ...options, headers: { ...options.headers, ...upgradeHeaders }, body: "" },
+    { ...options, headers: { ...options.headers, ...upgradeHeaders, Upgrade: protocol }, body: "" },
     true,
   );
   if (response.statusCode === 101) return response.socket;

@@ -1,23 +1,24 @@
-/** Connections that switch from HTTP to the exec protocol. They pass the same checks and audit log as any request. */
+/** Connections that switch from HTTP to the exec or line protocol. They pass the same checks and audit log as any request. */
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { every } from "../../base/timers.ts";
 import { HttpError } from "./http-error.ts";
+import { lineProtocol } from "./line-channel.ts";
 import type { HttpRequest } from "./request.ts";
 import type { HttpResponse } from "./response.ts";
 
-const protocol = "provision-exec/1";
+const execProtocol = "provision-exec/1";
 const rightsCheckMs = 1_000;
 
 /** Browsers do not let a page set these headers. */
-export const upgradeHeaders = { Connection: "Upgrade", Upgrade: protocol };
+export const upgradeHeaders = { Connection: "Upgrade", Upgrade: execProtocol };
 
 const upgradable = new WeakSet<IncomingMessage>();
 
 /** Other offers, such as h2c, are served as ordinary requests. */
 const wantsUpgrade = ({ method, headers }: IncomingMessage): boolean =>
   method === "POST" &&
-  headers.upgrade === protocol &&
+  (headers.upgrade === execProtocol || headers.upgrade === lineProtocol) &&
   (headers["content-length"] ?? "0") === "0" &&
   headers["transfer-encoding"] === undefined;
 
@@ -45,26 +46,34 @@ export function acceptUpgrades(server: Server): void {
   });
 }
 
-export const isUpgrade = ({ incoming }: HttpRequest): boolean => upgradable.has(incoming);
+export const isUpgrade = ({ incoming }: HttpRequest, protocol = execProtocol): boolean =>
+  upgradable.has(incoming) && incoming.headers.upgrade === protocol;
 
 export function requireUpgrade(request: HttpRequest): void {
   if (isUpgrade(request)) return;
   throw new HttpError({
     status: 426,
-    message: `This endpoint needs the header "Upgrade: ${protocol}"`,
+    message: `This endpoint needs the header "Upgrade: ${execProtocol}"`,
     details:
       "Use provision app exec. A reverse proxy must pass the Upgrade and Connection headers, and a standalone cluster needs Node 24.9 or later",
   });
 }
 
 /** Sends the 101 response and hands the connection over. It is closed if the user is removed or changed. */
-export function switchProtocol({ socket, user }: HttpRequest, serve: (socket: Socket) => void): void {
+export function switchProtocol(
+  { socket, user, headers }: HttpRequest,
+  serve: (socket: Socket) => void,
+): void {
   if (!socket.destroyed) {
-    socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`);
-    const check = every(rightsCheckMs, () => {
-      if (user?.isStill?.() === false) socket.destroy();
-    });
-    socket.once("close", () => check.stop());
+    socket.write(
+      `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${headers.upgrade}\r\n\r\n`,
+    );
+    if (user !== undefined) {
+      const check = every(rightsCheckMs, () => {
+        if (user.isStill?.() === false) socket.destroy();
+      });
+      socket.once("close", () => check.stop());
+    }
   }
   serve(socket);
 }

@@ -5,6 +5,7 @@
 import { randomBytes } from "node:crypto";
 import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { later } from "../../../src/base/timers.ts";
+import { LineClient, lineProtocol, maxLineChars } from "../../../src/scheduler/http/line-channel.ts";
 import { noPageHeaders } from "../../../src/scheduler/http/page-policy.ts";
 import { RecordDecoder } from "../../../src/scheduler/http/record-io.ts";
 import {
@@ -13,6 +14,7 @@ import {
   type AgentMessage,
   agentLinkPath,
   agentMessagesPath,
+  channelHeader,
   linkVersion,
   maxInList,
   streamIdHeader,
@@ -25,6 +27,8 @@ import type { TaskState, TaskStatus } from "../../../src/scheduler/mesos/protoco
 
 const resources = parseResources("cpus:64;mem:262144;disk:1000000;ports:[31000-32000]").toWire();
 const retryMs = 500;
+/** Longer than a real agent's, because thousands share this process. */
+const replyTimeoutMs = 120_000;
 
 /** One host takes only so many instances of an app. */
 export const agentName = (port: number): string => `agent${port}`;
@@ -50,6 +54,8 @@ export class SimulatedAgent {
   #id: string | undefined;
   #master: MasterInfo | undefined;
   #session = "";
+  #supportsChannel = false;
+  #channel: LineClient | undefined;
   readonly #outbox: AgentMessage[] = [];
   #isSending = false;
   readonly #answered = Promise.withResolvers<void>();
@@ -90,13 +96,15 @@ export class SimulatedAgent {
     const again = (): void => {
       later(retryMs, () => this.#master === master && this.#attempt === attempt && this.#link(master));
     };
-    this.#post(master, agentLinkPath, hello, (answer) => {
+    this.#post(master, agentLinkPath, JSON.stringify(hello), (answer) => {
       answer.once("close", again);
       if (answer.statusCode !== 200) {
         answer.resume();
         return;
       }
       this.#session = String(answer.headers[streamIdHeader.toLowerCase()]);
+      this.#supportsChannel = answer.headers[channelHeader.toLowerCase()] === lineProtocol;
+      this.#channel?.close();
       const decoder = new RecordDecoder();
       answer.on("data", (chunk: Buffer) => {
         for (const record of decoder.push(chunk)) this.#obey(JSON.parse(record.toString()) as AgentCommand);
@@ -169,24 +177,62 @@ export class SimulatedAgent {
     const messages = this.#outbox.splice(0, maxInList);
     this.#isSending = master !== undefined && messages.length > 0;
     if (master === undefined || messages.length === 0) return;
-    const request = this.#post(master, agentMessagesPath, messages, (answer) => {
-      this.#answered.resolve();
+    this.#deliver(master, JSON.stringify(messages)).then(
+      () => {
+        this.#answered.resolve();
+        this.#sendAll();
+      },
+      () => {
+        if (this.#session === session) this.#outbox.unshift(...messages);
+        later(retryMs, () => this.#sendAll());
+      },
+    );
+  }
+
+  /** Chooses between the channel and a POST as a real agent does. */
+  async #deliver(master: MasterInfo, body: string): Promise<void> {
+    if (this.#supportsChannel && body.length <= maxLineChars) {
+      if (this.#channel?.isOpen !== true) this.#channel = await this.#openChannel(master);
+      await this.#channel.request(body, replyTimeoutMs);
+      return;
+    }
+    await new Promise((resolve, reject) => {
       // The connection is free a moment later: the next request would open another one.
-      answer.resume().once("end", () => setImmediate(() => this.#sendAll()));
+      this.#post(master, agentMessagesPath, body, (answer) =>
+        answer.resume().once("end", () => setImmediate(resolve)),
+      ).once("error", reject);
     });
-    request.once("error", () => {
-      if (this.#session === session) this.#outbox.unshift(...messages);
-      later(retryMs, () => this.#sendAll());
+  }
+
+  #openChannel(master: MasterInfo): Promise<LineClient> {
+    const headers = {
+      ...noPageHeaders,
+      Connection: "Upgrade",
+      Upgrade: lineProtocol,
+      "Content-Length": 0,
+      [streamIdHeader]: this.#session,
+    };
+    return new Promise((resolve, reject) => {
+      this.#send({
+        ...masterHostPort(master),
+        path: agentMessagesPath,
+        method: "POST",
+        headers,
+        localAddress: this.#from,
+      })
+        .once("upgrade", (_, socket) => resolve(new LineClient(socket.setTimeout(0))))
+        .once("response", (answer) => reject(new Error(`upgrade declined: ${answer.resume().statusCode}`)))
+        .once("error", reject)
+        .end();
     });
   }
 
   #post(
     master: MasterInfo,
     path: string,
-    message: AgentHello | readonly AgentMessage[],
+    body: string,
     onAnswer: (answer: IncomingMessage) => void,
   ): ClientRequest {
-    const body = JSON.stringify(message);
     const headers = {
       ...noPageHeaders,
       Accept: "application/json",

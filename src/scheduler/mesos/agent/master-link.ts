@@ -6,6 +6,7 @@ import { every, later, type Timer } from "../../../base/timers.ts";
 import { FairQueue } from "../../fair-queue.ts";
 import type { TlsPeers } from "../../host-tls.ts";
 import { HttpCallError } from "../../http/http-client.ts";
+import { lineProtocol } from "../../http/line-channel.ts";
 import { type OpenStream, openRecordStream, StreamRefused } from "../../http/open-stream.ts";
 import { originOf } from "../../http/origin.ts";
 import { requestJson } from "../../http/request-json.ts";
@@ -17,11 +18,13 @@ import {
   agentCommandSchema,
   agentLinkPath,
   agentMessagesPath,
+  channelHeader,
   listHeader,
   streamIdHeader,
 } from "../protocol/agent-link.ts";
 import { type MasterInfo, masterHostPort } from "../protocol/master-info.ts";
 import { parseWire } from "../protocol/wire.ts";
+import { type Endpoint, MasterChannel } from "./master-channel.ts";
 
 export interface MasterLinkOptions {
   readonly leaders: LeaderSource;
@@ -83,6 +86,7 @@ interface Link {
   readonly backlog: Map<string, number>;
   /** How many the master takes in one request. */
   readonly inList: number;
+  readonly channel: MasterChannel | undefined;
 }
 
 export class MasterLink {
@@ -159,6 +163,7 @@ export class MasterLink {
     this.#link = undefined;
     if (link === undefined) return;
     link.stream.close();
+    link.channel?.close();
     this.#options.onUnlinked(link.session);
   }
 
@@ -199,6 +204,10 @@ export class MasterLink {
         messages: new FairQueue(),
         backlog: new Map(),
         inList: Number(stream.headers[listHeader.toLowerCase()] ?? 1),
+        channel:
+          stream.headers[channelHeader.toLowerCase()] === lineProtocol
+            ? new MasterChannel(this.#messageEndpoint(master, session))
+            : undefined,
       };
       this.#begin(link, early);
     } catch (error) {
@@ -262,7 +271,7 @@ export class MasterLink {
       // What one piece of the stream has brought about goes together, not its first message alone.
       await Promise.resolve();
       while (link.messages.size > 0 && this.#link === link)
-        if (link.inList > 1) await this.#deliver(link, link.inList);
+        if (link.inList > 1 || link.channel !== undefined) await this.#deliver(link, link.inList);
         else await Promise.all(Array.from({ length: messagesAtOnce }, () => this.#deliver(link, 1)));
     } catch (error) {
       this.#failed(link, error instanceof Error ? error.message : String(error));
@@ -275,14 +284,21 @@ export class MasterLink {
     const { master, session } = link;
     const list = nextBatch(link, most);
     if (list.length === 0) return;
-    const { tls } = this.#options;
-    const { status } = await requestJson({
-      url: `${originOf(masterHostPort(master), tls)}${agentMessagesPath}`,
-      tls,
-      json: list.length === 1 ? list[0] : list,
-      headers: { [streamIdHeader]: session },
-      timeoutMs: messageTimeoutMs,
-    });
+    let status = link.channel && (await link.channel.send(list, messageTimeoutMs));
+    if (status === undefined && this.#link === link) {
+      const json = list.length === 1 ? list[0] : list;
+      ({ status } = await requestJson({
+        ...this.#messageEndpoint(master, session),
+        json,
+        timeoutMs: messageTimeoutMs,
+      }));
+    }
     if (status !== 202) throw new Error(`the master returned HTTP ${status}`);
+  }
+
+  #messageEndpoint(master: MasterInfo, session: string): Endpoint {
+    const { tls } = this.#options;
+    const url = `${originOf(masterHostPort(master), tls)}${agentMessagesPath}`;
+    return { url, tls, headers: { [streamIdHeader]: session } };
   }
 }

@@ -1,11 +1,15 @@
 /** The master's end of the link to the agents: see protocol/agent-link.ts. */
 import { randomUUID } from "node:crypto";
+import { parseJson } from "../../../base/parse-json.ts";
 import type { Route } from "../../http/http-server.ts";
 import { inTurns } from "../../http/json-text.ts";
+import { lineProtocol, serveLines } from "../../http/line-channel.ts";
 import { recordStreamResponse } from "../../http/record-stream.ts";
 import { callerOf } from "../../http/refuse-caller.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { type HttpResponse, textResponse } from "../../http/response.ts";
+import { Turns } from "../../http/turns.ts";
+import { isUpgrade } from "../../http/upgrade.ts";
 import { get, post } from "../daemon/common-routes.ts";
 import { jsonType, readJson } from "../daemon/json-call.ts";
 import {
@@ -13,12 +17,14 @@ import {
   agentLinkPath,
   agentMessageSchema,
   agentMessagesPath,
+  channelHeader,
   leaderNewsPath,
   listHeader,
   maxInList,
   streamIdHeader,
 } from "../protocol/agent-link.ts";
-import { listOf, parseWire } from "../protocol/wire.ts";
+import { listOf, parseWire, WireError } from "../protocol/wire.ts";
+import { AgentChannels } from "./agent-channels.ts";
 import { onLeader } from "./leader-guard.ts";
 import type { MasterDaemon } from "./master-daemon.ts";
 import { toResponse } from "./scheduler-api.ts";
@@ -31,19 +37,30 @@ export const agentLinkRequests = [
   `GET ${leaderNewsPath}`,
 ];
 
-export const agentLinkRoutes = (daemon: MasterDaemon): Route[] => [
-  post(
-    agentLinkPath,
-    onLeader(daemon, (request) => welcome(daemon, request)),
-  ),
-  post(
-    agentMessagesPath,
-    onLeader(daemon, (request) => hear(daemon, request)),
-  ),
-  get(leaderNewsPath, () => daemon.leaderNews.subscribe()),
-];
+interface LinkServer {
+  readonly daemon: MasterDaemon;
+  readonly channels: AgentChannels;
+  readonly turns: Turns;
+}
 
-async function welcome(daemon: MasterDaemon, request: HttpRequest): Promise<HttpResponse> {
+export function agentLinkRoutes(daemon: MasterDaemon): Route[] {
+  const server: LinkServer = { daemon, channels: new AgentChannels(), turns: new Turns() };
+  return [
+    post(
+      agentLinkPath,
+      onLeader(daemon, (request) => welcome(server, request)),
+    ),
+    post(
+      agentMessagesPath,
+      onLeader(daemon, (request) =>
+        isUpgrade(request, lineProtocol) ? openChannel(server, request) : hear(daemon, request),
+      ),
+    ),
+    get(leaderNewsPath, () => daemon.leaderNews.subscribe()),
+  ];
+}
+
+async function welcome({ daemon, channels }: LinkServer, request: HttpRequest): Promise<HttpResponse> {
   const hello = await readJson(request, (json) => parseWire(agentHelloSchema, json));
   if ("problem" in hello) return textResponse(400, `Invalid agent registration: ${hello.problem}`);
   const session = randomUUID();
@@ -59,11 +76,50 @@ async function welcome(daemon: MasterDaemon, request: HttpRequest): Promise<Http
     daemon.dropSession(session);
     return toResponse(answered);
   }
-  const headers = { [streamIdHeader]: session, [listHeader]: String(maxInList) };
-  return recordStreamResponse(jsonType, headers, (writer) => buffered.attach(writer));
+  const headers = {
+    [streamIdHeader]: session,
+    [listHeader]: String(maxInList),
+    [channelHeader]: lineProtocol,
+  };
+  return recordStreamResponse(jsonType, headers, (writer) => {
+    channels.allow(session, writer.closed);
+    buffered.attach(writer);
+  });
 }
 
 const listSchema = listOf(agentMessageSchema, maxInList);
+
+function openChannel({ daemon, channels, turns }: LinkServer, request: HttpRequest): HttpResponse {
+  const session = request.header(streamIdHeader) ?? "";
+  if (!channels.isAllowed(session))
+    return textResponse(410, `'${streamIdHeader}' names no open agent connection; register again`);
+  const { remoteAddress } = request;
+  return {
+    status: 101,
+    upgrade: (socket) => {
+      channels.add(session, socket);
+      serveLines(socket, async (line) => {
+        await turns.take(remoteAddress, session);
+        return receiveLine(daemon, session, line);
+      });
+    },
+  };
+}
+
+/** A line is short enough to handle without yielding. */
+function receiveLine(daemon: MasterDaemon, session: string, line: string): number {
+  try {
+    for (const message of parseWire(listSchema, parseJson(line))) {
+      const { status } = daemon.ask({ is: "agent-message", session, message });
+      if (status !== accepted.status) return status;
+    }
+    return accepted.status;
+  } catch (error) {
+    if (error instanceof WireError || error instanceof SyntaxError) return 400;
+    daemon.options.log(`failed to handle an agent's messages: ${String(error)}`);
+    return 500;
+  }
+}
 
 async function hear(daemon: MasterDaemon, request: HttpRequest): Promise<HttpResponse> {
   const messages = await readJson(request, (json) =>

@@ -46,6 +46,11 @@ export const streamIdHeader = "Mesos-Stream-Id";
  */
 export const listHeader = "Provision-List";
 export const maxInList = 500;
+/**
+ * Names the protocol to which an agent may upgrade a POST to `agentMessagesPath`: see http/line-channel.ts. Each line is a
+ * JSON list of messages. Older masters omit the header, and older agents ignore it.
+ */
+export const channelHeader = "Provision-Channel";
 
 const unusable = { error: "it has an invalid ID" };
 

@@ -1,7 +1,9 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { createServer, type HttpServer } from "../../../../src/scheduler/http/http-server.ts";
+import { lineProtocol, maxLineChars, serveLines } from "../../../../src/scheduler/http/line-channel.ts";
 import { recordStreamResponse } from "../../../../src/scheduler/http/record-stream.ts";
 import { emptyResponse } from "../../../../src/scheduler/http/response.ts";
+import { isUpgrade } from "../../../../src/scheduler/http/upgrade.ts";
 import { MasterLink } from "../../../../src/scheduler/mesos/agent/master-link.ts";
 import { fixedMasterInfo } from "../../../../src/scheduler/mesos/daemon/addresses.ts";
 import { fixedLeader } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
@@ -9,6 +11,7 @@ import {
   type AgentMessage,
   agentLinkPath,
   agentMessagesPath,
+  channelHeader,
   listHeader,
   streamIdHeader,
 } from "../../../../src/scheduler/mesos/protocol/agent-link.ts";
@@ -20,19 +23,33 @@ let told: string[] = [];
 let requests = 0;
 let links = 0;
 let inList = "1";
+let channel: "absent" | "declined" | "open" = "absent";
+let lineStatus = 202;
+
+async function receive(body: string): Promise<number> {
+  for (const message of [JSON.parse(body) as AgentMessage].flat())
+    told.push(message.type === "UPDATE" ? message.status.task_id.value : message.type);
+  return lineStatus;
+}
 
 beforeEach(async () => {
   told = [];
   requests = 0;
   links = 0;
   inList = "1";
+  channel = "absent";
+  lineStatus = 202;
   server = createServer({
     routes: [
       {
         method: "POST",
         path: agentLinkPath,
         handle: () => {
-          const headers = { [streamIdHeader]: "s", [listHeader]: inList };
+          const headers = {
+            [streamIdHeader]: "s",
+            [listHeader]: inList,
+            [channelHeader]: channel === "absent" ? "" : lineProtocol,
+          };
           return recordStreamResponse("application/json", headers, () => undefined);
         },
       },
@@ -41,8 +58,11 @@ beforeEach(async () => {
         path: agentMessagesPath,
         handle: async (request) => {
           requests += 1;
-          for (const message of [(await request.json()) as unknown as AgentMessage].flat())
-            told.push(message.type === "UPDATE" ? message.status.task_id.value : message.type);
+          if (isUpgrade(request, lineProtocol))
+            return channel === "declined"
+              ? emptyResponse(400)
+              : { status: 101, upgrade: (socket) => serveLines(socket, receive) };
+          await receive(await request.text());
           return emptyResponse(202);
         },
       },
@@ -73,6 +93,34 @@ const tell = (app: string): void => {
   const status = { task_id: id(app), state: "TASK_RUNNING" } as const;
   link.send("s", { type: "UPDATE", framework_id: id("A"), status, latest_state: "TASK_RUNNING" }, app);
 };
+
+async function relinkWith(support: typeof channel): Promise<void> {
+  [inList, channel] = ["2", support];
+  link.relink();
+  await expect.poll(() => links, { interval: 5 }).toBe(2);
+}
+
+test.each([
+  ["open", 2],
+  ["declined", 5],
+  ["absent", 4],
+] as const)(
+  "with the channel %s, one large and three small batches arrive in order in %i HTTP requests",
+  async (support, count) => {
+    await relinkWith(support);
+    const apps = ["a", "b", "c".repeat(maxLineChars), "d", "e", "f", "g", "h"];
+    for (const app of apps) tell(app);
+    await expect.poll(() => told, { timeout: 20_000 }).toEqual(apps);
+    expect([requests, links]).toEqual([count, 2]);
+  },
+);
+
+test("an error status on the channel makes the agent register again", async () => {
+  await relinkWith("open");
+  lineStatus = 410;
+  tell("a");
+  await expect.poll(() => links, { timeout: 20_000 }).toBe(3);
+});
 
 test("to a master that takes lists news go together", async () => {
   inList = "50";
