@@ -11,8 +11,8 @@ const maxLengthDigits = 20;
 const newline = 10;
 
 export function encodeRecord(record: Uint8Array | string): Buffer {
-  const data = typeof record === "string" ? Buffer.from(record) : record;
-  return Buffer.concat([Buffer.from(`${data.length}\n`), data]);
+  if (typeof record === "string") return Buffer.from(`${Buffer.byteLength(record)}\n${record}`);
+  return Buffer.concat([Buffer.from(`${record.length}\n`), record]);
 }
 
 /** Takes chunks as they come off the wire and gives whole records. */
@@ -31,12 +31,13 @@ export class RecordDecoder {
     this.#chunks.push(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength));
     this.#buffered += chunk.length;
     const records: Buffer[] = [];
-    for (;;) {
+    while (this.#buffered > 0) {
       this.#wanted ??= this.#readLength();
       if (this.#wanted === undefined || this.#buffered < this.#wanted) return records;
       records.push(this.#take(this.#wanted));
       this.#wanted = undefined;
     }
+    return records;
   }
 
   #readLength(): number | undefined {

@@ -8,6 +8,8 @@ import { Query } from "./query.ts";
 import type { Params } from "./route-pattern.ts";
 import type { User } from "./users.ts";
 
+const utf8 = new TextDecoder();
+
 type OnBytes = (bytes: number) => void;
 
 /** What the audit log cannot see by itself. It is noted as soon as it is known, so also of what is then refused. */
@@ -110,7 +112,7 @@ export class HttpRequest {
 
   /** Without the byte order mark that Windows editors and PowerShell begin a file with. */
   async text(): Promise<string> {
-    return new TextDecoder().decode(await this.bytes());
+    return utf8.decode(await this.bytes());
   }
 
   /** A broken body is a 400 in Marathon's words. */

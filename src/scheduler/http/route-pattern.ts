@@ -26,11 +26,11 @@ export function compilePattern(source: string): RoutePattern {
   if (parts.filter((part) => part.startsWith("*")).length > 1) {
     throw new TypeError(`Pattern "${source}" has more than one wildcard`);
   }
-  return { source, match: (segments) => matchParts(parts, segments) };
+  const wild = parts.findIndex((part) => part.startsWith("*"));
+  return { source, match: (segments) => matchParts(parts, wild, segments) };
 }
 
-function matchParts(parts: readonly string[], segments: readonly string[]): Params | undefined {
-  const wild = parts.findIndex((part) => part.startsWith("*"));
+function matchParts(parts: readonly string[], wild: number, segments: readonly string[]): Params | undefined {
   if (wild < 0) return segments.length === parts.length ? matchEach(parts, segments) : undefined;
   const taken = segments.length - parts.length + 1;
   if (taken < 1) return undefined;

@@ -65,9 +65,13 @@ export interface Decision {
   readonly actions: readonly MasterAction[];
 }
 
-export function decide(core: MasterCore, event: MasterEvent, around: Surroundings): Decision {
+export function decide(
+  { state, allocator }: MasterCore,
+  event: MasterEvent,
+  { monotonic, date, random }: Surroundings,
+): Decision {
   const actions: MasterAction[] = [];
-  const turn: Turn = { ...core, ...around, act: (action) => actions.push(action) };
+  const turn: Turn = { state, allocator, monotonic, date, random, act: (action) => actions.push(action) };
   const answer = apart(turn, event.is, () => handle(turn, event)) ?? defect;
   // Nobody hears the answer to this one: the agent says hello again.
   if (answer === defect && event.is === "persisted" && event.next.step === "admit")

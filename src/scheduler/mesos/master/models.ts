@@ -96,6 +96,14 @@ export const fullAgentModel = (agent: Agent): Model => ({
   offered_resources_full: agent.offered.toWire(),
 });
 
+/** The fields of `fullAgentModel` that decide whether an app can ever run on the agent. */
+export const agentInventoryModel = ({ hostname, attributes, total }: Agent): Model => ({
+  hostname,
+  attributes: attributesModel(attributes),
+  reserved_resources_full: fullByRole(total),
+  unreserved_resources_full: total.filter(({ role }) => role === "*").toWire(),
+});
+
 export function byRole(resources: Resources): Map<string, Resources> {
   const roles = new Set([...resources.entries].map(({ role }) => role));
   roles.delete("*");

@@ -6,6 +6,7 @@ import { masterHostPort } from "../protocol/master-info.ts";
 import type { AbsentAgent, ClusterState, Framework, MesosTask } from "./cluster-state.ts";
 import type { MasterCore } from "./decide.ts";
 import {
+  agentInventoryModel,
   agentModel,
   countStates,
   frameworkModel,
@@ -57,9 +58,10 @@ const newest = (lost: readonly AbsentAgent[]): readonly AbsentAgent[] => lost.sl
 
 export function slavesModel({ state }: MasterCore, request: HttpRequest): Model {
   const wanted = request.query.get("slave_id");
+  const model = request.query.flag("inventory", false) ? agentInventoryModel : fullAgentModel;
   const is = ({ id }: { readonly id: string }): boolean => wanted === undefined || id === wanted;
   return {
-    slaves: new JsonList([...state.agents.values()].filter(is), fullAgentModel),
+    slaves: new JsonList([...state.agents.values()].filter(is), model),
     recovered_slaves: [...state.awaited.values()].filter(is).map(recoveredAgentModel),
     lost_slaves: newest([...state.unreachable.values()].filter(is)).map(recoveredAgentModel),
   };

@@ -66,10 +66,26 @@ export function addTask(
 const withoutData = (status: TaskStatus): TaskStatus =>
   status.data === undefined ? status : { ...status, data: undefined };
 
+/** Every parsed update has its own copies of the IDs, which the history would retain. */
+function withSharedIds(status: TaskStatus, { summary: { task_id } }: MesosTask): TaskStatus {
+  const shared = { ...status };
+  if (status.task_id.value === task_id.value) shared.task_id = task_id;
+  if (status.executor_id?.value === task_id.value) shared.executor_id = task_id;
+  return shared;
+}
+
 function summaryOf(info: TaskInfo, user: string): TaskSummary {
   const { name, task_id, labels, discovery, container, health_check, limits, command } = info;
-  const summary = shownOf({ name, task_id, labels, discovery, container, health_check, limits });
-  return { ...summary, user: command?.user ?? user };
+  return shownOf({
+    name,
+    task_id,
+    labels,
+    discovery,
+    container,
+    health_check,
+    limits,
+    user: command?.user ?? user,
+  });
 }
 
 /** One agent has no say in what another one runs. */
@@ -112,7 +128,7 @@ export function unlistTask({ tasks, unreachableTasks }: Framework, task: MesosTa
 
 /** `latest` is where the task is now; `status` may be an older update that is only now being told. */
 export function recordStatus(turn: Turn, task: MesosTask, status: TaskStatus, latest: TaskState): void {
-  const shown = withoutData(status);
+  const shown = withSharedIds(withoutData(status), task);
   const isRepeated = task.statuses.at(-1)?.state === status.state;
   task.statuses = isRepeated
     ? task.statuses.with(-1, shown)

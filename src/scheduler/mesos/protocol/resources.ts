@@ -194,8 +194,18 @@ function put(map: Map<string, ResourceEntry>, key: string, entry: ResourceEntry,
   else map.set(key, { ...present, quantity });
 }
 
-const keyOf = ({ name, role, quantity, special }: ResourceEntry): string =>
-  `${name}\0${quantity.kind}\0${role}${special === undefined ? "" : `\0${specialKey(special, quantity)}`}`;
+const standardKinds: ReadonlyMap<string, Quantity["kind"]> = new Map([
+  ["cpus", "scalar"],
+  ["mem", "scalar"],
+  ["disk", "scalar"],
+  ["ports", "ranges"],
+]);
+
+function keyOf({ name, role, quantity, special }: ResourceEntry): string {
+  // Nearly every task holds these. A composed key would be allocated, hashed and retained for each one.
+  if (role === "*" && special === undefined && standardKinds.get(name) === quantity.kind) return name;
+  return `${name}\0${quantity.kind}\0${role}${special === undefined ? "" : `\0${specialKey(special, quantity)}`}`;
+}
 
 /**
  * Independent of the order of labels and of the reservation format. A persistent volume cannot be split, so its size is part

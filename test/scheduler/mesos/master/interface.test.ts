@@ -1,9 +1,10 @@
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { HostTls } from "../../../../src/scheduler/host-tls.ts";
-import { openCall, requestBytes } from "../../../../src/scheduler/http/http-client.ts";
+import { openCall, requestBytes, requestUpgrade } from "../../../../src/scheduler/http/http-client.ts";
+import { LineClient, lineProtocol } from "../../../../src/scheduler/http/line-channel.ts";
 import type { HttpRequest } from "../../../../src/scheduler/http/request.ts";
 import { requestJson } from "../../../../src/scheduler/http/request-json.ts";
 import { soleMaster } from "../../../../src/scheduler/mesos/daemon/coordination.ts";
@@ -312,6 +313,46 @@ test("an agent's messages are taken one by one or as a list, on the stream that 
     statuses.push((await post("agent-link/messages", body, on)).resume().statusCode);
   link.destroy();
   expect(statuses).toEqual([202, 202, 410]);
+});
+
+test("an agent has one message channel, which validates messages and closes with the session", async () => {
+  await using cluster = await ownMaster();
+  const url = `${cluster.url}/api/v1/agent-link`;
+  const info = { hostname: "h", ip: "127.0.0.1", port: 1, version: "1" };
+  const link = await openCall({ url, headers: json, body: JSON.stringify({ boot: "b", attempt: 1, info }) });
+  await once(link, "data");
+  expect(link.headers["provision-channel"]).toBe(lineProtocol);
+  const headers = { "Mesos-Stream-Id": String(link.headers["mesos-stream-id"]) };
+  const upgrade = () => requestUpgrade({ url: `${url}/messages`, headers }, lineProtocol);
+  const replaced = once(((await upgrade()) as Socket).resume(), "close");
+  const socket = (await upgrade()) as Socket;
+  await replaced;
+  const client = new LineClient(socket);
+  const statuses = [];
+  for (const line of ["[", '[{"type":"PING"}]', '[{"type":"PONG"}]'])
+    statuses.push(await client.request(line, 60_000));
+  expect(statuses).toEqual([400, 400, 202]);
+  link.destroy();
+  await once(socket, "close");
+  expect(await upgrade()).toMatchObject({ status: 410 });
+});
+
+test("the agent inventory has the fields of /slaves that placement needs", async () => {
+  await using cluster = await ownMaster();
+  const resources = ["*", "db"].map((role) => ({ name: "cpus", role, type: "SCALAR", scalar: { value: 2 } }));
+  const info = { hostname: "h", ip: "127.0.0.1", port: 1, version: "1", resources };
+  const body = JSON.stringify({ boot: "b", attempt: 1, info });
+  await once(await openCall({ url: `${cluster.url}/api/v1/agent-link`, headers: json, body }), "data");
+  const agentAt = async (path: string): Promise<object> =>
+    JSON.parse(String((await requestBytes({ url: cluster.url + path })).bytes)).slaves[0];
+  const brief = await agentAt("/slaves?inventory=true");
+  expect(Object.keys(brief)).toEqual([
+    "hostname",
+    "attributes",
+    "reserved_resources_full",
+    "unreserved_resources_full",
+  ]);
+  expect(await agentAt("/slaves")).toMatchObject(brief);
 });
 
 test("a master says where it listens and shows its own log file; stopped, it neither leads nor listens", async () => {

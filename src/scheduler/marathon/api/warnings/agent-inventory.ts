@@ -5,6 +5,7 @@ import type { HostTls } from "../../../host-tls.ts";
 import { type HostPort, originOf } from "../../../http/origin.ts";
 import { requestJson } from "../../../http/request-json.ts";
 import { type Resource, resourceSchema } from "../../../mesos/protocol/resource.ts";
+import { parseWire } from "../../../mesos/protocol/wire.ts";
 import type { AgentTraits } from "../../core/constraints.ts";
 
 export interface InventoryAgent extends AgentTraits {
@@ -42,7 +43,8 @@ interface MasterAccess {
 export const inventoryFromMaster = ({ detector, tls }: MasterAccess, clock: Clock): AgentInventory =>
   new AgentInventory(async () => {
     if (detector.current === undefined) throw new Error("no Mesos master is connected");
-    const url = `${originOf(detector.current, tls?.masters)}/slaves`;
+    // Older and upstream masters ignore the parameter and send all fields.
+    const url = `${originOf(detector.current, tls?.masters)}/slaves?inventory=true`;
     return (await requestJson({ url, tls: tls?.masters, timeoutMs: requestTimeoutMs })).json;
   }, clock);
 
@@ -86,7 +88,7 @@ export class AgentInventory {
 
   async #load(): Promise<void> {
     try {
-      this.#agents = agentsOf(slavesSchema.parse(await this.#fetch()), this.#agents);
+      this.#agents = agentsOf(parseWire(slavesSchema, await this.#fetch()), this.#agents);
       this.#fetchedAt = this.#clock.monotonic();
     } catch {
       // The scheduler driver reports a master that is down.
