@@ -80,8 +80,8 @@ const gatherMs = 20;
 const gatherPerWork = 4;
 const maxGatherMs = 1_000;
 /**
- * Launches bring several times their own work after them, here, at the master and in ZooKeeper. At full speed nothing of a
- * small machine is left for those who ask meanwhile: on two cores answers took over 300 ms, and take half of that with this rest.
+ * Launches cause further work here, on the master and in ZooKeeper. To keep the API responsive on a small machine, the next
+ * decision waits this many times as long as the launching one took. The wait for its commit counts toward that.
  */
 const restPerLaunching = 2;
 /** Beyond this the engine refuses commands: 503 is better than answers after minutes. */
@@ -231,10 +231,8 @@ export class Engine {
     for (const fault of decisions.flatMap(({ faults }) => faults)) this.#options.log(fault);
     const calls = decisions.flatMap((decision) => decision.calls);
     if (calls.length > 0) this.#options.onCalls(calls);
-    if (calls.some(({ type }) => type === "ACCEPT")) {
-      const launchedAt = clock.monotonic();
-      this.#restUntil = launchedAt + Math.min(maxGatherMs, restPerLaunching * (launchedAt - began));
-    }
+    if (calls.some(({ type }) => type === "ACCEPT"))
+      this.#restUntil = now + Math.min(maxGatherMs, restPerLaunching * (now - began));
     const events = decisions.flatMap((decision) => decision.events);
     if (events.length > 0) this.#options.onEvents(events);
     // Without a commit to wait for, one decision would follow the other and nobody be answered between them.

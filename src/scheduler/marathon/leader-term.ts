@@ -190,7 +190,7 @@ export class LeaderTerm {
         engine.post({ type: "subscribed", frameworkId, master: `${host}:${port}` });
       },
       onEvent: (event) => {
-        for (const one of coreEventsOf(event)) engine.post(one);
+        for (const one of coreEventsOf(event, engine.state.agents.size)) engine.post(one);
       },
       onDisconnected: () => engine.post({ type: "disconnected" }),
       onError: (text) => {

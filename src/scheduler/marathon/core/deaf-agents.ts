@@ -12,22 +12,21 @@ const killPatienceMs = 60_000;
 /** Mesos's own, where an app does not say it. */
 const usualGraceSeconds = 3;
 
-export const deafAgents = (state: MarathonState, now: number): ReadonlySet<string> =>
-  new Set(
-    [...state.instances.values()].flatMap((instances) =>
-      [...instances.values()]
-        .filter((instance) => isLyingThere(instance, now) || isPastItsEnd(state, instance, now))
-        .map(({ agentId }) => agentId),
-    ),
-  );
+export function deafAgents(state: MarathonState, now: number): ReadonlySet<string> {
+  const agentIds = new Set<string>();
+  for (const instances of state.instances.values())
+    for (const instance of instances.values())
+      if (isLyingThere(instance, now) || isPastItsEnd(state, instance, now)) agentIds.add(instance.agentId);
+  return agentIds;
+}
 
 export const isLyingThere = ({ condition, since }: Instance, now: number): boolean =>
   (condition === "launching" || condition === "staging") && now - since >= launchPatienceMs;
 
 /** It was told to end, had all the time that its app gives it, and is still there. */
 export function isPastItsEnd(state: MarathonState, instance: Instance, now: number): boolean {
-  const kill = state.kills.get(instance.id);
-  if (kill === undefined || isToLive(instance)) return false;
+  const kill = isToLive(instance) ? undefined : state.kills.get(instance.id);
+  if (kill === undefined) return false;
   const graceSeconds = rulesFor(state, instance)?.taskKillGracePeriodSeconds ?? usualGraceSeconds;
   return now - kill.since >= graceSeconds * 1000 + killPatienceMs;
 }

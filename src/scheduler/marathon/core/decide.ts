@@ -19,7 +19,7 @@ import { handleCommand } from "./handle-command.ts";
 import { handleStatus } from "./handle-status.ts";
 import { handleTick, reconcileAgent, reconcileAll } from "./handle-tick.ts";
 import { awaitProxies, killInstance, resumeDraining } from "./kill.ts";
-import { handleOffers, rememberAgents } from "./match-offers.ts";
+import { handleOffers, mostLaunchesAtOnce, rememberAgents } from "./match-offers.ts";
 import { awaitOpenRequests } from "./open-requests.ts";
 import { handlePreDeployResult, type PreDeployResult } from "./pre-deploy.ts";
 import { noteReachability } from "./reachability.ts";
@@ -252,10 +252,10 @@ function settle(draft: Draft): void {
 }
 
 /** What a master's event means to us; undefined for heartbeats and the like. */
-export function coreEventsOf(event: SchedulerEvent): readonly CoreEvent[] {
+export function coreEventsOf(event: SchedulerEvent, knownAgents = 0): readonly CoreEvent[] {
   switch (event.type) {
     case "OFFERS":
-      return partsOf(event.offers.offers);
+      return partsOf(event.offers.offers, offersPerDecision(knownAgents));
     case "UPDATE":
       return [{ type: "status", status: event.update.status }];
     case "FAILURE": {
@@ -269,9 +269,11 @@ export function coreEventsOf(event: SchedulerEvent): readonly CoreEvent[] {
   }
 }
 
-const mostOffersAtOnce = 100;
+/** Each decision also reads all agents and instances, so a large cluster gets fewer, larger decisions. */
+const offersPerDecision = (agents: number): number =>
+  Math.min(mostLaunchesAtOnce, Math.max(100, Math.floor(agents / 10)));
 
-function partsOf(all: readonly Offer[]): readonly OffersEvent[] {
+function partsOf(all: readonly Offer[], mostOffersAtOnce: number): readonly OffersEvent[] {
   if (all.length <= mostOffersAtOnce) return [{ type: "offers", offers: all }];
   const parts: OffersEvent[] = [
     { type: "offers", offers: all.slice(0, mostOffersAtOnce), further: all.slice(mostOffersAtOnce) },

@@ -15,7 +15,7 @@ export class FreePorts {
   constructor(ranges: readonly Range[]) {
     let before = 0;
     for (const range of coalesce(ranges)) {
-      this.#pieces.push({ ...range, before });
+      this.#pieces.push({ begin: range.begin, end: range.end, before });
       before += range.end - range.begin + 1;
     }
     this.#count = before;

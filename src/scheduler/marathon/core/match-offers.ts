@@ -40,13 +40,14 @@ const agentMemoryMs = 600_000;
 /** Refused while something is waiting that did not fit: the agent may be offered again soon. */
 const declineWhileWaitingMs = 5_000;
 const declineWhileSpreadingMs = 500;
+const typicalLaunchMs = 1;
 /** Mesos does not report a failed DESTROY or UNRESERVE. It offers the same again, which must not become a busy loop. */
 const repeatReleaseMs = 1_000;
 /**
  * Nobody is answered while a decision is made: what is more waits for the next offers, which come at once. Only a turn of all
  * apps that has begun is finished: with more apps than this the last would wait for all the others.
  */
-const mostLaunchesAtOnce = 250;
+export const mostLaunchesAtOnce = 250;
 
 interface Want {
   readonly definition: AppDefinition;
@@ -78,7 +79,9 @@ export function handleOffers(draft: Draft, offers: readonly Offer[]): void {
     isDone = placeInTurns(draft, wants, ground);
   }
   const unused = pools.filter(({ isUsed }) => !isUsed);
-  for (const pool of pools) if (pool.isUsed) accept(draft, pool);
+  const waiting = wants.filter(({ left }) => left > 0);
+  for (const pool of pools)
+    if (pool.isUsed) accept(draft, pool, leftoverRefusalMs(draft, pool, { waiting, known: known.length }));
   decline(draft, unused, isDone ? refusalMs(draft, wants) : 0);
   for (const want of wants) noteOffers(draft, want, pools.length, unused.length);
 }
@@ -359,7 +362,28 @@ function checkedBytes(definition: AppDefinition, task: TaskInfo): number {
 
 const ids = (pool: AgentPool) => pool.offers.map(({ id }) => id);
 
-function accept(draft: Draft, pool: AgentPool): void {
+/**
+ * The unused part of an accepted offer is normally wanted again at once. In a cluster that takes several decisions to cover,
+ * an agent that has just reached its share of every waiting app would only be offered and declined. It is refused for about
+ * as long as the remaining launches take. New demand clears the filter.
+ */
+function leftoverRefusalMs(
+  draft: Draft,
+  pool: AgentPool,
+  { waiting, known }: { readonly waiting: readonly Want[]; readonly known: number },
+): number {
+  if (pool.tasks.length === 0) return repeatReleaseMs;
+  if (known <= mostLaunchesAtOnce || waiting.length === 0 || draft.state.volumeDemand.size > 0) return 0;
+  const hasShare = ({ onAgent, definition }: Want): boolean =>
+    onAgent.get(pool.agentId) === Math.ceil(definition.instances / known) && !isResident(definition);
+  if (!waiting.every(hasShare)) return 0;
+  return Math.min(
+    declineWhileWaitingMs,
+    waiting.reduce((sum, { left }) => sum + left * typicalLaunchMs, 0),
+  );
+}
+
+function accept(draft: Draft, pool: AgentPool, refuseMs: number): void {
   draft.call({
     type: "ACCEPT",
     accept: {
@@ -368,8 +392,7 @@ function accept(draft: Draft, pool: AgentPool): void {
         pool.tasks.length === 0
           ? pool.operations
           : [...pool.operations, { type: "LAUNCH", launch: { task_infos: pool.tasks } }],
-      // What is left over may be wanted at once.
-      filters: { refuse_seconds: pool.tasks.length === 0 ? repeatReleaseMs / 1000 : 0 },
+      filters: { refuse_seconds: refuseMs / 1000 },
     },
   });
 }

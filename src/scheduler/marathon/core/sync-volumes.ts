@@ -19,6 +19,7 @@ export function syncVolumes(draft: Draft, pools: readonly AgentPool[]): void {
   const recorded = Map.groupBy([...draft.state.reservations.values()].flat(), ({ agentId }) => agentId);
   for (const pool of pools) {
     if (pool.volumes === undefined) continue;
+    if (pool.volumes.existing.length === 0 && !recorded.has(pool.agentId)) continue;
     const reported = Map.groupBy(pool.volumes.existing, reservationIdOf);
     const expected = recorded.get(pool.agentId)?.map(({ id }) => id) ?? [];
     for (const id of new Set([...reported.keys(), ...expected]))

@@ -292,7 +292,7 @@ export class SchedulerDriver {
         const stream = this.#stream;
         if (this.#waiting === 0 || stream === undefined) return;
         if (this.#callsAtOnce > 1) await this.#send(this.#nextList(), stream);
-        else await Promise.all(this.#nextCalls().map((call) => this.#send([call], stream)));
+        else await Promise.all(this.#nextCalls().map((call) => this.#send([this.#encode(call)], stream)));
       }
     } finally {
       this.#isSending = false;
@@ -305,20 +305,23 @@ export class SchedulerDriver {
     return [...this.#calls.splice(0, 1), ...this.#acknowledgements.splice(0, acknowledgementsAtOnce)];
   }
 
-  /** Acknowledgements last, for the same reason. */
-  #nextList(): readonly MesosCall[] {
-    const calls = this.#calls.splice(0, this.#fitting());
-    return [...calls, ...this.#acknowledgements.splice(0, this.#callsAtOnce - calls.length)];
+  /** Acknowledgements go last, for the same reason. The size is limited because one ACCEPT may be megabytes. */
+  #nextList(): readonly EncodedCall[] {
+    const list: EncodedCall[] = [];
+    let chars = 0;
+    for (const call of this.#calls.slice(0, this.#callsAtOnce)) {
+      const encoded = this.#encode(call);
+      if (call.type === "ACCEPT") chars += encoded.json.length;
+      if (chars > maxListChars && list.length > 0) break;
+      list.push(encoded);
+    }
+    this.#calls.splice(0, list.length);
+    const acknowledgements = this.#acknowledgements.splice(0, this.#callsAtOnce - list.length);
+    return list.concat(acknowledgements.map((call) => this.#encode(call)));
   }
 
-  /** How many calls go together. What is launched on one agent may be megabytes. */
-  #fitting(): number {
-    let chars = 0;
-    const first = this.#calls.slice(0, this.#callsAtOnce).findIndex((call) => {
-      if (call.type === "ACCEPT") chars += JSON.stringify(call).length;
-      return chars > maxListChars;
-    });
-    return first === -1 ? this.#callsAtOnce : Math.max(1, first);
+  #encode(call: MesosCall): EncodedCall {
+    return { call, json: JSON.stringify({ framework_id: { value: this.#options.frameworkId() }, ...call }) };
   }
 
   /** The call alone is at fault. Its tasks have failed, and the agent is offered again. */
@@ -337,20 +340,20 @@ export class SchedulerDriver {
     }
   }
 
-  async #send(calls: readonly MesosCall[], stream: OpenStream): Promise<void> {
+  async #send(list: readonly EncodedCall[], stream: OpenStream): Promise<void> {
     const frameworkId = this.#options.frameworkId();
     const tls = this.#options.tls?.masters;
     const master = this.#master;
     if (frameworkId === undefined || master === undefined) return;
-    const bodies = calls.map((call) => ({ ...call, framework_id: { value: frameworkId } }));
-    const [first] = calls;
+    const body = list.map(({ json }) => json).join();
+    const first = list[0]?.call;
     try {
       const { status, bytes } = await requestBytes({
         url: `${originOf(master, tls)}${schedulerPath}`,
         tls,
         method: "POST",
         headers: { "Content-Type": "application/json", "Mesos-Stream-Id": this.#streamId },
-        body: JSON.stringify(bodies.length === 1 ? bodies[0] : bodies),
+        body: list.length === 1 ? body : `[${body}]`,
         credentials: this.#options.credentials,
         // Hundreds may take a busy master long: as long as it speaks, it is at work.
         timeoutMs: this.#silenceMs,
@@ -361,7 +364,7 @@ export class SchedulerDriver {
       if (status !== 200) this.#onRefusal(first, { status, message: text });
       else
         for (const [index, answer] of (parseJson(text) as unknown as readonly CallAnswer[]).entries())
-          if (answer.status !== 202) this.#onRefusal(calls[index], answer);
+          if (answer.status !== 202) this.#onRefusal(list[index]?.call, answer);
     } catch (error) {
       if (this.#stream === stream) this.#breakOff(`${first?.type} failed: ${reasonOf(error)}`);
     }
@@ -372,6 +375,11 @@ export class SchedulerDriver {
     if (call === undefined || status !== 400 || !saysUnreadableCall(message)) throw new Error(answer);
     this.#onUnreadable(call, answer);
   }
+}
+
+interface EncodedCall {
+  readonly call: MesosCall;
+  readonly json: string;
 }
 
 interface CallAnswer {

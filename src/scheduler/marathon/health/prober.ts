@@ -97,7 +97,7 @@ export class Prober {
     visit: (timed: TimedCheck, work: () => Promise<void>) => void,
   ): void {
     const app = rulesFor(state, instance);
-    if (app === undefined) return;
+    if (app === undefined || app.healthChecks.length + app.readinessChecks.length === 0) return;
     const results = checksOf(state, instance);
     const ageMs = this.#options.clock.monotonic() - instance.since;
     for (const [index, check] of app.healthChecks.entries()) {

@@ -43,8 +43,7 @@ import {
   unreleasedShape,
 } from "./stored-value.ts";
 
-const encoder = new TextEncoder();
-const bytes = (value: unknown): Uint8Array => encoder.encode(JSON.stringify(value));
+const bytes = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
 
 /** "a_b" of "/a/b", "_" of the root; segments never hold "_". */
 const nodeOf = (id: AppId): string => (id === root ? "_" : safeId(id));

@@ -65,7 +65,7 @@ export class StoreRoom {
   }
 
   #isClosed({ key }: StoreOperation): boolean {
-    return this.#closed.has(key) || this.#closedApps.has(nameIn(key));
+    return this.#closed.has(key) || (this.#closedApps.size > 0 && this.#closedApps.has(nameIn(key)));
   }
 
   #hold(key: string, bytes: number): void {

@@ -55,6 +55,29 @@ test.each([
   expect(new Set(world.launches().map(({ agent_id }) => agent_id.value)).size).toBe(count);
 });
 
+test.each([
+  [1_000, 10],
+  [2_000, 5],
+  [50_000, 4],
+])("with %i known agents, 1,000 offers take %i decisions", (agents, decisions) => {
+  const offers = Array<Offer>(1_000).fill(offerOf("s1"));
+  expect(coreEventsOf({ type: "OFFERS", offers: { offers } }, agents)).toHaveLength(decisions);
+});
+
+test.each([
+  ["has its share in a large cluster", { agents: 300, instances: 300 }, 0.2],
+  ["lacks its share", { agents: 300, instances: 600 }, 0],
+  ["is in a small cluster", { agents: 200, instances: 200 }, 0],
+  ["took part in the last launches", { agents: 300, instances: 100 }, 0],
+])("the filter after a launch on an agent that %s", (_, { agents, instances }, seconds) => {
+  const offers = Array.from({ length: agents }, (_, at) => offerOf(`s${at}`));
+  const world = new World();
+  world.create({ ...www, instances });
+  world.send(coreEventsOf({ type: "OFFERS", offers: { offers } })[0]);
+  const filters = world.calls.flatMap((call) => (call.type === "ACCEPT" ? [call.accept.filters] : []));
+  expect(filters).toEqual(Array(100).fill({ refuse_seconds: seconds }));
+});
+
 test("what is reserved for a role is taken before what anybody may use", () => {
   const world = new World();
   world.create({ ...www, instances: 1, ports: [], acceptedResourceRoles: ["*", "web"] });

@@ -319,7 +319,7 @@ describe("calls", () => {
       accept: { offer_ids: [{ value }], operations: [] },
     });
     const { driver, sent } = await subscribed(lists(9));
-    const around = JSON.stringify(offered("")).length;
+    const around = JSON.stringify({ ...offered(""), framework_id: { value: "f" } }).length;
     driver.send([...sizes.map((size) => offered("x".repeat(size - around))), revive]);
     expect(sent()).toEqual([types]);
   });
