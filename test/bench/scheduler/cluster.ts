@@ -32,6 +32,7 @@ interface BenchOptions {
 export const restMs = 3_000;
 export const requestsAtOnce = 25;
 const pollMs = 50;
+const maxLaunchesPerMs = 6;
 /** Of one session. */
 const mostTicks = 20;
 const waitMs = 15 * 60_000;
@@ -151,10 +152,20 @@ export class BenchCluster {
     await pLimit(requestsAtOnce).map(ids, (id) => this.post(marathon, id, 1));
   }
 
+  async #runningTasks(master: Daemon): Promise<number> {
+    return ((await this.ask(master, "/metrics/snapshot")) as Record<string, number>)["master/tasks_running"];
+  }
+
   untilRunning(master: Daemon, tasks: number): Promise<void> {
+    return until(async () => (await this.#runningTasks(master)) === tasks);
+  }
+
+  /** Polls rarely while many launches remain: with 5,000 agents, constant polling takes a quarter of the master's CPU. */
+  untilLaunched(master: Daemon, tasks: number): Promise<void> {
     return until(async () => {
-      const metrics = (await this.ask(master, "/metrics/snapshot")) as Record<string, number>;
-      return metrics["master/tasks_running"] === tasks;
+      const missing = tasks - (await this.#runningTasks(master));
+      if (missing > 0) await pause(missing / maxLaunchesPerMs);
+      return missing === 0;
     });
   }
 

@@ -106,7 +106,7 @@ async function launchRate(
     await pause(restMs);
     const { idleSeconds } = await measure(cluster, leaders, async () => {
       await cluster.post(leaders.marathon, `/app${round}`, instances);
-      await cluster.untilRunning(leaders.master, due + round * instances);
+      await cluster.untilLaunched(leaders.master, due + round * instances);
     });
     rates.push(instances / idleSeconds);
   }

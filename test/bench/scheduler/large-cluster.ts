@@ -55,20 +55,18 @@ async function launchAll(cluster: BenchCluster, size: Size): Promise<Run> {
   await cluster.startAgents(size.agents);
   await cluster.postSmallApps(marathon, size.apps);
   let tasks = size.apps;
-  const post = async (instances: number): Promise<void> => {
+  const launch = async (instances: number): Promise<void> => {
     tasks += instances;
     await cluster.post(marathon, `/large${tasks}`, instances);
+    await cluster.untilLaunched(master, tasks);
   };
   const measureLaunch = async (): Promise<Measured> => {
     await cluster.untilDeployed(marathon);
     await pause(restMs);
-    return await measure(cluster, { master, marathon }, async () => {
-      await post(size.instances);
-      await cluster.untilRunning(master, tasks);
-    });
+    return await measure(cluster, { master, marathon }, () => launch(size.instances));
   };
   const first = await measureLaunch();
-  while (tasks < tasksBeforeLast(size)) await post(Math.min(size.instances, tasksBeforeLast(size) - tasks));
+  while (tasks < tasksBeforeLast(size)) await launch(Math.min(size.instances, tasksBeforeLast(size) - tasks));
   const last = await measureLaunch();
   await cluster.untilDeployed(marathon);
   const peakMiB = { master: memoryMiBOf(master.pid).peak, marathon: memoryMiBOf(marathon.pid).peak };

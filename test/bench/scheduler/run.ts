@@ -79,7 +79,7 @@ async function run(cluster: BenchCluster): Promise<Results> {
   let tasks = 0;
   const untilRunning = (more: number): Promise<void> => {
     tasks += more;
-    return cluster.untilRunning(leaders.master, tasks);
+    return cluster.untilLaunched(leaders.master, tasks);
   };
   const post = (id: string, instances: number): Promise<void> =>
     cluster.post(leaders.marathon, id, instances);
