@@ -78,12 +78,11 @@ export async function bundleProgram(outdir: string): Promise<void> {
   const base = JSON.stringify(isInPackage ? relative(outdir, manifest) : pathToFileURL(manifest).href);
   const plugins = isInPackage ? common.plugins : [...common.plugins, absoluteRoot];
   const { entry, scripts } = await bundleChunks({ ...common, plugins });
-  const load = (name: string): string =>
-    `await loadChunks({ cacheName: "${name}.cache", directory: import.meta.dirname, entry: "${entry}", base: new URL(${base}, import.meta.url).href }).${name}()`;
+  const load = `loadChunks({ directory: import.meta.dirname, entry: "${entry}", base: new URL(${base}, import.meta.url).href })`;
   const files = {
     [daemonsFile]: await bundleDaemons(),
-    "library.mjs": await bundleEntry(`export const { rehearse } = ${load("library")};`),
-    "main.mjs": await bundleEntry(`delayOptimization(); ${load("main")};`),
+    "library.mjs": await bundleEntry(`export const { rehearse } = await ${load}.library();`),
+    "main.mjs": await bundleEntry(`await ${load}.main();`),
   };
   await mkdir(outdir, { recursive: true });
   for (const [name, script] of scripts)
@@ -94,10 +93,7 @@ export async function bundleProgram(outdir: string): Promise<void> {
 }
 
 async function bundleEntry(statement: string): Promise<string> {
-  const contents = `
-    import { delayOptimization } from "./src/cluster/runtime/delay-optimization.ts";
-    import { loadChunks } from "./src/cluster/runtime/load-chunks.ts";
-    ${statement}`;
+  const contents = `import { loadChunks } from "./src/cluster/runtime/load-chunks.ts"; ${statement}`;
   const [file] = (await build({ ...common, banner: {}, stdin: { contents, resolveDir: packageRoot } }))
     .outputFiles;
   if (file === undefined) throw new Error("esbuild produced no entry point");

@@ -15,16 +15,14 @@ export interface Bundle {
   readonly entry: string;
   /** The URL from which external packages are resolved. */
   readonly base: string;
-  /** The cache file in `directory`. Processes with different V8 flags cannot share one. */
-  readonly cacheName: string;
 }
 
 /** V8 discards the bytecode of idle functions, so a longer run may have lost its startup code. */
 const maxWarmRunSeconds = 30;
 
 /** Returns the entry's exports. */
-export function loadChunks({ directory, entry, base, cacheName }: Bundle): unknown {
-  const cacheFile = `${directory}/${cacheName}`;
+export function loadChunks({ directory, entry, base }: Bundle): unknown {
+  const cacheFile = `${directory}/code-cache`;
   // Compiled code includes the file names for stack traces.
   const cacheKey = `${directory} ${entry}`;
   const cache = readCodeCache(cacheFile, cacheKey);

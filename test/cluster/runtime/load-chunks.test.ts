@@ -11,7 +11,7 @@ let cacheFile: string;
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "provision-chunks-"));
-  cacheFile = join(directory, "cache");
+  cacheFile = join(directory, "code-cache");
   const chunks = {
     "a.js": 'var more = () => import("./b.js");\nexport { more };\n',
     "b.js": 'import { sep } from "node:path";\nexport { sep };\n',
@@ -27,7 +27,7 @@ afterEach(() => {
 async function run({ exitCode = 0, seconds = 1, loadsMore = false } = {}): Promise<void> {
   const once = vi.spyOn(process, "once").mockReturnValue(process);
   vi.spyOn(process, "uptime").mockReturnValue(seconds);
-  const bundle = { directory, entry: "./a.js", base: import.meta.url, cacheName: "cache" };
+  const bundle = { directory, entry: "./a.js", base: import.meta.url };
   const { more } = loadChunks(bundle) as { more(): Promise<unknown> };
   const onExit = once.mock.lastCall?.[1] as (code: number) => void;
   if (loadsMore) expect(await more()).toEqual({ sep: "/" });
@@ -77,5 +77,5 @@ test("another build does not use the cache", async () => {
 test("a failed write neither fails the run nor leaves a temporary file", async () => {
   mkdirSync(cacheFile);
   await run({ loadsMore: true });
-  expect(readdirSync(directory)).toEqual(["a.js", "b.js", "cache"]);
+  expect(readdirSync(directory)).toEqual(["a.js", "b.js", "code-cache"]);
 });
