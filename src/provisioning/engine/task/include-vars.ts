@@ -7,6 +7,7 @@ import type { JsonValue } from "../../../base/json.ts";
 import type { Effect } from "../../module-kit/effect.ts";
 import { pythonRegExp } from "../../python/regexp.ts";
 import type { MapEntry, SourceNode } from "../../source/node.ts";
+import { isLargeLiteral } from "../../vars/expressions/large-literals.ts";
 import { layInto, mergedVariable } from "../../vars/merge-maps.ts";
 import type { Variable } from "../../vars/variable.ts";
 import { findVarsFile, readVarsFile } from "../scope/read-vars-files.ts";
@@ -41,7 +42,7 @@ export function loadVarsFiles(
   // A variable that nobody uses must run no command and make no password, so only a registered result may have that done.
   const variables = task.register === undefined ? withoutEffects(variablesOf(work)) : variablesOf(work);
   const shown: Record<string, JsonValue> = {};
-  for (const [name, variable] of read) shown[name] = plain(variable, (node) => variables.data(node));
+  for (const [name, variable] of read) shown[name] = plain(variable, (node) => dataOf(node, variables));
   const facts = effect.name === undefined ? shown : { [effect.name]: shown };
   return {
     ...outcome,
@@ -49,6 +50,15 @@ export function loadVarsFiles(
     noLog: outcome.noLog === true || layers.some(({ isVault }) => isVault),
     result: { ...outcome.result, ansible_facts: facts, ansible_included_var_files: files },
   };
+}
+
+const literalData = new WeakMap<SourceNode, JsonValue>();
+
+/** The results of all hosts share one copy of a large value without templates. */
+function dataOf(node: SourceNode, variables: TaskVariables): JsonValue {
+  const value = literalData.get(node) ?? variables.data(node);
+  if (isLargeLiteral(node)) literalData.set(node, value);
+  return value;
 }
 
 /** Unlike all other modules, Ansible's registers `message` where it fails. */
