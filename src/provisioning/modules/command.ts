@@ -2,7 +2,7 @@ import { expandingWord, needsExpansion } from "../../base/expanding-word.ts";
 import { defineArgs, flag, list, path, text } from "../module-kit/arguments.ts";
 import { defineModule } from "../module-kit/define-module.ts";
 import { hostPath } from "../module-kit/host-path.ts";
-import type { Plan } from "../module-kit/module.ts";
+import type { ModuleContext, Plan } from "../module-kit/module.ts";
 import { nothing, refuse } from "../module-kit/plan.ts";
 import {
   askGuards,
@@ -14,6 +14,7 @@ import {
   stdinOf,
 } from "../module-kit/run-guards.ts";
 import { splitWords, type Words } from "../python/split-words.ts";
+import { commandQuery, planOfQuery, resultOfQuery } from "./parts/command-query.ts";
 import { commandWantsTerminal } from "./parts/terminal-input.ts";
 
 const args = defineArgs(
@@ -28,9 +29,14 @@ const args = defineArgs(
     ...runArgs,
     executable: path("Accepted for compatibility; has no effect.", { emptyIsNone: true }),
     expand_argument_vars: flag("Expand $NAME and a leading ~ on the host.", { default: true }),
+    read_only: flag(
+      "Provision only: the command changes nothing, so it can be prefetched. It may run early, repeatedly and in check mode. It runs with LC_ALL=C and registers no times.",
+    ),
   },
   {
-    check({ cmd, argv }) {
+    check({ cmd, argv, read_only, creates, removes }) {
+      if (read_only && (creates ?? removes) !== undefined)
+        return { message: "read_only cannot be combined with creates or removes", fix: "use when instead" };
       if (cmd && argv !== undefined && argv.length > 0)
         return {
           message: "only one of cmd, argv may be given",
@@ -54,6 +60,12 @@ function registeredWords(args: Parameters<typeof wordsOf>[0]): readonly string[]
   return "words" in split ? split.words : [];
 }
 
+function argvOf(words: readonly string[], expands: boolean, context: ModuleContext): readonly string[] {
+  if (!expands || !words.some(needsExpansion)) return words;
+  const sh = context.call?.environment["PATH"] === undefined ? "sh" : "/bin/sh";
+  return [sh, "-c", `exec ${words.map(expandingWord).join(" ")}`];
+}
+
 export default defineModule({
   kind: "host",
   name: "command",
@@ -65,22 +77,28 @@ export default defineModule({
   alwaysActs: true,
   whenRefused: refusedRun,
   leftOut: (args) => ({ cmd: registeredWords(args), ...leftOut(args) }),
-  ask: (args, context) => askGuards(args, context),
-  read: (answers, args) => ({ needless: readGuards(answers, args) }),
+  ask(args, context) {
+    const argv = args.read_only ? argvOf(registeredWords(args), args.expand_argument_vars, context) : [];
+    const query =
+      argv.length === 0
+        ? undefined
+        : commandQuery({ argv, cwd: args.chdir && hostPath(args.chdir, context), stdin: stdinOf(args) });
+    return { ...askGuards(args, context), query };
+  },
+  read: (answers, args) => ({ needless: readGuards(answers, args), query: answers.query }),
   plan(args, state, context): Plan {
     if (state.needless !== undefined) return nothing;
+    if (state.query !== undefined) return planOfQuery(state.query);
     const split = wordsOf(args);
     if ("refused" in split) return refuse(`cannot read the command: ${split.refused}`, split.fix);
     if (split.words.length === 0) return refuse("there is no command to run");
     const { words } = split;
-    const expands = args.expand_argument_vars && words.some(needsExpansion);
-    const sh = context.call?.environment["PATH"] === undefined ? "sh" : "/bin/sh";
     return {
       steps: [
         {
           do: "run",
           why: `run ${words[0]}`,
-          argv: expands ? [sh, "-c", `exec ${words.map(expandingWord).join(" ")}`] : words,
+          argv: argvOf(words, args.expand_argument_vars, context),
           stdin: stdinOf(args),
           terminalInput: commandWantsTerminal(words.join(" "), context),
           taskPath: "itself",
@@ -93,7 +111,11 @@ export default defineModule({
     };
   },
   result(state, outcome, args, { check }) {
-    const made = runResult(registeredWords(args), args, state, outcome, check);
+    const cmd = registeredWords(args);
+    const made =
+      state.query === undefined
+        ? runResult(cmd, args, state, outcome, check)
+        : { cmd, ...resultOfQuery(state.query, args.strip_empty_ends) };
     if (args.executable === undefined) return made;
     const warning = 'executable is no longer supported for "command": use "shell", or name it in the command';
     return { ...made, warnings: [warning] };

@@ -12,7 +12,7 @@ export const moduleArguments: Readonly<Record<string, { readonly names?: string;
   async_status: { names: "jid mode" },
   authorized_key: { names: "user key state path manage_dir exclusive key_options comment follow validate_certs" },
   blockinfile: { names: "encoding path dest destfile name backup validate owner group mode selevel serole setype seuser attributes attr unsafe_writes create state block content marker marker_begin marker_end insertafter insertbefore prepend_newline append_newline" },
-  command: { names: "cmd free_form _raw_params argv creates removes chdir stdin stdin_add_newline strip_empty_ends warn executable expand_argument_vars", freeForm: "cmd" },
+  command: { names: "cmd free_form _raw_params argv creates removes chdir stdin stdin_add_newline strip_empty_ends warn executable expand_argument_vars read_only", freeForm: "cmd" },
   copy: { names: "src content dest remote_src force follow local_follow directory_mode checksum decrypt backup validate owner group mode selevel serole setype seuser attributes attr unsafe_writes" },
   cron: { names: "name state job value minute hour day dom month weekday dow special_time disabled env insertafter insertbefore user cron_file backup" },
   deb822_repository: { names: "name state types uris suites components architectures signed_by enabled trusted allow_insecure allow_weak allow_downgrade_to_insecure by_hash check_date check_valid_until date_max_future inrelease_path languages pdiffs targets mode install_python_debian" },
