@@ -12,11 +12,13 @@ import { type ReachableHost, reachableHosts } from "../provisioning/engine/hosts
 import type { Inventory } from "../provisioning/inventory/inventory.ts";
 import { matchPattern } from "../provisioning/inventory/match-pattern.ts";
 import { dataVariable } from "../provisioning/vars/variable.ts";
-import { adHocPlaybook, mapOf, scalar } from "./ad-hoc.ts";
+import { asRoot } from "./as-root.ts";
 import { connectingQuickly } from "./connecting-quickly.ts";
 import type { CliIo } from "./io.ts";
 import type { Patience } from "./patience.ts";
 import type { Prepared } from "./prepare-run.ts";
+
+export { asRoot, mastersAsRoot } from "./as-root.ts";
 
 export const clusterPlaybook = (io: CliIo, name: string): string =>
   join(io.packageRoot, "src", "cluster", "operations", "playbooks", `${name}.yml`);
@@ -92,21 +94,4 @@ export function reachAsRoot(
   const quick = connectingQuickly(request, io.signal, patience);
   const playbooks = [asRoot(groupsThere(pattern, inventory), request, io)];
   return { hosts: reachableHosts({ ...quick.request, playbooks }, io.signal), signal: quick.signal };
-}
-
-/** All of them, whatever the run is limited to. */
-export const mastersAsRoot = (request: RunRequest, io: CliIo): readonly ReachableHost[] =>
-  reachableHosts(
-    { ...request, limit: undefined, playbooks: [asRoot("mesos_masters", request, io)] },
-    io.signal,
-  );
-
-/** Its hosts are reached as a playbook with `become: true` would reach them. */
-export function asRoot(pattern: string, { playbookDir }: RunRequest, io: CliIo) {
-  const playbook = adHocPlaybook({
-    pattern,
-    task: { meta: scalar("noop"), vars: mapOf({}) },
-    cwd: playbookDir ?? io.cwd,
-  });
-  return { ...playbook, plays: playbook.plays.map((play) => ({ ...play, become: scalar("true") })) };
 }

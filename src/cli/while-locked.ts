@@ -37,7 +37,7 @@ export async function whileLocked(
   if (request.check || !inventory.groups.has("mesos_masters"))
     return await change({ io, taken: Promise.resolve() });
   const { lockCluster } = await import("../cluster/operations/cluster-lock.ts");
-  const { mastersAsRoot } = await import("./gather-cluster.ts");
+  const { mastersAsRoot } = await import("./as-root.ts");
   const lock = lockCluster({
     masters: mastersAsRoot(request, io),
     who: `${ownName()} on ${hostname()}`,
