@@ -9,6 +9,8 @@
     - {role: base, tags: base}
     - {role: firewall, tags: firewall}
     - {role: certificates, tags: certificates}
+    # Installs the packages of the next two plays on all new hosts at once. Remove it if you change those plays' roles.
+    - {role: preinstall, tags: preinstall}
   tasks:
     - import_role: {name: firewall, tasks_from: left-out}
       tags: [firewall, zookeeper, mesos-master, marathon, mesos-slave]

@@ -23,5 +23,6 @@ case $([ ! -e "$1" ] || grep -c BEGIN "$1") in
   5) blocks "$1" 1 3 ;;
   *) make "$1" ;;
 esac >"$1.new"
-sync
+sync "$1.new"
 mv "$1.new" "$1"
+sync "$(dirname "$1")"

@@ -6,6 +6,7 @@ cd "$1"
 { echo "# $2 $3"; cat key.new -; } >host.new
 # Who else may read it, keeps that right.
 [ ! -e host.pem ] || { chown --reference=host.pem host.new && chmod --reference=host.pem host.new; }
-sync
+sync host.new
 mv host.new host.pem
+sync .
 rm key.new

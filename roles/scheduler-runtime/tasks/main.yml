@@ -11,6 +11,8 @@
   stat:
     path: "{{ scheduler_runtime_dir }}/{{ scheduler_runtime.version }}/{{ item.key }}"
     get_checksum: false
+    get_mime: false
+    get_attributes: false
   loop: "{{ scheduler_runtime.sizes | default({}) | dict2items }}"
   loop_control:
     label: "{{ item.key }}"
@@ -44,10 +46,30 @@
     or false in scheduler_runtime_files.results | selectattr('item.key', 'match', 'bin/')
     | map(attribute='stat.xusr', default=true) | list
 
-- name: Unpack the runtime
-  unarchive:
+- name: Check whether the runtime is installed
+  stat:
+    path: "{{ scheduler_runtime_dir }}/{{ scheduler_runtime.version }}"
+  register: scheduler_runtime_installed
+
+# unarchive would decompress the archive four times, to list and compare it.
+- name: Upload the runtime
+  copy:
     src: "{{ scheduler_runtime.archive }}"
-    dest: "{{ scheduler_runtime_dir }}"
+    dest: "{{ scheduler_runtime_dir }}/.upload"
+    mode: "0600"
+  diff: false
+  when: not scheduler_runtime_installed.stat.exists
+
+# The lock waits for a tar that an interrupted run left running.
+- name: Unpack the runtime
+  command:
+    argv:
+      - flock
+      - "{{ scheduler_runtime_dir }}"
+      - sh
+      - -c
+      - cd "$0" && rm -rf .????????????????.part && tar -xf .upload
+      - "{{ scheduler_runtime_dir }}"
     creates: "{{ scheduler_runtime_dir }}/{{ scheduler_runtime.version }}"
 
 - name: Verify and install the runtime
@@ -57,8 +79,9 @@
       - -c
       - |
         set -e
+        rm -f "$1/.upload"
         "$1/.$2.part/bin/node" "$1/.$2.part/daemons.mjs" --self-check
-        sync
+        find "$1/.$2.part" -exec sync {} +
         touch "$1/.$2.part"
         mv "$1/.$2.part" "$1/$2"
         # Two earlier ones stay, and whichever the daemons run.

@@ -17,7 +17,7 @@ zookeeper_keepers: >-
   {%- for host in zookeeper_hosts if (hostvars[host].zookeeper_log | default({})).matched | default(0) > 0 -%}
   {%- set own = hostvars[host] -%}
   {%- set address = own.zookeeper_address | default(cluster_nodes[host].hostname) | default(host) -%}
-  {%- set named = own.zookeeper_before.content | default("") | b64decode | regex_findall("server[.][0-9]+=([^:]+):") | sort -%}
+  {%- set named = own.zookeeper_before.content | default("") | b64decode | regex_findall("(?m)^ *server[.][0-9]+=([^:]+):") | sort -%}
   {%- set part = (own.zookeeper_part | default({})).stdout | default("") -%}
   {%- set found.list = found.list + [{"host": host, "address": address, "named": named or [address], "part": part}] -%}
   {%- endfor -%}
@@ -51,8 +51,8 @@ zookeeper_late: >-
 
 # This server's zoo.cfg when the run began, and what it said.
 zookeeper_old_config: "{{ (zookeeper_before | default({})).content | default('') | b64decode }}"
-zookeeper_old_hosts: "{{ zookeeper_old_config | regex_findall('server[.][0-9]+=([^:]+):') }}"
-zookeeper_old_ports: "{{ zookeeper_old_config | regex_findall('server[.][0-9]+=[^:]+:([0-9]+:[0-9]+)') }}"
+zookeeper_old_hosts: "{{ zookeeper_old_config | regex_findall('(?m)^ *server[.][0-9]+=([^:]+):') }}"
+zookeeper_old_ports: "{{ zookeeper_old_config | regex_findall('(?m)^ *server[.][0-9]+=[^:]+:([0-9]+:[0-9]+)') }}"
 # Empty unless it was ours.
 zookeeper_old_data_dir: >-
   {{ zookeeper_old_config | regex_findall("dataDir=(.*)") | first | default("")
@@ -72,7 +72,7 @@ zookeeper_left: >-
 zookeeper_has_expired: "{{ zookeeper_shown.stdout | default('') is search('will expire') }}"
 zookeeper_renumbered: >-
   {%- set found = namespace(list=[]) -%}
-  {%- for old in zookeeper_old_config | regex_findall("server[.]([0-9]+)=([^:]+):") -%}
+  {%- for old in zookeeper_old_config | regex_findall("(?m)^ *server[.]([0-9]+)=([^:]+):") -%}
   {%- for new in zookeeper_servers if new.host == old[1] and new.id | int != old[0] | int -%}
   {%- set found.list = found.list + [new.host] -%}
   {%- endfor -%}
