@@ -75,6 +75,7 @@ function contextOf(cluster: Cluster, host: string, roles: readonly Role[]): Rend
     ansible_default_ipv4: { address: "10.0.0.1" },
     cluster_nodes: {},
     base_missing_names: { stdout: "10.0.0.1 master1" },
+    scheduler_runtime_installed: { stat: { exists: false } },
     mesos_zk_file: { checksum: "a" },
     mesos_shared_file: { checksum: "b" },
     scheduler_runtimes: { x86_64: { version: "0123456789abcdef", archive: "/cache/runtime.tar.gz" } },
@@ -1349,6 +1350,13 @@ describe("servers that left the inventory must have ended before an ensemble goe
     expect(evaluateCondition(`zookeeper_left == ${JSON.stringify(left)}`, masters.span, context)).toBe(true);
   });
 
+  test("the commented examples in the package's zoo.cfg are not servers", () => {
+    const links = "#server.1=zookeeper1:2888:3888\n#server.2=zookeeper2:2888:3888\n";
+    const cluster = { masters: 1, slaves: 1, vars: builtin, serviceManager: "systemd", links };
+    const context = contextOf(cluster, "master1", rolesOf(masters));
+    expect(evaluateCondition("zookeeper_left == []", masters.span, context)).toBe(true);
+  });
+
   test("it is asked before zoo.cfg forgets them, so that the next run asks again", () => {
     const asks = tasks.findIndex((task) =>
       textOf(argument(task, "port")).includes("zookeeper_election_port"),
@@ -1450,4 +1458,62 @@ test("a role that runs alone, on a host without package lists, fetches them for 
     ["update_cache", "cache_valid_time"].some((name) => argument(task, name) !== undefined);
   expect(tasks.length).toBeGreaterThan(5);
   expect(tasks.filter((task) => !fetches(task)).map(({ name }) => textOf(name))).toEqual([]);
+});
+
+test.each([
+  [[], "docker.io"],
+  [["docker-ce unknown ok not-installed"], "docker.io"],
+  [["docker-ce hold ok installed"], "docker-ce"],
+  [["docker-ce deinstall ok config-files", "moby-engine install ok unpacked"], "moby-engine"],
+])("with the packages %j, the Docker engine is %s", (lines, engine) => {
+  const vars = { docker_engines: { stdout_lines: lines } };
+  const context = contextOf(
+    { masters: 1, slaves: 1, vars, serviceManager: "systemd" },
+    "slave1",
+    rolesOf(slaves),
+  );
+  expect(evaluateCondition(`docker_package == "${engine}"`, slaves.span, context)).toBe(true);
+});
+
+describe("preinstall", () => {
+  const [found, missing] = [{ stat: { exists: true } }, { stat: { exists: false } }];
+  const newHost = {
+    ansible_skip_tags: [],
+    preinstall_configured: { results: [missing, missing] },
+    preinstall_java: missing,
+    preinstall_dockerd: missing,
+  };
+  const contextWith = (host: string, vars: JsonObject): RenderContext =>
+    contextOf(
+      { masters: 1, slaves: 1, vars: { ...newHost, ...vars }, serviceManager: "systemd" },
+      host,
+      rolesOf(every),
+    );
+
+  test.each<[JsonObject, boolean]>([
+    [{}, true],
+    [{ preinstall_configured: { results: [missing, found] } }, false],
+    [{ ansible_skip_tags: ["docker"] }, false],
+    [{ ansible_check_mode: true }, false],
+    [{ ansible_service_mgr: "upstart" }, false],
+  ])("with %j runs: %s", (vars, runs) => {
+    const include = rolesOf(every)
+      .find(({ name }) => name === "preinstall")
+      ?.tasks.at(-1);
+    const context = contextWith("slave1", vars);
+    expect(include?.when.every(({ expression, span }) => evaluateCondition(expression, span, context))).toBe(
+      runs,
+    );
+  });
+
+  test.each<[string, JsonObject, string]>([
+    ["master1", {}, "/run/provision-headless-jre.deb zookeeper haproxy"],
+    ["master1", { preinstall_java: found }, "zookeeper haproxy"],
+    ["slave1", {}, "docker.io iptables bzip2 unzip xz-utils haproxy"],
+    ["slave1", { preinstall_dockerd: found }, "bzip2 unzip xz-utils haproxy"],
+    ["slave1", { ...packaged, docker_package: "docker-ce" }, "haproxy"],
+  ])("on %s with %j installs %s", (host, vars, packages) => {
+    const condition = `preinstall_packages | join(" ") == "${packages}"`;
+    expect(evaluateCondition(condition, every.span, contextWith(host, vars))).toBe(true);
+  });
 });

@@ -1,5 +1,5 @@
 #!/bin/sh
-# usage: provision-update-hosts ENTRIES_FILE HOSTS_FILE
+# usage: provision-update-hosts ENTRIES_FILE HOSTS_FILE [--dry-run]
 # Adds the "ADDRESS NAME" lines of ENTRIES_FILE to HOSTS_FILE, marked "# provision", and prints "changed" if that changed it.
 # Other lines for these names are commented out until the name leaves ENTRIES_FILE; their other names keep resolving.
 set -eu
@@ -34,6 +34,7 @@ wanted=$(awk -v entries="$1" '
   }
 ' "$hosts")
 [ "$wanted" != "$(cat "$hosts")" ] || exit 0
+[ "${3-}" != --dry-run ] || exec echo changed
 
 trap 'rm -f "$hosts.provision"' EXIT
 cp -p "$hosts" "$hosts.provision"

@@ -116,6 +116,14 @@
     - import_tasks: store-addresses.yml
       when: inventory_hostname in base_cluster_hosts
 
+- name: Look for suspended processes
+  command:
+    argv: [sh, -c, "grep -qs '^State:.T' /proc/[0-9]*/status"]
+    read_only: true
+  register: base_suspended
+  failed_when: false
+  when: not ansible_check_mode
+
 # To systemd a stopped process (SIGSTOP) is a service that runs. HAProxy's work is done by the children of its main
 # process; those of the slave and of Docker are tasks, which may stand still as they like.
 - name: Resume suspended daemons
@@ -146,6 +154,6 @@
       - haproxy-bridge
   register: base_woken
   changed_when: base_woken.stdout != ""
-  when: ansible_service_mgr == "systemd" and not ansible_check_mode
+  when: ansible_service_mgr == "systemd" and not ansible_check_mode and base_suspended.rc | default(0) == 0
 
 - import_tasks: packages.yml

@@ -66,8 +66,8 @@
   command:
     argv: [sh, -c, "{{ lookup('file', 'missing-names.sh') }}", sh, /etc/provision/hosts]
     stdin: "{{ base_selected.lookups | join('\n') }}"
+    read_only: true
   register: base_missing_names
-  changed_when: false
   check_mode: false
   when: cluster_manage_hosts_file | bool
 

@@ -32,11 +32,18 @@
         dest: /usr/local/sbin/provision-update-hosts
         mode: "0755"
 
+    - name: Compare /etc/hosts with the entries
+      command:
+        argv: [sh, -c, "{{ lookup('file', 'update-hosts.sh') }}", sh, /etc/provision/hosts, /etc/hosts, --dry-run]
+        read_only: true
+      register: base_hosts_compared
+      when: not ansible_check_mode
+
     - name: Update /etc/hosts
       command: /usr/local/sbin/provision-update-hosts /etc/provision/hosts /etc/hosts
       register: base_hosts_updated
       changed_when: base_hosts_updated.stdout != ""
-      when: not ansible_check_mode
+      when: not ansible_check_mode and base_hosts_compared.stdout != ""
 
     - name: Install the unit that updates /etc/hosts
       template:

@@ -45,8 +45,8 @@
 - name: Find the cluster CA
   command:
     argv: [sh, -c, "{{ lookup('file', 'look.sh') }}", sh, "{{ certificates_authority }}"]
+    read_only: true
   register: certificates_found
-  changed_when: false
   check_mode: false
   when: inventory_hostname in certificates_masters
 
@@ -217,10 +217,10 @@
 - name: Read the CA certificates
   command:
     argv: [sed, -n, "/BEGIN CERT/,/END CERT/p", "{{ certificates_authority }}"]
+    read_only: true
   delegate_to: "{{ certificates_signer }}"
   run_once: true
   register: certificates_trusted
-  changed_when: false
   # A plan looks, too, where there is an authority: of all that follows a command which it left out, it is unsure.
   check_mode: false
   when: not ansible_check_mode or certificates_signs | length > 0
@@ -239,6 +239,22 @@
     mode: "0644"
   when: certificates_trusted.stdout is defined and certificates_role == "master"
 
+- name: Check whether the host needs a certificate
+  command:
+    argv:
+      - sh
+      - -c
+      - "{{ lookup('file', 'request.sh') }}"
+      - sh
+      - "{{ certificates_dir }}"
+      - "{{ certificates_role }}"
+      - "{{ certificates_own_names }}"
+      - "{{ certificates_days }}"
+      - plan
+    read_only: true
+  register: certificates_due
+  check_mode: false
+
 - name: Create a key and a certificate request
   command:
     argv:
@@ -250,10 +266,9 @@
       - "{{ certificates_role }}"
       - "{{ certificates_own_names }}"
       - "{{ certificates_days }}"
-      - "{{ 'plan' if ansible_check_mode else 'make' }}"
   register: certificates_request
   changed_when: false
-  check_mode: false
+  when: certificates_due.stdout != "" and not ansible_check_mode
 
 # Of hosts that are down or left out there are no facts: the firewall has the addresses that they had last.
 - name: Read the signing master's firewall rules
@@ -280,7 +295,7 @@
       also belongs to another host. If it does not come from mesos_ip or mesos_hostname, the host reported it and may be
       compromised. If it is correct, add it to this host's certificates_names
     quiet: true
-  when: certificates_request.stdout != "" and certificates_role == "slave"
+  when: certificates_due.stdout != "" and certificates_role == "slave"
 
 - name: Sign the host certificate
   command:
@@ -297,7 +312,7 @@
   delegate_to: "{{ certificates_signer }}"
   register: certificates_signed
   changed_when: false
-  when: certificates_request.stdout != "" and not ansible_check_mode
+  when: certificates_due.stdout != "" and not ansible_check_mode
 
 - name: Install the host certificate
   command:
@@ -310,7 +325,7 @@
       - "{{ certificates_role }}"
       - "{{ certificates_own_names }}"
     stdin: "{{ certificates_signed.stdout | default('') }}"
-  when: certificates_request.stdout != ""
+  when: certificates_due.stdout != ""
 
 # Tasks run there as root. Last: a host that was a master has a slave's certificate by now.
 - name: Remove master credentials from agents

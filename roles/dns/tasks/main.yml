@@ -8,8 +8,8 @@
 - name: Inspect the host's DNS setup
   command:
     argv: [sh, -c, "{{ lookup('file', 'inspect.sh') }}", sh, "{{ dns_network }}", "{{ dns_address }}"]
+    read_only: true
   register: dns_inspected
-  changed_when: false
   check_mode: false
 
 - name: Check that dns_network is unchanged

@@ -1,5 +1,11 @@
 - name: Look for an installed Docker Engine
-  package_facts:
+  command:
+    argv: [dpkg-query, --show, "--showformat=${Package} ${Status}\n", docker-ce, moby-engine]
+    expand_argument_vars: false
+    read_only: true
+  register: docker_engines
+  failed_when: docker_engines.rc > 1
+  check_mode: false
 
 - name: Install Docker Engine
   apt:
@@ -12,6 +18,9 @@
 - name: Check for the Docker CLI
   stat:
     path: /usr/bin/docker
+    get_checksum: false
+    get_mime: false
+    get_attributes: false
   register: docker_command
 
 # Since Debian 13 it is a package of its own, which docker.io only recommends.
@@ -80,13 +89,14 @@
   service:
     name: docker
     enabled: true
+  register: docker_unit
 
 # After a crash loop systemd refuses every start for a minute, also when the cause is gone.
 - name: Reset Docker's failed state
   shell: "! systemctl --quiet is-failed docker || systemctl reset-failed docker"
   changed_when: false
   # Else a plan is unsure of all that follows.
-  when: not ansible_check_mode
+  when: not ansible_check_mode and docker_unit.status.ActiveState | default("") != "active"
 
 - name: Start Docker and report failures
   block:

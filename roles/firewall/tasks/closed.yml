@@ -93,9 +93,9 @@
 - name: Compare the loaded rules with the rules file
   command:
     argv: [sh, -c, "{{ lookup('file', 'compare.sh') }}", sh, "{{ firewall_file }}"]
+    read_only: true
   register: firewall_compared
   check_mode: false
-  changed_when: false
   when: firewall_written is not changed and firewall_service is not changed
 
 - name: Reload modified firewall rules

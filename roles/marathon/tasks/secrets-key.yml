@@ -3,8 +3,8 @@
 - name: Read the secrets key
   command:
     argv: "{{ marathon_read_keys }}"
+    read_only: true
   register: marathon_own_keys
-  changed_when: false
   check_mode: false
   no_log: true
 

@@ -73,17 +73,21 @@
 
 # Their own flags say it: variables of another play are not seen here, nor facts of hosts that the run leaves out.
 - name: Look up the masters' advertised addresses
-  shell: |
-    exec 2>/dev/null
-    cd /etc/mesos-master || exit 0
-    echo "$(cat advertise_ip || cat ip):$(cat advertise_port || cat port || sed -n 's/^PORT=//p' /etc/default/mesos-master)"
+  command:
+    argv:
+      - sh
+      - -c
+      - |
+        exec 2>/dev/null
+        cd /etc/mesos-master || exit 0
+        echo "$(cat advertise_ip || cat ip):$(cat advertise_port || cat port || sed -n 's/^PORT=//p' /etc/default/mesos-master)"
+    read_only: true
   delegate_to: "{{ item }}"
   loop: "{{ mesos_slave_masters_to_ask }}"
   register: mesos_slave_masters_said
   run_once: true
   ignore_unreachable: true
   failed_when: false
-  changed_when: false
   check_mode: false
   when: mesos_tls_dir != ""
 

@@ -7,11 +7,15 @@
 
 # Fails if the bridge is turned off. Prints the HTTPS bind line if there is one.
 - name: Check how HAProxy is configured
-  shell: |
-    [ -e /etc/systemd/system/haproxy-bridge.service ] || grep -qs bridge.json /etc/cron.d/haproxy-bridge || exit 1
-    grep -soF 'bind *:443 ssl' /etc/haproxy/haproxy.cfg || true
+  command:
+    argv:
+      - sh
+      - -c
+      - |
+        [ -e /etc/systemd/system/haproxy-bridge.service ] || grep -qs bridge.json /etc/cron.d/haproxy-bridge || exit 1
+        grep -soF 'bind *:443 ssl' /etc/haproxy/haproxy.cfg || true
+    read_only: true
   register: verify_config
-  changed_when: false
   failed_when: false
 
 - block:

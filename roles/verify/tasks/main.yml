@@ -6,8 +6,8 @@
     - name: Locate the daemons
       command:
         argv: [sh, -c, "{{ lookup('file', role_path ~ '/../scheduler-runtime/files/urls.sh') }}", sh, 127.0.0.1]
+        read_only: true
       register: verify_listening
-      changed_when: false
 
     - import_tasks: leaders.yml
       when: inventory_hostname in verify_masters

@@ -9,8 +9,8 @@
 - name: Check whether ZooKeeper is serving
   command:
     argv: "{{ zookeeper_status_command }}"
+    read_only: true
   register: zookeeper_initial_status
-  changed_when: false
   failed_when: false
   when: zookeeper_before.content is defined and zookeeper_hosts | length > 1 and not ansible_check_mode
 
@@ -118,6 +118,7 @@
   command:
     argv: [sha256sum, --check, --status, read-by-zookeeper]
     chdir: /etc/provision/tls
+    read_only: true
   register: zookeeper_read
   changed_when: zookeeper_read.rc != 0
   failed_when: false
