@@ -25,7 +25,7 @@ case $said in *stop*|*'not '*run*|*'is dead'*|*'dead but'*|*'could not access pi
  * image that is being made. UA prints `also NAME` for a unit that is enabled through others (`Also=`, a template's
  * instances), if those are. It asks only where one may be, which after UT is not known. UE prints `enabled NAME` or
  * `disabled NAME` by the links on disk: `show` tells what systemd remembers, also after a link was made or removed.
- * UL calls it for the units of which that is wanted.
+ * It queries all units in one call, and one by one if a state is missing. UL passes it the units with `wantLinks`.
  */
 const functions = `${initStatusSh}
 R() { m rc; for u do for f in /etc/rc[2345S].d/S[0-9][0-9]"\${u%.service}" /etc/runlevels/default/"\${u%.service}"; do
@@ -43,8 +43,10 @@ UT() { printf 'Id=%s\\n' "$1"; shown=$(systemctl is-enabled -- "$1" 2>/dev/null)
 case $shown in ''|not-found) ;; *) printf 'LoadState=loaded\\nUnitFileState=%s\\n' "$shown";; esac; }
 UA() { case $shown in *UnitFileState=indirect*) for u do
 case $(systemctl is-enabled -l -- "$u" 2>/dev/null) in indirect*/etc/*) printf 'also %s\\n' "$u";; esac; done;; esac; }
-UE() { for u do links=$(systemctl is-enabled -- "$u" 2>/dev/null)
-case $links in enabled|disabled) printf '%s %s\\n' "$links" "$u";; esac; done; }
+UE() { [ $# != 0 ] || return 0; links=$(systemctl is-enabled -- "$@" 2>/dev/null)
+i=0; for s in $links; do i=$((i+1)); done
+if [ $i = $# ]; then for s in $links; do case $s in enabled|disabled) printf '%s %s\\n' "$s" "$1";; esac; shift; done
+elif [ $# != 1 ]; then for u do UE "$u"; done; fi; }
 U() { if [ -d /run/systemd/system ]; then m systemd; US "$@"; F "$@"; UA "$@"; UL
 else m sysv; for u do i=/etc/init.d/"\${u%.service}"; [ -x "$i" ] || continue
 IS "\${u%.service}" "$i"; printf '%s %s\\n' "$?" "$u"; done
@@ -104,25 +106,28 @@ type Block = Readonly<Record<string, string>>;
 
 /** An empty line parts the units, except in a command, which may have several lines: `ExecStart={ path=… ; status=0/0 }`. */
 function blocksOf(text: string): Block[] {
-  const blocks: string[][] = [[]];
-  let isInCommand = false;
+  const blocks: Block[] = [];
+  let block: Record<string, string> | undefined;
+  let openCommand: string | undefined;
   for (const line of text.split("\n")) {
-    const block = blocks.at(-1) ?? [];
-    if (isInCommand) block.push(`${block.pop()}\n${line}`);
-    else if (line === "") blocks.push([]);
-    else block.push(line);
-    isInCommand = isInCommand
-      ? !/ ; status=\S* \}$/.test(line)
-      : /^Exec\w+=\{ path=/.test(line) && !line.endsWith(" }");
+    if (block !== undefined && openCommand !== undefined) {
+      block[openCommand] += `\n${line}`;
+      if (/ ; status=\S* \}$/.test(line)) openCommand = undefined;
+    } else if (line === "") block = undefined;
+    else {
+      if (block === undefined) {
+        block = {};
+        blocks.push(block);
+      }
+      const at = line.indexOf("=");
+      if (at === -1) continue;
+      const key = line.slice(0, at);
+      block[key] = line.slice(at + 1);
+      if (key.startsWith("Exec") && line.startsWith("={ path=", at) && !line.endsWith(" }"))
+        openCommand = key;
+    }
   }
-  return blocks
-    .filter((lines) => lines.length > 0)
-    .map((lines) => Object.fromEntries(lines.flatMap(keyAndValue)));
-}
-
-function keyAndValue(line: string): [string, string][] {
-  const at = line.indexOf("=");
-  return at === -1 ? [] : [[line.slice(0, at), line.slice(at + 1)]];
+  return blocks;
 }
 
 const withSuffix = (name: string): string => (/\.[a-z]+$/.test(name) ? name : `${name}.service`);

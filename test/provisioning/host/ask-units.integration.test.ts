@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { readUnits, type UnitQuestion, unitScript } from "../../../src/provisioning/host/ask-units.ts";
 import { sectionPrologue, splitSections } from "../../../src/provisioning/host/sections.ts";
+import { runScript, shells } from "./shells.ts";
 
 /** As the real one, it shows no template, and nothing behind one. */
 const systemctlSh = `systemctl() { [ "$1" = show ] || { echo enabled; return; }; shift 2; gap=; for unit do
@@ -35,4 +36,23 @@ test("all properties of a unit are told, also around a command with an empty lin
     TasksMax: "9",
     Id: "a.service",
   });
+});
+
+test.each([
+  ["in one call", ["on", "off"], ["enabled", "disabled"]],
+  ["after a missing unit", ["off", "missing", "on"], ["disabled", "disabled", "enabled"]],
+])("each unit gets its own state from is-enabled %s", (_how, names, states) => {
+  const questions = names.map((name): UnitQuestion => ({ of: "unit", name, wantLinks: true }));
+  // systemd 252 stops at a unit that does not exist.
+  const systemctl = `systemctl() { verb=$1; shift 2; for unit do case $verb:$unit in
+show:*) printf 'Id=%s.service\\nUnitFileState=disabled\\n\\n' "$unit";;
+*:on) echo enabled;; *:off) echo disabled;; *) return 1;; esac; done; }`;
+  const script = unitScript(questions).replace("/run/systemd/system ]", "/ ]");
+  for (const { argv } of shells) {
+    const { stdout } = runScript(argv, {
+      script: `${sectionPrologue("nonce")}${systemctl}\n${script}\nm end`,
+    });
+    const answerTo = readUnits(splitSections(stdout, "nonce"), questions);
+    expect(questions.map((question) => answerTo(question).enabled)).toEqual(states);
+  }
 });
