@@ -1,16 +1,21 @@
 /** Questions in a module's own words: each runs in a subshell, with sections on both streams around its output. */
+import { getOrAdd } from "../../base/get-or-add.ts";
 import { shellQuote, shellWords } from "../../base/shell-quote.ts";
 import type { ScriptAnswer, ScriptQuestion } from "./question.ts";
 import { badAnswer, type Sections } from "./sections.ts";
 
-const scriptKey = ({ sh, args }: ScriptQuestion): string => JSON.stringify([sh, ...args]);
-const distinct = (questions: readonly ScriptQuestion[]): Map<string, ScriptQuestion> =>
-  new Map(questions.map((question) => [scriptKey(question), question]));
+/** Keys hold a script's number instead of its text, which can be several kilobytes long. */
+function deduplicate(questions: readonly ScriptQuestion[]) {
+  const numbers = new Map<string, number>();
+  const keyOf = ({ sh, args }: ScriptQuestion): string =>
+    getOrAdd(numbers, sh, () => numbers.size) + JSON.stringify(args);
+  return { keyOf, distinct: new Map(questions.map((question) => [keyOf(question), question])) };
+}
 
 export function scriptScript(questions: readonly ScriptQuestion[]): string {
   // The items of a loop ask in the same words: these travel once.
   const texts = new Map<string, string>();
-  return [...distinct(questions).values()]
+  return [...deduplicate(questions).distinct.values()]
     .map(({ sh, args }, i) => {
       const name = texts.get(sh) ?? `_asks${i}`;
       const text = texts.has(sh) ? "" : `${name}=${shellQuote(sh)}; `;
@@ -27,13 +32,14 @@ export function readScripts(
   questions: readonly ScriptQuestion[],
 ): (question: ScriptQuestion) => ScriptAnswer {
   const answers = new Map<string, ScriptAnswer>();
-  for (const [i, key] of [...distinct(questions).keys()].entries()) {
+  const { keyOf, distinct } = deduplicate(questions);
+  for (const [i, key] of [...distinct.keys()].entries()) {
     const output = stdout.get(`x${i}`);
     const [code] = stdout.startingWith(`z${i}`);
     if (output === undefined || code === undefined) throw badAnswer("a script's output is truncated");
     answers.set(key, { code: Number(code[0]), stdout: output, stderr: stderr.get(`x${i}`) ?? empty });
   }
-  return (question) => answers.get(scriptKey(question)) ?? { code: -1, stdout: empty, stderr: empty };
+  return (question) => answers.get(keyOf(question)) ?? { code: -1, stdout: empty, stderr: empty };
 }
 
 const empty = Buffer.alloc(0);

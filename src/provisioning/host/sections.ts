@@ -3,6 +3,7 @@
  * newline, the nonce and the section's name. Bodies may hold any bytes: nobody can have written the nonce before.
  */
 import { ProvisionError } from "../../base/errors.ts";
+import { getOrAdd } from "../../base/get-or-add.ts";
 import { decodeHostText } from "../../base/host-text.ts";
 
 export interface Sections {
@@ -36,15 +37,19 @@ export function splitSections(stream: Uint8Array, nonce: string): Sections {
     found.set(name, bytes.subarray(nameEnd + 1, next === -1 ? bytes.length : next));
     at = next;
   }
+  const byFirstWord = new Map<string, [string, Buffer][]>();
+  for (const section of found) getOrAdd(byFirstWord, firstWord(section[0]), () => []).push(section);
   return {
     nonce,
     get: (name) => found.get(name),
     startingWith: (prefix) =>
-      [...found]
+      (byFirstWord.get(firstWord(prefix)) ?? [])
         .filter(([name]) => name.startsWith(`${prefix} `))
         .map(([name, body]) => [name.slice(prefix.length + 1), body] as const),
   };
 }
+
+const firstWord = (name: string): string => name.split(" ", 1)[0] ?? "";
 
 /** The nonce that opens a script's output. */
 export function nonceOf(stdout: Uint8Array): string {
