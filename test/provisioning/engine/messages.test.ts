@@ -98,6 +98,18 @@ function stopTimeAt(ms: number): void {
 }
 
 describe("steps", () => {
+  test("check the shell's startup files after a command, a removal and the last step (rule: fresh shells)", async () => {
+    const { send, sent } = world();
+    const onPath = (name: string): Step => ({
+      do: "run",
+      why: name,
+      argv: [name, "--", "/d"],
+      touches: ["/d"],
+    });
+    await send({ steps: [onPath("mkdir"), write("/f"), run("one"), onPath("rm"), write("/g")] });
+    expect(sent.map(({ isWatched = false }) => isWatched)).toEqual([false, false, true, true, true]);
+  });
+
   test("follow each other only after success, and their questions come last", async () => {
     const { send, sent, knows, machines } = world();
     const reply = await send({ steps: [run("one"), write("/f")], own: [script] });

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ProvisionError } from "../../../base/errors.ts";
 import { shellWords } from "../../../base/shell-quote.ts";
 import { reasonOf } from "../../../base/system-error.ts";
+import { changesPaths } from "../../host/compile-runs.ts";
 import type { CompiledStep } from "../../host/compile-step.ts";
 import type { Answers, Question } from "../../host/question.ts";
 import type { Step, StepResult } from "../../host/step.ts";
@@ -101,7 +102,7 @@ async function runSegment(
   isLast: boolean,
 ): Promise<Pick<StepsRan, "answers" | "doneItems" | "isOutdated"> & { results: StepResult[] }> {
   const { env } = message.actingUser;
-  const compiled = await Promise.all(groups.map(compileGroup));
+  const compiled = groups.map(compileGroup);
   const asks = isLast && questions.length > 0;
   const bulk = (isLast ? message.bulk : undefined) ?? noBulk;
   const { stepTimeoutMs } = message;
@@ -118,7 +119,10 @@ async function runSegment(
   ];
   // Where a write goes is known here, but not what a command touches.
   const isWatched = accountChange(message.steps) === "possible";
-  const acting = unwatched.map((frame) => (isWatched ? { ...frame, isWatched } : frame));
+  const acting = unwatched.map((frame, at) => {
+    const isDeferred = at < groups.length - 1 && groups[at]?.steps.every(canDeferWatch) === true;
+    return isWatched && !isDeferred ? { ...frame, isWatched } : frame;
+  });
   const frames: Frame[] = [...before, ...acting];
   if (asks)
     frames.push(
@@ -136,6 +140,12 @@ async function runSegment(
   const isOutdated = outcomes.some((outcome) => outcome.isOutdated === true);
   return { results, answers: asks ? answersOf(questions, outcomes.at(-1), true) : [], doneItems, isOutdated };
 }
+
+/** A directory copy has hundreds of these steps. One check of the shell's startup files after the last covers them all. */
+const canDeferWatch = (step: FramedStep): boolean =>
+  step.do === "write"
+    ? step.validate === undefined
+    : changesPaths(step) && /^(?:mkdir|chmod|chown|chgrp)$/.test(step.argv[0] ?? "");
 
 const noBulk: Bulk = { items: [], guarded: { folders: [], noLinks: [] } };
 

@@ -2,7 +2,7 @@
  * The steps of one message in groups, each of which is one script. Small files of one kind that stand side by side (a
  * folder that is copied) are written together.
  */
-import { readFile } from "node:fs/promises";
+import { readFileSync } from "node:fs";
 import { compileFiles, fileKind, readDone } from "../../host/compile-files.ts";
 import { type CompiledStep, compileStep, readStepResult } from "../../host/compile-step.ts";
 import { limits as hostLimits } from "../../host/limits.ts";
@@ -105,8 +105,8 @@ export interface CompiledGroup extends CompiledStep {
   read(outcome: FrameResult): readonly (StepResult | undefined)[];
 }
 
-export async function compileGroup(group: StepGroup): Promise<CompiledGroup> {
-  const steps = await Promise.all(group.steps.map(withContent));
+export function compileGroup(group: StepGroup): CompiledGroup {
+  const steps = group.steps.map(withContent);
   const [only] = steps;
   if (only === undefined) throw new Error("a command batch contains no steps");
   if (steps.length === 1) return { ...compileStep(only), read: (outcome) => [readStepResult(only, outcome)] };
@@ -127,8 +127,8 @@ export async function compileGroup(group: StepGroup): Promise<CompiledGroup> {
   };
 }
 
-/** Small files of the controller travel inside the message. */
-async function withContent(step: FramedStep): Promise<FramedStep> {
+/** Inlines a small file. A synchronous read is cheaper at this size, and keeps only one file open at a time. */
+function withContent(step: FramedStep): FramedStep {
   if (step.do !== "write" || !("file" in step.from) || inlineBytesOf(step) === undefined) return step;
-  return { ...step, from: { bytes: await readFile(step.from.file) } };
+  return { ...step, from: { bytes: readFileSync(step.from.file) } };
 }

@@ -64,12 +64,12 @@ test.each<[string, readonly Step[], Found, string]>([
   expect(grouped(steps, found)).toBe(groups);
 });
 
-test("a small file of the controller travels inside the script, and a large one is streamed", async () => {
-  const isStreamed = async (sizeBytes: number) => {
+test("a small file of the controller travels inside the script, and a large one is streamed", () => {
+  const isStreamed = (sizeBytes: number) => {
     const from = { file: import.meta.filename, sha256: "0".repeat(64), sizeBytes };
     const [segment] = segmentsOf([write("/d/a", 1, { from })], new_);
-    const groups = segment?.kind === "framed" ? await Promise.all(segment.groups.map(compileGroup)) : [];
+    const groups = segment?.kind === "framed" ? segment.groups.map(compileGroup) : [];
     return groups.map(({ stream }) => stream !== undefined);
   };
-  expect([await isStreamed(1), await isStreamed(10_000_000)]).toEqual([[false], [true]]);
+  expect([isStreamed(1), isStreamed(10_000_000)]).toEqual([[false], [true]]);
 });
