@@ -140,7 +140,7 @@ C() { k=$1; shift; l= a= i=0; for p do if [ -f "$p" ] && [ -r "$p" ]; then
 if [ "$k" = "\${k#v}" ] && direct "$p"; then l="$l $i" a="$a \\"\\\${$((i+1))}\\" /proc/self/environ"; else CT "$k $i" "$p"; fi; fi; i=$((i+1)); done
 [ -n "$a" ] || return 0; m "$k$l"; [ -r /proc/self/environ ] && eval "env -i N=$N head -q -c ${limits.contentBytes + 1} $a" 2>/dev/null && return 0
 i=0; for p do case "$l " in *" $i "*) ;; *) false;; esac && { m "$k single $i"; head -c ${limits.contentBytes + 1} <"$p"; }; i=$((i+1)); done; }
-L() { k=$1; shift; i=0; l= a=; for p do [ -L "$p" ] && l="$l $i"; i=$((i+1)); [ -L "$p" ] && a="$a \\"\\\${$i}\\""; done
+L() { k=$1; shift; i=0; l= a=; for p do [ -L "$p" ] && l="$l $i" a="$a \\"\\\${$((i+1))}\\""; i=$((i+1)); done
 [ -n "$a" ] || return 0; m "$k$l"; eval "readlink -z -- $a" 2>/dev/null && return 0
 i=0; for p do [ -L "$p" ] && { m "$k single $i"; readlink -- "$p"; }; i=$((i+1)); done; }
 `.trim();
@@ -148,7 +148,8 @@ i=0; for p do [ -L "$p" ] && { m "$k single $i"; readlink -- "$p"; }; i=$((i+1))
 /** HB hands those files to H or H1 that are worth reading. One `stat` tells that of all, unless one of them is too long. */
 const shortHashFunctions = `
 HL() { for s in $(stat -Lc %s -- "$@" 2>/dev/null); do [ "$s" -le $z ] || return 0; done; return 1; }
-HB() { z=$1 h=$2 k=$3; shift 3; for w in all each; do l= i=0; for p do i=$((i+1))
+HB() { z=$1 h=$2 k=$3; shift 3; b=; for p do [ -f "$p" ] && [ ! -L "$p" ] || { b=1; break; }; done
+[ -n "$b" ] || HL "$@" || { $h $k "$@"; return; }; for w in all each; do l= i=0; for p do i=$((i+1))
 [ -f "$p" ] && { [ -s "$p" ] || [ ! -L "$p" ]; } && { [ $w = all ] || ! HL "$p"; } && l="$l \\"\\\${$i}\\""; done
 [ -n "$l" ] || { m $k; return; }; [ $w = all ] && eval "HL $l" || { eval "$h $k $l"; return; }; done; }
 `.trim();

@@ -55,6 +55,8 @@ export function compileFiles(files: readonly NewContent[]): string {
   const words = shellWords(names);
   const who = ownerOf(step, before);
   const mode = modeOf(step, before);
+  // Only a symbolic mode depends on the umask, and reading it costs a process.
+  const needsUmask = !/^\d+$/.test(mode ?? "");
   const isOther = before === "nothing" ? '[ -e "$f" ] || [ -L "$f" ]' : '[ ! -f "$f" ] || [ -L "$f" ]';
   const owners = files.flatMap((file, at) =>
     file.before === "nothing" || file.step.follow === false
@@ -66,12 +68,15 @@ export function compileFiles(files: readonly NewContent[]): string {
     `reach ${shellQuote(step.path)}`,
     `for f in ${words}; do if ${isOther}; then fail "$f changed while the task was running"; fi; done`,
     ...(owners.length === 0 ? [] : [`ours || { ${owners.join("\n")}; }`]),
-    step.inherits ? "private; m=$(umask); set -C" : "private; m=$(umask); umask 077; set -C",
+    "private; set -C",
+    ...(needsUmask ? ["m=$(umask)"] : []),
+    ...(step.inherits ? [] : ["umask 077"]),
     ...files.map(
       ({ bytes }, at) =>
         `printf ${decodeHostText(printfFormat(bytes))} >${shellQuote(names[at] ?? "")} || exit`,
     ),
-    'umask "$m"; if [ -z "$q" ]; then',
+    ...(needsUmask ? ['umask "$m"'] : []),
+    'if [ -z "$q" ]; then',
     ...(who === "" ? [] : [`chown -- ${shellQuote(who)} ${words} || exit`]),
     ...(before === "nothing" ? [] : [keepAclSh(words, step)]),
     step.inherits && mode === undefined

@@ -4,6 +4,7 @@
  * of a file is. All other items wait for their turn (rule: items in order).
  */
 
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import { otherHostsOf } from "../../foreign/other-hosts.ts";
 import { fileKind } from "../../host/compile-files.ts";
 import { isRepeatable } from "../../host/compile-runs.ts";
@@ -198,10 +199,23 @@ function deliveryOf(
   return steps.every(isRepeatable) ? { by: "runs", steps } : { by: "itself" };
 }
 
+const maxScannedQuestions = 16;
+const pathPositions = new WeakMap<readonly Question[], ReadonlyMap<string, number>>();
+
+/** The first query for `path`, or -1. A directory copy looks up each of its files, so long lists get an index. */
+function positionOf(path: string, questions: readonly Question[]): number {
+  if (questions.length <= maxScannedQuestions)
+    return questions.findIndex((question) => question.of === "path" && question.path === path);
+  const positions = getOrAdd(pathPositions, questions, () => {
+    const entries = questions.flatMap((each, at) => (each.of === "path" ? [[each.path, at] as const] : []));
+    return new Map(entries.reverse());
+  });
+  return positions.get(path) ?? -1;
+}
+
 /** What was found at a path. Undefined if it was not asked. */
 export function foundAt(path: string, { questions, answers }: Pick<BulkItem, "questions" | "answers">) {
-  const at = questions.findIndex((question) => question.of === "path" && question.path === path);
-  const answer = answers[at];
+  const answer = answers[positionOf(path, questions)];
   if (answer?.of !== "path" || answer.value.denied === true) return undefined;
   return answer.value.stat.exists ? answer.value.stat : ("nothing" as const);
 }
