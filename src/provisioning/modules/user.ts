@@ -119,8 +119,8 @@ const moreSh = `${entrySh}
 printf 'shadow %s\\n' "$(getent shadow "$1" 2>/dev/null)"
 getent group "$1" >/dev/null 2>&1 && echo own-group
 case $1 in *[!0-9]*) ;; *) entry group "$1" >/dev/null && echo own-group;; esac
-[ -z "$2" ] || printf 'group %s\\n' "$(getent group "$2" | cut -d: -f1,3)"
-h=$3; [ -n "$h" ] || h=$(entry passwd "$1" | cut -d: -f6); [ -n "$h" ] && [ -e "$h" ] && echo home
+[ -z "$2" ] || { g=$(getent group "$2"); n=\${g#*:*:}; printf 'group %s\\n' "\${g:+\${g%%:*}:\${n%%:*}}"; }
+h=$3; [ -n "$h" ] || { h=$(entry passwd "$1"); h=\${h#*:*:*:*:*:}; h=\${h%%:*}; }; [ -n "$h" ] && [ -e "$h" ] && echo home
 b=$h; [ -n "$b" ] || b=$(useradd -D 2>/dev/null | sed -n 's/^HOME=//p')/$1
 k=$4; case $k in /*) ;; *) k=$b/$k;; esac; [ -e "$k" ] || [ -e "$k.pub" ] && echo key
 printf 'host %s\\n' "$(hostname)"; shift 4

@@ -228,7 +228,7 @@ export function passedOver({ steps }: Outcome): string[] {
  * it is this file, and not one of that number elsewhere, only root can see.
  */
 const heldSh = `f='/var/lib/dpkg/lock-frontend /var/lib/dpkg/lock /var/lib/apt/lists/lock /var/cache/apt/archives/lock'
-i=" $(stat -c %i -- $f 2>/dev/null | tr '\\n' ' ')"
+i=' '; for n in $(exec stat -c %i -- $f 2>/dev/null); do i="$i$n "; done
 [ ! -r /proc/locks ] || while read -r _ kind _ mode pid place _; do
   [ "$kind$mode" = POSIXWRITE ] || continue
   case $i in *" \${place##*:} "*) ;; *) continue ;; esac
