@@ -11,6 +11,9 @@ export interface RollingWork {
   readonly work: (wave: readonly HostState[]) => Promise<void>;
 }
 
+const tasksRunBy = (hosts: readonly HostState[]): number =>
+  hosts.reduce((sum, { tasksRun }) => sum + tasksRun, 0);
+
 export async function inWaves(play: PlayState, { hosts, size, title, work }: RollingWork): Promise<void> {
   // The failure of an owed handler has to end the waves like any other.
   for (const { dues } of hosts) if (dues.payment !== undefined) dues.payment.isStrict = true;
@@ -18,10 +21,11 @@ export async function inWaves(play: PlayState, { hosts, size, title, work }: Rol
     const wave = hosts.slice(from, from + size);
     const { inStep } = play;
     play.inStep &&= wave;
+    const tasksBefore = tasksRunBy(wave);
     await work(wave);
     play.inStep = inStep;
-    // A wave takes long enough for anybody to have done anything (rule: answers age).
-    play.run.machines.expire();
+    // A wave that ran a task may have changed any host (rule: answers age).
+    if (tasksRunBy(wave) > tasksBefore) play.run.machines.expire();
     const lost = wave.filter(({ stop }) => stop !== undefined && stop.why !== "ended");
     if (lost.length === 0) continue;
     const untouched = hosts.slice(from + size).filter((host) => host.isActive);

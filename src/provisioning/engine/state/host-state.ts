@@ -211,6 +211,12 @@ export class HostState {
     } else counts[status]++;
   }
 
+  /** The number of tasks that were not skipped. */
+  get tasksRun(): number {
+    const { ok, failed, rescued, unreachable } = this.#counts;
+    return ok + failed + rescued + unreachable;
+  }
+
   recap(roundTrips: number): HostRecap {
     return { host: this.name, ...this.#counts, elapsedMs: Math.round(this.elapsedMs), roundTrips };
   }
