@@ -41,7 +41,7 @@ export function noteMutation(): void {
   mayBeMutated = literals !== undefined;
 }
 
-/** Call between renderings, so that a mutation never reaches another task or host. */
+/** Call before each rendering, so that a mutation never reaches another task or host. */
 export function dropMutatedValues(): void {
   if (!mayBeMutated) return;
   mayBeMutated = false;

@@ -4,7 +4,6 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { Fault } from "./fault.ts";
-import { dropMutatedValues } from "./kept-values.ts";
 import { expressionLimits } from "./limits.ts";
 
 let spent = 0;
@@ -34,7 +33,6 @@ export function withinLimits<T>(work: () => T): T {
     return work();
   } finally {
     depth--;
-    if (depth === 0) dropMutatedValues();
   }
 }
 

@@ -22,7 +22,7 @@ import { fileVariable } from "./file-variable.ts";
 import { apart, asksForSeals, noteRead } from "./follow-seals.ts";
 import { Frame, type Part, partAt } from "./frame.ts";
 import { globalNames, globalValue } from "./globals.ts";
-import { type Front, keptBehind, keptIn, sharedLiteral } from "./kept-values.ts";
+import { dropMutatedValues, type Front, keptBehind, keptIn, sharedLiteral } from "./kept-values.ts";
 import { isLargeLiteral } from "./large-literals.ts";
 import { expressionLimits } from "./limits.ts";
 import { loadTemplate } from "./load-template.ts";
@@ -64,6 +64,7 @@ export class Renderer implements Runtime {
   readonly #front: Front | undefined;
 
   constructor(context: RenderContext, shared?: Shared, front?: Front) {
+    if (shared === undefined) dropMutatedValues();
     this.context = context;
     this.#front = front;
     this.#shared = shared ?? { calls: { depth: 0 }, impure: false, hosts: new Map(), stack: [] };
