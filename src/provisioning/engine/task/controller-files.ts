@@ -3,7 +3,7 @@
  * hashed.
  */
 
-import { createHash } from "node:crypto";
+import { createHash, hash } from "node:crypto";
 import {
   closeSync,
   lstatSync,
@@ -287,7 +287,7 @@ function opened(path: string, { openVaultFile }: Opening): Uint8Array {
   return openVaultFile(bytes.toString("latin1"), { file: path, line: 1, column: 1 });
 }
 
-const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
+const sha256 = (bytes: Uint8Array): string => hash("sha256", bytes);
 /** One for all files: a tree has thousands of small ones. */
 const chunk = Buffer.allocUnsafe(1 << 20);
 
@@ -314,7 +314,7 @@ function readTree(root: string, keepLinks: boolean, opening: Opening): TreeEntry
       const followed = keepLinks ? undefined : statPath(full);
       const isCircle = followed?.isDirectory() === true && above.has(realpathSync(full));
       const stat = followed === undefined || isCircle ? lstatSync(full) : followed;
-      const mode = modeOf(full, stat, opening);
+      const mode = stat.mode & 0o7777;
       if (stat.isSymbolicLink())
         entries.push({ path, mode, entry: { type: "link", target: readlinkSync(full) } });
       else if (stat.isDirectory()) {
@@ -322,7 +322,7 @@ function readTree(root: string, keepLinks: boolean, opening: Opening): TreeEntry
         visit(full, `${path}/`, above);
       } else {
         refuseEndless(full, stat);
-        entries.push({ path, mode, entry: treeFile(full, stat.size, opening) });
+        entries.push({ path, ...treeFile(full, stat, opening) });
       }
     }
   };
@@ -330,9 +330,15 @@ function readTree(root: string, keepLinks: boolean, opening: Opening): TreeEntry
   return entries;
 }
 
-function treeFile(file: string, sizeBytes: number, opening: Opening): TreeEntry["entry"] {
-  if (!isOpenedVault(file, opening))
-    return { type: "file", file, sha256: hashFile(file, ["sha256"] as const)[0], sizeBytes };
+/** Opens a small file only once, both to hash it and to detect a vault. */
+function treeFile(file: string, stat: Stats, opening: Opening): Omit<TreeEntry, "path"> {
+  const small = stat.size <= limits.inlineBytes ? readFileSync(file) : undefined;
+  const mayBeVault = small === undefined || isVaultText(small.toString("latin1", 0, vaultMark.length));
+  if (!mayBeVault || !isOpenedVault(file, opening)) {
+    const digest = small === undefined ? hashFile(file, ["sha256"] as const)[0] : sha256(small);
+    return { mode: stat.mode & 0o7777, entry: { type: "file", file, sha256: digest, sizeBytes: stat.size } };
+  }
   const bytes = opened(file, opening);
-  return { type: "file", file, sha256: sha256(bytes), sizeBytes: bytes.length, bytes };
+  const entry = { type: "file", file, sha256: sha256(bytes), sizeBytes: bytes.length, bytes } as const;
+  return { mode: modeOf(file, stat, opening), entry };
 }
