@@ -1,6 +1,6 @@
 /**
  * The list of agents, kept through a Store: `/agents/<agent id>` holds one agent's record as JSON (in ZooKeeper, with
- * the store rooted at `<chroot>/registry`: `/mesos/registry/agents/<agent id>`). Records are written one after another
+ * the store rooted at `<chroot>/registry`: `/mesos/registry/agents/<agent id>`). Records are written in order,
  * with the version last seen, so that a master of the past cannot overwrite its successor. `/roles` holds the weights
  * and quotas.
  */
@@ -8,7 +8,7 @@
 import pLimit from "p-limit";
 import { z } from "zod";
 import { parseJson } from "../../../base/parse-json.ts";
-import { closedWords, type Store, type StoredValue } from "../../store.ts";
+import { closedWords, type Store, type StoredValue, type StoreOperation } from "../../store.ts";
 import type { Log } from "../daemon/coordination.ts";
 import { parseWire, usableIdSchema } from "../protocol/wire.ts";
 import type { AgentRecord } from "./cluster-state.ts";
@@ -37,6 +37,7 @@ const recordSchema = z.object({
 const folder = "/agents";
 /** Reads at once, when the records are loaded. */
 const parallelReads = 500;
+const maxRecordsPerCommit = 200;
 
 export class Registrar {
   readonly #store: Store;
@@ -44,6 +45,8 @@ export class Registrar {
   /** Agents whose record ZooKeeper keeps from us: to write it would end this master and the next. */
   readonly #closed = new Set<string>();
   #last: Promise<void> = Promise.resolve();
+  /** The records of the last queued write, by agent ID, until that write starts. */
+  #batch: Map<string, AgentRecord> | undefined;
 
   constructor(store: Store) {
     this.#store = store;
@@ -69,16 +72,29 @@ export class Registrar {
     return records.sort((a, b) => a.since - b.since);
   }
 
-  /** Rejects when it is not written; nothing is written after that. */
+  /** Records that wait together share one commit. Rejects if the write fails; nothing is written after that. */
   write(record: AgentRecord): Promise<void> {
-    return this.#next(async () => {
-      if (this.#closed.has(record.id)) return;
-      const key = `${folder}/${record.id}`;
-      const value = new TextEncoder().encode(JSON.stringify(record));
-      const version = this.#known.has(record.id) ? (await this.#store.get(key))?.version : undefined;
-      await this.#store.commit([{ op: "put", key, value, version }]);
-      this.#known.add(record.id);
-    });
+    if (this.#batch === undefined || this.#batch.has(record.id) || this.#batch.size >= maxRecordsPerCommit) {
+      const batch = new Map<string, AgentRecord>();
+      void this.#next(() => this.#commit(batch));
+      this.#batch = batch;
+    }
+    this.#batch.set(record.id, record);
+    return this.#last;
+  }
+
+  async #commit(batch: ReadonlyMap<string, AgentRecord>): Promise<void> {
+    if (this.#batch === batch) this.#batch = undefined;
+    const records = [...batch.values()].filter(({ id }) => !this.#closed.has(id));
+    if (records.length === 0) return;
+    await this.#store.commit(await Promise.all(records.map((record) => this.#putOperation(record))));
+    for (const { id } of records) this.#known.add(id);
+  }
+
+  async #putOperation(record: AgentRecord): Promise<StoreOperation> {
+    const key = `${folder}/${record.id}`;
+    const version = this.#known.has(record.id) ? (await this.#store.get(key))?.version : undefined;
+    return { op: "put", key, value: new TextEncoder().encode(JSON.stringify(record)), version };
   }
 
   forget(agentId: string): Promise<void> {
@@ -103,6 +119,7 @@ export class Registrar {
   }
 
   #next(work: () => Promise<void>): Promise<void> {
+    this.#batch = undefined;
     const next = this.#last.then(work);
     this.#last = next;
     // Whoever asked for the write hears of it by `next`; the chain alone must not bring the process down.

@@ -42,6 +42,27 @@ test("the next master reads each standing, whether an agent is drained, and name
   expect(await new Registrar(store).load(expect.fail)).toEqual(records);
 });
 
+test("agents that register together share commits", async () => {
+  const store = new MemoryStore();
+  const registrar = new Registrar(store);
+  const records = Array.from({ length: 201 }, (_, at) => record(`S${at}`, at));
+  await Promise.all(records.map((each) => registrar.write(each)));
+  expect(store.commits).toBe(2);
+  expect(await new Registrar(store).load(expect.fail)).toEqual(records);
+});
+
+test("a write never overtakes an earlier write or removal", async () => {
+  const store = new MemoryStore();
+  const registrar = new Registrar(store);
+  await Promise.all([
+    registrar.write(record("S1", 1)),
+    registrar.write(record("S1", 2)),
+    registrar.forget("S2"),
+    registrar.write(record("S2", 3)),
+  ]);
+  expect(await new Registrar(store).load(expect.fail)).toEqual([record("S1", 2), record("S2", 3)]);
+});
+
 test("after a write that failed nothing is written any more", async () => {
   const store = new MemoryStore();
   const registrar = new Registrar(store);
