@@ -11,6 +11,8 @@ import { fetchText, fetchUntil } from "../../src/cluster/rehearsal/fetch-text.ts
 import { type RehearsalHosts, startHosts } from "../../src/cluster/rehearsal/hosts.ts";
 import { helloImage } from "../../src/cluster/rehearsal/images.ts";
 import { prepareRehearsal } from "../../src/cluster/rehearsal/rehearse.ts";
+import type { EngineEvent } from "../../src/provisioning/engine/api/events.ts";
+import { limits } from "../../src/provisioning/engine/api/run-limits.ts";
 import { closedPorts, knock, knocksSh } from "../support/closed-ports.ts";
 import { isFull, isLong } from "../support/long-tier.ts";
 import { type Opened, openCluster } from "../support/opened.ts";
@@ -169,6 +171,20 @@ describe("one inventory in, a working cluster out", { concurrent: false }, () =>
     expect(recap.map(({ host, changed, failed }) => `${host} ${changed} ${failed}`).sort()).toEqual(
       [...masters, ...slaves].map((name) => `${name} 0 0`),
     );
+
+    // A step discards its host's prefetched results and facts, so checks should use `read_only`.
+    const events = eventsOf(ran) as readonly EngineEvent[];
+    const acted = new Set(
+      events.flatMap((event) => (event.type === "task-host" && event.steps.length > 0 ? event.id : [])),
+    );
+    expect(
+      events.flatMap((event) => (event.type === "task-start" && acted.has(event.id) ? event.task : [])),
+    ).toEqual(["Point the host and new containers at the DNS server", "Check that the ingress answers"]);
+    const end = events.find((event) => event.type === "run-end");
+    // Prefetched results expire, so a slow machine needs more messages.
+    const refreshes = 3 * Math.floor((end?.elapsedMs ?? 0) / limits.volatileAnswerAgeMs);
+    for (const { host, roundTrips } of end?.recap ?? [])
+      expect(roundTrips, host).toBeLessThanOrEqual((masters.includes(host) ? 32 : 23) + refreshes);
   });
 
   test("a plan is sure of that", async () => {

@@ -9,6 +9,26 @@
         read_only: true
       register: verify_listening
 
+    - name: Read the bridge's configuration
+      slurp:
+        src: /etc/haproxy/bridge.json
+      register: verify_bridge_file
+      failed_when: false
+      no_log: true
+
+    # Fails if the bridge is turned off. Prints the HTTPS bind line if there is one.
+    - name: Check how HAProxy is configured
+      command:
+        argv:
+          - sh
+          - -c
+          - |
+            [ -e /etc/systemd/system/haproxy-bridge.service ] || grep -qs bridge.json /etc/cron.d/haproxy-bridge || exit 1
+            grep -soF 'bind *:443 ssl' /etc/haproxy/haproxy.cfg || true
+        read_only: true
+      register: verify_config
+      failed_when: false
+
     - import_tasks: leaders.yml
       when: inventory_hostname in verify_masters
 

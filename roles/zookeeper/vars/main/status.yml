@@ -4,6 +4,8 @@ zookeeper_status_command:
   - sh
   - -c
   - |
+    # Otherwise openssl spends most of its time loading the public CAs.
+    export SSL_CERT_FILE=/dev/null
     of() { sed -n "s/^$1=//p" /etc/zookeeper/conf/zoo.cfg; }
     address=$(of '[a-zA-Z]*lientPortAddress')
     address=${address:-localhost}
