@@ -68,7 +68,12 @@ const size = {
   due: Number(values.due ?? usual.due),
   launches: Number(values.launches ?? usual.launches),
 };
-const largeSize = { ...size, agents: Number(values.agents ?? 5 * usual.agents) };
+/** Fewer tasks than the standard part, so that both releases together take about four minutes at most. */
+const largeSize = {
+  ...size,
+  agents: Number(values.agents ?? 5 * usual.agents),
+  tasks: Number(values.tasks ?? Math.min(usual.tasks, 20_000)),
+};
 const instancesPerApp = 5_000;
 
 const say = (text: string): void => void process.stderr.write(`${text}\n`);
