@@ -4,6 +4,18 @@ export async function exit(code: number): Promise<never> {
   process.exit(code);
 }
 
+const openHandleGraceMs = 25;
+
+/**
+ * Lets the process end by itself, and forces it only if a handle stays open. Right after heavy work, `process.exit` can
+ * deadlock with a compiler thread that waits for garbage collection (nodejs/node#54918).
+ */
+export async function exitWhenIdle(code: number): Promise<void> {
+  await flushed();
+  process.exitCode = code;
+  setTimeout(() => process.exit(code), openHandleGraceMs).unref();
+}
+
 /** Exiting drops what a pipe has not taken yet. */
 export async function flushed(): Promise<void> {
   await Promise.all([process.stdout, process.stderr].map(written));
