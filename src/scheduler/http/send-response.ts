@@ -134,8 +134,13 @@ async function pack(request: HttpRequest, chunks: Chunks, response: ServerRespon
   response.setHeader("Content-Encoding", "gzip");
   return await packing(async () => {
     if (response.destroyed) return chunks;
-    const gzip = createGzip({ level: constants.Z_BEST_SPEED });
-    const [packed] = await Promise.all([buffer(gzip), pipeline(Readable.from(chunks), gzip)]);
+    // Each input and output block waits for a turn of the event loop, so use few blocks.
+    const chunkSize = Math.ceil(Math.min(sizeOf(chunks), writeBytes) / 2);
+    const gzip = createGzip({ level: constants.Z_BEST_SPEED, chunkSize });
+    const [packed] = await Promise.all([
+      buffer(gzip),
+      pipeline(Readable.from(writesOf(chunks), { highWaterMark: 1 }), gzip),
+    ]);
     return [packed];
   });
 }
