@@ -1,6 +1,5 @@
-# The whole cluster: every host is checked before any is changed, then the masters, then the slaves. Each role has its
-# own name as a tag: --tags haproxy. What else installs packages is waited for: a host's first updates, or what a run
-# that was ended had begun.
+# Checks every host before changing any, then sets up the masters and the agents. Each role's name is also its tag, as
+# in --tags haproxy. lock_timeout waits for other apt processes, such as a new host's first automatic updates.
 - name: Prepare all hosts
   hosts: mesos_masters:mesos_slaves
   become: true

@@ -30,7 +30,7 @@ const args = defineArgs(
     executable: path("Accepted for compatibility; has no effect.", { emptyIsNone: true }),
     expand_argument_vars: flag("Expand $NAME and a leading ~ on the host.", { default: true }),
     read_only: flag(
-      "Provision only: the command changes nothing, so it can be prefetched. It may run early, repeatedly and in check mode. It runs with LC_ALL=C and registers no times.",
+      "Provision only: the command changes nothing and returns at once, so it can be prefetched. It may run early, repeatedly and in check mode, and earlier tasks wait for it. It runs with LC_ALL=C and registers no times. Cannot be combined with creates or removes.",
     ),
   },
   {
