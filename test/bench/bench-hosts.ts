@@ -2,13 +2,20 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { runProgram } from "../../src/base/run-program.ts";
-import { containerName, type RehearsalHosts, stateFolder } from "../../src/cluster/rehearsal/hosts.ts";
+import {
+  containerName,
+  type RehearsalHosts,
+  startHosts,
+  stateFolder,
+} from "../../src/cluster/rehearsal/hosts.ts";
+import { prepareRehearsal } from "../../src/cluster/rehearsal/rehearse.ts";
 import { type DelayProxy, startDelayProxy } from "./delay-proxy.ts";
+import { say, timed } from "./measure.ts";
 
 export const names = ["bench1", "bench2", "bench3", "bench4", "bench5"];
 export const roundTripMs = 200;
 
-export interface Inventories {
+interface Inventories {
   readonly near: string;
   readonly far: string;
   /** Many names, the same five machines. */
@@ -23,13 +30,40 @@ export interface Inventories {
 const inHost = (id: string, name: string, ...argv: readonly string[]): Promise<string> =>
   runProgram("docker", ["exec", containerName(id, name), ...argv]);
 
-/** Ansible needs Python on its targets; we do not. */
-export async function installPython(id: string): Promise<void> {
-  const script = "apt-get -qq install -y --no-install-recommends python3 python3-apt cron >/dev/null 2>&1";
-  await Promise.all(names.map((name) => inHost(id, name, "sh", "-c", script)));
+export interface BenchHosts extends Inventories {
+  /** Runs a script as root, without SSH. */
+  shell(name: string, script: string): Promise<string>;
+  remove(): Promise<void>;
 }
 
-export async function makeInventories(hosts: RehearsalHosts, folder: string): Promise<Inventories> {
+/** Starts the hosts and applies playbooks/site.yml. */
+export async function startBenchHosts(directory: string): Promise<BenchHosts> {
+  const id = `bench-${process.pid}`;
+  const hosts = await startHosts({ id, image: await prepareRehearsal(say), names, keep: false, say });
+  const shell = (name: string, script: string): Promise<string> => inHost(id, name, "sh", "-c", script);
+  let inventories: Inventories | undefined;
+  const remove = async (): Promise<void> => {
+    inventories?.close();
+    await hosts.remove();
+  };
+  try {
+    // Ansible needs Python, and the playbook needs cron.
+    const install =
+      "apt-get -qq update && apt-get -qq install -y --no-install-recommends python3 python3-apt cron";
+    await Promise.all(names.map((name) => shell(name, install)));
+    inventories = await makeInventories(hosts, directory);
+    const here = import.meta.dirname;
+    await timed({
+      argv: [join(here, "../../provision"), inventories.near, join(here, "playbooks/site.yml")],
+    });
+    return { ...inventories, shell, remove };
+  } catch (error) {
+    await remove();
+    throw error;
+  }
+}
+
+async function makeInventories(hosts: RehearsalHosts, folder: string): Promise<Inventories> {
   const address = (name: string): string => hosts.addresses.get(name) ?? "";
   const knownHosts = join(stateFolder(hosts.id), "known_hosts");
   const write = async (file: string, lines: readonly string[], sshArgs: string): Promise<string> => {

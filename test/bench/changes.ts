@@ -1,48 +1,22 @@
-/** What changing costs: the whole site on bare hosts, and loops of a thousand items beside the same loop by hand. */
+/** Runs that change the hosts. */
+import { names, roundTripMs } from "./bench-hosts.ts";
+import { type Bench, playbook } from "./contenders.ts";
+import { type Command, measure, recapOf, type Timed, timed } from "./measure.ts";
+import { ratioTable, table, two } from "./report.ts";
 
-import { runProgram } from "../../src/base/run-program.ts";
-import { containerName } from "../../src/cluster/rehearsal/hosts.ts";
-import { type Inventories, names } from "./bench-hosts.ts";
-import { type Command, playbook, provision } from "./contenders.ts";
-import { medianOf, type Timed, timed } from "./measure.ts";
+const [first] = names;
 
-export interface ChangeResult {
-  readonly nearS: number;
-  readonly farS: number;
-  /** Of the host with most of them. */
-  readonly changedTasks: number;
-  readonly messages: number;
-}
-export interface LoopResult {
-  readonly what: string;
-  readonly provisionS: number;
-  readonly byHandS: number;
-  readonly messages: number;
-}
-
-const bare = "rm -rf /srv/bench; userdel -r bench 2>/dev/null; groupdel bench 2>/dev/null; true";
-
-const inHost = (id: string, name: string, script: string): Promise<string> =>
-  runProgram("docker", ["exec", containerName(id, name), "sh", "-c", script]);
-
-/** From the last line of --json. */
-function recapOf({ output }: Timed): { readonly changed: number; readonly roundTrips: number } {
-  const line = output.trimEnd().split("\n").at(-1) ?? "";
-  const { recap } = JSON.parse(line) as { recap: { changed: number; roundTrips: number }[] };
-  const most = (pick: (host: (typeof recap)[number]) => number): number => Math.max(...recap.map(pick));
-  return { changed: most(({ changed }) => changed), roundTrips: most(({ roundTrips }) => roundTrips) };
-}
-
-/** Everything but the packages, which are there and stay. */
-export async function measureChange(id: string, inventories: Inventories): Promise<ChangeResult> {
-  const once = async (inventory: string): Promise<Timed> => {
-    await Promise.all(names.map((name) => inHost(id, name, bare)));
-    return timed(provision(inventory, playbook("site.yml"), "--json"));
-  };
-  const near = await once(inventories.near);
-  const far = await inventories.delayed(() => once(inventories.far));
-  const { changed, roundTrips } = recapOf(far);
-  return { nearS: near.seconds, farS: far.seconds, changedTasks: changed, messages: roundTrips };
+/** Runs a local script, in which `remote COMMAND` runs a command as root on the first host. */
+function overSsh(inventory: string, script: string, env: Readonly<Record<string, string>> = {}): Command {
+  const prelude = `set -e
+value() { sed -n "s/^$1=//p" "$INVENTORY"; }
+set -- $(grep "^${first} " "$INVENTORY")
+address=\${2#ansible_host=} port=\${3#ansible_port=}
+remote() {
+  ssh -q -o BatchMode=yes -i "$(value ansible_ssh_private_key_file)" $(value ansible_ssh_common_args) \\
+    -p "$port" "ubuntu@$address" sudo "$@"
+}`;
+  return { argv: ["sh", "-c", `${prelude}\n${script}`], env: { ...env, INVENTORY: inventory } };
 }
 
 interface Loop {
@@ -63,7 +37,7 @@ const loops: readonly Loop[] = [
     before: files,
     byHand: 'printf "file %s\\n" $i >.new && chmod 0644 .new && mv -f .new $i',
   },
-  { what: "folders", tag: "folders", before: "true", byHand: "mkdir -p $i && chmod 0750 $i" },
+  { what: "directories", tag: "folders", before: "true", byHand: "mkdir -p $i && chmod 0750 $i" },
   { what: "removals", tag: "removals", before: files, byHand: "rm -f $i" },
   { what: "links", tag: "links", before: "true", byHand: "ln -sfn /etc/hosts $i" },
   {
@@ -80,35 +54,57 @@ const loops: readonly Loop[] = [
   },
 ];
 
-const runs = 3;
-
-export async function measureLoops(id: string, inventory: string): Promise<readonly LoopResult[]> {
-  const [first = ""] = names;
-  const results: LoopResult[] = [];
+async function measureLoops({ versions: [current], hosts }: Bench): Promise<string> {
+  const { near, shell } = await hosts();
+  const rows = [];
   for (const { what, tag, before, byHand } of loops) {
-    const prepare = (): Promise<string> =>
-      inHost(id, first, `rm -rf /srv/loops; mkdir -p /srv/loops; ${before}`);
-    const times = { provision: [] as number[], byHand: [] as number[] };
-    let messages = 0;
-    for (let run = 0; run < runs; run++) {
-      await prepare();
-      times.byHand.push((await timed(handLoop(inventory, first, byHand))).seconds);
-      await prepare();
-      const ran = await timed(provision(inventory, "-l", first, playbook("loops.yml"), "-t", tag, "--json"));
-      times.provision.push(ran.seconds);
-      messages = recapOf(ran).roundTrips;
-    }
-    const median = (of: readonly number[]): number => medianOf(of) ?? 0;
-    results.push({ what, provisionS: median(times.provision), byHandS: median(times.byHand), messages });
+    const script = overSsh(near, 'printf "%s\\n" "$SCRIPT" | remote sh', { SCRIPT: each(byHand) });
+    const run = current.command(near, "-l", first, playbook("loops.yml"), "-t", tag, "--json");
+    const [mine, scripted] = await measure(
+      [
+        { name: current.name, command: run, runs: 3 },
+        { name: "script", command: script, runs: 3 },
+      ],
+      () => shell(first, `rm -rf /srv/loops; mkdir -p /srv/loops; ${before}`),
+    );
+    rows.push([what, two(mine.seconds), two(scripted.seconds), recapOf(mine).messages]);
   }
-  return results;
+  return table(["Loop", "Time (s)", "Script (s)", "Messages"], rows);
 }
 
-function handLoop(inventory: string, host: string, script: string): Command {
-  const dial = `
-value() { sed -n "s/^$1=//p" "$INVENTORY"; }
-set -- $(grep "^${host} " "$INVENTORY")
-printf '%s\\n' "$SCRIPT" | ssh -q -o BatchMode=yes -i "$(value ansible_ssh_private_key_file)" $(value ansible_ssh_common_args) \\
-  -p "\${3#ansible_port=}" "ubuntu@\${2#ansible_host=}" sudo sh`;
-  return { argv: ["sh", "-c", dial], env: { INVENTORY: inventory, SCRIPT: each(script) } };
+export async function measureChanges(bench: Bench): Promise<string[]> {
+  const { near, far, delayed, shell } = await bench.hosts();
+  const undo = "rm -rf /srv/bench; userdel -r bench 2>/dev/null; groupdel bench 2>/dev/null; true";
+  const once = async (inventory: string): Promise<Timed> => {
+    await Promise.all(names.map((name) => shell(name, undo)));
+    return timed(bench.versions[0].command(inventory, playbook("site.yml"), "--json"));
+  };
+  const direct = await once(near);
+  const distant = await delayed(() => once(far));
+  const { changed, messages } = recapOf(distant);
+  return [
+    `On hosts with only the packages installed, the 30-task playbook takes ${two(direct.seconds)} s, and ${two(distant.seconds)} s at ${roundTripMs} ms. ${changed} changed tasks need ${messages} messages per host, including the initial queries.`,
+    "Each loop below changes 1,000 items on one host. The script is the same loop in one `ssh host sudo sh`.",
+    await measureLoops(bench),
+  ];
+}
+
+export async function measureFiles({ versions, hosts }: Bench): Promise<string[]> {
+  const { near, shell } = await hosts();
+  const tar = `dir=$(mktemp -d); mkdir "$dir/many"; i=0
+while [ $i -lt 1000 ]; do echo "file $i" >"$dir/many/$i"; i=$((i+1)); done
+tar -C "$dir" -c many | remote tar -C /srv -x
+rm -r "$dir"`;
+  const argv = [near, "-l", first, playbook("many-files.yml")];
+  const rows = await measure(
+    [
+      { name: "`tar \\| ssh tar x`", command: overSsh(near, tar), runs: 7 },
+      ...versions.map(({ name, command }) => ({ name, command: command(...argv), runs: 7 })),
+    ],
+    () => shell(first, "rm -rf /srv/many"),
+  );
+  return [
+    "A `copy` loop generates 1,000 small files on one host. The script generates them in a temporary directory and sends it with tar.",
+    ratioTable(rows),
+  ];
 }

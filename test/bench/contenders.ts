@@ -1,17 +1,29 @@
-/** Who is measured: ours, a script by hand, Ansible plain and tuned, Mitogen where the distribution has it. */
+/** The tools that are compared: this version, the baseline release, a hand-written script, Ansible and Mitogen. */
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { runProgram } from "../../src/base/run-program.ts";
+import { baselineCommit, prepareBaseline } from "./baseline.ts";
+import type { BenchHosts } from "./bench-hosts.ts";
+import { type Command, say, timed } from "./measure.ts";
 
 const here = import.meta.dirname;
-const root = join(here, "../..");
 
-export interface Command {
-  readonly argv: readonly string[];
-  readonly env?: Readonly<Record<string, string>>;
+export interface Version {
+  readonly name: string;
+  readonly root: string;
+  command(...argv: readonly string[]): Command;
 }
+
+export interface Bench {
+  /** For temporary files. */
+  readonly directory: string;
+  readonly versions: readonly [current: Version, baseline: Version];
+  /** Starts the shared hosts on the first call. */
+  hosts(): Promise<BenchHosts>;
+}
+
 export interface Contender {
   readonly name: string;
   /** `book`: a playbook of the benchmark's; site.yml unless another one is named. */
@@ -21,17 +33,27 @@ export interface Contender {
   readonly farRuns: number;
 }
 
-export const provision = (...argv: readonly string[]): Command => ({
-  argv: [join(root, "provision"), ...argv],
+const version = (name: string, root: string): Version => ({
+  name,
+  root,
+  command: (...argv) => ({ argv: [join(root, "provision"), ...argv] }),
 });
+
+/** Builds both, so that no measurement includes that. */
+export async function prepareVersions(): Promise<Bench["versions"]> {
+  const current = version("provision", join(here, "../.."));
+  await timed(current.command("--version"));
+  return [current, version(baselineCommit, await prepareBaseline())];
+}
+
 export const playbook = (name: string): string => resolve(here, "playbooks", name);
 
-export const ours: Contender = {
-  name: "provision",
+export const ours = ({ name, command }: Version): Contender => ({
+  name,
   nearRuns: 9,
   farRuns: 3,
-  command: (inventory, book = "site.yml") => provision(inventory, playbook(book)),
-};
+  command: (inventory, book = "site.yml") => command(inventory, playbook(book)),
+});
 
 /** One `ssh host sh` a host, all at once, each checking what the playbook says; the inventory says where they are. */
 const allAtOnce = `
@@ -60,16 +82,9 @@ export async function byHand(folder: string): Promise<Contender> {
   };
 }
 
-/** The bare start of Node, which is ours to pay and not the script's. */
-export const nodeStart: Contender = {
-  name: "start of Node",
-  nearRuns: 9,
-  farRuns: 0,
-  command: () => ({ argv: [process.execPath, "-e", "0"] }),
-};
-
-export async function ansibles(folder: string, say: (text: string) => void): Promise<readonly Contender[]> {
-  if (!(await hasCommand("ansible-playbook")) && !(await installed("ansible", say))) return [];
+/** Ansible with its default settings comes first. */
+export async function ansibles(folder: string): Promise<readonly Contender[]> {
+  if (!(await hasCommand("ansible-playbook")) && !(await installed("ansible"))) return [];
   const config = async (name: string, text: string): Promise<string> => {
     const file = join(folder, name);
     await writeFile(file, `[defaults]\nhost_key_checking = False\nretry_files_enabled = False\n${text}`);
@@ -82,7 +97,7 @@ export async function ansibles(folder: string, say: (text: string) => void): Pro
     ansible("Ansible", plain, { nearRuns: 1, farRuns: 0 }),
     ansible("Ansible, pipelining, 20 forks", fast, { nearRuns: 1, farRuns: 1 }),
   ];
-  const strategies = await mitogenStrategies(say);
+  const strategies = await mitogenStrategies();
   if (strategies === undefined) return found;
   const plugins = `forks = 20\nstrategy = mitogen_linear\nstrategy_plugins = ${strategies}\n`;
   const mitogen = await config("mitogen.cfg", plugins + pipelining);
@@ -104,8 +119,8 @@ const ansible = (
 
 const mitogenFolder = "/usr/lib/python3/dist-packages/ansible_mitogen/plugins/strategy";
 
-async function mitogenStrategies(say: (text: string) => void): Promise<string | undefined> {
-  if (!existsSync(mitogenFolder)) await installed("ansible-mitogen", say);
+async function mitogenStrategies(): Promise<string | undefined> {
+  if (!existsSync(mitogenFolder)) await installed("ansible-mitogen");
   return existsSync(mitogenFolder) ? mitogenFolder : undefined;
 }
 
@@ -116,7 +131,7 @@ const hasCommand = (name: string): Promise<boolean> =>
   );
 
 /** From the distribution, when this is root; else the contender is left out, and said so. */
-async function installed(name: string, say: (text: string) => void): Promise<boolean> {
+async function installed(name: string): Promise<boolean> {
   if (process.getuid?.() !== 0) {
     say(`${name} is not installed: left out (apt-get install ${name})`);
     return false;

@@ -1,64 +1,54 @@
-/**
- * `npm run bench`: our engine, Ansible (plain; pipelining with 20 forks; Mitogen where the distribution has it) and a
- * hand-written ssh script, on the same playbook and the same hosts, in one run. What counts are the ratios: the machine
- * is whatever it is. Round trips are counted from runs at 0 and at 200 ms.
- *
- * Writes docs/reference/benchmarks.md and docs/reference/benchmarks.json.
- */
+/** `npm run bench [-- NAME...]`: runs the provisioning benchmarks and rewrites their sections of the manual. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type RehearsalHosts, startHosts } from "../../src/cluster/rehearsal/hosts.ts";
-import { prepareRehearsal } from "../../src/cluster/rehearsal/rehearse.ts";
-import { type Inventories, installPython, makeInventories, names } from "./bench-hosts.ts";
-import { measureChange, measureLoops } from "./changes.ts";
-import { ansibles, byHand, nodeStart, ours } from "./contenders.ts";
-import { measureFiles, measurePlaybook, measureScale, measureStart } from "./further-runs.ts";
-import { writeLargeRole } from "./large-role.ts";
-import { measure, timed } from "./measure.ts";
-import { report } from "./report.ts";
+import { type BenchHosts, startBenchHosts } from "./bench-hosts.ts";
+import { measureSite } from "./bundled-site.ts";
+import { measureChanges, measureFiles } from "./changes.ts";
+import { type Bench, prepareVersions } from "./contenders.ts";
+import { measureLargeInput, measureStartup } from "./controller.ts";
+import { say } from "./measure.ts";
+import { measureLargeRole, measureManyHosts, measureNoChanges, measureThirdParty } from "./no-changes.ts";
+import { writeSection } from "./report.ts";
 
-const scaleCounts = [100, 250, 500];
+/** Those that use the shared hosts come last, so that idle hosts do not affect the others. */
+const benchmarks = [
+  { name: "startup", title: "Startup time", run: measureStartup },
+  { name: "input", title: "Large input", run: measureLargeInput },
+  { name: "site", title: "Provisioning a cluster", run: measureSite },
+  { name: "no-changes", title: "Run with no changes", run: measureNoChanges },
+  { name: "changes", title: "Run with changes", run: measureChanges },
+  { name: "files", title: "Many files", run: measureFiles },
+  { name: "hosts", title: "Many hosts", run: measureManyHosts },
+  { name: "third-party", title: "Third-party modules", run: measureThirdParty },
+  { name: "variables", title: "Role with many variables", run: measureLargeRole },
+];
 
-const say = (text: string): void => void process.stderr.write(`${text}\n`);
-
-async function main(): Promise<void> {
-  const id = `bench-${process.pid}`;
-  const image = await prepareRehearsal(say);
-  const folder = await mkdtemp(join(tmpdir(), "provision-bench-"));
-  let hosts: RehearsalHosts | undefined;
-  let inventories: Inventories | undefined;
-  try {
-    hosts = await startHosts({ id, image, names, keep: false, say });
-    say("installing python3 on the hosts, for Ansible");
-    await installPython(id);
-    inventories = await makeInventories(hosts, folder);
-    say("applying the playbook once");
-    await timed(ours.command(inventories.near));
-    const contenders = [nodeStart, await byHand(folder), ours, ...(await ansibles(folder, say))];
-    const rows = await measure(contenders, inventories, say);
-    say("modules of others");
-    const others = await measurePlaybook("modules-of-others.yml", contenders, inventories, say);
-    say("a role of many variables");
-    const large = await measurePlaybook(await writeLargeRole(folder), contenders, inventories, say);
-    say("a thousand files");
-    const files = await measureFiles(id, inventories.near);
-    say("loops of a thousand items");
-    const loops = await measureLoops(id, inventories.near);
-    say("everything to change");
-    const change = await measureChange(id, inventories);
-    say(`${scaleCounts.join(", ")} hosts`);
-    const scale = await measureScale(inventories, folder, scaleCounts);
-    const start = await measureStart();
-    const { delayedBy } = inventories;
-    process.stdout.write(
-      `${await report({ rows, others, large, delayedBy, files, loops, change, scale, start })}\n`,
-    );
-  } finally {
-    inventories?.close();
-    await hosts?.remove();
-    await rm(folder, { recursive: true, force: true });
-  }
+const wanted = process.argv.slice(2);
+const known = benchmarks.map(({ name }) => name);
+const unknown = wanted.find((name) => !known.includes(name));
+if (unknown !== undefined) {
+  say(`unknown benchmark "${unknown}": choose from ${known.join(", ")}`);
+  process.exit(2);
 }
 
-await main();
+const directory = await mkdtemp(join(tmpdir(), "provision-bench-"));
+let hosts: BenchHosts | undefined;
+try {
+  const bench: Bench = {
+    directory,
+    versions: await prepareVersions(),
+    hosts: async () => {
+      hosts ??= await startBenchHosts(directory);
+      return hosts;
+    },
+  };
+  for (const { name, title, run } of benchmarks) {
+    if (wanted.length > 0 && !wanted.includes(name)) continue;
+    say(title);
+    process.stdout.write(`${await writeSection(name, title, await run(bench))}\n\n`);
+  }
+} finally {
+  await hosts?.remove();
+  await rm(directory, { recursive: true, force: true });
+}
