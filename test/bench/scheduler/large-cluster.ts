@@ -94,7 +94,7 @@ export function largeClusterReport({ size, load, isTls, runs }: LargeResults): s
   return [
     "## Large cluster",
     "",
-    `Marathon launches an app with ${instances} instances on ${agents} simulated agents, ${isTls ? "with" : "without"} TLS, while a client polls the five endpoints listed under [Latency under load](#latency-under-load). Measured by \`npm run bench:scheduler -- --large\` on ${new Date().toISOString().slice(0, 10)}, with all processes on the same ${availableParallelism()} cores (load average ${load.toFixed(0)} at the start). The same run measures the daemons of release ${baselineCommit}.`,
+    `Marathon launches an app with ${instances} instances on ${agents} simulated agents, ${isTls ? "with" : "without"} TLS, while a client polls the five endpoints listed under [Latency under load](#latency-under-load). Measured by \`npm run bench:scheduler -- --large\` on ${new Date().toISOString().slice(0, 10)}, with all processes on the same ${availableParallelism()} cores (load average ${load.toFixed(0)} at the start). The same run measures the daemons of release ${baselineCommit}. Each launch is measured once, and rates can differ by a third between runs.`,
     ...launchTable("first", apps),
     ...launchTable("last", tasksBeforeLast(size)),
     header(`Peak memory with ${tasksBeforeLast(size) + instances} tasks (MiB)`),
