@@ -1,10 +1,7 @@
 /** Writes results into docs/reference/benchmarks.md. */
-import { readFile, writeFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
-import { join } from "node:path";
 import type { Measured } from "./measure.ts";
-
-const page = join(import.meta.dirname, "../../docs/reference/benchmarks.md");
+import { writeSections } from "./write-sections.ts";
 
 export const two = (value: number): string => value.toFixed(2);
 
@@ -29,9 +26,6 @@ export async function writeSection(
   const date = new Date().toISOString().slice(0, 10);
   const source = `Measured by \`npm run bench -- ${name}\` on ${date}, with ${availableParallelism()} cores and Node ${process.version}.`;
   const text = [`## ${title}`, ...paragraphs, source].join("\n\n");
-  const sections = (await readFile(page, "utf8")).trimEnd().split(/\n\n(?=## )/);
-  const index = sections.findIndex((section) => section.startsWith(`## ${title}\n`));
-  sections[index === -1 ? sections.length : index] = text;
-  await writeFile(page, `${sections.join("\n\n")}\n`);
+  await writeSections("benchmarks.md", text);
   return text;
 }

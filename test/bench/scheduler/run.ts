@@ -17,6 +17,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { pause } from "../../../src/base/timers.ts";
 import { whyNoChromium } from "../../support/chromium.ts";
+import { writeSections } from "../write-sections.ts";
 import { BenchCluster, type Daemon, restMs } from "./cluster.ts";
 import { measureFirstView } from "./first-view.ts";
 import { frameworksReport, measureFrameworks } from "./frameworks.ts";
@@ -25,7 +26,6 @@ import { largeClusterReport, measureLargeCluster } from "./large-cluster.ts";
 import { type Leaders, type Measured, measure } from "./measure.ts";
 import { type Failover, type Results, report } from "./report.ts";
 import { memoryMiBOf } from "./usage.ts";
-import { writeSections } from "./write-sections.ts";
 
 const { values } = parseArgs({
   options: {
@@ -183,5 +183,5 @@ const selected = flags.filter((flag) => flag in parts);
 for (const part of selected.length === 0 ? Object.keys(parts) : selected) {
   const text = await parts[part]();
   process.stdout.write(`${text}\n`);
-  if (selected.length === flags.length) await writeSections(text);
+  if (selected.length === flags.length) await writeSections("benchmarks-scheduler.md", text);
 }
