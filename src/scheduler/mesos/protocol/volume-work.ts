@@ -9,6 +9,9 @@ import { frameworkInfoSchema } from "./framework.ts";
 import { taskInfoSchema } from "./task.ts";
 import { validIdSchema } from "./wire.ts";
 
+/** An argument of the process that keeps tasks frozen during a backup. `doctor` looks for it. */
+export const freezeGuardName = "provision-freeze";
+
 export const volumeWorkPath = "/volumes/work/v1";
 /** The agent that sends a volume connects here, with the token of a `receive` step in `transferTokenHeader`. */
 export const volumeTransferPath = "/volumes/transfer/v1";

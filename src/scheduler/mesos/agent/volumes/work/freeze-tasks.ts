@@ -7,6 +7,7 @@ import { spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { pause } from "../../../../../base/time/timers.ts";
+import { freezeGuardName } from "../../../protocol/volume-work.ts";
 import type { AgentTask } from "../../agent-state.ts";
 import { containerName } from "../../docker/docker-command.ts";
 import {
@@ -21,12 +22,12 @@ import {
 import { runTool } from "../../process/run-tool.ts";
 import type { WorkContext } from "./work-context.ts";
 
-/** Stops the processes on each line of stdin, and prints a line. It resumes them all when stdin closes or the time is up. */
+/** Stops the processes on each line of stdin, and prints a line. It resumes them, last line first, when stdin closes or the time is up. */
 const guardScript = `trap '' PIPE TERM INT HUP
 timeout -s KILL "$1" cat | {
   pids=
   while read -r ids; do
-    pids="$pids $ids"
+    pids="$ids $pids"
     kill -STOP $ids
     echo
   done
@@ -51,7 +52,7 @@ export async function whileFrozen(
       threadsOf(pid).some((thread) => mayWrite(pid, Number(thread))),
     );
   const startedAt = performance.now();
-  const args = ["-c", guardScript, "provision-freeze", String(limitMs / 1000)];
+  const args = ["-c", guardScript, freezeGuardName, String(limitMs / 1000)];
   const guard = spawn("/bin/sh", args, { detached: true, stdio: ["pipe", "pipe", "ignore"] });
   const thawed = new AbortController();
   const exit = new Promise<unknown>((resolve) => guard.once("close", resolve).once("error", resolve));
@@ -64,10 +65,10 @@ export async function whileFrozen(
   };
   for (const task of tasks) task.frozenUntil = Number.POSITIVE_INFINITY;
   try {
-    // A process may fork before its signal arrives, so repeat until none is left running.
+    // Each round stops one generation, and the processes that were forked meanwhile.
     for (let pids = running(); pids.length > 0; pids = running()) {
       signal.throwIfAborted();
-      guard.stdin.write(`${pids.join(" ")}\n`);
+      guard.stdin.write(`${withoutChildren(pids).join(" ")}\n`);
       await replies.next();
       await pause(stopPollMs);
     }
@@ -87,7 +88,14 @@ export async function whileFrozen(
 
 /** Thaws tasks whose guard process may have failed. Harmless if they are not frozen. */
 export async function thawTasks(tasks: readonly AgentTask[], docker: string): Promise<void> {
-  for (const pid of processesOf(tasks, await dockerIdsOf(tasks, docker))) signalProcess(pid, "SIGCONT");
+  const pids = processesOf(tasks, await dockerIdsOf(tasks, docker));
+  for (const pid of pids.toReversed()) signalProcess(pid, "SIGCONT");
+}
+
+/** A parent must not see its child stopped: `su` would stop itself afterwards, and a shell would suspend the job. */
+function withoutChildren(pids: readonly number[]): readonly number[] {
+  const all = new Set(pids);
+  return pids.filter((pid) => !all.has(Number(statFields(pid)?.[1])));
 }
 
 const isDocker = ({ kind }: AgentTask): boolean => kind === "docker";
