@@ -7,6 +7,7 @@ import { readShellScript } from "../../../base/source-files.ts";
 import { parseNamedFields } from "../../../base/text/named-fields.ts";
 import { shellQuoteArgv } from "../../../base/text/shell-quote.ts";
 import { ownerLabel } from "../../../scheduler/mesos/agent/docker/docker-command.ts";
+import { freezeGuardName } from "../../../scheduler/mesos/protocol/volume-work.ts";
 import type { ContainerDetails, ContainerToHostCheck } from "../cluster-report.ts";
 
 export const dockerDirectory = "/var/lib/docker";
@@ -35,6 +36,7 @@ export const containersScript = (): string =>
     findLostLayer: shellQuoteArgv(["sh", "-c", lostLayerScript, "sh", dockerDirectory]),
     countSnapshots: shellQuoteArgv(["sh", "-c", snapshotsScript]),
     ownerLabel,
+    freezeGuardName,
   });
 
 export const hostAccessScript = (): string =>

@@ -572,6 +572,17 @@ test.each<[string, Record<string, string>, object, string[]]>([
   },
 );
 
+test("the doctor probe ignores suspended tasks while a backup's guard process runs", async () => {
+  const { sections } = await probe("doctor", {
+    files: {
+      "/proc/77/status": "Name:\tsh\nState:\tT (stopped)\n",
+      "/proc/77/environ": "MESOS_TASK_ID=a_b.1-2\0",
+      "/proc/80/cmdline": "/bin/sh\0-c\0script\0provision-freeze\x0030\0",
+    },
+  });
+  expect(sections.halted).toBe("");
+});
+
 const authority = lines(key, certificate("signer"), certificate("masters"), "");
 const noted = {
   "/etc/provision/tls/read-by-zookeeper": `${sha256(lines(certificate("signer"), certificate("masters"), ""))}  -\n`,

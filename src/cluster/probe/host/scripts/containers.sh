@@ -29,7 +29,11 @@ if [ -n "$p" ] && [ -d "/proc/$p" ]; then
   timeout 2 docker ps --no-trunc --filter status=paused --filter label=@ownerLabel@ --format '{{.Names}} {{.Mounts}}' 2>/dev/null
 fi
 m halted
-for each in $(timeout 2 grep -ls '^State:.T' /proc/[0-9]*/status | head -n 20); do
+stopped=$(timeout 2 grep -ls '^State:.T' /proc/[0-9]*/status | head -n 20)
+# A backup suspends tasks for a limited time, and resumes them before its guard process exits.
+if [ -n "$stopped" ] && timeout 2 grep -qsxz @freezeGuardName@ /proc/[0-9]*/cmdline; then stopped=; fi
+for each in $stopped; do
+  grep -qs '^State:.T' "$each" || continue
   each=${each%/*}
   echo "${each#/proc/} $(timeout 1 grep -sazom 1 '^MESOS_TASK_ID=[[:alnum:]_.-]*' "$each/environ" | tr -d '\0')"
 done
