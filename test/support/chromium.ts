@@ -26,7 +26,16 @@ interface Reply {
   readonly id?: number;
   readonly result?: Readonly<Record<string, unknown>>;
   readonly error?: { readonly message: string };
+  readonly method?: string;
+  readonly params?: { readonly type?: string; readonly errorText?: string };
+  readonly sessionId?: string;
 }
+
+/** Chromium aborts the connections that it is opening whenever the machine gets an address, as each new container's link does. */
+const isAbortedLoad = ({ method, params }: Reply): boolean =>
+  method === "Network.loadingFailed" &&
+  params?.errorText === "net::ERR_NETWORK_CHANGED" &&
+  ["Document", "Script", "Stylesheet"].includes(params.type ?? "");
 
 export class Browser {
   readonly #process: ChildProcess;
@@ -64,6 +73,7 @@ export class Browser {
     this.#shown = targetId;
     const { sessionId } = await this.#call("Target.attachToTarget", { targetId, flatten: true });
     const page = new Page((method, params) => this.#call(method, params, sessionId));
+    await page.call("Network.enable", {});
     await page.look(look);
     await page.go(url);
     return page;
@@ -87,6 +97,7 @@ export class Browser {
   }
 
   #hear(reply: Reply): void {
+    if (isAbortedLoad(reply)) this.#call("Page.reload", {}, reply.sessionId).catch(() => undefined);
     if (reply.id === undefined) return;
     this.#waiting.get(reply.id)?.(reply);
     this.#waiting.delete(reply.id);

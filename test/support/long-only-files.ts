@@ -18,5 +18,4 @@ export const longOnlyFiles = [
   "test/provisioning/transport/ssh/program/ssh-program.integration.test.ts",
   "test/provisioning/transport/typed-password.slow.test.ts",
   "test/roles/spark/driver.slow.test.ts",
-  "test/scheduler/marathon/volumes/volume-service.slow.test.ts",
 ];

@@ -14,7 +14,6 @@ export async function measureFirstView(url: string, text: string): Promise<numbe
     const page = await browser.open(`${url}/ui/#/apps`);
     await page.sees(text);
     await page.call("Page.enable", {});
-    await page.call("Network.enable", {});
     await page.call("Network.setCacheDisabled", { cacheDisabled: true });
     await page.call("Performance.enable", { timeDomain: "threadTicks" });
     await page.call("Page.addScriptToEvaluateOnNewDocument", { source: whenDrawnScript(text) });

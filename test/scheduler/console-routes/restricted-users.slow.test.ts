@@ -100,7 +100,6 @@ describe.skipIf(because(whyNoChromium ?? whyNoZooKeeper))("the console for restr
     const page = await browser.open("about:blank");
     // The browser does not know the test's CA.
     await page.call("Security.setIgnoreCertificateErrors", { ignore: true });
-    await page.call("Network.enable", {});
     await page.call("Network.setExtraHTTPHeaders", {
       headers: { Authorization: `Basic ${btoa(`${user}:pw`)}` },
     });

@@ -149,7 +149,6 @@ describe.skipIf(because(whyNoVolumeCluster))("a database's volume", () => {
       const before = await cluster.volumeOf(id);
       const page = await browser.open("about:blank");
       await page.call("Security.setIgnoreCertificateErrors", { ignore: true });
-      await page.call("Network.enable", {});
       await page.call("Network.setExtraHTTPHeaders", {
         headers: { Authorization: `Basic ${btoa("ann:pw")}` },
       });
