@@ -104,6 +104,10 @@ ansible_ssh_private_key_file=${directory}/key
 ansible_ssh_common_args=-o UserKnownHostsFile=${directory}/known_hosts
 haproxy_certificate_files=www.pem
 cluster_close_task_ports=true
+backup_repository=/srv/backups
+backup_password=correct-horse-battery
+backup_volume_schedule=off
+backup_verify_schedule=off
 docker_daemon_config={"features": {"containerd-snapshotter": True}}
 `,
   );
@@ -240,6 +244,21 @@ const checkCompose = () =>
     await ssh(`sudo docker pull "$(sudo docker inspect -f '{{.Config.Image}}' ${site})"`);
   });
 
+async function backUp() {
+  assert.match(await provision("volume", "backup", "/notes"), /The app was paused/);
+  await provision("volume", "verify", "/notes");
+  await ssh(
+    "systemctl is-active provision-backup-upload.timer && sudo systemctl start provision-backup-upload",
+  );
+  assert.match(await ssh("sudo journalctl -u provision-backup-upload"), /saved as snapshot/);
+}
+
+async function restore() {
+  await ssh(`sudo docker exec ${await containerOf("/notes/site")} /bin/busybox rm /data/notes`);
+  await provision("volume", "restore", "/notes", "--yes");
+  await checkCompose();
+}
+
 /** Forwarded connections come from QEMU's gateway, which is not a cluster host. */
 const fetchFromOutside = (port: number) =>
   run("curl", "-fsS", "-m10", "--noproxy", "*", `http://127.0.0.1:${port}/`);
@@ -372,6 +391,8 @@ try {
   await step("Service names resolve with systemd-resolved", checkResolved);
   await step("The command app shut down gracefully at the reboot", checkShutdown);
   await step("provision reboot --upgrade returns the host to service", patchAndReboot);
+  await step("Back up the project's volume and the cluster state", backUp);
+  await step("A restore brings back a deleted file", restore);
   console.log(`The VM test passed in ${seconds(0)}.`);
 } catch (error) {
   for (const log of ["console.log", "commands.log"])
