@@ -124,7 +124,8 @@ describe.skipIf(!isLong || because(!existsSync(seaweed) && "SeaweedFS is not ins
       expect(await cli("job list")).toContain("shop.report");
       const hostsOfWeb = async () =>
         JSON.parse(await cli("app show /shop/web --json")).tasks.map(({ host }) => host);
-      await expect.poll(hostsOfWeb, { timeout: 120_000, interval: 2_000 }).toContain("new");
+      await expect.poll(hostsOfWeb, { timeout: 120_000, interval: 2_000 }).toEqual(["new"]);
+      await cli("doctor");
     });
   },
 );

@@ -8,6 +8,7 @@ import { pause } from "../../../base/time/timers.ts";
 import { type MarathonClient, marathonSchemas } from "../../../cluster/client/marathon-client.ts";
 import { fetchVolumes } from "../../../cluster/client/volume-client.ts";
 import { composeServiceLabel } from "../../../cluster/compose/translation.ts";
+import { sendAgentCall } from "../../../cluster/operations/maintenance/drain-agents.ts";
 import { builtTagsIn } from "../../../cluster/services/registry.ts";
 import { formatAnyError } from "../../../provisioning/reporting/format-error.ts";
 import { type Download, downloadSchema } from "../../../scheduler/marathon/backup/cluster-repository.ts";
@@ -22,6 +23,9 @@ import { runOnAnyMaster } from "./run-backup-program.ts";
 
 const agentsTimeoutMs = 90_000;
 const pollMs = 500;
+
+const absentAgentsSchema = z.array(z.object({ id: z.string(), hostname: z.string() }));
+type AbsentAgents = z.infer<typeof absentAgentsSchema>;
 
 export async function downloadState({ request }: PreparedRun, id: string, io: CliIo): Promise<Download> {
   const run = { action: "fetch the cluster state", option: `--download=${id}`, io };
@@ -44,9 +48,13 @@ export async function restoreWorkloads(
   io: CliIo,
 ): Promise<number> {
   const cluster = createAgentMaintenance(prepared, options, io);
-  const { marathon, close } = await cluster.openLeaders();
+  const { marathon, mesosUrl, close } = await cluster.openLeaders();
   try {
-    await awaitAgents(marathon, cluster.slaves.length, io);
+    // Mesos would wait 10 minutes for the old cluster's agents before their apps start elsewhere.
+    for (const { id, hostname } of await awaitAgents(marathon, cluster.slaves.length, io)) {
+      await sendAgentCall({ mesosUrl, hosts: [hostname], advice: "provision doctor" }, "MARK_AGENT_GONE", id);
+      io.stderr(stripControls(`Removed the old agent on ${hostname} from Mesos.\n`));
+    }
     const built = await projectsWithBuiltImages(marathon);
     const volumes = (await fetchVolumes(marathon)) ?? [];
     const isLost = volumes.some(({ set, hostPath, missing }) => set && (hostPath === undefined || missing));
@@ -73,16 +81,19 @@ export async function restoreWorkloads(
   }
 }
 
-/** Agents register again after the masters restart. A volume on one that has not done so yet would count as lost. */
-async function awaitAgents(marathon: MarathonClient, count: number, io: CliIo): Promise<void> {
-  const schema = z.object({ slaves: z.array(z.unknown()) });
+/**
+ * Agents register again after the masters restart. A volume on one that has not done so yet would count as lost.
+ * Returns the agents that only the restored state knows.
+ */
+async function awaitAgents(marathon: MarathonClient, count: number, io: CliIo): Promise<AbsentAgents> {
+  const schema = z.object({ slaves: z.array(z.unknown()), recovered_slaves: absentAgentsSchema });
   const deadline = performance.now() + agentsTimeoutMs;
   for (;;) {
     const listed = await marathon
       .ask("/ui/mesos/slaves", schema, { action: "list the agents" })
       .catch(() => undefined);
     const registered = listed?.slaves.length ?? 0;
-    if (registered >= count) return;
+    if (listed !== undefined && registered >= count) return listed.recovered_slaves;
     if (performance.now() >= deadline)
       throw new ProvisionError({
         code: "connection-timeout",
