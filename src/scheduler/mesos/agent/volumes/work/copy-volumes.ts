@@ -23,6 +23,8 @@ const longPassMs = 10_000;
 const maxLivePasses = 4;
 /** A file's timestamps lag behind the clock, and are set before the write that they stand for. */
 const timestampMarginMs = 1_000;
+/** A target that has lost power closes no connection, and the app may be stopped meanwhile. A busy rsync sends keepalives. */
+const silenceSeconds = 60;
 /** rsync's exit codes for files that changed or vanished while it read them. */
 const changedMeanwhile = [23, 24];
 
@@ -50,6 +52,7 @@ async function copyOnce(
 ): Promise<void> {
   const common = ["--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--force"];
   if (size.sparseBytes !== undefined) common.push("--sparse");
+  if (connect !== undefined) common.push(`--timeout=${silenceSeconds}`);
   for (const [index, { name, path }] of sources.entries()) {
     const onLine = (line: string): void => {
       const percent = /^\s*[\d,.]+\s+(\d+)%/.exec(line)?.[1];

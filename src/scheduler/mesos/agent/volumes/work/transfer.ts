@@ -13,8 +13,8 @@ import { type Copy, copyLive, copyRest } from "./copy-volumes.ts";
 import { runStep, sourcesOf, tasksOn, type WorkContext, withRoom } from "./work-context.ts";
 
 const module = "volumes";
-/** Makes rsync talk to its daemon through file descriptor 3. */
-const connectProgram = "cat <&3 & exec cat >&3";
+/** Makes rsync talk to its daemon through file descriptor 3. rsync sees the connection close only once both `cat`s have exited. */
+const connectProgram = "{ cat <&3; kill $$ 2>/dev/null; } & exec cat >&3";
 const keepAliveMs = 15_000;
 
 export async function sendVolumes(
