@@ -32,6 +32,8 @@ export interface Finding {
   readonly fix: string;
   /** A short form for listing this finding as an effect. Items with the same heading are printed on one line. */
   readonly summary?: { readonly heading: string; readonly item: string } | undefined;
+  /** A command for the case that the cause cannot be fixed. Printed when this finding is an effect, whose `fix` is not. */
+  readonly otherwise?: string | undefined;
   /** Possible causes, most likely first. The first one that was actually found is the cause. */
   readonly after?: readonly Cause[] | undefined;
 }
@@ -130,7 +132,13 @@ const matchesCause = (fault: Fault, { kind, host, subject, fix }: Cause): boolea
 
 /** Converts a diagnosis for --json, with ISO timestamps and without internal fields. */
 export function diagnosisJson({ follows, ...own }: Diagnosis): object {
-  const json = ({ after: _after, summary: _summary, since, ...fault }: Fault): object => ({
+  const json = ({
+    after: _after,
+    summary: _summary,
+    otherwise: _otherwise,
+    since,
+    ...fault
+  }: Fault): object => ({
     ...fault,
     since: since && new Date(since).toISOString(),
   });
@@ -148,13 +156,16 @@ export function diagnosisText(
 ): string {
   const plain = (line: string): string => stripControls(line.replaceAll("\n", " "));
   const prose = (line: string): readonly string[] => wrapToWidth(plain(line), columns);
+  // A command gets pasted into a shell. A line break would split it into two, and stripping a whole escape sequence
+  // could remove a closing quote.
+  const command = (line: string): string => plain(line.replaceAll("\x1b", "?"));
+  const alternatives = [...new Set(follows.flatMap(({ otherwise }) => otherwise ?? []))];
   const lines = [
     ...prose(what),
     ...(since === undefined ? [] : prose(`  since: ${formatTimeAgo(since, now)}`)),
     ...prose(`  why: ${why}`),
-    // The fix gets pasted into a shell. A line break would split it into two commands, and stripping a whole escape
-    // sequence could remove a closing quote.
-    plain(`  fix: ${fix.replaceAll("\x1b", "?")}`),
+    command(`  fix: ${fix}`),
+    ...alternatives.map((text) => command(`  or: ${text}`)),
     ...shorten(follows).flatMap((text) => prose(`  effect: ${text}`)),
   ];
   return `${lines.join("\n")}\n`;

@@ -52,6 +52,7 @@ function findingOf(volume: VolumeView, context: CheckContext): Finding | undefin
       what: `${name} is unavailable: its agent is not connected`,
       why: "the data exists only on that host, so the instance cannot move to another agent",
       fix: `${host === undefined ? list : type(`start mesos-slave -l ${host}`)}  # if the host is permanently lost, restore a backup with ${restore}`,
+      otherwise: `${restore}  # if ${volume.host} is permanently lost`,
       after: lostAgentCauses(context).filter((cause) => cause.host === host),
     };
   if (group !== undefined || usedBytes <= sizeMb * 1024 * 1024) return undefined;

@@ -186,6 +186,13 @@ describe("probes recorded on real clusters", () => {
     expect(faultsIn(name).map(({ kind, subject, hosts }) => `${kind} ${subject ?? hosts}`)).toEqual(expected);
   });
 
+  test("the text for a dead host names the command that restores its volume", () => {
+    const [diagnosis] = faultsIn("agent-checks-failing");
+    expect(diagnosisText(diagnosis, 0)).toMatch(
+      /\n {2}or: provision volume restore \S+ {2}# if agent2 is permanently lost\n/,
+    );
+  });
+
   test("an agent without sshd is reported as up, and no other finding is blamed on it", () => {
     expect(faultsIn("agent-without-sshd")).toMatchObject([
       { kind: "host-unreachable", why: expect.stringContaining("the host is up"), follows: [] },
