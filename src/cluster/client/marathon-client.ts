@@ -253,6 +253,8 @@ export interface MarathonRequest {
   readonly body?: unknown;
   /** Throws `OutcomeUnknownError` if the request failed but may have been applied. */
   readonly isChange?: boolean;
+  /** A late response is normal, and no sign of a leader election. */
+  readonly isSlow?: boolean;
   /** Called for each warning about a request field that had no effect. */
   readonly warn?: (text: string) => void;
 }
@@ -294,6 +296,7 @@ export class MarathonClient {
 
   async ask<T>(path: string, schema: z.ZodType<T>, ask: MarathonRequest): Promise<T> {
     const late = startTimer(silentMs, () => {
+      if (ask.isSlow) return;
       if (!this.#isSilent) this.#onSilence?.();
       this.#isSilent = true;
     });

@@ -64,13 +64,13 @@ const plansSchema = z.object({
 const operationsSchema = z.object({ operations: z.array(operationSchema) });
 
 export const planVolumeOperations = (marathon: MarathonClient, body: VolumeRequest) =>
-  ask(marathon, `${path}?dryRun=true`, plansSchema, { action: actionOf(body), method: "POST", body });
+  ask(marathon, `${path}?dryRun=true`, plansSchema, requestOf(body));
 
 export async function startVolumeOperations(
   marathon: MarathonClient,
   body: VolumeRequest,
 ): Promise<readonly VolumeOperation[]> {
-  const request = { action: actionOf(body), method: "POST", body, isChange: true } as const;
+  const request = { ...requestOf(body), isChange: true };
   return (await ask(marathon, path, operationsSchema, request)).operations;
 }
 
@@ -87,12 +87,17 @@ export const cancelVolumeOperation = (marathon: MarathonClient, { id, target }: 
 export async function fetchSnapshots(marathon: MarathonClient, target: string): Promise<readonly Snapshot[]> {
   const schema = z.object({ snapshots: z.array(snapshotSchema) });
   const query = new URLSearchParams({ target });
-  return (await ask(marathon, `/v2/volumes/snapshots?${query}`, schema, { action: "list the snapshots" }))
-    .snapshots;
+  const request = { action: "list the snapshots", isSlow: true };
+  return (await ask(marathon, `/v2/volumes/snapshots?${query}`, schema, request)).snapshots;
 }
 
-const actionOf = ({ action, target }: VolumeRequest): string =>
-  `${action === "backup" ? "back up" : action} ${target}`;
+/** Marathon may have to read the repository, or wait for a host that is down. */
+const requestOf = (body: VolumeRequest): MarathonRequest => ({
+  action: `${body.action === "backup" ? "back up" : body.action} ${body.target}`,
+  method: "POST",
+  body,
+  isSlow: true,
+});
 
 /** An older Marathon takes these paths for a volume's, which it can only delete. */
 async function ask<T>(
