@@ -28,6 +28,7 @@ const volumeSchema = z.looseObject({
   usedBytes: z.number().optional(),
   host: z.string(),
   state: z.string(),
+  replacedAt: z.string().optional(),
   /** Absent if the agent did not respond. */
   hostPath: z.string().optional(),
   ...volumeBackupFields,

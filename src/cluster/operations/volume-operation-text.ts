@@ -30,7 +30,8 @@ const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 export function resultLine({ action, target, host, to, result = {} }: VolumeOperation): string {
   const { snapshot, pauseMs, check = "files", downtimeMs, replaced = [] } = result;
   const down = downtimeMs === undefined ? "" : ` The switch took ${seconds(downtimeMs)}.`;
-  const kept = replaced.length === 0 ? "" : ` The previous copy on ${host} is kept, and listed as replaced.`;
+  const kept =
+    replaced.length === 0 ? "" : ` The previous copy on ${host} is kept as ${replaced.join(", ")}.`;
   const paused = pauseMs ? `The app was paused for ${seconds(pauseMs)}.` : "Nothing was paused.";
   const texts = {
     backup: `saved as snapshot ${snapshot}. ${paused}`,

@@ -1,6 +1,7 @@
+import { shellQuote } from "../../base/text/shell-quote.ts";
 import { stripControls } from "../../base/text/strip-controls.ts";
 import { megabytes } from "../../console/shared/text.ts";
-import { backupStatusText } from "../../console/shared/volumes.ts";
+import { backupStatusText, setName, volumeStateText } from "../../console/shared/volumes.ts";
 import type { Volume } from "../client/volume-client.ts";
 import { alignColumns } from "./status-text.ts";
 
@@ -9,12 +10,12 @@ export function volumeTable(volumes: readonly Volume[], now = Date.now()): strin
   const hasBackups = volumes.some(({ backup }) => backup !== undefined);
   const rows = volumes
     .toSorted((a, b) => a.appId.localeCompare(b.appId) || a.id.localeCompare(b.id))
-    .map(({ id, appId, group, apps, host, state, missing, usedBytes, sizeMb, backup, verification }) =>
+    .map(({ id, appId, group, apps, host, missing, usedBytes, sizeMb, backup, verification, ...rest }) =>
       [
         id,
         group === undefined ? appId : apps?.join(",") || `(group ${group})`,
         host,
-        missing === true ? "missing" : state,
+        missing === true ? "missing" : volumeStateText(rest, now),
         usedBytes === undefined ? "-" : megabytes(Math.ceil(usedBytes / 2 ** 20)),
         group === undefined ? megabytes(sizeMb) : "-",
         ...(hasBackups ? [backupStatusText(backup, now), backupStatusText(verification, now)] : []),
@@ -30,4 +31,14 @@ export function volumeTable(volumes: readonly Volume[], now = Date.now()): strin
     ...(hasBackups ? ["backup", "verified"] : []),
   ];
   return alignColumns([header, ...rows]).join("\n");
+}
+
+/** A line for each volume set whose agent did not respond. Mesos takes over a minute to report a host that has lost power. */
+export function unresponsiveHostLines(volumes: readonly Volume[]): string {
+  const lines = volumes.flatMap(({ set, host, hostPath, missing, state }) =>
+    set === undefined || hostPath !== undefined || missing || state === "creating"
+      ? []
+      : `Marathon cannot reach the agent on ${host}. If the host is permanently lost, run provision volume restore ${shellQuote(setName(set))}\n`,
+  );
+  return stripControls([...new Set(lines)].join(""));
 }

@@ -22,6 +22,11 @@ export function backupStatusText(status: BackupStatus | undefined, now: number):
   return age === undefined ? problem : `${problem}; last ${age}`;
 }
 
+export const volumeStateText = (
+  { state, replacedAt }: { readonly state: string; readonly replacedAt?: string | undefined },
+  now: number,
+): string => (replacedAt === undefined ? state : `${state} ${duration(now - Date.parse(replacedAt))} ago`);
+
 export const checkTexts: Readonly<Record<string, string>> = {
   files: "its files were restored, but no app was started on them",
   start: "the app started on it, but has no command to check it",

@@ -16,7 +16,7 @@ import { parseAppDetails } from "../../../cluster/operations/apps/app-details.ts
 import { formatApp, formatAppList } from "../../../cluster/operations/apps/app-text.ts";
 import { lastFailureStderr, readInstanceLogs } from "../../../cluster/operations/apps/instance-logs.ts";
 import { formatLogLine } from "../../../cluster/operations/logs/log-line.ts";
-import { volumeTable } from "../../../cluster/operations/volume-text.ts";
+import { unresponsiveHostLines, volumeTable } from "../../../cluster/operations/volume-text.ts";
 import { palette } from "../../../provisioning/reporting/colour.ts";
 import { jsonLine } from "../../../provisioning/reporting/mask-secrets.ts";
 import { isResident } from "../../../scheduler/marathon/model/app.ts";
@@ -80,7 +80,7 @@ export async function showApp(call: AppCommandContext): Promise<number> {
         ? await fetchVolumes(marathon)
         : undefined;
     const own = volumes?.filter((one) => appsOfVolume(one).includes(app.id)) ?? [];
-    if (own.length > 0) io.stdout(`\n${volumeTable(own)}\n`);
+    if (own.length > 0) io.stdout(`\n${volumeTable(own)}\n${unresponsiveHostLines(own)}`);
   }
   return exitCodes.fine;
 }

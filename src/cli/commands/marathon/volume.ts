@@ -11,7 +11,7 @@ import {
   type Volume,
   volumeSelector,
 } from "../../../cluster/client/volume-client.ts";
-import { volumeTable } from "../../../cluster/operations/volume-text.ts";
+import { unresponsiveHostLines, volumeTable } from "../../../cluster/operations/volume-text.ts";
 import { formatAnyError } from "../../../provisioning/reporting/format-error.ts";
 import { jsonLine } from "../../../provisioning/reporting/mask-secrets.ts";
 import { cacheNamesForCompletion } from "../../completion-cache.ts";
@@ -125,7 +125,11 @@ async function listVolumes(call: AppCommandContext): Promise<number> {
     volumes.map(({ id }) => id),
   );
   if (call.options.has("json")) call.io.stdout(jsonLine(volumes));
-  else call.io.stdout(volumes.length === 0 ? "No persistent volumes.\n" : `${volumeTable(volumes)}\n`);
+  else if (volumes.length === 0) call.io.stdout("No persistent volumes.\n");
+  else {
+    call.io.stdout(`${volumeTable(volumes)}\n`);
+    call.io.stderr(unresponsiveHostLines(volumes));
+  }
   return exitCodes.fine;
 }
 
@@ -181,6 +185,14 @@ function select(volumes: readonly Volume[], word: string): readonly Volume[] {
       fix: "run provision volume list, and name one by its id",
     });
   if (found.length > 0) return found;
+  const shared = volumes.filter(({ apps }) => apps?.some((id) => [word, `/${word}`].includes(id)));
+  if (shared.length > 0)
+    throw new ProvisionError({
+      code: "bad-usage",
+      action: `delete volume "${word}"`,
+      state: "this app's volumes belong to its group",
+      fix: `name the group and the volume: ${shared.map(volumeSelector).join(", ")}`,
+    });
   throw new ProvisionError({
     code: "bad-usage",
     action: `delete volume "${word}"`,

@@ -2,7 +2,7 @@
 
 import type { StatusTone } from "../../shared/app-state.ts";
 import { bytes, megabytes } from "../../shared/text.ts";
-import { type BackupStatus, backupStatusText } from "../../shared/volumes.ts";
+import { type BackupStatus, backupStatusText, volumeStateText } from "../../shared/volumes.ts";
 import { callApi } from "../api/call-api.ts";
 import { usePolledApi } from "../api/live.ts";
 import { linkTo, linkToApp, type Route } from "../route.ts";
@@ -21,6 +21,7 @@ export interface Volume {
   readonly host: string;
   readonly agentId: string;
   readonly state: "creating" | "attached" | "detached" | "orphaned" | "replaced" | "deleting";
+  readonly replacedAt?: string;
   /** The key of its volume set. Absent if the volume is out of use. */
   readonly set?: string;
   readonly backup?: BackupStatus;
@@ -111,7 +112,7 @@ export function VolumeTable({ volumes, marathon }: VolumeList & { marathon: stri
         {volume.host}
       </span>,
       <StatusLabel key="state" mood={volume.missing ? "bad" : moods[volume.state]}>
-        {volume.missing ? "data missing" : volume.state}
+        {volume.missing ? "data missing" : volumeStateText(volume, Date.now())}
       </StatusLabel>,
       <Usage key="usage" volume={volume} />,
       <Backup key="backup" status={volume.backup} />,

@@ -30,6 +30,7 @@ export interface VolumeJson extends Partial<SetStatus> {
   readonly host: string;
   readonly agentId: string;
   readonly state: "creating" | "attached" | "detached" | "orphaned" | "replaced" | "deleting";
+  readonly replacedAt?: string;
   /** The key of the volumes that are backed up, restored and moved together with this one. */
   readonly set?: string;
   readonly taskId?: string;
@@ -62,6 +63,10 @@ export function volumesJson(state: MarathonState): readonly VolumeJson[] {
         host: reservation.host,
         agentId: reservation.agentId,
         state: stateOf(state, reservation, volume),
+        replacedAt:
+          volume.status === "replaced" && volume.replacedAt !== undefined
+            ? new Date(volume.replacedAt).toISOString()
+            : undefined,
         taskId: holderOf(state, reservation)?.id,
         missing: volume.status === "missing" || undefined,
       })),

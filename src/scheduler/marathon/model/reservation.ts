@@ -31,6 +31,8 @@ export interface LocalVolume {
   /** The size at its creation. The disk space of a volume that has grown since is part of `reserved`. */
   readonly sizeMb: number;
   readonly status: VolumeStatus;
+  /** The date on which it last became `replaced`. */
+  readonly replacedAt?: number;
 }
 
 export const amountNames = ["cpus", "mem", "disk", "gpus"] as const;

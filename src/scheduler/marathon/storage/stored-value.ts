@@ -73,7 +73,13 @@ export const storedReservationSchema = z.looseObject({
   host: text,
   attributes: z.record(text, text),
   volumes: z.array(
-    z.looseObject({ id: text, containerPath: text, sizeMb: z.number(), status: z.enum(volumeStatuses) }),
+    z.looseObject({
+      id: text,
+      containerPath: text,
+      sizeMb: z.number(),
+      status: z.enum(volumeStatuses),
+      replacedAt: date.optional(),
+    }),
   ),
   reserved: z.record(z.enum(amountNames), z.number()).optional(),
 });

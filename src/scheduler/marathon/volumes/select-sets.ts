@@ -33,7 +33,7 @@ export function requireSets(
   if (sets.length > 0) return sets;
   throw apiError(
     404,
-    `'${target}' has no volumes: name an app, a group or a volume from provision volume list. Deploy a deleted app again before you restore it`,
+    `'${target}' has no volumes: name an app, a group or a volume from provision volume list. If the app was deleted, deploy it again first`,
   );
 }
 

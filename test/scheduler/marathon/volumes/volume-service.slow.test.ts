@@ -112,7 +112,10 @@ describe.skipIf(because(whyNoVolumeCluster))("a database's volume", () => {
 
   test("a move loses no acknowledged row, and keeps the old copy", async () => {
     const [home, other] = await cluster.hostsOf(id);
-    expect(await cluster.succeed(["volume", "move", id, "--to", other])).toContain(`moved to ${other}`);
+    const old = (await cluster.volumeOf(id)).id;
+    const output = await cluster.succeed(["volume", "move", id, "--to", other]);
+    for (const text of [`moved to ${other}`, `kept as ${old}`]) expect(output).toContain(text);
+    expect(await cluster.succeed(["volume", "list"])).toMatch(/ replaced \d+ \w+ ago /);
     await writer.progress();
     expect(await cluster.missingRows(id, writer.rows)).toEqual([]);
     const states = (await cluster.volumesOf(id)).map(({ host, state }) => `${state} on ${host}`);
@@ -125,6 +128,9 @@ describe.skipIf(because(whyNoVolumeCluster))("a database's volume", () => {
     const lost = await cluster.volumeOf(id);
     await writer.stop();
     await cluster.powerOff(home);
+    expect(await cluster.succeed(["app", "show", id])).toContain(
+      `the agent on ${home}. If the host is permanently lost, run provision volume restore ${id}\n`,
+    );
     const { stderr, code } = await cluster.cli(["volume", "restore", id, "--yes"]);
     expect([code, stderr]).toEqual([
       0,

@@ -38,7 +38,7 @@ export function replaceVolumes(draft: Draft, command: Extract<Command, { kind: "
     for (const instance of users) draft.removeInstance(instance);
     draft.set("holds", reservation.id, undefined);
     const volumes = reservation.volumes.map(
-      (one): LocalVolume => (isDeleted(one) ? one : { ...one, status: "replaced" }),
+      (one): LocalVolume => (isDeleted(one) ? one : { ...one, status: "replaced", replacedAt: draft.date }),
     );
     draft.putReservation({ ...reservation, volumes });
   }
