@@ -110,6 +110,7 @@ test("a group volume is listed with its apps, and selected by GROUP:NAME but nev
     /^shared#1 +\/shop\/a,\/shop\/b +s1 +detached +3 MB +-$/m,
   );
   for (const word of ["/shop", "/shop/a"]) expect((await provision(`volume rm ${word} --yes`)).code).toBe(1);
+  expect((await provision("volume rm shop/a --yes")).errors).toContain("the volume: /shop:data");
   volumes = [shared, { ...shared, id: "shared#2" }];
   expect((await provision("volume rm /shop:data --yes")).errors).toContain("2 volumes have this name");
   expect(requests).toEqual([]);
