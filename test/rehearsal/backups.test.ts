@@ -118,7 +118,9 @@ describe.skipIf(!isLong || because(!existsSync(seaweed) && "SeaweedFS is not ins
       for (const host of ["old1", "old2"]) await hosts.kill(host);
       await provision(["new", "new"]);
       await shell("new", "systemctl start provision-backup-upload");
-      expect(await cli("restore --repository --yes --plain")).toContain("restored from snapshot");
+      const output = await cli("restore --repository --yes --plain");
+      expect(output).toContain("Removed the old agent on old1");
+      expect(output).toContain("restored from snapshot");
       expect(await sql("select count(*) from entries")).toBe("1001");
       expect(await cli("app exec /shop/db -- env")).toContain("POSTGRES_PASSWORD=hunter2\n");
       expect(await cli("job list")).toContain("shop.report");

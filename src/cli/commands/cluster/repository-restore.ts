@@ -86,14 +86,19 @@ export async function restoreWorkloads(
  * Returns the agents that only the restored state knows.
  */
 async function awaitAgents(marathon: MarathonClient, count: number, io: CliIo): Promise<AbsentAgents> {
-  const schema = z.object({ slaves: z.array(z.unknown()), recovered_slaves: absentAgentsSchema });
+  const schema = z.object({
+    slaves: z.array(z.unknown()),
+    recovered_slaves: absentAgentsSchema,
+    lost_slaves: absentAgentsSchema,
+  });
   const deadline = performance.now() + agentsTimeoutMs;
   for (;;) {
     const listed = await marathon
       .ask("/ui/mesos/slaves", schema, { action: "list the agents" })
       .catch(() => undefined);
     const registered = listed?.slaves.length ?? 0;
-    if (listed !== undefined && registered >= count) return listed.recovered_slaves;
+    if (listed !== undefined && registered >= count)
+      return [...listed.recovered_slaves, ...listed.lost_slaves];
     if (performance.now() >= deadline)
       throw new ProvisionError({
         code: "connection-timeout",

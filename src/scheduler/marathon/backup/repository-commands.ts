@@ -86,8 +86,8 @@ const isAgentNode = ([path]: readonly [string, Uint8Array]): boolean =>
   /^\/registry\/agents(?:\/|$)/.test(path);
 
 /**
- * Returns a snapshot with the agents that Mesos has now in place of its own. Otherwise a master would wait ten minutes
- * for hosts that are gone, before any of their tasks could be replaced.
+ * Returns a snapshot with the agents that Mesos has now added to its own. The old ones must stay, so that they can be
+ * marked gone: a master waits ten minutes for an agent that it does not know.
  */
 export async function downloadState(
   files: RepositoryFiles,
@@ -97,9 +97,6 @@ export async function downloadState(
   const download = await withRepository(files, (repository) => repository.download(id));
   const backup = decodeToRestore(Buffer.from(download.backup, "base64"), `snapshot ${download.snapshot}`);
   if (backup.mesos === undefined || mesosNow === undefined || !backup.mesos.has("/registry")) return download;
-  const mesos = new Map([
-    ...[...backup.mesos].filter((node) => !isAgentNode(node)),
-    ...[...mesosNow].filter(isAgentNode),
-  ]);
+  const mesos = new Map([...backup.mesos, ...[...mesosNow].filter(isAgentNode)]);
   return { ...download, backup: encodeBackup({ ...backup, mesos }).toString("base64") };
 }
