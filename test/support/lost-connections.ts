@@ -15,6 +15,7 @@ export const lostConnection = (): ProvisionError =>
 
 export function withConnectionLosses(open: OpenSession, losses: readonly ConnectionLoss[]): OpenSession {
   let messages = 0;
+  let hasLostRemoval = false;
   const left = [...losses].sort((a, b) => a.after - b.after);
   return async (plan, signal) => {
     let isDead = false;
@@ -23,10 +24,14 @@ export function withConnectionLosses(open: OpenSession, losses: readonly Connect
       exchange: async (frames): Promise<readonly FrameResult[]> => {
         if (isDead) throw lostConnection();
         const isGreeting = frames[0]?.script.includes("machine_id=") === true;
+        // If the retry is lost too, the engine leaves a handler's marker file on purpose. That has its own test.
+        const isRemoval = frames.some(({ script }) => script.includes("owed; fi\nrm -f"));
+        const isSpared = isGreeting || (isRemoval && hasLostRemoval);
         const loss =
-          !isGreeting && left[0] !== undefined && messages++ >= left[0].after ? left.shift() : undefined;
+          !isSpared && left[0] !== undefined && messages++ >= left[0].after ? left.shift() : undefined;
         if (loss === undefined) return shell.exchange(frames);
         isDead = true;
+        hasLostRemoval ||= isRemoval;
         const carried = { unsent: 0, "in part": Math.floor(frames.length / 2), unanswered: frames.length }[
           loss.how
         ];
