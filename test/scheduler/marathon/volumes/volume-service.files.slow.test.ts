@@ -92,6 +92,12 @@ for query in ("pragma integrity_check", "select id from entries"): print(*(row[0
     await expectRows(rows);
   });
 
+  test("a failing backup command fails the backup, and its stderr is shown but not logged", async () => {
+    await label({ PROVISION_BACKUP_COMMAND: "echo no space for $((6 * 7)) tables >&2; exit 3" });
+    expect(await cluster.fail(["volume", "backup", id])).toMatch(/status 3.*no space for 42 tables/);
+    expect(cluster.logs).not.toContain("42 tables");
+  });
+
   test("a pause ends at its limit, and the label `off` backs up without one", async () => {
     await label({ PROVISION_BACKUP_PAUSE: "1" });
     const gate = cluster.gate("rsync *--files-from*");

@@ -1,6 +1,7 @@
-/** Runs a short command in a task's context. Its output is discarded, and processes that it leaves behind are killed. */
+/** Runs a short command in a task's context. Processes that it leaves behind are killed. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { finished } from "node:stream/promises";
 import { isResourceExhausted } from "../../../../base/errors/system-error.ts";
 import { pause } from "../../../../base/time/timers.ts";
 import { killRemainingGroup, signalGroup } from "../process/process-table.ts";
@@ -21,7 +22,12 @@ export interface CheckCommand {
 export interface CheckLimits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
+  /** Without it, the command's output is discarded. */
+  readonly onStderr?: (text: string) => void;
 }
+
+/** A process that has left the command's group may keep stderr open. */
+const stderrTimeoutMs = 1_000;
 
 /**
  * The wrapper shell protects the agent from commands that kill their parent, such as "check || kill $PPID". It waits
@@ -41,7 +47,7 @@ export async function runCheck(command: CheckCommand, limits: CheckLimits): Prom
     cwd,
     env,
     detached: true,
-    stdio: ["pipe", "ignore", "ignore"],
+    stdio: ["pipe", "ignore", limits.onStderr ? "pipe" : "ignore"],
     ...account,
   });
   const exit = once(child, "exit").then(
@@ -58,12 +64,18 @@ export async function runCheck(command: CheckCommand, limits: CheckLimits): Prom
     signalGroup(child.pid, "SIGKILL");
     throw error;
   }
-  child.stdin.on("error", () => undefined).end("\n");
+  child.stderr?.setEncoding("utf8").on("data", (text: string) => limits.onStderr?.(text));
+  child.stdin?.on("error", () => undefined).end("\n");
   const code = await withinTimeout(exit, limits);
   if (isRunning(child)) {
     signalGroup(child.pid, "SIGKILL");
     await command.endRest?.();
   } else killRemainingGroup(child.pid);
+  if (child.stderr) {
+    const closed = finished(child.stderr).catch(() => undefined);
+    await withinTimeout(closed, { ...limits, timeoutMs: stderrTimeoutMs });
+    child.stderr.destroy();
+  }
   return code;
 }
 

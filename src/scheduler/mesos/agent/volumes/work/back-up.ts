@@ -7,6 +7,8 @@ import type { AgentTask } from "../../agent-state.ts";
 import { type Copy, copyLive, copyRest } from "./copy-volumes.ts";
 import { PauseLimitError, whileFrozen } from "./freeze-tasks.ts";
 import {
+  ErrorWithOutput,
+  maxOutputChars,
   measure,
   resticFor,
   type Source,
@@ -62,12 +64,16 @@ async function runCommand(
   const framework = task && context.state().frameworks.get(task.frameworkId);
   if (task?.state !== "TASK_RUNNING" || framework === undefined)
     throw new Error(`PROVISION_BACKUP_COMMAND cannot run, because task ${taskId} is not running`);
-  const limits = { timeoutMs: commandTimeoutMs, signal: context.signal };
+  let stderr = "";
+  const onStderr = (text: string): void => {
+    stderr = (stderr + text).slice(-maxOutputChars);
+  };
+  const limits = { timeoutMs: commandTimeoutMs, signal: context.signal, onStderr };
   const code = await context.containerizer(task.kind)?.check(task, framework, { value: command }, limits);
   context.signal.throwIfAborted();
   if (code === 0) return;
   const ending = code === undefined ? "timed out or was killed" : `exited with status ${code}`;
-  throw new Error(`PROVISION_BACKUP_COMMAND ${ending}; to see its output, run it with provision app exec`);
+  throw new ErrorWithOutput(`PROVISION_BACKUP_COMMAND ${ending}`, stderr);
 }
 
 const isSteady = ({ state, kill }: AgentTask): boolean => state === "TASK_RUNNING" && kill === undefined;

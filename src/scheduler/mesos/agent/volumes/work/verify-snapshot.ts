@@ -14,7 +14,7 @@ import { checkTimesOf } from "../../health/health-check.ts";
 import { runTool } from "../../process/run-tool.ts";
 import { requireCopy } from "../volume-store.ts";
 import { fetchSnapshot } from "./fetch-snapshot.ts";
-import type { WorkContext } from "./work-context.ts";
+import { ErrorWithOutput, maxOutputChars, type WorkContext } from "./work-context.ts";
 
 type Trial = NonNullable<RequestOf<"verify">["trial"]>;
 
@@ -22,16 +22,6 @@ type Trial = NonNullable<RequestOf<"verify">["trial"]>;
 const minUptimeMs = 5_000;
 const firstRetryMs = 250;
 const maxRetryMs = 5_000;
-
-export class TrialFailedError extends Error {
-  /** The task's last log lines. */
-  readonly output: string;
-
-  constructor(message: string, output: string) {
-    super(message);
-    this.output = output;
-  }
-}
 
 export async function verifySnapshot(request: RequestOf<"verify">, context: WorkContext): Promise<void> {
   const { store, directory } = context;
@@ -75,8 +65,8 @@ async function runTrial(trial: Trial, context: WorkContext): Promise<void> {
     const problem = exited.signal.aborted ? describeExit(await ended.promise) : failure;
     if (problem === undefined) return;
     const logs = await runTool(context.docker, ["logs", "--tail=10", containerName(task.containerId)]);
-    const output = logs.exitCode === 0 ? `${logs.stdout}${logs.stderr}`.slice(-3_000) : "";
-    throw new TrialFailedError(`on the restored data and without a network, ${problem}`, output);
+    const output = logs.exitCode === 0 ? `${logs.stdout}${logs.stderr}`.slice(-maxOutputChars) : "";
+    throw new ErrorWithOutput(`on the restored data and without a network, ${problem}`, output);
   } finally {
     containerizer.stop(task, true, 0);
     await runTool(context.docker, ["rm", "-f", "-v", containerName(task.containerId)]);

@@ -31,8 +31,9 @@ import { backUp } from "./back-up.ts";
 import { fetchSnapshot } from "./fetch-snapshot.ts";
 import { thawTasks } from "./freeze-tasks.ts";
 import { receiveVolumes, sendVolumes } from "./transfer.ts";
-import { TrialFailedError, verifySnapshot } from "./verify-snapshot.ts";
+import { verifySnapshot } from "./verify-snapshot.ts";
 import {
+  ErrorWithOutput,
   measure,
   resticFor,
   runStep,
@@ -126,7 +127,7 @@ export class VolumeWorker {
     } catch (error) {
       const text = systemErrorDescription(error).slice(0, 2_000);
       this.#host.log(`volume step ${request.step} failed: ${text}`);
-      send({ error: text, output: error instanceof TrialFailedError ? error.output : undefined });
+      send({ error: text, output: error instanceof ErrorWithOutput ? error.output : undefined });
     } finally {
       heartbeat.stop();
       writer.end();

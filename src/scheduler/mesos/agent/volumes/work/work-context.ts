@@ -33,6 +33,18 @@ export interface WorkContext extends WorkHost, Pick<LineOptions, "signal" | "env
   readonly report: (phase: WorkPhase, percent?: number) => void;
 }
 
+export const maxOutputChars = 3_000;
+
+export class ErrorWithOutput extends Error {
+  /** The last lines that the app or its command printed. They are shown, but neither logged nor stored. */
+  readonly output: string;
+
+  constructor(message: string, output: string) {
+    super(message);
+    this.output = output;
+  }
+}
+
 export type ExistingVolumes = Pick<RequestOf<"measure">, "role" | "volumes">;
 
 export interface Source {
