@@ -13,11 +13,11 @@ interface Tier {
   readonly exclude?: string[];
   readonly testTimeout: number;
   /**
-   * Tiers run one after another in this order; files of one tier side by side. From 1: with one worker vitest puts
-   * what stands at 0 behind all the rest.
+   * Tiers run one after another in this order, and the files of one tier run in parallel. Numbering starts at 1, because
+   * Vitest runs a single-worker group 0 last.
    */
   readonly groupOrder: number;
-  /** Files at a time. Tiers of one place in the order must agree on it. */
+  /** Concurrent files. Tiers with the same `groupOrder` need the same value. */
   readonly maxWorkers: number;
   readonly setupFiles?: string[];
   readonly isolate?: boolean;
@@ -25,7 +25,7 @@ interface Tier {
   readonly native?: boolean;
 }
 
-/** Vitest would keep a core for itself, which it hardly uses. */
+/** By default, Vitest reserves a core for its main process, which hardly uses it. */
 const cores = Math.max(2, availableParallelism());
 /** Tests of real programs spend much of their time waiting: for a session to end, for a task to be drained. */
 const waitingWorkers = Math.max(4, cores);
@@ -75,7 +75,7 @@ const tier = ({
   isolate = true,
   native = false,
 }: Tier) => ({
-  // As tests of other teams import it; theirs find the bundle.
+  // Tests import the library by its package name, as users do. Users get the bundle instead of the source.
   resolve: { alias: { provision: join(import.meta.dirname, "src/cluster/rehearsal/library.ts") } },
   test: {
     name,
@@ -83,14 +83,14 @@ const tier = ({
     exclude,
     testTimeout,
     hookTimeout: testTimeout * 6,
-    // Vitest waits a second, which a busy machine takes for anything.
+    // The default of one second is too short on a busy machine.
     expect: { poll: { timeout: 30_000 } },
     sequence: { groupOrder },
     maxWorkers,
     setupFiles,
     isolate,
     experimental: native ? { viteModuleRunner: false, nodeLoader: false } : {},
-    // Each file has a Node of its own, and so has each daemon that a test starts: they would all compile the same anew.
+    // Each test file and each daemon is a new Node process. The cache saves them from compiling the same modules again.
     env: {
       NODE_COMPILE_CACHE: join(import.meta.dirname, ".cache/compiled"),
       PROVISION_REHEARSAL_PULL: "never",
@@ -99,10 +99,10 @@ const tier = ({
 });
 
 /**
- * Time limits end what hangs, on a busy machine too; they say nothing of how long a test may take.
+ * The timeouts only stop tests that hang, and allow for a busy machine. They are not speed requirements.
  *
  * unit: pure logic, milliseconds. integration: real sh, sshd, ZooKeeper and HAProxy on loopback; slow: the same, where a
- * file takes more than some eight seconds. cluster and rehearsal: whole hosts in Docker.
+ * file takes more than about eight seconds. cluster and rehearsal: whole hosts in Docker.
  */
 export default defineConfig({
   test: {
