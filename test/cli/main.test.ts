@@ -511,7 +511,7 @@ describe("in a fresh project directory", () => {
     ["hosts site.yml -e [1]", "is not a mapping"],
     ["hosts site.yml -syntax-chekc", "use --syntax-check"],
     ["hosts site.yml --list-tsk", "use --list-tasks"],
-  ])("%s fails with: %s", async (words, said) => {
+  ])("the invalid command line %s fails with the message: %s", async (words, said) => {
     const second = "- {hosts: all}\n- {hosts: localhost}\n";
     expect(await among({ "second.yml": second }, words)).toMatchObject({
       code: 1,

@@ -113,7 +113,7 @@ test.each([
   [true, "SIGTERM", false],
   [false, "SIGPIPE", false],
 ])(
-  "a command aborts when its stdout pipe closes, as a watching tail process detects (pipe: %s, tail dies of %s, aborted: %s)",
+  "a command aborts when a helper tail process detects a closed stdout pipe (is a pipe: %s, tail's signal: %s, aborted: %s)",
   (isPipe, signal, hasGone) => {
     const { io, own, within } = inProcess({});
     const tail = Object.assign(new EventEmitter(), { unref: vi.fn() });

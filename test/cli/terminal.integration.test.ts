@@ -128,7 +128,7 @@ describe("on a terminal", () => {
   test.each([
     ["prompts even if the output is piped", "", true],
     ["ends the run if a pager is reading the keyboard", "stty -icanon;", false],
-  ])("Ctrl-C in a pause %s", async (_what, before, asks) => {
+  ])("Ctrl-C during a pause task %s", async (_what, before, asks) => {
     writeFileSync(
       join(dir, "piped.yml"),
       "- hosts: a\n  gather_facts: false\n  tasks:\n    - pause: {minutes: 5, prompt: Waiting}\n    - {name: behind, command: id}\n",

@@ -55,7 +55,7 @@ ln -s ../closed/new new; ln -s own to-own; ln -s circle circle; mkfifo fifo; ech
     expect(await run("{include_vars: {dir: group_vars/all}}")).toMatchObject({ code: 0 });
   });
 
-  test("fetch uses no predictable temporary name, and follows our symlinks and another user's symlinks to their own files", async () => {
+  test("fetch uses no predictable temporary name, and follows a symlink if it is ours or its owner also owns the target", async () => {
     const places = ["his/got", "his/to-own/a/got", "his/to-own/a/again", "ours/got"];
     const { code } = await run(`{fetch: {src: page, dest: "{{ item }}", flat: true}, loop: [${places}]}`);
     expect(code).toBe(0);

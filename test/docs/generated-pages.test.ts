@@ -10,7 +10,7 @@ test("commands.md matches the CLI's help (vitest -u regenerates it)", async () =
   await expect(await commandsPage()).toMatchFileSnapshot("../../docs/reference/commands.md");
 });
 
-test("compose.md matches the verdicts on Compose's keys (vitest -u regenerates it)", async () => {
+test("compose.md matches the code's list of supported and unsupported Compose keys (vitest -u regenerates it)", async () => {
   await expect(composePage()).toMatchFileSnapshot("../../docs/reference/compose.md");
 });
 

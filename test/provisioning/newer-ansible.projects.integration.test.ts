@@ -134,7 +134,7 @@ test.each([
   ["loose", /ok .*arg spec loose/],
   ["other", /no argument spec "other"/],
 ])(
-  "validate_argspec: %s checks the play against the matching argument spec",
+  "a play with validate_argspec set to %s is checked against the matching argument spec",
   async (validate_argspec, words) => {
     const specs = "argument_specs: {web: {options: {port: {required: true}}}, loose: {options: {}}}";
     expect((await run([], { "site.meta.yml": specs }, { name: "web", validate_argspec })).said).toMatch(

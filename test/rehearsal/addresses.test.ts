@@ -95,7 +95,7 @@ test("a host whose default address is blocked uses another one", async () => {
     ]);
 });
 
-test("a host keeps its second address after its default address is unblocked, also in a --limit run", async () => {
+test("a host keeps using its fallback address once its default address is reachable again, also in a --limit run", async () => {
   await shell("one", `ip route del unreachable ${address("two")}`);
   for (const limit of ["all", "one"]) {
     const ran = await selectAddresses("-l", limit);

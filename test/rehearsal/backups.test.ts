@@ -83,7 +83,7 @@ describe.skipIf(!isLong || because(!existsSync(seaweed) && "SeaweedFS is not ins
       rmSync(cwd, { recursive: true });
     });
 
-    test("two settings and the credentials back up and verify a database", async () => {
+    test("a repository URL, a password and S3 credentials are enough to back up and verify a database volume", async () => {
       await provision(["old1", "old1", "old2"]);
       await cli("secret set shop/password", "hunter2");
       const app = { ...database("/shop/db"), cpus: 0.1, constraints: [["hostname", "IS", "old2"]] };
@@ -98,20 +98,20 @@ describe.skipIf(!isLong || because(!existsSync(seaweed) && "SeaweedFS is not ins
       await cli("doctor");
     });
 
-    test("a wrong password fails the run, and the working settings stay", async () => {
+    test("a wrong backup password fails the run, and the previous backup settings keep working", async () => {
       writeInventory(["old1", "old1", "old2"], "not-the-right-password");
       expect(await cli("run --plain --tags backup", "", 2)).toContain("rejects the password");
       writeInventory(["old1", "old1", "old2"]);
       expect(await cli("volume snapshots")).toContain("/shop/db");
     });
 
-    test("decommission takes the volume along", async () => {
+    test("decommission --move-volumes moves a database's volume to another agent, with its data", async () => {
       await sql("insert into entries default values");
       expect(await cli("decommission old2 --move-volumes --plain")).toContain("moved to old1");
       expect(await sql("select count(*) from entries")).toBe("1001");
     });
 
-    test("one command brings the cluster back on a new host", async () => {
+    test("restore --repository recovers apps, jobs, secrets and volumes on a new host after all hosts are lost", async () => {
       writeInventory(["old1", "old1"]);
       await cli("job deploy -", "{id: shop.report, run: {cmd: 'true', cpus: 0.1, mem: 32}}");
       await cli("backup --repository");

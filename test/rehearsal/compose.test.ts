@@ -97,7 +97,7 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
       expect(await succeed(kind, "list", "--json")).not.toContain("wordcount");
   });
 
-  test("the project behaves the same under Docker Compose and at the printed URL", async () => {
+  test("the project responds the same on the cluster, at the URL that deploy prints, as under Docker Compose", async () => {
     const [output] = await Promise.all([
       deploy(),
       example.compose("up", "--build", "--wait", "--pull", "never"),
@@ -118,24 +118,27 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
     expect(await succeed("app", "logs", "/wordcount/migrate")).toContain("The schema is up to date.");
   });
 
-  test("deploying it again replaces nothing", async () => {
+  test("deploying the unchanged project again replaces no instance", async () => {
     expect(await replacedBy(deploy)).toEqual([]);
   });
 
-  test.runIf(isLong)("bare names keep resolving while the agents and their bridges restart", async () => {
-    const restartAll = async () => {
-      for (const host of ["agent1", "agent2"]) await restartOn(host, "mesos-slave", "haproxy-bridge");
-    };
-    expect(await replacedBy(restartAll)).toEqual([]);
-  });
+  test.runIf(isLong)(
+    "unqualified service names keep resolving while mesos-slave and haproxy-bridge restart on each agent",
+    async () => {
+      const restartAll = async () => {
+        for (const host of ["agent1", "agent2"]) await restartOn(host, "mesos-slave", "haproxy-bridge");
+      };
+      expect(await replacedBy(restartAll)).toEqual([]);
+    },
+  );
 
-  test("a source change replaces only the built services, and loses no request", async () => {
+  test("a source code change replaces only the services built from that source, and loses no request", async () => {
     example.edit("app/web.py", "Word count", "Word counter");
     expect(await replacedBy(deploy)).toEqual(["web", "worker"]);
     expect(await json(url)).toMatchObject({ title: "Word counter" });
   });
 
-  test("a changed nginx file and .env value roll out and roll back", async () => {
+  test("changes to nginx.conf and .env are deployed, and can be rolled back", async () => {
     const observe = async () => [(await request(`${url}/robots.txt`)).body, (await json(url)).greeting];
     const before = await observe();
     example.edit("nginx.conf", "Disallow: /texts/", "Disallow: /all/");
@@ -149,7 +152,7 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
     expect(await observe()).toEqual(before);
   });
 
-  test("the data survives removing the services that mount it", async () => {
+  test("volume data survives removing the services that mount it and deploying them again", async () => {
     const whole = readFileSync(inProject("compose.yml"));
     example.edit("compose.yml", /^services:.*?(?=^ {2}redis:)/ms, "services:\n");
     expect(await deploy()).toMatch(/warning: this deployment destroys .*\/wordcount\/db/);
@@ -173,7 +176,7 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
     await expectData();
   });
 
-  test("a second copy has its own database, port and HTTPS name", async () => {
+  test("a second deployment under another project name has its own database, port and HTTPS host name", async () => {
     writeFileSync(inProject("second.env"), "POSTGRES_PASSWORD=a-second-password\n");
     writeFileSync(inProject("second.yml"), "services: {nginx: {x-provision: {hosts: [words.test]}}}\n");
     const output = await deploy(

@@ -121,7 +121,7 @@ test("a reboot of all hosts loses no request, and afterward each agent has an in
   expect(tasks.map(({ host }) => host).sort()).toEqual(agents);
 });
 
-test("every kind of client was served by the first and the last release", async () => {
+test("each kind of client got its first response from the app's first release, and its last from the final release", async () => {
   await clients.stop();
   for (const [kind, answers] of Object.entries(clients.answers)) {
     process.stdout.write(`  ${kind}: ${answers.length} responses\n`);

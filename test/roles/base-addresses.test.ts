@@ -56,7 +56,7 @@ test("hosts that share their default address use their SSH address", () => {
   expect([nodes.m.selected, nodes.a.selected]).toEqual(["192.168.56.1", "192.168.56.2"]);
 });
 
-test("two inventory hosts whose only address is the same are reported as errors", () => {
+test("two inventory hosts that share their only address are both reported as errors", () => {
   expect(select({ m: host(["10.0.0.1"]), a: host(["10.0.0.1"]) }).errors).toHaveLength(2);
 });
 

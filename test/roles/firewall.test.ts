@@ -151,7 +151,7 @@ test("a run on some hosts keeps the entries of the other hosts unchanged", () =>
   ]);
 });
 
-test("only plain addresses are taken over from a host's existing rules file", () => {
+test("entries in a host's existing rules file are reused only if they are single IP addresses", () => {
   const bad = [
     "flush ruleset # m2",
     `${line("members", "10.0.0.2 }; flush ruleset; {", "m2")}`,

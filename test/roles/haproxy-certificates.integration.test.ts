@@ -37,7 +37,7 @@ describe.skipIf(because(whyNoHaproxy))("haproxy_certificate_files", () => {
   }
   const onHost = (): string => join(folder, "on-host");
 
-  test("are readable only by root, never replaced by an invalid file, and removed when no longer listed", async () => {
+  test("HAProxy's certificates are readable only by root, never replaced by an invalid file, and removed once unlisted", async () => {
     const given = join(folder, "given");
     mkdirSync(given);
     const good = makeCertificate(join(given, "a.pem"));

@@ -429,7 +429,7 @@ describe("the bundled roles", () => {
     [{ status: -1 }, false],
     [{ status: 401 }, true],
   ])(
-    "every run checks that an agent has registered with Mesos, even one that it did not start (agent's response: %j)",
+    "every run checks that an agent is registered with Mesos, even if the run did not start it (agent's response: %j)",
     (numbers, has) => {
       const vars = { ...builtin, mesos_slave_numbers: numbers };
       const cluster = { masters: 1, slaves: 1, vars, serviceManager: "systemd" };
@@ -692,7 +692,7 @@ describe("the bundled roles", () => {
     ["the first master is new", [false, true, true], "master2"],
     ["the run is for a new master alone", [false, "left out", "left out"], "master2"],
   ])(
-    "the ACME account key is taken from a master that may have one, or else from the first reachable master (case: %s)",
+    "the ACME account key comes from a master that has or may have it, else from the first reachable one (case: %s)",
     (_, have, holder) => {
       const names = have.map((_, at) => `master${at + 1}`);
       const seen = have.map(
@@ -1260,7 +1260,7 @@ describe("the bundled roles", () => {
       link: "plain",
     },
   ])(
-    "when TLS is turned off, ZooKeeper's peer connections leave it in stages only if Provision had enabled it (ensemble: $what; first stage: $link)",
+    "turning TLS off between ZooKeeper servers is staged only if Provision turned it on (ensemble: $what; first stage: $link)",
     ({ before, isOurs, link }) => {
       // The previous zoo.cfg, as the role writes it.
       const links = `# Written by provision\n${isOurs ? "ssl.quorum.trustStore.location=/etc/provision/tls/masters.pem\n" : ""}${before}`;

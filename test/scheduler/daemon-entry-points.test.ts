@@ -135,7 +135,7 @@ describe("a master", () => {
     expect(existsSync(join(folder, "registry"))).toBe(true);
   });
 
-  test("runs as a single master without ZooKeeper, and logs that", async () => {
+  test("runs standalone if no ZooKeeper is configured, and logs that it is a single master", async () => {
     await (await startMain(masterMain, runMaster, `--work_dir=${dir}`)).stop();
     expect([written.includes("single master"), closed]).toEqual([true, ["daemon"]]);
   });
@@ -372,7 +372,7 @@ test("Marathon finds the Mesos leader in ZooKeeper, and closes both sessions whe
 test.each([
   ["--version", /^mesos master \d\S+ \(provision\)\n$/],
   ["--help", /--work_dir/],
-])("%s prints its output without starting the master", async (flag, said) => {
+])("the flag %s prints its text and exits with 0 without starting the master", async (flag, said) => {
   expect([await masterMain([flag], { PROVISION_ETC: dir }), written]).toEqual([
     0,
     expect.stringMatching(said),
@@ -399,7 +399,7 @@ test.each([
   ["marathon/conf", "master", "a b"],
   ["marathon/conf", "master", "zk://m:2181/😀"],
 ] as const)(
-  "--version rejects the flag file %s/%s containing %j, as a start would, and names the file",
+  "--version validates flag files too: %s/%s containing %j is rejected, and the error names the file",
   async (folder, flag, value) => {
     const etc = mkdtempSync(join(dir, "etc-"));
     const file = join(etc, folder, flag);

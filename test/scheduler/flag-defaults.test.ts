@@ -16,7 +16,7 @@ test("a duration is formatted in the largest unit that gives a whole number, and
   expect(masterFlags.agent_reregister_timeout.default).toBe("10mins");
 });
 
-test("default ports match upstream, and a request waits 20 seconds for a leader, longer than a 12-second leader change", () => {
+test("the default ports match upstream Mesos and Marathon, and a request waits at most 20 seconds for a leader", () => {
   expect(defaultPorts).toEqual({ zookeeper: 2181, master: 5050, agent: 5051, marathon: 8080 });
   expect(leaderWaitTimings).toEqual({ mostMs: 20_000, inAHurryMs: 2_500, lookAgainMs: 250 });
 });

@@ -149,7 +149,7 @@ describe("the journal file", () => {
     ["abcde", 1, "12345", "never while all of it counts"],
     ["aaaaaaa", 6000, "1234512", "not before it is large"],
   ])(
-    "the journal is compacted only when large and mostly obsolete (one write per letter to the keys %s, threshold %i bytes, kB after each write: %s; %s)",
+    "is compacted only when large and mostly obsolete (keys written: %s, threshold: %i bytes, kB after each write: %s; %s)",
     async (keys, compactFromBytes, sizes) => {
       const options = { folder: await newFolder(), compactFromBytes };
       expect(await sizesAfter(keys, options, await open(options))).toBe(sizes);

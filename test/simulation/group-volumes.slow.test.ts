@@ -62,7 +62,7 @@ function deleteScratch(cluster: MarathonCluster): void {
 }
 
 test.each(seedsOf(2, 200))(
-  "group volumes lose no data unless asked, and a stop-first app never has two writers (seed %i)",
+  "group volumes lose no data unless it is deleted on request, and an app that stops old tasks first never has two writers (seed %i)",
   { timeout: simulationTimeoutMs },
   async (seed) => {
     const cluster = new MarathonCluster(seed);

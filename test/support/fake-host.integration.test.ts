@@ -16,7 +16,7 @@ const whyNoIsolation =
   whyNotRoot ?? (spawnSync("unshare", ["-mpf", "--mount-proc", "true"]).status !== 0 && "they need unshare");
 
 test.skipIf(because(whyNoIsolation))(
-  "a root script that leaves the fake host's directory cannot change anything",
+  "a script run as root cannot change anything on the real machine outside the fake host's directory",
   () => {
     const away = temporaryDirectory();
     // The "/." prefix keeps a path from being rewritten to a path inside the fake host.

@@ -87,7 +87,7 @@ test.each<[KeyValuePair[], boolean]>([
     true,
   ],
 ])(
-  "for the pairs %j, objectOfPairs stores the originals only if an object would lose key order or types (stored: %s)",
+  "objectOfPairs keeps a copy of the pairs %j only if a plain object would lose their key order or types (kept: %s)",
   (pairs, isKept) => {
     expect(preservedPairs(objectOfPairs(pairs))).toEqual(isKept ? pairs : undefined);
   },

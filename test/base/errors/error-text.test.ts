@@ -39,7 +39,7 @@ test("isErrorOf matches only a ProvisionError with the given code", () => {
   ]).toEqual([true, false, false]);
 });
 
-test("ErrorCollector throws a tentative error from note() only if add() also recorded a definite error", () => {
+test("ErrorCollector throws errors recorded with note() only if another error was recorded with add()", () => {
   const span = { file: "f", line: 1, column: 2 };
   const first = {
     code: "bad-flag",

@@ -58,7 +58,7 @@ test.each([
   [failed("EMFILE", "spawn sh"), 'start "/x": why', "ulimit -n 65536"],
   [failed("ENFILE"), 'open "/x": why', "stop other programs"],
   [withWriteTarget("/y", failed("EDQUOT")), 'write "/y": why', "quota"],
-])("%s is reported as: Cannot %s", (error, message, fix) => {
+])('the system error %s becomes the message "Cannot %s", with a suggested fix', (error, message, fix) => {
   expect(fromSystemError(error)).toMatchObject({
     code: "system-error",
     message: `Cannot ${message}`,

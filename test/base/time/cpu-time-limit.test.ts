@@ -8,7 +8,7 @@ test.each([
   [8_000, 1, "it had its time"],
   [7_900, 4, "the machine was busy with others"],
 ])(
-  "timed-out work is retried only if it got too little of its 10 ms of CPU time (used: %i µs, attempts: %i, because %s)",
+  "work that hits a 10 ms timeout is retried only if it was starved of CPU (CPU used: %i µs, attempts: %i, because %s)",
   (micros, times) => {
     vi.spyOn(process, "cpuUsage").mockReturnValue({ user: micros - 3000, system: 3000 });
     const work = vi.fn(() => {

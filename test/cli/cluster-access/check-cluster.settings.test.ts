@@ -156,7 +156,7 @@ test("a name that is one letter off a setting gets one warning with its location
   );
 });
 
-test("a user's own role may give a setting's name a different meaning", async () => {
+test("a variable of the user's own role is not validated as the cluster setting of the same name", async () => {
   mkdirSync(join(dir, "roles/backup/defaults"), { recursive: true });
   writeFileSync(join(dir, "roles/backup/defaults/main.yml"), "backup_kept: 7d\n");
   writeFileSync(join(dir, "own.yml"), "- hosts: all\n  roles: [marathon, backup]\n");

@@ -115,7 +115,7 @@ test.each([
   ["logs marathon --since 2999-01-01", "in the future"],
   ["decommission", "no host specified"],
   ["c.ini -- x", 'unexpected argument "x" after --'],
-])("%s fails with: %s", async (words, said) => {
+])("the invalid command line %s fails with the message: %s", async (words, said) => {
   expect(await provision(words)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
 });
 

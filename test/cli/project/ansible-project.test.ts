@@ -43,7 +43,7 @@ test.each([
   expect(errors).toContain(`fix: ${fix}`);
 });
 
-test("galaxy and task warn about misspelled settings, but about unsupported ones only if they are affected", async () => {
+test("provision galaxy and provision task warn about misspelled settings, and about unsupported ones that affect them", async () => {
   const cfg = { "ansible.cfg": "[defaults]\nstdout_callback = dense\nforkz = 3\n[galaxy]\ncache_dir = x\n" };
   const slip = "ignored settings: defaults.forkz (did you mean defaults.forks?)";
   expect((await provision("galaxy role list", cfg)).errors).toContain(`${slip}, galaxy.cache_dir\n`);
@@ -147,7 +147,7 @@ test("a deprecated collection module gets a warning with its location, for each 
 });
 
 test.each(["yum: name= a", "yum: {nmae: a}", "ansible.builtin.yum: {name: a, state: odd}", "yum: [a]"])(
-  "the error for %s uses the module name that the task used",
+  "the error for the task %s names the module as the task wrote it, not as dnf",
   async (task) => {
     const { errors } = await provision("site.yml --syntax-check", {
       "site.yml": `- hosts: web\n  tasks:\n  - ${task}\n`,

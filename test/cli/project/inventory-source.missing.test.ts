@@ -70,7 +70,7 @@ test.each([
   },
 );
 
-test("plan starts by listing the missing modules of all plays, including those in literally named includes", async () => {
+test("plan first lists the missing modules of all plays, including those in included files with untemplated names", async () => {
   const play = (task: string) => `- {hosts: localhost, gather_facts: false, tasks: [${task}]}\n`;
   const folder = directoryWith({
     "site.yml": ["fail: ", "{name: later, acme.one.a: }", "include_tasks: more.yml, include_tasks: none.yml"]

@@ -25,7 +25,7 @@ const files = {
 };
 
 test.each(["--check", "--syntax-check"])(
-  "%s reports each missing module behind an include_role once",
+  "%s reports each missing module in a role loaded by include_role once",
   async (option) => {
     const dir = directoryWith(files);
     const env = { ...process.env, XDG_STATE_HOME: dir };

@@ -66,9 +66,12 @@ test.each<Record<string, string>>([
   { ANSIBLE_GATHER_SUBSET: "!all" },
   { ANSIBLE_RUN_TAGS: "deploy" },
   { ANSIBLE_SKIP_TAGS: "untagged" },
-])("with %j, a bundled command still runs its tasks with all facts", async (env) => {
-  expect(await statusesOf(env, needsFact, "stop")).toEqual(["ok", "ok"]);
-});
+])(
+  "a built-in command's playbook ignores the environment %j, and runs all its tasks with all facts",
+  async (env) => {
+    expect(await statusesOf(env, needsFact, "stop")).toEqual(["ok", "ok"]);
+  },
+);
 
 test("with no_log configured, doctor finds drift in bundled roles and reports none from other roles", async () => {
   const task = `file: {path: "${folder}/{{ role_path | basename }}", state: directory}`;

@@ -350,7 +350,7 @@ test.each([
   ["mylocalhost", false],
   ["localhost2", false],
 ])(
-  "a playbook starts on the controller if its first play targets localhost (hosts: %s, on the controller: %s)",
+  "firstPlayTargetsLocalhost checks only the first play's host pattern (hosts: %s, result: %s)",
   async (hosts, begins) => {
     writeFileSync(join(dir, "first.yml"), `- hosts: ${hosts}\n- hosts: localhost\n`);
     const { load } = await prepareRun({ options: optionsOf("-i a,"), io: ioWith(), playbooks: () => [] });

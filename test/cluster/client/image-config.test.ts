@@ -11,7 +11,7 @@ test.each([
     { Healthcheck: { Test: ["CMD-SHELL", "x"], Interval: 0, Timeout: 5e8, StartPeriod: 6e10, Retries: 0 } },
     { healthcheck: { test: ["CMD-SHELL", "x"], timeoutSeconds: 0.5, startPeriodSeconds: 60 } },
   ],
-])("Docker's configuration %j means %j", (config, expected) => {
+])("the Docker image configuration %j is parsed as %j", (config, expected) => {
   expect(parseImageConfig(config)).toStrictEqual({ ...empty, ...expected });
 });
 

@@ -111,7 +111,7 @@ test.each([
   ["has no other password is not resent", 401, undefined, 1],
   ["was already authorized is not resent", 200, "ann:pw", 1],
 ])(
-  "a request is resent only if a 401 made its SSH tunnel fetch a password: a request whose tunnel %s",
+  "a request is resent only after a 401 that yields a new password (case: a request whose SSH tunnel %s)",
   async (_, status, learnt, times) => {
     let password: string | undefined;
     const wire: Wire = (_path, _ms, { credentials }) => {
@@ -222,7 +222,7 @@ test("an aborted change is not reported as having an unknown outcome", async () 
   });
 });
 
-test("a client with an overall timeout, from within(), still sends credentials and passes on Marathon's warnings", async () => {
+test("the time-limited client that within() returns still sends credentials and passes on Marathon's warnings", async () => {
   const { marathon } = clientWithFakeNetwork(
     (_path, _ms, { credentials, headers }) => ({
       ...answer(200, [credentials, headers]),

@@ -391,13 +391,13 @@ function specifiedKeys(): string[] {
   return [...new Set(below(schema, ""))];
 }
 
-test("every key in the tables has a case", () => {
+test("every Compose key in the support tables has a test case", () => {
   const isCovered = (path: string) =>
     serviceCases.some(([yaml]) => uses(yaml, path)) || has(parse(topLevel), path.split("."));
   expect(rows.map(({ path }) => path).filter((path) => !isCovered(path))).toEqual([]);
 });
 
-test("the build keys that work are those that a build supports", () => {
+test("the build keys that the support tables mark as working match supportedBuildKeys", () => {
   const working = rows.filter(
     ({ path, verdict }) => path.startsWith("services.*.build.") && verdict === "works",
   );
@@ -447,7 +447,7 @@ describe.skipIf(because(whyNoCompose))("the keys of the Compose specification", 
       .replaceAll(/\{"key":"(.*?)","value":"(.*?)"\}/g, "--$1=$2")
       .replaceAll('"', "");
 
-  test("all have a verdict", () => {
+  test("are all covered by the support tables", () => {
     const isJudged = (key: string) =>
       rows.some(
         ({ path }) => path !== "services" && (`${key}.`.startsWith(`${path}.`) || path.startsWith(`${key}.`)),
@@ -463,7 +463,7 @@ describe.skipIf(because(whyNoCompose))("the keys of the Compose specification", 
     for (const text of expected.filter((one) => !isProblem(one))) expect(resultOf(name)).toContain(text);
   });
 
-  test("the top-level elements work or are reported", () => {
+  test("each top-level Compose element is either translated or reported as a problem", () => {
     expect(problemsOf(undefined)).toEqual(topLevelProblems.toSorted());
     expect(problemsOf("top")).toEqual([]);
     for (const text of [
@@ -480,7 +480,7 @@ describe.skipIf(because(whyNoCompose))("the keys of the Compose specification", 
     expect(resultOf("included")).toContain("image:app:1");
   });
 
-  test("Marathon's parser knows every field of the group", () => {
+  test("Marathon parses the translated app group without a warning about unknown fields", () => {
     const warnings: string[] = [];
     parseGroupUpdate(translation.group, warnings);
     expect(warnings).toEqual([]);

@@ -16,7 +16,7 @@ async function factsIn(directory: string, names: string[]) {
   return Object.fromEntries([...(await readPaths(project))].map(([path, facts]) => [basename(path), facts]));
 }
 
-test("tells configuration from data by what Git tracks and ignores", async () => {
+test("a mounted path is classified as configuration or data by whether Git tracks or ignores it", async () => {
   const directory = temporaryProject({
     ".gitignore": "ignored/\n",
     "conf/sub/site": "server web:5000;",
@@ -46,7 +46,7 @@ test("tells configuration from data by what Git tracks and ignores", async () =>
   });
 });
 
-test("records why a path cannot be uploaded, instead of failing", async () => {
+test("a file that is too large to upload is returned with the reason, instead of causing an exception", async () => {
   const { large } = await factsIn(temporaryProject({ large: randomBytes(600_000) }), ["large"]);
   expect(large).toEqual({ kind: "file", failure: expect.stringContaining("limited to 512 KiB") });
 });

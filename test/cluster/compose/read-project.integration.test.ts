@@ -16,7 +16,7 @@ function withFakeCompose(script: string) {
 }
 
 test.each(["exit 127", "echo 1.29.2"])(
-  "says how to install Compose if its version check does: %s",
+  "the error explains how to install Compose if it is missing or too old (fake docker-compose script: %s)",
   async (script) => {
     await expect(read({ "compose.yml": "" }, { env: withFakeCompose(script) })).rejects.toMatchObject({
       state: "Docker Compose 2 or later is not installed",
@@ -25,7 +25,7 @@ test.each(["exit 127", "echo 1.29.2"])(
   },
 );
 
-test("rejects standard input", async () => {
+test("reading a Compose project from standard input is rejected", async () => {
   await expect(read({ "compose.yml": "" }, { files: ["-"] })).rejects.toThrow("from standard input");
 });
 
@@ -53,7 +53,7 @@ secrets: {key: {environment: KEY}}`,
     ".env": `PASSWORD='pa$$word'\nDOMAIN=a.example\nKEY="one\nYQ==\n"\n`,
   };
 
-  test("resolves variables, and tells literal values from all others", async () => {
+  test("resolves variables, and records which values are written literally in the Compose file", async () => {
     const { model, origins, variables, warnings } = await read(files, {
       env: { ...composeEnv, SHELL_VALUE: "s" },
     });
@@ -78,7 +78,7 @@ secrets: {key: {environment: KEY}}`,
     expect(warnings).toEqual([]);
   });
 
-  test("counts no value as literal if Compose is too old to tell", async () => {
+  test("treats no value as literal, and warns, if Compose is too old to print unresolved values", async () => {
     const env = withFakeCompose(
       `case "$*" in *--no-env-resolution*|*--environment*) exit 16;; esac; exec ${composeBin}/docker-compose "$@"`,
     );

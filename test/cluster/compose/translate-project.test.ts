@@ -87,7 +87,7 @@ describe("a project", () => {
     expect(translate("").errors).toEqual(containing("no service is enabled"));
   });
 
-  test("reports all errors together, including unknown keys and Marathon's", () => {
+  test("has all its errors reported together, including unknown keys and Marathon's validation errors", () => {
     const translation = translate("{a: {future: 1, deploy: {later: 1}, x-mine: 1}, b: {image: 'app:'}}", {
       top: "novel: {}",
     });
@@ -133,7 +133,7 @@ describe("a project", () => {
     ]);
   });
 
-  test("does not change a service's app when another service changes", () => {
+  test("translates a service to the same app regardless of changes to another service", () => {
     const deployed = (other: string) => {
       const translation = translate(
         `{a: {${other}}, b: {environment: {SECRET: b}, volumes: [${bind("data")}]}}`,
@@ -176,7 +176,7 @@ describe("x-provision", () => {
     expect(translate(`web: {x-provision: ${settings}}`).errors).toEqual(containing(error));
   });
 
-  test("rejects a service's setting at the top level, and warns of a misspelled name", () => {
+  test("rejects a per-service setting at the top level, and warns if x-provision itself is misspelled", () => {
     const { errors, warnings } = translate("web: {x-provison: {}}", { top: "x-provision: {hosts: [a]}" });
     expect([...errors, ...warnings]).toEqual(
       containing("applies to one service", "did you mean x-provision?"),
@@ -207,7 +207,7 @@ describe("ports", () => {
     expect(portsOf(app("db"))).toEqual([80, 5432, 6000, 6001, 6002, 6003]);
   });
 
-  test("of a public service start with the first published one, and the unpublished ones are closed", () => {
+  test("a public service lists its first published port first, and its unpublished ports are marked internal", () => {
     const { app, endpoints } = translate(
       "web: {expose: ['1'], ports: [{target: 2, host_ip: 10.0.0.1}, {target: 3, published: '3000'}]}",
     );
@@ -220,7 +220,7 @@ describe("ports", () => {
     expect(endpoints).toMatchObject([{ appId: "/shop/web", portIndex: 0, port: 3000 }]);
   });
 
-  test("are assigned if the cluster, another project or another service has them, but not the service itself", () => {
+  test("a published port is replaced by an assigned one if the cluster or any other service already uses it", () => {
     const published = [443, 31500, 7000, 3000, 3001].map((port) => `{target: 80, published: '${port}'}`);
     const { endpoints, warnings, errors } = translate(
       `{a: {ports: [${published}]}, b: {ports: [${published[4]}]}}`,
@@ -244,7 +244,7 @@ describe("ports", () => {
     expect(errors).toEqual([]);
   });
 
-  test("that are unknown get a warning if another service names the host", () => {
+  test("a service with no known ports gets a warning if another service refers to it by host name", () => {
     const services = "{db: {}, web: {environment: {DB: db}}}";
     expect(translate(services, { images: { db: {}, web: {} } }).warnings).toEqual(
       containing("the name db does not resolve"),
@@ -263,15 +263,18 @@ describe("a mount from the project", () => {
     ["ignored", "read_only: true", { unpack: "directory" }, []],
     ["untracked", "read_only: true", { unpack: "directory" }, []],
     ["missing", "read_only: true", { hostPath: "empty", mode: "RO" }, ["does not exist"]],
-  ] as const)("that is %s, with {%s}, becomes %j", (kind, options, expected, parts) => {
-    const { app, warnings, errors } = translate(`web: {volumes: [${bind("x", options)}]}`, {
-      paths: { x: kind },
-    });
-    expect(app("web").container.volumes).toMatchObject([expected]);
-    expect([...warnings, ...errors]).toEqual(containing(...parts));
-  });
+  ] as const)(
+    "a path that is %s, mounted with the options {%s}, becomes the volume %j",
+    (kind, options, expected, parts) => {
+      const { app, warnings, errors } = translate(`web: {volumes: [${bind("x", options)}]}`, {
+        paths: { x: kind },
+      });
+      expect(app("web").container.volumes).toMatchObject([expected]);
+      expect([...warnings, ...errors]).toEqual(containing(...parts));
+    },
+  );
 
-  test("that may be configuration or data is rejected until the user decides", () => {
+  test("an untracked path is rejected until the user marks it as read-only configuration or as data", () => {
     const [services, paths] = [`web: {volumes: [${bind("x")}]}`, { x: "untracked" } as const];
     expect(translate(services, { paths }).errors).toEqual(
       containing("add :ro to upload it, or x-provision: {data: [./x]}"),
@@ -294,12 +297,15 @@ describe("a mount from the project", () => {
   test.each([
     { volumes: ["dir.x"] },
     { apps: [{ id: "/shop/old", ports: [], container: { volumes: [{ groupVolume: { name: "dir.x" } }] } }] },
-  ])("stays a volume once the cluster has it: %j", (facts) => {
-    const { app } = translate(`web: {volumes: [${bind("x")}]}`, { paths: { x: "tracked" }, ...facts });
-    expect(app("web").container.volumes).toMatchObject([{ groupVolume: { name: "dir.x" } }]);
-  });
+  ])(
+    "stays a data volume if the cluster already has that volume, even if Git tracks the path (cluster: %j)",
+    (facts) => {
+      const { app } = translate(`web: {volumes: [${bind("x")}]}`, { paths: { x: "tracked" }, ...facts });
+      expect(app("web").container.volumes).toMatchObject([{ groupVolume: { name: "dir.x" } }]);
+    },
+  );
 
-  test("shares another service's data, also read-only and from a subdirectory", () => {
+  test("uses another service's volume if it mounts a subdirectory of that service's path, even read-only", () => {
     const { app } = translate(
       `{a: {volumes: [${bind("x")}]}, b: {volumes: [${bind("x/y", "read_only: true")}]}}`,
     );
@@ -328,7 +334,7 @@ describe("a mount from the project", () => {
 });
 
 describe("an image's settings", () => {
-  test("give a volume to each VOLUME that no mount covers, except with replicas", () => {
+  test("each VOLUME that no mount covers gets an anonymous volume, unless the service has replicas", () => {
     const images = { db: { volumes: ["/data/", "/tmp", "/log"] } };
     const keys = `volumes: [${volume("data")}], tmpfs: [/tmp]`;
     expect(
@@ -349,7 +355,7 @@ describe("an image's settings", () => {
     expect(translate("db: {healthcheck: {test: [NONE]}}", { images }).app("db").healthChecks).toBeUndefined();
   });
 
-  test("decide whether service_healthy can be met", () => {
+  test("depending on a service with service_healthy is rejected if neither it nor its image has a health check", () => {
     const services = "{db: {}, web: {depends_on: {db: {condition: service_healthy}}}}";
     expect(translate(services).errors).toEqual([]);
     expect(translate(services, { images: { db: {} } }).errors).toEqual(containing("db has no health check"));
@@ -380,14 +386,17 @@ describe("an update", () => {
     ["a volume and start-first", `a: {${data}, deploy: {update_config: {order: start-first}}}`, 1],
     ["a host path", "a: {volumes: [{type: bind, source: /srv, target: /srv}]}", 0],
     ["Docker's socket", "a: {volumes: [{type: bind, source: /var/run/docker.sock, target: /s}]}", 1],
-  ])("of a service with %s: %s has the capacities %d", (_, services, capacity) => {
-    const { app, errors } = translate(services);
-    expect(app("a").upgradeStrategy).toMatchObject({
-      minimumHealthCapacity: capacity,
-      maximumOverCapacity: capacity,
-    });
-    expect(errors).toEqual([]);
-  });
+  ])(
+    "for a service with %s (%s), minimumHealthCapacity and maximumOverCapacity are both %d",
+    (_, services, capacity) => {
+      const { app, errors } = translate(services);
+      expect(app("a").upgradeStrategy).toMatchObject({
+        minimumHealthCapacity: capacity,
+        maximumOverCapacity: capacity,
+      });
+      expect(errors).toEqual([]);
+    },
+  );
 
   test("never runs two instances of a database image on its data, even if a backup service can write to it", () => {
     const { app } = translate(`{db: {${data}}, backup: {${data}}}`, {
@@ -396,7 +405,7 @@ describe("an update", () => {
     expect(app("db").upgradeStrategy.maximumOverCapacity).toBe(0);
   });
 
-  test("runs an awaited service to completion, without restarts after success or health checks", () => {
+  test("a service_completed_successfully dependency runs to completion, restarts only on failure and has no health check", () => {
     const { app, warnings, errors } = translate(`
       migrate: {restart: always, healthcheck: {test: [CMD, ok]}}
       web: {depends_on: {migrate: {condition: service_completed_successfully}}}`);

@@ -108,7 +108,7 @@ test.each([
   ).toMatchObject([{ why: "0 of 2 instances are available", fix: expect.stringContaining(command) }]);
 });
 
-test("an app is reported as stuck starting since its earliest stuck instance", () => {
+test("the finding for an app that is stuck starting dates from the instance that has been stuck longest", () => {
   const instances = [on("s1", 400, "TASK_STAGING"), on("s2", 500, "TASK_STARTING")];
   expect(findingsOfKind("app-starting", www({ instances }))).toMatchObject([{ since: ago(500) }]);
 });
@@ -338,7 +338,7 @@ test.each<[Partial<HostDetails>, string]>([
   },
 );
 
-test("a hung Marathon is the root cause of bridges that cannot reach Marathon, if there is no leader", () => {
+test("if no Marathon leads, a hung Marathon is blamed for haproxy-bridge's failure to reach Marathon", () => {
   const s1 = { details: { routing: [{ what: "no way", lacksMarathon: true }] } };
   const m1 = { services: { marathon: { state: "unhealthy" } }, marathon: undefined };
   expect(causes({ hosts: { m1, s1 } })).toEqual(["service-hung > not-routed"]);

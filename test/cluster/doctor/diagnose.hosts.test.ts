@@ -66,7 +66,7 @@ describe("configuration drift: files that differ from what the roles would write
     ],
     ["authority-lost", { canSign: false }, [signingCaFile], "/etc/motd"],
   ])(
-    "a finding of the kind %s is named as the cause of drift only if its fix repairs every drifted file",
+    "a %s finding is blamed for the drift only if its fix repairs every drifted file",
     (kind, details, paths, other) => {
       const told = (...paths: string[]) => causes({ ...on("m2", details), drifts: [{ host: "m2", paths }] });
       expect(told(...paths)).toEqual([`${kind} > files-edited`]);
@@ -718,7 +718,7 @@ test.each<[string, number, DoctorCase, string[]]>([
   ["Marathon has apps again", 1, { apps: [app("/www")] }, ["failure"]],
   ["a serving ZooKeeper has the same epoch", 5, {}, []],
 ])(
-  "old data that only a ZooKeeper outside the quorum still has is an outage, or just a failure if Marathon has apps (case: %s)",
+  "data left only on a ZooKeeper outside the quorum has severity outage, or failure if Marathon has apps (case: %s)",
   (_, epoch, more, weights) => {
     const hosts = {
       m1: { details: ensemble("1", { epoch: 1 }) },
@@ -985,7 +985,7 @@ test.each([
   },
 );
 
-test("Marathon stopped on one master is not reported as down on all when the others have HAProxy stopped", () => {
+test("a Marathon stopped on one master is not reported as a full outage because HAProxy is stopped on the others", () => {
   const stopped = (name: string) => ({ services: { [name]: { state: "inactive" } } });
   const hosts = { m1: stopped("marathon"), m2: stopped("haproxy"), m3: stopped("haproxy") };
   expect(findingsOfKind("service-down", { hosts })[0]?.why).toBe(
@@ -1018,7 +1018,7 @@ test("a host without cluster services is reported only if its probe was complete
   ]);
 });
 
-test("a masked unit whose name differs from its service's is not reported as an edited file", () => {
+test("the masked provision-firewall unit is reported as a stopped service, not also as an edited file", () => {
   const drifts = [{ host: "s1", paths: ["/etc/systemd/system/provision-firewall.service"] }];
   expect(causes({ ...service("s1", "firewall", { state: "masked" }), drifts })).toEqual(["service-down"]);
 });

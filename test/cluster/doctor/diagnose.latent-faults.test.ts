@@ -111,7 +111,7 @@ test("ZooKeeper data with the wrong owner yields one finding", () => {
   ]);
 });
 
-test("the fix for a host that resolves no names includes the agents' names", () => {
+test("the fix for a master that resolves no host names also adds the agents' addresses", () => {
   const lookups = (addresses: string[], ...names: string[]) =>
     names.map((name) => ({ name, addresses, isSlow: false }));
   const m1 = {
@@ -158,7 +158,7 @@ test("doctor does not mention failover when all Marathons are stopped", () => {
   expect(diagnoseCluster({ hosts: { m2: off } })[0]?.why).toContain("one fewer Marathon");
 });
 
-test("a missing user is not blamed on the runtime", () => {
+test("a service that fails because its system user is missing is not reported as a broken runtime", () => {
   const said =
     "marathon.service: Failed at step USER spawning /opt/provision/current/bin/marathon: No such process";
   const services = { marathon: { state: "activating", restarts: 5, startedAt: ago(3), said } };
@@ -259,7 +259,7 @@ test("a deleted ca.pem yields one finding", () => {
   ]);
 });
 
-test("HAProxy is not reported as stale if systemd did not return its process in time", () => {
+test("HAProxy's loaded config is not reported as stale if the systemd query timed out", () => {
   const files = `${ago(600) / 1000} regular file /etc/haproxy/haproxy.cfg`;
   const { haproxy } = snapshotOf({ boot: "1000", files, "haproxy-check": "0", late: "" }).details;
   expect(haproxy?.isStale).toBe(false);
@@ -282,7 +282,7 @@ test("mixed versions are not reported during a rolling run", () => {
   expect(diagnoseCluster({ hosts: { ...hosts, m3: { details: { isLocked: true } } } })).toEqual([]);
 });
 
-test("immutable data is reported even while its server still runs", () => {
+test("ZooKeeper data with the immutable attribute is reported even while ZooKeeper still runs", () => {
   const data = "/var/lib/zookeeper/version-2";
   const attributes = `----i---------e------- ${data}\n----i---------e------- ${data}/log.1\n--------------e------- /var/lib/mesos`;
   const { immutable } = snapshotOf({ attributes }).details;

@@ -83,7 +83,7 @@ test.each([
   ["active", true],
   ["unhealthy", false],
 ])(
-  "an invalid new configuration blocks a restart only if the service still works (state: %s; blocked: %s)",
+  "a restart with an invalid configuration is blocked only if the service is currently healthy (state: %s; blocked: %s)",
   (state, isKept) => {
     const marathon = services.find(({ name }) => name === "marathon");
     if (marathon === undefined) throw new Error("there is no such service");

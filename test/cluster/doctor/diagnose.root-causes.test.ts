@@ -56,7 +56,7 @@ describe("when two of three ZooKeepers restarted with empty data", () => {
     },
   );
 
-  test("the fix keeps apps that were restored since then", () => {
+  test("the fix keeps the current data if Marathon has apps again", () => {
     expect(kindsBeside(4, {}, [app("/www")])).toEqual([
       expect.stringMatching(/^data-stranded m3: exec m3 .* && start zookeeper$/),
     ]);
@@ -280,7 +280,7 @@ describe("findings that span hosts", () => {
     ]);
   });
 
-  test("when two hosts resolve an agent's name differently, the agent's own address decides", () => {
+  test("if two hosts resolve an agent's name differently, doctor blames the one that disagrees with the agent's own address", () => {
     const sees = (address: string) => ({
       details: { slaveNames: [{ name: "s1", addresses: [address], isSlow: false }] },
     });

@@ -237,7 +237,7 @@ describe("findings about hosts:", () => {
     expect(finding?.fix).toContain(`provision exec s1 -b -- ${command}`);
   });
 
-  test("unprobed servers are not counted for the quorum, and a rejected login gets advice", () => {
+  test("an unprobed ZooKeeper server is not counted as down, and a rejected SSH login gets advice", () => {
     const trouble = {
       kind: "unreachable",
       said: "the host refused key a",
@@ -785,7 +785,7 @@ describe("findings about services:", () => {
     expect(findingsOf(docker({ state: "failed" }))).toEqual(["unit-overridden s1 docker"]);
   });
 
-  test("a hung service is attributed to exhausted file descriptors, and a suspended one only to SIGSTOP", () => {
+  test("a hung service is blamed on exhausted file descriptors, and a suspended one on SIGSTOP instead of edited files", () => {
     const hung = (more: object): ClusterOverrides => ({
       hosts: { m2: { services: { marathon: { state: "unhealthy", ...more } } } },
     });

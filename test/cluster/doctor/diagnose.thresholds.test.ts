@@ -431,7 +431,7 @@ describe("merging, grouping and printing findings:", () => {
     expect(groupByRootCause(all).map(({ weight }) => weight)).toEqual(weights.toReversed());
   });
 
-  test("a cause that specifies a fix matches the first other finding that has this fix", () => {
+  test("groupByRootCause resolves a cause given by kind and fix to the first other finding that matches both", () => {
     const all = [
       one("a", { fix: "x", what: "1", after: [{ kind: "a", fix: "x" }] }),
       one("a", { fix: "y", what: "2" }),

@@ -13,14 +13,14 @@ test.each([
   [503, ["jobs", "secrets", "volumes"]],
   [200, ["jobs", "secrets", "volumes"]],
 ])(
-  "jobs, secrets and volumes count as unread if Marathon returns no list, unless it lacks the API (HTTP %i; unread: %j)",
+  "jobs, secrets and volumes are marked unreadable if Marathon returns no list, except on a 404 (HTTP %i; unreadable: %j)",
   async (status, unread) => {
     const ask = async (url: string) => ({ status, url, headers: {}, body: Buffer.from("{}"), elapsedMs: 1 });
     expect(await queryWorkloads(ask, (ms) => ms)).toEqual({ unread });
   },
 );
 
-test("the fix for a missing or undecryptable uploaded value is a new deployment", () => {
+test("the fix for a missing or undecryptable secret that a deploy created is to deploy again", () => {
   const value = { name: `shop/auto/PW-${"0".repeat(32)}`, apps: ["/shop/db"], jobs: [] };
   const secrets = { secrets: [{ ...value, readable: false, staleApps: [] }], missing: [value] };
   for (const kind of ["secret-missing", "secret-unreadable"])
@@ -29,7 +29,7 @@ test("the fix for a missing or undecryptable uploaded value is a new deployment"
     ]);
 });
 
-test("a group volume has no size to exceed, and an unused one is reported under its group", () => {
+test("a group volume is never reported as over its size, and an orphaned one is reported with its group's name", () => {
   const volume = { id: "v", appId: "/shop", group: "/shop", containerPath: "data", host: "s1", sizeMb: 1 };
   const withState = (state: string) => ({
     workloads: { volumes: [{ ...volume, state, usedBytes: 2 ** 30, hostPath: "/v" }] },

@@ -4,7 +4,7 @@ import { readAppFile } from "../../../src/cluster/operations/apps/app-file.ts";
 
 const read = (text: string) => readAppFile(text, "apps/shop.yml", {})[0];
 
-test("builds in nested groups are relative to the file, and are replaced by their images", () => {
+test("build contexts resolve relative to the app file, even in nested groups, and each build is replaced by its image", () => {
   const group = read(`
 id: /shop
 apps: [{id: web, container: {docker: {build: ../web, privileged: true}}}, {id: db, container: {docker: {image: postgres}}}]
@@ -33,6 +33,6 @@ test.each([
   ["build: {args: [A=1]}", '"args" must be a mapping'],
   ["build: {platforms: linux/arm64}", '"platforms" must be a list'],
   ["build: null", '"build" must be a string'],
-])("{%s} is rejected", (docker, problem) => {
+])("the invalid docker section {%s} is rejected", (docker, problem) => {
   expect(() => buildsIn(read(`{id: web, container: {docker: {${docker}}}}`), "/")).toThrow(problem);
 });

@@ -47,7 +47,7 @@ for (const [builder, setting, whyNot] of [
       return image;
     };
 
-    test("the tag changes with the source or an argument, and only then", async () => {
+    test("an image's tag changes only if the source files or a build argument change", async () => {
       writeFileSync(join(context, "code"), folder);
       const { tag, config } = await build();
       expect(config.exposedPorts).toEqual(["81/tcp"]);
@@ -88,7 +88,7 @@ test("a missing context, secret or Docker is reported", async () => {
   await expect(build({ context: folder })).rejects.toThrow("Docker is not installed");
 });
 
-test("the platform is that of the agents, and mixed agents need a choice", () => {
+test("an image is built for the agents' platform, which must be given explicitly if their architectures differ", () => {
   const choose = (machines: string[], platforms?: string[]) =>
     platformFor("/web", { context: "/", platforms }, machines);
   expect(choose(["aarch64", "aarch64"])).toBe("linux/arm64");

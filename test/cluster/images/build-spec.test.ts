@@ -29,7 +29,7 @@ test("Compose's build keys become options of docker build", () => {
   );
 });
 
-test("a context that names a service becomes that service's build", () => {
+test("an additional context of the form service:NAME resolves to that service's build", () => {
   const build = { context: "/app", additional_contexts: { base: "service:base", docs: "/docs" } };
   const { contexts } = buildSpecOf(build, { services: { base: { build: { context: "/base" } } } });
   expect(contexts).toEqual({ base: { context: "/base" }, docs: "/docs" });

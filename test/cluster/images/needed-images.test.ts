@@ -22,11 +22,11 @@ const answers = {
   "/v2/apps/removed/versions": { versions: ["b1"] },
 };
 
-test("recent good builds, running instances, jobs and apps that a deployment is removing keep their images", async () => {
+test("images are kept for recent successful versions, running instances, jobs and apps that are still being removed", async () => {
   expect([...(await neededImages(marathonWith(answers), 2))].sort()).toEqual(["a1", "a3", "a5", "b1", "c1"]);
 });
 
-test("an error from Marathon never yields a partial list", async () => {
+test("neededImages throws on a Marathon error instead of returning a partial list", async () => {
   const failing = {
     ...answers,
     "/v2/apps/web/versions": new MarathonRejectedError("list", 503, "no leader"),

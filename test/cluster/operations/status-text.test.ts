@@ -40,7 +40,7 @@ test("the status shows hosts, services, leaders, agents and apps", () => {
   `);
 });
 
-test("a short window keeps the hosts and counts the omitted lines", () => {
+test("in a window with too few rows, the status keeps the host rows and says how many lines were omitted", () => {
   expect(statusText(unhealthyReport, { ...view, rows: 8 })).toMatch(
     /^host .*\n(?:[ms]\d .*\n){5}… 7 more lines\n$/,
   );
@@ -121,7 +121,7 @@ test("colors do not change the layout", () => {
   expect(plain).toBe(statusText(unhealthyReport, view));
 });
 
-test("a cell's line breaks become spaces, and a huge run of spaces is handled", () => {
+test("line breaks in a table cell become spaces, and a run of 300,000 spaces is preserved", () => {
   const blanks = " ".repeat(300_000);
   expect(alignColumns([["a", `no \r\n\n  such file${blanks}.`]])).toEqual([`a  no such file${blanks}.`]);
 });

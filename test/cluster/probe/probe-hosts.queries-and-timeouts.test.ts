@@ -479,7 +479,7 @@ test.each([
   ["-A INPUT -p tcp --dport 3888 -j REJECT", 0],
   ["-A INPUT -p tcp --dport 2888 -j REJECT\n-A INPUT -p tcp --dport 3888 -j REJECT", 0],
 ])(
-  "a firewall rule alone marks a port as blocked only if a connection attempt could not detect the block (rules: %j)",
+  "a port is reported as blocked from firewall rules alone only if a test connection cannot reveal the block (rules: %j)",
   async (rules, count) => {
     const [, other] = await probe([fakeHost("m1", { prints: [{ rules }] }), fakeHost("m2")], {
       depth: "election",

@@ -55,7 +55,7 @@ test("a services-only probe returns no details and closes its connection", async
   await expect(session?.program({ script: "true" }, null)).rejects.toThrow("the connection was closed");
 });
 
-test("unreachable hosts are distinguished from silent ones", async () => {
+test("a host that refuses the connection is reported differently from one that never responds", async () => {
   const gone = new ProvisionError({
     code: "connection-refused",
     action: "connect",

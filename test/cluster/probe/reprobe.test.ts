@@ -66,7 +66,7 @@ test.each<[string, Partial<ServiceReport>, number, number[]]>([
   ["exited six seconds ago is not probed again", { startedAt: ago(6) }, 20, []],
   ["was started manually is not probed again", { restarts: 0 }, 20, []],
   ["has failed permanently is not probed again", { state: "failed" }, 20, []],
-])("to confirm a crash loop, a daemon that %s", async (_, more, seconds, looks) => {
+])("when checking for a crash loop, a daemon that %s", async (_, more, seconds, looks) => {
   const report = reportOf({
     hosts: { m2: { services: { marathon: { restarts: 1, startedAt: ago(1), ...more } } } },
   });
@@ -131,7 +131,7 @@ test.each<[number | undefined, number[], number | undefined]>([
   [60, [], undefined],
   [undefined, [100, 110, 120], undefined],
 ])(
-  "a crash loop dates from its first restart, unless that is too early to belong to it (first restart: %s; latest restarts: %j; start of the loop: %s)",
+  "a crash loop starts at the service's first restart, unless that was long before the latest ones (first: %s; latest: %j; loop start: %s)",
   (firstRestartAt, restartedAt, began) => {
     expect(
       crashLoopStartedAt({

@@ -25,7 +25,7 @@ test.each([
   expect(() => readFault(text, known)).toThrow(said);
 });
 
-test("the cut fault adds blackhole routes on both hosts, and recovery removes the same routes", () => {
+test("the network cut fault adds blackhole routes on both hosts, and recovery removes the same routes", () => {
   const find = (name: string) => ({
     container: `c-${name}`,
     address: name === "m1" ? "10.0.0.1" : "10.0.0.2",

@@ -69,7 +69,7 @@ test.each<[string, (bytes: Buffer) => Buffer]>([
   expect(cached().size).toBe(1);
 });
 
-test("a code cache written by one build is not used by another", async () => {
+test("a failure to write the code cache neither fails the run nor leaves a temporary file", async () => {
   await run();
   expect(cached("./other.js").size).toBe(0);
 });

@@ -279,7 +279,7 @@ describe.skipIf(because(whyNoBusyboxImage ?? whyNotRoot))("a container", () => {
       expect(await sh("stat -c %a /data/setuid; test -e /data/null || echo none")).toBe("755\nnone\n");
     });
 
-    test("has files that the host's user with the same UID cannot read", () => {
+    test("keeps its sandbox, volume and secret files unreadable to a host user with the same UID", () => {
       const [volume = ""] = globSync(join(workDir, "*/volumes/roles/*/named*/data"));
       const secrets = globSync(`/{run,dev/shm}/provision-secrets-*-${basename(sandboxOf("named"))}/file-*`);
       const paths = [join(sandboxOf("named"), "fetched"), join(volume, "settings"), ...secrets];

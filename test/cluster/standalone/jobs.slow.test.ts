@@ -167,7 +167,7 @@ test("the Chronos client of the mesos package manages a job", async () => {
   await expect(call("job", "start", { name })).rejects.toThrow(/bad request/i);
 });
 
-test("a queued job run does not take the resources that a crashed app needs to restart, and app show names the job that holds resources", async () => {
+test("queued job runs leave resources for a crashed app to restart, and app show names the job that holds resources", async () => {
   const app = {
     id: "/api",
     cmd: `until rm ${directory}/crash; do sleep 0.1; done 2>/dev/null; exit 1`,

@@ -66,7 +66,7 @@ describe.skipIf(because(whyNoBusyboxImage))("apps that may exit", () => {
     expect(container()).toBe("");
   });
 
-  test("a migration runs once before its dependents, and its failure leaves them alone", async () => {
+  test("a migration runs once before the apps that depend on it, and they keep running if it fails", async () => {
     const shop = (cmd: string) => ({
       id: "shop",
       apps: [

@@ -84,7 +84,7 @@ describe("converting legacy fields for the form", () => {
     expect(upgradeLegacyFields(older)).toEqual(newer);
   });
 
-  test("leaves a legacy field unchanged if its new form is already set or does not exist", () => {
+  test("leaves a legacy field unchanged if its replacement field is already set or it has no replacement", () => {
     const docker = { network: "NONE", portMappings };
     const twice = { container: { docker, portMappings: [] }, ports: [1], portDefinitions: [] };
     expect(upgradeLegacyFields(twice)).toEqual(twice);

@@ -96,7 +96,7 @@ describe("a request to the daemon", () => {
     ["GET", "/ui/mesos/agents/S1/state", 9_999, []],
     ["GET", "/ui/mesos/agents/S1/state", 10_000, ["The agent is not responding"]],
   ])(
-    "a read that gets no response times out, but a write does not: %s %s after %i ms has the errors %j",
+    "an unanswered read times out, but an unanswered write does not (request: %s %s; after %i ms; errors: %j)",
     async (method, path, ms, expected) => {
       await show(null);
       silence();
@@ -417,7 +417,7 @@ test.each([
   ["/v2/apps/shop/web/tasks", "/shop/web"],
   ["/v2/apps/shop/restarter?a=/b", "/shop/restarter"],
   ["/v2/apps?force=true", undefined],
-])("an error for the request %s refers to the app %s", async (path, app) => {
+])("the error for a request to %s records the app id from that path (id: %s)", async (path, app) => {
   stubFetch({ [path]: new ErrorResponse(409, {}) });
   await expect(callApi(path, "POST")).rejects.toMatchObject({ app });
 });

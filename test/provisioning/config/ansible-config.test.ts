@@ -636,7 +636,7 @@ describe("the trusted_users setting of ansible.cfg", () => {
     [{ ANSIBLE_CONFIG: "ansible.cfg" }, ["deploy"]],
     [{ SUDO_UID: "4321" }, ["deploy"]],
   ])(
-    "trusted_users is ignored in another user's directory, unless the file was named or that user ran sudo: the environment %j gives the users %j",
+    "trusted_users from another user's directory applies only if the file was chosen explicitly or that user ran sudo (environment: %j; users: %j)",
     (env, users) => {
       chownSync(work, 4321, 0);
       onTestFinished(() => chownSync(work, 0, 0));

@@ -17,7 +17,7 @@ test.skipIf(because(process.getuid?.() !== 0 && "su asks others for a password")
   ],
   [[`{ping: {}, ${as}}`, makes], ["failed"]],
 ])(
-  "in check mode, a task with a missing become user is unsure if an earlier task would change the host, and fails otherwise: %j",
+  "in check mode, a nonexistent become user fails a task, unless an earlier task might have created the user: %j",
   async (tasks, statuses) => {
     const playbook = `- {hosts: all, gather_facts: false, tasks: [${tasks.join(", ")}]}`;
     const { events } = await runPlaybookText({ playbook, request: { check: true } });

@@ -87,7 +87,7 @@ describe("prefetching in a play's first message:", () => {
     [["include_tasks: none.yml, when: false, loop: [1]"], "", brings],
     [["include_tasks: none.yml, when: nothing"], ""],
   ])(
-    "prefetching passes only the tasks that it can predict: with the tasks %j between queries of /a and /z, it fetches /a and %j",
+    "prefetching looks past a task only if it can predict its effect (tasks between the queries of /a and /z: %j; prefetched besides /a: %j)",
     async (tasks, paths, ...reasons) => {
       const world = { modules, files: { "none.yml": "[]" } };
       const { trips, events } = await runTasks([queryTask("a"), ...tasks, queryTask("z")], world);
@@ -115,7 +115,7 @@ describe("the queries of an expensive module (rule: dear once)", () => {
     ["items where only the first changes", loop, rightBut(0), 119, 7],
     ["items that need no change", loop, rightBut(), 60, 1],
   ])(
-    "the number of queries grows only linearly with the number of changes, for 60 %s",
+    "grow only linearly in number with the number of changes (case: 60 %s)",
     async (_name, written, paths, questions, messages) => {
       const { trips } = await runTasks(written, { modules, paths });
       const asked = trips.join(" ").replaceAll("write /", "").match(/\//g);
@@ -659,7 +659,7 @@ describe("a host's cached query results expire if a task may have changed it (ru
     ["uri: {url: 'http://x'}", "", 2],
     ["wait_for: ", "", 2],
   ])(
-    "after the task {%s} in a play with {%s}, a query that host b needs twice has been sent %i times",
+    "the task {%s} in a play with {%s} runs between two identical queries of host b (queries sent: %i)",
     async (task, keywords, times) => {
       const far = fakeTableModule({ reads: "world", plan: () => ({ steps: [], diffs: [] }) });
       const modules = { uri: far, wait_for: far };

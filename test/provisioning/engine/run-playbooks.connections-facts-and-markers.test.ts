@@ -35,7 +35,7 @@ describe("a notified handler", () => {
     ["changed_when: 1 > 2", "ann note h, ann do-x, ann forget h"],
     ["changed_when: [true, false]", "ann do-x"],
   ])(
-    "is recorded as pending in a marker file from before the task until the flush, unless the task can never notify it (task keywords: {%s})",
+    "has a marker file from before the notifying task until the flush, unless the task can never notify it (task keywords: {%s})",
     async (more, all) => {
       await run(play(`tasks: [${notifies(more)}], ${handlers}`));
       expect([told().join(", "), hosts.owed]).toEqual([all, []]);
@@ -331,7 +331,7 @@ describe("a play with facts", () => {
     ["down", "max_fail_percentage: 0,", 4, ["a: false"], { unreachable: 1 }],
     ["down ansible_port=x", "max_fail_percentage: 0,", 2, [], { failed: 1 }],
   ])(
-    "stops or continues as its keywords say if a host cannot be connected to before the first task (inventory line: %s, keywords: {%s})",
+    "continues or stops according to its keywords if the initial connection to a host fails (inventory line: %s, keywords: {%s})",
     async (line, head, exitCode, said, counts) => {
       const tasks = `tasks: [${debugTask("{{ hostvars.down.ansible_hostname is defined }}")}]`;
       const ran = await run(gathering(`${head} ${tasks}`), { inventory: `a\n${line}\n` });

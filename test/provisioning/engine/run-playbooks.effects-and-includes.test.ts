@@ -19,9 +19,12 @@ test.each([
   [`"{{ '{{.Id}}' }}"`, '"{{.Id}}"'],
   [`"{{ base }} {{ 'e3sgYmFzZSB9fQ==' | b64decode }}"`, '"/srv {{ base }}"'],
   [`!unsafe "{{ '{{ base }}' }}"`, `"{{ '{{ base }}' }}"`],
-])("set_fact re-renders only templates that are written inside other templates: %s", async (value, json) => {
-  expect(await said([`{set_fact: {x: ${value}}}`, say("is {{ x | to_json }}")])).toEqual([`a: is ${json}`]);
-});
+])(
+  "set_fact renders a result again only if the inner template is written literally inside the outer one: %s",
+  async (value, json) => {
+    expect(await said([`{set_fact: {x: ${value}}}`, say("is {{ x | to_json }}")])).toEqual([`a: is ${json}`]);
+  },
+);
 
 test("group_by creates a child group whose variables override its parents', and reports a change only the first time", async () => {
   const group = (name: string) => `{group_by: {key: child, parents: [parent]}, register: ${name}}`;

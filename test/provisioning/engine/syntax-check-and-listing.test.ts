@@ -286,7 +286,7 @@ describe("a run's state", () => {
     };
   }
 
-  test("emits each warning, and each notice of where prefetching stopped, once per source location and with a wall-clock time", async () => {
+  test("emits each warning and each prefetch-stopped notice once per source location, with a timestamp", async () => {
     const { run, events } = await started();
     for (const [text, line] of [
       ["x", 2],

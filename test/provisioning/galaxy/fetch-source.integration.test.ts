@@ -171,7 +171,7 @@ describe("a Galaxy server", () => {
     expect(await (await serverOf({ "/api/": "broken" })).server.role("web", undefined)).toBeUndefined();
   });
 
-  test("cannot return a file: URL as a role's download URL", async () => {
+  test("is rejected if it returns a file: URL as a role's download URL", async () => {
     const { server } = await serverOf(role({ name: "1", download_url: "file:///etc/passwd" }));
     await expect(server.role("ann.web", undefined)).rejects.toThrow(
       "the response is not a valid Galaxy API response",
@@ -335,7 +335,7 @@ test("a Galaxy server is queried at the API paths it advertises, and versions ar
 });
 
 test.each(["ann", ""])(
-  "the password of user %j in a git URL leaks neither into argv, the clone's config nor a redirected request",
+  "the password of user %j in a git URL does not leak into argv, the clone's config or a redirected request",
   async (user) => {
     const repo = directoryWith({ a: "" });
     const sh = "git init -q && git add a && git -c user.name=a -c user.email=a@b commit -qm one";

@@ -129,7 +129,7 @@ describe("galaxy install", () => {
     expect(sh("ls to/c; ls to/*/a/b/docs")).toBe("meta\na\n");
   });
 
-  test("never lets a symlink that leaves a role's directory in the archive point to the user's own files", async () => {
+  test("never lets an archived symlink that points outside its role resolve to one of the user's files", async () => {
     write({ "t/a/b/r/tasks/main.yml": "[]\n", "t/shared": "theirs", shared: "mine", ".ssh/key": "mine" });
     sh(
       "cd t/a/b/r; ln -s ../../../.ssh/key key; ln -s ../../../shared shared; tar czf ../../../../r.tar.gz -C ../../.. .",

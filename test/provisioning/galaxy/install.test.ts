@@ -171,7 +171,7 @@ test.each([
   ["tested", ["galaxy.yml", "tests"]],
   ["built", ["MANIFEST.json", "a.pyc"]],
 ])(
-  "files such as *.pyc are excluded from a source collection but not from a built one: the collection a.%s installs %j",
+  "files such as *.pyc are excluded only from source collections: the collection a.%s installs %j",
   async (name, files) => {
     await installLog([want("collection", `a.${name}`)]);
     expect(readdirSync(join(folder, "ansible_collections/a", name), { recursive: true }).sort()).toEqual(
@@ -206,7 +206,7 @@ test("a renamed role is looked up by its source name, also as a dependency", asy
   });
 });
 
-test("installed collections are found in any path but roles only in the first, and new installs go into the first path", async () => {
+test("installed collections are looked for in every path, roles only in the first, and installs go to the first", async () => {
   const wanted = [want("role", "a.web", "2"), want("collection", "a.lib")];
   await installLog(wanted);
   const paths = {
@@ -265,7 +265,7 @@ test("a role without a version is reported by its name alone", async () => {
   expect(await installLog([want("role", "a.web", "1")])).toEqual(["a.web is already installed: roles/a.web"]);
 });
 
-test("a collection from an archive brings its dependencies, and satisfies a request for it from a server", async () => {
+test("a collection archive installs its dependencies, and satisfies a Galaxy requirement for the same collection", async () => {
   const archive: Requirement = {
     ...want("collection", "tools.tgz"),
     origin: { from: "archive", address: "a.tools 1.0.0" },
@@ -320,7 +320,7 @@ test("a collection from an archive is not replaced by one from a server", async 
   );
 });
 
-test("a role's remote dependencies are installed, and if its archive has nested roles, the topmost one is installed", async () => {
+test("a role installs its remote dependencies, and an archive with nested roles yields the topmost role", async () => {
   const course = await installLog([want("role", "a.many")]);
   expect(course.filter((line) => line.startsWith("bring"))).toEqual([
     "bring a.many 1",

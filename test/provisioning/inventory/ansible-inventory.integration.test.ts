@@ -40,13 +40,16 @@ const printed = whyNoAnsible === undefined ? (evaluatePython(oracle, commands) a
 
 /** The golden files hold the output of ansible-inventory. PROVISION_UPDATE=1 regenerates them. */
 describe.skipIf(because(whyNoAnsible))("the output of ansible-inventory matches the golden file for", () => {
-  test.each(all.map((each, index) => ({ ...each, text: printed[index] ?? "" })))("$name --$view", (one) => {
-    const file = join(goldenDir, `${one.name}.${one.view}`);
-    if (update) {
-      mkdirSync(goldenDir, { recursive: true });
-      writeFileSync(file, one.text);
-    }
-    expect(one.text).not.toBe("");
-    expect(existsSync(file) ? readFileSync(file, "utf8") : undefined).toBe(one.text);
-  });
+  test.each(all.map((each, index) => ({ ...each, text: printed[index] ?? "" })))(
+    "the inventory $name with --$view",
+    (one) => {
+      const file = join(goldenDir, `${one.name}.${one.view}`);
+      if (update) {
+        mkdirSync(goldenDir, { recursive: true });
+        writeFileSync(file, one.text);
+      }
+      expect(one.text).not.toBe("");
+      expect(existsSync(file) ? readFileSync(file, "utf8") : undefined).toBe(one.text);
+    },
+  );
 });

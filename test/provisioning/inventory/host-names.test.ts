@@ -108,7 +108,7 @@ describe("an inventory script", () => {
     return loadInventory([file], { cwd });
   }
 
-  test("may list a group's hosts directly or give a host as a mapping of variables, and without _meta is called for each host", async () => {
+  test("may give a group as a host list or a host as a variable mapping, and is called per host if it omits _meta", async () => {
     const list = '{"g": ["a"], "solo": {"v": 1}, "top": {"children": ["g", "new"]}}';
     const { groups, hosts } = await loaded(list, `[ "$2" = solo ] || echo '{"own": "'$2'"}'`);
     const value = (

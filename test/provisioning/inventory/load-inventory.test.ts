@@ -536,7 +536,7 @@ describe("reading an inventory", () => {
     );
   });
 
-  test("passes a vault file's location to the decryptor, and treats a binary as a script", async () => {
+  test("the decryptor receives a vault file's location, and a binary file counts as an inventory script", async () => {
     const decrypt = vi.fn(() => "a");
     expect(
       await hostsOf({ h: "$ANSIBLE_VAULT;", elf: "\x7fELF\x02\0" }, ".", { decrypt, filesOnly: true }),

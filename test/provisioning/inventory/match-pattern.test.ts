@@ -198,7 +198,7 @@ test.each<[string, object]>([
 test.each([
   ["@nowhere", "limit"],
   ["nobody", 'limit with the pattern "nobody"'],
-])("the error for %s names the caller's action", (pattern, action) => {
+])("the error for the pattern %s names the action that the caller was performing", (pattern, action) => {
   expect(errorThrownBy(() => matchPattern(pattern, inventory, { action: "limit" })).action).toBe(action);
 });
 

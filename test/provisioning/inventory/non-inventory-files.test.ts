@@ -101,7 +101,7 @@ test("an empty -i path is rejected instead of loading the working directory", as
   await expect(loadInventory([""], { cwd })).rejects.toThrow("the path is empty");
 });
 
-test("an inventory in files/ may name the groups of another file", async () => {
+test("an inventory file in files/ may use a group from another file as a child group", async () => {
   expect((await read({ a: "[g]\na", "files/hosts": "b\n[p:children]\ng" })).hosts).toEqual(["a", "b"]);
 });
 

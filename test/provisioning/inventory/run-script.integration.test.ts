@@ -21,7 +21,7 @@ function readBy(script: string) {
   return loadInventory(["a,", "p.yml"], { cwd });
 }
 
-test("an inventory plugin gets all earlier sources and must parse each, and its error explains how to reproduce it", async () => {
+test("an inventory plugin receives all earlier sources, and its failure gives a command to reproduce it", async () => {
   expect(
     await rejectionFieldsOf(
       readBy('echo "$ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED $2 $4 $5 $6" >&2; exit 4'),

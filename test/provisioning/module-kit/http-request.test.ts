@@ -180,7 +180,7 @@ describe("an HTTP response", () => {
     });
   });
 
-  test("exposes its headers in snake_case, and parses empty or unspaced cookies", () => {
+  test("exposes its headers in snake_case, and parses cookies that are empty or have no space after the comma", () => {
     expect(
       headerResult(answer({ "X-Rate-Limit": "5", "Set-Cookie": "id=1,gone=; Path=/,  lang=de" })),
     ).toEqual({

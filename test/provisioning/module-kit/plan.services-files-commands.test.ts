@@ -633,7 +633,7 @@ describe("a task that writes a file", () => {
     expect(plan.fail).toBe('"/x" is a directory');
   });
 
-  test('accepts a file named "of", which is also the key that holds a query\'s type', async () => {
+  test('accepts a file named "of", although queries use "of" as their type key', async () => {
     expect((await copy({ dest: "of", attributes: "+i" })).whys).toEqual([
       "write of",
       "set the attributes of of",
@@ -667,22 +667,25 @@ describe("a command", () => {
   test.each([
     [false, "Did"],
     [true, "Would"],
-  ])("a command that creates skips reports the reason (check mode: %s)", async (check, verb) => {
-    const { result } = await planModule(
-      "command",
-      { cmd: "make", creates: "/x" },
-      { "path /x": {} },
-      { check },
-    );
-    expect(result()).toMatchObject({
-      rc: 0,
-      stdout: "skipped, since /x exists",
-      start: null,
-      end: null,
-      delta: null,
-      msg: `${verb} not run command since '/x' exists`,
-    });
-  });
+  ])(
+    "a command that is skipped because its creates path exists reports the reason (check mode: %s)",
+    async (check, verb) => {
+      const { result } = await planModule(
+        "command",
+        { cmd: "make", creates: "/x" },
+        { "path /x": {} },
+        { check },
+      );
+      expect(result()).toMatchObject({
+        rc: 0,
+        stdout: "skipped, since /x exists",
+        start: null,
+        end: null,
+        delta: null,
+        msg: `${verb} not run command since '/x' exists`,
+      });
+    },
+  );
 
   test.each([
     [true, "yes\n"],
@@ -748,7 +751,7 @@ describe("a command", () => {
     },
   );
 
-  test("check mode and invalid arguments register fixed results, and check mode reports a change only with creates or removes", () => {
+  test("registers placeholder results for check mode and invalid arguments, and predicts a change only with creates or removes", () => {
     const silent = { stdout: "", stdout_lines: [], stderr: "", stderr_lines: [] };
     const said = {
       ...silent,
@@ -842,7 +845,7 @@ test("a failed plan keeps its hint and registered values, and an explicit msg ta
   ]);
 });
 
-test("the symlink check depends on how a program uses each path, and only its exit code 93 means that a path is untrusted", () => {
+test("the symlink check is told how each path is used, and only exit code 93 marks a path as untrusted", () => {
   const { sh } = checkPathsQuery({ files: ["/f"], read: ["/r", undefined], used: ["/u"] }) ?? {};
   expect(checkedPathsIn(sh)).toEqual(["file /f", "read /r", "use /u"]);
   expect(checkPathsQuery({ files: [undefined], used: [""] })).toBeUndefined();

@@ -13,7 +13,7 @@ test.each([
   ["!$6$b", "$6$a", true],
   ["!", "", true],
 ])(
-  "user sets the password unless it equals the current hash without its lock (password: %j, current: %j, set: %s)",
+  'user skips a password equal to the current hash, ignoring that hash\'s "!" lock (password: %j, current: %j, set: %s)',
   async (password, passwordHash, isSet) => {
     const { whys } = await planModule("user", { name: "a", password }, { "user a": { passwordHash } });
     expect(whys.includes("set the password of a")).toBe(isSet);

@@ -116,7 +116,7 @@ test.each([
   [0, 0o1777, 2],
   [0, 0o755, 1],
 ])(
-  "when UID %i extracts into root's directory with mode %i, two runs use %i distinct names for the downloaded archive",
+  "a downloaded archive has a fixed name only for root in a root-only directory (UID: %i, mode: %i, names in two runs: %i)",
   async (uid, mode, count) => {
     const dest = { "path /opt": { type: "directory", uid: 0, mode } };
     const args = { src: "http://a/a.tgz", dest: "/opt", remote_src: true };

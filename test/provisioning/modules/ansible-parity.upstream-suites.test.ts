@@ -43,13 +43,16 @@ describe("uri", () => {
     [{}, `Basic ${btoa("me:pw")}`],
     [{ use_netrc: false }, "Bearer t"],
     [{ user: "u", password: "p", force_basic_auth: true }, `Basic ${btoa("u:p")}`],
-  ])("with an Authorization header, a netrc and %j authenticates with %s", async (more, sent) => {
-    const { questions } = await planModule("uri", { url, headers: { Authorization: "Bearer t" }, ...more });
-    const requests = new HostHttpClient(async () => Buffer.from("machine a login me password pw"));
-    const session = { http: async ({ headers }: HttpRequest) => ({ headers }) } as unknown as Session;
-    const answer = await requests.send(session, requestsIn(questions)[0] as HttpRequest, actingAsLogin);
-    expect(answer.headers["Authorization"]).toBe(sent);
-  });
+  ])(
+    "given an Authorization header, a netrc entry and the arguments %j, sends the authorization %s",
+    async (more, sent) => {
+      const { questions } = await planModule("uri", { url, headers: { Authorization: "Bearer t" }, ...more });
+      const requests = new HostHttpClient(async () => Buffer.from("machine a login me password pw"));
+      const session = { http: async ({ headers }: HttpRequest) => ({ headers }) } as unknown as Session;
+      const answer = await requests.send(session, requestsIn(questions)[0] as HttpRequest, actingAsLogin);
+      expect(answer.headers["Authorization"]).toBe(sent);
+    },
+  );
 
   test("rejects a form body that is a list of anything but pairs", async () => {
     const form = { url, body_format: "form-urlencoded" };

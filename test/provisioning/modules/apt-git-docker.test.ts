@@ -142,7 +142,7 @@ describe("apt_key", () => {
     ["file", "/k"],
     ["data", armour],
   ])(
-    "a key given by %s is stored in a file named after that argument's hash, and registers the key's real ID",
+    "a key given by %s is stored under a hash of that argument, and the task registers the key's real ID",
     async (name, value) => {
       const answers = { "path /k": { content: armour }, "http https://h/k": { body: armour } };
       const task = await planModule("apt_key", { [name]: value, validate_certs: false }, [
@@ -281,7 +281,7 @@ describe("deb822_repository", () => {
     ["enabled", "Enabled"],
     ["pdiffs", "Pdiffs"],
     ["trusted", "Trusted"],
-  ])("writes %s as %s", async (name, field) => {
+  ])("writes the argument %s as the field %s", async (name, field) => {
     const { result } = await summarizeModule("deb822_repository", {
       name: "n",
       uris: "u",

@@ -26,11 +26,14 @@ test.each<[string, JsonObject, string[]]>([
   ["synchronize", { src: "a", dest: "b" }, ["rsync_path"]],
   ["unarchive", { src: "a", dest: "b" }, ["creates"]],
   ["user", { name: "u" }, ["ssh_key_type"]],
-])("%s with %j treats an empty string as omitted for %j", async (module, args, names) => {
-  const empty = Object.fromEntries(names.map((name) => [name, ""]));
-  const { args: schema } = await loadModule(module);
-  expect(schema.parse({ ...args, ...empty })).toEqual(schema.parse(args));
-});
+])(
+  "the %s module with %j treats an empty string as omitted in the arguments %j",
+  async (module, args, names) => {
+    const empty = Object.fromEntries(names.map((name) => [name, ""]));
+    const { args: schema } = await loadModule(module);
+    expect(schema.parse({ ...args, ...empty })).toEqual(schema.parse(args));
+  },
+);
 
 test.each<[string, string[]]>([
   ["mysql_user", ["password", "plugin_hash_string", "plugin_auth_string", "login_password"]],
@@ -48,19 +51,21 @@ test.each<[string, JsonObject, JsonObject, JsonObject]>([
   ["docker_container", { name: "c" }, { trust_image_content: false }, { trust_image_content: true }],
   ["replace", { path: "/f", regexp: "a" }, { encoding: "ISO-8859-1" }, { encoding: "utf-16" }],
   ["git", { repo: "r", dest: "/d" }, { version: "main" }, { version: "main~1" }],
-])("%s with %j accepts %j and falls back to Ansible for %j", async (module, args, ours, theirs) => {
-  const { error } = await parsed(module, { ...args, ...theirs });
-  expect([await acceptsArgs(module, { ...args, ...ours }), issuesNeedAnsible(error?.issues ?? [])]).toEqual([
-    true,
-    true,
-  ]);
-});
+])(
+  "the %s module with %j handles %j itself, but falls back to Ansible for %j",
+  async (module, args, ours, theirs) => {
+    const { error } = await parsed(module, { ...args, ...theirs });
+    expect([await acceptsArgs(module, { ...args, ...ours }), issuesNeedAnsible(error?.issues ?? [])]).toEqual(
+      [true, true],
+    );
+  },
+);
 
 test.each<[string, string, object]>([
   ["replace", "registers its diff as one, and not as a list", { hasOneDiff: true }],
   ["synchronize", "says by itself whether it has changed something", { judgesItself: true }],
   ["synchronize", "keeps the task's host as its other end under delegate_to", { startsOnDelegate: true }],
-])("%s %s", async (module, _, traits) => {
+])("the %s module %s", async (module, _, traits) => {
   expect(await loadModule(module)).toMatchObject(traits);
 });
 
@@ -152,7 +157,7 @@ describe("git version resolution", () => {
     ["origin/pr/7/top", all, undefined],
     ["seven", "refs/pull/7/head:refs/heads/seven", pulled],
     ["eight", "refs/pull/7/head:refs/heads/seven", undefined],
-  ])("%s with the refspec %s resolves to %j", (version, refspec, target) => {
+  ])("the version %s with the refspec %s resolves to %j", (version, refspec, target) => {
     const state = readGit({ code: 0, stdout: Buffer.from(offered.join("\n")), stderr: Buffer.alloc(0) });
     expect(resolveGitTarget({ version, remote: "origin", refspec }, state.refs ?? new Map(), state)).toEqual(
       target,
@@ -340,10 +345,13 @@ test.each<[string, JsonObject, JsonObject, JsonObject]>([
   ["pip", { name: "a" }, { chdir: "", virtualenv_python: "" }, {}],
   ["pip", {}, { name: null }, { name: [] }],
   ["service", { name: "s", state: "restarted" }, { sleep: "" }, {}],
-])("%s with %j treats the typical role default %j as %j", async (module, args, given, meant) => {
-  const { args: schema } = await loadModule(module);
-  expect(schema.parse({ ...args, ...given })).toEqual(schema.parse({ ...args, ...meant }));
-});
+])(
+  "the %s module with %j treats %j, a typical role default, the same as %j",
+  async (module, args, given, meant) => {
+    const { args: schema } = await loadModule(module);
+    expect(schema.parse({ ...args, ...given })).toEqual(schema.parse({ ...args, ...meant }));
+  },
+);
 
 test.each(["build-dep", "fixed"])("package accepts apt's state %s", async (state) => {
   expect(await acceptsArgs("package", { name: "a", state })).toBe(true);

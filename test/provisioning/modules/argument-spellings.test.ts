@@ -36,7 +36,7 @@ test.each<[string, JsonObject]>([
   ["file", { path: "/f", owner: "007a" }],
   ["unarchive", { src: " a.tgz ", dest: "/d" }],
   ["user", { name: "u", ssh_key_type: "ED25519" }],
-])("%s keeps %j unchanged", async (module, args) => {
+])("the %s module does not normalize the arguments %j", async (module, args) => {
   expect((await loadModule(module)).args.parse(args)).toMatchObject(args);
 });
 

@@ -101,7 +101,7 @@ describe("mysql_db", () => {
 test.each([
   ["mysql_db", "import"],
   ["postgresql_db", "restore"],
-])("%s follows symlinks when it checks that the dump to %s exists", async (module, state) => {
+])("%s with state %s follows symlinks when it checks that the dump file exists", async (module, state) => {
   const { questions } = await planModule(module, { name: "d", state, target: "/d.sql" });
   expect(questions.at(-1)).toEqual({ of: "path", path: "/d.sql", want: ["stat"], follow: true });
 });
@@ -238,7 +238,7 @@ describe("PostgreSQL", () => {
     ["dump", "/d.dir", '}\nclient "$@"', ["use /d.dir"]],
     ["restore", "/d.dir", 'client "$@" <&- "$target"', ["read /d.dir"]],
   ])(
-    "state %s with the target %s runs the client to write a dump or to read one, as requested",
+    "state %s with the target %s runs the matching dump or restore command",
     async (state, target, words, vetted) => {
       const { runs } = await planModule(
         "postgresql_db",

@@ -146,7 +146,7 @@ describe("git", () => {
     ["main", "topic", undefined],
     ["HEAD", "main", undefined],
   ])(
-    "the checkout leaves a branch that the remote lacks only if the task names a version (version %s, branch %s)",
+    "a checkout on a branch that the remote lacks fails unless the task names a version (version %s, branch %s)",
     async (version, branch, fail) => {
       expect((await git({ version }, [...at(older, branch), "own-branch"])).plan.fail).toBe(fail);
     },

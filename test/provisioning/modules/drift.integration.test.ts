@@ -64,7 +64,7 @@ test.each([
   },
 );
 
-test("an already correct ufw default is reapplied to load edited files, without reporting a change", async () => {
+test("ufw reapplies an unchanged default policy so that edited files are loaded, and reports no change", async () => {
   const answers = scriptPrints("Status: active", 'DEFAULT_INPUT_POLICY="DROP"');
   const { commands, plan } = await planModule("ufw", { policy: "deny" }, answers);
   expect([commands, plan.unchanged]).toEqual([["ufw default deny incoming"], true]);

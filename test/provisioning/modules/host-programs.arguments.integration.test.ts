@@ -102,17 +102,20 @@ describe("hostname", () => {
   test.each([
     ["exit 0", "old\n"],
     ["exit 1", "a_b\n"],
-  ])("writes to /proc only if the hostname program rejects the name: %s", async (sh, name) => {
-    const here = hostWithPrograms(
-      { hostname: sh, hostnamectl: "exit 1" },
-      { "proc/sys/kernel/hostname": "old\n" },
-    );
-    (await here.task("hostname", { name: "a_b" })).act();
-    expect([here.calls(), here.read("proc/sys/kernel/hostname")]).toEqual([
-      ["hostname", "hostnamectl|--pretty|--static|set-hostname|a_b", "hostname|a_b"],
-      name,
-    ]);
-  });
+  ])(
+    "writes the name to /proc only if the hostname program rejects it (fake hostname program: %s)",
+    async (sh, name) => {
+      const here = hostWithPrograms(
+        { hostname: sh, hostnamectl: "exit 1" },
+        { "proc/sys/kernel/hostname": "old\n" },
+      );
+      (await here.task("hostname", { name: "a_b" })).act();
+      expect([here.calls(), here.read("proc/sys/kernel/hostname")]).toEqual([
+        ["hostname", "hostnamectl|--pretty|--static|set-hostname|a_b", "hostname|a_b"],
+        name,
+      ]);
+    },
+  );
 });
 
 describe("iptables", () => {
@@ -273,7 +276,7 @@ describe("Docker", () => {
   );
 });
 
-test("apt_repository reads all lists and keeps the mode of a symlinked one", async () => {
+test("apt_repository reads all source lists, and keeps the file mode of a list that is a symlink", async () => {
   const here = hostWithPrograms(
     {},
     { "etc/apt/sources.list": "deb http://h a b\n#\n", closed: "#\ndeb http://h a b\n" },

@@ -143,7 +143,7 @@ describe("mount", () => {
       0,
       ["mount|/srv/a b|-T|/t|-o|remount", off, "mount|/srv/a b|-T|/t"],
     ],
-  ])("mounts %s", async (_claim, args, programs, code, calls) => {
+  ])("runs the expected commands to mount %s", async (_claim, args, programs, code, calls) => {
     const host = fakeMachine({}, { mount: "", umount: "", findmnt: "", ...programs });
     const given = { path: "/srv/a b", src: "/dev/a", fstype: "ext4", opts: "ro", state: "mounted", ...args };
     const { runs } = await planModule("mount", given, { ...answers, "script 0": { stdout: table.content } });
@@ -211,7 +211,7 @@ describe("reboot", () => {
     ["echo new one", "exit 7", 1],
     ["echo new one", "test a = a", 0],
   ])(
-    "after a signal killed the reboot command, the reconnect check with boot_time_command `%s` and test_command `%s` exits with %i",
+    "if a signal kills the reboot command, the host is still checked (boot_time_command: `%s`, test_command: `%s`, exit code: %i)",
     async (boot_time_command, test_command, code) => {
       const { isBack } = await sentDown({ reboot_command: "exit 129", boot_time_command, test_command }, {});
       expect(isBack()).toEqual(exited(code));
@@ -618,7 +618,7 @@ describe("npm", () => {
     expect(host.calls()).toEqual(["npm|list|--json|--depth=0", "npm|outdated|--json|--production|@s/p"]);
   });
 
-  test("needs no directory for global packages, and is not queried if the directory is missing", async () => {
+  test("needs no path for global packages, and skips npm list if the project directory is missing", async () => {
     const host = fakeMachine({}, { npm });
     await host.ask("npm", { global: true, name: "a" });
     const { commands } = await host.ask("npm", { path: "/srv/none" });
@@ -677,7 +677,7 @@ describe("the script module", () => {
     ["/srv/link/a/b", "/srv/own/a/b", "/srv/own/a/b"],
     ["/srv/sticky/a/b", "/srv/sticky/a/b", "/srv/sticky"],
   ])(
-    "with ansible_remote_tmp %s uses %s, where other users cannot tamper with it, and third-party modules use %j",
+    "uses a temp directory that other users cannot tamper with (ansible_remote_tmp: %s, used: %s, used by third-party modules: %j)",
     async (folder, place, ofOthers) => {
       const host = fakeMachine({
         "/srv/open/own/": "",

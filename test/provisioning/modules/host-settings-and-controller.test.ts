@@ -242,7 +242,7 @@ test.each<[string, JsonObject, object]>([
     { effects: [{ effect: "gather-facts", subset: ["all"], filter: [], factPath: "/f" }] },
   ],
 ])(
-  "the controller module %s with %j returns its result and requests its effects on the run",
+  "the controller module %s with %j returns the expected result and side effects",
   async (name, args, wanted) => {
     const module = await loadModule(name);
     const outcome = module.kind === "host" ? undefined : module.run(module.args.parse(args), {} as never);
@@ -343,7 +343,7 @@ describe("authorized_key", () => {
     expect(task.plan).toMatchObject({ fail: "path contains a newline", steps: [] });
   });
 
-  test("names the path in each step, and registers the task's path", async () => {
+  test("each step's description names the path it changes, and the result includes the path argument", async () => {
     const task = await planModule("authorized_key", { user: "u", key: "ssh-rsa A", path: "/h/keys" }, host());
     expect([task.whys.slice(1), task.result()?.path]).toEqual([
       ["chown /h", "chmod /h", "write /h/keys"],
@@ -389,7 +389,7 @@ describe("alternatives", () => {
 });
 
 describe("cron", () => {
-  test("keeps the owner of a file in a cron.d subdirectory, and registers only real variables in envs", async () => {
+  test("keeps the owner of a file in a cron.d subdirectory, and lists only variable assignments in envs", async () => {
     const answers = { "path /etc/cron.d/a/b": { content: "A =1\n=2\n", uid: 7 } };
     const task = await planModule(
       "cron",

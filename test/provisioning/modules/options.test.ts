@@ -51,7 +51,7 @@ describe("apt", () => {
     [0, 0, 0],
     [1, 1, 0],
   ])(
-    "with cache_valid_time 1, only expired lists are updated, and only in the first plan (age: %i s, plan number: %i, updates: %i)",
+    "updates the package lists only on the first planning pass, if cache_valid_time: 1 has expired (age: %i s, pass: %i, updates: %i)",
     async (ageSecs, round, times) => {
       const steps = await whys("apt", { cache_valid_time: 1 }, fetched(ageSecs), { round });
       expect(steps).toHaveLength(times);
@@ -194,7 +194,7 @@ describe("the result registered after the steps", () => {
     ],
     ["synchronize", { src: "a", dest: "b" }, { step: { stdout: "a greeting\n" } }, { changed: false }],
   ])(
-    "%s with %j registers what its steps created or printed (case %#)",
+    "%s with %j builds its result from the steps' output (case %#)",
     async (module, args, course, result) => {
       expect(await registeredResult(module, args, course)).toMatchObject(result);
     },
@@ -365,11 +365,14 @@ test.each<[string, JsonObject, object | undefined]>([
   ["uri", { url: "http://h", src: "a" }, { path: "a" }],
   ["uri", { url: "http://h", src: "a", remote_src: true }, undefined],
   ["script", { cmd: "'a b' c" }, { path: "a b" }],
-])("%s with %j requests the controller source %j", async (name, args, source) => {
-  const module = (await loadModule(name)) as Module<unknown, unknown>;
-  const { src } = module.sources?.(module.args.parse(args), { host: "h" }) ?? {};
-  expect(src).toEqual(source && expect.objectContaining(source));
-});
+])(
+  "%s with %j requests a source file from the controller only if it needs one (request: %j)",
+  async (name, args, source) => {
+    const module = (await loadModule(name)) as Module<unknown, unknown>;
+    const { src } = module.sources?.(module.args.parse(args), { host: "h" }) ?? {};
+    expect(src).toEqual(source && expect.objectContaining(source));
+  },
+);
 
 test("service forwards systemd-only arguments only on a systemd host", async () => {
   const args = { name: "a", state: "started", daemon_reload: true };

@@ -99,13 +99,16 @@ describe("package", () => {
   test.each<[JsonObject, string, string]>([
     [{ enablerepo: "r" }, "enablerepo is not supported", "enablerepo"],
     [{ purge: "perhaps" }, "purge expects", "purge"],
-  ])("with %j reports why the host's apt module rejects the argument", async (args, problem, name) => {
-    const { plan } = await planModule("package", { name: "a", ...args });
-    expect(plan).toMatchObject({
-      fail: expect.stringContaining(`this host's apt module: ${problem}`),
-      fix: `remove ${name}, or skip such hosts with when:`,
-    });
-  });
+  ])(
+    "with %j reports why apt, the module chosen for the host, rejects the argument",
+    async (args, problem, name) => {
+      const { plan } = await planModule("package", { name: "a", ...args });
+      expect(plan).toMatchObject({
+        fail: expect.stringContaining(`this host's apt module: ${problem}`),
+        fix: `remove ${name}, or skip such hosts with when:`,
+      });
+    },
+  );
 
   test("package_facts reports rpm's epoch as a number or null", async () => {
     const row = (name: string, epoch: string) => `package name=${name}\tversion=1\trelease=2\tepoch=${epoch}`;
@@ -383,7 +386,7 @@ describe("ufw", () => {
     ["Status: active\nLOGLEVEL=high", 0],
     ["Status: inactive\nLOGLEVEL=high", 1],
   ])(
-    "logging: on acts unless the firewall is active and already logs (status: %j, steps: %i)",
+    '"logging: on" makes a change unless the firewall is active and already logging (status: %j, steps: %i)',
     async (line, count) => {
       expect((await planModule("ufw", { logging: "on" }, scriptPrints(line))).whys).toHaveLength(count);
     },
@@ -429,7 +432,7 @@ describe("mount", () => {
     expect(steps).toEqual(["mount -o remount /m"]);
   });
 
-  test("matches a swap entry by source only if its mount point is none", async () => {
+  test("an fstab swap entry is matched by its source only if its mount point is `none`", async () => {
     const answers = {
       "path /etc/fstab": { content: "/a none swap sw 0 0\n/a /m swap sw 0 0\n/a none x sw 0 0\n" },
     };

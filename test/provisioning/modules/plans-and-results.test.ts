@@ -1162,7 +1162,7 @@ test.each([
 );
 
 test.each(["a", "@s.t/a-b.c", "there@^1", "there@latest", "./a", "a/b"])(
-  "npm reports a change for %s, which is a missing package, a range, a tag or a path",
+  "npm reports a change for a missing package, a version range, a tag or a path: %s",
   async (name) => {
     const { plan } = await planModule(
       "npm",
@@ -1348,7 +1348,7 @@ describe("synchronize", () => {
 
 describe("unarchive", () => {
   const args = { src: "https://h/a", dest: "/d", remote_src: true };
-  test("checks dest, then downloads with a ten-minute timeout, then compares", async () => {
+  test("checks dest, downloads the archive with a ten-minute timeout, and then compares it with dest", async () => {
     const inRound = (round: number) =>
       planModule("unarchive", { ...args, validate_certs: false }, { "path /d": folder }, { round });
     const rounds = await Promise.all([0, 1, 2].map(inRound));
@@ -1476,7 +1476,7 @@ test.each<[JsonValue, boolean]>([
   [true, true],
   ["off", false],
 ])(
-  "set_fact reads cacheable: %j as %s, and keeps strings that merely end in a boolean word",
+  "set_fact parses the cacheable value %j as %s, and does not convert a string like 'piano' to a boolean",
   async (cacheable, wanted) => {
     expect((await runControllerModule("set_fact", { a: "piano", b: "TRUE", cacheable })).effects).toEqual([
       { effect: "set-facts", facts: { a: "piano", b: true }, cacheable: wanted },

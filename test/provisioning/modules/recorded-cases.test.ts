@@ -40,7 +40,7 @@ describe.each(folders)("%s", (folder) => {
   const cases = JSON.parse(readFileSync(file, "utf8")) as ModuleCase[];
   const name = folder.replaceAll("-", "_");
   if (process.env.PROVISION_UPDATE === "1") {
-    test("rewrites the expected outcomes", async () => {
+    test("with PROVISION_UPDATE=1, the expected outcomes in cases.json are regenerated", async () => {
       for (const one of cases) one.want = await outcomeOf(name, one);
       writeFileSync(file, `${JSON.stringify(cases, undefined, 2)}\n`);
     });

@@ -76,7 +76,7 @@ ln -s ../etc/secret roots; ln -s ../etc roots-folder; ln -s secret roots-to-his;
     ["unarchive", "bytes"],
     ["copy", "release/"],
   ])(
-    "%s of %s into root's directory follows the user's symlinks in a subdirectory only to the user's own files",
+    "%s of %s into a root-owned directory follows the user's symlinks only if they lead to the user's own files",
     async (module, name) => {
       sh(`rm -rf opt release; mkdir -p opt/app/own release/app/up; echo new | tee release/app/file >release/app/up/new
 tar -cf app.tar -C release app/file app/up/new; (cd release; /usr/bin/python3 -m zipfile -c ../app.zip app)
@@ -358,7 +358,7 @@ test.skipIf(because(whyNotRoot)).each([
   ["man", true],
   ["disk", false],
 ])(
-  "a symlink in a user's directory is trusted only if the group that can write there is the user's own (group: %s, trusted: %s)",
+  "a symlink in a group-writable directory is trusted only if the group is the user's personal group (group: %s, trusted: %s)",
   (group, isHis) => {
     sh(`chmod 755 .; install -d -o man -g ${group} -m 775 of-${group} data; ln -s ../data of-${group}`);
     const script = `${safePathsSh}\nreach ${root}/of-${group}/data follow`;

@@ -62,7 +62,7 @@ test("the fast path never accepts excessive nesting or key length", () => {
   expect(compare(`${"k".repeat(1025)}: 1`)).toBe(false);
 });
 
-test("the bundled site does not need the full parser", () => {
+test("the fast path parses every YAML file of the bundled site without the full parser", () => {
   expect(bundled).toContain("site.yml");
   expect(bundled.filter((file) => !compare(read(file)))).toEqual([]);
 });

@@ -207,7 +207,7 @@ test.each<[string, unknown]>([
   expect(sourceNodeToPlainData(parseYaml(text, "x.yml"), scalarToJson)).toEqual(value);
 });
 
-test("options can parse JSON as YAML and keep keys as strings", () => {
+test("parser options can disable JSON detection and keep mapping keys as strings", () => {
   expect(sourceNodeToPlainData(parseYaml("[1e3]", "x", undefined, { triesJson: false }))).toEqual(["1e3"]);
   expect(
     sourceNodeToPlainData(parseYaml("{on: 1, 010: 2, 'a b': 3}", "x", undefined, { keysAreText: true })),
@@ -288,7 +288,7 @@ test("a module's short name is the part after the last dot", () => {
   expect(["community.general.ufw", "ufw"].map(unqualifiedName)).toEqual(["ufw", "ufw"]);
 });
 
-test("a source span is at least one character long and ends with its line", () => {
+test("a source span is at least one character long and never extends past the end of its line", () => {
   const source = new SourceText("\nabc", "f");
   expect(
     [source.span(1), source.span(1, 0), source.span(1, 9), source.span(0, 9)].map(({ line, length }) => [
@@ -346,7 +346,7 @@ test("!vault-encrypted is an alias of !vault, and a duplicate-key warning names 
   ]);
 });
 
-test("a source span ends with its line, which is shown without the trailing CR", () => {
+test("a source span stops at the end of its line, and the quoted line omits a trailing CR", () => {
   const source = new SourceText("a\rb\ncde\r\n", "f");
   expect([source.span(0, 9), source.span(6, 9)]).toEqual([
     { file: "f", line: 1, column: 1, length: 3, sourceLine: "a\rb" },

@@ -241,7 +241,7 @@ test("a play's order and environment keywords are loaded, and with_ansible.built
   expect(firstTask("ping: , with_ansible.builtin.items: []").loop?.form).toBe("items");
 });
 
-test("only a meta task has a meta action", () => {
+test("metaActionOf returns the action of a meta task, and undefined for other tasks", () => {
   expect(metaActionOf(firstTask('meta: "noop\\n"'))).toBe("noop");
   expect([metaActionOf(firstTask("meta: noop")), metaActionOf(firstTask("shell: noop"))]).toEqual([
     "noop",
@@ -253,7 +253,7 @@ test("a task in a block with ignore_errors is marked as allowed to fail", () => 
   expect(firstTask<Block>("block: [ping: ], ignore_errors: true").block).toMatchObject([{ mayFail: true }]);
 });
 
-test("fact modules other than setup become tasks, and an unknown one is rejected", () => {
+test("each fact-gathering module other than setup becomes a task, and an unknown module is rejected", () => {
   const { factTasks } = playOf("name: x");
   expect(actionsOf(factTasks?.(["smart", "ansible.legacy.setup", "ping"]) ?? [])).toEqual(["ping"]);
   expect(factTasks?.(["ansible.builtin.setup", "ansible.legacy.ping"])).toMatchObject([

@@ -472,7 +472,7 @@ test("a block's ignore_errors applies to nested blocks and includes", () => {
 });
 
 describe("an include", () => {
-  test("prefers its own arguments to those of args:, and turns only the extra ones into variables", () => {
+  test("inline arguments override those under args:, and only unrecognized ones become variables", () => {
     const include = firstTask<IncludeTasks>("include_tasks: a x=1, args: {file: b, apply: {tags: t}}");
     expect([include.file, include.apply, include.vars].map(plain)).toEqual(["a", { tags: "t" }, { x: "1" }]);
     expect(plain(firstTask<IncludeRole>("include_role: {name: r, apply: {tags: t}}").apply)).toEqual({
@@ -595,7 +595,7 @@ describe("a role", () => {
     expect([actionsOf(block), plain(role?.vars)]).toEqual([["ping"], { v: 1 }]);
   });
 
-  test("imports of a role are duplicates if they differ only in conditions or tags, but not if their variables or files differ", () => {
+  test("two imports of a role count as duplicates despite different when or tags, but not with different vars or files", () => {
     const uses = [
       "}",
       "}, when: a",
@@ -747,7 +747,7 @@ test("a role's meta/main.yml also applies with tasks_from", () => {
   expect(actionsOf([firstTask("import_role: {name: s, tasks_from: t}", files)])).toEqual(["ping", "debug"]);
 });
 
-test("key=value pairs after a template are parsed as arguments, and a value's location is after its key", () => {
+test("key=value pairs after a {{ template }} are parsed as arguments, and a value's location excludes its key", () => {
   const { map, variable } = firstTask("debug: '{{ more }} verbosity=1'").args;
   expect([map, variable].map(plain)).toEqual([{ verbosity: "1" }, "{{ more }}"]);
   expect(firstTask<IncludeTasks>("include_tasks: tasks").file.span).toMatchObject({ column: 40, length: 5 });

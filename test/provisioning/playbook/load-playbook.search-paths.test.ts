@@ -33,7 +33,7 @@ describe("a templated import name", () => {
     ["vars: {x: a}, vars_files: [[gone.yml, vars.yml]]", "debug"],
     ['vars: {x: a}, vars_files: [\'{{ lookup("items", ["vars.yml"]) }}\']', "ping"],
   ])(
-    "the name uses only variables known at load time: a play with {%s} imports the file whose task is %s",
+    "is rendered with only the variables known at load time (play: {%s}, imported task: %s)",
     (keywords, action) => {
       expect(actionsOf(playOf(`${keywords}, tasks: [import_tasks: '{{ x }}.yml']`, files).tasks)).toEqual([
         action,
@@ -115,7 +115,7 @@ describe("roles", () => {
     },
   );
 
-  test("import handler files from handlers/ before tasks/", () => {
+  test("import_tasks in a role's handlers searches handlers/ before tasks/", () => {
     const [used] = playOf("roles: [r]", {
       "roles/r/handlers/main.yml": "[import_tasks: deep/a.yml]",
       "roles/r/handlers/deep/a.yml": "[import_tasks: b.yml]",
@@ -191,7 +191,7 @@ describe("with third-party modules available", () => {
       catalogue: { ...builtinModuleCatalogue, foreign: new ThirdPartyModules(places) },
     })).play.tasks[0] as Task;
 
-  test("a missing module is a typo only if its name is close to a built-in one", () => {
+  test("a missing module is reported as a typo only if its name is close to a built-in module's", () => {
     const slips = ["pingg", "quite_another", "a.b.pingg"].map(
       (name) => taskOf(`${name}: `).unknownArguments.length,
     );
@@ -232,7 +232,7 @@ describe("with third-party modules available", () => {
     });
   });
 
-  test("a third-party module with a built-in module's name is found on demand as its fallback", () => {
+  test("a built-in module's fallback, a third-party module with the same name, is looked up on demand", () => {
     const task = taskOf("ping: ", { "roles/beside/library/ping.py": "" });
     expect([task.module, task.findStandIn?.()]).toEqual(["ping", "ansible.legacy.ping"]);
   });

@@ -137,7 +137,7 @@ describe("a task", () => {
     for (const text of ["ping: ", "action: ping"]) expect(taskOf(text)).not.toHaveProperty("delegateTo");
   });
 
-  test("is marked as allowed to fail only if a rescue handles the failure", () => {
+  test("inside a block with a rescue section is marked as allowed to fail, but the rescue's own tasks are not", () => {
     const { block, rescue } = taskOf("block: [{ping: }], rescue: [{ping: }]") as Record<string, object[]>;
     expect([block, rescue].map((tasks) => "mayFail" in (tasks?.[0] ?? {}))).toEqual([true, false]);
     expect(taskOf("include_tasks: a.yml")).not.toHaveProperty("mayFail");

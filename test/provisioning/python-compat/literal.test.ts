@@ -79,7 +79,7 @@ test.each([
   expect([pythonRepr(nodeOf(text)), pythonStr(nodeOf(text))]).toEqual([text, text]);
 });
 
-test("str() leaves strings unchanged, and plain data also has a repr()", () => {
+test("pythonStr leaves strings unquoted, and reprData formats JavaScript values like Python's repr()", () => {
   expect(["'a'", "1.0", "None"].map((text) => pythonStr(nodeOf(text)))).toEqual(["a", "1.0", "None"]);
   expect(reprData({ "it's": 1.5, b: {} })).toBe(`{"it's": 1.5, 'b': {}}`);
   expect(pythonJson({ kind: "scalar", value: Number.NaN, span: nodeOf("").span })).toBe("NaN");

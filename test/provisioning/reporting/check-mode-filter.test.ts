@@ -92,7 +92,7 @@ describe.each(["plain", "terminal"] as const)("in check mode the %s reporter", (
     );
   });
 
-  test("uses the singular for one task that depends on a change", async () => {
+  test("uses singular wording when exactly one task depends on the predicted changes", async () => {
     expect(await checkModeOutput({ changing: tasks.changing, waiting: tasks.waiting }, { kind })).toContain(
       "\n1 task would change 1 host; 1 more depends on these changes",
     );

@@ -83,7 +83,7 @@ describe("a task's line on a terminal", () => {
     [24, `changed ${x(24)}`],
     [25, "changed 1"],
   ])(
-    "names a host only if half the width remains for the title, and otherwise counts it (name length: %i)",
+    "shows a host count instead of the host name if the title would get less than half the width (name length: %i)",
     async (length, tail) => {
       const host = x(length);
       expect(await printed(task([host], [taskHostEvent(host, "changed")]))).toEqual([
@@ -430,7 +430,7 @@ describe("a failure", () => {
     expect(details({ message: "m", argv }, result)).toEqual(["m", ...lines]);
   });
 
-  test("shows its task's location unless its error has one", () => {
+  test("shows the task's location only if the error has no location of its own", () => {
     const places = [undefined, { file: "f", line: 1, column: 1 }].map((span) => {
       const error = new ProvisionError({ code: "bad-task", action: "go", state: "no", span });
       return details({ message: "m", error }, {}, "p:1").includes("  place: p:1");
@@ -463,7 +463,7 @@ describe("an error", () => {
     ["abc", { column: 3, length: 9 }, ["  1 | abc", "    |   ^"]],
     [`a${x(200)}`, {}, [`  1 | a${x(159)}`, "    | ^"]],
   ])(
-    "quotes no blank source line, and keeps the excerpt and caret within the line and the width limit (case %#)",
+    "omits a blank source line, truncates a long one, and keeps the caret within the line (case %#)",
     (line, more, lines) => {
       expect(excerpt(at(line, more))).toEqual(lines);
     },
@@ -560,7 +560,7 @@ describe("a diff", () => {
     );
   });
 
-  test("is minimal while old lines times new lines is at most four million, and replaces all lines beyond that", () => {
+  test("is minimal up to four million line pairs (old × new), and replaces all lines above that limit", () => {
     const [few, many] = [numbers(999), numbers(3999)];
     expect(changes(["a", ...few], [...many, "b"])).toEqual([
       "-a",
@@ -652,7 +652,7 @@ describe("a line of the plain log", () => {
     ]);
   });
 
-  test("a host whose loop items were already logged gets a further line only if it became unreachable", async () => {
+  test("after a host's loop items are logged, the host gets another line only if it became unreachable", async () => {
     const events = [
       changedEvent("a", "s", "1"),
       changedEvent("b", "t"),

@@ -59,7 +59,7 @@ describe.each(["plain", "terminal"] as const)("the %s reporter", (kind) => {
     ["abcdefgh", "a, b, c, d, e, f, g, h"],
     ["abcdefghi", "9 hosts"],
   ])(
-    'lists up to eight hosts of a play and counts more: the one-letter hosts "%s" are shown as "%s"',
+    'names up to eight hosts of a play, and shows only a count for more (one-letter hosts: "%s", shown: "%s")',
     async (hosts, words) => {
       expect(await shown(kind, [{ type: "play-start", play: "P", hosts: [...hosts] }])).toContain(
         `P: ${words}\n`,
@@ -93,7 +93,7 @@ describe.each(["plain", "terminal"] as const)("the %s reporter", (kind) => {
     ["debug", "failed", true],
     ["assert", "ok", true],
   ])(
-    "omits only a successful debug task's message, which debug prints itself (module: %s, status: %s, shown: %s)",
+    "does not repeat a successful debug task's message, but shows other messages (module: %s, status: %s, shown: %s)",
     async (module, status, isTold) => {
       const text = await shown(
         kind,
@@ -159,7 +159,7 @@ describe("the terminal reporter", () => {
     ["dcba", "changed a, b, c, d"],
     ["edcba", "changed 5"],
   ])(
-    'names up to four changed hosts and counts more: the one-letter hosts "%s" are shown as "%s"',
+    'names up to four changed hosts, and shows only a count for more (one-letter hosts: "%s", shown: "%s")',
     async (hosts, words) => {
       const events = [...hosts].map((host) => taskHostEvent(host, "changed"));
       expect(await shown("terminal", task("abcde", events))).toContain(`  ${words}\n`);
@@ -170,7 +170,7 @@ describe("the terminal reporter", () => {
     [999, "failed b  ok 1\n"],
     [1000, "failed b  ok 1  1.0 s\n"],
   ])(
-    "lists the worst status first, and for a task of %i ms ends the line with %j",
+    "lists the worst status first, and adds the duration if it is at least 1 s (duration: %i ms, line end: %j)",
     async (elapsedMs, end) => {
       expect(
         await shown(
@@ -274,14 +274,17 @@ describe("an error", () => {
     [50, 0, "50 errors"],
     [52, 2, "52 errors"],
     [1002, 950, "1002 errors, 2 not shown"],
-  ])("of %i errors, the first fifty are shown in full and %i on one line each", (count, brief, last) => {
-    const also = Array.from({ length: count - 1 }, () => error({}));
-    const parts = formatError(new ProvisionError({ code: "bad-usage", action: "a", state: "s" }, also)).split(
-      "\n\n",
-    );
-    const line = expect.stringMatching(/^error\[[\w-]+\] Cannot /);
-    expect(parts.slice(50).join("\n").split("\n")).toEqual([...Array(brief).fill(line), last]);
-  });
+  ])(
+    "only the first fifty errors are shown in full (total errors: %i, shown as one line each: %i)",
+    (count, brief, last) => {
+      const also = Array.from({ length: count - 1 }, () => error({}));
+      const parts = formatError(
+        new ProvisionError({ code: "bad-usage", action: "a", state: "s" }, also),
+      ).split("\n\n");
+      const line = expect.stringMatching(/^error\[[\w-]+\] Cannot /);
+      expect(parts.slice(50).join("\n").split("\n")).toEqual([...Array(brief).fill(line), last]);
+    },
+  );
 
   test("an internal error shows its stack without secrets or control characters", () => {
     const defect = Object.assign(new Error("message"), { stack: "at \u001b[2Jhush" });
@@ -295,7 +298,7 @@ describe("an error", () => {
     ).toContain("1 | plain");
   });
 
-  test("reads the quoted line from the file if its span has none", () => {
+  test("reads the source line from the file if the error's location does not include it", () => {
     const text = formatError(error({ span: { file: import.meta.filename, line: 1, column: 5 } }));
     expect(text).toMatch(/1 \| \/\*\* Where reporters.*\n {4}\| {5}\^$/);
   });

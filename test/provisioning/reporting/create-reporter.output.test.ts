@@ -392,7 +392,7 @@ describe("text helpers", () => {
     ["a\n", "", ["--- f", "+++ (absent or empty)", "@@ -1,1 +0,0 @@", "-a"]],
     ["a\0", "b", ["--- f", "+++ f", "  (binary)"]],
     ["same\n", "same\n", []],
-  ])("the strings %j and %j are compared in unified diff format", (before, after, lines) => {
+  ])("unifiedDiff gives the expected lines for a change from %j to %j", (before, after, lines) => {
     expect(unifiedDiff("f", before, after)).toEqual(lines);
   });
 });

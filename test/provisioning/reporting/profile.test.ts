@@ -98,10 +98,13 @@ test("if hosts are equally slow, the first one is named as the slowest", () => {
 test.each([
   [39, "    x.yml:38  t"],
   [40, "  and 1 more lines (use --json to show them)"],
-])("with %i tasks that blocked prefetching, the last line is %j", (length, last) => {
-  const barrier = (at: number) => ({ type: "barrier", task: "t", place: `x.yml:${at}`, reason: "why" });
-  expect(linesOf(Array.from({ length }, (_, at) => barrier(at))).at(-1)).toBe(last);
-});
+])(
+  "the list of tasks that blocked prefetching is truncated if too long (tasks: %i, last line: %j)",
+  (length, last) => {
+    const barrier = (at: number) => ({ type: "barrier", task: "t", place: `x.yml:${at}`, reason: "why" });
+    expect(linesOf(Array.from({ length }, (_, at) => barrier(at))).at(-1)).toBe(last);
+  },
+);
 
 test("times are aligned in columns and sorted by total time, not network time", () => {
   const connect = { type: "connect", host: "a", state: "connected", elapsedMs: 1 };

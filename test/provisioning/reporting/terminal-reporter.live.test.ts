@@ -62,7 +62,7 @@ test("a slow task shows its running hosts, and is cleared before its line is pri
   expect(screen).toEqual(["draw install on b,c", "b: unpacking", "c done", "wipe", "print"]);
 });
 
-test("hosts that are slow to connect are drawn until the last one has connected", async () => {
+test("the live display lists slowly connecting hosts until the last one has connected", async () => {
   for (const host of ["a", "b"]) emit({ type: "connect", host, state: "connecting" });
   await aMoment();
   for (const host of ["a", "b"]) emit({ type: "connect", host, state: "connected" });

@@ -143,7 +143,7 @@ test("a temporary file with an HTTP response body is deleted once it is uploaded
   expect(readdirSync(folder)).toEqual(["own"]);
 });
 
-test("a shell that lost its connection mid-message is killed by the next session, acting as that shell's user", async () => {
+test("if the connection drops while a shell runs scripts, the next session kills that shell as the same user", async () => {
   const [first, next] = [fakeSession(), fakeSession()];
   await first.session.shell(null);
   const cut = (await first.session.shell(sudo("www"))).exchange([step("sleep 9")]).catch(String);

@@ -264,7 +264,7 @@ describe.skipIf(because(!canNest && "they need to mount"))("with real sudo and s
   });
 });
 
-test("a shell started by a startup file never runs commands meant for the become user", async () => {
+test("if a login startup file starts another shell, become fails instead of running commands in that shell", async () => {
   const stray = shellSession(["/bin/sh"], ["sh", "-c", "exec sh", "sh"], "somebody");
   opened.push(stray);
   const shell = await stray.shell({ user: "root", method: "sudo" });

@@ -130,7 +130,7 @@ describe("a program run as another user", () => {
     expect(start().host.written).toMatch(/^\{ printf /);
   });
 
-  test("is sent once the shell is ready, after the password has been sent at sudo's prompt", async () => {
+  test("has its script sent only after sudo's password prompt is answered and the shell is ready", async () => {
     const { host, launch, program, prompt } = start(asking, { stderrBytes: 60 });
     host.out("Welcome\n");
     host.err("Password: ");

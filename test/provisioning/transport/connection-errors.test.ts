@@ -131,7 +131,10 @@ test.each<[string, string, Error, string?, string?]>([
     undefined,
     "to a file",
   ],
-])("the error %s reads: Cannot %s", (code, message, error, why?: string, fix?: string) => {
-  const saying = (words?: string) => words && expect.stringContaining(words);
-  expect(error).toMatchObject({ code, message: `Cannot ${message}`, why: saying(why), fix: saying(fix) });
-});
+])(
+  'an error with the code %s has the message "Cannot %s"',
+  (code, message, error, why?: string, fix?: string) => {
+    const saying = (words?: string) => words && expect.stringContaining(words);
+    expect(error).toMatchObject({ code, message: `Cannot ${message}`, why: saying(why), fix: saying(fix) });
+  },
+);

@@ -190,7 +190,7 @@ test
     "{uri: {url: 'http://127.0.0.1:1'}, register: said, until: said.status == 200, retries: 600, delay: 1}",
     "{wait_for: {port: 1, timeout: 600}}",
     "{wait_for: {port: 1, state: stopped}}",
-  ])("%s fails at once, because docker exec cannot reach a port without bash", async (task) => {
+  ])("the task %s fails immediately, because port access through docker exec needs bash", async (task) => {
   const { events } = await runPlaybookText({
     inventory: `${name} ansible_connection=docker\n`,
     playbook: `- {hosts: all, gather_facts: false, tasks: [${task}]}\n`,

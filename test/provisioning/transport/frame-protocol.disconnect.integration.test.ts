@@ -21,7 +21,7 @@ test.each([
   ["a step that writes to stderr", "lives", step(writerSh("seq 200000 >&2"))],
   ["a step that floods its output", "ends", step(floodSh)],
 ])(
-  "after the connection is lost, only a process that floods its output is stopped (%s: %s)",
+  "after the connection is lost, only a process that floods its output is stopped (process: %s, outcome: %s)",
   async (_who, fate, frame) => {
     const cwd = mkdtempSync(join(tmpdir(), "provision-left-"));
     onTestFinished(() => rmSync(cwd, { recursive: true }));

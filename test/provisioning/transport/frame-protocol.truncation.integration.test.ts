@@ -30,7 +30,7 @@ describe.each(shells)("a truncated message in $name", ({ argv }) => {
     expect(done.filter((said) => said.includes("DONE"))).toEqual([]);
   });
 
-  test("does not kill a process whose PID is a prefix of a leftover shell's PID", () => {
+  test("a leftover shell's PID that is cut off in transit does not cause another process to be killed", () => {
     const text = shellPreamble("nonce", ["-123 456"]).split("exec 5>&1")[0] ?? "";
     expect(outputsWhenTruncated(argv, 'kill() { echo "$@"; }\n', text).join("")).toBe("");
   });

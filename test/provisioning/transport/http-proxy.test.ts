@@ -84,7 +84,7 @@ test.each([
   ["is too long", ["x".repeat(17_000)]],
   ["closed the connection", ["x".repeat(16 * 1024), null]],
   ["closed the connection", ["HTTP/1.1 200 OK\r\n", null]],
-])("opening a tunnel fails with an error containing: %s", async (words, answers) => {
+])('a bad proxy response fails the tunnel with an error containing "%s"', async (words, answers) => {
   await expect(throughProxy(answers).opened).rejects.toThrow(words);
 });
 

@@ -117,9 +117,12 @@ test.each([
   ["is neither http nor https", "ftp://a/", ok],
   ["socket hang up", "http://a/", null],
   ["protocol upgrade", "http://a/", "HTTP/1.1 101 On\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n"],
-])("a request fails with an error containing: %s", async (words, url, said) => {
-  await expect(sendRequest(url, {}, [said]).answer).rejects.toThrow(words);
-});
+])(
+  'an unsupported URL or a bad response fails the request with an error containing "%s"',
+  async (words, url, said) => {
+    await expect(sendRequest(url, {}, [said]).answer).rejects.toThrow(words);
+  },
+);
 
 test("a tunnel uses the URL's port, and the target server never receives the proxy password", async () => {
   const { answer, heard } = sendRequest("https://a:8443/b#c", { useProxy: true }, [

@@ -87,7 +87,7 @@ describe("a script that hangs", () => {
     expect(summarizeResults(await sent)).toEqual(["T:", "0:|", "S"]);
   });
 
-  test("the message fails if the old shell has already started the next script, so that no script runs twice", async () => {
+  test("the batch fails if the old shell has already started the next script, so that no script runs twice", async () => {
     const { hosts, shell } = fakeLiveShell();
     const sent = expect(shell.exchange([step("a", { timeoutMs: 100 }), step("b")])).rejects.toThrow(
       "killed while still running",
@@ -127,7 +127,7 @@ describe("a daemon that keeps a step's output open", () => {
     expect(summarizeResults(await sent)).toEqual(["0:|"]);
   };
 
-  test("stays on its connection, and the next message opens a new one", async () => {
+  test("keeps its connection open, and the next batch of scripts uses a new connection", async () => {
     const made = fakeLiveShell();
     await hold(made);
     expect(made.hosts).toHaveLength(1);

@@ -54,7 +54,7 @@ test.each([
     ["a", "\nNo"],
   ],
 ])(
-  "only a possible start of a control line is held back (chunks: %j, emitted data and <control lines>: %j)",
+  "the reader buffers only bytes that might start a control line (chunks: %j, emitted data and <control lines>: %j)",
   (chunks, wanted) => {
     const { heard, reader } = listening();
     for (const chunk of chunks) reader.feed(Buffer.from(chunk));

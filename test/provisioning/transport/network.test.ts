@@ -137,7 +137,7 @@ test.each<[string, string | undefined, (string | undefined)[]]>([
   ["/here", undefined, [undefined, undefined]],
   ["https://b/", 'Basic realm="r"', [undefined, undefined]],
 ])(
-  "a login challenge is answered only on the original origin (redirect to %s, challenge %s, scheme per request: %j)",
+  "an authentication challenge is answered only for the original origin (redirect: %s, challenge: %s, scheme per request: %j)",
   async (location, asks, wanted) => {
     const body = new Uint8Array();
     const once = vi.mocked(requestOnce).mockReset();
@@ -215,7 +215,7 @@ test.each([
   [undefined, undefined],
   [{ pattern: "SSH", forMs: 60_000 }, Buffer.from("SSH-2.0")],
 ])(
-  "a port check reads from the port only if listen is set, then disconnects (listen: %j)",
+  "a port check reads from the port only if given a pattern to wait for, and then disconnects (listen option: %j)",
   async (listen, said) => {
     const peer = new PassThrough();
     peer.write("SSH-2.0");
@@ -275,14 +275,17 @@ describe("SSH error messages", () => {
   test.each([
     [{ namedIdentities: false, jumps: [] }, "ssh -p 22 u@h"],
     [{ namedIdentities: true, jumps: ["a", "b"] }, "ssh -i /key -J a,b -p 22 u@h"],
-  ])("give a timeout in seconds, with the equivalent ssh command for %j", (more, command) => {
-    const waited = { ...settings, connectTimeoutMs: 2_000, identityFiles: ["/key"], ...more };
-    expect([
-      connectTimeoutError(waited).fix?.split("  #")[0],
-      connectTimeoutError(waited).state,
-      dnsTimeoutError(waited).state,
-    ]).toEqual([command, "the connection timed out after 2 s", "the DNS lookup timed out after 2 s"]);
-  });
+  ])(
+    "state the timeout in seconds and suggest the equivalent ssh command (settings: %j)",
+    (more, command) => {
+      const waited = { ...settings, connectTimeoutMs: 2_000, identityFiles: ["/key"], ...more };
+      expect([
+        connectTimeoutError(waited).fix?.split("  #")[0],
+        connectTimeoutError(waited).state,
+        dnsTimeoutError(waited).state,
+      ]).toEqual([command, "the connection timed out after 2 s", "the DNS lookup timed out after 2 s"]);
+    },
+  );
 
   test.each([
     ["", ""],

@@ -55,7 +55,7 @@ describe("reading a peer's unsolicited output", () => {
     expect(said.length).toBeLessThanOrEqual(1024 * 1024 + piece.length);
   });
 
-  test("stops on an invalid or too slow pattern, which the calling module reports", async () => {
+  test("stops reading if the pattern is invalid or too slow, and leaves the error to the calling module", async () => {
     expect(await readFromPeer("(", longMs, (peer) => peer.write("x"))).toBe("");
     const slow = `${"a".repeat(40)}!`;
     expect(await readFromPeer("^(a+)+$", longMs, (peer) => peer.write(slow))).toBe(slow);

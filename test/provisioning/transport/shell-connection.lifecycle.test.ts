@@ -75,7 +75,7 @@ describe("the shell code sent to a host", () => {
     expect(textOf([frame])).toBe(`_ok=1\n${text}`),
   );
 
-  test("scripts are numbered consecutively, and an earlier failure is passed on in _ok", () => {
+  test("scripts are numbered consecutively, and the shell variable _ok records whether an earlier script failed", () => {
     expect(textOf([ask("a"), ask("b")], false)).toBe("_ok=0\n{ _a 7 a '0'\n}\n{ _a 8 b '0'\n}\n");
   });
 
@@ -88,7 +88,7 @@ describe("the shell code sent to a host", () => {
     [["42"], ["-KILL 42"]],
     [["-40 42"], ["-TERM -40 42", "-KILL -40 42"]],
   ])(
-    "a new shell first kills leftover processes, sending SIGTERM first to a process group (targets: %j, signals: %j)",
+    "a new shell kills leftover processes, sending SIGTERM before SIGKILL to a process group (targets: %j, signals: %j)",
     (kill, signals) => {
       expect(shellPreamble("n", kill).match(/(?<=kill )-(TERM|KILL)( -?\d\d)+/g) ?? []).toEqual(signals);
     },
@@ -286,7 +286,7 @@ describe("a file upload", () => {
     expect([host.pieces, told.mock.calls]).toEqual([1, []]);
   });
 
-  test("an interrupted upload gets limits.clearUpMs to clean up before its shell becomes unusable", async () => {
+  test("an interrupted upload gets a limited time to clean up before its shell is marked unusable", async () => {
     const { shell, send } = connected();
     void send(step("cat", { ...fivePieces, timeoutMs: 15 }));
     await elapse(5);
@@ -431,7 +431,7 @@ describe("the become password", () => {
     expect(host.written).not.toContain("secret");
   });
 
-  test("is not blamed for a failure if no prompt appeared", async () => {
+  test("is not reported as the cause of a failure if no password prompt appeared", async () => {
     const { host, refusal } = connect({ ...sudo, password: "secret" });
     const sent = refusal();
     host.err("odd");

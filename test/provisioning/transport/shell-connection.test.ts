@@ -165,14 +165,14 @@ describe("when a daemon keeps a step's output open", () => {
     return { host, killed, outcome };
   }
 
-  test("the step counts as done, and only its shell is retired", async () => {
+  test("the step counts as done, and its shell is replaced without closing the connection", async () => {
     const { host, killed, outcome } = await held();
     killed.resolve();
     expect(await outcome()).toEqual({ results: ["0:started|"], retire: "held" });
     expect(host.isClosed).toBe(false);
   });
 
-  test("a next step that started just before the shell was killed still returns its result", async () => {
+  test("the following step still returns its result if it started just before the shell was killed", async () => {
     const { host, killed, outcome } = await held();
     host.marks("clean 1 0");
     host.marks("begin 2 0");
@@ -183,7 +183,7 @@ describe("when a daemon keeps a step's output open", () => {
     expect(await outcome()).toEqual({ results: ["0:started|", "3:done|"], retire: "held" });
   });
 
-  test("a next step that started just before the shell was killed still times out", async () => {
+  test("the following step still times out if it started just before the shell was killed", async () => {
     const { host, killed, outcome } = await held();
     host.marks("clean 1 0");
     host.marks("begin 2 0");
@@ -311,7 +311,7 @@ describe("becoming another user", () => {
   });
 });
 
-test("a script's long output is kept whole, and an end report with another script's ID is ignored", async () => {
+test("a script's long output is kept whole, and a completion marker with another script's ID is ignored", async () => {
   const { host, shell } = connected();
   const sent = shell.send([ask("one")], true, kill);
   host.marks("end 7 3");
@@ -362,7 +362,7 @@ describe("a host that forges the protocol's control lines", () => {
     },
   );
 
-  test("cannot fragment the buffer by sending single bytes", () => {
+  test("cannot make the output buffer grow by one chunk per byte by sending single bytes", () => {
     const { stdout } = newFrameState();
     const text = "0123456789".repeat(500);
     for (const char of text) appendOutput(stdout, Buffer.from(char));

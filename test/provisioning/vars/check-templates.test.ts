@@ -51,7 +51,7 @@ test.each([
   "{% if F %}{{ F }}{% elif F %}{% do F %}{% else %}{% set a = F %}{% endif %}",
   "{{ F[F:F:F] ~ F[F].a ~ {F: F} ~ [F] ~ (F, F) ~ F(F, k=F, *F, **F) }}",
   "{{ (F if F else F) and not F or -F < +F < F * F is eq(F) }}",
-])("an unknown filter is found in each place marked F in the template %s", (text) => {
+])("an unknown filter is reported at every position where it replaces F in the template %s", (text) => {
   const errors = checkTemplateFile("x.j2", text.replaceAll("F", "(x | nosuch)"));
   expect(errors.map(({ state }) => state)).toEqual(
     text.match(/F/g)?.map(() => 'there is no filter "nosuch"'),

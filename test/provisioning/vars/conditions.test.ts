@@ -202,7 +202,7 @@ describe("a loop", () => {
     expect(expandLoop(loop, { ...context, searchPath: [root] })).toEqual([join(root, "vars/a")]);
   });
 
-  test("registers each date item under the loop variable's name, next to the item's result", () => {
+  test("keeps a date item as a date in the registered results, under the loop variable's name", () => {
     const items = itemsOf("loop", "[2026-01-02, 2027-03-04]");
     const results = items.map((day, rc) => ({ ansible_loop_var: "day", day, rc }));
     const out = registeredLoopVariable({ changed: true, results }, [undefined, loopItemWithDates(items, 1)]);
@@ -246,7 +246,7 @@ describe("a fact", () => {
     expect(renderText("{{ f[1] }}", span, contextWith({ f }))).toBe("b");
   });
 
-  test("braces left in a fact's value are rendered only if the set_fact task itself nested them inside another {{ }}", () => {
+  test("a template left in a fact's value is rendered only if the set_fact task wrote it inside another {{ }}", () => {
     const written = yaml(
       `{a: "{{ before }} {{ x | default('{{ base }}') }} {{ after }}", b: !unsafe "{{ '{{ safe }}' }}", c: 1}`,
     );

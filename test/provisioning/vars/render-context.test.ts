@@ -211,7 +211,7 @@ describe("a rendered string", () => {
     expect(["plain", "made", "day"].map((name) => evaluate(name, context))).toEqual([1, "1", "2026-01-02"]);
   });
 
-  test("a datetime has a T between date and time as a module argument, and a space as a variable", () => {
+  test("a datetime has a T between date and time in a module argument, but a space in a variable's value", () => {
     const node = mapOf("at: [2026-01-02 03:04:05]");
     expect(renderArguments(node, () => false, contextOf({}))).toEqual({ at: ["2026-01-02T03:04:05"] });
     expect(render(node, contextOf({}))).toEqual({ at: ["2026-01-02 03:04:05"] });
@@ -348,7 +348,7 @@ describe("a third-party plugin", () => {
   }
   const giving = (value: JsonValue) => plugged(() => ({ json: JSON.stringify(value) }));
 
-  test("is told which arguments the playbook author wrote, without recomputing that for each call or loop item", () => {
+  test("is told which arguments come from the playbook author, and that check is cached across calls and loop items", () => {
     const { calls, plugins } = giving(1);
     const hasOwn = vi.spyOn(plugins, "hasOwn");
     const renderings = () => hasOwn.mock.calls.filter(([, name]) => name === "sort").length;

@@ -91,9 +91,12 @@ describe("no expression reaches a prototype, a global or the process", () => {
       ProvisionError,
     );
   });
-  test.each(['{{lookup d "constructor"}}', '{{lookup d "__proto__"}}'])("%s finds nothing", (text) => {
-    expect(renderTemplateFile({ text, file: "t.hbs", language: "hbs" }, context)).toBe("");
-  });
+  test.each(['{{lookup d "constructor"}}', '{{lookup d "__proto__"}}'])(
+    "the Handlebars template %s renders as an empty string",
+    (text) => {
+      expect(renderTemplateFile({ text, file: "t.hbs", language: "hbs" }, context)).toBe("");
+    },
+  );
   test.each(["__proto__", "constructor", "[0].constructor"])("json_query('%s') finds nothing", (query) => {
     expect(renderText(`{{ d | json_query('${query}') }}`, span, context)).toBe("");
   });

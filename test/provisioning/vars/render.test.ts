@@ -356,7 +356,7 @@ test.each([
 });
 
 test.each(["wurd | default(1)", "wurd is defined", "vars.wurd | default(1)", "broken | default(1)"])(
-  "%s does not scan all variable names for a suggestion",
+  "the expression %s handles an undefined variable without searching for a similar name to suggest",
   (expression) => {
     const names = vi.fn(context.scope.names);
     renderText(`{{ ${expression} }}`, span, { ...context, scope: { ...context.scope, names } });

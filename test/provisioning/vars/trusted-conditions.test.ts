@@ -120,7 +120,7 @@ describe("a plugin", () => {
     templates: ["t"],
   };
 
-  test("a lookup always receives the variables and the names of those that are templates, and a filter only on request", () => {
+  test("a lookup plugin always receives the variables and which of them are templates; a filter plugin only if it asks", () => {
     expect(called("{{ 1 | theirs(2, k=3) }}", { wants: "variables" }, { json: '["{{ 1 }}"]' })).toMatchObject(
       {
         value: ["{{ 1 }}"],

@@ -120,7 +120,7 @@ describe.skipIf(!isLong || because(whyNoSpark ?? (missing && `${missing} is miss
       },
     );
 
-    test("reports a launch as lost and delivers a kill if both were requested while no master was running", async () => {
+    test("after a master outage, reports a launch requested during the outage as lost, and delivers a kill requested during it", async () => {
       const [port = 0] = await freePorts(1);
       const { cluster, address, frameworks } = await startCluster({ port });
       const scheduler = startScheduler([address]);

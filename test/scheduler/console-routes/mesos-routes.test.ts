@@ -191,7 +191,7 @@ test.each([
   expect(found).toMatchObject(expected);
 });
 
-test("calls to the leader have a timeout and require it to present a master certificate; an agent may present any host's", async () => {
+test("calls to the leader have a timeout and require a master certificate; calls to an agent accept any host certificate", async () => {
   const handle = () => jsonResponse(200, { slaves: [{ id: "S1", pid: `a@127.0.0.1:${port}` }] });
   const port: number = await serve([{ method: "*", path: "/*any", handle }]);
   const peers = (name: string) => ({ name, isPlainText: true, options: () => ({}) });

@@ -223,7 +223,7 @@ describe.skipIf(because(whyNoHaproxy))("the bridge", () => {
     expect(await readFile(status, "utf8")).toContain("followsNothing");
   });
 
-  test("still recognizes a port as another program's if the bridge restarts after a change through HAProxy's runtime API", async () => {
+  test("still omits a port that another program uses, after a runtime API update and a restart of the bridge", async () => {
     await occupyPort(other);
     const bridge = new Bridge(options);
     serve(app("/loser", other));

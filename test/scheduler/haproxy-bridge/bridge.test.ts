@@ -268,7 +268,7 @@ test.each([
   ["reload", false, { cannotReload: true, followsNothing: true }],
   ["check", true, {}],
 ] as const)(
-  "a failed %s (server lists still updated: %s) is recorded in the status file for provision doctor with the flags %j",
+  "when HAProxy's %s step fails (server lists still updated: %s), the status file records a problem with the fields %j",
   async (by, follows, marks) => {
     const { node, round, problems } = bridgeWithFakeHaproxy();
     node.refuses = () => by;
@@ -323,7 +323,7 @@ const tasks = (...ids: readonly number[]): JsonObject => ({
   tasks: ids.map((id) => ({ id: `t${id}`, host: "127.0.0.1", ports: [32_000 + id, 33_000 + id] })),
 });
 
-test("in a conflict between apps, an app counts as already served if HAProxy had any of its current instances", async () => {
+test("if two apps conflict, the one that HAProxy already serves stays, even if it has gained an instance", async () => {
   const { node, round } = bridgeWithFakeHaproxy();
   await round([app(2, tasks(1))]);
   node.refuses = (text) => (portsIn(text) === "1 2" ? "check" : undefined);

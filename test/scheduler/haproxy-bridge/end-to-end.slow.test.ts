@@ -117,7 +117,7 @@ describe.skipIf(because(whyNoHaproxy))("an app behind a real HAProxy", () => {
     { of: "with a health check", healthChecks: [{ protocol: "HTTP", path: "/", intervalSeconds: 1 }] },
     { of: "without one", healthChecks: [] },
   ])(
-    "loses no request when its only instance is restarted ($of)",
+    "loses no request when its only instance is restarted, with or without a health check (case: $of)",
     async ({ healthChecks }) => {
       const cmd = `exec ${process.execPath} -e '${serve}'`;
       const app = { id: "/one", cmd, cpus: 0.1, mem: 32, instances: 1, ports: [otherService], healthChecks };

@@ -73,7 +73,7 @@ describe("throttling of HAProxy updates for flapping apps", () => {
     expect(servedAt(restless, 31_000, app("/a", [a1]))).toEqual(["a1 ?"]);
   });
 
-  test("a throttled app keeps all its instances on a host, even if they all lack the same port", () => {
+  test("a throttled app keeps two instances on one host, and does not treat a port that both lack as a conflict", () => {
     const both = [a1, a2].map((each) => ({ ...each, ports: [...each.ports, undefined] }));
     expect(servedAt(afterFirstFailure(both), 21_000, app("/a", both))).toEqual(["a1 true", "a2 true"]);
   });
@@ -116,7 +116,7 @@ test.each([
   [0, ["a2 true"]],
   [900_000, ["a3 true"]],
 ])(
-  "throttling ends fifteen minutes after the last reloads: %i ms later, an app that failed twice is served with (instance, healthy) %j",
+  "throttling ends fifteen minutes after the last reload (app starts flapping after %i ms; served instance and health: %j)",
   (laterMs, served) => {
     const restless = afterReloads(15);
     servedAt(restless, laterMs + 1_000, app("/a", [a1]));
@@ -139,7 +139,7 @@ test.each([
   [3_600_000, 899_999, "a2 true"],
   [3_600_000, 900_000, "a3 true"],
 ])(
-  "throttling lasts fifteen minutes from the reloads (reloads at %i ms, second failure %i ms later, served instance and its health: %s)",
+  "throttling lasts fifteen minutes after the reloads (reloads at %i ms; second failure %i ms later; served: %s)",
   (atMs, laterMs, served) => {
     const restless = new FlappingApps();
     for (let left = 15; left > 0; left--) restless.reloaded(atMs);

@@ -320,7 +320,7 @@ test.each([
   ["127.0.0.1:5050", "10.0.0.5"],
   ["localhost:5050", "s1.example.com"],
 ])(
-  "a browser gets addresses or names for other hosts, matching how it opened the page (opened as %s, gets %s)",
+  "a browser gets other hosts' IP addresses if it opened the page by IP address, else their names (Host: %s, result: %s)",
   async (host, reached) => {
     vi.spyOn(hostAddresses, "find").mockResolvedValue("10.0.0.5");
     const { url } = await serve(never, { routes: [reachableHostsRoute("/hosts")] });

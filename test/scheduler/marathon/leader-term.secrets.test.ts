@@ -9,7 +9,7 @@ import { newKeyFile } from "../../../src/scheduler/marathon/secrets/keyring.ts";
 import { deletionGraceMs } from "../../../src/scheduler/marathon/secrets/secret-store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 
-test("the leader deletes the uploaded values that no app or job uses", async () => {
+test("the leader deletes uploaded secret values that no app or job uses", async () => {
   const directory = mkdtempSync(join(tmpdir(), "provision-term-"));
   writeFileSync(join(directory, "key"), newKeyFile(0));
   let skippedMs = 0;

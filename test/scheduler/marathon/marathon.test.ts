@@ -256,7 +256,7 @@ describe("a Marathon", () => {
     ["immediately if it is not the leader", false, 0, { is: false, afterMs: 0 }],
     ["as soon as none is left", true, 0, { is: true, afterMs: 50 }],
     ["at the timeout if a task keeps running", true, 1, { is: false, afterMs: 200 }],
-  ])("when told to stop its tasks, reports the result %s", async (_, leads, instances, outcome) => {
+  ])("when asked to stop all its tasks, returns %s", async (_, leads, instances, outcome) => {
     const { marathon, store, elect } = await startCandidate();
     const world = new World();
     world.up({ ...app, instances }, { a1: {} });

@@ -27,7 +27,7 @@ describe.skipIf(because(whyNoRestic))("a backup repository", () => {
   beforeAll(() => cluster.prepare());
   afterAll(() => rmSync(home, { recursive: true }));
 
-  test("the agents' password does not open the cluster state, which returns with its key", async () => {
+  test("a cluster state backup is downloaded with its key file, and cannot be opened with the agents' password", async () => {
     writeFileSync(join(home, "key"), "the key");
     const snapshot = await cluster.upload(Buffer.from("state"), join(home, "key"));
     expect(await cluster.download("latest")).toMatchObject({
@@ -39,7 +39,7 @@ describe.skipIf(because(whyNoRestic))("a backup repository", () => {
     await expect(new Restic(stolen, context).check()).rejects.toMatchObject({ kind: "password" });
   });
 
-  test("retention applies to each series, waits for a live lock and removes a stale one", async () => {
+  test("pruning applies retention per backup series, fails while another restic holds the lock, and removes a stale lock", async () => {
     mkdirSync(join(home, "data"));
     const ids = [];
     for (const series of ["/a#0", "/a#0", "/b:x,y"])

@@ -5,7 +5,7 @@ import { missingNode, NodeStateCache } from "../../../src/scheduler/zookeeper/no
 const put: StoreOperation = { op: "put", key: "/a", value: Buffer.from("x") };
 const there = { ...missingNode, exists: true, version: 3 };
 
-test("nodes that a candidate has read stay cached when it becomes leader, but not when it is elected again later", () => {
+test("the node cache is kept when a candidate first becomes leader, and cleared when it is elected again", () => {
   const known = new NodeStateCache();
   known.note("/a", there, "member_1");
   known.beginTerm("member_1");

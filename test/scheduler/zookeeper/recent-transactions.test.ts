@@ -3,7 +3,7 @@ import { RecentTransactions } from "../../../src/scheduler/zookeeper/recent-tran
 
 const mb = 1024 * 1024;
 
-test("empty filler transactions keep the last 500 transactions, which ZooKeeper holds in memory, within 16 MiB despite large writes", () => {
+test("empty filler transactions keep ZooKeeper's in-memory log of the last 500 transactions within 16 MiB", () => {
   const recent = new RecentTransactions();
   const sizes: number[] = [];
   let shortOnes = 0;

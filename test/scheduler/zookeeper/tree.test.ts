@@ -17,7 +17,7 @@ test("any value survives a round trip through a node", () => {
   );
 });
 
-test("only nodes that differ are written, plus the fence node, whose new version tells other clients that the tree was written", () => {
+test("only changed nodes are written, plus the fence node, whose version signals the write to other clients", () => {
   const tree = (texts: Record<string, string>) =>
     new Map(Object.entries(texts).map(([path, text]) => [path, Buffer.from(text)]));
   const now = tree({ "/down": "2", "/fence": "1", "/same": "1", "/up": "1" });

@@ -142,7 +142,7 @@ describe("a session", () => {
     await deleted;
   });
 
-  test("a resumed session counts as confirmed from when its handshake was sent, ignoring unanswered pings of the lost connection", async () => {
+  test("after a session resumes, its last confirmed time is when the handshake was sent, and older unanswered pings are ignored", async () => {
     const { server, client } = await begin({ is: "silent" });
     await pass(5_000);
     Object.assign(server, { is: "up", helloTakesMs: 500 });
@@ -178,7 +178,7 @@ describe("a session", () => {
     expect(server.dials.map(({ at }) => at)).toEqual([0, 0, 110, 110, 320, 320]);
   });
 
-  test("backs off after a slow connection failure, without counting an earlier outage", async () => {
+  test("after a slow connection failure, waits only the initial backoff, regardless of an earlier outage", async () => {
     const { server } = await begin({ is: "down" });
     server.is = "up";
     await pass(2_000);
@@ -208,7 +208,7 @@ describe("a session", () => {
     ]);
   });
 
-  test("a session cannot expire before it is established, and an outage before that does not shorten its life", async () => {
+  test("a session's expiry timer ignores any outage before the session was established", async () => {
     const { server, told } = await begin({ is: "down" }, { sessionTimeoutMs: 20_000 });
     await pass(150_000);
     server.is = "up";

@@ -146,7 +146,7 @@ describe("a tree", () => {
     expect(String(nodes.get("/a"))).toBe("new");
   });
 
-  test("is watched for data and children, and the read fails if its root is inaccessible", async () => {
+  test("is read with data and child watches, and the read fails if the root is inaccessible", async () => {
     const played = new FakeZooKeeperClient();
     const asked = [vi.spyOn(played, "getData"), vi.spyOn(played, "getChildren")];
     await readTree(played.client);
@@ -234,7 +234,7 @@ describe("existing access lists", () => {
   }
   const certified = { isCertified: true, aclOf: () => creatorAllAnyoneReadAcl };
 
-  test("are replaced bottom-up and only once, and again for a path that later becomes secret", async () => {
+  test("are replaced bottom-up, and a second run changes only paths that have since become secret", async () => {
     const played = new FakeZooKeeperClient(paths);
     expect(await takenOver(played, certified)).toEqual([
       "/m/a/b",

@@ -212,7 +212,7 @@ test.each([
   },
 );
 
-test("only as many empty filler transactions are sent as it takes to push the oldest large one out of the 500 that ZooKeeper holds in memory", () => {
+test("only the minimum number of filler transactions is sent to keep ZooKeeper's in-memory log within 16 MiB", () => {
   const recent = new RecentTransactions();
   for (let left = 16; left > 0; left--) recent.add(kb * kb);
   expect([0, 1, 2 * kb * kb, 17 * kb * kb].map((bytes) => recent.shortOnesBefore(bytes))).toEqual([

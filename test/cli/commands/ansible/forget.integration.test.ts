@@ -85,7 +85,7 @@ test("an unreachable host is not reported as having no pending handlers", async 
   expect(errors).toMatch(/^away: /);
 });
 
-test("if two hosts share a machine, forgetting a named handler affects only the --limit host, from any inventory", async () => {
+test("forget HANDLER --limit affects only the selected host of two that share a machine, even from another inventory", async () => {
   const locals = "here ansible_connection=local\nthere ansible_connection=local\n";
   for (const name of ["hosts.ini", "other.ini"]) writeFileSync(join(dir, name), locals);
   const handler = await leavePendingHandler();

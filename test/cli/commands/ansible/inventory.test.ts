@@ -258,7 +258,7 @@ describe("for an inventory in which a group has two parents", () => {
     });
   });
 
-  test("--explain hides vault values, and uses only plays that certainly target the host", async () => {
+  test("--explain hides vault values, and ignores plays whose host pattern is templated or does not match the host", async () => {
     const site = `- {name: own, hosts: [b, a], vars_files: [none.yml, [none.yml, secret.yml]]}
 - {hosts: [a, "{{ more }}"], vars: {level: 2}}
 - {hosts: nobody, vars: {level: 3}}`;

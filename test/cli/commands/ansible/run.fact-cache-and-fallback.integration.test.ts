@@ -73,7 +73,7 @@ test("a task falls back to Ansible's module if it uses an argument that only tha
   expect((await run("wrong.yml")).errors).toContain('has no argument "quietly"');
 });
 
-test("a task falls back to Ansible's module for an option in its docs, however the option is passed", async () => {
+test("a task falls back to Ansible's module if it uses an option that only Ansible documents, however it is passed", async () => {
   const ansible = "venv/lib/python3/site-packages/ansible";
   const page =
     "DOCUMENTATION = r'''\noptions: {loud: {aliases: [noisy]}, build: {suboptions: {fast: {}}}}\n'''";

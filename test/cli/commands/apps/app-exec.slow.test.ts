@@ -42,7 +42,7 @@ describe.skipIf(because(whyNoZooKeeper ?? whyNoBusyboxImage ?? whyNotRoot))("app
   describe.each(["command", "docker"])("in a %s task", (kind) => {
     const exec = (...argv: string[]): string[] => ["app", "exec", `shop/${kind}`, "--", ...argv];
 
-    test("has the task's user, secrets and cgroups, and returns both streams and the exit code", async () => {
+    test("the command runs with the task's user, secrets and cgroups, and its stdout, stderr and exit code are returned", async () => {
       const script =
         'cmp /proc/self/cgroup $MESOS_SANDBOX/cgroup; echo $(id -u) $PASSWORD "$0"; echo oops >&2; exit 7';
       expect(await cluster.cli(exec("sh", "-c", script, "a '$b' c"))).toMatchObject({
@@ -118,7 +118,7 @@ describe.skipIf(because(whyNoZooKeeper ?? whyNoBusyboxImage ?? whyNotRoot))("app
     expect(cluster.logs).not.toContain("private-argument");
   });
 
-  test("runs as another user only in a container, and audits that user", async () => {
+  test("--as switches the user only in a Docker task, and the audit log records that user", async () => {
     const asRoot = (app: string) => cluster.cli(["app", "exec", app, "--as", "0:0", "--", "id", "-u"]);
     expect(await asRoot("shop/docker")).toMatchObject({ code: 0, stdout: "0\n" });
     await expect.poll(() => cluster.logs).toMatch(/"user":"ann".*"call":"exec --as 0:0 id".*"status":101/);

@@ -184,7 +184,7 @@ describe.skipIf(because(whyNot))("deploying an app with a build", { timeout: 300
     expect(JSON.parse(host("a1").sh("provision-registry sync"))).toEqual({ copied: [tag] });
   });
 
-  test("a prune keeps recent builds and the images of another deploy, and a rollback to a removed one is rejected", async () => {
+  test("pruning keeps recent images and those that a concurrent deploy needs, and rollback to a pruned image is rejected", async () => {
     const before = tagsOn("a1");
     host("a1").sh(
       `provision-registry accept other-deploy ${first} </dev/null; rm /var/lib/provision-registry/last-prune`,
@@ -252,11 +252,14 @@ describe.skipIf(because(whyNot))("deploying an app with a build", { timeout: 300
     await pull("a1", await deployedTag());
   });
 
-  test.runIf(isLong)("a leaving host hands its images over before it stops serving", async () => {
-    const tags = tagsOn("a2");
-    await runRole("-e", '{"registry_leaving": ["a2", "a3"]}');
-    expect([storesOn("a3"), tagsOn("m1")]).toEqual([["m1"], tags]);
-    expect(host("a3").sh("ls /usr/local/sbin")).not.toContain("provision-registry");
-    await pull("a3", await deployedTag());
-  });
+  test.runIf(isLong)(
+    "a host that is removed from the registry copies its images to a remaining host first",
+    async () => {
+      const tags = tagsOn("a2");
+      await runRole("-e", '{"registry_leaving": ["a2", "a3"]}');
+      expect([storesOn("a3"), tagsOn("m1")]).toEqual([["m1"], tags]);
+      expect(host("a3").sh("ls /usr/local/sbin")).not.toContain("provision-registry");
+      await pull("a3", await deployedTag());
+    },
+  );
 });

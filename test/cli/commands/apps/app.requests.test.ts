@@ -500,7 +500,7 @@ describe("a deploy", () => {
       ["a cycle in the first change", "", [cyclicDependenciesMessage], 1, "error[bad-app]"],
       ["a different error in a later change", `${www}, `, ["odd"], 1, "error[bad-app]"],
     ])(
-      "a dry run tolerates only a dependency cycle that an earlier change may remove (case: %s)",
+      "a dry run fails on a group's validation errors, except a cycle that an earlier definition may remove (case: %s)",
       async (_, before, errors, code, told) => {
         answers["PUT /v2/groups/g?dryRun=true"] = violations(...errors);
         expect(await deploy(before + group("/g"), "--dry-run")).toMatchObject({

@@ -29,7 +29,7 @@ test.each([
   ["Compose's own tags", { "a.yml": "services: {web: {ports: !reset []}}" }],
   ["an override without services", { "a.yml": project, "b.yml": "x-provision: {drain: 5}" }],
   ["a syntax error, under a default name", { "compose.yml": 'name: "shop\nservices: {}' }],
-])("a file with %s is a project", async (_, files) => {
+])("a file with %s is recognized as a Compose project", async (_, files) => {
   expect(await namesComposeProject(callWith(files))).toBe(true);
 });
 
@@ -37,11 +37,11 @@ test.each([
   ["an app named compose.yml", { "compose.yml": "id: /www\ncmd: services" }],
   ["a list of apps", { "apps.yml": "- id: /services" }],
   ["a file of jobs", { "jobs.yml": "jobs: [{id: services}]" }],
-])("%s is not a project", async (_, files) => {
+])("%s is not mistaken for a Compose project", async (_, files) => {
   expect(await namesComposeProject(callWith(files))).toBe(false);
 });
 
-test.each(["www.yml", "-"])("a project cannot be deployed together with %s", async (other) => {
+test.each(["www.yml", "-"])("a Compose project cannot be deployed together with %s", async (other) => {
   const call = callWith({ "compose.yml": project, "www.yml": "id: /www" }, ["compose.yml", other]);
   await expect(namesComposeProject(call)).rejects.toThrow(`"${other}" is not`);
 });
@@ -54,7 +54,7 @@ test("Compose's options are rejected with an app file, but do not hide a missing
   expect(await namesComposeProject(call("compose.yml"))).toBe(false);
 });
 
-test("a directory selects the default file and its override, and a named file only itself", () => {
+test("a directory argument selects its default Compose file and override file, and a file argument only that file", () => {
   const files = {
     "a/compose.yml": project,
     "a/docker-compose.yml": project,

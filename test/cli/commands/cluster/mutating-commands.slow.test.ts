@@ -274,7 +274,7 @@ describe("when apps cannot move to another agent,", () => {
     expect((await provision("stop mesos-slave --check")).errors).toContain("no app can move: no other agent");
   });
 
-  test("a failure to list those apps blocks a drain, unless --now is given", async () => {
+  test("a drain is blocked if the apps that cannot move cannot be listed, unless --now is given", async () => {
     world.immovable = new ProvisionError({ code: "connection-failed", action: "list", state: "down" });
     expect([(await provision("decommission s2")).code, changes()]).toEqual([1, []]);
     expect(await provision("decommission s2 --now")).toMatchObject({
@@ -434,7 +434,7 @@ describe("commands on masters:", () => {
     ["has just started accepts the restore", 0, 0, 0],
     ["has not served for a minute blocks the restore", 60_000, 0, 1],
     ["keeps crashing blocks the restore", 0, 1, 1],
-  ])("while no ZooKeeper has a quorum yet, a server that %s", async (_, agoMs, restarts, code) => {
+  ])("while ZooKeeper has no quorum, a ZooKeeper server that %s", async (_, agoMs, restarts, code) => {
     world.zooKeepers = { m1: "none", m2: "none", m3: "none" };
     world.running = { m1: ["zookeeper"], m2: ["zookeeper"] };
     world.started = { startedAt: Date.now() - agoMs, restarts };
@@ -492,7 +492,7 @@ describe("the cluster lock", () => {
     },
   );
 
-  test("names its holder and the run's playbooks, and Ctrl-C still interrupts the run", async () => {
+  test("records its holder and the playbooks being run, and is released when Ctrl-C interrupts the run", async () => {
     const ctrlC = new AbortController();
     for (const name of ["a.yml", "b.yml"]) writeFileSync(join(dir, name), "- hosts: all\n");
     world.duringRun = () => ctrlC.abort();
@@ -744,7 +744,7 @@ test.each([
   ["m3 s2", 4, /^A permanently lost host .*zoo_id.*provision renew to rotate the CA.\n$/],
   ["s2", 2, /^$/],
 ])(
-  "decommission %s, if its playbook exits with %i, gives advice only for an unreachable host",
+  "decommission %s (playbook exit code %i) prints advice on lost hosts only if a host was unreachable",
   async (hosts, code, told) => {
     world.runCode = code;
     expect((await provision(`decommission ${hosts}`)).errors).toMatch(told);

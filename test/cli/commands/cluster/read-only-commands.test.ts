@@ -117,7 +117,7 @@ test("--forks limits concurrent connection attempts", async () => {
 test.each([
   ["status --check", "--check has no effect on provision status"],
   ["restart zookeeper -n 5 --help", "--lines has no effect on provision restart"],
-])("%s succeeds with a warning", async (words, warning) => {
+])("provision %s succeeds, and warns that the option has no effect", async (words, warning) => {
   mockCluster({});
   expect(await provision(words)).toMatchObject({ code: 0, errors: `warning: ${warning}\n` });
 });
@@ -400,7 +400,7 @@ describe("logs", () => {
     ["--grep a", ["a1", "a2", "a3"]],
     ["--grep a -n 2", ["a2", "a3"]],
   ])(
-    "logs trims the merged lines to -n only in a search (options: %s, printed lines: %j)",
+    "logs applies -n to the merged lines of all hosts only with --grep (options: %s, printed lines: %j)",
     async (words, texts) => {
       reading(["a1", "b", "a2", "a3"]);
       expect(await provision(`logs marathon ${words}`)).toEqual({

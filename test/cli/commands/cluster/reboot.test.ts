@@ -59,7 +59,7 @@ test("reboots agents first and the leader last, then rebalances", async () => {
   expect(stateFiles()).toEqual([]);
 });
 
-test("an instance that cannot move runs until the patches are installed", async () => {
+test("with --upgrade, an instance that cannot move to another agent is stopped only after the packages are upgraded", async () => {
   cluster.tasks.push(...instances("/db", "s1", { hasPersistentVolume: true }));
   await reboot("--yes --upgrade -l s1");
   expect(cluster.steps.join(", ")).toBe(
@@ -182,7 +182,7 @@ test("Ctrl-C cancels the drain, and the next run continues with that host", asyn
 });
 
 test.each([[[]], [["s1"]]])(
-  "a resumed reboot leaves drained only the agents that were drained before: %j",
+  "after a resumed reboot, an agent stays drained only if it was drained beforehand (drained agents: %j)",
   async (drained) => {
     for (const host of drained) cluster.drained.add(host);
     failAt("reboot s1");

@@ -103,7 +103,7 @@ test("a deletion that the agent has not confirmed is pending", async () => {
   expect([code, JSON.parse(out)]).toEqual([2, { deleted: [], pending: ["db#1"] }]);
 });
 
-test("a group volume is listed with its apps, and selected by GROUP:NAME but never by its group or app", async () => {
+test("a group volume is listed with its apps, and volume rm accepts GROUP:NAME but not a bare group or app id", async () => {
   const shared = { ...volume("shared#1", "/shop", "detached"), group: "/shop", apps: ["/shop/a", "/shop/b"] };
   volumes = [shared];
   expect((await provision("volume list")).out).toMatch(

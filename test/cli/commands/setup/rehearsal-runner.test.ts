@@ -35,7 +35,7 @@ useTemporaryDirectories((folder) => {
   [dir, done, events] = [folder, [], []];
 });
 
-test("a rehearsal's run acquires the cluster lock and releases it", async () => {
+test("a playbook run in a rehearsal acquires the cluster lock and releases it", async () => {
   const [inventory, playbook] = [join(dir, "hosts.ini"), join(dir, "site.yml")];
   writeFileSync(inventory, "[mesos_masters]\nm1\n");
   writeFileSync(playbook, "- hosts: all\n");
@@ -47,7 +47,7 @@ test("a rehearsal's run acquires the cluster lock and releases it", async () => 
   expect(done).toEqual(["locked: rehearse", "ran", "released"]);
 });
 
-test("a rehearsal's run gets the rehearsal's options, and all inventories and playbooks in order", async () => {
+test("a playbook run in a rehearsal gets the rehearsal's options, and all inventories and playbooks in order", async () => {
   const playbooks = ["b.yml", "a.yml"].map((name) => join(dir, name));
   for (const file of playbooks) writeFileSync(file, "- hosts: all\n");
   const run = playbookRunner(["-v"], capturedIo({ cwd: dir, env: { HOME: dir } }));
@@ -60,7 +60,7 @@ test("a rehearsal's run gets the rehearsal's options, and all inventories and pl
   });
 });
 
-test("a rehearsal's run gets its limit, variables and runtime archives, and reports the changes by task and host", async () => {
+test("a playbook run in a rehearsal gets its limit, variables and runtime archives, and reports changes by task and host", async () => {
   const playbook = join(dir, "site.yml");
   writeFileSync(playbook, "- {hosts: all, roles: [scheduler-runtime]}\n");
   events = [

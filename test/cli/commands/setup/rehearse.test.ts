@@ -287,7 +287,7 @@ test("a rehearsal logs each step, and prints how to reach kept hosts", async () 
   expect(world.done.filter((line) => line.startsWith("ask"))).toHaveLength(2);
 });
 
-test("a rehearsal fails if only one app instance answers for a minute, and suggests --keep only on failure", async () => {
+test("a rehearsal fails if requests reach only one app instance for a minute, and suggests --keep only on failure", async () => {
   withSlowRequests();
   expect((await rehearse()).out).toContain("removing the hosts\n");
   world.instances = 1;
@@ -374,7 +374,7 @@ test("a given inventory is rehearsed with its own site.yml, and the default one 
   }
 });
 
-test("--playbook selects the playbook, and the restart gets the containers' inventory and the same options", async () => {
+test("--playbook selects the playbook, and the ZooKeeper restart step gets the rehearsal's inventories and options", async () => {
   await rehearse("--playbook", "own.yml", "-v", "--plain");
   expect([world.playbooks[0], world.argv.join(" ")]).toEqual([
     join(dir, "own.yml"),

@@ -17,7 +17,7 @@ test("a cluster with working backups, or without a repository, has no findings",
   ).toEqual([]);
 });
 
-test("failed and overdue work is reported once for each volume set, with its cause and its command", () => {
+test("a failed or overdue backup or verification is reported once per volume set, with its cause and a fix command", () => {
   const broken = { ...volume, backup: failed, verification: { overdue: true } };
   expect(findingsOf({ volumes: [broken, broken], backups: { cluster: { ...fine, overdue: true } } })).toEqual(
     [

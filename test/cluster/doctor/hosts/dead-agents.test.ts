@@ -123,7 +123,7 @@ test.each([
   },
 );
 
-test("no app fault is blamed on an agent that only rejects SSH", () => {
+test("app failures are not blamed on an agent that is unreachable over SSH but still active in Mesos", () => {
   const waiting = { since: ago(90), delayedMs: 0, rejections: [], offers: 0 };
   const apps = [www(), app("/large", { running: 0, waiting })];
   expect(causes({ hosts: { s1: "off" }, mesos, apps })).toEqual([

@@ -93,7 +93,7 @@ test("a reinstalled host yields one finding, whose fix is a run on all hosts", (
   expect(found).toEqual(["service-missing: run"]);
 });
 
-test("a TLS handshake succeeds with a master of the cluster's CA, and otherwise fails with the reason", async () => {
+test("a TLS handshake succeeds if the cluster's CA signed the master's certificate, and otherwise fails with the reason", async () => {
   const met = (theirs: string) => {
     const [near, far] = duplexPair();
     new TLSSocket(far, { isServer: true, key: theirs, cert: theirs }).on("error", () => undefined);

@@ -169,7 +169,7 @@ test("an unresponsive Docker does not hide a fault in its network", () => {
   expect(diagnoseCluster({ hosts: { s1 } }).map(({ kind }) => kind)).toContain("containers-cut");
 });
 
-test("an app is not blamed for images whose files were removed", () => {
+test("an app's failures are blamed on deleted Docker image layers, not on the app", () => {
   const s1 = agentWith({ "docker-layers-lost": "overlay2 /var/lib/docker" });
   const lastFailure = { at: ago(20), host: "s1", state: "TASK_FAILED", message: "no such file" };
   const ended = [20, 40, 60].map((seconds) => ({ app: "/www", at: ago(seconds) }));

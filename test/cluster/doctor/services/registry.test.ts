@@ -39,7 +39,7 @@ test.each<[string, ClusterOverrides["hosts"], string[]]>([
     { s1: probed({ "registry-pull": "" }) },
     ["s1 cannot pull from the cluster's image registry"],
   ],
-])("doctor's findings about the registry for %s", (_, hosts, texts) => {
+])("doctor reports the expected image registry findings, if any, for %s", (_, hosts, texts) => {
   const found = diagnoseCluster({
     hosts: { s1: probed(), s2: probed(), ...hosts },
     apps: [app("/web", { builtTag: "aa" })],

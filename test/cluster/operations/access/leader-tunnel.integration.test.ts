@@ -145,7 +145,7 @@ test("a client that connects during an election waits for the new leader", async
   expect((await waiting).at(-1)).toBe("here is m3");
 });
 
-test("a client gets an immediate error if there was never a leader, none for a long time, or no reachable master", async () => {
+test("a client fails without waiting if no leader was ever seen, an election has timed out, or no master is reachable", async () => {
   const { world, visit } = await openTunnel({ patienceMs: 20_000 });
   const answerWith = async (change: Partial<typeof world>) => {
     Object.assign(world, change);

@@ -172,7 +172,7 @@ describe("reading an app file:", () => {
     ["{id: /g, groups: [{id: h}]}", "{id: /g/h, apps: []}", false],
     ["{id: /g, apps: [], groups: []}", "{id: /gh/a}", false],
   ])(
-    "a separate definition is rejected if deploying a group would overwrite it (group: %s; definition: %s; rejected: %s)",
+    "an app or group is rejected if deploying an enclosing group would overwrite it (group: %s; definition: %s; rejected: %s)",
     (group, inner, isRefused) => {
       const refuse = expect(() => rejectOverlappingDefinitions(read(`- ${inner}\n- ${group}\n`)));
       (isRefused ? refuse : refuse.not).toThrow();
@@ -264,7 +264,7 @@ test.each([
   ["[{id: b, apps: []}]", "{id: /a/b, apps: []}", true],
   ["[{id: b, groups: []}]", "{id: /a/b/c}", false],
 ])(
-  "a separate definition is rejected if the subgroups of /a would overwrite it (subgroups: %s; definition: %s; rejected: %s)",
+  "an app or group is rejected if the subgroup list of /a would overwrite it (subgroups: %s; definition: %s; rejected: %s)",
   (groups, inner, isSo) => {
     expect(
       errorsOf(() => rejectOverlappingDefinitions(read(`[{id: /a, groups: ${groups}}, ${inner}]`))),

@@ -34,7 +34,7 @@ const cellsOf = (text: string) =>
     .split("\n")
     .map((line) => line.split(/ {2,}/));
 
-test("an OOM-killed worker is shown although its instance runs", () => {
+test("app show reports OOM kills inside an instance that is still running", () => {
   const lastAt = "2026-01-02T00:00:00Z";
   const task = { id: "www.1", host: "s1", ports: [], state: "TASK_RUNNING", stagedAt: lastAt };
   const app = appOf({ tasks: [{ ...task, oomKills: { count: 2, lastAt } }] });

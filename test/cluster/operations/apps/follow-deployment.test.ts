@@ -70,7 +70,7 @@ test("without the failed-deployments route, the outcome is derived from the apps
   });
 });
 
-test("a successful deployment is done even if another client has scaled the app since", async () => {
+test("a deployment is reported as successful even if another client has scaled the app since", async () => {
   const started = await deploy("wanted", 0);
   await deploy("wanted", 3);
   const there = new MarathonClient(marathon.url, AbortSignal.timeout(30_000));
@@ -117,7 +117,7 @@ test("an unreachable Marathon, or another server in its place, is retried until 
   });
 });
 
-test("only the first request is retried during an election", async () => {
+test("a client retries its first request during a leader election, but not later requests", async () => {
   const there = new MarathonClient(originalUrl, AbortSignal.timeout(30_000));
   const ask = () => there.ask("/electing", marathonSchemas.anything, { action: "look" });
   electing.push(502, 200, 503);

@@ -120,7 +120,7 @@ test("an app with instances is not reported as scaled to zero", async () => {
   expect((await followed([{}])).outcome).toEqual({ kind: "done" });
 });
 
-test("each wait reason is printed once, and skipped if it disappears within three seconds of the last printed one", async () => {
+test("each wait reason is printed at most once, and short-lived ones are skipped by a three-second rate limit", async () => {
   const reasons = [..."abbbbbcddddddaaaaaaaa"].map((reason) => waitsFor(reason));
   const { said } = await followed([...reasons, {}]);
   expect(said.map((line) => line.at(-1))).toEqual(["a", "c", "d"]);
@@ -217,7 +217,7 @@ test.each<[string, Moment[], object]>([
   expect((await followed(moments)).outcome).toMatchObject(outcome);
 });
 
-test("a successful removal is done even if someone has redeployed the app", async () => {
+test("an app's removal is reported as successful even if someone has redeployed the app since", async () => {
   expect((await followed([succeeded(appOf(short))], { isRemoval: true })).outcome).toEqual({ kind: "done" });
 });
 
@@ -264,7 +264,7 @@ test.each([
   },
 );
 
-test("following a deployment returns done, or interrupted if aborted", async () => {
+test('trackDeployment returns "done" for a finished deployment, and "interrupted" if it is aborted', async () => {
   const what = { started: { deploymentId: "d", version: versions.now }, ids: ["/www"] };
   const until = (signal: AbortSignal) =>
     trackDeployment(marathonOf([{}]).marathon, what, { timeoutMs: 9000, signal, say: () => undefined });
@@ -279,7 +279,7 @@ test.each([
   ["d", false, 5],
   ["another", true, 1],
 ])(
-  "waitForDeploymentEnd times out only for the running deployment d (awaited deployment: %s; ended: %s)",
+  "waitForDeploymentEnd times out only if the awaited deployment is still running (deployment id: %s; ended: %s)",
   async (id, isOver, looks) => {
     const { marathon, seen } = marathonOf([waitsFor("x")]);
     const [found] = await Promise.all([
@@ -300,7 +300,7 @@ test("the outcome names the hosts whose HAProxy has not applied the change", asy
   expect(outcome).toEqual({ kind: "done", proxiesBehind: ["m1"] });
 });
 
-test("a finished deployment does not wait for a staging instance's uptime, and ignores unrelated apps", async () => {
+test("after a deployment ends, tracking does not wait for a staging instance, and ignores unrelated apps", async () => {
   const tasks = [{ id: "t", state: "TASK_STAGING", version: versions.now }] as unknown as App["tasks"];
   const apps = [appOf({ tasks }), appOf({ id: "/www2", instances: 0 })];
   const { outcome, looks } = await followed([{ apps }]);
@@ -327,7 +327,7 @@ test("a concurrent change to an app that the deployment did not affect is not a 
   });
 });
 
-test("an unknown failure action is shown by name, and upstream Marathon reports no failed deployments", async () => {
+test("an unknown failure action is shown by name, and a Marathon without the failed-deployments API gives an empty list", async () => {
   const { outcome } = await followed([
     { failed: [{ id: "d", appId: "/www", reason: "no", onFailure: "retry" }] },
   ]);

@@ -122,7 +122,7 @@ test("an unreachable agent that only ran the last failed instance does not count
   ]);
 });
 
-test("without access to an agent's state, Marathon's task list is used, failed task first", async () => {
+test("if an agent denies access to its state, logs are found through Marathon's task list, the failed task's first", async () => {
   cluster.app = appWith([on("web.1", "A"), on("web.2", "B")], { lastTaskFailure: failed });
   cluster.agents = { A: 403, B: 403 };
   const file = (task: string) => `/frameworks/F/executors/${task}/runs/latest/stdout`;
@@ -136,7 +136,7 @@ test("without access to an agent's state, Marathon's task list is used, failed t
   expect(seen.filter((line) => !line.startsWith("host-A"))).toEqual(["host-B web.2 stdout: x"]);
 });
 
-test("following continues without a leader, waits for an agent, and reads each new instance once", async () => {
+test("following logs continues without a leader, waits for an unreachable agent, and reads each new instance once", async () => {
   const { seen, stop, done } = read(true);
   const after = async (ms: number) => {
     await vi.advanceTimersByTimeAsync(ms);
@@ -268,7 +268,7 @@ test("lastFailureStderr returns nothing for a failure from before the app's last
   expect(await lastFailureStderr(marathon, appWith([], later), new AbortController().signal)).toEqual([]);
 });
 
-test("an error other than 401 does not stop following", async () => {
+test("following logs continues after any error other than HTTP 401", async () => {
   const { stop, done } = read(true);
   await vi.advanceTimersByTimeAsync(0);
   const ask = vi.spyOn(marathon, "ask").mockRejectedValue(new MarathonRejectedError("ask", 503, ""));

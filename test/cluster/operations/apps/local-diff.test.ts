@@ -84,7 +84,7 @@ test("scaling an app restarts no instances", () => {
   ]);
 });
 
-test("only instances that exist before and after count as restarting", () => {
+test("a plan counts an instance as restarting only if it exists both before and after the change", () => {
   const effect = (before: number, instances: number) =>
     planLocally(
       [definition("/other", { instances, cmd: "better" })],

@@ -49,7 +49,7 @@ test.each([
   },
 );
 
-test("an argument after a secret flag is hidden, and so is a hidden variable's value in any field", () => {
+test("a plan hides the argument after a flag such as --token, and any field that contains a secret variable's value", () => {
   const env = { DB_PASSWORD: 'op"en', AUTH: "true", TOKENS: "1" };
   const app = (n: number) => ({
     env,

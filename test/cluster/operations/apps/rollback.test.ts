@@ -22,7 +22,7 @@ test("an app that was scaled since keeps its current instance count", () => {
   expect(body).not.toHaveProperty("version");
 });
 
-test("a failed deployment marks an app's version as failed if that app caused it or it was rolled back", () => {
+test("a version counts as failed if its app caused a deployment to fail, or if the failed deployment was rolled back", () => {
   const failed = { id: "d", reason: "", appId: "/www", onFailure: "hold" };
   const all = [
     { ...failed, version: "1" },

@@ -52,7 +52,7 @@ test.each([
   expect(outdatedAppNotices(running("web:1", ...tasks), [], false)).toEqual([]);
 });
 
-test("only the app's own changed secrets are named", () => {
+test("the notice about outdated secrets names only the secrets that are outdated in this app", () => {
   const secrets = [
     { name: "token", staleApps: ["/www"] },
     { name: "other", staleApps: ["/api"] },

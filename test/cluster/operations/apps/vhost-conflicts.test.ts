@@ -86,7 +86,7 @@ test.each<[string, object[], Parameters<typeof hostNameConflicts>[1], string[]]>
   },
 );
 
-test("a file requests host names if any of its apps does", () => {
+test("an app file counts as requesting host names if any of its apps requests one", () => {
   expect([requestsHostNames(fileOf({ id: "/db" })), requestsHostNames(fileOf({ id: "/db" }, blue))]).toEqual([
     false,
     true,

@@ -34,7 +34,7 @@ describe("validation of the masters:", () => {
     expect(statesOf({ a: { zoo_id: 1 }, b: { zoo_id: 2 }, c })).toEqual([`bad-zoo-id: ${state}`]);
   });
 
-  test("the suggested fixes together give distinct ids", () => {
+  test("the fixes suggested for missing or invalid zoo_id values give each master a distinct id", () => {
     const fixes = errorsOf({ a: {}, b: { zoo_id: 1 }, c: { zoo_id: "x" } }).map(({ fix }) => fix);
     expect(fixes).toEqual([
       'write "a zoo_id=2" under [mesos_masters]',

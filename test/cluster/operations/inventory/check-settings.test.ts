@@ -258,7 +258,7 @@ test.each(kinds)("valid values are accepted and invalid ones rejected for %s", (
     ]);
 });
 
-test("the list of settings that must match across hosts or be unique per host is as expected", () => {
+test("the expected settings are marked as having to match across hosts or to be unique per host", () => {
   const bound = Object.entries(settings).flatMap(([name, { sharedBy, isOwn }]) =>
     sharedBy || isOwn ? [[name, sharedBy ?? "own"]] : [],
   );

@@ -234,7 +234,7 @@ test.each<[string, World, string[]]>([
     ["10 waiting for s1 to register with Mesos timed out: run provision doctor for the cause", "10 done"],
   ],
   ["does not register is not waited for after Ctrl-C", { slaves: [], interruptedAt: 2 }, ["2 failed"]],
-])("after provision start, an agent that %s", async (_, world, course) => {
+])("when provision start reactivates drained agents, an agent that %s", async (_, world, course) => {
   expect((await runTimeline(reactivateDrainedAgents, world)).course).toEqual(course);
 });
 

@@ -128,7 +128,7 @@ describe("querying a Marathon", () => {
     expect(await ask(apps)).toEqual({ ...follower, led: { apps: [] } });
   });
 
-  test("only the labelled ports of a public app count as internal", async () => {
+  test("in a public app, only the ports labeled PROVISION_INTERNAL count as internal", async () => {
     const portDefinitions = [{}, { labels: { PROVISION_INTERNAL: "true" } }];
     const tasks = [{ id: "www.1", host: "s1", state: "TASK_RUNNING", ports: [31_000, 31_001] }];
     const apps = [{ id: "/www", instances: 1, portDefinitions, tasks }];
@@ -203,7 +203,7 @@ describe("querying a Marathon", () => {
     ["has no check any more", { healthChecks: [] }, 0],
     ["has a newer configuration", { lastConfigChangeAt: later }, 0],
   ])(
-    "the replacement of an instance killed by a health check counts as unhealthy until shown otherwise (case: it %s)",
+    "after a health check kills an instance, its replacement is presumed unhealthy (case: the replacement %s)",
     async (_, more, unhealthy) => {
       const { lastConfigChangeAt, healthChecks, ...task } = {
         healthChecks: [{}],
@@ -311,7 +311,7 @@ describe("an app of a leading Marathon", () => {
     [599, 1],
     [600, 0],
   ])(
-    "an instance without a health check result counts as unhealthy if it started within ten minutes of a kill (started after %i s; unhealthy: %i)",
+    "an unchecked instance counts as unhealthy if it started within ten minutes after another was killed (delay: %i s; unhealthy: %i)",
     async (seconds, unhealthy) => {
       const lastTaskFailure = { timestamp: at(1_000), state: "TASK_KILLED", message: "killed" };
       const tasks = [{ id: "www.1", stagedAt: at(1_000 + seconds) }];

@@ -96,7 +96,7 @@ test.each([
   [stray, `${aside} && provision run -l s1`],
   ["/etc/mesos-slave/a'; reboot", "provision exec s1 -b -- /opt/provision/current/bin/mesos-slave --version"],
 ])(
-  "when doctor suggests a restart for another problem, it first suggests a command for the invalid config file %s",
+  "doctor's suggested fix deals with the invalid config file %s before it restarts the service",
   (file, first) => {
     const found = diagnoseCluster(refusing(file, { openFiles: { used: 95, limit: 100 } }));
     expect(found.find(({ kind }) => kind === "files-exhausted")?.fix).toBe(

@@ -552,7 +552,7 @@ test.each<[Record<string, string>, object]>([
   expect(snapshotOf(sections).details).toMatchObject(details);
 });
 
-test("the start of a bridge's problem is converted to the controller's clock", () => {
+test("the time at which a haproxy-bridge problem began is converted to the controller's clock", () => {
   const routing = JSON.stringify({ problems: [{ what: "a", since: ago(100) + 60_000 }, { what: "b" }] });
   expect(snapshotOf({ routing }, 60_000).details.routing).toEqual([
     { what: "a", since: ago(100) + 250 },
@@ -627,7 +627,7 @@ test.each([
   [2, 100, true],
   [70, 100, false],
 ])(
-  "HAProxy is stale only if its config was written clearly after its start and long enough ago to reload (written %i s after a start %i s ago; stale: %s)",
+  "HAProxy is stale only if its config is over a second newer than the process and a reload is overdue (written %i s after a start %i s ago; stale: %s)",
   (after, began, isStale) => {
     const { haproxy } = snapshotOf({
       units: unit("haproxy"),
@@ -918,7 +918,7 @@ test("the change time of a service's file is converted to the controller's clock
 });
 
 test.each(["ssh.service", "sshd.service", "cron.service", "atd.service", "a.service/b.scope"])(
-  "a process of %s that holds a port is reported without its unit, so that stopping the unit is never suggested",
+  "a port holder in the cgroup %s is reported without a unit, so that no fix suggests stopping that unit",
   (group) => {
     const listeners = `port=80\tpid=8\tusers=\n${holder(80, group)}`;
     expect(findPortOwner(["80"], listeners)).toEqual({ port: 80, pid: 9, program: "x", unit: undefined });

@@ -250,7 +250,7 @@ test.each<[string, string, boolean, boolean]>([
   ["that has taken five seconds", "echo Id=a.service; echo 105.0 7 >/proc/uptime", true, false],
   ["that has taken just under five seconds", "echo Id=a.service; echo 104.9 7 >/proc/uptime", false, true],
 ])(
-  "the probe script reports a timeout, and skips the remaining checks once its time is up: on a host %s",
+  "the probe script reports timeouts and starts no new check after its time limit (case: a host %s)",
   async (_, systemctl, isLate, goesOn) => {
     const { sections } = await probe("status", {
       files: { "/run/systemd/system/x": "" },

@@ -35,7 +35,7 @@ test.each([
   [10, 2, undefined],
   [11, 0, 0],
 ])(
-  "CPU usage is CPU time per elapsed time: 1 s used at second 10, then a sample at second %d with %d s used, gives %s CPUs",
+  "CPU usage is CPU time divided by elapsed time (first sample: at 10 s, 1 s used; second: at %d s, %d s used; CPUs: %s)",
   (timestamp, user, cpus) => {
     expect(usageBetween([measured("a", 10, 1, 0)], [measured("a", timestamp, user, 0)]).get("a")?.cpus).toBe(
       cpus,

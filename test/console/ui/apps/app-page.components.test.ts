@@ -339,7 +339,7 @@ describe("deployments", () => {
     ["rollback", 29, true],
     ["suspend", 28.999, false],
   ] as const)(
-    "a failed deployment is shown until the app changes: failed 30 s ago with the failure action %s, app version %d s old, shown: %s",
+    "a deployment that failed 30 s ago is shown only if the app has not changed since (failure action: %s; app version age: %d s; shown: %s)",
     async (onFailure, back, isShown) => {
       await show(
         h(LastFailedDeployment, { id: "/web", version: ago(back), all: [failedDeployment({ onFailure })] }),

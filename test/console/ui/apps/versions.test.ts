@@ -64,7 +64,7 @@ describe("the versions of an app", () => {
     [0, 0, undefined, 1],
     [2, 1, undefined, 1],
   ])(
-    "a rollback needs a confirmation only if it suspends the app: from %i instances to %i, the choice %s sends %i requests",
+    "a rollback needs confirmation only if it suspends the app (instances now: %i; after rollback: %i; button: %s; requests: %i)",
     async (instances, before, answer, count) => {
       const answers = { "/web/versions": { versions: [day] }, [pathOf(day)]: { ...web, instances: before } };
       const { changes } = await show(view({ app: { ...web, instances } }), answers);

@@ -151,7 +151,7 @@ describe("the masters tab", () => {
     ],
     [[], []],
   ])(
-    "a ZooKeeper host without a master is shown as down: with ZooKeeper on a and b, masters on %j give the states %j",
+    "a ZooKeeper host that runs no master is shown as a down master (ZooKeeper on a and b; masters on %j; states: %j)",
     async (hosts, expected) => {
       await showMasters(hosts, { servers });
       expect(states()).toEqual([...expected, ...ofServers]);
@@ -302,7 +302,7 @@ test("a framework's row shows its own numbers, and Marathon is recognized case-i
   ]);
 });
 
-test("the agent map appears from eight agents on, and each bar links to its agent", async () => {
+test("the agent map appears only with eight or more agents, and each bar links to its agent", async () => {
   const half = { resources: { cpus: 0.5, mem: 8, disk: 0 }, used_resources: { cpus: 0.25, mem: 1, disk: 0 } };
   const agents = Array.from({ length: 8 }, (_, index) => agent(`S${index}`, half));
   const map = (some: typeof agents) => h(AgentMap, { agents: some, found: new Set(some), tasks: new Map() });
@@ -402,7 +402,7 @@ describe("an agent that has not reconnected yet", () => {
     [["Drain again", "Drain agent"], "/v2/tasks/delete", 2],
     [["Reactivate"], "/v2/tasks/keep", 2],
   ])(
-    "clicking %j shows an error if the request to %s is rejected, and stops after %i requests",
+    "clicking %j shows an error if the request to %s is rejected (requests sent: %i)",
     async (buttons, path, count) => {
       const { changes } = await open({ [`POST ${path}`]: new ErrorResponse(403, { message: "No" }) });
       for (const name of buttons) await clickOn(name);

@@ -91,7 +91,7 @@ describe("the app form", () => {
     ["Name", "b", { containerPort: 0, hostPort: 0, servicePort: 1, name: "b" }],
     ["Service port", "2", { containerPort: 0, hostPort: 0, servicePort: 2, name: "a" }],
   ])(
-    "a port mapping survives a switch to the host network and back only if it is not edited: setting %s to %s in between gives %j",
+    "switching to the host network and back restores a port mapping only if it was not edited (field: %s; typed: %s; result: %j)",
     async (name, value, port) => {
       const held = await form({
         networks: bridge,
@@ -288,7 +288,7 @@ describe("the app form", () => {
     expect(texts(".wide span")).toEqual(["run by /bin/sh"]);
   });
 
-  test("selects the app's option, and does not flag two variables with the same value as duplicates", async () => {
+  test("preselects the app's network mode, and does not flag two variables with the same value as duplicates", async () => {
     await form({ networks: bridge, env: { A: "1", B: "1" } });
     expect([(await field("Network")).value, texts(".wrong").join("")]).toEqual(["container/bridge", ""]);
   });
@@ -382,7 +382,7 @@ describe("the JSON editor", () => {
     [20, "{", "21", "hints wrong: Line 21: close brace expected"],
     [50, '{"cm', "40", "hints quiet: Tab completes cmd"],
   ])(
-    "the editor grows with its text and shows a hint: %i empty lines before %s give %s rows and the hint (CSS class: text) %s",
+    "the editor grows with its text and shows a hint (empty lines: %i; text: %s; rows: %s; hint's class and text: %s)",
     async (empty, text, rows, said) => {
       const { area, opened } = await json(`${"\n".repeat(empty)}${text}`);
       expect([opened, area.getAttribute("rows"), hint()]).toEqual([[true, 0, 0], rows, [said]]);
@@ -664,7 +664,7 @@ describe("the app editor", () => {
   });
 });
 
-test("no field of the new-app editor is read-only, and none is spell-checked because it may hold secrets", async () => {
+test("the new-app editor's fields are editable, and have spell checking off because they may hold secrets", async () => {
   // Browsers have this property, but happy-dom does not.
   Object.assign(HTMLElement.prototype, { spellcheck: true });
   onTestFinished(() => void Reflect.deleteProperty(HTMLElement.prototype, "spellcheck"));

@@ -184,7 +184,7 @@ describe("a merged log", () => {
     [52, "that fit one piece"],
     [200, "that do not"],
   ])(
-    "a merged log opens with the last 50 of %i lines (lines %s), and loads the earlier lines only once",
+    "a merged log opens with the last 50 lines and loads earlier ones only once (case: %i lines %s)",
     async (count) => {
       stubFetch(agentWith({ a: lines.slice(0, count).join(""), b: "" }));
       const merged = new MergedLog("stdout");

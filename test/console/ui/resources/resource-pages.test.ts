@@ -131,7 +131,7 @@ test.each([
   },
 );
 
-test("the secrets page lists an uploaded value only while it is used, and offers no change", async () => {
+test("the secrets page lists a secret that was uploaded with an app only while it is in use, and as read-only", async () => {
   const value = { jobs: [], readable: true, contentAddressed: true };
   const secrets = [
     { ...value, name: "auto/new", apps: ["/web"] },

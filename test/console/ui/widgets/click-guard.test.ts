@@ -106,7 +106,7 @@ test.each(["touch", "pen"])("a %s pointer does not hover, so its clicks are neve
   expect(click(other)).toEqual([true, true]);
 });
 
-test("the button that moves under the mouse's exact coordinates ignores clicks for half a second", async () => {
+test("a button that moves under the mouse pointer's last position ignores clicks for half a second", async () => {
   const { mine, other, under, tick, click } = twoButtons();
   document.elementFromPoint = (x, y) => (x === 3 && y === 4 ? under.button : mine);
   document.dispatchEvent(new PointerEvent("pointermove", { pointerType: "mouse", clientX: 3, clientY: 4 }));

@@ -100,7 +100,7 @@ test("a meter is capped at 100 % and scales correctly to a total below one", asy
   expect(document.querySelector("span")?.title).toBe("25% of 0.125, 200% of 1");
 });
 
-test("if several requests fail, the first error is shown with the age of its last data", async () => {
+test("if several requests fail, the first error is shown with the time since that request last succeeded", async () => {
   await show(
     h(LoadError, {
       of: [{ readAt: now }, { error: new Error("one"), readAt: now - 3_000 }, { error: new Error("two") }],

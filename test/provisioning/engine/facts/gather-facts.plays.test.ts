@@ -223,7 +223,7 @@ describe("fact gathering", () => {
     ["", "of-a me"],
     ["become: true", "of-a root"],
   ])(
-    "after a play gathered facts as root, the next play sees its own user's facts, even through computed names (keywords: %j, architecture and user: %s)",
+    "a play does not see root's user facts from the previous play, even through a vars lookup (keywords: %j, architecture and user: %s)",
     async (keywords, known) => {
       const fact = (name: string): string => `lookup('vars', 'ansible' + '_${name}')`;
       const asks = [debugExpression(`${fact("architecture")} ~ ' ' ~ ${fact("user_id")}`)];
@@ -398,7 +398,7 @@ describe("setup", () => {
     ["setup: ", "later"],
     ["setup: {filter: user_id}", "later, later"],
   ])(
-    "facts that a setup filter left out are gathered again on first use (task: {%s}, times of gathering: %j)",
+    "facts that a setup filter left out are gathered again on first use (task: {%s}, when gathered: %j)",
     async (task, expected) => {
       const ran = await onTableHosts(gatheringPlay([task, readsUnnamedFact]));
       expect([gatheringTimes(ran), ...shownMessages(ran)]).toEqual([expected, "a: of-a"]);
@@ -418,7 +418,7 @@ describe("setup", () => {
     [["'!all'"], "later, later"],
     [["all", "'!all'"], "later, later"],
   ])(
-    "after setup tasks with the subsets %j, the remaining facts are gathered on first use (times of gathering: %j)",
+    "after setup tasks with the subsets %j, the remaining facts are gathered on first use (when gathered: %j)",
     async (subsets, expected) => {
       const tasks = subsets.map((subset) => `setup: {gather_subset: ${subset}}`);
       expect(gatheringTimes(await onTableHosts(gatheringPlay([...tasks, readsUnnamedFact])))).toBe(expected);

@@ -181,7 +181,7 @@ describe("a pending handler that this run has not notified", () => {
     ["when: r is changed", staysPending("depends on a result", "hpost")],
     ["when: inventory_hostname == 'b'", cleared("hpost")],
   ])(
-    "stays pending after being skipped only if the skip depends on a task result: {%s}",
+    "stays pending if it is skipped because of a task's result, and is cleared if skipped for another reason: {%s}",
     async (more, end) => {
       const playbook = withHandlers(
         `{name: h, command: do-h, ${more}}`,
@@ -306,7 +306,7 @@ describe("a run of selected tasks", () => {
 });
 
 test.each(["site.yml", "src/cluster/operations/playbooks/renew.yml"])(
-  "the restart handlers of %s are recorded as pending without role variables or a play, so any version of site.yml or renew.yml can clear them",
+  "marker files for the restart handlers of %s name no play or role variables, so site.yml and renew.yml can both clear them",
   (file) => {
     const playbook = loadPlaybook(resolve(file), {
       catalogue: builtinModuleCatalogue,

@@ -124,7 +124,7 @@ describe("the steps in a message to a host", () => {
     expect(sent.map(({ isWatched = false }) => isWatched)).toEqual([false, false, true, true, true]);
   });
 
-  test("each run only after the previous one succeeds, and the task's queries run after them", async () => {
+  test("run one by one, each only if the previous step succeeded, and are followed by the task's queries", async () => {
     const { send, sent, knows, machines } = fakeMachines();
     const reply = await send({ steps: [run("one"), write("/f")], own: [script] });
     expect(
@@ -323,7 +323,7 @@ describe("batched loop items", () => {
     ["rmmod", true],
     ["confirm", true],
   ])(
-    "only programs that remove or link paths forbid a symlinked directory in a batch (program: %s, symlink allowed: %s)",
+    "a batch may use a symlinked directory unless an item's program removes or links paths (program: %s, allowed: %s)",
     (program, may) => {
       const [guard] = framesOf([item(0, { by: "itself" }, run(program, "rm"))]);
       expect(guard?.script.includes("|| exit 0")).toBe(may);
@@ -390,7 +390,7 @@ describe("queries", () => {
     await fakeMachines(() => late).send({ ahead: [{ actingUser: root, question: script }] });
   });
 
-  test("are deduplicated and sent with the task's own first, and network queries are left out of the script", () => {
+  test("are deduplicated, the task's own are sent before prefetched ones, and network queries stay out of the script", () => {
     const tcp = { of: "tcp", host: "h", port: 1, timeoutMs: 1 } as const;
     const ahead = ["/c", "/a"].map((path) => ({ actingUser: root, question: pathOf(path) }));
     const own = [pathOf("/a"), tcp, pathOf("/b")];
@@ -770,7 +770,7 @@ test("a machine counts as running async jobs until the last one has ended (rule:
   expect(lives).toEqual([true, true, true, false]);
 });
 
-test("prefetching skips only queries that it gave up on earlier, paths on network mounts and network queries", async () => {
+test("only previously abandoned queries, paths on network mounts and network queries are excluded from prefetching", async () => {
   const { ahead } = await fakeMachines().machine();
   ahead.giveUp(pathOf("/huge"));
   const waits = (path: string) => ahead.isAskedAtItsTurn(pathOf(path));

@@ -30,7 +30,7 @@ function machinesOf(ids: Readonly<Record<string, string>>) {
   return { machines, stateOf };
 }
 
-test("a cache invalidation during the first contact with a machine still counts afterwards", async () => {
+test("a query cache invalidation during the first connection to a machine is kept in the machine's state", async () => {
   expect((await machinesOf({ a: "one" }).stateOf("a")).epoch).toBe(1);
 });
 
@@ -115,7 +115,7 @@ test.each<[string, "ahead" | "task", (machines: Machines) => unknown, number]>([
   ["during a task", "task", () => undefined, 2],
   ["before a pause", "ahead", (machines) => machines.expire(), 2],
 ])(
-  "the next task reconnects to an unreachable host only if the host may be back (time of the failed attempt: %s)",
+  "the next task retries an unreachable host, unless a connection opened in advance has just failed (failed attempt: %s)",
   async (_, asker, happen, tries) => {
     const firstContact = vi.fn(() => Promise.reject(new Error("not there")));
     const { signal } = new AbortController();

@@ -36,7 +36,7 @@ describe("queries", () => {
   const late = { ...result, timedOut: true };
   const skipped = { ...result, skipped: true };
 
-  test("a query script is optional if it follows steps or prefetches, and yields no results if it is skipped", () => {
+  test("a query script that runs after steps or for prefetching is optional, and yields no results if it is skipped", () => {
     const isOptional = (more: object) =>
       compileQueryScript([script], { env: {}, timeoutMs: 1, ...more }).isOptional;
     expect([{}, { afterSteps: true }, { isAhead: true }].map(isOptional)).toEqual([false, true, true]);

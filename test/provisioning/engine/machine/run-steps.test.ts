@@ -182,7 +182,7 @@ describe("a path with ~ or $", () => {
     expect(run.mock.calls).toEqual([[who, [{ kind: "ask", script, timeoutMs: 120_000 }]]]);
   });
 
-  test("a ~name of a missing user stays cached while the outermost expanding() call is still running", async () => {
+  test("the expansion of ~name for a nonexistent user stays cached until the outermost expanding() call returns", async () => {
     const paths = new ShellExpansion({
       ...shell,
       run: async () => [ended(0, { stdout: Buffer.from("~ann") })],

@@ -177,7 +177,7 @@ describe("host failures", () => {
     expect([debugOutput(ran), ran.summary.exitCode]).toEqual(["b1 a9 b9", 0]);
   });
 
-  test("a failure in a rolling wave skips the later hosts and stops the earlier ones, which still run their always section", async () => {
+  test("when a host fails in a rolling block, later hosts are skipped and earlier hosts run only the always section", async () => {
     const block = `{name: roll, rolling: 1, block: [${debugTask(1)}, {fail: {}, ${on("b")}}]}`;
     const ran = await run(play(`tasks: [{block: [${block}], always: [${debugTask(2)}]}]`), {
       inventory: "a\nb\nc\n",
@@ -569,7 +569,7 @@ test.each(["1e1", "0x1", "+1", ""])(
   },
 );
 
-test("max_fail_percentage applies per batch, and the summary reports the rounded share", async () => {
+test("max_fail_percentage applies per batch, and the summary reports the rounded percentage of failed hosts", async () => {
   const text = play(
     "serial: 3, max_fail_percentage: 60, tasks: [{fail: {}, when: inventory_hostname < 'c'}]",
   );

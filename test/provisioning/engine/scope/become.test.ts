@@ -188,7 +188,7 @@ test.each([
   [{}, "become root"],
   [{ becomeUser: "ann" }, "become ann"],
 ])(
-  "the error for an unknown method with %j names the target user and the supported methods",
+  "the error for an unknown become method names the become user and the supported methods (keywords: %j)",
   (user, action) => {
     expect(() => become({}, { become: true, becomeMethod: "magic", ...user })).toThrow(
       expect.objectContaining({

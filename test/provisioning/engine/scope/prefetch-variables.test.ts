@@ -42,7 +42,7 @@ test.each([
   ),
   ...["file", "lines", "my_items", "dicts"].map((form) => [form, false] as const),
 ])(
-  "a loop item remembers its source expression only if the loop just rearranges its input (loop form: %s, remembered: %s)",
+  "a loop item records its source expression only for loops that just rearrange their input (loop form: %s, recorded: %s)",
   (form, isSo) => {
     const over = { kind: "list", items: [], span };
     const item = loopVariables({ form, over, loopVar: "item" } as unknown as Loop, ["x"], 0).get("item");

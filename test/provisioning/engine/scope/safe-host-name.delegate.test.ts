@@ -30,7 +30,7 @@ async function delegateTo(said: string, ofAll: string) {
 }
 
 test.each(["inventory_hostname", "inventory_hostname_short", "ansible_host"])(
-  "a delegate name from a host cannot inject a command on the controller through %s",
+  "a delegate name supplied by a managed host cannot inject a command on the controller through %s",
   async (name) => {
     const ofAll = `ansible_ssh_common_args: "{{ lookup('pipe', 'touch ${folder}/asked; true ' ~ ${name}) }}"`;
     await delegateTo(`a;touch ${folder}/ran`, ofAll);

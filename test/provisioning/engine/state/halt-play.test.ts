@@ -42,7 +42,7 @@ test.each([
   },
 );
 
-test("a role counts as done for a host that ran one of its tasks and reached its end, and stays done", () => {
+test("a role is permanently done for a host once the host has run one of its tasks and reached the role's end", () => {
   const play = { roleStates: new Map() } as PlayState;
   const hosts = [..."abcd"].map((name) => new HostState(name));
   const around = { roles: [{ once: "outer" }, { once: "r" }], chain: [] } as unknown as StatementContext;
@@ -61,7 +61,7 @@ test("a role counts as done for a host that ran one of its tasks and reached its
   expect(left()).toBe("cd");
 });
 
-test("after a wave of hosts fails, a rescue resumes neither the play nor the halted hosts", () => {
+test("a rescue does not resume a play or its hosts after a halt caused by the failure limit", () => {
   const play = { run: { warn: () => undefined } } as unknown as PlayState;
   const host = new HostState("a");
   haltHosts(play, [host], "first");

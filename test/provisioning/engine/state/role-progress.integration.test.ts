@@ -13,7 +13,7 @@ test.each([
     "debug: {msg: handler}",
   ],
 ])(
-  "a shared dependency that `when` skipped for %s still runs for the next role, even if its handler has already run",
+  "a shared dependency skipped by `when` under %s still runs for the next role, even after its handler ran",
   async (_, uses, handler) => {
     const files = Object.entries({
       "site.yml": `- hosts: all

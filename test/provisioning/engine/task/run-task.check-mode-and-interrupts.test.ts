@@ -128,7 +128,7 @@ describe("in check mode", () => {
     );
   });
 
-  test("a task that waits for an unapplied change explains this in its message", async () => {
+  test("an until task that depends on a change that was only predicted says so in its message", async () => {
     const ran = await runTasks([put, `${look}, until: false`], { request: { check: true } });
     expect(taskResults(ran)[1]?.message).toBe(
       "would wait for the effect of earlier changes, which check mode did not apply",

@@ -216,7 +216,7 @@ describe("task arguments", () => {
       expect([failure?.message, failure?.fix]).toEqual([expect.stringMatching(/^Access denied/), undefined]);
     });
 
-    test("the task ends as unsure in check mode after an earlier task predicted a change", async () => {
+    test('the task gets the status "unsure" in check mode if an earlier task predicted a change', async () => {
       const ran = await runTasks(["put: {path: /a}", "ours: "], { modules, request: { check: true } });
       expect(taskResults(ran).at(-1)?.status).toBe("unsure");
     });
@@ -276,7 +276,7 @@ describe("a module's call context", () => {
     ],
     ["sync: , connection: local", "a", "a from host local", undefined],
   ])(
-    "tells the module its target host and where it starts (task: {%s}, host: %s, module sees: %s)",
+    "tells the module its target host and the machine on which it runs (task: {%s}, host: %s, module sees: %s)",
     async (task, host, told, delegatedTo) => {
       const ran = await call(task, host);
       expect(taskResults(ran)).toMatchObject([{ result: { told }, delegatedTo }]);
@@ -309,7 +309,7 @@ describe("a module's call context", () => {
     ["10.0.0.1", "10.0.0.1 from host"],
     ["127.0.0.1", "a from controller"],
   ])(
-    "synchronize delegated to the host's own address starts on that host, unless the address is loopback (address: %s, module sees: %s)",
+    "synchronize delegated to the host's own non-loopback address runs on that host (address: %s, module sees: %s)",
     async (address, told) => {
       const world = { modules, inventory: `a ansible_host=${address} ansible_port=2222\n` };
       expect(await first([`sync: , delegate_to: ${address}`], world)).toMatchObject({ result: { told } });
@@ -412,7 +412,7 @@ describe("an action plugin", () => {
     ["plugin: {changed: true}", true, "would-change unsure"],
     ["plugin: {changed: true, failed: true}, ignore_errors: true", true, "ignored failed"],
   ])(
-    "reading a missing field of the plugin's result is unsure, not a failure, if check mode only predicted the plugin's change (task: {%s}, check mode: %s, statuses: %s)",
+    'reading a field that a predicted change did not register gives the status "unsure" (task: {%s}, check mode: %s, statuses: %s)',
     async (task, check, ended) => {
       const tasks = [`${task}, register: r`, "debug: {msg: '{{ r.changed and r.more }}'}"];
       expect(statuses(await runTasks(tasks, { modules, request: { check } }))).toBe(ended);
@@ -469,7 +469,7 @@ describe("an action plugin", () => {
     });
   });
 
-  test("a plugin task with its own check_mode: true does not make later tasks' results unsure", async () => {
+  test("after a plugin task with check_mode: true, reading a field that its result lacks still fails", async () => {
     const tasks = ["plugin: {changed: true}, check_mode: true, register: r", "debug: {msg: '{{ r.more }}'}"];
     expect(statuses(await runTasks(tasks, { modules, request: { check: true } }))).toBe(
       "would-change failed",
@@ -565,7 +565,7 @@ describe("async", () => {
     },
   );
 
-  test("a third-party module's result is kept for async_status even if it had nothing to start", async () => {
+  test("async_status returns a third-party module's result even if the module had no steps to run", async () => {
     const tasks = [
       "theirs: {plan: {steps: []}, result: {x: 1}}, async: 5, poll: 0",
       `async_status: {jid: ${id}m}`,
@@ -602,7 +602,7 @@ describe("async", () => {
     expect([ran.acts, statuses(ran)]).toEqual([[], "would-change"]);
   });
 
-  test("only async_status returns a stored job result", async () => {
+  test("a module other than async_status runs normally even if its jid argument names a stored job", async () => {
     const ran = await runTasks(["put: , async: 5, poll: 0", `act: {jid: ${id}, run: [x]}`]);
     expect(ran.acts.at(-1)).toBe("x");
   });
@@ -628,7 +628,7 @@ describe("async", () => {
     expect([ran.acts.length, statuses(ran)]).toEqual([1, "unreachable"]);
   });
 
-  test("a potentially slow module falls back to Ansible's, or else runs in the foreground with a warning", async () => {
+  test("an async systemd task uses Ansible's module if available, and otherwise runs in the foreground with a warning", async () => {
     const ours = { systemd: fakeTableModule({ name: "systemd" }) };
     const modules = { ...ours, "ansibles.systemd": fakeTableModule({ judgesItself: true }) };
     const task = "systemd: , async: 5, poll: 0";

@@ -546,7 +546,7 @@ describe("task sequences", () => {
     ["act: {run: [x]}, ignore_errors: true", true],
     ["act: {run: [x]}", false],
   ])(
-    "a handler that was not notified stays pending only after a task failure that is not ignored (task: {%s}, marker file removed: %s)",
+    "a handler's marker file is removed if the task changes nothing or its failure is ignored (task: {%s}, removed: %s)",
     async (task, isRemoved) => {
       const { scripts } = await runTasks(
         [`${task}, notify: h`],

@@ -101,7 +101,7 @@ test.each([
   ["a command", `${"x".repeat(70_000)} start`],
   ["the options of docker", `docker run ${"x".repeat(600)} -d`],
 ])(
-  "an overlong string (%s) is scanned only partly for a program start, since a host controls its length",
+  "an overlong string (%s), which a host could supply, is only partly scanned for signs that it starts a program",
   async (_where, cmd) => {
     expect(await pauses([command(cmd), use])).toEqual([]);
   },

@@ -149,7 +149,7 @@ test.each<[string, SampleHost["files"], string]>([
   ["rocky", {}, "1"],
   ["fedora", { "redhat-release": "Fedora release 40" }, "1"],
   ["alpine", {}, "1"],
-])("%s with VERSION_ID=1 and the files %j has the version %s", (id, files, version) => {
+])("the distribution %s with VERSION_ID=1 and the files %j reports the version %s", (id, files, version) => {
   const versionOf = (more: string, others: SampleHost["files"]) =>
     system(filesUnder("/etc", { "os-release": `ID=${id}\n${more}`, ...others }))["distribution_version"];
   expect([versionOf("VERSION_ID=1", files), versionOf("", {})]).toEqual([version, "NA"]);

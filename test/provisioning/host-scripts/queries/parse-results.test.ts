@@ -243,7 +243,7 @@ test("output is parsed only if its first line is the nonce that delimits its sec
     expect(() => read(bytes)).toThrow("the output lacks the start marker");
 });
 
-test("output sections are found by the nonce and the whole first word of their name, also in a view of a larger buffer", () => {
+test("output is split into sections at the nonce, and a section is selected by the whole first word of its name", () => {
   const text = `\nN a 0\nbefore|\nN a 1\nx N a 2\nNa 3\n\nN ab 4\n\nN b a 5\n\nN a 6 7\nlast|after`;
   const part = new TextEncoder().encode(text).subarray(text.indexOf("|") + 1, text.lastIndexOf("|"));
   expect(
@@ -275,7 +275,7 @@ test("account and unit data may contain non-ASCII text", () => {
   ]);
 });
 
-test("script queries whose arguments are split differently are distinct", () => {
+test('script queries with the arguments ["a b"] and ["a", "b"] are not treated as duplicates', () => {
   const questions = [["a b"], ["a", "b"], ["a,b"]].map((args) => ({ of: "script" as const, sh: "ls", args }));
   const sections = { x0: "", "z0 1": "", x1: "", "z1 2": "", x2: "", "z2 127": "" };
   expect(values(sections, questions).map(({ code }) => code)).toEqual([1, 2, 127]);
@@ -440,7 +440,7 @@ test("a unit loaded from /usr/local is not assumed to be shadowed by another fil
   ).toBeUndefined();
 });
 
-test("a package name means its installed architecture, unless another is specified", () => {
+test("a package name without an architecture refers to the installed architecture", () => {
   const dpkg = [
     "name=a\tarch=i386\tversion=1\tstatus=deinstall ok config-files",
     "name=a\tarch=amd64\tversion=2\tstatus=install ok triggers-pending",

@@ -45,7 +45,7 @@ test("all properties of a unit are parsed even if its ExecStart contains an empt
 test.each([
   ["in one call", ["on", "off"], ["enabled", "disabled"]],
   ["after a missing unit", ["off", "missing", "on"], ["disabled", "disabled", "enabled"]],
-])("each unit gets its own state from is-enabled %s", (_how, names, states) => {
+])("systemctl is-enabled results are matched to the right units %s", (_how, names, states) => {
   const questions = names.map((name): UnitQuery => ({ of: "unit", name, wantLinks: true }));
   // systemd 252 stops at a unit that does not exist.
   const systemctl = `systemctl() { verb=$1; shift 2; for unit do case $verb:$unit in

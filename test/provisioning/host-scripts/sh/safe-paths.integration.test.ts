@@ -161,7 +161,7 @@ describe.skipIf(because(whyNotRoot)).each(shells)(
     });
 
     test.each(["1777", "775"])(
-      "follows the user's symlink in root's directory of mode %s only to the user's own files",
+      "follows the user's symlink in a root-owned directory (mode %s) only if it points to the user's own files",
       (mode) => {
         mkdirSync(at("log", "audit"), { recursive: true });
         mkdirSync(at("log", "his"));
@@ -175,7 +175,7 @@ describe.skipIf(because(whyNotRoot)).each(shells)(
       },
     );
 
-    test("follows the user's symlink to a file that the user owns anywhere, but not to the root-owned parent directory", () => {
+    test("follows the user's symlink to any file that the user owns, but not to the root-owned parent directory", () => {
       own(at("etc", "secret"));
       expect(write(plant("../etc/secret", "home", "env")).code).toBe(0);
       expect(change("chown", String(user), "--", plant("..", "home", "up"))).toBe(1);
@@ -202,7 +202,7 @@ describe.skipIf(because(whyNotRoot)).each(shells)(
       expect([read("etc", "secret"), read("home", "secret")]).toEqual(["secret\n", "new\n"]);
     });
 
-    test("refuses to write if the file was root's when it was read and has since been replaced by the user's file", () => {
+    test("refuses to write if the user has replaced a root-owned file since it was queried", () => {
       const path = at("home", "f");
       writeFileSync(path, "his\n");
       own(path);
@@ -273,7 +273,7 @@ chown -h 1 current other out r2/up; ln -s ../r1 his/up; chown -h ${user} his/up`
       expect(passed("daemon", String(user))).toEqual(["his", "daemons"]);
     });
 
-    test("follows a symlink that only root could have created to any target", () => {
+    test("follows a symlink, whatever its target, if only root could have created the symlink", () => {
       symlinkSync(at("home", "releases"), at("etc", "releases"));
       symlinkSync("../etc/secret", at("etc", "link"));
       expect(write(at("etc", "releases", "1", "f")).code).toBe(0);

@@ -103,7 +103,7 @@ test.each([
   expect(kind(more, before)).toBeUndefined();
 });
 
-test("all items of a batch count as done if it succeeds, and only those printed as done if it fails", () => {
+test("a successful batch completes all of its items, and a failed one only those that it reported as done", () => {
   const stdout = Buffer.from("done 0\nundone 1\ndone 2\n");
   expect([...parseCompletedIndexes(3, { code: 0, stdout })]).toEqual([0, 1, 2]);
   expect([...parseCompletedIndexes(3, { code: 1, stdout })]).toEqual([0, 2]);

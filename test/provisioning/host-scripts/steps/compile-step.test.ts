@@ -236,7 +236,7 @@ test("a step that timed out fails, whatever its exit code", () => {
   expect(readStepResult(run("p"), outcome).ok).toBe(false);
 });
 
-test("a backup's name is found after validation output, even if it contains a newline", () => {
+test("the backup path is parsed from a step's output even if it follows validation output and contains a newline", () => {
   const stdout = Buffer.from(`x${nonce} backup /no~\n${nonce} backup /a\nb~\nlate~\n`);
   const outcome = { timedOut: false, code: 0, stdout, stderr: bytes, elapsedMs: 1 };
   expect(readStepResult(write({ backup: true }), outcome).backupPath).toBe("/a\nb~");

@@ -36,7 +36,7 @@ test.each([
   ...["utf-8", "utf-16", "utf-16le", "utf-16be", "utf-8-sig", "latin1"]
     .flatMap((name) => [`x${name}`, `${name}x`])
     .map((name): [string, string, undefined] => ["a", name, undefined]),
-])("%s in %s encodes to %s", (text, encoding, hex) => {
+])("the string %s in the encoding %s gives the hex bytes %s", (text, encoding, hex) => {
   const bytes = encodeText(text, encoding);
   expect(bytes && Buffer.from(bytes).toString("hex")).toBe(hex);
 });

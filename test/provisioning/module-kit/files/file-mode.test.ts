@@ -87,7 +87,7 @@ test("a value that is not a plausible decimal mode gives no warning", () => {
   expect([6448, 10644, 644.5, "644"].filter(decimalModeWarning)).toEqual([]);
 });
 
-test("a mode is formatted with four digits, with five for chmod, and with a leading zero in results", () => {
+test("a mode has four digits by default, five for chmod, and always a leading zero in results", () => {
   expect(
     [0o7, 0o4755].flatMap((bits) => [octalDigits(bits), chmodDigits(bits), formatResultMode(bits)]),
   ).toEqual(["0007", "00007", "0007", "4755", "04755", "04755"]);

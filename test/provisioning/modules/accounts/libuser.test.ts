@@ -27,11 +27,14 @@ test.each<[string, JsonObject, FakeResults, string[]]>([
   ["group", { system: true }, { ...central, ...unlisted }, ["lgroupadd -r ann"]],
   ["group", {}, listed, []],
   ["group", {}, scriptPrints(), ["groupadd ann"]],
-])("%s with local: true and %j, on the host state %j, runs %j", async (name, args, answers, wanted) => {
-  const { plan } = await planModule(name, { name: "ann", local: true, ...args }, answers);
-  const changes = plan.steps.filter(({ why }) => !why.startsWith("look up"));
-  expect(changes.map((step) => step.do === "run" && step.argv.join(" "))).toEqual(wanted);
-});
+])(
+  "the %s module with local: true and the arguments %j, given the host state %j, runs %j",
+  async (name, args, answers, wanted) => {
+    const { plan } = await planModule(name, { name: "ann", local: true, ...args }, answers);
+    const changes = plan.steps.filter(({ why }) => !why.startsWith("look up"));
+    expect(changes.map((step) => step.do === "run" && step.argv.join(" "))).toEqual(wanted);
+  },
+);
 
 test.each(["user", "group"])("%s checks for libuser only with local: true", async (name) => {
   for (const local of [true, false]) {

@@ -22,7 +22,7 @@ test.each([
   ["All Staff", false],
   ["all", true],
 ])(
-  'copy and unarchive recognize the group "all staff" by any of its full names (requested: "%s", differs: %s)',
+  'copy and unarchive match the group "all staff" by its whole name, not its first word (requested: "%s", differs: %s)',
   async (group, differs) => {
     const host = createFakeHost({
       tools: "cut find grep head id ls od readlink sed sort tar tr xargs",

@@ -67,7 +67,7 @@ test.each([
   },
 );
 
-test("a checkout of a relative repo keeps the absolute remote URL that git gave it", async () => {
+test("git does not reset a remote URL that is the absolute form of the task's relative repo path", async () => {
   const id = "a".repeat(40);
   const said = scriptPrints("exists", `head ${id}`, "url /root/../srv/r", "refs", `${id}\tHEAD`);
   expect((await planModule("git", { repo: "../srv/r", dest: "/d" }, said)).whys).not.toContain(

@@ -32,7 +32,7 @@ describe("apt", () => {
     ["latest", { candidate: "9" }, ["install lzma"]],
     ["present", {}, []],
   ])(
-    "with state %s installs a name that another package provides only if it is also a real package (candidate: %j)",
+    "with state %s, a name provided by another package is installed only if a real package has that name (candidate: %j)",
     async (state, offered, wanted) => {
       const provided = { ...lists, "script 1": { stdout: "lzma\n" } };
       const second = { ...provided, "package lzma": { installed: false, ...offered } };
@@ -118,7 +118,7 @@ describe("apt", () => {
   });
 
   test.each(["a", "a:amd64"])(
-    "passes %s with a minimum version to apt-get as an exact version when the task also lists a wildcard name",
+    "resolves the minimum version of %s to an exact version if the task also lists a wildcard name",
     async (name) => {
       const answers = {
         ...simulated("Inst a (1 Debian)", "Inst b1 (1 Debian)"),

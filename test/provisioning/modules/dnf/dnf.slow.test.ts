@@ -108,7 +108,7 @@ describe.skipIf(because(image === undefined && "there is no image provision/base
     expect(await outcome(one, ours)).toEqual({ ...recorded[title], ...one.ours?.is });
   });
 
-  test("installs and removes plain names based on rpm queries if the result is not registered", async ({
+  test("installs and removes packages by plain name if the result is not registered, so that only rpm is queried", async ({
     skip,
   }) => {
     if (!isReady) skip("the distribution's mirror does not answer");

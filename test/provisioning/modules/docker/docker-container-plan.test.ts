@@ -76,7 +76,7 @@ describe("a running container", () => {
     expect((await round(args, inspected({ ...running, ...found }, image))).whys).toEqual(recreateSteps);
   });
 
-  test("a container with a custom entrypoint is not recreated by a strict env comparison because of its image's variables", async () => {
+  test("a strict env comparison ignores the image's variables even if the container has a custom entrypoint", async () => {
     const args = { entrypoint: ["sh"], comparisons: { env: "strict" } };
     const found = { ...running, ...config({ Entrypoint: ["sh"], Env: ["A=1"] }) };
     expect((await round(args, inspected(found, { ...image, Config: { Env: ["A=1"] } }))).whys).toEqual([]);

@@ -381,7 +381,9 @@ describe("docker_container arguments", () => {
       { ports: [port] },
       "is not a valid port",
     ]),
-  ])("%j fails with: %s", (more, message) => expect(() => settings(more)).toThrow(message));
+  ])("the arguments %j are rejected with the message: %s", (more, message) =>
+    expect(() => settings(more)).toThrow(message),
+  );
 
   test("a port may be published twice, ranges are expanded, and all of Docker's volume modes are accepted", () => {
     expect(publishedPorts(["10.20.30.40:1:65535/UDP", "[FE80::1]:2:65535/udp"], "")).toEqual({

@@ -62,7 +62,7 @@ test.each<[string, JsonObject, JsonObject]>([
   ["docker_network", { config_only: true }, { ...network, Driver: "null", ConfigOnly: true }],
   ["docker_volume", { driver: "", recreate: "options-changed" }, { Driver: "local" }],
   ["docker_image", { source: "local", repository: "", archive_path: "" }, image],
-])("%s with %j has nothing to do", async (module, args, found) => {
+])("the %s module with %j leaves a matching Docker object unchanged", async (module, args, found) => {
   const { plan } = await planModule(module, { name: "n", ...args }, inspected(found));
   expect([plan.fail, plan.steps]).toEqual([undefined, []]);
 });

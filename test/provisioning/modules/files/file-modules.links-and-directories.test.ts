@@ -191,7 +191,7 @@ describe("copy", () => {
     expect(askedAfter()).toEqual([{ of: "path", path: "/x", want: ["stat"], follow: true }]);
   });
 
-  test("hashes dest only up to the source's size or 64 MiB, whichever is larger", async () => {
+  test("limits the hashing of dest to the larger of the source's size and 64 MiB", async () => {
     const longest = async (ran: ReturnType<typeof planModule>) => pathsIn((await ran).questions)[0]?.longest;
     expect(await longest(copy(large, {}))).toBe(sizeBytes);
     expect(await longest(planModule("copy", { content: "a", dest: "/x" }))).toBe(64 * 1024 * 1024);

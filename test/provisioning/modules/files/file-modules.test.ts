@@ -338,7 +338,7 @@ describe("the file module", () => {
     ["-rwsr-xr-x", ["00755"]],
     ["drwxr-sr-x", ["00755", "2755=00755"]],
   ])(
-    "a recursive mode change adds a separate rule only for subdirectories with special bits (existing entry: %s)",
+    "a recursive chmod treats subdirectories separately only if they have special bits such as setgid (existing entry: %s)",
     async (line, words) => {
       const answers = { "path /f": { type: "directory", mode: "755" }, ...scriptPrints(line) };
       const { runs } = await planModule("file", { path: "/f", recurse: true, mode: "0755" }, answers);

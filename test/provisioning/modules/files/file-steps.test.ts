@@ -97,7 +97,7 @@ describe("the file module", () => {
     ]).toEqual(["a", "a", "/", "/d/a/b"]);
   });
 
-  test("a hard link is the same file only if device and inode match", () => {
+  test("an existing path counts as the requested hard link only if its device and inode match those of src", () => {
     const hard = { ...args, src: "/s", force: true };
     const steps = (own: ReturnType<typeof existingPath>) =>
       commandsOf(planHardLink(hard, "/f", { ...current(own), src: existingPath() }, "/s").steps);

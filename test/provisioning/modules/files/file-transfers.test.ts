@@ -128,7 +128,7 @@ describe("unarchive", () => {
   test.each([
     ["tar", ["tar", "-x", "-f", "/a", "-C", "/opt"]],
     ["zip", ["unzip", "-o", "/a", "-d", "/opt"]],
-  ])("the command that extracted a %s is registered, also after a failure", async (kind, cmd) => {
+  ])("extracting a %s archive registers the command used, even if it fails", async (kind, cmd) => {
     const { plan, result } = await round(remote, scriptPrints(`kind ${kind}`, "verdict differs"));
     const ran = { steps: [{ do: "run", why: "", argv: ["true"] }, ...plan.steps], printed: "out" } as const;
     expect(result(ran)?.extract_results).toEqual({ cmd, rc: 0, out: "out", err: "" });
@@ -263,7 +263,7 @@ describe("synchronize", () => {
     ["pull", "controller", "/home/here"],
     ["pull", "host", "/home/me"],
   ])(
-    "in mode %s, started on the %s, expands ~ in link_dest to the receiver's home",
+    "expands ~ in link_dest to the receiver's home (mode: %s, rsync runs on the %s)",
     async (mode, startsOn, home) => {
       const { result } = await summarizeModule(
         "synchronize",
@@ -435,7 +435,7 @@ describe("slurp", () => {
     expect([plan.registers?.msg, result({ failed: true })]).toEqual([msg, {}]);
   });
 
-  test("reads a large file with a secret step, and registers no content if that step fails", async () => {
+  test("reads a large file in a step whose output is hidden, and registers no content if that step fails", async () => {
     const { plan, result } = await planModule(
       "slurp",
       { src: "/f" },

@@ -28,7 +28,7 @@ echo a >new/log/a; echo b >new/run; chmod +x new/run; tar -cf new.tar -C new log
     ["setgid", "root", ":"],
     ["a default ACL", "its user", withAcl],
   ])(
-    "a clone made by the git module inherits %s when run by %s, as with plain git clone",
+    "the git module's clone inherits the same permissions from %s as a plain git clone (run by: %s)",
     async (_, who, prepare) => {
       const as = who === "root" ? [] : asUser;
       sh(`${prepare}; cd new; ln -s run link; git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm a

@@ -135,7 +135,7 @@ describe("copying a directory with remote_src", () => {
 });
 
 describe("the file module", () => {
-  test("lists a removed directory's contents, but nothing for a file or a symlink", () => {
+  test("lists the contents of a directory that is to be removed, but nothing for a file or a symlink", () => {
     const t = fakeTreeHost();
     t.sh(`${tree}; mv s 's t'; ln -s 's t' link`);
     const listed = (path: string) =>
@@ -346,7 +346,7 @@ describe.skipIf(because(missingProgramsReason("zip", "unzip", "busybox")))("unar
   });
 
   asRoot.each([{}, { creates: "x" }, { keep_newer: true }])(
-    "with %j, only the archive's members and its top directory get the attributes",
+    "unarchive with %j sets owner, group and mode only on the archive's members and its top directory",
     (more) => {
       const t = fakeTreeHost();
       t.sh(`${tree}; ln -sfn other s/l; mkdir d; printf x >d/other; tar -cf a s`);
@@ -432,7 +432,7 @@ describe.skipIf(because(whyNotRoot))("a user", () => {
     ["UMASK 027\nHOME_MODE 0700", undefined, "700"],
     ["HOME_MODE 0700", "026", "751"],
   ])(
-    "gets a missing home from the skeleton; with login.defs %j and the umask %s its mode is %s",
+    "gets a missing home directory created from the skeleton (login.defs: %j, umask: %s, resulting mode: %s)",
     (defs, umask, mode) => {
       const t = fakeTreeHost({ id });
       t.sh(tree);
@@ -474,7 +474,7 @@ describe.skipIf(because(whyNotRoot))("a user", () => {
   );
 });
 
-test("if a parent directory cannot be created, the error is mkdir's and not that the path is missing", () => {
+test("if a parent directory cannot be created, mkdir's error is reported instead of a missing path", () => {
   const t = fakeTreeHost({ mkdir: "echo denied >&2; exit 1" });
   const ended = t.run(["sh", "-c", `${safePathsSh}\ngrow a/b "$PWD"`]);
   expect(ended).toEqual({ code: 1, stdout: "", stderr: "denied\n" });

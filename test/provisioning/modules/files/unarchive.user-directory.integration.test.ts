@@ -88,7 +88,7 @@ cd new; touch a/f a/storage/f a/storage/plain/f a/storage/fresh/f; tar -cf ../ne
     expect(await changes()).toBe(true);
   });
 
-  test("unarchive keeps symlinks that replace a directory or a file when only owners differ", async () => {
+  test("when unarchive only has to fix owners, it keeps symlinks that have replaced an archived file or directory", async () => {
     sh(`mkdir new/logs disk; touch new/bin new/conf conf; tar -cf new.tar -C new bin conf logs
 touch -r new/bin app/bin; ln -s ../disk app/logs; ln -s ../conf app/conf`);
     const changes = async () => (await deploy("unarchive", "new.tar", { owner: "4321" })).changed;

@@ -36,7 +36,7 @@ describe("priv", () => {
     });
   });
 
-  test("grants new columns in uppercase, like Ansible, and keeps the spelling of existing ones", () => {
+  test("writes column names in uppercase like Ansible, unless an existing grant already names the column", () => {
     const [have, want] = [wanted("a.t:SELECT(old)"), wanted("a.t:UPDATE(old,maß)")];
     const [change] = grantChanges(have, want, { mode: "append", keepsOthers: true });
     expect(change?.grant).toEqual(["UPDATE (`old`)", "UPDATE (`MAß`)"]);

@@ -11,7 +11,7 @@ useTemporaryDirectories((made) => {
   folder = made;
 });
 
-test("a download into a directory is named by the server or else by its URL, and is always fetched", async () => {
+test("get_url with a directory as dest always downloads, and takes the file name from the server or else the URL", async () => {
   const server = createServer((request, response) => {
     if (request.url === "/named")
       response.setHeader("Content-Disposition", 'attachment; filename="tool.deb"');

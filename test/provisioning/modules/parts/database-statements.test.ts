@@ -110,7 +110,7 @@ describe("a MySQL login", () => {
     expect(files(login(more))).toEqual(texts),
   );
 
-  test("the login that succeeds is remembered, together with the defaults that config_file may override", () => {
+  test("the session remembers the login that succeeded, and the defaults that config_file may override", () => {
     const given = { ...login({ login_host: "db" }), config_overrides_defaults: true };
     expect(readMysqlSession(scriptResult("login 1\nrow\n"), given, context)).toEqual({
       login: "protocol=tcp\n[mysql]\nconnect-timeout=30",
@@ -178,9 +178,15 @@ describe("a MySQL account", () => {
       "IDENTIFIED WITH 'mysql_native_password'",
       false,
     ],
-  ])("compares the requested authentication %j with its columns %j", (wanted, columns, sql, isSo) => {
-    expect(identifiedClause({ encrypted: false, ...wanted }, account(columns), true)).toEqual({ sql, isSo });
-  });
+  ])(
+    "checks whether the requested authentication %j matches the stored account columns %j",
+    (wanted, columns, sql, isSo) => {
+      expect(identifiedClause({ encrypted: false, ...wanted }, account(columns), true)).toEqual({
+        sql,
+        isSo,
+      });
+    },
+  );
 
   test("gets a caching_sha2_password hash for a new password on a server that supports it", () => {
     const sql = identifiedClause({ encrypted: false, password: "a" }, undefined, false)?.sql;
@@ -202,7 +208,7 @@ describe("a MySQL account", () => {
     );
   });
 
-  test("shares its password hash with a new account of the same user name on another host", () => {
+  test("a new account reuses the password hash of an existing account with the same user name", () => {
     expect([hash.toLowerCase(), `a${hash}`, `${hash}0`].map(isNativeHash)).toEqual([true, false, false]);
     expect(matchesPasswordHash("a", hashMysqlPassword("caching_sha2_password", "a"))).toBe(true);
     expect(commonIdentifiedClause([account({ plugin: "mysql_native_password", password: hash })])).toBe(
@@ -279,7 +285,7 @@ describe("a MySQL account", () => {
     ["append", ["ALL"], ["A", "GRANT"], ["GRANT"], []],
     ["replace", ["A", "GRANT"], ["ALL"], ["ALL"], ["GRANT"]],
   ] as const)(
-    "privilege mode %s, with the current privileges %j and the requested %j, grants %j and revokes %j",
+    "changes only the necessary privileges (mode: %s, current: %j, requested: %j, granted: %j, revoked: %j)",
     (mode, has, wanted, grant, revoke) => {
       expect(
         grantChanges(grants({ p: [...has] }), grants({ p: [...wanted] }), { mode, keepsOthers: false }),
@@ -356,7 +362,7 @@ describe("PostgreSQL", () => {
     ]);
   });
 
-  test("a hash is verified with its own iteration count", () => {
+  test("a SCRAM password hash is verified with the iteration count stored in it", () => {
     const hash = hashPostgresqlPassword("a", "u", "scram-sha-256");
     expect(matchesHash("a", "u", hash.replace("4096", "1"))).toBe(false);
     const salted = pbkdf2Sync("a", "salt", 2, 32, "sha256");
@@ -367,7 +373,7 @@ describe("PostgreSQL", () => {
     ).toBe(true);
   });
 
-  test("a password is normalized with SASLprep, and only a complete hash is treated as one", () => {
+  test("a password is normalized with SASLprep, and counts as already hashed only if the whole string is a hash", () => {
     const hash = hashPostgresqlPassword("a\u1680\u1680\u00ad\u00ad\u2168", "u", "scram-sha-256");
     expect(hash).toMatch(/^SCRAM-SHA-256\$4096:[\w+/]{22}==\$/);
     expect(matchesHash("a  IX", "u", hash)).toBe(true);

@@ -33,7 +33,7 @@ test.each([
   expect(answerFor(at)).toEqual({ ...sent, status: -1, failure }),
 );
 
-test("a checksum list is read completely or not at all", () => {
+test("a checksum list at a file: URL is returned whole, or fails if the file cannot be read", () => {
   const content = Buffer.from("sums");
   expect([{ stat, content }, { stat }].map((at) => smallFileResponse(url, at as PathResult))).toEqual([
     { ...sent, body: content },

@@ -152,7 +152,7 @@ describe("apt", () => {
     .digest("hex")
     .toUpperCase();
   const packet = (...head: number[]) => Buffer.concat([Buffer.from(head), body]);
-  test("keys and subkeys are found with every form of packet length", () => {
+  test("OpenPGP keys and subkeys are recognized with every packet length encoding", () => {
     const heads = [
       [0x99, 2, 88],
       [0x9a, 0, 0, 2, 88],
@@ -385,7 +385,7 @@ describe("git", () => {
     expect(["/srv/r", "/srv/r2"].map((url) => isSameRepo(url, given))).toEqual([true, false]);
   });
 
-  test("version HEAD keeps the current branch if the remote has deleted it, but leaves a local-only branch", () => {
+  test("version HEAD stays on a branch that the remote deleted, but switches from a local-only branch to the default", () => {
     const target = (own: string) =>
       resolveGitTarget(
         { version: "HEAD", remote: "up" },
@@ -398,7 +398,7 @@ describe("git", () => {
     ]);
   });
 
-  test("only revisions that need a checkout to resolve are rejected as versions", () => {
+  test("a version such as a~1 or FETCH_HEAD is rejected because only an existing checkout can resolve it", () => {
     expect(
       ["a~1", "a^", "a@{1}", "FETCH_HEAD", "MY_FETCH_HEAD", "FETCH_HEAD2"].filter(
         (version) => versionProblem(version) === undefined,

@@ -67,7 +67,7 @@ describe("apt", () => {
     );
   });
 
-  test("a simulation keeps only the changes, errors and summary line", () => {
+  test("the output of an apt-get simulation is reduced to its changes, errors and summary line", () => {
     const kept = ["Inst a (1)", "Conf a (1)", "Remv b", "Purg c", "E: no", "12 upgraded, 0 newly installed"];
     const t = fakeTreeHost({
       "apt-get": `printf '%s\\n' Installing 'Get Inst a' '${kept.join("' '")}' "$LC_ALL" >&2; exit 100`,
@@ -112,7 +112,7 @@ describe("apt", () => {
     expect(t.ask(asked.configFiles)).toEqual(successWithOutput(...left));
   });
 
-  test("a package file with any name is installed, regardless of only_upgrade", () => {
+  test("a package file is installed even if its name does not end in .deb or only_upgrade is set", () => {
     const t = fakeTreeHost({
       "apt-get": 'for file do :; done; case $file in *.deb) cat "$file";; esac',
       "dpkg-deb": "",
@@ -174,7 +174,7 @@ describe("apt", () => {
     },
   );
 
-  test("a package file's dependencies are installed first, and then the file without its recommendations", () => {
+  test("a .deb file's dependencies are installed first, and then the file itself without recommended packages", () => {
     const t = fakeTreeHost({
       "dpkg-deb": dpkgDeb,
       "apt-get":
@@ -287,13 +287,16 @@ describe("pip", () => {
     ["two pips", ["", "", "", "."], { "bin/pip3": pip, "bin/pip": pip }, ["word /bin/pip3", freeze]],
     ["one pip", ["", "", "", "."], { "bin/pip": pip }, ["word /bin/pip", freeze]],
     ["nothing", ["", "", "", "."], {}, 7],
-  ])("the package listing handles %s", (_, args, programs, wanted) => {
-    const t = fakeTreeHost();
-    t.only("");
-    for (const [path, sh] of Object.entries(programs)) t.standIn(path, sh);
-    const { code, stdout } = t.ask({ sh: listPipPackagesSh(), args });
-    expect(code || stdout.trimEnd().split("\n")).toEqual(wanted);
-  });
+  ])(
+    "the script that lists installed packages gives the expected result (case: %s)",
+    (_, args, programs, wanted) => {
+      const t = fakeTreeHost();
+      t.only("");
+      for (const [path, sh] of Object.entries(programs)) t.standIn(path, sh);
+      const { code, stdout } = t.ask({ sh: listPipPackagesSh(), args });
+      expect(code || stdout.trimEnd().split("\n")).toEqual(wanted);
+    },
+  );
 
   test.skipIf(because(missingProgramsReason("python3")))(
     "the package listing is sorted and has only the first copy of each package on Python's path",

@@ -34,7 +34,7 @@ describe("postgresql_user", () => {
     [true, [/BEGIN;\nREVOKE .*\nDROP .*\nCOMMIT/]],
     [false, [/REVOKE .*\nCOMMIT/, /^\nDROP /]],
   ])(
-    "revokes privileges and drops a role in one transaction only with fail_on_user (%s)",
+    "revokes privileges and drops the role in one transaction only if fail_on_user is true (fail_on_user: %s)",
     async (fail_on_user, sent) => {
       const args = { name: "u", state: "absent", db: "d", priv: "CONNECT", fail_on_user };
       const { runs } = await planModule(

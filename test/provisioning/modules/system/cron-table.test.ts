@@ -13,7 +13,7 @@ test.each<[Partial<CronEntry>, string, string]>([
   [{ env: true, insertafter: "a" }, "a=1\nb=2\n", 'a=1\nn="j"\nb=2\n'],
   [{ env: true, insertbefore: "b" }, "a=1\nb=2\n", 'a=1\nn="j"\nb=2\n'],
   [{ env: true, state: "absent" }, "n=1\nb=2\n", "b=2\n"],
-])("the entry %j is added to, updated in or removed from the crontab %j", (more, before, after) => {
+])("the cron arguments %j add, update or remove the entry in the crontab %j", (more, before, after) => {
   const time = { minute: "1", hour: "2", day: "3", month: "4", weekday: "5" };
   const entry = {
     name: "n",

@@ -120,7 +120,7 @@ describe("deb822_repository", () => {
     ["signed_by", "/k.gpg", "Signed-By: /k.gpg"],
     ["targets", ["Packages"], "Targets: Packages"],
     ["trusted", true, "Trusted: yes"],
-  ])("%s adds exactly one line to the source file", async (name, value, line) => {
+  ])("the argument %s adds exactly one line to the .sources file", async (name, value, line) => {
     const { diffs } = await summarizeModule("deb822_repository", { ...source, [name]: value });
     expect(diffs?.[0]?.path).toBe("/etc/apt/sources.list.d/my-repo.sources");
     const usual = /^(X-Repolib-Name|Suites|Types|URIs): /;
@@ -444,10 +444,13 @@ describe("unarchive", () => {
     ["504b0304", "ZipArchive"],
     ["1f8b0800", "TgzArchive"],
     ["61626364", "TarArchive"],
-  ])("an archive that starts with %s registers the handler %s", async (begin, handler) => {
-    const { result } = await summarizeModule("unarchive", remote, host(`packed ${begin}`, "verdict same"));
-    expect(result).toMatchObject({ handler });
-  });
+  ])(
+    "an archive that starts with the hex bytes %s has its result's handler field set to %s",
+    async (begin, handler) => {
+      const { result } = await summarizeModule("unarchive", remote, host(`packed ${begin}`, "verdict same"));
+      expect(result).toMatchObject({ handler });
+    },
+  );
 
   test.each([
     ["-rw-r--r--", 0],

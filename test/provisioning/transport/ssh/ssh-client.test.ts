@@ -195,7 +195,7 @@ test.each([
   },
 );
 
-test("a new connection gets all latency optimizations and is unaffected by a later interrupt", async () => {
+test("a new connection disables Nagle's algorithm, gets the patches that save round trips, and survives a later interrupt", async () => {
   const run = new AbortController();
   const { client, socket } = connecting(ready, {}, run.signal);
   const made = await client;
@@ -281,7 +281,7 @@ test("a connection through a jump host releases the jump host when it closes or 
   expect(release).toHaveBeenCalledTimes(2);
 });
 
-test("a rejected host key is the reported reason, whatever ssh2 emits afterward", async () => {
+test("if the host key is rejected, connecting fails with that error, whether ssh2 then emits an error or closes", async () => {
   vi.mocked(acceptHostKey).mockRejectedValue("changed");
   for (const end of [failing(false), ((client) => client.emit("close")) satisfies Server]) {
     const server: Server = (client, config) =>

@@ -272,7 +272,7 @@ test.each([
   },
 );
 
-test("if logging in again for a replaced shell fails, the old connection is reused", async () => {
+test("if the new login for a replacement shell fails, the shell opens on the existing connection", async () => {
   const door = createServer((socket) => {
     door.close();
     pipeline(socket, connect(sshd.port, "127.0.0.1"), socket, () => undefined);

@@ -234,7 +234,7 @@ test("a port is reached through sshd, and through bash on the host only if sshd 
   });
 });
 
-test("a session's key includes its login and jump hosts, and the abort signal is passed to the connect", async () => {
+test("a session's identifier includes its user, host and jump hosts, and connectSsh receives the abort signal", async () => {
   const connect = vi
     .mocked(connectSsh)
     .mockReset()

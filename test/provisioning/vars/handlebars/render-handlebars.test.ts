@@ -148,7 +148,7 @@ test.each([
   ["{{#if one}}a{{/if}}{{#if 0}}b{{/if}}{{#if ''}}c{{/if}}", "a"],
   ["{{odd.a1}}{{odd.[1a]}}{{long.[10]}}", "xyk"],
   ["{{#each one as |thistle|}}{{thistle}}{{/each}}{{#each one as |isthis|}}{{isthis}}{{/each}}", "77"],
-])("edge cases of lists and names render correctly: %j gives %j", (text, made) => {
+])("edge cases of indentation, truthiness and identifiers render correctly: %j gives %j", (text, made) => {
   const data = { one: [7], odd: { a1: "x", "1a": "y" }, long: [..."abcdefghijk"] };
   expect(renderTemplateFile({ text, file: "t.hbs", language: "hbs" }, contextOf({ data }))).toBe(made);
 });

@@ -57,7 +57,7 @@ is regex pattern! ignorecase multiline match_type
 is same_file path!
 is version version! operator strict version_type`.split("\n"),
 )(
-  "an unknown or missing argument is reported for the filter or test: x %s (! marks a required argument)",
+  "an unknown argument, or a missing required one (marked !), is reported for the signature: x %s",
   (line) => {
     const [sign, name, ...names] = line.split(" ");
     const takes = names.join(", ").replaceAll("!", "");

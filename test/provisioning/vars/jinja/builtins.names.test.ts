@@ -47,7 +47,7 @@ test("a Jinja test is also available as a filter only if old playbooks use it th
 });
 
 test.each("defined none boolean true false string number integer float mapping sequence".split(" "))(
-  "the test %s is false for an undefined value instead of failing",
+  "the Jinja test %s returns false for an undefined value instead of raising an error",
   (name) => expect(printed(`gone is ${name}`)).toBe("False"),
 );
 
@@ -150,7 +150,7 @@ describe("a plugin", () => {
     });
   });
 
-  test("receives a mapping as key-value pairs only if a plain object would reorder its keys or be misread", () => {
+  test("receives a mapping as key-value pairs only if it has an integer-like key or the reserved key __provision_kind", () => {
     const { calls, more } = only("filter", "theirs", false);
     printed("{'a1': 1, '1a': 2, '': 3} | theirs({'__provision_kind': 4}, {'a': 5, '6': 7})", more);
     const pairs = (...of: JsonValue[]) => ({ __provision_kind: "pairs", of });

@@ -15,7 +15,7 @@ test.each([
   ["a-clients", " got "],
   ["a-client.d/b", " got "],
 ])(
-  "only a password program named *-client gets the vault ID: %s prints %j, and the result is cached",
+  "a password program runs once, and gets --vault-id only if it is named *-client (program: %s, output: %j)",
   async (name, password) => {
     const home = directoryWith({ [name]: '#!/bin/sh\necho " got $*"\n' });
     const secret = await readVaultSecret({ id: "prod", source: `~/${name}` }, { ...options(home), cwd: "/" });

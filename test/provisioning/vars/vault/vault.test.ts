@@ -78,10 +78,13 @@ test.each<[string, VaultSecret[], object]>([
       fix: "--vault-id prod@FILE, with the password it was encrypted with",
     },
   ],
-])("the error for a locked vault with the ID %s names the option that unlocks it", (id, secrets, said) => {
-  const text = formatEnvelope({ ...parseEnvelope(encrypted("x")), id });
-  expect(errorFieldsOf(() => new Vault(secrets).open(text))).toMatchObject(said);
-});
+])(
+  "if no password decrypts a vault with the ID %s, the error names the option that supplies one",
+  (id, secrets, said) => {
+    const text = formatEnvelope({ ...parseEnvelope(encrypted("x")), id });
+    expect(errorFieldsOf(() => new Vault(secrets).open(text))).toMatchObject(said);
+  },
+);
 
 test("a vault file is decrypted once, and its content is masked in output only if it is at most 64 KiB", () => {
   const vault = new Vault([prod]);

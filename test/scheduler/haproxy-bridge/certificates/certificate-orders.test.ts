@@ -116,7 +116,7 @@ test.each([
   },
 );
 
-test("a certificate with exactly a third of its lifetime left is not renewed; attempts for an unused name are kept for a week", () => {
+test("renewal is not due with exactly a third of the lifetime left, and an unused name's order attempts are kept a week", () => {
   const held = new Map([[host("a").host, { startsAtMs: nowMs - 60 * day, endsAtMs: nowMs + 30 * day }]]);
   expect(plan({ wanted: [host("a")], held }).next).toBeUndefined();
   const rememberedAfter = (ms: number) => attemptsToKeep([refused(host("a"), nowMs)], [], nowMs + ms).length;
@@ -150,7 +150,7 @@ test("attempts for a host that is still in use are remembered indefinitely", () 
   expect(attemptsToKeep(attempts, [host("b")], nowMs)).toEqual([attempts[1]]);
 });
 
-test("a successful order blocks another for ten minutes, and counts toward the weekly limit from its first attempt", () => {
+test("a host name is not ordered again for ten minutes after a success, and the weekly limit counts its first attempt", () => {
   expect(successfulAttempt(refused(host("a"), 9, refused(host("a"), 5)))).toEqual({
     ...host("a"),
     askedAtMs: 5,

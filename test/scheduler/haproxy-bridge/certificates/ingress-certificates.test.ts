@@ -142,7 +142,7 @@ describe("ingress certificates with fake validity dates", () => {
     expect([certificates.problems, certificates.isGivenFor("h.org")]).toEqual([[], true]);
   });
 
-  test("a certificate is served until it expires if it is the only one for a name; key files and files without names are always kept", async () => {
+  test("a name's only certificate is served until it expires, and key files and files with no host name are always kept", async () => {
     const { shownAt } = given({
       a: ["x.h.org other.org", 0, 10],
       b: ["*.h.org", 0, 20],

@@ -112,7 +112,7 @@ describe("a host name that two apps request", () => {
     [{ PATH: "/x" }, { PATH: "/X" }, ["/a", "/b"]],
     [{ PATH: "/x", BACKEND_WEIGHT: "2" }, { PATH: "/x/y" }, ["/a"]],
   ])(
-    "apps share a host name only if neither shadows the other: /a with the labels %j and /b with %j give routes to %j",
+    "two apps share a host name only if neither route hides the other (/a labels: %j, /b labels: %j, routed apps: %j)",
     (a, b, wanted) => {
       const { view, problems } = plan([at("/a", a), at("/b", b)]);
       const routes = view.front?.routes.filter(({ condition }) => condition.includes("h.org"));
@@ -424,7 +424,7 @@ describe("a route to an app without serving instances", () => {
     ["suspended, and the other app is unrelated", { heirs: ["/g/green"] }, "/g/staging", one(), "/g/blue"],
     ["only down", {}, "/g/green", one(), "/g/blue"],
   ])(
-    "an app's route moves to another app only if the first is suspended and depends on the running second (the first is %s)",
+    "a suspended app's route passes to another app only if it depends on that app and that app runs (route holder: %s)",
     (_, blue, id, green, wanted) => {
       expect(led([app("/g/blue", site, blue), app(id, site, green)], [app("/g/blue", site)])).toEqual([
         wanted,
@@ -432,7 +432,7 @@ describe("a route to an app without serving instances", () => {
     },
   );
 
-  test("a suspended app that keeps a host name that another app requests, and has no successor, is reported as the problem", () => {
+  test("a suspended app without a successor is reported if it still holds a host name that a running app requests", () => {
     const { problems } = plan([app("/blue", site, { heirs: [] }), app("/green", site, one())]);
     expect(problems).toEqual([
       {
@@ -447,7 +447,7 @@ describe("a route to an app without serving instances", () => {
     [{ heirs: [], ...one() }, one()],
     [{ heirs: [] }, {}],
   ])(
-    "a host name conflict is reported for the requesting app unless a suspended holder blocks a running app (holder %j, requester %j)",
+    "a host name conflict is blamed on the requester if the holder is active or the requester is down (holder %j, requester %j)",
     (blue, green) => {
       const { problems } = plan([app("/blue", site, blue), app("/green", site, green)]);
       expect(problems.map(({ app }) => app)).toEqual(["/green"]);
@@ -523,7 +523,7 @@ test.each([
   [{ healthPath: "a /up" }, null],
   [{ healthPath: "/up a" }, null],
 ])(
-  "HAProxy uses only a valid health check path that is not new: a second port with %j gets the path %s",
+  "a health check path is ignored if it is invalid or instances have yet to pass it (port settings: %j, path used: %s)",
   (check, healthPath) => {
     const ports = [
       { servicePort: 0, protocol: "tcp", healthPath: "/first" },
@@ -607,7 +607,7 @@ test("a service port is bound once per address, and once per app", () => {
   ]);
 });
 
-test("an old HAProxy does not retry reads on a service port", () => {
+test("read requests on a service port are not retried with HAProxy 1.8", () => {
   expect(
     plan([app("/a", { PORT: "7", MODE: "http" })], { haproxyVersion: "1.8" }).view.services,
   ).toMatchObject([{ repeatsReads: false }]);

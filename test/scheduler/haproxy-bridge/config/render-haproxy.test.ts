@@ -14,7 +14,7 @@ import fc from "../../../support/property.ts";
 const golden = join(import.meta.dirname, "../../../golden/discovery");
 
 describe("haproxy.cfg", () => {
-  test.each(haproxyCases)("$name: $says", async (each) => {
+  test.each(haproxyCases)("matches the golden file for the case $name: $says", async (each) => {
     const { text, problems } = renderCase(each);
     const told = problems.map((problem) => `# ${problemLine(problem)}\n`).join("");
     await expect(`${text}${told}`).toMatchFileSnapshot(join(golden, `${each.name}.cfg`));
@@ -50,7 +50,7 @@ describe("haproxy.cfg", () => {
     ["/example", "www.example.com"],
     ["/store", "example.com,www.example.com"],
   ])(
-    "the app %s gets its VHOST names %s, even if an older app /www matches them by its default name",
+    "routes to the app %s by its VHOST names %s, even if the default host name of an older app /www also matches",
     (id, hosts) => {
       const before = assignedRoutesAndServersIn(renderHaproxy([labelled("/www")], { frontPort: 80 }).text);
       const apps = [labelled("/www"), labelled(id, { HAPROXY_0_VHOST: hosts, HAPROXY_0_PORT: "10001" })];

@@ -39,7 +39,7 @@ function plainConfig(count: number): string {
   );
 }
 
-test("with map files, 600 apps need no more routing rules than 60, and the file still records which app holds each name", () => {
+test("with map files, 600 apps need as few routing rules as 60, and haproxy.cfg still records each host name's app", () => {
   const rulesIn = (text: string) => withRouteMaps(text, config).match(/^ +use_backend/gm)?.length;
   expect([60, 600].map(plainConfig).map(rulesIn)).toEqual([6, 6]);
   const plain = plainConfig(60);

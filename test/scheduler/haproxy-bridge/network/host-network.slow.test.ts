@@ -240,7 +240,7 @@ describe.skipIf(because(whyNot))("service names and internal ports", { timeout: 
     expect(sh("cat /etc/haproxy/haproxy.cfg $(find /etc/haproxy/dns -type f)")).not.toContain("lines");
   });
 
-  test("a group's bare name has its VIP's address until the group is removed", () => {
+  test("within an app group, the unqualified name db resolves to the group's VIP until the app is removed", () => {
     sync([db, ...others, app("/blog/db", 10_004, "10.1.0.1:31001", "/db.blog:5432")]);
     expect(sh("cat /run/loaded-groups")).toContain(
       `${sh("getent hosts db.blog.vip.mesos").split(" ")[0]} db\n`,
@@ -257,7 +257,7 @@ describe.skipIf(because(whyNot))("service names and internal ports", { timeout: 
     expect(get("outsider", "10.1.0.1:31000", 0.3)).toBe("");
   });
 
-  test("names and ports follow an app that moves and becomes public", async () => {
+  test("DNS names and firewall rules are updated when an app moves to another agent and stops being internal", async () => {
     expect(sync([app("/shop/db", 10_000, "10.1.0.2:31002", "/db:5432", false)])).toEqual([]);
     await expect.poll(() => get("agent", "db.shop.marathon.mesos:31002"), { timeout }).toBe("remote");
     await expect.poll(() => get("container", "db.vip.mesos:5432"), { timeout }).toBe("remote");
@@ -332,7 +332,7 @@ describe.skipIf(because(whyNot))("service names and internal ports", { timeout: 
       ],
       ["is closed if the app runs on another agent", fixed("10.1.0.2", mapped(31_002)), ""],
       ["is closed if the app is internal", fixed("10.1.0.1", { ...mapped(31_002), internal: true }), ""],
-    ])("a task port %s", (_, requested, body) => {
+    ])("for a client outside the cluster, a task port %s", (_, requested, body) => {
       sync([requested]);
       expect(get("outsider", "10.1.0.1:31002", body === "" ? 0.3 : 15)).toBe(body);
     });

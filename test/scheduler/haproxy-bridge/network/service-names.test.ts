@@ -106,7 +106,7 @@ test("a port that is labelled internal is closed, and the app's default host nam
   expect(internalPorts).toEqual([10_000, 9000]);
 });
 
-test("a group's records have only the VIPs that it owns and that end in its name", () => {
+test("an app group's DNS records list only VIPs that belong to its apps and whose names end in the group's name", () => {
   const apps = appsOf(
     withVip("/shop/db", "/db.shop:1", { upcomingVips: ["next.shop", "two\nlines.shop"] }),
     withVip("/shop/cache", "/workshop:1"),

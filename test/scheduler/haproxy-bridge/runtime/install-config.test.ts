@@ -178,7 +178,7 @@ test.each<[string, FakeHaproxyBehavior, string[]]>([
   ["is taken", {}, ["cfg.new", "."]],
   ["is restored", { fails: "reload" }, ["cfg.new", ".", "."]],
 ])(
-  "a configuration that %s is fsynced before its directory, and no file stays open",
+  "when a configuration %s, the file is fsynced before its directory, and no file descriptor is leaked",
   async (_, haproxy, safe) => {
     const { options } = fakeHaproxy(haproxy);
     const folder = dirname(options.config);
@@ -243,7 +243,7 @@ test.each([
   ["was held by the new worker at 2 s", [true, false], [0, 6, 14], "timed out after 15 s"],
   ["is in use only at 10 s", [false, true], [0, 2, 14], "timed out after 15 s"],
 ])(
-  "a reload is retried unless another program holds a port: a port that %s (in use at each check: %j) gives reloads at %j seconds",
+  "a reload is retried unless another program holds a port (the port %s; in use at each check: %j; reloads at: %j s)",
   async (_, looks, seconds, told) => {
     const { options } = fakeHaproxy({});
     vi.advanceTimersByTime(100_000);

@@ -121,7 +121,7 @@ describe("a runtime update of servers", () => {
     return { worker, file, runs: async () => (await queryHaproxy(head))?.mark };
   }
 
-  test("is tracked across several changes, although HAProxy still reports its original configuration", async () => {
+  test("changes the recorded configuration hash each time, although HAProxy itself still reports the one it loaded", async () => {
     const { worker, file, runs } = await playing({ del: "Server still has connections.\n" });
     expect([await updateHaproxyWithoutReload(file("a"), file("b")), await runs()]).toEqual([
       true,

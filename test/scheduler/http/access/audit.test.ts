@@ -114,7 +114,7 @@ test.each([
   [500, [12, 12, 12]],
   [399, [12, 12, 12]],
 ])(
-  "only 4xx entries are limited to ten a second: with status %i, bursts of twelve at 0, 999 and 1000 ms log %j lines",
+  "only 4xx responses are limited to ten audit lines a second (status: %i; lines logged per burst of twelve: %j)",
   (status, lines) => {
     const log: string[] = [];
     const audit = new AuditLog((line) => log.push(line));

@@ -73,7 +73,7 @@ describe("a browser request", () => {
   );
 });
 
-test("localhost is always an allowed Host, private DNS names only if the server listens on the network, and unlisted names never", () => {
+test("the Host check always allows localhost, allows private names only on a network listener, and denies unlisted public names", () => {
   const near = "internal local home.arpa intranet private corp home lan localdomain mesos consul"
     .split(" ")
     .map((end) => `a.${end}`);

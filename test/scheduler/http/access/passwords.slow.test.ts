@@ -350,7 +350,7 @@ describe("passwords with a fake hash function", () => {
     expect([await ask("ann:right"), await guess(7, "more")]).toEqual(["ann", [...Array(6).fill(401), 429]]);
   });
 
-  test("a user who has logged in before is exempt from the address's throttling until 64 more guesses arrive", async () => {
+  test("a user who has logged in before bypasses throttling of the address until 64 more wrong passwords come from it", async () => {
     const { ask, guess, time } = played();
     await ask("ann:right");
     await guess(6);
@@ -365,7 +365,7 @@ describe("passwords with a fake hash function", () => {
     expect([...answers, await ask("ann:right")]).toEqual(["ann", "ann", 429, 429, "ann"]);
   });
 
-  test("beyond 10,000 addresses and wrong passwords, the earlier ones are forgotten", async () => {
+  test("the authenticator forgets old addresses and wrong passwords once it has recorded more than 10,000", async () => {
     const { ask, guess, hashed } = played();
     await guess(6);
     for (let index = 0; index < 9_998; index += 1) await ask(`ann:${index}`, `address ${index}`);

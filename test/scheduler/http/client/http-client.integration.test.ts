@@ -499,19 +499,22 @@ describe("a proxied request", () => {
   test.each([
     ["of known length is completed", `${head("Content-Length: 2")}o`, "k", "ok"],
     ["of unknown length is aborted", `${chunked}1\r\no\r\n`, "0\r\n\r\n", "Error: aborted"],
-  ])("if the target stops being the leader midway, a response %s", async (_what, begin, rest, outcome) => {
-    const { port, asked } = await startRawServer();
-    const answered = once(
-      get(await follower(port, { isReplaced: () => true }), { agent: false }),
-      "response",
-    );
-    const { socket } = await asked();
-    socket.write(begin);
-    const [answer] = await answered;
-    vi.advanceTimersByTime(250);
-    socket.write(rest);
-    expect(await text(answer).catch(String)).toBe(outcome);
-  });
+  ])(
+    "if the target loses leadership while it is responding, a response %s",
+    async (_what, begin, rest, outcome) => {
+      const { port, asked } = await startRawServer();
+      const answered = once(
+        get(await follower(port, { isReplaced: () => true }), { agent: false }),
+        "response",
+      );
+      const { socket } = await asked();
+      socket.write(begin);
+      const [answer] = await answered;
+      vi.advanceTimersByTime(250);
+      socket.write(rest);
+      expect(await text(answer).catch(String)).toBe(outcome);
+    },
+  );
 
   test("a proxied HEAD request frees its connection for the next read", async () => {
     const { port, answers, sockets } = await startRawServer();
@@ -670,6 +673,6 @@ describe("a probe", () => {
   );
 });
 
-test("an instance that has never responded is probed twice a second, and later at intervals of an eighth of its age", () => {
+test("the probe interval for a starting instance is an eighth of its age, but at least 500 ms", () => {
   expect([0, 4_000, 8_000].map(startupProbeDelayMs)).toEqual([500, 500, 1_000]);
 });

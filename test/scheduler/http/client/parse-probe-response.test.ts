@@ -67,7 +67,7 @@ test.each([
   },
 );
 
-test("a chunk length is hexadecimal, a record length is decimal, and a response must start with HTTP", () => {
+test("HTTP chunk lengths are hexadecimal, RecordIO lengths are decimal, and a response must start with HTTP", () => {
   const read = (text: string) =>
     parseProbeResponse({ bytes: Buffer.from(text), isAll: false, keepsBody: true });
   const body = "x".repeat(26);

@@ -55,7 +55,7 @@ test("serializing a long list yields to the event loop", async () => {
   expect(size).toBe(bytes.length);
 });
 
-test("serializing a list runs longer between yields to the event loop when other work takes longer, within bounds", async () => {
+test("the time slice for serializing a list grows with the time that other event loop work takes, within bounds", async () => {
   let [now, made] = [0, 0];
   vi.spyOn(performance, "now").mockImplementation(() => now);
   const list = new JsonList(Array.from({ length: 30 }), () => {
@@ -87,7 +87,7 @@ test("serialization stops when the client is gone", async () => {
   expect(made).toBe(3);
 });
 
-test("list items are built lazily, up to three fields deep, and serialized text is not parsed again", () => {
+test("lazy lists nested up to three fields deep are streamed item by item, and pre-serialized JSON is not parsed again", () => {
   const read = vi.spyOn(JsonText.prototype, "toJSON");
   const whole = vi.spyOn(JsonList.prototype, "toJSON");
   const list = new JsonList([1, 2], (id) => ({ id, tasks: new JsonList([id]) }));

@@ -37,7 +37,7 @@ test.each([
   [undefined, "a b turn"],
   [0, "a turn b"],
 ])(
-  'requests a and b run in one event loop iteration unless the time slice is 0 (slice: %s ms; order, with "turn" for the next iteration: %s)',
+  "two requests share an event loop turn unless the time slice is 0 (slice: %s ms, order of events: %s)",
   async (sliceMs, wanted) => {
     const now = vi.spyOn(performance, "now").mockReturnValue(1_000);
     onTestFinished(() => now.mockRestore());

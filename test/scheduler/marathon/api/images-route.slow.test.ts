@@ -123,7 +123,7 @@ describe.skipIf(because(whyNoZooKeeper ?? whyNoBusyboxImage ?? whyNotRoot ?? why
       expect(await inspect("ann")).toMatchObject({ status: 200 });
     });
 
-    test("passes a health check without a shell, whose arguments stay text", async () => {
+    test("passes a health check command that runs without a shell, with its arguments passed literally", async () => {
       const args = ["test", "-e", "/tmp/a $b"];
       await cluster.request("standby", "POST /v2/apps", {
         id: "/shop/db",

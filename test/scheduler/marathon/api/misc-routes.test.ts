@@ -397,7 +397,7 @@ describe("events", () => {
     ]);
   });
 
-  test("a proxy gets only event types, and heartbeats at the announced interval", async () => {
+  test("a stream with view=routing carries only each event's type, and sends heartbeats at the announced interval", async () => {
     useFakeClock();
     const { heard, headers } = await read(apiOf(new World()), "view=routing");
     vi.advanceTimersByTime(2_500);

@@ -127,7 +127,7 @@ describe("proxy routing during a release that changes an app's ports", () => {
     expect(JSON.stringify(routed(world))).not.toContain("s3cret");
   });
 
-  test("takes effect at once if a label's value moves to a different HAPROXY_ label", () => {
+  test("routing switches at once if a label's value moves to a different HAPROXY_ label", () => {
     const world = betweenReleases(
       { ...before, labels: { HAPROXY_0_VHOST: "a" } },
       { ...after, labels: { HAPROXY_1_GROUP: "a" } },
@@ -340,7 +340,7 @@ test.each([
 describe("ports with labels", () => {
   const internal = { PROVISION_INTERNAL: "true" };
 
-  test("only the labelled host ports of a task are internal, by the task's own version", () => {
+  test("a task's host port is internal only if the app version that the task runs labels it as internal", () => {
     const world = betweenReleases(
       { portDefinitions: [{ name: "http" }, { name: "admin", labels: internal }] },
       { portDefinitions: [{ name: "admin", labels: internal }, { name: "http" }] },

@@ -56,7 +56,7 @@ async function inspectedOn(more: object = {}, onPull?: (host: string) => void): 
   return (await inspectImage(client, { appId: "/db", image: "postgres:17", ...more }, onPull)).cmd[0];
 }
 
-test("an agent that runs the app answers before one that only has the image, and nobody pulls", async () => {
+test("an image is inspected on an agent that runs the app in preference to one that only has the image, without a pull", async () => {
   const agents = [await addAgent("a"), await addAgent("b", { hasImage: true })];
   expect(await inspectedOn()).toBe("b");
   agents.push(await addAgent("c", { hasImage: true }));
@@ -69,7 +69,7 @@ test("an agent that runs the app answers before one that only has the image, and
   expect(agents.flatMap(({ pulls }) => pulls())).toEqual([]);
 });
 
-test("a slow pull runs once, for all who wait for it, and survives a new Marathon", async () => {
+test("concurrent inspections share one slow image pull, whose result is still available after Marathon restarts", async () => {
   await addAgent("plain", { hasDocker: false });
   const agent = await addAgent("a", { hasImage: true });
   const request = { appId: "/db", image: "postgres:17", pull: true };
@@ -108,6 +108,6 @@ test.each([
   [{ image: "--help" }, "/image is not a valid image name"],
   [{ pul: true }, 'Unrecognized key: "pul"'],
   [{ pullConfig: { source: "login" } }, '/pullConfig/source secret "login" does not exist'],
-])("the request %j is rejected", async (more, message) => {
+])("an image inspection request with %j is rejected", async (more, message) => {
   await expect(inspectedOn(more)).rejects.toThrow(message);
 });

@@ -23,7 +23,7 @@ const reconciled = { reason: "REASON_RECONCILIATION" };
 const lastRun = async (h: JobHarness, id = "a") => (await h.job(id)).history.lastRun;
 
 describe("a job run", () => {
-  test("has the job's limits, which need storage format 3", async () => {
+  test("gets its job's resourceLimits, which require storage format 3", async () => {
     const h = await JobHarness.start(jobOf("a", { resourceLimits: { mem: 512 } }));
     expect((await h.launch("a")).limits).toEqual({ mem: { value: 512 } });
     expect(JSON.parse(Buffer.from((await h.store.get("/jobs/framework")).value).toString()).format).toBe(3);
@@ -327,7 +327,7 @@ describe("the job store", () => {
     expect(String(h.failures)).toContain("format 4");
   });
 
-  test("switches permanently to format 2 for a secret file's mode, and to format 3 for an archive", async () => {
+  test("upgrades permanently to format 2 once a secret file has a fileMode, and to format 3 once one uses unpack", async () => {
     const store = new MemoryStore();
     const moment = { date: 0, monotonic: 0 };
     const formatAfter = async (volume: object) => {
@@ -406,7 +406,7 @@ describe("a pre-deploy run", () => {
     return { h, task: (await h.offer())[0] };
   }
 
-  test("has its own limits, or else the app's, but at least what it reserves", async () => {
+  test("uses its own resource limits or else the app's, and no limit is lower than the amount that it reserves", async () => {
     expect((await launched()).task.limits).toEqual({ cpus: { value: 1.5 }, mem: { value: 1024 } });
   });
 

@@ -29,7 +29,7 @@ test("an id segment is a list of dot-separated names, with hyphens only inside a
   expect([...fit, ...unfit].filter(isValidSegment)).toEqual(fit);
 });
 
-test("a relative dependency resolves against the request's group, or against the root if there is none and it has no ../", () => {
+test("a relative dependency resolves against the request's group; with no group, only ../ is relative to the app", () => {
   const said = ["db", "./db", "../db", "/db"];
   expect(said.map((one) => dependencyId(one, "/g/h/web"))).toEqual(["/db", "/db", "/g/h/db", "/db"]);
   expect(said.map((one) => dependencyId(one, "/g/h/web", "/g/h"))).toEqual([

@@ -14,7 +14,7 @@ function updated(json: JsonObject, from = base) {
   return app;
 }
 
-test("limits survive other updates, replace the instances when they change, and are removed with {}", () => {
+test("resourceLimits survive unrelated updates, restart the instances when changed, and are removed by sending {}", () => {
   const resourceLimits = { cpus: "unlimited", mem: 512 };
   const limited = updated({ resourceLimits });
   expect(specJson(updated({ instances: 2 }, limited)).resourceLimits).toEqual(resourceLimits);
@@ -28,7 +28,7 @@ test.each<[JsonObject, string, string]>([
   [{ resourceLimits: { mem: 1e300 } }, "/resourceLimits/mem", "or less"],
   [{ resourceLimits: { mem: "none" } }, "/resourceLimits/mem", '"unlimited"'],
   [{ preDeploy: { cmd: "x", resourceLimits: { mem: 32 } } }, "/preDeploy/resourceLimits/mem", "64 or more"],
-])("%j is rejected", (json, path, error) => {
+])("an app with the invalid resource limits in %j is rejected", (json, path, error) => {
   const body = expect.objectContaining({ details: [{ path, errors: [expect.stringContaining(error)] }] });
   expect(() => updated(json)).toThrow(expect.objectContaining({ body }));
 });

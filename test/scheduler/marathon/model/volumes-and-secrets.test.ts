@@ -107,7 +107,7 @@ test("an empty object removes secrets or preDeploy, and changing the field inter
   expect(restartCauses(before, spec({ internal: true }, before))).toEqual([]);
 });
 
-test("instances with archives are spread over several calls, so that the master accepts each one", () => {
+test("launches of an app with secret archives are split over several calls, so that the master accepts each call", () => {
   const world = new VolumeWorld();
   const mounts = ["/a", "/b"].map((containerPath) => ({ containerPath, secret: "pw", unpack: "directory" }));
   world.create({ id: "a", instances: 20, cpus: 0.01, mem: 1, secrets, ...withVolumes(...mounts) });

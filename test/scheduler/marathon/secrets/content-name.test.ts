@@ -12,7 +12,7 @@ const nameOf = ({ key = 0, group = "/shop", label = "PW", value = "hunter2" }): 
     value: Buffer.from(value),
   });
 
-test("a name stays the same across releases, so that an upgrade restarts no app", () => {
+test("an uploaded secret's generated name is stable across Provision releases, so that an upgrade restarts no app", () => {
   expect(nameOf({})).toMatchInlineSnapshot(`"shop/auto/PW-e1205385fdedc18aa472f305c94d90c0"`);
 });
 
@@ -30,7 +30,7 @@ test.each([
   expect([isSecretName(name), groupOfContentName(name)]).toEqual([true, group]);
 });
 
-test("a user of a subgroup named auto cannot use the parent's values", () => {
+test("a user of the subgroup /shop/auto cannot use the uploaded secret values of /shop", () => {
   const mayUse = (group: string) =>
     mayUseSecret({ name: "u", rights: "deploy", groups: [group] }, nameOf({}));
   expect(["/shop", "/shop/auto"].map(mayUse)).toEqual([true, false]);

@@ -13,7 +13,7 @@ function afterReleases(instances: number): World {
   return world;
 }
 
-test("the values of the last ten configurations are needed, however often the app is scaled", () => {
+test("the secret values of an app's last ten configurations are retained, however often the app is scaled", () => {
   const world = afterReleases(0);
   expect(neededIn(world)).toEqual(releases.slice(3));
   for (let instances = 1; instances < 20; instances += 1)
@@ -21,13 +21,13 @@ test("the values of the last ten configurations are needed, however often the ap
   expect(neededIn(world)).toEqual(releases.slice(3));
 });
 
-test("an older value is needed while an instance or a job uses it", () => {
+test("an older secret value is retained while an instance or a job uses it", () => {
   const { state, date } = afterReleases(1);
   const jobs = [{ id: "job", secrets: { key: { source: "/v1" } } }];
   expect(releases.slice(0, 3).filter(neededSecrets(state, jobs, date))).toEqual(["v0", "v1"]);
 });
 
-test("a deleted app's values are needed for 30 days", () => {
+test("a deleted app's secret values are retained for 30 days", () => {
   const world = afterReleases(0);
   world.group("/", { apps: [] });
   world.wait(29 * 86_400_000);
@@ -36,7 +36,7 @@ test("a deleted app's values are needed for 30 days", () => {
   expect(neededIn(world)).toEqual([]);
 });
 
-test("every value is needed while an app's definition is unreadable", () => {
+test("all secret values are retained while any app's definition is unreadable", () => {
   const state = { ...new World().state, unreadable: new Set(["/web"]) };
   expect(neededSecrets(state, [], 0)("any")).toBe(true);
 });

@@ -94,7 +94,7 @@ const labeled = (...labels: string[]) => labels.map((label) => ({ label, value }
 const labelsIn = (secrets: SecretStore) =>
   secrets.describe().map(({ name }) => name.replace(/.*\/|-.*/g, ""));
 
-test("an uploaded value is deleted only after a whole grace period in which nothing needs or stores it", async () => {
+test("an uploaded value is deleted only after a full grace period without being used or uploaded again", async () => {
   let now = 0;
   const secrets = await open("m1", vi.fn(), { ...systemClock, monotonic: () => now });
   const cleanUpAt = (time: number, needed = /needed/) => {

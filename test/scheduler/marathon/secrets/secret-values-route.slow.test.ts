@@ -96,7 +96,7 @@ describe.skipIf(because(whyNoZooKeeper ?? whyNoBusyboxImage ?? whyNotRoot))("upl
   });
   afterAll(() => cluster.stop().finally(() => removeImageAndContainers(image, cluster.workDir)));
 
-  test("reach a container's unprivileged user read-only, with other mounts inside and around them", async () => {
+  test("are mounted read-only for a container's unprivileged user, even when nested with other mounts", async () => {
     expect(await seen()).toBe(expected("1"));
     const script = "env | grep EMPTY; wc -c </site/blob; touch /site/uploads/a /site/var/cache/a /site/a";
     expect(await inTask(script)).toBe(`EMPTY=\n${blob.length}\ntouch: /site/a: Read-only file system\n`);
@@ -120,7 +120,7 @@ describe.skipIf(because(whyNoZooKeeper ?? whyNoBusyboxImage ?? whyNotRoot))("upl
       expect((await post(user, { group: "/shop", values: [], dryRun: true })).status).toBe(403);
   });
 
-  test("survive an agent restart, roll out only when they change, and return with a rollback", async () => {
+  test("survive an agent restart, restart the app only when they change, and are restored by a rollback", async () => {
     const [[before], directory] = [await cluster.tasksOf("/shop/web"), await unpackedDirectory()];
     await cluster.restartAgent();
     await cluster.deploy([await appOf("1")]);

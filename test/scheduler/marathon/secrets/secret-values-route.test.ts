@@ -48,7 +48,7 @@ const appWith = (id: string, source: string) => ({
   env: { PW: { secret: "pw" } },
 });
 
-test("a dry run stores nothing, and only another dry run accepts its names", async () => {
+test("a dry-run upload stores nothing, and the secret names that it returns are valid only in another dry run", async () => {
   const name = await store("/dry", "hunter2", true);
   const apps = [appWith("/dry/web", name)];
   expect(await send("PUT /v2/plan", apps)).toMatchObject({ status: 200 });
@@ -58,7 +58,7 @@ test("a dry run stores nothing, and only another dry run accepts its names", asy
   expect(await send("PUT /v2/groups/dry", { apps })).toMatchObject({ status: 200 });
 });
 
-test("a rollback to a deleted value is rejected with the fix, also as a dry run", async () => {
+test("a rollback that needs a deleted secret value is rejected with a suggested fix, even in a dry run", async () => {
   const old = await store("/back", "one");
   const { version } = JSON.parse((await send("PUT /v2/apps/back/web", appWith("/back/web", old))).text);
   await send("PUT /v2/apps/back/web?force=true", appWith("/back/web", await store("/back", "two")));
@@ -75,7 +75,7 @@ test("a stored value cannot be changed", async () => {
   expect(await send(`PUT /v2/secrets/${name}`, { value: "two" })).toMatchObject({ status: 409 });
 });
 
-test("values beyond one request's size are stored in order", async () => {
+test("an upload that is too large for one request returns the names of all its values in order", async () => {
   const values = Array.from({ length: 25 }, (_, n) => ({ label: `f${n}`, value: Buffer.alloc(512 * 1024) }));
   const names = await storeSecretValues(client, { group: "/many", values, isDryRun: true });
   expect(names.map((name) => name.slice(0, -33))).toEqual(values.map(({ label }) => `many/auto/${label}`));
@@ -96,7 +96,7 @@ test.each<[string, unknown, number]>([
   expect(response.text).not.toContain("hunter2");
 });
 
-test("secret list shows one line for a group's values, unless --all is given", async () => {
+test("`secret list` shows a group's uploaded values as one line, unless --all is given", async () => {
   const names = [await store("/list", "one"), await store("/list", "two")];
   const linesOf = async (...options: string[]) => {
     const io = capturedIo({ env: { PROVISION_MARATHON_URL: marathon.url, XDG_STATE_HOME: directory } });

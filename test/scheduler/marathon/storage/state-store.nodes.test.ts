@@ -189,7 +189,7 @@ test("callbacks are stored, but times from the leader's monotonic clock are not"
 test.each([
   [921_600, undefined],
   [921_601, "/a would have 921601 bytes in the store, expected 921600 or less"],
-])("a node may hold at most 900 KB: %d bytes", (bytes, problem) => {
+])("a node is rejected only if it is larger than 900 KB (size: %d bytes)", (bytes, problem) => {
   const value = new Uint8Array(bytes);
   expect(
     oversizedNodeError([

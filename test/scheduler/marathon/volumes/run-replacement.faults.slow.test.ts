@@ -68,14 +68,17 @@ describe.skipIf(!isLong || because(whyNoVolumeCluster))(
       expect(mostWriters).toBe(1);
     }
 
-    test.for(parties)("a move loses no row if the %s is killed during the last pass", async (party) => {
-      await writer.progress();
-      await interrupt(["volume", "move", id], party, "rsync *--files-from*");
-      expect(await cluster.missingRows(id, writer.rows)).toEqual([]);
-    });
+    test.for(parties)(
+      "a volume move that is run again loses no database row if the %s was killed during the final rsync pass",
+      async (party) => {
+        await writer.progress();
+        await interrupt(["volume", "move", id], party, "rsync *--files-from*");
+        expect(await cluster.missingRows(id, writer.rows)).toEqual([]);
+      },
+    );
 
     test.for(parties)(
-      "a restore has the rows from before its snapshot if the %s is killed",
+      "a restore that is run again recovers all rows written before the snapshot if the %s was killed midway",
       async (party) => {
         const from = writer.rows.length;
         await writer.progress();

@@ -8,7 +8,7 @@ function definitionOf(fields: object) {
   return world.state.apps.get("/db");
 }
 
-test("a trial task has no way to the network or to live data", () => {
+test("a task that verifies a backup has no access to the network or to the app's live data", () => {
   const app = definitionOf({
     container: {
       docker: {

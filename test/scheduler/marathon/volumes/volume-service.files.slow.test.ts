@@ -79,7 +79,7 @@ for query in ("pragma integrity_check", "select id from entries"): print(*(row[0
     await expectRows(acknowledged());
   });
 
-  test("a backup over SFTP and its restore keep them too", async () => {
+  test("a backup and restore over SFTP keep owners, modes, links, sparse files and every SQLite row", async () => {
     const key = join(cluster.directory, "key");
     const sshd = await startSshd([makeKey(key)], ["Subsystem sftp internal-sftp"]);
     onTestFinished(() => sshd.stop());
@@ -98,7 +98,7 @@ for query in ("pragma integrity_check", "select id from entries"): print(*(row[0
     expect(cluster.logs).not.toContain("42 tables");
   });
 
-  test("a pause ends at its limit, and the label `off` backs up without one", async () => {
+  test("a backup fails and resumes the app at the pause limit, and PROVISION_BACKUP_PAUSE=off skips the pause", async () => {
     await label({ PROVISION_BACKUP_PAUSE: "1" });
     const gate = cluster.gate("rsync *--files-from*");
     expect(await cluster.fail(["volume", "backup", id]).finally(gate.open)).toContain(
@@ -128,7 +128,7 @@ for query in ("pragma integrity_check", "select id from entries"): print(*(row[0
     }
   });
 
-  test("a target without room gets a clear error, and the app keeps running", async () => {
+  test("a move to an agent without enough memory or disk fails with a clear error, and the app keeps running", async () => {
     const [, other] = await cluster.hostsOf(id);
     const tasks = (await cluster.tasksOf(id)).map((task) => task.id);
     expect(await cluster.fail(["volume", "move", id, "--to", "agent9"])).toContain("not a registered agent");

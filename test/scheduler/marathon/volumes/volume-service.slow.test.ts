@@ -36,7 +36,7 @@ describe.skipIf(because(whyNoVolumeCluster))("a database's volume", () => {
     await cluster.stop();
   });
 
-  test("a backup pauses the same task briefly, and plain restic reads it with the dump", async () => {
+  test("a backup pauses the task without restarting it, and plain restic can read the SQL dump from the snapshot", async () => {
     const tasks = (await cluster.tasksOf(id)).map((task) => task.id);
     beforeBackup = [...writer.rows];
     expect(await cluster.succeed(["volume", "backup", id])).toMatch(
@@ -58,7 +58,7 @@ describe.skipIf(because(whyNoVolumeCluster))("a database's volume", () => {
       await expect.poll(() => readdirSync(join(volumes, directory))).toEqual([]);
   });
 
-  test("other groups' users cannot see or restore the snapshot, and a reader changes nothing", async () => {
+  test("users of other groups cannot see or restore a snapshot, and a read-only user cannot start a backup", async () => {
     const [{ id: snapshot }] = JSON.parse(
       await cluster.succeed(["volume", "snapshots", "--json"], "", "reader"),
     );
@@ -123,7 +123,7 @@ describe.skipIf(because(whyNoVolumeCluster))("a database's volume", () => {
     expect(await cluster.succeed(["volume", "move", id, "--to", other])).toContain("already on");
   });
 
-  test("after its host is lost, a restore has every row from before the backup, and the host's copy survives", async () => {
+  test("after a host is lost, a restore recovers all backed-up rows, and the old volume is kept when the host returns", async () => {
     const [home, other] = await cluster.hostsOf(id);
     const lost = await cluster.volumeOf(id);
     await writer.stop();

@@ -70,7 +70,7 @@ function scheduled() {
   };
 }
 
-test("a new volume is backed up and verified, then daily, and a new leader repeats nothing", async () => {
+test("a new volume is backed up and verified, later backups run daily, and a leader change repeats neither", async () => {
   const { after, failOver } = scheduled();
   expect([await after(0), await after(10), await after(1), await after(1)]).toEqual([
     [],

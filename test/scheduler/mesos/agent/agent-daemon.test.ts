@@ -296,7 +296,7 @@ describe("an agent with a fake master, disk and containerizer", () => {
     expect(link.relink).toHaveBeenCalledOnce();
   });
 
-  test("checks a task once per interval, with its newest check, until the task exits", async () => {
+  test("runs a task's health check once per interval until the task exits, and switches to a replacement check", async () => {
     const { obey, begin, checks, task } = scene();
     const observer = await begin("t", { health_check: checkBy("old") });
     for (const _ of [1, 2]) observer?.started({});
@@ -361,7 +361,7 @@ describe("an agent with a fake master, disk and containerizer", () => {
     expect(ioCounters.recoverySeconds).toBeGreaterThan(0);
   });
 
-  test("checks a container at its own address, even after a restart and with a new check", async () => {
+  test("health-checks a container at its own IP address, even after an agent restart or a change of the check", async () => {
     const before = new AgentHarness();
     before.link();
     const tcp = (port: number) => ({ delay_seconds: 0, tcp: { port } });

@@ -18,7 +18,7 @@ const linked = (): AgentHarness => {
   return desk;
 };
 
-test("every update from TASK_RUNNING on names the task's image, which is checkpointed", () => {
+test("TASK_RUNNING and all later status updates include the task's image, and are checkpointed with it", () => {
   const desk = linked();
   const image = { id: `sha256:${"1".repeat(64)}`, digest: `sha256:${"2".repeat(64)}` };
   desk.launch("t1");
@@ -183,7 +183,7 @@ describe("status updates", () => {
     expect(sent(desk.link("s2"))).toEqual(["TASK_STARTING"]);
   });
 
-  test("remove the task's checkpoint once all are acknowledged, and the framework's checkpoint after its last task", () => {
+  test("once all are acknowledged, the task's checkpoint is removed, as is the framework's if it has no other task", () => {
     const desk = linked();
     desk.launch("t1");
     desk.ended("t1", { exitCode: 1 });

@@ -51,7 +51,7 @@ describe("a subscription", () => {
     expect(new MasterHarness().framework("f", { role }).status).toBe(isTaken ? 202 : 400);
   });
 
-  test("may raise the total number of roles to 5,000, and a single role is always accepted", () => {
+  test("is rejected if it takes the cluster past 5,000 roles, unless it has only one role", () => {
     const stage = new MasterHarness();
     const many = (count: number) => multi(...Array.from({ length: count }, (_, index) => `r${index}`));
     const again = { ...many(4_998), id: framework_id };

@@ -126,17 +126,20 @@ describe("an agent with a certificate", () => {
     { what: "its own host", info: own, name: undefined },
     { what: "another host", info: { ...own, hostname: "s1" }, name: "s1" },
     { what: "another address", info: { ...own, ip: "10.0.0.1" }, name: "10.0.0.1" },
-  ])("is admitted only under the certificate's names: it claims $what", ({ info, name }) => {
-    const stage = new MasterHarness();
-    stage.agent("s1");
-    const hello = helloOf(info);
-    const answer = stage.happen({ is: "agent-hello", session: "s", from: "10.0.0.2", certified, hello });
-    const refusal = {
-      status: 403,
-      message: `Agent registration rejected: its certificate is not valid for ${name}`,
-    };
-    expect(answer).toEqual(name === undefined ? { status: 202 } : refusal);
-  });
+  ])(
+    "is admitted only under a host name and IP address in its certificate (case: the agent claims $what)",
+    ({ info, name }) => {
+      const stage = new MasterHarness();
+      stage.agent("s1");
+      const hello = helloOf(info);
+      const answer = stage.happen({ is: "agent-hello", session: "s", from: "10.0.0.2", certified, hello });
+      const refusal = {
+        status: 403,
+        message: `Agent registration rejected: its certificate is not valid for ${name}`,
+      };
+      expect(answer).toEqual(name === undefined ? { status: 202 } : refusal);
+    },
+  );
 
   test("an agent that uses another host's agent id, as a cloned disk would, is told to shut down and takes nothing over", () => {
     const stage = new MasterHarness();

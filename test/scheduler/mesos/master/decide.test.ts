@@ -432,7 +432,7 @@ describe("reconciliation", () => {
     ["unreachable", ["TASK_UNREACHABLE"]],
     ["gone", ["TASK_GONE_BY_OPERATOR"]],
   ] as const)(
-    "a task's state follows its agent's registry state (%s gives %j), even after the wait for agents without a record has ended",
+    "an unknown task is reconciled from its agent's registry state (%s gives %j), even after the re-registration timeout",
     (standing, states) => {
       const stage = new MasterHarness({
         records: [{ id: "O", hostname: "h", ip: "1", port: 1, standing, since: 5 }],

@@ -195,7 +195,7 @@ describe("the master daemon, with a mocked decision core,", () => {
     return played;
   }
 
-  test("makes no decisions before it is elected, or once its right to lead has lapsed", async () => {
+  test("makes no decisions before it is elected, or after its leadership has expired", async () => {
     const { daemon, election, elect, ask, told } = standing();
     await daemon.tookOver();
     await pass(1_000);

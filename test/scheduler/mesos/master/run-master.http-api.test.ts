@@ -401,7 +401,7 @@ test("up to a hundred libmesos callers are remembered, so that each is logged on
   expect(counts).toEqual([99, 100, 101]);
 });
 
-test("each libprocess message is rejected with the reason for its kind of sender", async () => {
+test("a rejected libprocess message says whether its sender uses libmesos or runs an upstream agent", async () => {
   const answers = libprocessRoutes(() => undefined).map(async ({ path, handle }) => {
     const said = JSON.stringify(await handle({} as HttpRequest));
     return `${path} ${/"(it uses libmesos|it runs upstream)/.exec(said)?.[1]}`;

@@ -27,7 +27,7 @@ test.each([
   [{ text_not_equals: { value: "a" } }, "floor missing"],
   [{ text_matches: { regex: "b" } }, "rack floor missing"],
 ])(
-  "the constraint predicate %j matches only these of the attributes rack, floor and missing: %s",
+  "of the attributes named rack, floor and missing, the constraint predicate %j matches only: %s",
   (predicate, expected) => {
     const holds = (attribute_name: string) =>
       meetsOfferConstraints(anyOf([{ selector: { attribute_name }, predicate }]), "web", {

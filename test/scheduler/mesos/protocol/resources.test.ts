@@ -87,7 +87,7 @@ describe("resources", () => {
     expect(both.scalar("cpus")).toBe(3);
   });
 
-  test("are sent with reservations to a refinement-aware framework, and with a role to others", () => {
+  test("use the reservations field for a framework with RESERVATION_REFINEMENT, and the legacy role field for others", () => {
     const [old] = parseResources("cpus(web):1").toWire();
     const [refined] = parseResources("cpus(web):1").toWire({ refined: true, allocationRole: "web" });
     expect(old).toEqual({ name: "cpus", type: "SCALAR", scalar: { value: 1 }, role: "web" });
@@ -170,7 +170,7 @@ test.each([
     false,
   ],
 ] as const)(
-  "a %s reservation from the wire equals one parsed from a flag only if it is a single static reservation",
+  "only a single static reservation in wire format equals the resource string cpus(web):1 (reservation: %s)",
   (_kind, stack, isSame) => {
     const cpus = Resources.fromWire([
       { name: "cpus", type: "SCALAR", scalar: { value: 1 }, reservations: [...stack] },

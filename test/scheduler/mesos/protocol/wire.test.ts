@@ -361,16 +361,19 @@ test("lenient parsing names both errors of an invalid item, and keeps the other 
 test.each([
   ["hostname", "--hostname=host1.example.com"],
   ["advertise_ip", "--advertise_ip=10.0.0.5"],
-] as const)("a --%s with a port is rejected with a matching example", (flag, fix) => {
-  expect(() => checkHostFlag(flag, "m1:5050")).toThrow(
-    expect.objectContaining({
-      fix,
-      code: "bad-flag",
-      obstacle: { flag },
-      message: `Cannot start with --${flag}: "m1:5050" is not a valid host name or IP address`,
-    }),
-  );
-});
+] as const)(
+  "a --%s value that includes a port is rejected, and the error shows a valid example for that flag",
+  (flag, fix) => {
+    expect(() => checkHostFlag(flag, "m1:5050")).toThrow(
+      expect.objectContaining({
+        fix,
+        code: "bad-flag",
+        obstacle: { flag },
+        message: `Cannot start with --${flag}: "m1:5050" is not a valid host name or IP address`,
+      }),
+    );
+  },
+);
 
 test("the paths, headers and labels that daemons of different versions share do not change", () => {
   expect([agentLinkPath, agentMessagesPath, leaderAnnouncementPath]).toEqual(

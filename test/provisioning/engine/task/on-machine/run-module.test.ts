@@ -238,7 +238,7 @@ test("if the connection is lost twice, the error names the last step that was se
   await expect(runPlans([two], {}, 2)).rejects.toThrow('"end it"');
 });
 
-test("steps whose output is the module's result are listed in toldSteps", async () => {
+test("toldSteps lists the steps whose output becomes the module's result", async () => {
   const steps = [step, { ...step, why: "tell", isTold: true }];
   expect(
     (await runModule(request({ plan: () => ({ steps, diffs: [] }) }), succeedingHost)).toldSteps,

@@ -29,7 +29,7 @@ test("repeated waits for the same lock are reported once, but each wait expires 
   });
 });
 
-test("a wait ends after a shorter timer that started before it", async () => {
+test("a task's 5 ms wait does not end before a 2 ms timer that started earlier", async () => {
   const work = { play: { run: { machines: { expire() {} } } } };
   const messages = new HostMessages({ work, actingUser: actingAsLogin } as unknown as TaskAttempt);
   const ended: string[] = [];

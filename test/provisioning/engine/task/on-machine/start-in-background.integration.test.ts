@@ -35,7 +35,7 @@ test("setup runs as a job, and async_status returns its facts", async () => {
 });
 
 describe.skipIf(because(whyNoAnsible))("with Ansible installed", () => {
-  test("a background wait_for sees what a later task does", async () => {
+  test("a background wait_for detects a file that a later task creates", async () => {
     const ran = await run([
       `wait_for: {path: "{{ d }}/flag", timeout: 20}, ${job}`,
       'copy: {dest: "{{ d }}/flag", content: x}',

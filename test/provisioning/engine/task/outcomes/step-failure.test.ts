@@ -101,7 +101,7 @@ test.each([
   [{ touches: ["/a"], isTold: true }, "No space left on device", "Cannot run it"],
   [{}, "No space left on device", "Cannot run it"],
 ])(
-  "only a module's own file operations can be reported as a full disk (step %j, stderr %j)",
+  'a failure says "the disk is full" only for a module\'s own file operations (step %j, stderr %j)',
   (step, said, message) => {
     expect(stepFailure(taken(step, { ...output, stderr: Buffer.from(said) })).message).toBe(message);
   },
@@ -114,7 +114,7 @@ test.each([
   [["bash", "-c", "exec ~/x"], "non-zero return code"],
   [["sh", "-c", "exec ~/x", "more"], "non-zero return code"],
 ])(
-  "only a program started by sh -c exec is registered as a missing file (command: %j, msg: %j)",
+  'a "not found" error is registered as Errno 2 only for a command of the form sh -c exec (command: %j, msg: %j)',
   (argv, msg) => {
     const failure = { message: "m", argv, code: 127, stderr: "sh: 1: exec: /home/x: not found" };
     expect(failureFields(failure, { rc: 127 }, undefined)["msg"]).toBe(msg);
@@ -153,7 +153,7 @@ test.each([
   ["/x.deb", "x E: Packages were downgraded", false],
   ["x.debug", "E: Packages were downgraded", false],
 ])(
-  "only apt-get's downgrade error for a .deb file is reported as a later version being installed (package: %s, stderr: %j, reported: %s)",
+  '"A later version is already installed" is reported only for a refused .deb downgrade (package: %s, stderr: %j, reported: %s)',
   (name, stderr, isSo) => {
     const msg = isSo ? "A later version is already installed" : `m: ${stderr}`;
     expect(failureFields({ message: "m", argv: ["apt-get", name], stderr }, {}, undefined)).toEqual({ msg });

@@ -136,7 +136,7 @@ describe("the items of a loop", () => {
     expect(outcomes(await run(many))).not.toContain("loop a changed");
   });
 
-  test("that are already correct can alternate with changed ones without extra round trips", async () => {
+  test("take no extra round trips when unchanged and changed items alternate", async () => {
     await run(many.replace("range(300)", "range(0, 300, 2)"));
     const ran = await run(many);
     expect(itemStatuses(ran)).toEqual(
@@ -290,7 +290,7 @@ describe("a loop item is not run early", () => {
   });
 
   test.each(["until: true", "retries: 1", "loop_control: {pause: 0.001}", `environment: {A: "{{ item }}"}`])(
-    "with %s: each item gets its own message",
+    "with the keyword %s, each item is sent to the host in its own round trip",
     async (keyword) => expect(roundTrips(await run(`${copy()}\n${keyword}`))).toBeGreaterThanOrEqual(5),
   );
 });

@@ -60,7 +60,7 @@ test.each<[object, boolean]>([
   [{ backup: true }, false],
   [{ do: "run" }, false],
 ])(
-  "a write changes only the content if it keeps the file's attributes (write options: %j, content only: %s)",
+  "a write counts as content-only if it does nothing but replace the content (write options: %j, content-only: %s)",
   (more, isSo) => {
     const file = { ...stat, owner: "ann", uid: 1000, group: "staff", gid: 50, mode: 0o640 };
     expect(changesContentOnly(write("/x", more), file)).toBe(isSo);
@@ -86,7 +86,7 @@ test.each<[string, Partial<Existing>, Query["of"][], object, boolean]>([
   ["for more than its stat", { type: "directory" }, ["path"], { want: ["stat", "hash"] }, false],
   ["when it was a file", {}, ["path"], {}, false],
 ])(
-  "after a file is created, its directory's prefetched result stays valid only if the directory was queried just as a parent (queried %s, still valid: %s)",
+  "creating a file invalidates its directory's prefetched result, unless that was only a parent check (queried %s, still valid: %s)",
   (_, found, others, more, isKnown) => {
     const changed = new ChangedPaths();
     changed.add([write("/etc/x/new")]);
@@ -96,7 +96,7 @@ test.each<[string, Partial<Existing>, Query["of"][], object, boolean]>([
   },
 );
 
-test("the symlink check covers the directories of queried paths, and each path that was queried only with symlinks followed", () => {
+test("the symlink check covers each queried path's directory, and the path itself if all its queries follow symlinks", () => {
   const changed = new ChangedPaths();
   const asked = (path: string, follow: boolean) => ({ ...question, path, follow });
   changed.note([
@@ -194,7 +194,7 @@ describe("the scripts that run a batch of loop items", () => {
     },
   );
 
-  test("accept a path through a symlink only if it is the loop's only directory and no step removes or links files", () => {
+  test("accept a symlinked directory only if the loop uses no other directory and runs no rm, rmdir or ln", () => {
     const passes = (program: string, folders: readonly string[]) => {
       const [guard] = framesOf([item(0, { by: "itself" }, run(program, "--", "/a"))], folders).frames;
       return spawnSync("sh", ["-c", guard?.script ?? "false"]).status === 0;

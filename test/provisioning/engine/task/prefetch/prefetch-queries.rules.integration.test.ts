@@ -317,7 +317,7 @@ describe("prefetching", () => {
   });
 
   test.skipIf(because(whyNotRoot))(
-    "closes the shells of other users after a command, and only then (rule: fresh shells)",
+    "closes the shells of become users after a command task, but not after other tasks (rule: fresh shells)",
     async () => {
       const retired: string[] = [];
       let at = "";
@@ -347,7 +347,7 @@ describe("prefetching", () => {
     },
   );
 
-  test("marks tasks as unsure on all aliases of a machine after a predicted change (rule: unsure in check mode)", async () => {
+  test('gives later tasks the status "unsure" on every alias of a machine after a predicted change (rule: unsure in check mode)', async () => {
     mkdirSync(join(dir, "there"));
     const ran = await run(
       `    - {name: before, file: {path: "{{ d }}/there", state: directory}}

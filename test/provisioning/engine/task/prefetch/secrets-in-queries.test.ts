@@ -52,7 +52,7 @@ test.each<[string, string[], string, string[]]>([
   ],
   ["a secret in file content causes no delay", ["look: {path: /a, add: hush}"], "", ["ahead /a"]],
 ])(
-  "a secret holds back prefetching only until it is first sent to the host: %s",
+  "a query that contains a secret is not prefetched until the host has received that secret: %s",
   async (_, tasks, keywords, wanted) => {
     expect(await trips(tasks, keywords)).toEqual(wanted);
   },

@@ -145,7 +145,7 @@ describe("a login", () => {
     return (await planLogin(ssh2, settings as SshSettings)).attempts;
   }
 
-  test("tries a key's configured certificates, then the one next to it, then the plain key", async () => {
+  test("tries a key's configured certificates, then its -cert.pub file, then the plain key", async () => {
     const plain = rsa.line.replace("-cert-v01@openssh.com", "");
     const attempts = await planned({ named: rsa.line, others: ecdsa.line, plain, "id-cert.pub": rsa.line });
     expect(attempts.map(({ label }) => label.replace(/"[^" ]*\//g, '"'))).toEqual([
@@ -158,13 +158,16 @@ describe("a login", () => {
   test.each([
     [false, ['key "id" with the agent\'s certificate', 'key "id"', "agent", "agent"]],
     [true, ['key "id" with the agent\'s certificate', 'key "id"']],
-  ])("tries the key file first and only once, with IdentitiesOnly %s", async (identitiesOnly, labels) => {
-    fakeAgent([
-      listing(ecdsa.key.getPublicSSH(), rsa.key.getPublicSSH(), ecdsa.certificate, rsa.certificate),
-    ]);
-    const attempts = await planned({}, { agent: "/agent", identitiesOnly, connectTimeoutMs: 5000 });
-    expect(attempts.map(({ label }) => label.replace(/"[^" ]*\//g, '"'))).toEqual(labels);
-  });
+  ])(
+    "tries the key file before the agent's other keys, and only once (IdentitiesOnly: %s)",
+    async (identitiesOnly, labels) => {
+      fakeAgent([
+        listing(ecdsa.key.getPublicSSH(), rsa.key.getPublicSSH(), ecdsa.certificate, rsa.certificate),
+      ]);
+      const attempts = await planned({}, { agent: "/agent", identitiesOnly, connectTimeoutMs: 5000 });
+      expect(attempts.map(({ label }) => label.replace(/"[^" ]*\//g, '"'))).toEqual(labels);
+    },
+  );
 });
 
 describe("the authentication request", () => {
@@ -196,7 +199,7 @@ describe("the authentication request", () => {
       strings("rsa-sha2-512-cert-v01@openssh.com", rsa.certificate),
     ]);
 
-  test("first asks whether the certificate is acceptable if only the agent can sign", () => {
+  test("is first sent unsigned, to check that the server accepts the certificate, if only the agent can sign", () => {
     const ofAgent = ssh2.parseKey(rsa.key.getPublicSSH()) as ParsedKey;
     expect(sentFor(ofAgent, rsa.certificate, "rsa-sha2-512")).toEqual(request(false));
   });

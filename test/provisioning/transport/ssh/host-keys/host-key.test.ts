@@ -52,7 +52,7 @@ test.each<[string, string, Partial<SshSettings>?]>([
   ["host-key-changed", line("web1") + line("[web1]:2", other)],
   ["host-key-revoked", line("web1") + line("@revoked web1"), { hostKeyChecking: "accept-new" }],
 ])(
-  "a key that known_hosts does not vouch for on the host's port is rejected with %s (%#)",
+  "a key with no valid known_hosts entry for the host and port is rejected with %s (%#)",
   async (code, text, more) => {
     await expect(
       acceptHostKey(withKnownHosts(text, { port: 2, ...more }).settings, key),
@@ -125,7 +125,7 @@ describe("an unknown host key", () => {
     });
   });
 
-  test("prompts the user with its type, its known_hosts name and its fingerprint", async () => {
+  test("is shown in the confirmation prompt with its type, known_hosts name and fingerprint", async () => {
     const confirmHostKey = vi.fn(async () => true);
     const { settings, written } = withKnownHosts("", { confirmHostKey, port: 2 });
     await acceptHostKey(settings, key);

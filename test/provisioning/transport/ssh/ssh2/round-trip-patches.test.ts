@@ -137,12 +137,15 @@ describe("public key authentication", () => {
     ["an RSA key with ssh-rsa queries first", privateKey, "ssh-rsa", "ask ssh-rsa"],
     ["an unparsed key is left to ssh2", "ssh-ed25519 AAAA", undefined, "ask plain"],
     ["an agent's key queries first", { isPrivateKey: (): boolean => false }, undefined, "ask plain"],
-  ])("signs at once or queries the server first, depending on the key: %s", (_what, key, algorithm, left) => {
-    const fake = new FakeClient();
-    skipPublicKeyAcceptanceQuery(clientOf(fake));
-    fake._protocol.authPK("me", key, algorithm);
-    expect(fake.left).toEqual([left]);
-  });
+  ])(
+    "skips the query whether the server accepts a key only for some kinds of key: %s",
+    (_what, key, algorithm, left) => {
+      const fake = new FakeClient();
+      skipPublicKeyAcceptanceQuery(clientOf(fake));
+      fake._protocol.authPK("me", key, algorithm);
+      expect(fake.left).toEqual([left]);
+    },
+  );
 
   test.each([
     ["rsa-sha2-256", "sha256"],

@@ -328,7 +328,7 @@ describe("a request", () => {
     ["that resumes a suspended app records the version", { instances: 1 }, [], v(1)],
     ["that arrives while the app is still stopping records the version", { mem: 1 }, [is.ending], v(1)],
     ["that leaves the app suspended records no version", { mem: 1 }, [], undefined],
-  ])("a request %s that last worked, as the target for a rollback", (_, json, looks, worked) => {
+  ])("a request %s that last worked (the rollback target)", (_, json, looks, worked) => {
     const { made } = outcomeOf(
       put({ "/web": json }),
       [web, web2, off],

@@ -242,7 +242,7 @@ test.each(["app", "group"])(
 );
 
 test.each([{ healthChecks: [] }, http("/other")])(
-  "an instance that was healthy when its checks changed serves until a restart has replaced it: %j",
+  "after its checks change, a healthy instance keeps serving until a restart has replaced it (change: %j)",
   (change) => {
     const world = running(http("/"));
     world.update("/www", change);

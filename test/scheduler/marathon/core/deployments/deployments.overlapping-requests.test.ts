@@ -150,7 +150,7 @@ describe("a request that cancels a deployment", () => {
       ["Scale /web, Restart /db"],
     ],
   ])(
-    "changing the labels of a new app that the canceled deployment had not started: the app, changed %s",
+    "if the canceled deployment had not started a new app, that app, when its labels are changed %s",
     (_, apps, steps) => {
       expect(
         outcomeOf(put(apps), [db, db2, web], [], { deployment: deploymentAfterDb(undefined, web) }).steps,

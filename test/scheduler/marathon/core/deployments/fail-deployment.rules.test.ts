@@ -243,7 +243,7 @@ describe("an overdue deployment", () => {
     },
   );
 
-  test("lets apps that it reached start despite an earlier failure, and keeps those that it never reached stopped", () => {
+  test("unblocks the apps that it reached, even if an earlier failure blocked them, and blocks those it never reached", () => {
     const earlier = failureOf({ unstarted: ["/db", "/other"] });
     const { draft, told } = overdue([db, db2, web], [], deploymentAfterDb(undefined, web), {
       failed: [earlier],

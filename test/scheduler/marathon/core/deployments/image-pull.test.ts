@@ -62,7 +62,7 @@ test.each(["rollback", "hold"])(
   },
 );
 
-test("after a pull request, the pre-deploy job pulls the image and runs before any new instance", async () => {
+test("after a request to /pull, the pre-deploy job pulls the image and runs before any new instance", async () => {
   const world = running({ preDeploy: { cmd: "migrate" } });
   await pull(world);
   world.settle();
@@ -86,7 +86,7 @@ test("the pulled build starts as a canary, and a failed canary is removed", asyn
 test.each([
   [{ id: "web", cmd: "serve" }, "has no image"],
   [{ id: "web", container: { docker }, instances: 0 }, "is stopped"],
-])("a pull for %j is rejected", async (app, reason) => {
+])("a request to pull the image of the app %j is rejected", async (app, reason) => {
   const world = new VolumeWorld();
   world.create(app);
   const { status, body } = await pull(world);

@@ -70,7 +70,7 @@ describe("restartPolicy", () => {
     ["never", "TASK_UNREACHABLE", {}, true],
     ["never", "TASK_GONE", {}, true],
   ])(
-    "with %s, %s %j is replaced: %s, also under the next leader",
+    "restartPolicy %s decides whether a task that ends as %s %j is replaced, even after a failover (replaced: %s)",
     async (restartPolicy, state, more, isReplaced) => {
       const world = running({ restartPolicy });
       world.end("/app", state, more);
@@ -80,7 +80,7 @@ describe("restartPolicy", () => {
     },
   );
 
-  test("a failure that reconciliation reports without its cause waits for the agent's update", () => {
+  test("a failure that reconciliation reports without a cause is not acted on until the agent's update arrives", () => {
     const world = running({ restartPolicy: "never" });
     world.end("/app", "TASK_FAILED", { reason: "REASON_RECONCILIATION" });
     world.end("/app", "TASK_FAILED", exitOne);
@@ -98,15 +98,18 @@ describe("restartPolicy", () => {
     ["a restart", (world) => world.run({ kind: "restartApp", id: "/app", force: false }), 1],
     ["a scale-up", (world) => world.update("/app", { instances: 2 }), 2],
     ["a stop and a start", (world) => [0, 1].map((instances) => world.update("/app", { instances })), 1],
-  ])("after completion, %s starts the expected instances", (_, change, started) => {
-    const world = running({ restartPolicy: "on-failure" });
-    world.end("/app");
-    change(world);
-    world.settle();
-    expect([world.living("/app").length, world.deployments()]).toEqual([started, 0]);
-  });
+  ])(
+    "a completed instance is run again only by a release, a restart or scaling (change: %s)",
+    (_, change, started) => {
+      const world = running({ restartPolicy: "on-failure" });
+      world.end("/app");
+      change(world);
+      world.settle();
+      expect([world.living("/app").length, world.deployments()]).toEqual([started, 0]);
+    },
+  );
 
-  test("deploying the same definition starts an instance that has failed", () => {
+  test("redeploying the same definition restarts a failed instance, even with restartPolicy: never", () => {
     const world = running({ restartPolicy: "never" });
     world.end("/app", "TASK_FAILED", exitOne);
     world.update("/app", small);
@@ -150,7 +153,7 @@ describe("restartPolicy", () => {
     expect(world.living("/app").map(({ id }) => id)).toEqual([stable.id]);
   });
 
-  test("deleting the app deletes its exits", () => {
+  test("deleting an app deletes the records of its exited instances", () => {
     const world = running({ runToCompletion: true });
     world.end("/app");
     world.run({ kind: "deleteApp", id: "/app", force: false });
@@ -174,7 +177,7 @@ describe("runToCompletion", () => {
     return world;
   };
 
-  test("dependents start only after the exit, and the run is not repeated by a leader or a redeploy", async () => {
+  test("dependent apps start only after the run completes, and neither a new leader nor a redeploy repeats the run", async () => {
     const world = new ExitWorld();
     release(world, "v1");
     await world.failOver();
@@ -189,41 +192,47 @@ describe("runToCompletion", () => {
   test.each([
     ["never", 1],
     ["on-failure", 3],
-  ])("with %s, %i failures roll back without running the old release", (restartPolicy, failures) => {
-    const world = deployed();
-    release(world, "v2", { restartPolicy });
-    for (let count = 0; count < failures; count++) world.end("/shop/migrate", "TASK_FAILED", exitOne);
-    expect(failedDeploymentsOf(world.state)).toMatchObject([
-      {
-        app: "/shop/migrate",
-        remedy: "rollback",
-        reason: expect.stringContaining(exitOne.message),
-        instance: {},
-      },
-    ]);
-    release(world, "v1");
-    expect(world.runs("migrate")).toEqual(["v1", ...Array(failures).fill("v2")]);
-    expect([world.runs("web"), world.deployments()]).toEqual([["v1"], 0]);
-  });
+  ])(
+    "with restartPolicy %s, %i failed runs cause a rollback that does not run the old release again",
+    (restartPolicy, failures) => {
+      const world = deployed();
+      release(world, "v2", { restartPolicy });
+      for (let count = 0; count < failures; count++) world.end("/shop/migrate", "TASK_FAILED", exitOne);
+      expect(failedDeploymentsOf(world.state)).toMatchObject([
+        {
+          app: "/shop/migrate",
+          remedy: "rollback",
+          reason: expect.stringContaining(exitOne.message),
+          instance: {},
+        },
+      ]);
+      release(world, "v1");
+      expect(world.runs("migrate")).toEqual(["v1", ...Array(failures).fill("v2")]);
+      expect([world.runs("web"), world.deployments()]).toEqual([["v1"], 0]);
+    },
+  );
 
   test.each([
     ["never", 1],
     ["on-failure", 3],
-  ])("with %s, a failed first deployment runs nothing until it is repeated", (restartPolicy, failures) => {
-    const world = new ExitWorld();
-    release(world, "v1", { restartPolicy });
-    for (let count = 0; count < failures; count++) world.end("/shop/migrate", "TASK_FAILED", exitOne);
-    expect([world.state.instances.size, world.deployments()]).toEqual([0, 0]);
-    expect(waitsFor(world.state, "/shop/migrate", world)).toEqual([
-      "it has not run to completion: deploy again",
-    ]);
-    release(world, "v1", { restartPolicy });
-    expect(world.runs("web")).toEqual([]);
-    world.end("/shop/migrate");
-    expect([world.runs("web"), world.deployments()]).toEqual([["v1"], 0]);
-  });
+  ])(
+    "with restartPolicy %s, nothing runs after a failed first deployment until the app is deployed again",
+    (restartPolicy, failures) => {
+      const world = new ExitWorld();
+      release(world, "v1", { restartPolicy });
+      for (let count = 0; count < failures; count++) world.end("/shop/migrate", "TASK_FAILED", exitOne);
+      expect([world.state.instances.size, world.deployments()]).toEqual([0, 0]);
+      expect(waitsFor(world.state, "/shop/migrate", world)).toEqual([
+        "it has not run to completion: deploy again",
+      ]);
+      release(world, "v1", { restartPolicy });
+      expect(world.runs("web")).toEqual([]);
+      world.end("/shop/migrate");
+      expect([world.runs("web"), world.deployments()]).toEqual([["v1"], 0]);
+    },
+  );
 
-  test("a release that fails after a failed first one never starts the dependents or the older run", () => {
+  test("if the first two releases both fail, dependent apps never start and the first release is not run again", () => {
     const world = new ExitWorld();
     for (const cmd of ["v1", "v2"]) {
       release(world, cmd, { restartPolicy: "never" });
@@ -232,7 +241,7 @@ describe("runToCompletion", () => {
     expect([world.runs("migrate"), world.runs("web"), world.deployments()]).toEqual([["v1", "v2"], [], 0]);
   });
 
-  test("a rollback to an earlier version does not run it again, and a restart does", async () => {
+  test("rolling back to an earlier version does not run the app again, but a restart does", async () => {
     const world = deployed();
     const version = world.state.apps.get("/shop/migrate")?.version ?? "";
     release(world, "v2");
@@ -246,7 +255,7 @@ describe("runToCompletion", () => {
     expect(world.runs("migrate")).toEqual(["v1", "v2", "v1"]);
   });
 
-  test("a dependent's canary starts after the run, and its failure repeats no run", () => {
+  test("a dependent app's canary starts after the run completes, and the canary's failure does not repeat any run", () => {
     const world = deployed();
     release(world, "v2", {}, { upgradeStrategy: { canary: { instances: 1 } } });
     expect(world.runs("web")).toEqual(["v1"]);
@@ -287,7 +296,7 @@ describe("runToCompletion", () => {
     expect([world.runs("app").length, world.deployments()]).toEqual([2, 0]);
   });
 
-  test("a run on an unreachable agent is repeated only once it is known to be gone", () => {
+  test("a run on an unreachable agent is repeated only once Mesos reports that its task is gone", () => {
     const world = running({ runToCompletion: true });
     world.end("/app", "TASK_UNREACHABLE");
     expect(world.runs("app")).toHaveLength(1);
@@ -296,7 +305,7 @@ describe("runToCompletion", () => {
   });
 
   test.each(seeds)(
-    "random events never overlap two runs, repeat a completed one or release a dependent early (seed %i)",
+    "random events never overlap two runs, repeat a completed run or start a dependent app early (seed %i)",
     async (seed) => {
       const [world, random] = [deployed(), seeded(seed)];
       const pick = <T>(...all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
@@ -354,7 +363,7 @@ describe("runToCompletion", () => {
       instances: 2,
       container: { volumes: [{ containerPath: "data", mode: "RW", persistent: { size: 1 } }] },
     },
-  ])("%j is rejected", (json) => {
+  ])("an app with the conflicting settings %j is rejected", (json) => {
     expect(statusOf(() => running(json))).toBe(422);
   });
 });

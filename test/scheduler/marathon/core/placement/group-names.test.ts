@@ -13,7 +13,7 @@ const app = (id: string, vips: string[], more: JsonObject = {}): JsonObject => (
   ...more,
 });
 
-test("a task lists the bare names that its group owns, also those without an instance", () => {
+test("a task on a group network is given its group's short VIP names, including those of apps without instances", () => {
   const world = new World();
   world.create(app("/other/thief", ["taken.prod.shop"]));
   world.create(app("/shop/prod/db", ["db.prod.shop", "my_db.local.prod.shop", "taken.prod.shop", "global"]));

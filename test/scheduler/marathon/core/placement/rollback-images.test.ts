@@ -10,7 +10,7 @@ test.each([
   ["a b failed1 b failed2 b failed3", "b a"],
   ["a b failed1 b", "a"],
 ])(
-  "a task is labeled with the latest other images that did not fail, for rollbacks (images released: %s, label: %s)",
+  "a task's label lists the latest earlier images that did not fail, for rollbacks (releases: %s, label: %s)",
   (history, value) => {
     const images = history.split(" ");
     const versions = images.map((image, index) => ({

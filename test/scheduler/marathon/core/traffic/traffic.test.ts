@@ -166,13 +166,13 @@ describe("reachability", () => {
     expect(upgrading({ labels: { HAPROXY_0_VHOST: "a.test" } }).secondsUntilKill({}, "pending")).toBe(123);
   });
 
-  test("an app with a VIP gets two minutes to listen, and is not delayed if it never listened", () => {
+  test("an upgrade of an app with a VIP waits up to two minutes for a pending reachability result, but not after an ok", () => {
     const app = { ports: undefined, portDefinitions: [{ labels: { VIP_0: "/www.shop:80" } }] };
     expect(upgrading(app).secondsUntilKill({}, "pending")).toBe(123);
     expect(upgrading(app).secondsUntilKill({}, "ok")).toBe(upgrading().secondsUntilKill({}, "ok"));
   });
 
-  test("the deadline rolls back an unreachable release and names the cause", () => {
+  test("a release that HAProxy cannot reach is rolled back at the deadline, and the failure names the cause", () => {
     const cluster = upgrading({ upgradeStrategy: { deadlineSeconds: 20 } });
     const [old] = cluster.instances(id);
     cluster.pass(30, {}, unreachable);
@@ -293,10 +293,13 @@ describe("traffic reports", () => {
     ["a bridge", 204, { reports: new TrafficReports() }, 1],
     ["a user", 403, undefined, 1],
     ["a negative count", 400, { reports: new TrafficReports() }, -1],
-  ])("posting a report: %s gets HTTP %i", async (_, status, proxies, open) => {
-    const route = trafficRoute({ proxies: () => proxies, clock: { monotonic: () => 0 } } as ApiContext);
-    expect((await responseOf([route], requestOf("POST /v2/traffic", report("lb1", { open })))).status).toBe(
-      status,
-    );
-  });
+  ])(
+    "a traffic report is accepted only if it is valid and comes from a bridge (case: %s, status: %i)",
+    async (_, status, proxies, open) => {
+      const route = trafficRoute({ proxies: () => proxies, clock: { monotonic: () => 0 } } as ApiContext);
+      expect((await responseOf([route], requestOf("POST /v2/traffic", report("lb1", { open })))).status).toBe(
+        status,
+      );
+    },
+  );
 });

@@ -83,7 +83,7 @@ describe("placement", () => {
     expect(JSON.stringify(body)).toContain('\\"x\\" is on a1.local, \\"y\\" is on a2.local');
   });
 
-  test("two groups each have their own volume of one name", () => {
+  test("two groups that use the same volume name get separate volumes", () => {
     const { world } = database();
     world.create({ ...app("db", ["data"]), id: "/db" });
     world.settle();
@@ -93,14 +93,14 @@ describe("placement", () => {
     ]);
   });
 
-  test("a rolling app starts its new instance beside the old one", () => {
+  test("an app with a rolling upgrade strategy starts its new instance on the same volume while the old one runs", () => {
     const { world } = deployed(app("db", ["data"], rolling));
     world.update(db, { cmd: "next" });
     world.offerAll();
     expect([world.living(db).length, world.killed(), world.volumes.length]).toEqual([2, [], 1]);
   });
 
-  test("replace=true stops a rolling app's instance, so that its host can be drained", async () => {
+  test("a kill with replace=true stops the instance at once despite a rolling strategy, so its host can be drained", async () => {
     const { world, ask } = deployed(app("db", ["data"], rolling));
     await ask(`DELETE /v2/apps${db}/tasks?replace=true`);
     expect(world.living(db)).toEqual([]);
@@ -168,17 +168,20 @@ describe("data is kept", () => {
     expect(reasons()).toContain('no longer has the volume "data"');
   });
 
-  test.each(["a1", "a3"])("a lost ACCEPT leaves one volume if the host is back as agent %s", (agentId) => {
-    const world = new VolumeWorld();
-    world.create(app("db", ["data"]));
-    world.offerAll({ isAcceptLost: true });
-    for (const one of world.instances(db)) world.status(one, "TASK_UNKNOWN");
-    expect(volumesJson(world.state)).toMatchObject([{ agentId: "a1" }]);
-    world.agents[0].id = agentId;
-    world.send({ type: "agentLost", agentId: "a1" });
-    world.settle();
-    expect(volumesJson(world.state)).toMatchObject([{ id: world.volumes[0], state: "attached" }]);
-  });
+  test.each(["a1", "a3"])(
+    "a lost ACCEPT call creates no duplicate volume when the host returns with the agent id %s",
+    (agentId) => {
+      const world = new VolumeWorld();
+      world.create(app("db", ["data"]));
+      world.offerAll({ isAcceptLost: true });
+      for (const one of world.instances(db)) world.status(one, "TASK_UNKNOWN");
+      expect(volumesJson(world.state)).toMatchObject([{ agentId: "a1" }]);
+      world.agents[0].id = agentId;
+      world.send({ type: "agentLost", agentId: "a1" });
+      world.settle();
+      expect(volumesJson(world.state)).toMatchObject([{ id: world.volumes[0], state: "attached" }]);
+    },
+  );
 });
 
 describe("a stop-first app", () => {
@@ -193,18 +196,21 @@ describe("a stop-first app", () => {
     expect([world.instances(db).map(({ id }) => id), world.launches().length]).toEqual([[task.id], 1]);
   });
 
-  test.each(["db", "renamed"])("never starts as %s while a task that Marathon gave up runs", (name) => {
-    const { world, task, home, volumes } = database();
-    world.group("/shop", { apps: [app(name, ["data"], { cmd: "next" })] });
-    world.status(task, "TASK_UNREACHABLE");
-    world.settle();
-    expect(world.instances(`/shop/${name}`)).toEqual([]);
-    home.tasks.clear();
-    world.settle();
-    expect(world.launches().slice(1).flatMap(sharedVolumesOf)).toMatchObject([
-      { id: volumes[0], exclusive: true },
-    ]);
-  });
+  test.each(["db", "renamed"])(
+    "does not start under the name %s while its old, unreachable task may still be running",
+    (name) => {
+      const { world, task, home, volumes } = database();
+      world.group("/shop", { apps: [app(name, ["data"], { cmd: "next" })] });
+      world.status(task, "TASK_UNREACHABLE");
+      world.settle();
+      expect(world.instances(`/shop/${name}`)).toEqual([]);
+      home.tasks.clear();
+      world.settle();
+      expect(world.launches().slice(1).flatMap(sharedVolumesOf)).toMatchObject([
+        { id: volumes[0], exclusive: true },
+      ]);
+    },
+  );
 });
 
 describe("deletion", () => {
@@ -224,7 +230,7 @@ describe("deletion", () => {
     ]);
   });
 
-  test("an app waits for a lost host until its volume is given up with force", async () => {
+  test("an app waits for its volume's lost host until the volume is deleted with force", async () => {
     const { world, task, home, remove, reasons, hosts } = database();
     home.isOffering = false;
     world.exit(task);
@@ -245,17 +251,20 @@ describe("deletion", () => {
   test.each([
     ["/shop", 1, undefined],
     [db, 0, 403],
-  ])("a user of %s sees %i volumes, and mounting one gives the error %s", (group, seen, status) => {
-    const { world } = database();
-    const user = { name: "ann", rights: "deploy" as const, groups: [group] };
-    const command = {
-      kind: "createApp",
-      update: parseAppUpdate(app("db", ["data"]), []),
-      force: false,
-    } as const;
-    expect(volumesJson(stateVisibleTo(world.state, user))).toHaveLength(seen);
-    expect(statusOf(() => authorizeCommand(command, user, world.state))).toBe(status ?? statusOf(() => {}));
-  });
+  ])(
+    "a user with rights on %s sees %i volumes, and needs rights on the whole group to mount one (error: %s)",
+    (group, seen, status) => {
+      const { world } = database();
+      const user = { name: "ann", rights: "deploy" as const, groups: [group] };
+      const command = {
+        kind: "createApp",
+        update: parseAppUpdate(app("db", ["data"]), []),
+        force: false,
+      } as const;
+      expect(volumesJson(stateVisibleTo(world.state, user))).toHaveLength(seen);
+      expect(statusOf(() => authorizeCommand(command, user, world.state))).toBe(status ?? statusOf(() => {}));
+    },
+  );
 });
 
 describe("definitions", () => {
@@ -277,7 +286,7 @@ describe("definitions", () => {
       "only one writer",
       { upgradeStrategy: { minimumHealthCapacity: 0, maximumOverCapacity: 0, canary: { instances: 1 } } },
     ],
-  ])("an invalid app is rejected with %s", async (text, more) => {
+  ])("an invalid app is rejected with an error that mentions %s", async (text, more) => {
     const { status, body } = await apiOf(new VolumeWorld()).ask("POST /v2/apps", app("db", ["d"], more));
     expect([status >= 400, JSON.stringify(body)]).toEqual([true, expect.stringContaining(text)]);
   });
@@ -287,12 +296,15 @@ describe("definitions", () => {
     ["one reader", mount({ mode: "RO" }), 1],
     ["replicas", { instances: 2 }, 1],
     ["a canary", { upgradeStrategy: { canary: { instances: 1 } } }, 1],
-  ])("the default strategy with %s", (_name, more, capacity) => {
-    const world = new VolumeWorld();
-    world.create(app("db", ["d"], more));
-    expect(world.state.apps.get(db)?.upgradeStrategy).toMatchObject({
-      minimumHealthCapacity: capacity,
-      maximumOverCapacity: capacity,
-    });
-  });
+  ])(
+    "the default upgrade strategy is stop-first only for a single writer (case: %s)",
+    (_name, more, capacity) => {
+      const world = new VolumeWorld();
+      world.create(app("db", ["d"], more));
+      expect(world.state.apps.get(db)?.upgradeStrategy).toMatchObject({
+        minimumHealthCapacity: capacity,
+        maximumOverCapacity: capacity,
+      });
+    },
+  );
 });

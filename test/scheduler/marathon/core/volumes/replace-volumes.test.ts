@@ -41,7 +41,7 @@ describe.each(Object.entries(containers))("replacing a %s volume", (_, container
     };
   }
 
-  test("a hold stops the instance and starts none until it ends", () => {
+  test("putting the volume on hold stops its instance, and no instance starts until the hold is released", () => {
     const { world, home, hold, hosts } = running();
     hold("being moved");
     world.settle();
@@ -54,7 +54,7 @@ describe.each(Object.entries(containers))("replacing a %s volume", (_, container
     expect(hosts()).toEqual([home.host]);
   });
 
-  test("a new leader starts the app on its old volume if the switch was not stored", async () => {
+  test("a new leader starts the app on its old volume if the replacement was not stored", async () => {
     const { world, home, hold, hosts } = running();
     hold("being moved");
     world.settle();
@@ -63,7 +63,7 @@ describe.each(Object.entries(containers))("replacing a %s volume", (_, container
     expect(hosts()).toEqual([home.host]);
   });
 
-  test("the switch is rejected while a task uses the volume, and a second time", () => {
+  test("the replacement is rejected while a task uses the volume, or if the volume was already replaced", () => {
     const { world, hold, replace } = running();
     hold("being moved");
     expect(statusOf(replace)).toBe(409);
@@ -72,7 +72,7 @@ describe.each(Object.entries(containers))("replacing a %s volume", (_, container
     expect(statusOf(replace)).toBe(409);
   });
 
-  test("a stored switch survives a lost ACCEPT and a new leader, keeps the old data and frees its CPU", async () => {
+  test("a stored replacement survives a lost ACCEPT call and a failover; the old host keeps its data but frees its CPU", async () => {
     const { world, home, target, hold, replace, hosts, states } = running();
     hold("being moved");
     world.settle();
@@ -88,7 +88,7 @@ describe.each(Object.entries(containers))("replacing a %s volume", (_, container
     expect([home.volumes.length, home.reserved("cpus")]).toEqual([1, 0]);
   });
 
-  test("the copy on a lost host is kept and stays unused when that host returns with a new agent ID", () => {
+  test("the old volume on a lost host is kept but stays unused when that host returns with a new agent ID", () => {
     const { world, home, target, hold, replace, hosts, states } = running();
     home.isOffering = false;
     hold("being restored");

@@ -155,19 +155,22 @@ describe("updates", () => {
   test.each([
     ["dropped", [], "Its data is kept."],
     ["renamed", [{ ...data, containerPath: "new" }], 'Its data is kept, but not copied to "new".'],
-  ])("a volume that is %s is detached with a warning, and returns with its name", (_, volumes, warning) => {
-    const { world, volume } = running();
-    const { reply } = world.update(id, { container: { type: "MESOS", volumes } });
-    expect(reply).toMatchObject({
-      result: { warnings: expect.arrayContaining([expect.stringContaining(warning)]) },
-    });
-    world.settle();
-    const { state } = volumesJson(world.state).find((one) => one.id === volume);
-    expect([world.mounted.includes(volume), state]).toEqual([false, "orphaned"]);
-    world.update(id, { container: { volumes: [data] }, upgradeStrategy: { maximumOverCapacity: 0 } });
-    world.settle();
-    expect(world.mounted).toEqual([volume]);
-  });
+  ])(
+    "a volume that is %s is detached with a warning, and is reattached when the app uses its old name again",
+    (_, volumes, warning) => {
+      const { world, volume } = running();
+      const { reply } = world.update(id, { container: { type: "MESOS", volumes } });
+      expect(reply).toMatchObject({
+        result: { warnings: expect.arrayContaining([expect.stringContaining(warning)]) },
+      });
+      world.settle();
+      const { state } = volumesJson(world.state).find((one) => one.id === volume);
+      expect([world.mounted.includes(volume), state]).toEqual([false, "orphaned"]);
+      world.update(id, { container: { volumes: [data] }, upgradeStrategy: { maximumOverCapacity: 0 } });
+      world.settle();
+      expect(world.mounted).toEqual([volume]);
+    },
+  );
 
   test("a volume can be added", () => {
     const { world, home, volume } = running();
@@ -315,7 +318,7 @@ describe("faults", () => {
     ]);
   });
 
-  test("a volume that the restored state lacks is adopted", async () => {
+  test("an agent's volume that is missing from the restored state is listed as orphaned, and reused by its app", async () => {
     const { world, task, home, volume, states } = running();
     await world.failOver([]);
     world.settle();

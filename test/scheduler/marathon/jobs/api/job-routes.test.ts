@@ -57,7 +57,7 @@ describe("Metronome's API", () => {
     expect([...h.store.values.keys()].sort()).toEqual(["/jobs/framework", "/jobs/leader"]);
   });
 
-  test("accepts its own output as unchanged", async () => {
+  test("reports a job as unchanged when its JSON from GET is sent back with PUT", async () => {
     const h = await JobHarness.start(
       scheduledJob("a"),
       jobOf("b", { ucr: { image: { id: "x" } }, ...withSecret("shop/password") }),

@@ -48,7 +48,7 @@ describe("the time zone", () => {
     ["ast", "20", /read as America\/Anchorage.*America\/Halifax/],
     ["EST", "17", /America\/New_York/],
   ])(
-    "the abbreviation %s is accepted, with a warning about its meaning on every write and read",
+    "the abbreviation %s is accepted, and every read or write of the schedule warns about its meaning",
     async (timezone, hour, warning) => {
       const { h, stored, warnings } = await deploy({ cron: "0 12 15 7 *", timezone });
       expect(stored).toMatchObject({ timezone, nextRunAt: `2030-07-15T${hour}:00:00.000+0000` });

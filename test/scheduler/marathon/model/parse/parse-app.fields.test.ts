@@ -208,7 +208,7 @@ describe("limits", () => {
   });
 
   const tooLong = "longer than the Linux limit of 131071 bytes: fetch a file instead";
-  test("an argument, or a variable with its name, may be as long as Linux allows", () => {
+  test("an argument or an environment variable (including its name) may be as long as Linux allows", () => {
     const long = (more: number) =>
       validationErrors({
         args: ["a", "x".repeat(131_071 + more)],

@@ -117,7 +117,7 @@ describe("a container", () => {
     ["true", "REASON_CONTAINER_LAUNCH_FAILED", undefined],
     ["false", undefined, undefined],
   ])(
-    "that was stopped, with the own-exit label %s and the reason %s, is interrupted: %s",
+    "that was stopped externally is flagged as interrupted if it opted in and ran (own-exit label: %s, reason: %s, flagged: %s)",
     async (value, reason, expected) => {
       const { containers, observer, toEnd } = course({
         explain: async () => ({ reason }),

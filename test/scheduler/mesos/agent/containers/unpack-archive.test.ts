@@ -27,7 +27,7 @@ async function archiveOf(...entries: Entry[]): Promise<Buffer> {
 }
 const up: Entry = { name: "up", type: "symlink", linkname: ".." };
 
-test("every user can read the result, and only the executable bit of a mode is kept", async () => {
+test("unpacked files are readable by every user, and keep only the executable bit of their archived mode", async () => {
   const archive = await archiveOf(
     { name: "./", type: "directory", mode: 0o700 },
     { name: "./a/b/run", mode: 0o4700, content: "x" },
@@ -68,12 +68,12 @@ test("anything but a complete tar.gz file is rejected", async () => {
     await expect(unpackArchive(archive, "directory", target)).rejects.toThrow("not a tar.gz file");
 });
 
-test("a file mount needs exactly one file", async () => {
+test("an archive that is mounted as a single file must contain exactly one file", async () => {
   for (const entries of [[], [up], [{ name: "a" }, { name: "b" }]])
     await expect(unpackArchive(await archiveOf(...entries), "file", target)).rejects.toThrow("exactly one");
 });
 
-test("a mount point never replaces an entry or follows a symlink", async () => {
+test("adding a mount point to an unpacked archive never replaces an existing entry or follows a symlink", async () => {
   await unpackArchive(await archiveOf(up, { name: "kept", content: "x" }), "directory", target);
   for (const kind of ["file", "directory"] as const)
     for (const path of ["up/out", "up", "kept", `new/${kind}`]) addMountPoint(target, path, kind);

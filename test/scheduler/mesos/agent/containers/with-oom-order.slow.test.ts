@@ -116,7 +116,7 @@ describe.skipIf(because(whyNotRoot ?? whyNoBusyboxImage ?? whyNoCgroup()))("with
     },
   );
 
-  test("a task that stays within its reservation is not preferred, so the larger process dies", async () => {
+  test("the OOM killer spares a task that stays within its reserved memory, and kills a larger daemon instead", async () => {
     const daemon = await startDaemon();
     const cmd = `${hog.args.join(" ")} && exit 7`;
     expect(await failureOf("reserved", { mem: 512, args: undefined, cmd })).toBe(
@@ -128,16 +128,19 @@ describe.skipIf(because(whyNotRoot ?? whyNoBusyboxImage ?? whyNoCgroup()))("with
   test.each([
     ["command", {}],
     ["docker", { container: { docker: { image } } }],
-  ])("a %s task may exceed mem up to its limit, and no further", async (kind, app) => {
-    const cmd = `${hog.args.join(" ")} && exit 7`;
-    const run = (mem: number | string) =>
-      failureOf(`${kind}-up-to-${mem}`, {
-        ...app,
-        args: undefined,
-        cmd,
-        resourceLimits: { mem, cpus: "unlimited" },
-      });
-    expect(await run("unlimited")).toMatch(/exited with status 7$/);
-    expect(await run(48)).toMatch(/^Memory limit exceeded/);
-  });
+  ])(
+    "a %s task may use more memory than it reserved, but not more than its memory limit",
+    async (kind, app) => {
+      const cmd = `${hog.args.join(" ")} && exit 7`;
+      const run = (mem: number | string) =>
+        failureOf(`${kind}-up-to-${mem}`, {
+          ...app,
+          args: undefined,
+          cmd,
+          resourceLimits: { mem, cpus: "unlimited" },
+        });
+      expect(await run("unlimited")).toMatch(/exited with status 7$/);
+      expect(await run(48)).toMatch(/^Memory limit exceeded/);
+    },
+  );
 });

@@ -21,7 +21,7 @@ test.each([
     expect(outcome.problem ?? "").toMatch(problem);
 });
 
-test("an OOM kill on the host is recent at once, and for less than ten seconds", () => {
+test("an OOM kill on the host counts as recent immediately, and stops counting within ten seconds", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   let kills = 3;

@@ -173,7 +173,7 @@ test.each([
   [1_000_000, 1_023, true],
   [200, 63, true],
 ])(
-  "a disk is nearly full below a twentieth free (capped at 1 GB) or below the reserve (size: %i MB, free: %i MB, nearly full: %s)",
+  "a disk is nearly full if its free space is under 5 percent (at most 1 GB) or under the reserve (size: %i MB, free: %i MB, nearly full: %s)",
   (size, free, isShort) => {
     const room = (megabytes: number) => ({ bytes: megabytes * mb, files: Number.POSITIVE_INFINITY });
     expect(diskShortageOf({ size: room(size), free: room(free) }, 64 * mb) !== undefined).toBe(isShort);
@@ -362,7 +362,7 @@ test.each<[string, number, Held[], string | undefined]>([
     undefined,
   ],
 ])(
-  "disk eviction requires a large excess and a major share of the lost space (case: the task %s)",
+  "a task is evicted only if it far exceeds its disk request and caused much of the drop in free space (case: the task %s)",
   (_what, free, all, why) => {
     const task = { info: { resources: [] } } as unknown as AgentTask;
     const holders = all.map(([held, , mostFree]) => ({ task, held: held * mb, mostFree: mostFree * mb }));
@@ -417,7 +417,7 @@ test.each([
   [50, 0],
   [49, 1],
 ])(
-  "eviction is attempted once under a twentieth of the disk is free, even far above the reserve (%d of 1000 MB free, attempts per check: %d)",
+  "eviction is attempted when under 5 percent of the disk is free, even far above the reserve (%d of 1000 MB free, attempts per check: %d)",
   async (free, times) => {
     const evictOne = vi.fn(async () => false);
     const collect = vi.fn(async () => undefined);

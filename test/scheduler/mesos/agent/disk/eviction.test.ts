@@ -96,7 +96,7 @@ test.each([
   [100, [410, 10], true],
   [100, [411, 10], false],
 ])(
-  "a 200 MB task is evicted only if it holds at least half of the space lost (MB free at its start: %d, later: %j, evicted: %s)",
+  "a 200 MB task is evicted only if it accounts for at least half of the drop in free space (MB free at its start: %d, later: %j, evicted: %s)",
   async (before, since, goes) => {
     const evictor = evictorAt(disk(1000));
     evictor.note(disk(before));

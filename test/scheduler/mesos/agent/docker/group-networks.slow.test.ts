@@ -176,7 +176,7 @@ describe.skipIf(because(whyNot))("a group network", { timeout: 120_000 }, () => 
     rmSync(directory, { recursive: true });
   }, 120_000);
 
-  test("glibc resolves the group's names, and gets no IPv6 address from upstream", async () => {
+  test("glibc resolves the group's service names, and gets no IPv6 address for them from the upstream DNS server", async () => {
     expect(await shop.find("db")).toEqual(["198.18.240.2"]);
     expect(await shop.find("my_db.example.test")).toEqual(["198.18.240.5"]);
   });
@@ -219,13 +219,13 @@ describe.skipIf(because(whyNot))("a group network", { timeout: 120_000 }, () => 
     },
   );
 
-  test("other names resolve upstream, also below a top-level domain that is a service's name", async () => {
+  test("names outside the group go to the upstream DNS server, even www.app when the group has a service named app", async () => {
     expect(await shop.find("node1")).toEqual(["192.0.2.1"]);
     expect(await shop.find("www.app")).toEqual(["192.0.2.1"]);
     expect(await shop.find("app")).toEqual(["198.18.240.4"]);
   });
 
-  test("another group has its own db, and neither sees the first group's names nor reaches its server", async () => {
+  test("a second group resolves db to its own VIP, and cannot resolve the first group's names or query its DNS server", async () => {
     const blog = await start("/blog");
     expect(await blog.find("db")).toEqual(["198.18.240.3"]);
     expect(await blog.find("app")).toEqual([]);
@@ -234,13 +234,13 @@ describe.skipIf(because(whyNot))("a group network", { timeout: 120_000 }, () => 
     ).not.toContain("198.18.240.4");
   });
 
-  test("a container's host name does not hide the VIP from the others", async () => {
+  test("a service name still resolves to its VIP for other containers when one container uses it as its host name", async () => {
     const named = await start("/shop", { hostname: "db" });
     expect(await shop.find("db")).toEqual(["198.18.240.2"]);
     expect(await named.find("app")).toEqual(["198.18.240.4"]);
   });
 
-  test("a container's own name leads to itself, and to the VIP for the others", async () => {
+  test("a service name resolves to the container's own IP inside that service's container, and to the VIP elsewhere", async () => {
     const db = await start("/shop", { vip: "/db.shop:5432" });
     expect(await db.find("db")).toEqual([await db.sh("/bin/busybox hostname -i")]);
     expect(await shop.find("db")).toEqual(["198.18.240.2"]);
@@ -254,14 +254,14 @@ describe.skipIf(because(whyNot))("a group network", { timeout: 120_000 }, () => 
     expect(await shop.find("cache")).toEqual(["198.18.240.6"]);
   });
 
-  test("a sweep by a new agent process restarts a stopped server", async () => {
+  test("a restarted agent's network sweep restarts the group's stopped DNS server", async () => {
     for (const pid of serverPids("br-")) process.kill(pid);
     await expect.poll(() => serverPids("br-"), { timeout }).toEqual([]);
     await open("10.0.0.1", directory).sweep();
     expect(await shop.find("db")).toEqual(["198.18.240.2"]);
   });
 
-  test("a sweep removes a network and its server only after the last container is gone", async () => {
+  test("a sweep removes a network and its DNS server only after the last container is gone", async () => {
     tasks = [];
     await networks.sweep();
     expect(await shop.find("db")).toEqual(["198.18.240.2"]);

@@ -82,7 +82,7 @@ test("a DNS server that cannot start fails the launch", async () => {
   );
 });
 
-test("a launch waits for its group's names, but not for those of a launch in another group", async () => {
+test("a launch waits until its own group's DNS names are published, and does not delay a launch in another group", async () => {
   const { networks, ran } = agent();
   writeFileSync(join(directory, "_blog.hosts"), "198.18.240.2 db-old\n");
   const waiting = networks.join(taskIn("/blog", "db"), signal);

@@ -8,10 +8,13 @@ test.each([
   ["a slow docker stop", "die \nstop \n", false],
   ["docker kill", "kill 9\ndie \n", false],
   ["a restart of Docker", "", false],
-])("the events of %s are classified correctly", (_, events, isOwn) => {
-  expect(showsOwnExit(events)).toBe(isOwn);
-});
+])(
+  "Docker's events for %s show whether the container exited by itself or was stopped",
+  (_, events, isOwn) => {
+    expect(showsOwnExit(events)).toBe(isOwn);
+  },
+);
 
-test("an exit counts as a stop if Docker cannot be asked", async () => {
+test("a container counts as stopped externally, not as having exited by itself, if Docker cannot be queried", async () => {
   expect(await hasExitedByItself("/nonexistent/docker", "c1", new AbortController().signal)).toBe(false);
 });

@@ -16,7 +16,7 @@ test.each<[string, string[], number[]]>([
   );
 });
 
-test("groups whose dotted names are equal get different networks", () => {
+test("the groups /a.b and /b/a get different networks, although both have the DNS name a.b", () => {
   const [dotted, nested] = ["/a.b", "/b/a"].map((group) =>
     groupNetworkName(
       { container: { type: "DOCKER", docker: { image: "i", group_network: { group, names: [] } } } },
@@ -28,7 +28,7 @@ test("groups whose dotted names are equal get different networks", () => {
   expect(dotted.split("_")[0]).not.toBe(nested.split("_")[0]);
 });
 
-test("a name leads straight to its own container only if the VIP keeps the port number", () => {
+test("a container resolves its own service name to itself only if the VIP port equals the container port", () => {
   const values = ["/db.shop:5432", "/translated.shop:80", "/db.blog:5432"];
   const labels = { labels: values.map((value, at) => ({ key: `VIP_${at}`, value })) };
   const port_mappings = [{ host_port: 31_000, container_port: 5432 }];

@@ -114,7 +114,7 @@ describe("an executor's status updates", () => {
     expect(desk.last("command")?.state).toBe("TASK_STARTING");
   });
 
-  test("need a subscription and a running executor", () => {
+  test("are rejected unless the executor is running and has subscribed", () => {
     const desk = ExecutorHarness.with("a");
     desk.restart();
     expect(rejection(desk, statusOf("a", "TASK_RUNNING"))).toBe(403);

@@ -88,7 +88,7 @@ test.each([
   [["refused"], false, 9_000, true, "another answer"],
   [[..."abcde"], true, 9_000, false, "ever new answers"],
 ])(
-  "only new failure causes are reported, and not at startup (reported before: %j, failure counts: %s, task age: %i ms, reported: %s; case: %s)",
+  "a failure cause is reported only if it is new and the task has not just started (earlier causes: %j, counted as a failure: %s, task age: %i ms, reported: %s; case: %s)",
   (told, counts, ageMs, expected) => {
     expect(shouldReportCause(told, "answered 404", counts, ageMs)).toBe(expected);
   },

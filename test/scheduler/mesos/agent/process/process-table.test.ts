@@ -76,7 +76,7 @@ describe("a process", () => {
     ["dates from before a reboot", "S", { bootId: "earlier" }, false],
     ["does not exist", "S", { pid: 8 }, false],
   ])(
-    "a process that %s (state: %s, recorded identity differs by: %j) is checked for liveness (alive: %s)",
+    "isAlive and isGone classify a process that %s (state: %s, recorded identity differs by: %j, alive: %s)",
     (_what, state, other, lives) => {
       host.run(7, { state });
       const process = { ...known(7), ...other };
@@ -304,7 +304,7 @@ describe("a container", () => {
     ["net:[1]", "tcp", 80, "0A", false],
     [undefined, "tcp", 80, "0A", false],
   ])(
-    "listening inside on port 80 requires a LISTEN socket (0A) in the container's own namespace (namespace: %s, %s port %d, state: %s, listening: %s)",
+    "counts as listening on port 80 only with a LISTEN (0A) socket in its own network namespace (namespace: %s, %s port %d, state: %s, listening: %s)",
     (network, table, port, state, listens) => {
       host.files.set("/proc/self/ns/net", "net:[1]");
       if (network !== undefined) host.files.set("/proc/7/ns/net", network);

@@ -109,10 +109,13 @@ test.each([
   ["755", 0o755],
   ["600", 0o600],
   ["4777", 0o755],
-])("a copy of a file with mode %s keeps only the harmless permission bits", async (mode, kept) => {
-  await fetchInto([{ value: createFileUri("file", `echo >file; chmod ${mode} file`) }]);
-  expect(statSync(join(sandbox, "file")).mode & 0o7777).toBe(kept);
-});
+])(
+  "a fetched file with mode %s is copied without setuid or group and world write permission",
+  async (mode, kept) => {
+    await fetchInto([{ value: createFileUri("file", `echo >file; chmod ${mode} file`) }]);
+    expect(statSync(join(sandbox, "file")).mode & 0o7777).toBe(kept);
+  },
+);
 
 test("an HTTPS server is trusted once the host trusts its CA", async () => {
   const request = "req -x509 -newkey ed25519 -nodes -subj /CN=files -addext subjectAltName=IP:127.0.0.1";

@@ -30,7 +30,7 @@ test("a volume is never destroyed while a task uses it", () => {
   expect(apply()).toMatchObject([{ do: "keep-reservations" }]);
 });
 
-test("an exclusive task never starts beside another task of its user, and a shared volume in use is never destroyed", () => {
+test("a task with an exclusive mount never starts while its own app has the volume mounted, and a mounted volume is never destroyed", () => {
   const desk = new AgentHarness();
   desk.state.reserved = Resources.fromWire(volume());
   desk.link();

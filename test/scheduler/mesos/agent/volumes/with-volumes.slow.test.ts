@@ -208,7 +208,7 @@ test("a process left by the previous task is gone before the next task starts", 
   );
 });
 
-test("a volume is not handed over while Docker cannot remove the previous container", async () => {
+test("a new container cannot acquire a volume while Docker fails to remove the container that last used it", async () => {
   mkdirSync(data(), { recursive: true });
   const acquire = (containerId: string) =>
     new VolumeFence("false", 0).acquire(

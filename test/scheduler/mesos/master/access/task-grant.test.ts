@@ -52,7 +52,7 @@ describe("a framework user's FrameworkInfo", () => {
     expect(subscriptionPermissionError(grant, { ...info, ...change })).toContain(reason);
   });
 
-  test("is completed with an owner and a principal, and the completed form is accepted again", () => {
+  test("gets its owner label, principal and user filled in, and is accepted again with those values", () => {
     const completed = withOwner({ ...info, user: "" }, grant);
     expect(completed).toEqual({ ...info, ...own, ...label("provision.owner", "etl") });
     expect(subscriptionPermissionError(grant, completed)).toBeUndefined();
@@ -105,7 +105,7 @@ describe("a framework user's task", () => {
     executor({ command: { user: "root" } }),
     { health_check: { command: { user: "root" } } },
     parameter("user", "worker"),
-  ])("needs a grant for the task user root to use %j", (fields) => {
+  ])("needs the grant to run tasks as root in order to use %j", (fields) => {
     expect(problem(fields, { privileged: true, hostMounts: true })).toContain("--task-user");
     expect(problem(fields, root)).toBeUndefined();
   });

@@ -42,7 +42,7 @@ test.each<[TaskState[], TaskState[]]>([
   ]);
 });
 
-test("an unknown task keeps running if its agent was never unreachable", () => {
+test("a task that the master does not know is not killed if the agent that reports it was never unreachable", () => {
   const stage = masterWithTask();
   reregister(stage, [report("t1", "TASK_RUNNING"), report("t2", "TASK_RUNNING")]);
   expect([commandTypes(stage), tasksOf(stage).length]).toEqual([["REGISTERED"], 2]);
@@ -109,7 +109,7 @@ test.each([
   },
 );
 
-test("when the agents of one address exceed their size limit, only as many disconnected ones as necessary are removed, oldest first", () => {
+test("when agents from one address exceed the agent info size limit, only as many disconnected ones as necessary are removed, oldest first", () => {
   const stage = new MasterHarness();
   const names = ["a0", "a1", "a2"];
   for (const name of names) stage.agent(name, { from: "host" });

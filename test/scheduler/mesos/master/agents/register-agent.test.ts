@@ -255,7 +255,7 @@ describe("when an agent claims another agent's task", () => {
     ]);
   });
 
-  test("the task moves from its unreachable agent to the claiming agent once the framework reconciles it on the claiming agent", () => {
+  test("the task moves from an unreachable agent to the claimant once a reconcile request names the claimant", () => {
     const first = record("admitted");
     const stage = new MasterHarness({ records: [first, { ...first, id: "M-S1", hostname: "a2", ip: "a2" }] });
     stage.framework("f1", { ...partitionAware, id: framework_id });
@@ -283,7 +283,7 @@ describe("when an agent claims another agent's task", () => {
     [true, "stranger", "TASK_RUNNING"],
     [true, undefined, "TASK_RUNNING"],
   ])(
-    "naming another agent in a reconcile request matters only for a task known just from an agent's report (known just from a report: %s, named agent: %s, state: %s)",
+    "a reconcile request that names a different agent gets TASK_GONE only for a task learned from an agent's report (learned from a report: %s, named agent: %s, state: %s)",
     (isHearsay, agent, state) => {
       const stage = isHearsay ? new MasterHarness() : masterWithTask(partitionAware);
       if (isHearsay) {

@@ -345,7 +345,7 @@ describe("an unanswered offer", () => {
     expect([4_999, 1].map((ms) => served(stage, ms))).toEqual([[], ["f1"]]);
   });
 
-  test("moves to a responsive framework despite that framework's larger share, after which shares apply again", () => {
+  test("moves to a responsive framework even if it has a larger share, and the next offer follows share order again", () => {
     const stage = new MasterHarness();
     stage.framework("f1");
     stage.agent("a1", { resources: "cpus:1" });
@@ -432,7 +432,7 @@ test.each([
   },
 );
 
-test("the role a/web/b is not offered resources reserved for web, and its decline holds although those resources are free", () => {
+test("the role a/web/b is not offered resources reserved for web, and they do not cancel its decline filter", () => {
   const stage = new MasterHarness();
   stage.agent("a1", { resources: "cpus:1;cpus(web):2", ip: "10.0.0.1" });
   stage.framework("f1", { role: "a/web/b" });

@@ -35,12 +35,15 @@ describe("a quota guarantee", () => {
     ["spark", "cpus:1;mem:32", 10],
     ["spark", "cpus:0.01;mem:1024", 10],
     ["spark", "cpus:0.01;mem:32", 25],
-  ])("stays usable on one agent while role %s fills the cluster with tasks of %s", (role, size, count) => {
-    const cluster = clusterOf(3, { marathon: { guarantee } });
-    cluster.join("greedy", { role });
-    expect(cluster.fill("greedy", size)).toBe(count);
-    expect(cluster.fill("marathon", "cpus:2;mem:2048")).toBe(1);
-  });
+  ])(
+    "keeps its resources free on a single agent while role %s fills the cluster with tasks of %s",
+    (role, size, count) => {
+      const cluster = clusterOf(3, { marathon: { guarantee } });
+      cluster.join("greedy", { role });
+      expect(cluster.fill("greedy", size)).toBe(count);
+      expect(cluster.fill("marathon", "cpus:2;mem:2048")).toBe(1);
+    },
+  );
 
   test("a guarantee of only CPUs also holds back memory", () => {
     const cluster = clusterOf(2, { marathon: { guarantee: { cpus: 2 } } });
@@ -137,7 +140,7 @@ describe("a quota limit", () => {
     expect(cluster.offered("spark").scalar("cpus")).toBe(3);
   });
 
-  test("counts reserved resources, which are still offered together with ports", () => {
+  test("counts a role's reserved resources, and at the limit the role is still offered those resources and ports", () => {
     const cluster = clusterOf(0, { marathon: { guarantee, limit: guarantee } });
     cluster.agent("a0", { reserved: reserved("cpus:2;mem:2048", { role: "marathon" }) });
     expect([cluster.fill("marathon", small), cluster.fill("spark", small)]).toEqual([0, 2]);

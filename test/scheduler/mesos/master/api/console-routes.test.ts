@@ -160,7 +160,7 @@ test.each([
   ["https://m:8443", true, { host: "m", port: 8443 }],
   ["http://m:8080", true, undefined],
   ["no address", false, undefined],
-])("a Marathon at %s (with TLS: %s) is contacted at %j", (value, hasTls, wanted) => {
+])("a Marathon with the own_url %s (cluster uses TLS: %s) is contacted at %j", (value, hasTls, wanted) => {
   const labels = {
     labels: [
       { key: "other", value: "http://other" },

@@ -162,7 +162,7 @@ test.each([
   [5, [{ key: "provision.oom-order" }], 1],
   [4, [], 1],
 ])(
-  "an agent of protocol version %d gets a task with limits and the labels %j %d times",
+  "a task with limits needs a newer agent only if it has the oom-order label (protocol version: %d, labels: %j, launches: %d)",
   (version, labels, launches) => {
     const { stage, offer } = masterWithOffer();
     agentOf(stage).linkVersion = version;
@@ -181,7 +181,7 @@ test.each([
   [5, "HOST", /needs the network BRIDGE/],
   [5, "BRIDGE", /^$/],
 ] as const)(
-  "a task with a group network needs a bridge and an agent that knows the field (protocol version: %d, network: %s)",
+  "a task with a group network needs BRIDGE networking and an agent that supports group networks (protocol version: %d, network: %s)",
   (version, network, message) => {
     const { stage, offer } = masterWithOffer();
     agentOf(stage).linkVersion = version;

@@ -199,7 +199,7 @@ test("a framework cannot reserve for another role, and a task launched in the sa
 });
 
 test.each([{ secret: secret("x") }, { docker_volume: { name: "n" } }])(
-  "an older agent gets no operation, and no task with the volume source %j",
+  "an agent of an older release is sent no reservation operation, and no task with the volume source %j",
   (source) => {
     const { stage, accept, offer } = cluster({ isOutdated: true });
     expect(offer()?.attributes).toEqual([outdatedAgentAttribute]);
@@ -215,7 +215,7 @@ test.each([{ secret: secret("x") }, { docker_volume: { name: "n" } }])(
   },
 );
 
-test("tasks share a volume of their framework's reservation role, which cannot be destroyed until they end", () => {
+test("tasks can share a volume in their framework's reservation role, and it cannot be destroyed until they end", () => {
   const labels = { labels: [{ key: "reservation_role", value: "db" }] };
   const { stage, accept, offer, operator } = cluster({ reserved: volume() }, { labels });
   const mounts = {

@@ -11,7 +11,7 @@ os.nice(19)
 print(flush=True)
 os.waitpid(child, os.WUNTRACED)`;
 
-test("a parent is frozen and thawed without seeing its child stop", async () => {
+test("freezing and thawing a task's processes never lets a parent process see that its child was stopped", async () => {
   const parent = spawn("python3", ["-c", watchfulParent], { detached: true });
   onTestFinished(() => void process.kill(-parent.pid, "SIGKILL"));
   await new Promise((resolve) => parent.stdout.once("data", resolve));
