@@ -47,7 +47,7 @@ test.each([
 });
 
 test.each(["job", "secret", "volume"])(
-  "`provision %s …` treats a file of that name as the inventory, unless a subcommand follows",
+  "`provision %s …` uses a file named like that command as the inventory, unless a subcommand follows",
   async (name) => {
     writeFileSync(join(dir, name), "a ansible_connection=local\n");
     expect(await provision(name, "web.yml")).toContain("it ran");

@@ -51,10 +51,13 @@ test.each<[string, string, number, string]>([
     'Cannot create the directory "/proc/x"',
   ],
   ["a damaged journal", `${standalone} $PWD/sa`, 1, "start with empty state: mv"],
-])("the command handles %s without an internal error", (_, script, code, said) => {
-  const env = { ...process.env, HOME: join(dir, "home"), P: program };
-  const ran = spawnSync("bash", ["-c", script], { cwd: dir, env, encoding: "utf8" });
-  const text = ran.stdout + ran.stderr;
-  expect([ran.status, text]).toEqual([code, expect.stringContaining(said)]);
-  expect(text).not.toMatch(/error\[defect\]|\n\s+at .+:\d+:\d+/);
-});
+])(
+  "in an unusual environment, provision either works or prints an error without a stack trace (case: %s)",
+  (_, script, code, said) => {
+    const env = { ...process.env, HOME: join(dir, "home"), P: program };
+    const ran = spawnSync("bash", ["-c", script], { cwd: dir, env, encoding: "utf8" });
+    const text = ran.stdout + ran.stderr;
+    expect([ran.status, text]).toEqual([code, expect.stringContaining(said)]);
+    expect(text).not.toMatch(/error\[defect\]|\n\s+at .+:\d+:\d+/);
+  },
+);

@@ -123,8 +123,9 @@ describe.runIf(isLong)("Mesos from packages", () => {
     ],
     ["--tags base -e marathon_source=package", "marathon_source to builtin again"],
     ["--tags base -e marathon_source=package -e scheduler_source=builtin", "only with Mesos from packages"],
-  ])("provision run rejects the unsupported settings in: %s", (args, message) =>
-    expectFailure(`run --plain ${args}`, message),
+  ])(
+    "provision run fails with an explanation for settings that Mesos from packages does not support (arguments: %s)",
+    (args, message) => expectFailure(`run --plain ${args}`, message),
   );
 
   test("reboot brings mesos-agent back, and decommission disables it", async () => {

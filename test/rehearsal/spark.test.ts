@@ -147,7 +147,10 @@ describe.skipIf(!isLong || because(whyNoSpark))("Spark", () => {
     ["--conf spark.mesos.coarse=false", "ubuntu", "fine-grained mode is unsupported"],
     ["--conf spark.mesos.role=other", "ubuntu", "Mesos rejected the framework"],
     ["--name other", "spark", "spark is not in the group spark-users"],
-  ])("spark-submit %s as %s fails with: %s", async (options, user, message) => {
-    await expect(asUser(`spark-submit ${options} --class Count count.jar`, user)).rejects.toThrow(message);
-  });
+  ])(
+    "spark-submit explains an unsupported mode, a rejected role or an unauthorized user (options: %s; user: %s; error: %s)",
+    async (options, user, message) => {
+      await expect(asUser(`spark-submit ${options} --class Count count.jar`, user)).rejects.toThrow(message);
+    },
+  );
 });

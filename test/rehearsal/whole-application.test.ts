@@ -168,7 +168,7 @@ describe("examples/shop", { concurrent: false }, () => {
 
   test("the database accepts connections only from the cluster", expectDatabaseClosed);
 
-  test("the migration runs once per release, and its failure keeps the old version", async () => {
+  test("the database migration runs once per release, and the old release keeps serving if the migration fails", async () => {
     await succeed(deploy);
     await succeed(deploy, { RELEASE: "2" });
     const { code, stdout, stderr } = await run(deploy, { RELEASE: "broken" });

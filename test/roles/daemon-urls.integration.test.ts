@@ -38,11 +38,14 @@ test.each([
       "mesos-slave": "http://10.0.0.1:5051",
     },
   ],
-])("urls.sh prints the daemon URLs that %s", async (_, files, urls) => {
-  for (const [name, text] of Object.entries(files)) {
-    await mkdir(dirname(join(root, "etc", name)), { recursive: true });
-    await writeFile(join(root, "etc", name), text);
-  }
-  const script = join(packageRoot, "roles/scheduler-runtime/files/urls.sh");
-  expect(JSON.parse(await runProgram("sh", [script, "10.0.0.1", root]))).toEqual(urls);
-});
+])(
+  "urls.sh prints each daemon's URL with its configured or default scheme, address and port (case: URLs that %s)",
+  async (_, files, urls) => {
+    for (const [name, text] of Object.entries(files)) {
+      await mkdir(dirname(join(root, "etc", name)), { recursive: true });
+      await writeFile(join(root, "etc", name), text);
+    }
+    const script = join(packageRoot, "roles/scheduler-runtime/files/urls.sh");
+    expect(JSON.parse(await runProgram("sh", [script, "10.0.0.1", root]))).toEqual(urls);
+  },
+);

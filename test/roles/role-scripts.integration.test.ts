@@ -57,7 +57,7 @@ test("CA rotation takes three steps, and a host that missed a step is detected",
   expect(followed()).toEqual([false, true]);
 }, 240_000);
 
-test("a CA file whose key does not match its certificate ranks as the oldest, and never equals another copy", () => {
+test("a CA file whose key does not match its certificate counts as the oldest CA, and never as a match for another master's file", () => {
   const authority = new TestCa();
   onTestFinished(() => authority.remove());
   const [, , good] = authority.look();

@@ -983,7 +983,7 @@ describe("the bundled roles", () => {
     ]);
   });
 
-  test("the steps of all tasks except copy and template match the golden files, on a bare master and a bare agent", async () => {
+  test("the host operations of all tasks except copy and template match the golden files, for a new master and agent", async () => {
     const vars = { ...builtin, cluster_tls: true };
     const cluster: Cluster = { masters: 3, slaves: 2, vars, serviceManager: "systemd" };
     expectGolden("steps-master.txt", await stepsOf(masters, cluster, "master1"));
@@ -1404,7 +1404,7 @@ describe("growing a ZooKeeper ensemble never risks its data", () => {
       fine: false,
     },
   ])(
-    "new servers wait if they could outvote those with data, and an unsafe run is refused (case: $what; proceeds: $fine)",
+    "new servers start late if they could outvote those with data, and an unsafe run fails (case: $what; proceeds: $fine)",
     ({ logs, waiting, present, fine }) => {
       const all = logs.map((_, n) => `master${n + 1}`);
       const vars = { ...builtin, ansible_play_hosts: all.slice(0, present ?? all.length) };
@@ -1570,21 +1570,26 @@ describe("a handler restarts a ZooKeeper server only if the others keep the quor
     { what: "that this run has started is waited for", changed: true, attempts: 1, isDone: false },
     { what: "is not waited for indefinitely", changed: true, attempts: 30, isDone: true },
     { what: "that was down before is not waited for", changed: false, attempts: 1, isDone: true },
-  ])("before the quorum is checked, a peer server $what", ({ changed, attempts, isDone }) => {
-    const asks = masters.roles
-      .flatMap(({ role }) => [...tasksOf(role.handlers)])
-      .find(({ register }) => register === "zookeeper_asked");
-    const vars = {
-      ...builtin,
-      item: "master2",
-      zookeeper_asked: { rc: 1, attempts },
-      zookeeper_service: { changed },
-    };
-    const cluster: Cluster = { masters: 3, slaves: 0, vars, serviceManager: "systemd" };
-    const context = contextOf(cluster, "master1", rolesOf(masters));
-    const until = asks?.until ?? [];
-    expect(until.every(({ expression, span }) => evaluateCondition(expression, span, context))).toBe(isDone);
-  });
+  ])(
+    "a restart waits a limited time for peers that this run started before it checks the quorum (case: a peer $what)",
+    ({ changed, attempts, isDone }) => {
+      const asks = masters.roles
+        .flatMap(({ role }) => [...tasksOf(role.handlers)])
+        .find(({ register }) => register === "zookeeper_asked");
+      const vars = {
+        ...builtin,
+        item: "master2",
+        zookeeper_asked: { rc: 1, attempts },
+        zookeeper_service: { changed },
+      };
+      const cluster: Cluster = { masters: 3, slaves: 0, vars, serviceManager: "systemd" };
+      const context = contextOf(cluster, "master1", rolesOf(masters));
+      const until = asks?.until ?? [];
+      expect(until.every(({ expression, span }) => evaluateCondition(expression, span, context))).toBe(
+        isDone,
+      );
+    },
+  );
 });
 
 test("a run that skips starting a service still runs the pending restart handlers of an earlier run", () => {

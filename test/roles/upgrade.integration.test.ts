@@ -78,11 +78,14 @@ test("hosts with the Mesos or Marathon leader are upgraded last", async () => {
 test.each([
   ["that had a master is waited for until it has one again", [1, 0, 1]],
   ["that had no master need not find one", [0, 0]],
-])("after an upgrade, an agent %s", async (_, answers) => {
-  const left = [...answers];
-  await upgrade(["a"], (unit) => (unit === "mesos-slave" ? (left.shift() ?? 0) : 0));
-  expect([left, versionOf("a")]).toEqual([[], "new"]);
-});
+])(
+  "an upgrade waits for an agent to reconnect only if it was connected to a master before (case: an agent %s)",
+  async (_, answers) => {
+    const left = [...answers];
+    await upgrade(["a"], (unit) => (unit === "mesos-slave" ? (left.shift() ?? 0) : 0));
+    expect([left, versionOf("a")]).toEqual([[], "new"]);
+  },
+);
 
 test.each([
   [[2], "rolled back to old;"],

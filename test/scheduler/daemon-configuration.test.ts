@@ -462,12 +462,15 @@ test.each([
   ...["acls", "authenticate", "credential", "credentials", "http_credentials"].map((flag) => [flag, "role"]),
   ...["http_authenticators", "http_framework_authenticators", "ssl_key_file"].map((flag) => [flag, "role"]),
   ...["no_acls", "acls_too"].map((flag) => [flag, "upstream"]),
-])("the fix for the unsupported flag %s mentions: %s", (flag, word) => {
-  const sources = { argv: [`--${flag}=x`], env: {} };
-  expect(
-    catchProvisionError(() => readDaemonConfiguration({ ...spec, unsupported: [flag] }, sources)).fix,
-  ).toContain(word);
-});
+])(
+  "the error for an unsupported flag suggests a fix that depends on whether it is a security flag (flag: %s; fix mentions: %s)",
+  (flag, word) => {
+    const sources = { argv: [`--${flag}=x`], env: {} };
+    expect(
+      catchProvisionError(() => readDaemonConfiguration({ ...spec, unsupported: [flag] }, sources)).fix,
+    ).toContain(word);
+  },
+);
 
 test("editor and dpkg backup files in a flag directory are skipped, and each flag's source file is recorded", () => {
   for (const name of [".port.swp", "port~", "port.dpkg-old", "port.ucf-dist"])

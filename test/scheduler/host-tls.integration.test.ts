@@ -68,7 +68,7 @@ test.each(["host.pem", "ca.pem"])(
   },
 );
 
-test("a new certificate is loaded a second after the files were last checked, and later connections use a new pool", () => {
+test("a replaced certificate file is loaded within a second, and later requests do not reuse connections opened with the old one", () => {
   const { hosts } = new HostTls(folder);
   const pool = hosts.agent(5);
   vi.advanceTimersByTime(1_000);

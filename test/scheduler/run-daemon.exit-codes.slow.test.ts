@@ -151,7 +151,7 @@ test.each([
   ["gone/haproxy.cfg", "true", "does not exist"],
   ["haproxy.cfg", "no-such-program", 'the reload command "no-such-program" was not found'],
 ])(
-  "the bridge exits with 1 for the config path %s and the reload command %s",
+  "haproxy-bridge exits with 1 if its config directory or reload command is missing (config path: %s, command: %s)",
   async (config, reload, why) => {
     const bridge = { marathons: ["http://127.0.0.1:1"], config: join(folder, config), reload: [reload] };
     writeFileSync(join(folder, "lacking.json"), JSON.stringify(bridge));

@@ -148,7 +148,7 @@ describe("under random faults", () => {
   );
 
   test.each(seedsOf(2, 60))(
-    "a standby that preloaded its state while the leader kept writing takes over with the stored state (seed %i)",
+    "a standby Marathon that preloaded the state while the leader kept writing loses no change when it takes over (seed %i)",
     { timeout: simulationTimeoutMs },
     async (seed) => {
       const cluster = new MarathonCluster(seed);

@@ -80,7 +80,7 @@ test.each([
     isUntrustedCertificate,
     "DEPTH_ZERO_SELF_SIGNED_CERT SELF_SIGNED_CERT_IN_CHAIN UNABLE_TO_GET_ISSUER_CERT UNABLE_TO_GET_ISSUER_CERT_LOCALLY UNABLE_TO_VERIFY_LEAF_SIGNATURE",
   ],
-])("the predicate %o matches only the error codes %s", (is, codes) => {
+])("a system error check matches its own error codes and no others (check: %o, codes: %s)", (is, codes) => {
   const all = `${codes} ECONNREFUSED EADDRINUSE ENOSPC CERT_HAS_EXPIRED`.split(" ");
   expect(all.filter((code) => is(failed(code))).join(" ")).toBe(codes);
 });

@@ -59,15 +59,18 @@ describe("local paths", () => {
     ["a..b", ["files/motd"], "create the file at files/motd/a..b, or use an absolute path"],
     ["other", ["/nowhere"], "create the file at /nowhere/other, or use an absolute path"],
     ["other", [], "use an absolute path"],
-  ])("the missing file %s, searched for in the directories %j, gets the hint: %s", (given, folders, fix) => {
-    vi.spyOn(process, "cwd").mockReturnValue(dir);
-    expect(
-      missingFileHint(
-        given,
-        folders.map((folder) => resolve(dir, folder, basename(given))),
-      ),
-    ).toBe(fix);
-  });
+  ])(
+    "the hint for a missing file suggests a similar name or where to create it (file %s, searched in %j, hint: %s)",
+    (given, folders, fix) => {
+      vi.spyOn(process, "cwd").mockReturnValue(dir);
+      expect(
+        missingFileHint(
+          given,
+          folders.map((folder) => resolve(dir, folder, basename(given))),
+        ),
+      ).toBe(fix);
+    },
+  );
 
   test("the user's own symlinks are followed, absolute or relative, even if the target does not exist", () => {
     symlinkSync("files", join(dir, "near"));

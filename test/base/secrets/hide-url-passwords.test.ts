@@ -12,7 +12,7 @@ test.each([
   ["http://a:s3cret@m1:8080/v2/apps: connect ECONNREFUSED", "http://…@m1:8080/v2/apps: connect ECONNREFUSED"],
   ['{"A":"http://a:s3cret@x","B":"b:s3cret@y"}', '{"A":"http://…@x","B":"…@y"}'],
   ["http://x:1 and ftp://a:s3cret@y", "http://x:1 and ftp://…@y"],
-])("%s is shown as %s", (text, shown) => {
+])("credentials in a URL are replaced with an ellipsis (%s becomes %s)", (text, shown) => {
   expect(hideUrlPasswords(text)).toBe(shown);
 });
 

@@ -71,7 +71,7 @@ test.each([
     "see provision x\ny",
   ],
   ["a long word is not broken", "a /very/long/path", 5, "a\n/very/long/path"],
-])("line wrapping: %s", (_, text, columns, folded) => {
+])("text is wrapped to the given width at word boundaries (case: %s)", (_, text, columns, folded) => {
   expect(foldLines(text, columns)).toBe(folded);
 });
 

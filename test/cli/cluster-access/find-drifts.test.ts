@@ -131,7 +131,7 @@ test.each([
   [true, ["m1"]],
   [false, undefined],
 ])(
-  "a host is reported as not yet using TLS only if certificates_overdue is true (%s)",
+  "the drift check reports a host as not yet using TLS only if the playbook sets certificates_overdue to true (value: %s)",
   async (isOverdue, hosts) => {
     expect((await driftsOf(`set_fact: {certificates_overdue: "{{ ${isOverdue} }}"}`)).unlocked).toEqual(
       hosts,
@@ -166,7 +166,7 @@ describe("the drift check with a frozen clock", () => {
   const ended = (...failedHosts: string[]) => ({ failedHosts }) as unknown as RunSummary;
   const playing = (engine: typeof runPlaybooks) => vi.mocked(runPlaybooks).mockImplementationOnce(engine);
 
-  test("still runs with two seconds left, and gives unprobed hosts 500 ms to connect", async () => {
+  test("still runs with two seconds left, and gives hosts that it is not checking at most 500 ms to connect", async () => {
     const openSession = vi.fn();
     playing(async ({ environment, check, diff, limit }, _, signal) => {
       expect([check, diff, limit]).toEqual([true, false, ["m1"]]);

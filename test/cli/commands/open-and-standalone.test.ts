@@ -120,7 +120,7 @@ describe("open", () => {
     ]);
   });
 
-  test("uses free ports when called by another command, and provides Marathon's credentials", async () => {
+  test("opens its tunnels on free local ports when another command needs them, and gives that command Marathon's credentials", async () => {
     const cluster = await openCluster(["c.ini"], capturedIo({ cwd: dir, packageRoot, env: { HOME: dir } }));
     await cluster.close();
     expect([cluster.marathon, cluster.mesos, cluster.credentials?.(), done]).toEqual([
@@ -135,7 +135,7 @@ describe("open", () => {
     ["mesos.example.com", "for 8080,mesos.example.com"],
     ["{{ansible_fqdn}}", "for 8080"],
   ])(
-    "the Marathon tunnel accepts the mesos_allowed_hosts entry %s only if it can be rendered without facts",
+    "the Marathon tunnel allows a host name from mesos_allowed_hosts only if it can be rendered without facts (entry: %s)",
     async (name, through) => {
       writeFileSync(join(dir, "inventory.ini"), `[mesos_masters]\nm1 mesos_allowed_hosts=${name}\n`);
       const tunnel = await openMarathon(

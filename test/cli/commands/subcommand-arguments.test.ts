@@ -347,17 +347,20 @@ describe("following a deployment", () => {
       2,
       /rollback \/sick /,
     ],
-  ])("prints a matching message and exit code for the outcome %j", async (outcome, code, said) => {
-    vi.mocked(trackDeployment).mockResolvedValue(partial<DeploymentOutcome>(outcome));
-    vi.mocked(waitForDeploymentEnd).mockResolvedValue(false);
-    vi.mocked(findFailedDeployment).mockImplementation(async (_, id) =>
-      id === "vain" ? { id, version: "", appId: "/a", reason: "r", onFailure: "hold" } : undefined,
-    );
-    const { io, call } = callWith({});
-    expect(await followDeploymentToExitCode(call, partial({ ids: ["/first"] }))).toBe(code);
-    expect(io.output() + io.errors()).toMatch(said);
-    expect(vi.mocked(trackDeployment).mock.lastCall?.[2].timeoutMs).toBe(600_000);
-  });
+  ])(
+    "prints whether the deployment succeeded, failed, timed out or was interrupted, and sets the exit code (outcome: %j)",
+    async (outcome, code, said) => {
+      vi.mocked(trackDeployment).mockResolvedValue(partial<DeploymentOutcome>(outcome));
+      vi.mocked(waitForDeploymentEnd).mockResolvedValue(false);
+      vi.mocked(findFailedDeployment).mockImplementation(async (_, id) =>
+        id === "vain" ? { id, version: "", appId: "/a", reason: "r", onFailure: "hold" } : undefined,
+      );
+      const { io, call } = callWith({});
+      expect(await followDeploymentToExitCode(call, partial({ ids: ["/first"] }))).toBe(code);
+      expect(io.output() + io.errors()).toMatch(said);
+      expect(vi.mocked(trackDeployment).mock.lastCall?.[2].timeoutMs).toBe(600_000);
+    },
+  );
 
   test("prints progress without control characters, and passes on the timeout and the abort signal", async () => {
     vi.mocked(trackDeployment).mockImplementation(async (_marathon, _what, { say }) => {

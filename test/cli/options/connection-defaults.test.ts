@@ -81,7 +81,7 @@ test.each([
     { password: "from a file", becomePassword: "from a file" },
   ],
 ])(
-  "the options %j and the environment %j give the expected connection defaults",
+  "SSH and become settings are read from options and environment variables (options: %j, environment: %j)",
   async (line, env, wanted) => {
     expect(await read(line, env)).toMatchObject(wanted);
   },

@@ -82,10 +82,13 @@ test.each([
     "fix: provision galaxy role install -r requirements.yaml",
   ],
   ["docs stamp", "library/stamp.py, but provision docs covers only"],
-])('the error for "%s" contains: %s', async (words, said) => {
-  const files = { "site.yml": "[]", "playbooks/db.yml": "[]", "r.yml": "[]", "library/stamp.py": "" };
-  expect(await provision(words, files)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
-});
+])(
+  "a mistaken command gets an error with the intended command or an explanation (command: %s, error contains: %s)",
+  async (words, said) => {
+    const files = { "site.yml": "[]", "playbooks/db.yml": "[]", "r.yml": "[]", "library/stamp.py": "" };
+    expect(await provision(words, files)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
+  },
+);
 
 test.each(["p/site.yml", "p/playbooks/site.yml"])(
   "an error for %s notes that its project's ansible.cfg is ignored when run from the parent directory",
@@ -103,19 +106,22 @@ describe.each([
   "- {hosts: web, roles: [acme.tools.motd]}",
   "- import_playbook: acme.tools.hello",
   "- {hosts: web, tasks: [acme.tools.stamp: ]}",
-])("a missing collection in %s", (site) => {
+])("the error for a missing collection (playbook: %s)", (site) => {
   test.each([
     ["collections: [vendor/acme-tools-1.2.0.tar.gz]", byFile],
     ["collections:\n- git+file:///srv/ours.git", `${byFile}; if that does not install acme.tools`],
     ["collections:\n# - acme.tools\n- a.b", "provision galaxy collection install acme.tools"],
     ["collections: [a.b]\nroles: [git+file:///srv/r.git]", "provision galaxy collection install acme.tools"],
-  ])("with the requirements file %j, the error suggests: %s", async (listed, fix) => {
-    const { errors } = await provision("site.yml --syntax-check", {
-      "site.yml": site,
-      "requirements.yml": listed,
-    });
-    expect(errors).toContain(`fix: ${fix}`);
-  });
+  ])(
+    "suggests installing from requirements.yml if that may provide the collection, or else by name (file: %j, fix: %s)",
+    async (listed, fix) => {
+      const { errors } = await provision("site.yml --syntax-check", {
+        "site.yml": site,
+        "requirements.yml": listed,
+      });
+      expect(errors).toContain(`fix: ${fix}`);
+    },
+  );
 });
 
 test("a deprecated collection module gets a warning with its location, for each name in the redirect chain", async () => {

@@ -19,24 +19,30 @@ test.each([
   ["both.yml --syntax-check", 4, "both.yml:3"],
   ["wbe.yml --syntax-check", 1, "wbe.yml"],
   ["web.yml --list-tasks --list-hosts", 1, "Cannot find the inventory"],
-])("without an inventory, %s exits with %i and prints %j", async (words, code, said) => {
-  const folder = directoryWith(files);
-  const ran = await runInProcess(folder, words.split(" "), { HOME: folder });
-  expect(ran.text + ran.errors).toContain(said);
-  expect(ran.code).toBe(code);
-});
+])(
+  "syntax checks and task or tag listings need no inventory, but --list-hosts does (%s exits with %i and prints %j)",
+  async (words, code, said) => {
+    const folder = directoryWith(files);
+    const ran = await runInProcess(folder, words.split(" "), { HOME: folder });
+    expect(ran.text + ran.errors).toContain(said);
+    expect(ran.code).toBe(code);
+  },
+);
 
 test.each([
   ["web.yml --syntax-check", 0, "playbook: web.yml"],
   ["here.yml", 0, "localhost is the only host"],
   ["web.yml", 1, "inventory/prod.ini"],
   ["-i inventory here.yml", 0, "Hello world"],
-])("with an ambiguous inventory/ directory, %s exits with %i and prints %j", async (words, code, said) => {
-  const here = "- {hosts: localhost, gather_facts: false, tasks: [debug: ]}\n";
-  const folder = directoryWith({ ...files, "here.yml": here, "inventory/prod.ini": "[web]\n" });
-  const ran = await runInProcess(folder, words.split(" "), { HOME: folder });
-  expect([ran.code, ran.text + ran.errors]).toEqual([code, expect.stringContaining(said)]);
-});
+])(
+  "an inventory/ directory with unclear contents fails only a run that needs its hosts (%s exits with %i and prints %j)",
+  async (words, code, said) => {
+    const here = "- {hosts: localhost, gather_facts: false, tasks: [debug: ]}\n";
+    const folder = directoryWith({ ...files, "here.yml": here, "inventory/prod.ini": "[web]\n" });
+    const ran = await runInProcess(folder, words.split(" "), { HOME: folder });
+    expect([ran.code, ran.text + ran.errors]).toEqual([code, expect.stringContaining(said)]);
+  },
+);
 
 test.each([
   ["prod/hosts staging/hosts", "", 1, "several: prod, staging"],
@@ -62,7 +68,7 @@ test.each([
   ["\ufeff%YAML 1.1\r\n---\r\n-\r\n  hosts: all\r\n", 0, "playbook: it.yml"],
   ["\n\n# - hosts\nweb: {hosts: {a: }}\n", 0, "playbook: site.yml"],
 ])(
-  "a single file argument containing %j is correctly recognized as a playbook or an inventory",
+  "a single YAML file argument is treated as a playbook or as an inventory depending on its content (%j)",
   async (text, code, said) => {
     const folder = directoryWith({ "site.yml": files["web.yml"], "it.yml": text });
     const ran = await runInProcess(folder, ["it.yml", "--syntax-check"], { HOME: folder });

@@ -64,11 +64,14 @@ test.each<[string, Record<string, string>, boolean, string]>([
     false,
     "more.yml",
   ],
-])("%s suggests installing Ansible", async (line, files, isFine, word) => {
-  const ran = await runProvision(files, line);
-  expect(ran).toMatchObject({ isFine, said: expect.stringContaining("apt-get install ansible") });
-  expect(ran.said).toContain(word);
-});
+])(
+  "a command that needs an Ansible plugin suggests installing Ansible if it is missing (provision %s)",
+  async (line, files, isFine, word) => {
+    const ran = await runProvision(files, line);
+    expect(ran).toMatchObject({ isFine, said: expect.stringContaining("apt-get install ansible") });
+    expect(ran.said).toContain(word);
+  },
+);
 
 test("docs refers to ansible-doc for a collection's module", async () => {
   expect((await runProvision({}, "docs acme.tools.kv")).said).toContain("ansible-doc acme.tools.kv");

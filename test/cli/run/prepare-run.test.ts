@@ -66,7 +66,7 @@ test.each<[string, string | undefined, object]>([
   ],
   ["", "on.cfg", { diff: true, forceHandlers: true }],
 ])(
-  "the options %j and the config file %s set these fields of the run request: %j",
+  "options and ansible.cfg control run settings such as diff and force_handlers (options: %j, config: %s, settings: %j)",
   async (words, config, wanted) => {
     const env = config === undefined ? {} : { ANSIBLE_CONFIG: join(dir, config) };
     expect(await requestOf(words, { env })).toMatchObject(wanted);
@@ -208,7 +208,7 @@ test.each([
   },
 );
 
-test("configured settings reach the run request, and options override or extend them", async () => {
+test("a run uses configured settings such as forks and tags, and command line options override or extend them", async () => {
   const env = {
     ANSIBLE_FORKS: "7",
     ANSIBLE_TASK_TIMEOUT: "8",
@@ -475,12 +475,15 @@ test.each([
   ],
   ["-t x --skip-tags y", "- {hosts: a, tasks: [{ping: }]}\n- {hosts: a, vars_prompt: [{name: v}]}", ""],
   ["-t x --skip-tags y", "- {hosts: a, tasks: [{include_tasks: '{{ f }}', tags: always}]}", ""],
-])("a run with the options %s and the playbook %j prints the warning %j", async (words, text, told) => {
-  writeFileSync(join(dir, "tagged.yml"), `${text}\n`);
-  const io = ioWith();
-  await runCommand(`hosts.ini tagged.yml --list-hosts ${words}`.split(" "), io);
-  expect(io.errors()).toBe(told);
-});
+])(
+  "a run warns about an unknown tag only if it is certain that no task has it (options: %s, playbook: %j, warning: %j)",
+  async (words, text, told) => {
+    writeFileSync(join(dir, "tagged.yml"), `${text}\n`);
+    const io = ioWith();
+    await runCommand(`hosts.ini tagged.yml --list-hosts ${words}`.split(" "), io);
+    expect(io.errors()).toBe(told);
+  },
+);
 
 test("cluster hosts are probed as root even without -b", () => {
   const { plays } = rootAccessPlaybook("a", { playbookDir: "/plays" } as RunRequest, ioWith());

@@ -102,10 +102,13 @@ test.each([
   ],
   ["plan site.yml", { check: true, diff: true }],
   ["task a -m ping --task-timeout 1", { playbooks: [{ plays: [{ tasks: [{ timeout: { value: "1" } }] }] }] }],
-])("the command line %s sets these fields of the run request: %j", async (words, wanted) => {
-  await runWithFakeEngine(words);
-  expect(lastRequest()).toMatchObject(wanted);
-});
+])(
+  "the command line determines what the engine runs and with which settings (command: %s, settings: %j)",
+  async (words, wanted) => {
+    await runWithFakeEngine(words);
+    expect(lastRequest()).toMatchObject(wanted);
+  },
+);
 
 test.each([
   ["site.yml", { oneLine: false, verbosity: 0, profile: false, columns: 77, cwd: dir }],

@@ -50,10 +50,13 @@ test.each<[string, Files, Files]>([
     site("fail: {}, ignore_errors: true"),
     site("fail: {}, ignore_errors: '{{ nothing }}'"),
   ],
-])('the warning "%s" is printed only when it applies', async (warning, without, deserving) => {
-  expect(await outputOf(without)).not.toContain(warning);
-  expect(await outputOf(deserving)).toContain(warning);
-});
+])(
+  "a warning about an ignored or misused setting is printed only for a project that has the problem (warning: %s)",
+  async (warning, without, deserving) => {
+    expect(await outputOf(without)).not.toContain(warning);
+    expect(await outputOf(deserving)).toContain(warning);
+  },
+);
 
 test("a warning names its file and line, and is repeated for a different line", () => {
   const io = capturedIo();

@@ -101,7 +101,7 @@ test.each<[string, Record<string, string>, string]>([
   ["a truncated certificate as missing", { "host.pem": "BEGIN CERT\n" }, "missing\n"],
   ["its password while connections are still unencrypted", { "plain-text-spoken": "" }, "ann:pw\n"],
   ["its password if the TLS setting is commented out", { mesos: "#MESOS_TLS_DIR=a\n" }, "ann:pw\n"],
-])("the identity script on a host reports %s", (_, more, printed) => {
+])("the script that reads a host's TLS files and Marathon password prints %s", (_, more, printed) => {
   const cwd = temporaryDirectory();
   const files = {
     mesos: "A=1\nMESOS_TLS_DIR=a\n",

@@ -87,11 +87,14 @@ test.each([
   ["ECONNREFUSED", /^use --url http:\/\/HOST:8080 from an address in cluster_allow/],
   ["SELF_SIGNED_CERT_IN_CHAIN", /NODE_EXTRA_CA_CERTS=ca\.pem$/],
   ["ERR_TLS_CERT_ALTNAME_INVALID", /^use --url with a name or address in the certificate/],
-])("a connection error %s gets a specific fix", async (code, fix) => {
-  expect(
-    ((await runTimersUntil(clientWithFakeNetwork(() => broken(false, code)).ask())) as ProvisionError).fix,
-  ).toMatch(fix);
-});
+])(
+  "a refused connection or a certificate error gets a suggested fix for that cause (error code %s)",
+  async (code, fix) => {
+    expect(
+      ((await runTimersUntil(clientWithFakeNetwork(() => broken(false, code)).ask())) as ProvisionError).fix,
+    ).toMatch(fix);
+  },
+);
 
 test("an internal error is not reported as a connection failure", async () => {
   const defect = new TypeError("no function");

@@ -32,7 +32,7 @@ test.each([
   expect(refused(502, body)).toMatchObject({ state, status: 502, violations: [] });
 });
 
-test("field violations are reported and kept, and a 401 explains where to put the password", () => {
+test("a validation error lists each invalid field, and a 401 explains where to put the password", () => {
   const details = [
     { path: "/cpus", errors: ["error.min"] },
     { path: "/", errors: ["only one instance"] },

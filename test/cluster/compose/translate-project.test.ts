@@ -71,7 +71,7 @@ const volume = (name: string, more = "") => `{type: volume, source: ${name}, tar
 const containing = (...parts: string[]) => parts.map((part) => expect.stringContaining(part));
 
 describe("a project", () => {
-  test("gets valid IDs for any service name, and keeps the name for lookups", () => {
+  test("gets a valid app ID for any service name, and keeps the original name in the service's VIP label", () => {
     const { group, app } = translate("{My_db: {expose: ['1']}, tasks: {}}");
     expect(group.apps.map(({ id }) => id)).toEqual(["/shop/my-db", "/shop/tasks-service"]);
     expect(app("my-db").container.portMappings[0].labels).toEqual({ VIP_0: "/my_db.shop:1" });
@@ -264,7 +264,7 @@ describe("a mount from the project", () => {
     ["untracked", "read_only: true", { unpack: "directory" }, []],
     ["missing", "read_only: true", { hostPath: "empty", mode: "RO" }, ["does not exist"]],
   ] as const)(
-    "a path that is %s, mounted with the options {%s}, becomes the volume %j",
+    "a mounted path becomes a data volume or a read-only copy depending on its state (path: %s, options: {%s}, volume: %j)",
     (kind, options, expected, parts) => {
       const { app, warnings, errors } = translate(`web: {volumes: [${bind("x", options)}]}`, {
         paths: { x: kind },

@@ -283,9 +283,12 @@ describe("a routing problem that haproxy-bridge reports", () => {
       bridge({ lacksMarathon: true, since: ago(45) }),
       ["not-routed"],
     ],
-  ])("doctor attributes the problem to the right cause: %s", (_, s1, told) => {
-    expect(causes({ hosts: { s1 } })).toEqual(told);
-  });
+  ])(
+    "doctor groups the problem under another fault only if that fault explains it (case: %s)",
+    (_, s1, told) => {
+      expect(causes({ hosts: { s1 } })).toEqual(told);
+    },
+  );
 
   test("a stopped Marathon is not blamed for the problem while another Marathon leads", () => {
     expect(causes({ hosts: { m2: failed("marathon"), s1: bridge({ lacksMarathon: true }) } })).toEqual([

@@ -44,7 +44,7 @@ test.each([
   },
 );
 
-test("a master without an ingress may block the ingress port", () => {
+test("doctor does not report a firewall rule that blocks port 80 on a master that serves no public HTTP traffic", () => {
   expect(ingressFixes(drop, "", undefined, "")).toEqual([]);
 });
 

@@ -66,7 +66,7 @@ describe("configuration drift: files that differ from what the roles would write
     ],
     ["authority-lost", { canSign: false }, [signingCaFile], "/etc/motd"],
   ])(
-    "a %s finding is blamed for the drift only if its fix repairs every drifted file",
+    "files that differ are listed under another finding only if its fix repairs all of them (finding: %s)",
     (kind, details, paths, other) => {
       const told = (...paths: string[]) => causes({ ...on("m2", details), drifts: [{ host: "m2", paths }] });
       expect(told(...paths)).toEqual([`${kind} > files-edited`]);
@@ -79,7 +79,7 @@ describe("configuration drift: files that differ from what the roles would write
     [["/etc/motd", signingCaFile], `/etc/motd, ${signingCaFile} on m2 are`, "provision run"],
     [["/etc/acme/account.pem"], "/etc/acme/account.pem on m2 is", "provision run"],
   ])(
-    "the fix is a run on all hosts only if the masters share one of the drifted files (files: %j)",
+    "doctor suggests a run on all hosts only if a drifted file is one that the masters share, such as the CA (files: %j)",
     (paths, what, command) => {
       expect(findingsOfKind("files-edited", { drifts: [{ host: "m2", paths }] })).toMatchObject([
         {
@@ -249,7 +249,7 @@ test.each<[string, DoctorCase, string[]]>([
     { only: ["s1", "s2"], hosts: { s1: version("a"), s2: version("b", ago(5)) } },
     [],
   ],
-])("doctor groups findings under their root causes: %s", (_, one, told) => {
+])("doctor lists a finding under another only if the other one causes it (case: %s)", (_, one, told) => {
   expect(causes(one)).toEqual(told);
 });
 
@@ -340,9 +340,12 @@ test.each<[string, DoctorCase, object]>([
     },
     { fix: like("started on m2, m3, m5$") },
   ],
-])("the %s finding has the right wording for the situation (case %#)", (kind, one, words) => {
-  expect(findingsOfKind(kind, one)).toMatchObject([words]);
-});
+])(
+  "a finding's description, impact or fix reflects the details of the fault (finding: %s, case %#)",
+  (kind, one, words) => {
+    expect(findingsOfKind(kind, one)).toMatchObject([words]);
+  },
+);
 
 const onMasters = (changes: HostOverrides): DoctorCase => ({
   hosts: { m1: changes, m2: changes, m3: changes },
@@ -639,9 +642,12 @@ test.each<[string, string, DoctorCase, object[]]>([
     }),
     [{ fix: like("find '/ma ny' -maxdepth 1 -type f ! -name '[*].backup' -delete  # deletes 9 files") }],
   ],
-])("the %s finding, if any, has the right text and fix for the case: %s", (kind, _, one, told) => {
-  expect(findingsOfKind(kind, one)).toMatchObject(told);
-});
+])(
+  "doctor describes a fault and suggests a fix based on the host's state, or reports nothing (finding: %s, case: %s)",
+  (kind, _, one, told) => {
+    expect(findingsOfKind(kind, one)).toMatchObject(told);
+  },
+);
 
 test.each(["/var/lib/docker/containers/a", `/srv/containers/${"a".repeat(64)}`])(
   "the cleanup command for %s removes only logs",
@@ -707,7 +713,7 @@ test.each<[string, string, DoctorCase, string[][]]>([
     [["m1"]],
   ],
 ])(
-  "the %s finding is reported only if it applies, and names the affected hosts (case: %s)",
+  "doctor reports a fault with the affected hosts, and ignores harmless states that resemble it (finding: %s, case: %s)",
   (kind, _, one, hosts) => {
     expect(findingsOfKind(kind, one).map((each) => each.hosts)).toEqual(hosts);
   },
@@ -718,7 +724,7 @@ test.each<[string, number, DoctorCase, string[]]>([
   ["Marathon has apps again", 1, { apps: [app("/www")] }, ["failure"]],
   ["a serving ZooKeeper has the same epoch", 5, {}, []],
 ])(
-  "data left only on a ZooKeeper outside the quorum has severity outage, or failure if Marathon has apps (case: %s)",
+  "old data left only on a ZooKeeper outside the quorum is an outage, or just a failure if Marathon has apps again (case: %s)",
   (_, epoch, more, weights) => {
     const hosts = {
       m1: { details: ensemble("1", { epoch: 1 }) },
@@ -931,9 +937,12 @@ test.each<[string, DoctorCase, string[]]>([
     service("s1", "mesos-slave", { ...young, endsAgain: true, said: "/opt/provision/a: not found" }),
     ["program-deleted > service-crashing"],
   ],
-])("doctor reports the expected root causes in a borderline case: %s", (_, one, told) => {
-  expect(causes(one)).toEqual(told);
-});
+])(
+  "doctor separates root causes from their effects and from harmless states in a borderline case (%s)",
+  (_, one, told) => {
+    expect(causes(one)).toEqual(told);
+  },
+);
 
 test.each([
   ["m2", "mesos-slave", retired, []],
@@ -970,7 +979,7 @@ test.each([
   ["/srv/slaves/S1/runs/abc", false],
   ["/srv/docker/containers", false],
 ])(
-  "disk cleanup empties a whole directory tree only if it holds one kind of data (tree: %s; emptied: %s)",
+  "disk cleanup never empties a whole task sandbox or Docker's containers directory (directory: %s; emptied: %s)",
   (path, isOne) => {
     const full = {
       fullFolders: [{ path: `${path}/a`, kb: 2000, files: 1 }],
@@ -985,7 +994,7 @@ test.each([
   },
 );
 
-test("a Marathon stopped on one master is not reported as a full outage because HAProxy is stopped on the others", () => {
+test("if Marathon is stopped on one master and HAProxy on the others, doctor reports only reduced Marathon failover", () => {
   const stopped = (name: string) => ({ services: { [name]: { state: "inactive" } } });
   const hosts = { m1: stopped("marathon"), m2: stopped("haproxy"), m3: stopped("haproxy") };
   expect(findingsOfKind("service-down", { hosts })[0]?.why).toBe(

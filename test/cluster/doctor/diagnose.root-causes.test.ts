@@ -62,7 +62,7 @@ describe("when two of three ZooKeepers restarted with empty data", () => {
     ]);
   });
 
-  test("the third server is not reported as holding lost data if its epoch is the same, or is one ahead while it restarts", () => {
+  test("the third server is not reported as having the only copy of the data if its epoch is equal, or one ahead during a restart", () => {
     expect(kindsBeside(1, {}).join()).not.toContain("data-stranded");
     expect(kindsBeside(2, { since: ago(3) }, [app("/www")]).join()).not.toContain("data-stranded");
   });
@@ -382,18 +382,21 @@ test.each([
   ["is reported with its start time", 300, 2, [ago(300)]],
   ["is not dated from an isolated crash a day earlier", 90_000, 2, [undefined]],
   ["is over once the service has run longer than its crash interval", 300, 11, []],
-])("a service's crash loop %s", (_, first, last, since) => {
-  const line = (each: number) => `${seconds(ago(each))}.000001 s1 systemd[1]: Scheduled restart job`;
-  const { services } = snapshotOf({
-    units: unit("haproxy", { NRestarts: "100" }),
-    "restarts haproxy.service": [last + 6, last + 3, last].map(line).join("\n"),
-    "first-restart haproxy.service": line(first),
-  });
-  const haproxy = { ...services[0], startedAt: ago(last) };
-  expect(diagnoseCluster({ hosts: { s1: { services: { haproxy } } } }).map((each) => each.since)).toEqual(
-    since,
-  );
-});
+])(
+  "doctor dates a service's crash loop from its recent exits, and stops reporting it after recovery (case: the loop %s)",
+  (_, first, last, since) => {
+    const line = (each: number) => `${seconds(ago(each))}.000001 s1 systemd[1]: Scheduled restart job`;
+    const { services } = snapshotOf({
+      units: unit("haproxy", { NRestarts: "100" }),
+      "restarts haproxy.service": [last + 6, last + 3, last].map(line).join("\n"),
+      "first-restart haproxy.service": line(first),
+    });
+    const haproxy = { ...services[0], startedAt: ago(last) };
+    expect(diagnoseCluster({ hosts: { s1: { services: { haproxy } } } }).map((each) => each.since)).toEqual(
+      since,
+    );
+  },
+);
 
 test.each<[string, object, number, boolean]>([
   ["has stayed", {}, 8, false],
@@ -498,7 +501,7 @@ describe("an inventory change that was not applied", () => {
   });
 });
 
-test("a changed key that the masters share is fixed by a run on all hosts", () => {
+test("doctor suggests a run on all hosts if the CA file that the masters share was changed on one of them", () => {
   const drifts = [{ host: "m2", paths: ["/etc/provision/authority.pem"] }];
   expect(summarizeReport(reportOf({}), { drifts })).toEqual(["files-edited m2: run"]);
 });

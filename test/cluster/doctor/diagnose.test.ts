@@ -293,7 +293,7 @@ describe("names and ports between hosts", () => {
     expect(findingsOf({ hosts: { m1: well, m2: well, m3: well, s1: pinned } })).toEqual(["names-lost s1"]);
   });
 
-  test("failed connections to masters are an effect of the host's failed name resolution", () => {
+  test("doctor reports a host's failed name resolution as the cause of its failed connections to the masters", () => {
     const shutPorts = [2181, 5050].map((port, n) => ({
       host: "m1",
       port,
@@ -465,7 +465,7 @@ describe("names and ports between hosts", () => {
       ["mtu-apart s1", "ip link set eth0 mtu 1500"],
     ],
   ])(
-    "a different %s is reported if one host has it, but assumed to be intentional if two do",
+    "a setting that differs from the other hosts' is reported on one host, but assumed intentional on two (setting: %s)",
     (_, of, [kind, command]) => {
       const hosts = (...odd: readonly string[]) =>
         Object.fromEntries(
@@ -510,22 +510,25 @@ describe("names and ports between hosts", () => {
   test.each([
     ["its address", "-A INPUT -s 10.0.0.9/32 -j DROP"],
     ["its network", "-A INPUT -s 10.0.0.0/24 -j REJECT"],
-  ])("a host that blocks another by %s is reported with the rule to delete", (_, rule) => {
-    const shutPorts = [2181, 5050, 8080].map((port, n) => ({
-      host: "m2",
-      port,
-      service: ["zookeeper", "mesos-master", "marathon"][n] ?? "",
-      isSilent: true,
-    }));
-    const rules = ["-A INPUT -s 10.1.0.0/16 -j DROP", rule];
-    const hosts = {
-      m2: { details: { refusingRules: rules, address: "10.0.0.2" } },
-      s1: { details: { shutPorts, address: "10.0.0.9" } },
-    };
-    expect(diagnoseCluster({ hosts }).map(({ kind, fix }) => [kind, fix])).toEqual([
-      ["host-cut", `provision exec m2 -b -- iptables -D ${rule.slice(3)}`],
-    ]);
-  });
+  ])(
+    "doctor reports a firewall rule that blocks another cluster host, with the command that deletes it (host matched by %s)",
+    (_, rule) => {
+      const shutPorts = [2181, 5050, 8080].map((port, n) => ({
+        host: "m2",
+        port,
+        service: ["zookeeper", "mesos-master", "marathon"][n] ?? "",
+        isSilent: true,
+      }));
+      const rules = ["-A INPUT -s 10.1.0.0/16 -j DROP", rule];
+      const hosts = {
+        m2: { details: { refusingRules: rules, address: "10.0.0.2" } },
+        s1: { details: { shutPorts, address: "10.0.0.9" } },
+      };
+      expect(diagnoseCluster({ hosts }).map(({ kind, fix }) => [kind, fix])).toEqual([
+        ["host-cut", `provision exec m2 -b -- iptables -D ${rule.slice(3)}`],
+      ]);
+    },
+  );
 
   test("the port of a stopped service is not reported as blocked", () => {
     const shut = {
@@ -975,9 +978,12 @@ describe("findings about Mesos and Marathon:", () => {
       { mesos: { frameworks: [{ name: "marathon", hostname: "m1", isConnected: false }] } },
       ["framework-apart marathon"],
     ],
-  ])("doctor correctly diagnoses %s", (_, cluster, kinds) => {
-    expect(findingsOf(cluster)).toEqual(kinds);
-  });
+  ])(
+    "doctor reports Mesos and Marathon faults by their root cause, and ignores harmless states (case: %s)",
+    (_, cluster, kinds) => {
+      expect(findingsOf(cluster)).toEqual(kinds);
+    },
+  );
 
   const waiting = {
     since: ago(300),
@@ -1016,9 +1022,12 @@ describe("findings about Mesos and Marathon:", () => {
       "app /www is stuck starting on s1: its image or files are still downloading",
     ],
     ["is stuck deploying", { deployingSince: ago(3600) }, "the deployment of app /www is stuck"],
-  ])("an app that %s gets a matching description", (_, more, what) => {
-    expect(diagnoseCluster({ apps: [app("/www", more)] }).map((each) => each.what)).toEqual([what]);
-  });
+  ])(
+    "the finding for a broken app names the app and says what is wrong with it (case: the app %s)",
+    (_, more, what) => {
+      expect(diagnoseCluster({ apps: [app("/www", more)] }).map((each) => each.what)).toEqual([what]);
+    },
+  );
 
   test.each([
     ["was changed today", { changedAt: ago(3600), hasEarlier: true }, "provision app rollback /www"],
@@ -1034,10 +1043,13 @@ describe("findings about Mesos and Marathon:", () => {
       "provision app rollback /www --force",
     ],
     ["ran for days", { changedAt: ago(200_000), hasEarlier: true }, "provision app restart /www"],
-  ])("an unhealthy app that %s gets the matching fix", (_, more, command) => {
-    const [finding] = diagnoseCluster({ apps: [app("/www", { unhealthy: 1, ...more })] });
-    expect(finding?.fix).toMatch(new RegExp(`^${command}  #`));
-  });
+  ])(
+    "doctor suggests a rollback, a restart or the logs for an unhealthy app, depending on its history (case: it %s)",
+    (_, more, command) => {
+      const [finding] = diagnoseCluster({ apps: [app("/www", { unhealthy: 1, ...more })] });
+      expect(finding?.fix).toMatch(new RegExp(`^${command}  #`));
+    },
+  );
 
   test("an app whose definition Marathon cannot read is reported", () => {
     const marathon = { leader: "m1:8080", version: "1.11", led: { apps: [], unreadable: ["/www"] } };
@@ -1060,7 +1072,7 @@ describe("findings about Mesos and Marathon:", () => {
     expect(findingsOf({ apps: [app("/www")], mesos: { ended, agents } })).toEqual([]);
   });
 
-  test("waiting apps are an effect of an unreachable agent", () => {
+  test("doctor reports an unreachable agent as the cause of apps that are waiting for resources", () => {
     expect(
       diagnoseCluster({ hosts: { s1: "off" }, apps: [app("/www", { running: 1, waiting })] }),
     ).toMatchObject([{ kind: "host-unreachable", follows: [{ kind: "app-waiting" }] }]);
@@ -1131,9 +1143,12 @@ describe("findings about HAProxy:", () => {
       },
       ["certificate-ends m2 /a.pem"],
     ],
-  ])("doctor correctly diagnoses %s", (_, cluster, kinds) => {
-    expect(findingsOf(cluster)).toEqual(kinds);
-  });
+  ])(
+    "doctor reports a fault in HAProxy's configuration, backends or certificates by its root cause (case: %s)",
+    (_, cluster, kinds) => {
+      expect(findingsOf(cluster)).toEqual(kinds);
+    },
+  );
 
   test("a config that HAProxy has not loaded is reported if no bridge manages it", () => {
     const { hosts, ...rest } = reportOf({

@@ -389,7 +389,7 @@ test.each([
   [["m1"], 0],
   [["m1", "m2"], 1],
 ])(
-  "the all-unreachable finding needs at least two probed hosts (probed and unreachable: %j; findings: %i)",
+  "doctor reports that no host is reachable only if it tried at least two (unreachable hosts: %j; findings: %i)",
   (asked, times) => {
     const report = reportOf({ hosts: { m1: "off", m2: "off" } });
     const hosts = report.hosts.filter(({ host }) => asked.includes(host));
@@ -431,7 +431,7 @@ describe("merging, grouping and printing findings:", () => {
     expect(groupByRootCause(all).map(({ weight }) => weight)).toEqual(weights.toReversed());
   });
 
-  test("groupByRootCause resolves a cause given by kind and fix to the first other finding that matches both", () => {
+  test("if several findings match the kind and fix that a finding names as its cause, it is grouped under the first of them", () => {
     const all = [
       one("a", { fix: "x", what: "1", after: [{ kind: "a", fix: "x" }] }),
       one("a", { fix: "y", what: "2" }),

@@ -4,9 +4,12 @@ import { queryWorkloads } from "../../../src/cluster/probe/daemons/workloads.ts"
 import { causes, findingsOfKind } from "../operations/support/diagnose-case.ts";
 import { workloadCases } from "../operations/support/workload-cases.ts";
 
-test.each(workloadCases)("doctor reports the expected causes: %s", (_, cluster, expected) => {
-  expect(causes(cluster)).toEqual(expected);
-});
+test.each(workloadCases)(
+  "doctor finds the root cause of problems with jobs, secrets and volumes (case: %s)",
+  (_, cluster, expected) => {
+    expect(causes(cluster)).toEqual(expected);
+  },
+);
 
 test.each([
   [404, []],

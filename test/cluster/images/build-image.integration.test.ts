@@ -58,11 +58,14 @@ for (const [builder, setting, whyNot] of [
       expect((await build()).tag).not.toBe(tag);
     });
 
-    test.runIf(setting === "0")("an option that needs BuildKit gets a hint", async () => {
-      await expect(build({ options: ["--ssh=default"] })).rejects.toMatchObject({
-        fix: expect.stringContaining("buildx"),
-      });
-    });
+    test.runIf(setting === "0")(
+      "a build that fails because an option needs BuildKit suggests buildx",
+      async () => {
+        await expect(build({ options: ["--ssh=default"] })).rejects.toMatchObject({
+          fix: expect.stringContaining("buildx"),
+        });
+      },
+    );
   });
 
 test("a named context is built first, and argument values stay off the command line", async () => {

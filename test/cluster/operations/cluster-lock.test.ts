@@ -119,17 +119,20 @@ test("the lock is taken as root, and each field of the holder is written on one 
   ]);
 });
 
-test.each(["the user", "its release"])("connecting to a master for the lock is aborted by %s", (by) => {
-  const user = new AbortController();
-  const connect = vi.fn((_: AbortSignal) => new Promise<Session>(() => undefined));
-  const lock = lockCluster({
-    masters: [{ name: "m1", become: () => null, connect }],
-    who: "",
-    what: "",
-    steals: false,
-    signal: user.signal,
-  });
-  if (by === "the user") user.abort();
-  else lock.release();
-  expect(connect.mock.calls.map(([{ aborted }]) => aborted)).toEqual([true]);
-});
+test.each(["the user", "its release"])(
+  "a pending connection to a master is aborted if the user interrupts or the cluster lock is released (aborted by: %s)",
+  (by) => {
+    const user = new AbortController();
+    const connect = vi.fn((_: AbortSignal) => new Promise<Session>(() => undefined));
+    const lock = lockCluster({
+      masters: [{ name: "m1", become: () => null, connect }],
+      who: "",
+      what: "",
+      steals: false,
+      signal: user.signal,
+    });
+    if (by === "the user") user.abort();
+    else lock.release();
+    expect(connect.mock.calls.map(([{ aborted }]) => aborted)).toEqual([true]);
+  },
+);

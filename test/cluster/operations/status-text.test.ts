@@ -104,7 +104,7 @@ test("a narrow window splits the services into stacked tables", () => {
   `);
 });
 
-test.each([80, 40])("versions fit %d columns", (columns) => {
+test.each([80, 40])("the status wraps the list of package versions to fit %d columns", (columns) => {
   const packages = {
     "docker.io": "27.5.1-0ubuntu3~24.04.2",
     haproxy: "2.8.5-1ubuntu3.4",

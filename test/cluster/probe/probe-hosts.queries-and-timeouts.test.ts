@@ -192,7 +192,7 @@ test.each<[ProbeOptions["depth"], number, number, string, number]>([
   ["doctor", 200, 0, "active", 1],
   ["status", 503, 0, "unhealthy", 1],
 ])(
-  "only doctor rechecks a failing daemon for a restart, if time remains (probe: %s; HTTP %i after %i ms; reported as %s)",
+  "only doctor probes a failing daemon again to see if it is restarting, if time remains (probe: %s; HTTP %i after %i ms; state: %s)",
   async (depth, status, ms, state, looks) => {
     const host = fakeHost("s1", { prints: restarting, status, connect: () => pause(ms) });
     const [report] = await probe([host], { depth }, true);
@@ -248,7 +248,7 @@ test.each<[ProbeOptions["depth"], string[], string[]]>([
     ["/health", "/master/slaves", "/master/tasks?limit=20000"],
   ],
 ])(
-  "in a %s probe, a leading master tries the ports %j and queries only running daemons",
+  "probing a leading master skips stopped daemons, and tests ports only for doctor and election checks (probe: %s; ports: %j)",
   async (depth, tried, paths) => {
     const host = fakeHost("m1", leading);
     await probe([host], { depth });
@@ -488,7 +488,7 @@ test.each([
   },
 );
 
-test("doctor gives a query through another master one second, even after the probe's deadline", async () => {
+test("doctor allows one second to reach a master through another master, even after the probe's deadline", async () => {
   const heardAfter = async (connectMs: number, tcpMs: number) => {
     const tcp = ({ timeoutMs, port }: TcpAttempt) =>
       port === 2181 && timeoutMs === 1_000 ? pause(tcpMs).then(() => ({ open: true })) : { open: true };

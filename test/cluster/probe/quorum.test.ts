@@ -44,7 +44,7 @@ test.each<[string, string, string, boolean, boolean]>([
   ["m1", "zookeeper", "failed", false, true],
   ["m1", "mesos-slave", "inactive", false, false],
 ])(
-  "a stopped and disabled service is omitted only where it does not belong (host: %s; service: %s; state: %s; enabled: %s; kept: %s)",
+  "a stopped, disabled service is left out of the report only on a host not meant to run it (host: %s; service: %s; state: %s; enabled: %s; kept: %s)",
   (host, service, state, enabled, counts) => {
     const hosts = [{ host, services: [{ service, state, enabled, restarts: 0 }] }];
     expect(withoutRetiredServices({ at: 0, hosts, ensemble: ["m1"], slaves: ["s1"] }).hosts).toEqual(

@@ -146,7 +146,7 @@ test.each<[number | undefined, number[], number | undefined]>([
   },
 );
 
-test("a second probe updates only the daemons that it was meant to recheck", async () => {
+test("a second probe for crash loops marks a daemon that exited again, clears one that stayed up, and leaves the others unchanged", async () => {
   const named = (service: string, restarts: number, seconds: number, more = {}) => ({
     service,
     state: "active",

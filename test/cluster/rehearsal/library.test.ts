@@ -43,7 +43,7 @@ const wanted = { name: "shop", inventory: join(packageRoot, "inventory/rehearsal
 const start = 'start {"id":"shop","image":"image","small":[],"keep":false}';
 beforeEach(() => void Object.assign(world, { course: [], fails: false }));
 
-test("hosts are started and provisioned, used, and removed", async () => {
+test("the rehearse function starts and provisions hosts, runs commands and requests on them, and removes them on close", async () => {
   const hosts = await rehearse(wanted);
   expect([await hosts.provision("status"), await hosts.shell("slave1", "id")]).toEqual([
     "its output",

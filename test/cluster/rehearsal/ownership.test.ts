@@ -63,7 +63,7 @@ test("a network gets every label, and running out of address ranges is a clear e
   );
 });
 
-test("all rehearsal networks are inspected in one Docker call, including those without a label for the repository clone", async () => {
+test("findRehearsals inspects all rehearsals' Docker networks in one call, and reports one of unknown origin as another git clone's", async () => {
   const run = vi.mocked(runProgram).mockReset().mockResolvedValueOnce("n1\nn2\n");
   run.mockResolvedValueOnce('{"provision.rehearsal": "a"}\n{"provision.rehearsal": "b"}\n');
   expect(await findRehearsals()).toEqual(

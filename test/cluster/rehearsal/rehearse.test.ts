@@ -229,7 +229,7 @@ test.each([
   [4, { exitCode: 2 }, "provision the added host", exited],
   [4, { changes }, "leave the other hosts as they are", "1 tasks reported unexpected changes: m2: c"],
 ])(
-  "if playbook run number %i returns %j, the rehearsal fails with: cannot %s",
+  "a rehearsal fails if a playbook run fails or the second run changes anything (run: %i; result: %j; failed step: %s)",
   async (at, result, action, state) => {
     let runs = 0;
     const runPlaybook = async () => ({ exitCode: 0, changes: [], ...(++runs === at && result) });

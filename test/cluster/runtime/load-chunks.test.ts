@@ -69,12 +69,12 @@ test.each<[string, (bytes: Buffer) => Buffer]>([
   expect(cached().size).toBe(1);
 });
 
-test("a failure to write the code cache neither fails the run nor leaves a temporary file", async () => {
+test("the code cache of one entry file is not used for another", async () => {
   await run();
   expect(cached("./other.js").size).toBe(0);
 });
 
-test("a failed write neither fails the run nor leaves a temporary file", async () => {
+test("a failure to write the code cache neither fails the run nor leaves a temporary file", async () => {
   mkdirSync(cacheFile);
   await run({ loadsMore: true });
   expect(readdirSync(directory)).toEqual(["a.js", "b.js", "code-cache"]);

@@ -58,7 +58,7 @@ describe("a page's live data", () => {
     expect(pageText()).toBe(`+unknown${"+".repeat(19)}`);
   });
 
-  test("is empty, without an error, while there is no path to read", async () => {
+  test("is empty, without an error, while the page has no API path to request", async () => {
     const Nothing = () => JSON.stringify(usePolledApi(undefined));
     await show(h(Nothing, null));
     expect(pageText()).toBe("{}");
@@ -306,7 +306,7 @@ describe("the page shell", () => {
     expect(texts("#problem p").slice(1)).toEqual(["a", "b", "c"]);
   });
 
-  test("marks a change as unconfirmed after three seconds", async () => {
+  test('shows "not confirmed yet" if a change request gets no response for three seconds', async () => {
     const { shell } = await shellWith();
     await actAndFlush(() => void shell.act(never));
     await advanceTime(2_999);

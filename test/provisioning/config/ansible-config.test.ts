@@ -296,7 +296,7 @@ const settings: readonly (readonly [string, string, string, string, Partial<Ansi
   ],
 ];
 
-test("with a PKCS#11 provider, the password answers the PIN prompt", () => {
+test("with a PKCS#11 provider, the SSH password is sent in response to the PIN prompt", () => {
   const { config } = read({ cfg: "[ssh_connection]\npkcs11_provider = a.so\n" });
   expect(config.passwordPrompt).toBe("Enter PIN for ");
 });

@@ -47,7 +47,7 @@ test.each([
     "a b",
   ],
 ])(
-  "a role included in a loop runs a handler once per distinct effect: the handlers %s print the messages %s",
+  "a role included in a loop runs its handler once for all items that render it identically (handlers: %s; output: %s)",
   async (handlers, expected) => {
     const messages = await handled(handlers, { "roles/r/tasks/more.yml": '- debug: {msg: "{{ item }}"}' });
     expect(

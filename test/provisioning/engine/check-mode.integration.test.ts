@@ -62,7 +62,7 @@ describe("check mode", () => {
     ]);
   });
 
-  test("knows that a command with changed_when: false is unchanged, but nothing else about its result", async () => {
+  test("treats a skipped command with changed_when: false as unchanged, but its output and success as unknown", async () => {
     const ran = await run(
       play(`  tasks:
     - {name: version, command: echo 1.2, register: v, changed_when: false}
@@ -90,9 +90,11 @@ test.each([
   ["never.changed or not may.changed", "unsure"],
   ["anew.changed", "skipped"],
   ["not may.changed", "unsure"],
-])("in check mode, a task whose condition `when: %s` is false is reported as %s", async (when, status) => {
-  const ran = await runPlaybookText({
-    playbook: `- hosts: all
+])(
+  "in check mode, a false condition is reported as unsure only if a real run could make it true (when: %s; status: %s)",
+  async (when, status) => {
+    const ran = await runPlaybookText({
+      playbook: `- hosts: all
   gather_facts: false
   tasks:
     - {command: "true", register: never, changed_when: false}
@@ -101,10 +103,11 @@ test.each([
     - {debug: , register: anew}
     - {name: last, debug: , when: "${when}"}
 `,
-    request: { check: true },
-  });
-  expect(outcomes(ran).at(-1)).toBe(`last a ${status}`);
-});
+      request: { check: true },
+    });
+    expect(outcomes(ran).at(-1)).toBe(`last a ${status}`);
+  },
+);
 
 test("check mode does not wait for the effect of a change that it skipped", async () => {
   const ran = await runPlaybookText({

@@ -54,10 +54,13 @@ test.each<[string[], string]>([
   [[`${command}, until: r.rc == 0`, real], "would-change changed"],
   [[`${command}, until: r.stdout | from_json`, real], "would-change would-change"],
   [[`${command}, loop: [1, 2], when: r.rc | default(1) != 0`], "would-change skipped would-change"],
-])("in check mode, the tasks %j end with the statuses %s", async (tasks, ended) => {
-  const ran = await dryRun(tasks);
-  expect(statuses(ran)).toBe(ended);
-});
+])(
+  "in check mode, skipping a command leaves later tasks unsure only if they depend on its result (tasks: %j; statuses: %s)",
+  async (tasks, ended) => {
+    const ran = await dryRun(tasks);
+    expect(statuses(ran)).toBe(ended);
+  },
+);
 
 test("a command skipped in check mode registers the same placeholder result as in Ansible", async () => {
   const [ended] = taskResults(await dryRun([command]));

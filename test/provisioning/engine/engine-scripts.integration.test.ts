@@ -92,7 +92,7 @@ test.each([
   ["nobody", 0],
   ["a b", 20],
 ])(
-  "the wait for users' processes to exit polls only for the given users: with a process of user '%s', it sleeps %i times",
+  "waiting for a user's processes to exit ignores other users' processes (process owner: '%s'; polls: %i)",
   (busy, sleeps) => {
     const find = `find() { [ "$*" != "/proc -maxdepth 1 -user ${busy}" ] || echo /proc/7; }`;
     const { stdout } = sh(`${find}; sleep() { echo "$1"; }; ${waitForNoProcessesSh(["a b", "ann"], "any")}`);
@@ -144,7 +144,7 @@ test.each([
   [["link/new", "real"], [], 1],
   [["broken/new", "real"], [], 1],
 ])(
-  "the symlink check before a batched loop fails if a path involves a symlink: directories %j, files %j, exit code %i",
+  "a loop's items are not run as one script if their paths involve a symlink (directories: %j; files: %j; check's exit code: %i)",
   (folders, noLinks, code) => {
     put({ "real/file": "", link: "-> real", broken: "-> none" });
     const below = (names: string[]) => names.map(host.at);

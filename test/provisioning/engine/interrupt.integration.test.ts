@@ -143,24 +143,27 @@ describe("when the connection is lost during a uri request (rule: lost message)"
   test.each([
     ["POST", 1],
     ["GET", 2],
-  ])("%s is sent %d times", async (method, times) => {
-    let sent = 0;
-    const ran = await runPlaybookText({
-      playbook: play(`    - uri: {url: "http://127.0.0.1:1/", method: ${method}}\n`),
-      openSession: async (plan, signal) =>
-        Object.assign(await openSession(plan, signal), {
-          http: () => {
-            sent++;
-            const lost = {
-              code: "connection-lost",
-              action: "go on",
-              state: "the connection was lost",
-            } as const;
-            return Promise.reject(new ProvisionError(lost));
-          },
-        }),
-    });
-    expect(sent).toBe(times);
-    expect(ran.summary.exitCode).toBe(4);
-  });
+  ])(
+    "the request is sent again only if its method is safe to repeat (method: %s; times sent: %d)",
+    async (method, times) => {
+      let sent = 0;
+      const ran = await runPlaybookText({
+        playbook: play(`    - uri: {url: "http://127.0.0.1:1/", method: ${method}}\n`),
+        openSession: async (plan, signal) =>
+          Object.assign(await openSession(plan, signal), {
+            http: () => {
+              sent++;
+              const lost = {
+                code: "connection-lost",
+                action: "go on",
+                state: "the connection was lost",
+              } as const;
+              return Promise.reject(new ProvisionError(lost));
+            },
+          }),
+      });
+      expect(sent).toBe(times);
+      expect(ran.summary.exitCode).toBe(4);
+    },
+  );
 });

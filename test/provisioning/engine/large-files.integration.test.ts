@@ -63,7 +63,7 @@ function cutOff(times: number): OpenSession {
 }
 
 describe("a large file", () => {
-  test("is sent in one message together with the rest of its task", async () => {
+  test("is copied without extra round trips to the host", async () => {
     const ran = await runPlaybookText({
       playbook: `${play('    - {name: change, copy: {src: "{{ d }}/source", dest: "{{ d }}/to/f", mode: "0640"}, notify: h}\n')}  handlers:
     - {name: h, debug: {msg: ran}}

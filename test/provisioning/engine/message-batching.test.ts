@@ -18,7 +18,7 @@ const at = (...names: readonly (string | number)[]): FakeModuleArgs[] =>
   names.map((name) => ({ path: `/${name}` }));
 const oneByOne = { request: { askAhead: false } };
 
-describe("prefetching in a play's first message:", () => {
+describe("reading host state for later tasks in a play's first round trip:", () => {
   const acts = "the task always runs, so later tasks must query the host after it";
   const notYet = '"r" is not known until the task runs';
   const names = "the variables that the task sets are not known until it runs";
@@ -87,7 +87,7 @@ describe("prefetching in a play's first message:", () => {
     [["include_tasks: none.yml, when: false, loop: [1]"], "", brings],
     [["include_tasks: none.yml, when: nothing"], ""],
   ])(
-    "prefetching looks past a task only if it can predict its effect (tasks between the queries of /a and /z: %j; prefetched besides /a: %j)",
+    "the read-ahead passes a task only if its effect is predictable (tasks between the reads of /a and /z: %j; read besides /a: %j)",
     async (tasks, paths, ...reasons) => {
       const world = { modules, files: { "none.yml": "[]" } };
       const { trips, events } = await runTasks([queryTask("a"), ...tasks, queryTask("z")], world);
@@ -99,7 +99,7 @@ describe("prefetching in a play's first message:", () => {
   );
 });
 
-describe("the queries of an expensive module (rule: dear once)", () => {
+describe("the reads of host state by a module whose reads are expensive (rule: dear once)", () => {
   const many = Array.from({ length: 60 }, (_, index) => index);
   const rightBut = (...wrong: number[]) =>
     Object.fromEntries(many.filter((n) => !wrong.includes(n)).map((n) => [`/${n}`, "new"]));
@@ -130,7 +130,7 @@ describe("the queries of an expensive module (rule: dear once)", () => {
   });
 });
 
-describe("later messages", () => {
+describe("round trips to a host during a play", () => {
   const five = [1, 2, 3, 4, 5];
   const notifies = "put: {path: /a}, notify: h";
   const http = (...methods: string[]) =>
@@ -271,7 +271,7 @@ describe("later messages", () => {
       {},
       ["ahead /a", "write /a", "ask /1", "ask /1"],
     ],
-  ])("carry only the queries and steps that are needed: %s", async (_what, tasks, world, trips) => {
+  ])("carry only the reads and changes that the tasks need: %s", async (_what, tasks, world, trips) => {
     expect((await runTasks(tasks, world, "handlers: [{name: h, debug: }]")).trips).toEqual(trips);
   });
 
@@ -279,7 +279,7 @@ describe("later messages", () => {
     ["run", ["ask /1", "x, y"]],
     ["rsync", ["ask /1", "x, y", "ask /1"]],
   ])(
-    "cached results expire after a delegated rsync step, but not after a delegated command (step: %s, round trips: %j)",
+    "cached host state expires after a delegated rsync, but not after a delegated command (operation: %s, round trips: %j)",
     async (kind, trips) => {
       const steps = `[{do: run, why: x, argv: []}, {do: ${kind}, why: y, argv: []}]`;
       const ran = await runTasks(
@@ -413,9 +413,12 @@ describe("the items of a loop", () => {
       "write /a + /b by itself + /c by itself",
       { bulkBytes: 0, bulkStreamedBytes: 10 },
     ],
-  ])("are batched only when it is safe: %s", async (_what, items, first, limits = undefined) => {
-    expect((await runTasks([loopOver(items)], { paths, limits })).acts[0]).toBe(first);
-  });
+  ])(
+    "are sent to the host in one batch only when it is safe: %s",
+    async (_what, items, first, limits = undefined) => {
+      expect((await runTasks([loopOver(items)], { paths, limits })).acts[0]).toBe(first);
+    },
+  );
 
   const isB = "item.path == '/b'";
   test.each([
@@ -445,7 +448,7 @@ describe("the items of a loop", () => {
     },
   );
 
-  test("are not batched if prefetching is off, even if all results are cached", async () => {
+  test("are not batched if reading host state in advance is turned off, even if that state is already cached", async () => {
     expect((await runTasks([loopOver([a, b], "look"), loopOver([a, b])], oneByOne)).acts).toEqual([
       "write /a",
       "write /b",
@@ -469,7 +472,7 @@ describe("the items of a loop", () => {
     expect([...beside.acts, ...itself.acts].filter((act) => act.includes("+"))).toEqual([]);
   });
 
-  test("give each step the query results for its own paths only", async () => {
+  test("give the code that writes a file the known state of that task's own paths, and of no others", async () => {
     const { messages } = await runTasks(["put: {path: /a, asks: [/link]}"], { paths });
     expect(["/a", "/link", "/old"].map((path) => messages[0]?.found?.(path))).toEqual([
       "nothing",
@@ -498,7 +501,7 @@ describe("the items of a loop", () => {
     ["unanswered", 1],
     ["unsent", 2],
   ] as const)(
-    "are applied once and reported correctly if their message was lost (%s)",
+    "are applied once and keep their changed or ok status if the connection drops during their batch (%s)",
     async (how, messages) => {
       const items = [..."123"].map((append) => ({ path: "/old", append }));
       const ran = await runTasks([loopOver([...items, ...at("right", "b")])], { paths, losses: { 0: how } });
@@ -517,7 +520,7 @@ describe("the items of a loop", () => {
   });
 });
 
-describe("a pending handler's marker file is written before the step that notifies the handler", () => {
+describe("a marker file on the host records a handler as pending before the notifying task makes its change", () => {
   const handlers = "handlers: [{name: /a, debug: }, {name: /b, debug: }]";
   const named = (script = ""): string[] =>
     [...script.matchAll(/"handler":"(.*?)"/g)].map(([, name]) => name ?? "");
@@ -553,7 +556,7 @@ describe("a pending handler's marker file is written before the step that notifi
   );
 
   test.each(["", "failed_when: false"])(
-    "no step runs if the notified handler does not exist (extra keywords: {%s})",
+    "the notifying task changes nothing if the handler does not exist (extra keywords: {%s})",
     async (keywords) => {
       const ran = await runTasks([`put: {path: /a}, notify: none, ${keywords}`], {}, handlers);
       expect([ran.acts, failures(ran)]).toEqual([[], [expect.stringContaining('notify "none"')]]);
@@ -565,12 +568,12 @@ describe("with the default limits,", () => {
   const count = (trip = ""): number => trip.split(" /").length - 1;
   const numbers = (length: number): number[] => Array.from({ length }, (_, index) => index);
 
-  test("a message prefetches for 400 tasks, or for 25 if it carries steps", async () => {
+  test("one round trip reads host state for up to 400 tasks, or for 25 later tasks if it also makes a change", async () => {
     const { trips } = await runTasks(["put: {path: /a}", ...numbers(400).map(queryTask)]);
     expect(trips.slice(0, 2).map(count)).toEqual([400, 1 + 25]);
   });
 
-  test("the limits have their expected default values, including those that no other test here reaches", () => {
+  test("40 hosts connect at once, a connection times out after 10 s, and the other limits keep their values", () => {
     const [second, mib] = [1000, 1024 * 1024];
     expect(usual).toMatchObject({
       connectsAtOnce: 40,
@@ -591,7 +594,7 @@ describe("with the default limits,", () => {
     });
   });
 
-  test("a message stops prefetching after 4000 queries", async () => {
+  test("one round trip stops reading ahead for later tasks after 4000 reads of host state", async () => {
     const many = `look: {asks: "{{ range(3999) | map('string') | list }}"}`;
     const { trips } = await runTasks([many, queryTask("y"), queryTask("z")]);
     expect(trips.map((trip) => trip.slice(-7))).toEqual(["3998 /y", "ask /z"]);
@@ -604,10 +607,13 @@ describe("with the default limits,", () => {
       (sizeBytes: number) => ({ file: "f", sha256: "", sizeBytes }),
       16 * 1024 * 1024,
     ],
-  ])("a message batches up to %s in addition to the first item's file", async (_what, from, size) => {
-    const items = [1, size, 1].map((bytes, index) => ({ path: `/${index}`, step: { from: from(bytes) } }));
-    expect(count((await runTasks([loopOver(items)])).acts[0])).toBe(2);
-  });
+  ])(
+    "one batch of loop items carries up to %s in addition to the first item's file",
+    async (_what, from, size) => {
+      const items = [1, size, 1].map((bytes, index) => ({ path: `/${index}`, step: { from: from(bytes) } }));
+      expect(count((await runTasks([loopOver(items)])).acts[0])).toBe(2);
+    },
+  );
 });
 
 test.each([
@@ -646,7 +652,7 @@ test("a connection that does not depend on the loop item is resolved only once p
   expect((await timesFor(13)) - (await timesFor(3))).toBe(10);
 });
 
-describe("a host's cached query results expire if a task may have changed it (rule: reaches further)", () => {
+describe("a host's cached state expires if a task may have changed that host (rule: reaches further)", () => {
   const world = { ...oneByOne, inventory: "a\nb\n" };
   const ofB = `${queryTask(1)}, when: "inventory_hostname == 'b'"`;
   const onA = `when: "inventory_hostname == 'a'"`;
@@ -659,7 +665,7 @@ describe("a host's cached query results expire if a task may have changed it (ru
     ["uri: {url: 'http://x'}", "", 2],
     ["wait_for: ", "", 2],
   ])(
-    "the task {%s} in a play with {%s} runs between two identical queries of host b (queries sent: %i)",
+    "host b reads a path again only if the task in between may have changed that host (task: {%s}, play: {%s}, reads: %i)",
     async (task, keywords, times) => {
       const far = fakeTableModule({ reads: "world", plan: () => ({ steps: [], diffs: [] }) });
       const modules = { uri: far, wait_for: far };

@@ -202,7 +202,7 @@ describe("a play without facts", () => {
     },
   );
 
-  test("retries an unreachable host only after a task has run on another host", async () => {
+  test("connects to an unreachable host again only after a task on another host, which may have created or started it", async () => {
     const inventory = "down\n";
     await run(play("tasks: [{command: do-x}]"), { inventory });
     expect(hosts.take(/open/)).toEqual(["down open"]);
@@ -223,7 +223,7 @@ test.each([
   ["service: {name: ssh, state: started}", "\nU ssh"],
   ["package: {name: curl}", "dpkg-query"],
 ])(
-  "the task {%s} is prefetched in the first message, before the host's platform is known",
+  "the service or package state for the task {%s} is read on first contact, before the host's platform is known",
   async (task, asked) => {
     // The play ends before the task runs.
     await run(play(`tasks: [{assert: {that: false}}, {${task}}]`));
@@ -243,7 +243,7 @@ describe("a play with facts", () => {
     [`tasks: [${debugTask("{{ gather_subset }}")}]`, ["a ann facts"], 2],
     [`tasks: [${debugTask("{{ other | default(1) }} {{ ansible_port | default(1) }}")}]`, [], 1],
   ])(
-    "gathers facts with the first message if the play mentions one, and otherwise on first use: %s",
+    "gathers facts on first contact if the play mentions a fact, and otherwise only on first use: %s",
     async (rest, told, roundTrips) => {
       const { summary } = await run(gathering(rest));
       expect(hosts.take(/facts|do-/)).toEqual(told);
@@ -345,7 +345,7 @@ describe("a play with facts", () => {
   );
 
   test.each(["base", "world", "list"])(
-    "treats a host as unreachable if a script of the first message times out (script: %s)",
+    "treats a host as unreachable if any of the scripts that probe it on first contact times out (script: %s)",
     async (late) => {
       hosts.instead = (what) => (what === late ? frameResult(1, "", { timedOut: true }) : undefined);
       expect((await run(gathering(`tasks: [${debugTask(1)}]`))).summary.exitCode).toBe(4);

@@ -60,7 +60,7 @@ const between: readonly (readonly string[])[] = [
   [`block: [{${statTask("b")}}], rescue: [{${statTask("c")}}], always: [{${statTask("d")}}]`],
 ];
 
-test("the queries in each message and the prefetch barriers match the recording", async () => {
+test("the host state read in each round trip, and the tasks at which reading ahead stops, match the golden file", async () => {
   const story = new GoldenTranscript();
   const { send, askEarly } = Machine.prototype;
   vi.spyOn(Machine.prototype, "send").mockImplementation(function (this: Machine, message) {
@@ -133,7 +133,7 @@ const runs: Readonly<Record<string, PlaybookText>> = {
   },
 };
 
-test("every field of every event matches the recording", async () => {
+test("every field of every event that a run emits matches the golden file", async () => {
   const story = new GoldenTranscript();
   for (const [name, text] of Object.entries(runs)) {
     story.step(name);

@@ -380,18 +380,21 @@ test.each([
     "unsupported-shell",
   ],
   ...["host-timeout", "bad-argument"],
-] as const)("the error %s marks the host unreachable or the task failed, never both", (code) => {
-  const isLost = code !== "host-timeout" && code !== "bad-argument";
-  const { failed, unreachable, result } = outcomeOfError(
-    new ProvisionError({ code, action: "a", state: "b" }),
-  );
-  expect([failed, unreachable, "failed" in result, result["unreachable"]]).toEqual([
-    !isLost,
-    isLost,
-    !isLost,
-    isLost || undefined,
-  ]);
-});
+] as const)(
+  "a connection error marks the host unreachable, and any other error fails the task, never both (error code: %s)",
+  (code) => {
+    const isLost = code !== "host-timeout" && code !== "bad-argument";
+    const { failed, unreachable, result } = outcomeOfError(
+      new ProvisionError({ code, action: "a", state: "b" }),
+    );
+    expect([failed, unreachable, "failed" in result, result["unreachable"]]).toEqual([
+      !isLost,
+      isLost,
+      !isLost,
+      isLost || undefined,
+    ]);
+  },
+);
 
 describe("task reporting:", () => {
   const ends = async (...call: Parameters<typeof run>) =>

@@ -63,10 +63,13 @@ test.each([
   ["(users + users) | unique", 5000],
   ["users | difference(users[:1000])", 4000],
   ["users | intersect([{'groups': ['a', 'b'], 'uid': 7.0}, {'uid': 8, 'groups': ['b', 'a']}])", 1],
-])("%s handles thousands of mappings", (expression, count) => {
-  const users = Array.from({ length: 5000 }, (_, uid) => ({ uid, groups: ["a", "b"] }));
-  expect(renderText(`{{ ${expression} }}`, span, contextOf({ data: { users } }))).toHaveLength(count);
-});
+])(
+  "the filter expression %s returns the expected number of items for a list of 5000 mappings",
+  (expression, count) => {
+    const users = Array.from({ length: 5000 }, (_, uid) => ({ uid, groups: ["a", "b"] }));
+    expect(renderText(`{{ ${expression} }}`, span, contextOf({ data: { users } }))).toHaveLength(count);
+  },
+);
 
 test("a vars file that several plays use is parsed once", async () => {
   const site = "- {hosts: all, gather_facts: false, vars_files: [v.yml], tasks: [debug: var=y]}\n".repeat(3);
@@ -128,7 +131,7 @@ test("roles are rescanned for filter plugins only when a role is added", () => {
   expect(has()).toBe(true);
 });
 
-test("the cost of passing lists to plugins is limited both per call and in total", () => {
+test("passing lists to plugins counts toward a template's work limit, both per call and in total", () => {
   const send = (times: number, steps: number) => () =>
     withRenderBudget(() =>
       Array.from({ length: times }, () => buildAtDiscountedCost(() => chargeSteps(steps))),

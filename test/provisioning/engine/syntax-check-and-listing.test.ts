@@ -286,7 +286,7 @@ describe("a run's state", () => {
     };
   }
 
-  test("emits each warning and each prefetch-stopped notice once per source location, with a timestamp", async () => {
+  test("emits each warning, and each notice that reading ahead had to stop, once per source location and with a timestamp", async () => {
     const { run, events } = await started();
     for (const [text, line] of [
       ["x", 2],
@@ -328,14 +328,14 @@ describe("a run's state", () => {
   });
 });
 
-describe("a statement's context", () => {
+describe("a task's position in its play", () => {
   async function loaded(rest: string, files: Record<string, string> = {}) {
     const first = (await requestOf(play(rest), files)).playbooks[0]?.plays[0] ?? expect.fail("no play");
     const list = { statements: first.tasks, from: 0, around: playStatementContext(first), next: undefined };
     return { first, list };
   }
 
-  test("inherits keywords from the enclosing play and blocks, but a handler's context inherits no conditions, tags or rescue", async () => {
+  test("gives it the keywords of the enclosing play and blocks, but a handler inherits no conditions, tags or rescue", async () => {
     const at = (name: string) => `tags: [${name}, same], become_user: ${name}, environment: {${name}: 1}`;
     const inner = `{block: [{ping: {}, when: t, ${at("t")}}], when: b, notify: h, ${at("b")}}`;
     const { list } = await loaded(`${at("p")}, tasks: [{block: [${inner}], when: o, rescue: [{ping: {}}]}]`);
@@ -359,7 +359,7 @@ describe("a statement's context", () => {
     expect([...keywordSettingsInnermostFirst(ofHandler, undefined, "becomeUser")]).toHaveLength(2);
   });
 
-  test("lists the upcoming tasks in order, including the always sections of blocks but not their rescue sections", async () => {
+  test("determines the upcoming tasks, which include the always sections of blocks but not their rescue sections", async () => {
     const named = (name: string) => `{name: ${name}, ping: {}}`;
     const block = `{block: [${named("b")}], rescue: [${named("r")}], always: [${named("a")}]}`;
     const { list } = await loaded(`tasks: [${named("x")}, ${block}, ${named("z")}]`);

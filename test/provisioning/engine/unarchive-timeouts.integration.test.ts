@@ -29,13 +29,13 @@ function unarchive(hook: string, keywords = ""): Promise<PlaybookRun> {
   });
 }
 
-test("unarchive unpacks an archive whose comparison outlasts the prefetch timeout", async () => {
+test("unarchive succeeds even if comparing the archive with dest exceeds the time limit for reading host state in advance", async () => {
   await unarchive(`if mkdir ${dir}/once 2>/dev/null; then sleep 5; fi`);
   expect(readdirSync(dir)).toContain("once");
   expect(readdirSync(`${dir}/dest`)).toEqual(["hook"]);
 });
 
-test("unarchive removes its upload when the task times out during the comparison", async () => {
+test("unarchive removes the uploaded archive if the task times out while comparing it with dest", async () => {
   const { events } = await unarchive("sleep 600", "timeout: 1");
   expect(events).toContainEqual(expect.objectContaining({ status: "failed" }));
   expect(readdirSync(`${dir}/dest`)).toEqual([]);

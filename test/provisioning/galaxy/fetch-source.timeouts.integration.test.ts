@@ -21,20 +21,23 @@ test.each([
   ["a response with a longer --timeout", 900, ask, 900_000],
   ["a download", 600, download, undefined],
   ["a clone", 600, clone, undefined],
-])("%s times out after %i s", async (_what, seconds, bring, timeoutMs) => {
-  await using server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/a`;
-  const ended = bring(url, { env: {}, signal: new AbortController().signal, timeoutMs }).catch(
-    (error: unknown) => error,
-  );
-  const [, answer] = (await once(server, "request")) as [unknown, ServerResponse];
-  answer.write(" ");
-  vi.advanceTimersByTime(seconds * 1000);
-  expect(await ended).toMatchObject({
-    state: `the request did not finish within ${seconds} s`,
-    fix: expect.stringContaining(`--timeout ${seconds * 2}`),
-  });
-  answer.destroy();
-});
+])(
+  "waiting for %s from a stalled server fails after %i s, and the error suggests a longer --timeout",
+  async (_what, seconds, bring, timeoutMs) => {
+    await using server = createServer().listen(0, "127.0.0.1");
+    await once(server, "listening");
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/a`;
+    const ended = bring(url, { env: {}, signal: new AbortController().signal, timeoutMs }).catch(
+      (error: unknown) => error,
+    );
+    const [, answer] = (await once(server, "request")) as [unknown, ServerResponse];
+    answer.write(" ");
+    vi.advanceTimersByTime(seconds * 1000);
+    expect(await ended).toMatchObject({
+      state: `the request did not finish within ${seconds} s`,
+      fix: expect.stringContaining(`--timeout ${seconds * 2}`),
+    });
+    answer.destroy();
+  },
+);

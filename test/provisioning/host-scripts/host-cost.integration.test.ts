@@ -128,16 +128,16 @@ const canCount =
   createFakeHost().command([]).includes("nsenter") && realpathSync("/bin/sh").endsWith("/dash");
 
 describe.skipIf(because(!canCount && "they need root, unshare and dash as /bin/sh"))(
-  "the number of messages sent to a host and of processes started on it",
+  "the number of requests sent to a host and of processes started on it",
   () => {
-    test("a run without changes stays within its budget, however many resources it manages", async () => {
+    test("a run without changes stays within fixed limits, however many resources it manages", async () => {
       const cost = await unchangedRun(names(1));
       expectWithinBudget(cost, "unchanged");
       const message = "The cost grows with the number of tasks. Query all resources of a type in one command";
       expect(await unchangedRun(names(4)), message).toEqual(cost);
     });
 
-    test("fact gathering stays within its budget", async () => {
+    test("fact gathering stays within fixed limits", async () => {
       expectWithinBudget(await costOf(hostWith([]), [{ setup: {} }], "ok"), "facts");
     });
 

@@ -103,7 +103,7 @@ describe("a unit that needs a daemon-reload", () => {
     { check: true, round: 0 },
     { check: false, round: 1 },
   ])(
-    "in check mode or when planning a second time, the unit is assumed to exist and gets no daemon-reload (context: %j)",
+    "in check mode or on a task's second check of the host, the unit is assumed to exist and gets no daemon-reload (context: %j)",
     (moment) => {
       expect(summarizePlan({ state: "started" }, { exists: false, isUnread: true }, moment)).toEqual({
         runs: [start],
@@ -470,7 +470,7 @@ describe("a task that writes a file", () => {
     },
   );
 
-  test("describes each step that creates and sets up the parent directories", () => {
+  test("gives a description to each command that creates and sets up the parent directories", () => {
     const whys = newDirectorySteps(["/a", "/a/b"], {
       owner: "ann",
       group: "ops",
@@ -633,7 +633,7 @@ describe("a task that writes a file", () => {
     expect(plan.fail).toBe('"/x" is a directory');
   });
 
-  test('accepts a file named "of", although queries use "of" as their type key', async () => {
+  test('accepts a file named "of", which is also the name of an internal field', async () => {
     expect((await copy({ dest: "of", attributes: "+i" })).whys).toEqual([
       "write of",
       "set the attributes of of",
@@ -825,7 +825,7 @@ describe("a command", () => {
   });
 });
 
-test("a module throws if it receives the result of another type of query", async () => {
+test("a module throws if it asked the host about a group and receives a result about a user", async () => {
   const module = await loadModule("group");
   if (module.kind !== "host") throw new Error("group asks no host");
   const args = { name: "ops" };
@@ -834,7 +834,7 @@ test("a module throws if it receives the result of another type of query", async
   ).toThrow('received a "user" result for a "group" query');
 });
 
-test("a failed plan keeps its hint and registered values, and an explicit msg takes precedence", () => {
+test("a module's failure keeps its suggested fix and registered values, and an explicit msg takes precedence", () => {
   const none = { steps: [], diffs: [] };
   expect([
     failedPlan("a", "b"),

@@ -36,7 +36,7 @@ test("output is decoded as UTF-8, while file names keep their invalid bytes", ()
   expect(stdoutRecords({ stdout }).map((name) => [...bytesOf(name)])).toEqual([[...stdout]]);
 });
 
-test("stdout and stderr are split into lines separately, and an outcome without steps has exit code 0", () => {
+test("a command's result splits stdout and stderr into lines separately, and a task that ran no command has exit code 0", () => {
   expect(outputResult({ code: 2, stdout: "a", stderr: "b\nc" })).toEqual({
     rc: 2,
     stdout: "a",
@@ -57,7 +57,7 @@ test("an output line is looked up by its whole first word, not by a prefix", () 
   expect([one("id"), one("i"), has("up"), has("i")]).toEqual(["1 2\r", "", true, false]);
 });
 
-test("the output of several steps is concatenated and has the last step's exit code", () => {
+test("a task that runs several commands reports their concatenated output and the last command's exit code", () => {
   const steps = [1, 2, 3].map((code) => ({
     result: { code, stdout: bytesOf(`o${code}`), stderr: bytesOf(`e${code}`) },
   }));

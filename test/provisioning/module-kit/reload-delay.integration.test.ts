@@ -21,7 +21,7 @@ test.each([
   ["waits for a new process", "$$", /^slept ([12])\n\1\n$/],
   ["does not wait for an old process", "1", /^$/],
   ["does not wait for a process that is gone", "99999999", /^$/],
-])("a reload %s", (_claim, pid, slept) => {
+])("to let a service finish starting, reloading it %s", (_claim, pid, slept) => {
   const [wait = [], reload] = commandsFor("simple");
   expect([wait.at(-1), reload]).toEqual(["7", ["systemctl", "reload", "web"]]);
   const script = `sleep() { echo "slept $1"; }; set -- ${pid}; ${wait[2]}`;
@@ -39,7 +39,10 @@ test("startup_delays = false removes the delay before a reload", () => {
 test.each([
   ["2\n", 2000],
   ["", undefined],
-])("if the step that waits before a reload prints %j, the reported delay is %s ms", (stdout, delayMs) => {
-  const result = { ok: true, code: 0, stdout: Buffer.from(stdout), stderr: Buffer.of(), elapsedMs: 0 };
-  expect(reloadDelayMs([{ step: reloadDelayStep("web", "7"), result }])).toBe(delayMs);
-});
+])(
+  "the wait before a service reload is reported in milliseconds (the wait script prints: %j, reported: %s)",
+  (stdout, delayMs) => {
+    const result = { ok: true, code: 0, stdout: Buffer.from(stdout), stderr: Buffer.of(), elapsedMs: 0 };
+    expect(reloadDelayMs([{ step: reloadDelayStep("web", "7"), result }])).toBe(delayMs);
+  },
+);

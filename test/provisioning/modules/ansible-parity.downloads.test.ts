@@ -45,12 +45,12 @@ test("a map given as a string keeps quoted values together", () => {
   expect(readMap(`a="x, y", b='z' c=d\\ e`)).toEqual({ a: "x, y", b: "z", c: "d e" });
 });
 
-test("a directory copy with an owner queries the parent directories that it may create", () => {
+test("a directory copy with an owner first checks on the host which parent directories of dest exist", () => {
   const goal = { root: "/a/b/web", entries: [], owner: "app", force: true, backup: false, diff: false };
   expect(treeQueries(goal).above.map(({ path }) => path)).toEqual(["/a", "/a/b"]);
 });
 
-test("a find query with age is not prefetched", async () => {
+test("find with age searches the host only when its task starts, never in advance", async () => {
   const { questions } = await planModule("find", { paths: "/d", age: "1s" });
   expect(scriptsIn(questions)).toMatchObject([{ atItsTurn: true }]);
 });

@@ -116,7 +116,7 @@ test.each([
   [0, 0o1777, 2],
   [0, 0o755, 1],
 ])(
-  "a downloaded archive has a fixed name only for root in a root-only directory (UID: %i, mode: %i, names in two runs: %i)",
+  "unarchive saves a download under a fixed name only as root in a root-only directory (UID: %i, mode: %i, names in two runs: %i)",
   async (uid, mode, count) => {
     const dest = { "path /opt": { type: "directory", uid: 0, mode } };
     const args = { src: "http://a/a.tgz", dest: "/opt", remote_src: true };
@@ -152,9 +152,12 @@ test.each<[object, object]>([
   [{ rsync_opts: ["--rsync-path /r"] }, { asLogin: true, far: { rsync: "/r" } }],
   [{ rsync_opts: ["--chown=$USER"] }, { argv: expect.arrayContaining(["--chown=me"]) }],
   [{ dest: "/home/$USER" }, { far: { path: "/home/me" } }],
-])("synchronize with %j under sudo plans the step %j", async (args, step) => {
-  expect((await synchronized(args)).steps).toMatchObject([step]);
-});
+])(
+  "under become, synchronize applies rsync_opts and expands variables for the rsync call (arguments: %j, call: %j)",
+  async (args, step) => {
+    expect((await synchronized(args)).steps).toMatchObject([step]);
+  },
+);
 
 test("synchronize of a missing src fails as rsync would, unless --ignore-missing-args is set", async () => {
   expect((await synchronized({}, "/none")).registers).toEqual({

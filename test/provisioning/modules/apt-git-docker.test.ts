@@ -62,7 +62,7 @@ describe("apt", () => {
     ["a,b,c,d,e,f", ["install b, c, d, e, f", "keep a"]],
     ["b,c,d,e,f,g", ["install b, c, d, e, f and 1 more"]],
   ])(
-    "a step's description names at most five packages, and auto-installed packages are marked as manual (name: %s)",
+    "names at most five packages when describing an action, and marks auto-installed packages as manual (name: %s)",
     async (name, whys) => {
       expect(
         (await planModule("apt", { name }, { ...lists(), ...installed, "script 2": { stdout: "a\n" } })).whys,
@@ -142,7 +142,7 @@ describe("apt_key", () => {
     ["file", "/k"],
     ["data", armour],
   ])(
-    "a key given by %s is stored under a hash of that argument, and the task registers the key's real ID",
+    "a key given by %s is saved in a file named after a hash of that argument, and the task registers the key's real ID",
     async (name, value) => {
       const answers = { "path /k": { content: armour }, "http https://h/k": { body: armour } };
       const task = await planModule("apt_key", { [name]: value, validate_certs: false }, [
@@ -334,9 +334,12 @@ describe("git", () => {
       "-C /d checkout --force ccccccc",
       "-C /d rev-parse HEAD",
     ],
-  ])("a new checkout with %j runs the expected git commands", async (args, ...commands) => {
-    expect(await told(args, scriptPrints(...refs))).toEqual(commands);
-  });
+  ])(
+    "a missing repository is cloned and checked out as the task specifies (arguments: %j)",
+    async (args, ...commands) => {
+      expect(await told(args, scriptPrints(...refs))).toEqual(commands);
+    },
+  );
 
   const fetch = "-C /d fetch --tags --force up +refs/heads/*:refs/remotes/up/*";
   const fetched = [`local refs/remotes/up/main ${a}`, `local refs/tags/v1 ${b}`];
@@ -363,7 +366,7 @@ describe("git", () => {
     [{ verify_commit: true }, there(a, "branch main"), fetch, ...toMain, "-C /d verify-commit HEAD"],
     [{ version: "v1" }, there(a), fetch, `-C /d checkout --force ${b} --`, `-C /d reset --hard ${b} --`],
   ])(
-    "an existing checkout with %j and the state %j runs the expected git commands",
+    "an existing checkout is fetched and reset to the requested version only as needed (arguments: %j, host state: %j)",
     async (args, answers, ...commands) => {
       expect(await told(args, answers)).toEqual(commands);
     },
@@ -397,7 +400,7 @@ describe("git", () => {
     ["h:~/r", "h:~/r", ""],
     ["~/r", "file:///root/r", ""],
   ])(
-    "a password is removed from an HTTP repo URL in the query and the step's description (repo: %s, shown as: %s)",
+    "the password in an HTTP repo URL is kept out of git's arguments and the printed description (repo: %s, shown as: %s)",
     async (repo, address, config) => {
       const { scripts, whys } = await planModule(
         "git",
@@ -500,7 +503,7 @@ describe("Docker", () => {
   });
 
   test.each([1, 2, 3])(
-    "docker_container fails if any of its Docker queries fails (query number %i)",
+    "docker_container fails with Docker's error if it cannot inspect a container, image or network (failing call: %i)",
     async (index) => {
       const args = { name: "c", image: "i", pid_mode: "container:o", networks: [{ name: "n" }] };
       expect(
@@ -583,7 +586,7 @@ describe("Docker", () => {
       { steps: [] },
     ],
   ])(
-    "docker_image with %j pulls, pushes, tags or archives only as needed, given the query results %j (check mode: %s)",
+    "docker_image with %j pulls, pushes, tags or archives only as needed (Docker's responses: %j, check mode: %s)",
     async (args, rounds, check, wanted) => {
       const { plan, whys } = await planModule("docker_image", args, rounds, { check });
       expect({ ...plan, steps: whys }).toEqual({ diffs: [], ...wanted });

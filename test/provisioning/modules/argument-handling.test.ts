@@ -65,7 +65,7 @@ test.each<[string, string, object]>([
   ["replace", "registers its diff as one, and not as a list", { hasOneDiff: true }],
   ["synchronize", "says by itself whether it has changed something", { judgesItself: true }],
   ["synchronize", "keeps the task's host as its other end under delegate_to", { startsOnDelegate: true }],
-])("the %s module %s", async (module, _, traits) => {
+])("the definition of the %s module declares that it %s", async (module, _, traits) => {
   expect(await loadModule(module)).toMatchObject(traits);
 });
 
@@ -272,7 +272,7 @@ describe("the file module", () => {
     [true, "followed"],
     [false, "own"],
   ])(
-    "the owner is compared with a symlink's target only with follow (follow: %s, stat used: %s)",
+    "compares owner with that of a symlink's target only with follow (follow: %s, owner compared: %s)",
     (follow, which) => {
       const of = (owner: string) => ({ stat: { exists: true, type: "file", owner, uid: 1 } });
       const current = { own: of("own"), followed: of("followed") } as FileModuleState;
@@ -309,7 +309,7 @@ describe("the replace module", () => {
   test.each([
     ["utf-8", [0xc3, 0xa9]],
     ["latin-1", [0xe9]],
-  ])("writes the file in %s", async (encoding, bytes) => {
+  ])("writes the file in the requested encoding (%s)", async (encoding, bytes) => {
     const [step] = (await edited({ regexp: "a", replace: "é", encoding })).plan.steps;
     expect(step?.do === "write" && "bytes" in step.from && [...step.from.bytes]).toEqual(bytes);
   });

@@ -48,7 +48,7 @@ test("every module's name matches its name in the catalogue", async () => {
   expect(modules.map(({ name }) => name)).toEqual(moduleNames);
 });
 
-test("only the expected modules have flags such as readOnly, alwaysActs and reads: world", async () => {
+test("a fixed list says which modules are read-only, always make a change, or read state from outside the host", async () => {
   const modules = (await Promise.all(moduleNames.map(loadModule))).filter((each) => each.kind === "host");
   const namesOf = (is: (module: (typeof modules)[number]) => boolean | undefined) =>
     modules

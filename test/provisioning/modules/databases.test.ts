@@ -27,7 +27,7 @@ describe("the MySQL login", () => {
     [{ login_host: "db1" }, true],
     [{ config_overrides_defaults: true }, true],
   ])(
-    "a query is not prefetched if the server may be shared with other hosts (arguments: %j, shared: %s)",
+    "a server that other hosts may share is read only when the task starts, never in advance (arguments: %j, shared: %s)",
     async (args, isShared) => {
       expect((await question(args))?.atItsTurn).toBe(isShared);
     },
@@ -198,7 +198,7 @@ describe("MySQL accounts", () => {
     [{ plugin: "pam", plugin_auth_string: "s" }, "pam", "other", "'pam' USING 's'", false],
     [{ plugin: "unix_socket" }, "unix_socket", "left over", "'unix_socket'", true],
   ])(
-    "the requested authentication %j is compared with the account's plugin %s and authentication string %j",
+    "an account's authentication counts as correct only if plugin and secret match (requested: %j, plugin: %s, stored: %j)",
     (wanted, plugin, kept, sql, isSo) => {
       expect(loginOf(wanted, plugin, kept)).toEqual({ sql: `IDENTIFIED WITH ${sql}`, isSo });
     },
@@ -302,7 +302,7 @@ test("check mode plans a restore whose file an earlier task would create", async
   expect(whys).toEqual(["restore d from /d.sql"]);
 });
 
-test("a correct password is set again if the account uses a different plugin than requested", () => {
+test("a correct MySQL password is set again if the account uses a different authentication plugin than requested", () => {
   const wanted = { password: "p", encrypted: false };
   const [, hash = ""] = / AS '(.*)'$/.exec(identifiedClause(wanted, undefined, false)?.sql ?? "") ?? [];
   const columns = new Map(Object.entries({ plugin: "caching_sha2_password", authentication_string: hash }));

@@ -113,7 +113,7 @@ describe("git", () => {
   });
 
   test.each([true, false])(
-    "the query includes the bare flag only for a bare repository (bare: %s)",
+    "the script that inspects the repository on the host is told that it is bare only with bare: true (bare: %s)",
     async (bare) => {
       expect(scriptsIn((await git({ bare }, [])).questions)[0]?.args.includes("bare")).toBe(bare);
     },
@@ -204,9 +204,12 @@ describe("Docker", () => {
     [{ image: "web", image_comparison: "current-image" }, 3],
     [{}, 2],
     [{ image: "web", state: "absent" }, 1],
-  ])("a container's current image is queried only when needed: %j", async (args, count) => {
-    expect((await planModule("docker_container", { name: "c", ...args })).questions).toHaveLength(count);
-  });
+  ])(
+    "docker_container inspects the container's current image only if the comparison needs it (arguments: %j)",
+    async (args, count) => {
+      expect((await planModule("docker_container", { name: "c", ...args })).questions).toHaveLength(count);
+    },
+  );
 
   test("a strict env comparison ignores variables inherited from the container's image", async () => {
     const Config = { Env: ["A=1"] };
@@ -222,10 +225,13 @@ describe("Docker", () => {
   test.each([
     [["./a:/a", "/b:/b"], true],
     [["/b:/b"], false],
-  ])("the login directory is queried only for a relative volume path: %j", async (volumes, isAsked) => {
-    const { questions } = await planModule("docker_container", { name: "c", image: "web", volumes });
-    expect(scriptsIn(questions).some(({ sh }) => sh === "pwd")).toBe(isAsked);
-  });
+  ])(
+    "docker_container looks up the host's working directory only for a relative volume path (volumes: %j)",
+    async (volumes, isAsked) => {
+      const { questions } = await planModule("docker_container", { name: "c", image: "web", volumes });
+      expect(scriptsIn(questions).some(({ sh }) => sh === "pwd")).toBe(isAsked);
+    },
+  );
 
   test("docker_container reports a change only if a pull brings a different image", async () => {
     const round = (Id: string) => ({ "script 1": found({ Id }) });

@@ -143,7 +143,7 @@ describe("mount", () => {
       0,
       ["mount|/srv/a b|-T|/t|-o|remount", off, "mount|/srv/a b|-T|/t"],
     ],
-  ])("runs the expected commands to mount %s", async (_claim, args, programs, code, calls) => {
+  ])("mounts %s", async (_claim, args, programs, code, calls) => {
     const host = fakeMachine({}, { mount: "", umount: "", findmnt: "", ...programs });
     const given = { path: "/srv/a b", src: "/dev/a", fstype: "ext4", opts: "ro", state: "mounted", ...args };
     const { runs } = await planModule("mount", given, { ...answers, "script 0": { stdout: table.content } });
@@ -193,7 +193,7 @@ describe("reboot", () => {
     ["0", "/run", "provision-reboot"],
     ["1000", "/home", ".provision-reboot"],
   ])(
-    "reports a failed reboot command only once for UID %s, using an error file in %s",
+    "reports a failed reboot command's error only once, from a file on the host (UID: %s, directory of the file: %s)",
     async (uid, folder, name) => {
       const given = { reboot_command: "echo not now >&2; exit 128", boot_time_command: "echo old" };
       const { host, isBack } = await sentDown(given, {}, { id: `echo ${uid}` });
@@ -436,7 +436,7 @@ describe("timezone", () => {
     [{ name: "A" }, "-> elsewhere", ["file A/B"]],
     [{ hwclock: "UTC" }, "cd", ["file A/B", "exists"]],
   ])(
-    "the query reports the host's current zone (arguments: %j, /etc/localtime: %j, output: %j)",
+    "reads the current zone from /etc/timezone and /etc/localtime (arguments: %j, /etc/localtime: %j, output: %j)",
     async (args, localtime, found) => {
       const host = fakeMachine({ ...zones, "/etc/localtime": localtime, "/run/dbus/system_bus_socket": "" });
       expect((await host.ask("timezone", args)).said).toEqual([
@@ -598,7 +598,7 @@ describe("user", () => {
       ["shadow ", "host web1", "distrust the symbolic link /srv/o forms a loop"],
     ],
   ])(
-    "the query reports the account's groups, home and SSH key (arguments: %j, files: %j, output: %j)",
+    "reads the account's groups, home and SSH key from the host (arguments: %j, files: %j, output: %j)",
     async (args, files, found) => {
       const { said } = await fakeMachine(files, programs).ask("user", { name: "ann", ...args });
       expect(said).toEqual([exited(0, lines(...found))]);
@@ -747,7 +747,7 @@ test("tempfile creates nothing if its directory is missing", async () => {
   expect(fakeMachine().act(runs[0])).toMatchObject({ code: 1, stdout: "" });
 });
 
-test("slurp and wait_for read a large file with a script", async () => {
+test("slurp and wait_for can read a file that is too large to be returned with its metadata", async () => {
   const host = fakeMachine({ "/srv/a b": "one\ntwo\n" });
   const long = { "path /srv/a b": { contentTooLarge: true } };
   expect(host.act((await planModule("slurp", { src: "/srv/a b" }, long)).runs[0])).toEqual(

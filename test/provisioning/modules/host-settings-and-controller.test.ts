@@ -39,10 +39,13 @@ test.each<[string, JsonObject, string | undefined, string | undefined]>([
     "Parameter 'value(s)' must be defined if state=present and allow_no_value=False.",
   ],
   ["iptables", { chain: "C", jump: "tee" }, 'add "gateway: …"', undefined],
-])("%s rejects %j with the expected hint and Ansible's message", async (name, args, fix, words) => {
-  const { error } = (await loadModule(name)).args.safeParse(args);
-  expect(error?.issues).toMatchObject([{ params: { fix, says: words } }]);
-});
+])(
+  "%s rejects the invalid arguments %j with a suggested fix, and with Ansible's message if there is one",
+  async (name, args, fix, words) => {
+    const { error } = (await loadModule(name)).args.safeParse(args);
+    expect(error?.issues).toMatchObject([{ params: { fix, says: words } }]);
+  },
+);
 
 test.each<[string, JsonObject, boolean]>([
   ["add_host", { name: " " }, false],
@@ -242,7 +245,7 @@ test.each<[string, JsonObject, object]>([
     { effects: [{ effect: "gather-facts", subset: ["all"], filter: [], factPath: "/f" }] },
   ],
 ])(
-  "the controller module %s with %j returns the expected result and side effects",
+  "%s with %j runs on the controller and returns its result and its effects on the play, such as gathering facts",
   async (name, args, wanted) => {
     const module = await loadModule(name);
     const outcome = module.kind === "host" ? undefined : module.run(module.args.parse(args), {} as never);
@@ -343,7 +346,7 @@ describe("authorized_key", () => {
     expect(task.plan).toMatchObject({ fail: "path contains a newline", steps: [] });
   });
 
-  test("each step's description names the path it changes, and the result includes the path argument", async () => {
+  test("each action's description names the path it changes, and the result includes the path argument", async () => {
     const task = await planModule("authorized_key", { user: "u", key: "ssh-rsa A", path: "/h/keys" }, host());
     expect([task.whys.slice(1), task.result()?.path]).toEqual([
       ["chown /h", "chmod /h", "write /h/keys"],

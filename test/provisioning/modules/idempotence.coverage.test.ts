@@ -21,7 +21,7 @@ const coveredModules = new Set([
   ...engineIdempotenceCases.map(({ module }) => module),
 ]);
 
-test("every host module has an idempotence case on a real shell, unless it is exempt", async () => {
+test("every module that acts on a host has a test on a real shell that a second run changes nothing, unless listed as exempt", async () => {
   const modules = await Promise.all(moduleNames.map(loadModule));
   const ofHosts = modules.filter(({ kind }) => kind === "host").map(({ name }) => name);
   expect(ofHosts.filter((name) => !coveredModules.has(name))).toEqual(Object.keys(exempt));

@@ -51,7 +51,7 @@ describe("apt", () => {
     [0, 0, 0],
     [1, 1, 0],
   ])(
-    "updates the package lists only on the first planning pass, if cache_valid_time: 1 has expired (age: %i s, pass: %i, updates: %i)",
+    "updates expired package lists only once per task, even with cache_valid_time: 1 (age: %i s, planning pass: %i, updates: %i)",
     async (ageSecs, round, times) => {
       const steps = await whys("apt", { cache_valid_time: 1 }, fetched(ageSecs), { round });
       expect(steps).toHaveLength(times);
@@ -62,10 +62,13 @@ describe("apt", () => {
     ["abcde", "present", "install a, b, c, d, e"],
     ["abcdefg", "present", "install a, b, c, d, e and 2 more"],
     ["a", "absent", "remove a"],
-  ])("describes the step for the packages %s with state %s as: %s", async (names, state, why) => {
-    const installed: FakeResults = state === "absent" ? { "package a": { version: "1" } } : {};
-    expect(await whys("apt", { name: [...names], state }, { ...fetched(0), ...installed })).toEqual([why]);
-  });
+  ])(
+    "describes its action in plain words (packages: %s, state: %s, description: %s)",
+    async (names, state, why) => {
+      const installed: FakeResults = state === "absent" ? { "package a": { version: "1" } } : {};
+      expect(await whys("apt", { name: [...names], state }, { ...fetched(0), ...installed })).toEqual([why]);
+    },
+  );
 
   test.each([
     ["latest", true],
@@ -148,7 +151,7 @@ describe("a container", () => {
 
 const inspected = (...found: JsonObject[]) => ({ stdout: JSON.stringify(found) });
 
-describe("the result registered after the steps", () => {
+describe("the registered result of a task", () => {
   const made = { before: { "script 0": inspected() }, afterwards: { "script 0": inspected({ Id: "new" }) } };
   const imageIsThere = { "script 0": inspected(), "script 1": inspected({ Id: "i" }) };
   const builds = { name: "i", source: "build", build: { path: "/b" } };
@@ -194,7 +197,7 @@ describe("the result registered after the steps", () => {
     ],
     ["synchronize", { src: "a", dest: "b" }, { step: { stdout: "a greeting\n" } }, { changed: false }],
   ])(
-    "%s with %j builds its result from the steps' output (case %#)",
+    "%s with %j builds its result from the output of the commands that it ran (case %#)",
     async (module, args, course, result) => {
       expect(await registeredResult(module, args, course)).toMatchObject(result);
     },
@@ -304,7 +307,7 @@ describe("a new container", () => {
       "propagation is for mounts of type bind",
     ],
   ])(
-    "creating a container with %j (case %#) gives a step or an error that contains %s",
+    "its arguments end up in the creation request, or are rejected with a reason (arguments: %j, case %#, expected text: %s)",
     async (args, said, words) => expect(await stepsOf(args, ...said)).toMatch(words),
   );
 

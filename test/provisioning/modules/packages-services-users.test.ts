@@ -133,7 +133,7 @@ describe("npm", () => {
     [{ state: "latest" }, [list, ["/app", "npm", "outdated", "--json"]], false],
     [{ state: "latest", name: "@s/a@1" }, [list, ["/app", "npm", "outdated", "--json", "@s/a"]], false],
   ])(
-    "the task arguments %j run the query script with the arguments %j",
+    "reads the installed packages with npm list, and runs npm outdated for state latest (arguments: %j, calls: %j)",
     async (args, words, setsRegistry) => {
       const { scripts } = await planModule("npm", { path: "/app", ...args });
       expect(scripts.map(({ args }) => args)).toEqual(words);

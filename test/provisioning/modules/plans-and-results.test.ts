@@ -112,7 +112,7 @@ describe("arguments", () => {
       "unknown active_connection_state (A) defined",
     ],
   ])(
-    "%s rejects %j with the expected hint and Ansible's message",
+    "%s rejects the invalid arguments %j with a suggested fix, and with Ansible's message if there is one",
     async (name, args, fix, says = undefined) => {
       expect((await loadModule(name)).args.safeParse(args).error?.issues).toMatchObject([
         { params: { fix, says } },
@@ -272,9 +272,12 @@ test.each<[string, JsonObject, FakeResults, string[], CaseOptions?]>([
   ],
   ["script", { cmd: "a.sh b" }, {}, ["run a.sh"], { sources: { src: "" } }],
   ["shutdown", {}, {}, ["shut down"], { check: true, values: { ansible_connection: "local" } }],
-])("%s with %j gives each of its steps a descriptive name", async (name, args, answers, whys, more = {}) => {
-  expect((await planModule(name, args, answers, more)).whys).toEqual(whys);
-});
+])(
+  "%s with %j describes each of its actions in plain words",
+  async (name, args, answers, whys, more = {}) => {
+    expect((await planModule(name, args, answers, more)).whys).toEqual(whys);
+  },
+);
 
 test.each<[string, JsonObject, boolean]>([
   ["known_hosts", { name: "h", key: "h rsa A", path: "/f" }, false],
@@ -435,7 +438,7 @@ describe("a failing task", () => {
       "remove the encrypted argument",
     ],
   ])(
-    "%s with %j gives the expected reason, hint and Ansible message",
+    "%s with %j reports why it failed, with a hint and Ansible's msg where they apply",
     async (name, args, answers, fail, msg, fix = undefined, more = {}) => {
       const { plan } = await planModule(name, args, answers, more);
       expect([plan.fail, plan.registers?.["msg"], plan.fix]).toEqual([fail, msg, fix]);
@@ -681,9 +684,12 @@ test.each<[string, JsonObject, FakeResults, string[], CaseOptions?]>([
     {},
     ["ufw delete deny out from any port 1 to any port 2"],
   ],
-])("%s with %j runs the expected commands", async (name, args, answers, commands, more = {}) => {
-  expect((await planModule(name, args, answers, more)).commands).toEqual(commands);
-});
+])(
+  "%s translates its arguments into commands on the host (arguments: %j)",
+  async (name, args, answers, commands, more = {}) => {
+    expect((await planModule(name, args, answers, more)).commands).toEqual(commands);
+  },
+);
 
 test.each<[string, JsonObject, FakeResults, JsonObject, CaseOptions?]>([
   [
@@ -836,10 +842,13 @@ test.each<[string, JsonObject, FakeResults, JsonObject, CaseOptions?]>([
     file("a\né\nb"),
     { match_groups: ["é", null], match_groupdict: { n: "é" } },
   ],
-])("%s with %j registers the expected result", async (name, args, answers, registered, more = {}) => {
-  const ending = { printed: "out\n", ends: { stderr: Buffer.from("err"), elapsedMs: 1600 } };
-  expect((await planModule(name, args, answers, more)).result(ending)).toMatchObject(registered);
-});
+])(
+  "%s with %j registers its return values once its commands have run",
+  async (name, args, answers, registered, more = {}) => {
+    const ending = { printed: "out\n", ends: { stderr: Buffer.from("err"), elapsedMs: 1600 } };
+    expect((await planModule(name, args, answers, more)).result(ending)).toMatchObject(registered);
+  },
+);
 
 test.each<[string, JsonObject, FakeResults, string]>([
   ["async_status", { jid: "1.2" }, { "script 0": { code: 7 } }, "could not find job"],
@@ -1015,10 +1024,13 @@ test.each<[string, JsonObject, FakeResults, object, CaseOptions?]>([
     { again: undefined },
   ],
   ["wait_for_connection", {}, {}, { steps: [{ delayMs: 0, timeoutMs: 600_000 }] }],
-])("%s with %j on the host state %j plans %j", async (name, args, answers, wanted, more = {}) => {
-  const { plan } = await planModule(name, args, answers, more);
-  expect({ fail: undefined, again: undefined, ...plan }).toMatchObject(wanted);
-});
+])(
+  "%s chooses its actions, or fails, based on the host's state (arguments: %j, host state: %j, plan: %j)",
+  async (name, args, answers, wanted, more = {}) => {
+    const { plan } = await planModule(name, args, answers, more);
+    expect({ fail: undefined, again: undefined, ...plan }).toMatchObject(wanted);
+  },
+);
 
 test.each<[string, JsonObject, string[][], CaseOptions?]>([
   ["async_status", { jid: "1.2" }, [["/jobs", "1.2"]], { values: { ansible_async_dir: "/jobs" } }],
@@ -1034,9 +1046,12 @@ test.each<[string, JsonObject, string[][], CaseOptions?]>([
   ["docker_volume", { name: "v" }, [["docker", "volume", "inspect", "--", "v"]]],
   ["ping", {}, [[]]],
   ["sysvinit", { name: "a", state: "started", pattern: "p" }, [["a"], ["p"]]],
-])("%s with %j queries the host with the arguments %j", async (name, args, words, more = {}) => {
-  expect((await planModule(name, args, {}, more)).scripts.map(({ args }) => args)).toEqual(words);
-});
+])(
+  "%s passes the task's values to the script that reads the host's state (task arguments: %j, script arguments: %j)",
+  async (name, args, words, more = {}) => {
+    expect((await planModule(name, args, {}, more)).scripts.map(({ args }) => args)).toEqual(words);
+  },
+);
 
 test("fetch resolves a relative dest against the playbook directory", async () => {
   const context = { beside: (path: string) => `/book/${path}` };
@@ -1071,11 +1086,11 @@ test("reboot registers rebooted: true if the host never comes back, and false in
   expect(results.map((each) => each?.["rebooted"])).toEqual([true, false, false]);
 });
 
-test("reboot gives up reconnecting when its check on the host exits with code 7", async () => {
+test("reboot stops waiting for the host if the boot check exits with code 7, which means that the reboot command failed", async () => {
   expect((await planModule("reboot", {})).plan.steps[1]).toMatchObject({ hopelessCode: 7 });
 });
 
-test("user extracts the new account and SSH key from its steps' output", async () => {
+test("user registers the new account and SSH key from the output of the commands that created them", async () => {
   const { result, runs } = await planModule("user", { name: "u", generate_ssh_key: true });
   const said = ["xu:x:1:1::/x:/x", "made ssh-rsa 1 a:", "3072 SHA256:f c", "ecdsa-sha2 K", "u:x:5:6::/h:/s"];
   expect(result({ steps: runs.slice(0, 1), printed: said.join("\n") })).toMatchObject({
@@ -1200,7 +1215,7 @@ describe("pip", () => {
     ["latest", false, 1],
     ["absent", true, 1],
   ])(
-    "adds a dry-run query only for an installation in check mode (state: %s, check mode: %s, queries: %i)",
+    "runs pip's dry run only for an installation in check mode (state: %s, check mode: %s, scripts run: %i)",
     async (state, check, count) => {
       expect(
         (await planModule("pip", { name: "ab", state }, [there, there], { check })).scripts,
@@ -1240,7 +1255,7 @@ describe("pip", () => {
   );
 });
 
-test("template passes its syntax options to the renderer", async () => {
+test("template passes its delimiter options, such as block_start_string, to Jinja", async () => {
   const module = await loadModule("template");
   const marks = {
     block_start_string: "a",
@@ -1359,7 +1374,7 @@ describe("unarchive", () => {
     ]);
   });
 
-  test("passes the included members and the requested owner to the host's comparison", async () => {
+  test("passes include, owner and group to the script that compares the archive with dest on the host", async () => {
     const { scripts } = await planModule("unarchive", {
       ...args,
       src: "/https://a",
@@ -1429,13 +1444,16 @@ describe("wait_for", () => {
     ["ESTABLISHED", "SYN_SENT", "SYN_RECV", "FIN_WAIT1", "FIN_WAIT2", "TIME_WAIT"].map(
       (name, at) => [name, at + 1] as const,
     ),
-  )("recognizes the state %s by the kernel's number %i", async (name, number) => {
-    const row = `0100007F:1F90 0200007F:C350 0${number}`;
-    expect([await waits({ active_connection_states: name }, row), await waits({}, row)]).toEqual([
-      true,
-      true,
-    ]);
-  });
+  )(
+    "counts a TCP connection in the state %s, which the kernel lists as number %i, as still active",
+    async (name, number) => {
+      const row = `0100007F:1F90 0200007F:C350 0${number}`;
+      expect([await waits({ active_connection_states: name }, row), await waits({}, row)]).toEqual([
+        true,
+        true,
+      ]);
+    },
+  );
 
   test.each<[JsonObject, string, boolean]>([
     [{ host: "::1" }, `${"0".repeat(24)}01000000:1F90 ${"0".repeat(24)}01000000:C350 01`, true],
@@ -1462,7 +1480,7 @@ describe("wait_for", () => {
     ]);
   });
 
-  test("makes no query in check mode, and without a condition sleeps for its delay plus its timeout", async () => {
+  test("does not check the port in check mode, and without a condition sleeps for its delay plus its timeout", async () => {
     expect((await planModule("wait_for", { port: 1 }, {}, { check: true })).questions).toEqual([]);
     expect(
       (await planModule("wait_for", { delay: 2, timeout: 3 }, {}, { elapsedMs: 4999 })).plan.waitMs,

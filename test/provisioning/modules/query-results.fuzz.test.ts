@@ -11,20 +11,23 @@ import { planModule, scriptPrints, summarizeModule } from "./run-module.ts";
 
 const runs = Number(process.env["PROVISION_ODD_RUNS"] ?? 100);
 
-test.each(moduleNames)("a malformed query result for %s never aborts the run", async (name) => {
-  const module = await loadModule(name);
-  if (module.kind !== "host") return;
-  const cases = casesOf(module);
-  for (let seed = 0; seed < runs; seed++) {
-    const chance = seeded(seed);
-    const pair = [pick(chance, cases), pick(chance, cases)] as const;
-    expect(
-      internalErrorOf(() => runWithMutatedResults(module, pair, chance)),
-      `seed ${seed}`,
-    ).toBeUndefined();
-  }
-  expect(Object.keys(Object.prototype)).toEqual([]);
-});
+test.each(moduleNames)(
+  "malformed output from the host never causes an internal error in the %s module",
+  async (name) => {
+    const module = await loadModule(name);
+    if (module.kind !== "host") return;
+    const cases = casesOf(module);
+    for (let seed = 0; seed < runs; seed++) {
+      const chance = seeded(seed);
+      const pair = [pick(chance, cases), pick(chance, cases)] as const;
+      expect(
+        internalErrorOf(() => runWithMutatedResults(module, pair, chance)),
+        `seed ${seed}`,
+      ).toBeUndefined();
+    }
+    expect(Object.keys(Object.prototype)).toEqual([]);
+  },
+);
 
 test.each([
   ["service_facts", "services", "unit NAME loaded active running"],

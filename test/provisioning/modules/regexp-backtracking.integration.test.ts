@@ -33,9 +33,12 @@ const cases: readonly (readonly [string, JsonObject])[] = [
 
 describe("a regular expression with catastrophic backtracking", () => {
   const host = new LocalHost({ shell: ["sh"], facts: localFacts(folder) });
-  test.each(cases)("%s with %j fails with a clear message", async (module, args) => {
-    const ran = await host.run(module, args);
-    expect(ran.fail).toContain("excessive backtracking");
-    expect(ran.steps).toEqual([]);
-  });
+  test.each(cases)(
+    "%s with %j fails with an error about excessive backtracking and changes nothing",
+    async (module, args) => {
+      const ran = await host.run(module, args);
+      expect(ran.fail).toContain("excessive backtracking");
+      expect(ran.steps).toEqual([]);
+    },
+  );
 });

@@ -33,7 +33,7 @@ test("a long output is registered in full, including its beginning", async () =>
   });
 });
 
-test("a failed step that handles a secret, such as setting a password, registers none of its output", async () => {
+test("a failed command that handles a secret, such as setting a password, registers none of its output", async () => {
   const output = { stdout: "hunter2", stderr: "hunter2" };
   const result = await failed("user", { name: "u", password: "$6$x" }, {}, output);
   expect(result).toEqual({ name: "u", rc: 5, msg: "Cannot set the password of u: its output is hidden" });

@@ -5,7 +5,7 @@ import { planModule, scriptPrints } from "./run-module.ts";
 
 const within = (environment: Texts) => ({ context: { call: { environment } as never } });
 
-test("a user-scope systemd step uses the task's XDG_RUNTIME_DIR", async () => {
+test("systemd with scope user runs systemctl with the task's XDG_RUNTIME_DIR", async () => {
   const task = { name: "a", scope: "user", state: "started" };
   const own = { XDG_RUNTIME_DIR: "/own" };
   const { runs } = await planModule("systemd", task, scriptPrints("property LoadState=loaded"), within(own));

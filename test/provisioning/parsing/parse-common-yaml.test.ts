@@ -37,7 +37,7 @@ test.each([
   "a: [\n  {b: yes, c: 2026-01-15}, # comment\n]\n",
   '{"a":[1,null,{}]}',
   '{\n\t"a": 1\n}\n',
-])("the fast path parses %j", (text) => {
+])("the fast YAML parser parses %j exactly as the full parser does", (text) => {
   expect(compare(text)).toBe(true);
 });
 
@@ -52,22 +52,22 @@ test.each([
   "a: {{ b }}\n",
   "a:\n\tb: 1\n",
   "a:\n    b: 1\n  c: 2\n",
-])("the fast path leaves %j to the full parser", (text) => {
+])("the fast YAML parser leaves %j to the full parser", (text) => {
   expect(compare(text)).toBe(false);
 });
 
-test("the fast path never accepts excessive nesting or key length", () => {
+test("the fast YAML parser never accepts excessive nesting or key length", () => {
   expect(compare(`${"[".repeat(20_000)}${"]".repeat(20_000)}`)).toBe(false);
   expect(compare(`${"- ".repeat(101)}a`)).toBe(false);
   expect(compare(`${"k".repeat(1025)}: 1`)).toBe(false);
 });
 
-test("the fast path parses every YAML file of the bundled site without the full parser", () => {
+test("the fast YAML parser handles site.yml and every YAML file of the bundled roles without the full parser", () => {
   expect(bundled).toContain("site.yml");
   expect(bundled.filter((file) => !compare(read(file)))).toEqual([]);
 });
 
-test("both parsers agree on the other YAML files in the repository", () => {
+test("the fast and the full YAML parser agree on the examples, docs and other YAML files in the repository", () => {
   const files = globSync(`{examples,docs,src${isLong ? ",test" : ""}}/**/*.{yml,yaml}`, { cwd: root });
   expect(files.filter((file) => compare(read(file))).length).toBeGreaterThan(files.length / 2);
 });
@@ -79,7 +79,7 @@ function bundledExcerpt(random: () => number): string {
 test.each([
   ["generated documents", randomYaml, 1500],
   ["excerpts of the bundled site", bundledExcerpt, 200],
-])("both parsers agree on mutated %s", (_, generate, runs) => {
+])("the fast and the full YAML parser agree on mutated %s", (_, generate, runs) => {
   const numRuns = isLong ? runs * 10 : runs;
   const documents = fc.noBias(fc.noShrink(fc.integer())).map((seed) => {
     const random = seeded(seed);

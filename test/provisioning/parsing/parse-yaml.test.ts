@@ -288,7 +288,7 @@ test("a module's short name is the part after the last dot", () => {
   expect(["community.general.ufw", "ufw"].map(unqualifiedName)).toEqual(["ufw", "ufw"]);
 });
 
-test("a source span is at least one character long and never extends past the end of its line", () => {
+test("the source range that an error points to is at least one character long and never extends past the end of its line", () => {
   const source = new SourceText("\nabc", "f");
   expect(
     [source.span(1), source.span(1, 0), source.span(1, 9), source.span(0, 9)].map(({ line, length }) => [
@@ -346,7 +346,7 @@ test("!vault-encrypted is an alias of !vault, and a duplicate-key warning names 
   ]);
 });
 
-test("a source span stops at the end of its line, and the quoted line omits a trailing CR", () => {
+test("the source range that an error points to stops at the end of its line, and the quoted line omits a trailing CR", () => {
   const source = new SourceText("a\rb\ncde\r\n", "f");
   expect([source.span(0, 9), source.span(6, 9)]).toEqual([
     { file: "f", line: 1, column: 1, length: 3, sourceLine: "a\rb" },

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { splitShellWords } from "../../../src/provisioning/parsing/split-shell-words.ts";
 
-test("words and errors carry their offsets", () => {
+test("splitting a command line gives the offsets of each word, or the offset of a syntax error", () => {
   expect(splitShellWords(" a\t'b c'\td")).toEqual({
     words: [
       { text: "a", start: 1, end: 2 },

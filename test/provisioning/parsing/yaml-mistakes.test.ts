@@ -75,7 +75,7 @@ test.each<[string, object]>([
   ["a: !x b\n", { at: "1:4", fix: 'quote a value that starts with !: "!x"' }],
   ["a: !x\n  b: 1\n", { at: "2:3" }],
   ["a: !!seq {}\n", { state: 'unsupported YAML tag "!!seq"' }],
-])("the error for %j has the expected description or fix", (text, said) => {
+])("the error for the invalid YAML %j says what is wrong, where it is or how to fix it", (text, said) => {
   expect(errorFieldsOf(() => parseYaml(text, "x.yml"))).toMatchObject(said);
 });
 
@@ -128,8 +128,9 @@ test.each([
   ],
   ["a: @b", "1:4; characters such as % @ ` are reserved in YAML; put the value in quotes"],
   ["{[a]: {{b}}}", "1:2; keys must be strings or numbers; undefined"],
-])("the error for %j has this position, reason and fix: %s", (text, said) =>
-  expect(explanationOf(text)).toBe(said),
+])(
+  "a YAML syntax error gives its position, its reason and a fix (input: %j, explanation: %s)",
+  (text, said) => expect(explanationOf(text)).toBe(said),
 );
 
 test.each(["cron: */5 * * * *", "cron: * * * * *", "- cron: */5 * * * *", "- * * * * *"])(

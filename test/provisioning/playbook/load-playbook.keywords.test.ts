@@ -122,13 +122,13 @@ test.each([
   expect(loadSite(siteFiles(keywords)).warnings).toEqual([]),
 );
 
-test("a single vars_prompt needs no list and keeps its source location", () => {
+test("vars_prompt may be a single mapping instead of a list, and keeps its source location", () => {
   expect(
     playOf("vars_prompt: {name: a, prompt: p, private: 'FALSE', confirm: 'True'}").varsPrompt,
   ).toMatchObject([{ name: "a", private: false, confirm: true, span: { column: 29 } }]);
 });
 
-test("conditions, module_defaults and environments are parsed separately, each in order", () => {
+test("a task keeps changed_when, failed_when and until apart, and accepts lists for environment and module_defaults", () => {
   const task = firstTask(
     "ping: , changed_when: c, failed_when: f, until: u, environment: [a, b], module_defaults: [ping: {data: 1}, debug: {}]",
   );
@@ -444,7 +444,7 @@ test("the source location of a play or task is that of its name, or its start if
   ]);
 });
 
-test("a role's statements reference the role and its directory, and other tasks use the playbook's directory", () => {
+test("a role's tasks, includes and blocks record their role and its directory, and other tasks use the playbook's directory", () => {
   const tasks =
     "[ping: , include_tasks: a, include_role: {name: r}, action: '{{ m }}', block: [], import_tasks: a]";
   const play = playOf("roles: [r], tasks: [import_tasks: sub/b]", {
@@ -481,7 +481,7 @@ describe("an include", () => {
     expect(firstTask('action: "import_tasks a\\nx=1"', { a: "" }).kind).toBe("block");
   });
 
-  test("an undefined variable in a templated module name renders as a placeholder", () => {
+  test('an undefined variable in a templated module name renders as "of_an_undefined_name" instead of raising an error', () => {
     const include = firstTask<IncludeTasks>(
       'action: "{{ a\\n}}_{{b}} x=1\\ny=2", loop: [1], loop_control: {loop_var: i}',
     );

@@ -232,7 +232,7 @@ describe("with third-party modules available", () => {
     });
   });
 
-  test("a built-in module's fallback, a third-party module with the same name, is looked up on demand", () => {
+  test("a task for a built-in module can still find a third-party module with the same name to fall back to", () => {
     const task = taskOf("ping: ", { "roles/beside/library/ping.py": "" });
     expect([task.module, task.findStandIn?.()]).toEqual(["ping", "ansible.legacy.ping"]);
   });

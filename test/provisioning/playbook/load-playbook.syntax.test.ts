@@ -129,7 +129,7 @@ describe("a task", () => {
         allowDuplicates: false,
       },
     ],
-  ])("the YAML {%s} is parsed into the matching task fields", (text, wanted) => {
+  ])("the keywords in {%s} are parsed into the loaded task", (text, wanted) => {
     expect(taskOf(text, { "a.yml": pingTaskNamed("a") })).toMatchObject(wanted);
   });
 
@@ -219,7 +219,7 @@ describe("a role", () => {
     expect(roleOf("x/r", files)?.name).toBe(name);
   });
 
-  test("merges all vars files of a directory, with later names winning", () => {
+  test("merges all vars files of a directory, and a file whose name sorts later takes precedence", () => {
     const role = roleOf("r", {
       "roles/r/vars/main/b/c.json": '{"x": 2}',
       "roles/r/vars/main/a.yml": "{x: 1, y: 1}",

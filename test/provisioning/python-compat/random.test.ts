@@ -14,12 +14,15 @@ test.each<[string | number | bigint, readonly number[]]>([
   [-7, [1, 1, 25, 666, 50631, 311111475, 591937865764, 154159579]],
   [1099511627779, [0, 0, 35, 853, 99207, 1306272805, 768382512971, 573386513]],
   [1180591620717411303424n, [0, 3, 31, 110, 848505, 120092942, 251924115244, 721763745]],
-])("the seed %s gives the same numbers as in Python, also after the state is regenerated", (seed, drawn) => {
-  const random = new PythonRandom(seed);
-  const first = limits.map((limit) => random.below(limit));
-  for (let left = 1300; left > 0; left--) random.below(5);
-  expect([...first, random.below(1e9)]).toEqual(drawn);
-});
+])(
+  "the seed %s gives the same random numbers as in Python, even after more than a thousand draws",
+  (seed, drawn) => {
+    const random = new PythonRandom(seed);
+    const first = limits.map((limit) => random.below(limit));
+    for (let left = 1300; left > 0; left--) random.below(5);
+    expect([...first, random.below(1e9)]).toEqual(drawn);
+  },
+);
 
 test("a list is shuffled as in Python", () => {
   const items = Array.from({ length: 12 }, (_, index) => index);

@@ -106,11 +106,14 @@ test.each([
   ["\u0100\u2028\ufeff\ufffd\uffff", "\u0100\\L\\uFEFF\ufffd\\uFFFF", "\\u0100\\L\\uFEFF\\uFFFD\\uFFFF"],
   ["\0\x01\x07\b\v\f\r\x1b\u2029", "\\0\\x01\\a\\b\\v\\f\\r\\e\\P", "\\0\\x01\\a\\b\\v\\f\\r\\e\\P"],
   ["\u{10000}", "\\U00010000", "\\U00010000"],
-])("%j is escaped correctly in double quotes, with and without allow_unicode", (text, unicode, ascii) => {
-  const write = (allowed: boolean): string =>
-    [...text].map((char) => yamlEscapeOf(char, allowed) ?? char).join("");
-  expect([write(true), write(false)]).toEqual([unicode, ascii]);
-});
+])(
+  "%j is written with YAML escape sequences in double quotes, with and without allow_unicode",
+  (text, unicode, ascii) => {
+    const write = (allowed: boolean): string =>
+      [...text].map((char) => yamlEscapeOf(char, allowed) ?? char).join("");
+    expect([write(true), write(false)]).toEqual([unicode, ascii]);
+  },
+);
 
 describe("output at a width of twelve columns matches libyaml's", () => {
   function nodeOf(value: unknown): YamlNode<unknown> {

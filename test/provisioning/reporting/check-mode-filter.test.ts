@@ -109,7 +109,7 @@ describe.each(["plain", "terminal"] as const)("in check mode the %s reporter", (
     expect(await checkModeOutput({ right: tasks.right }, { kind })).toContain("\nnothing would change\ndone");
   });
 
-  test("does not report a task as depending on changes if no task would change anything", async () => {
+  test("a task that check mode cannot evaluate is reported as uncheckable, not as depending on changes, if no change is predicted", async () => {
     expect(await checkModeOutput({ waiting: tasks.waiting }, { kind })).toContain(
       "\nno changes predicted; 1 task cannot be checked without running commands",
     );

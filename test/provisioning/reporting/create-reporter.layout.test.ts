@@ -215,7 +215,7 @@ describe("the details below a task's line", () => {
       task(six, [show("a", "1\n2"), taskHostEvent("a", "ok")], debug),
       ["a", "  1", "  2"],
     ],
-  ])("the details show %s", async (_, events, lines) => {
+  ])("the text below a task's line is laid out to fit the terminal (shown: %s)", async (_, events, lines) => {
     expect((await printed(events)).slice(1)).toEqual(lines.map((line) => `      ${line}`));
   });
 
@@ -245,7 +245,7 @@ describe.each(["plain", "terminal"] as const)("the %s reporter", (kind) => {
     },
   );
 
-  test("masks secrets in play, role, task and item names, in steps and in output", async () => {
+  test("masks secrets in play, role, task and item names, in descriptions of changes and in output", async () => {
     const events = [
       { type: "play-start", play: "hush", hosts: ["a"] },
       { type: "show", host: "a", text: "hush" },
@@ -273,7 +273,7 @@ describe.each(["plain", "terminal"] as const)("the %s reporter", (kind) => {
     }
   });
 
-  test("lists all steps of a host", async () => {
+  test("lists every change that a task made on a host, separated by commas", async () => {
     const lines = await printed(task(["a"], [taskHostEvent("a", "changed", { steps: ["one", "two"] })]), {
       kind,
     });
@@ -596,7 +596,7 @@ describe("a diff", () => {
 });
 
 describe.each(["plain", "terminal"] as const)("with -v the %s reporter", (kind) => {
-  test("shows a step only once, and shows a task that was skipped on every host", async () => {
+  test("describes each change only once, and shows a task that was skipped on every host", async () => {
     const events = [
       ...task(["a"], [changedEvent("a", "step")]),
       ...task(["a"], [taskHostEvent("a", "skipped")]),

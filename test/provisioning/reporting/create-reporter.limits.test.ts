@@ -115,7 +115,7 @@ describe.each(["plain", "terminal"] as const)("the %s reporter", (kind) => {
     expect(text.match(/no such member|disk full/g)).toEqual(["no such member", "disk full"]);
   });
 
-  test("omits a host's summary of steps if the steps of its loop items were already shown", async () => {
+  test("omits a loop's summary of changes for a host if each item's changes were already shown", async () => {
     const events = [
       taskHostEvent("a", "changed", { item: "i", steps: ["one"] }),
       taskHostEvent("a", "changed", { steps: ["sum"] }),

@@ -392,9 +392,12 @@ describe("text helpers", () => {
     ["a\n", "", ["--- f", "+++ (absent or empty)", "@@ -1,1 +0,0 @@", "-a"]],
     ["a\0", "b", ["--- f", "+++ f", "  (binary)"]],
     ["same\n", "same\n", []],
-  ])("unifiedDiff gives the expected lines for a change from %j to %j", (before, after, lines) => {
-    expect(unifiedDiff("f", before, after)).toEqual(lines);
-  });
+  ])(
+    "the change from %j to %j is shown as a unified diff, with a note for an empty, binary or unterminated file",
+    (before, after, lines) => {
+      expect(unifiedDiff("f", before, after)).toEqual(lines);
+    },
+  );
 });
 
 test("a JSON line preserves a host's output and escapes terminal control characters", () => {

@@ -44,7 +44,7 @@ test.each([
   ["ansible-json", "stderr", "stdout"],
   ["outputs", "stderr", "stdout"],
 ] as const)(
-  "the %s reporter prints the total startup delay on %s, and each delay with -v",
+  "the %s reporter prints on %s how long the run waited in total for services to start, and each wait with -v",
   async (kind, used, unused) => {
     const [normal, verbose] = [await report(kind, 0), await report(kind, 1)];
     expect(normal[used]).toContain("startup delays: 500 ms");

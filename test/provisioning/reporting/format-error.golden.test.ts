@@ -6,7 +6,7 @@ import { sampleText } from "../../support/error-samples.ts";
 
 const folder = join(import.meta.dirname, "../../golden/errors");
 
-describe("every error code has a golden text", () => {
+describe("each error code's sample message matches its golden file", () => {
   test.each(errorCodes)("%s", async (code) => {
     const text = await sampleText(code);
     expect(text, `test/support/error-samples.ts has no sample of "${code}"`).toBeDefined();

@@ -75,7 +75,7 @@ test("the slowest successful connection is shown", () => {
   expect(lines.at(-1)).toMatch(/9 ms .*\(3 hosts; slowest: b\)$/);
 });
 
-test("tasks that blocked prefetching are listed once per reason and task", () => {
+test("the profile lists each task whose host state could not be read in advance only once, under the reason", () => {
   const barrier = (place: string) => ({ type: "barrier", task: "t", place, reason: "why" });
   const lines = linesOf([barrier("/x.yml:1"), barrier("/x.yml:2"), barrier("/x.yml:1")]);
   expect(lines.slice(1)).toEqual([
@@ -99,7 +99,7 @@ test.each([
   [39, "    x.yml:38  t"],
   [40, "  and 1 more lines (use --json to show them)"],
 ])(
-  "the list of tasks that blocked prefetching is truncated if too long (tasks: %i, last line: %j)",
+  "the profile truncates a long list of tasks whose host state could not be read in advance (tasks: %i, last line: %j)",
   (length, last) => {
     const barrier = (at: number) => ({ type: "barrier", task: "t", place: `x.yml:${at}`, reason: "why" });
     expect(linesOf(Array.from({ length }, (_, at) => barrier(at))).at(-1)).toBe(last);

@@ -80,14 +80,17 @@ test("no hint is added if the program's output already has a fix", () => {
   ).toBeUndefined();
 });
 
-test.each(["|", ">", ">>", "<", "&&", "||", ";", "2>&1", "&"])("%s is recognized as shell syntax", (word) => {
-  expect(fixHintOf({ message: "", argv: ["a", word] })).toBe(
-    `${word} is shell syntax, which the command module does not interpret: use the shell module`,
-  );
-});
+test.each(["|", ">", ">>", "<", "&&", "||", ";", "2>&1", "&"])(
+  "the shell operator %s among a command's arguments gets a hint to use the shell module",
+  (word) => {
+    expect(fixHintOf({ message: "", argv: ["a", word] })).toBe(
+      `${word} is shell syntax, which the command module does not interpret: use the shell module`,
+    );
+  },
+);
 
 test.each(["the big key: not found", "fix: this\npermission denied"])(
-  "no hint is derived from %j",
+  "a failure message that only resembles a known error, or already has a fix, gets no hint (%j)",
   (message) => {
     expect(fixHintOf({ message })).toBeUndefined();
   },

@@ -111,9 +111,12 @@ test.each<[string, object, object, readonly string[]]>([
     {},
     ["m", "place: site.yml:3", "stderr:", "  e", "fix: f"],
   ],
-])("a failure shows %s", (_what, failure, result, lines) => {
-  expect(failed(failure, result)).toEqual(lines);
-});
+])(
+  "a failed task's report gives its message, its location and the relevant command or output (shown: %s)",
+  (_what, failure, result, lines) => {
+    expect(failed(failure, result)).toEqual(lines);
+  },
+);
 
 test("long program output keeps only its last lines, and a long message only its first lines", () => {
   const lines = Array.from({ length: 30 }, (_, index) => `l${index}`).join("\n");

@@ -82,7 +82,7 @@ test.each([
   ["all", [true, true, true]],
   ["non-root", [false, false, true]],
 ] as const)(
-  "retireShells(%s) closes only the selected shells (closed for the login user, root and www: %j)",
+  "resetting a session's shells closes all of them or only the non-root ones (selection: %s, closed for login user, root, www: %j)",
   async (whose, left) => {
     const { session, hosts } = fakeSession();
     const shells = [
@@ -103,7 +103,7 @@ test("a program runs as the requested user, and root needs no sudo to become roo
   expect(launches).toEqual([buildShellLaunch(null), buildShellLaunch(sudo("www"))]);
 });
 
-test("each message, program, HTTP request and port check counts as one round trip", async () => {
+test("each batch of scripts, program, HTTP request and port check counts as one round trip to the host", async () => {
   const { session, hostAt } = fakeSession("ann", {
     http: async () => ({ status: 200 }) as HttpResponse,
     tcp: async () => ({ open: true }),

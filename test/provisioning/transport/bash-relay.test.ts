@@ -36,7 +36,7 @@ test.each([0, 1, 35, 36])(
   },
 );
 
-test("writes go to the channel, which ends and closes with the socket", async () => {
+test("data written to the socket goes to bash's stdin; ending the socket ends stdin, and destroying it closes the channel", async () => {
   const { opened, channel, mark, print } = await dial();
   print(mark);
   const socket = await opened;

@@ -101,7 +101,7 @@ describe("becoming another user", () => {
     ],
     ["sudo: unknown user: root", 'the host has no user "root"'],
     ["bash: line 1: exec: sudo: not found", "the host has no sudo"],
-  ])("the error %s gets its own explanation", (stderr, state) => {
+  ])("the sudo error %s is reported as a become failure with its specific cause", (stderr, state) => {
     expect(becomeError(stderr)).toMatchObject({ code: "become-failed", state });
   });
 
@@ -164,7 +164,7 @@ describe("sudo-rs", () => {
     ["sudo: interactive authentication is required", "sudo requires a password"],
     ["sudo: I'm sorry ann. I'm afraid I can't do that", "the login user is not allowed to use sudo"],
     ["sudo: user 'nix' not found", 'the host has no user "nix"'],
-  ])("its error is recognized: %s", (stderr, state) => {
+  ])("an error in sudo-rs's wording is reported with the same cause as sudo's: %s", (stderr, state) => {
     const become = { method: "sudo", user: "nix" } as const;
     expect(
       becomeFailedError({ become, host: "h", stderr, passwordSent: false, askedAgain: false }).state,
@@ -204,7 +204,7 @@ test.each([
 );
 
 test.each(["su -", "sudo su --login", "su -l", "su -s /bin/bash"])(
-  "no shell option is added to the become command %s",
+  "su gets no extra option to select a shell if become_exe already asks for a login shell or names one (%s)",
   (exe) => {
     expect(buildShellLaunch({ user: "www", method: "su", exe }).command).toContain(" www -c ");
   },

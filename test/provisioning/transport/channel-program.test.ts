@@ -113,7 +113,7 @@ test.each<[string, Become | null, boolean, number | null, string, string, string
   ["the become user's", sudo, true, 1, "No such file\n", "transfer-failed", "No such file"],
   ["the connection's", sudo, false, null, "", "connection-lost", "the connection was lost: it ended"],
 ])(
-  "%s failure is reported with the matching error code and message",
+  "a failed program's error code tells transfer, become and connection failures apart (%s failure)",
   async (_whose, become, hasShell, exit, stderr, code, state) => {
     const { host, program } = start(become);
     if (hasShell) host.out(host.programWords.hello);

@@ -132,7 +132,7 @@ test.each<[string, string, Error, string?, string?]>([
     "to a file",
   ],
 ])(
-  'an error with the code %s has the message "Cannot %s"',
+  'each connection error has a code and a message that names the failed action (code: %s, message: "Cannot %s")',
   (code, message, error, why?: string, fix?: string) => {
     const saying = (words?: string) => words && expect.stringContaining(words);
     expect(error).toMatchObject({ code, message: `Cannot ${message}`, why: saying(why), fix: saying(fix) });

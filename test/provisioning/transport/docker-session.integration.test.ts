@@ -90,7 +90,7 @@ describe.skipIf(because(!hasDocker && "Docker or busybox is missing"))(
       expect(summarizeResults(await shell.exchange(frames))).toEqual(["3:|a\n", "T:", "7:b\n|"]);
     });
 
-    test("path, user, group, package and unit queries work", async () => {
+    test("the state of paths, users, groups, packages and systemd units can be read", async () => {
       const content = Buffer.from([...Array(256).keys()]);
       await (await session.shell(null)).exchange([
         ask("umask 077; cat >/tmp/it\\'s'\n'odd", streaming(content)),

@@ -19,7 +19,7 @@ function outputsWhenTruncated(argv: readonly string[], before: string, text: str
 const textOf = (frame: Frame): string =>
   Buffer.concat(encodeMessage([frame], 1, true).filter((part) => part instanceof Uint8Array)).toString();
 
-describe.each(shells)("a truncated message in $name", ({ argv }) => {
+describe.each(shells)("a script truncated on its way to $name", ({ argv }) => {
   test.each([
     ["ask", ask],
     ["step", step],

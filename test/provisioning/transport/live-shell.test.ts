@@ -39,7 +39,7 @@ vi.mock("node:timers/promises", () => ({
   setTimeout: (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),
 }));
 
-test("messages are sent one at a time over a single connection", async () => {
+test("batches of scripts are sent to a host's shell one at a time, over a single connection", async () => {
   const { hosts, told, shell } = fakeLiveShell();
   shell.open();
   const both = Promise.all([shell.exchange([ask("one")]), shell.exchange([ask("two")])]);
@@ -53,7 +53,7 @@ test("messages are sent one at a time over a single connection", async () => {
   expect([hosts.length, told.messages]).toEqual([1, 2]);
 });
 
-test("after a connection is lost, the next message opens a new one", async () => {
+test("after a connection is lost, the next batch of scripts opens a new one", async () => {
   const { hosts, shell } = fakeLiveShell();
   const lost = expect(shell.exchange([ask("one")])).rejects.toMatchObject({ code: "connection-lost" });
   await elapse(0);
@@ -118,7 +118,7 @@ describe("a script that hangs", () => {
   });
 });
 
-describe("a daemon that keeps a step's output open", () => {
+describe("a daemon that keeps a script's output open", () => {
   const hold = async ({ hosts, shell }: ReturnType<typeof fakeLiveShell>): Promise<void> => {
     const sent = shell.exchange([step("daemon &")]);
     await elapse(0);
@@ -152,7 +152,7 @@ describe("a daemon that keeps a step's output open", () => {
     expect(hosts.map(({ isClosed }) => isClosed)).toEqual([false, false]);
   });
 
-  test("does not prevent an interrupt from killing a later step that the old shell had already started", async () => {
+  test("does not prevent an interrupt from killing a later script that the old shell had already started", async () => {
     const { hosts, shell } = fakeLiveShell();
     const sent = shell.exchange([step("daemon &"), step("next")]);
     await elapse(0);
@@ -177,7 +177,7 @@ describe("a daemon that keeps a step's output open", () => {
   });
 });
 
-test("a file counts as delivered only after its script succeeds", async () => {
+test("an uploaded file counts as delivered only if the script that receives it succeeds", async () => {
   const { hosts, told, shell } = fakeLiveShell();
   const file = (from: string) => ({ stream: { from, sizeBytes: 0 } });
   const sent = shell.exchange([
@@ -195,7 +195,7 @@ test("a file counts as delivered only after its script succeeds", async () => {
   expect(told.taken).toEqual(["/good", "/fine"]);
 });
 
-test("a retired shell closes after its earlier messages finish", async () => {
+test("a shell that is being replaced closes only after the scripts already sent to it have finished", async () => {
   const { hosts, shell } = fakeLiveShell();
   const before = shell.exchange([ask("one")]);
   shell.retire();
@@ -210,7 +210,7 @@ test("a retired shell closes after its earlier messages finish", async () => {
   await next;
 });
 
-test("repeated open calls start one shell, and a retired shell is reopened on demand", async () => {
+test("opening a shell twice starts only one, and a shell closed for replacement is reopened for the next script", async () => {
   const { hosts, shell } = fakeLiveShell();
   shell.open();
   shell.open();
@@ -222,7 +222,7 @@ test("repeated open calls start one shell, and a retired shell is reopened on de
   expect(hosts.map(({ isClosed }) => isClosed)).toEqual([true, false]);
 });
 
-test("a failure to open the shell rejects the first message, and the next message retries", async () => {
+test("a failure to open the shell fails the first batch of scripts, and the next batch tries to open it again", async () => {
   let tries = 0;
   const shell = new LiveShell("root", () => Promise.reject(`try ${++tries}`), {
     message: vi.fn(),

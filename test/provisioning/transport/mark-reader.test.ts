@@ -54,7 +54,7 @@ test.each([
     ["a", "\nNo"],
   ],
 ])(
-  "the reader buffers only bytes that might start a control line (chunks: %j, emitted data and <control lines>: %j)",
+  "shell output is held back only if it might start a protocol control line (chunks: %j, emitted data and <control lines>: %j)",
   (chunks, wanted) => {
     const { heard, reader } = listening();
     for (const chunk of chunks) reader.feed(Buffer.from(chunk));
@@ -62,7 +62,7 @@ test.each([
   },
 );
 
-test("flush emits the buffered bytes exactly once", () => {
+test("flushing the shell output reader emits the bytes that it held back, exactly once", () => {
   const { heard, reader } = listening();
   reader.feed(Buffer.from("a\nN"));
   reader.flush();

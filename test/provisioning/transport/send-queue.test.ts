@@ -33,7 +33,7 @@ const text = (word: string): Buffer => Buffer.from(word);
 const size = limits.transferChunkBytes;
 
 describe("the queue of data for a shell", () => {
-  test("holds back text until allow('text') is called, and files until allow('all')", async () => {
+  test("holds back scripts until sending text is allowed, and file contents until sending files is allowed too", async () => {
     const { channel, written, take } = slowChannel();
     const out = new SendQueue(channel, "n", events());
     const stream = { from: text("file"), sizeBytes: 4 };

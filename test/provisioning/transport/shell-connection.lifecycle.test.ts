@@ -108,7 +108,7 @@ describe("a script's timeout", () => {
     expect((await sent).results).toMatchObject([{ timedOut: true, code: -1 }]);
   });
 
-  test("starts when the shell's greeting has arrived on both streams", async () => {
+  test("starts once the shell has signaled on both stdout and stderr that it is ready", async () => {
     const { host, shell, send } = connect();
     const sent = send(step("a", { timeoutMs: 100 }));
     host.mark("out", "hello 42 40 builtin provision 777");
@@ -120,7 +120,7 @@ describe("a script's timeout", () => {
     expect((await sent).results).toMatchObject([{ timedOut: true, code: -1 }]);
   });
 
-  test("never starts if the greeting arrives on only one stream; the connection times out instead", async () => {
+  test("never starts if the shell signals readiness on only one of stdout and stderr; the connection times out instead", async () => {
     const { host, refusal } = connect();
     const sent = refusal();
     host.mark("out", "hello 42 40 builtin provision 777");
@@ -146,7 +146,7 @@ describe("a script's timeout", () => {
     expect(shell.isUsable).toBe(true);
   });
 
-  test("each script gets its own timeout, which is not extended when only one of its streams ends", async () => {
+  test("each script gets its own timeout, which is not extended when only its stdout has finished", async () => {
     const { host, shell, send } = connected();
     void send(ask("a", { timeoutMs: 10 }), ask("b", { timeoutMs: 100 }));
     host.marks("end 1 0");
@@ -172,7 +172,7 @@ describe("a script's timeout", () => {
   });
 });
 
-test("output that arrives between messages or after a step has ended is not attributed to any script", async () => {
+test("output that arrives before a script is sent or after it has ended is not attributed to any script", async () => {
   const { host, send } = connected();
   host.out("before");
   const sent = send(step("a"));
@@ -185,7 +185,7 @@ test("output that arrives between messages or after a step has ended is not attr
   expect(summarizeResults((await sent).results)).toEqual(["0:own|"]);
 });
 
-test("output of child processes is collected only until the step's timeout, and the step still succeeds", async () => {
+test("output of a script's child processes is collected only until its timeout, and the script still succeeds", async () => {
   const { host, send } = connected();
   const sent = send(step("a", { hearsChildren: true, timeoutMs: 2000 }));
   host.marks("end 1 0");
@@ -199,7 +199,7 @@ test.each([
   ["for ever", 1, limits.childrenOutputMs / 750 + 1],
   ["too much", limits.childrenOutputBytes / 2, 2],
 ])(
-  "if a step's child processes write %s, their output is truncated and the step still succeeds",
+  "if a script's child processes write %s, their output is truncated and the script still succeeds",
   async (_how, size, heard) => {
     const { host, send } = connected();
     const sent = send(step("a", { hearsChildren: true }));
@@ -263,7 +263,7 @@ describe("a file upload", () => {
     expect(made.host.pieces).toBe(2);
   });
 
-  test("the shell stays usable if an upload's last chunk is sent after its message completes", async () => {
+  test("the shell stays usable if the host skips an upload's script while a chunk is still being sent", async () => {
     const { host, shell, send } = connected();
     void send(step("cat", fivePieces));
     await elapse(5);
@@ -272,7 +272,7 @@ describe("a file upload", () => {
     expect(shell.isUsable).toBe(true);
   });
 
-  test("stops when its shell must be killed because an earlier step left a daemon running", async () => {
+  test("stops when its shell must be killed because an earlier script left a daemon running", async () => {
     const { host, send } = connected();
     const told = vi.fn();
     void send(step("daemon &"), step("cat", fivePieces)).then(told);
@@ -297,7 +297,7 @@ describe("a file upload", () => {
     expect(shell.isUsable).toBe(false);
   });
 
-  test("the shell stays usable for the next message after an interrupted upload has cleaned up", async () => {
+  test("the shell can run further scripts after an interrupted upload has cleaned up", async () => {
     const { host, shell, send } = connected();
     const sent = send(step("cat", fivePieces));
     shell.interrupt();
@@ -334,7 +334,7 @@ describe("no timer keeps the process alive", () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  test("a shell that disconnects before sending its greeting leaves no timer running", async () => {
+  test("a shell that disconnects before it signals that it is ready leaves no timer running", async () => {
     const { host, shell, refusal } = connect();
     const sent = refusal();
     host.ends(null);
@@ -344,7 +344,7 @@ describe("no timer keeps the process alive", () => {
 });
 
 describe("a shell that exits", () => {
-  test("an exit after the shell's greeting is reported as a lost connection, also for later messages", async () => {
+  test("an exit after the shell has started is reported as a lost connection, also for scripts sent later", async () => {
     const { host, shell, refusal } = connected();
     const sent = refusal();
     host.ends(137, "killed");
@@ -387,7 +387,7 @@ describe("a shell that exits", () => {
       { code: "become-failed", state: 'the host has no user "www"', why: undefined },
     ],
   ])(
-    "an exit before the shell's greeting is reported with its output (become: %j, std%s: %j)",
+    "an exit before the shell is ready is reported with its output (become: %j, std%s: %j)",
     async (become, side, words, error) => {
       const { host, refusal } = connect(become);
       const sent = refusal();

@@ -26,8 +26,8 @@ function connected() {
 }
 const elapse = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
 
-describe("a message (a batch of scripts sent to a shell)", () => {
-  test("completes when its last script has finished on both streams, with separate output per script", async () => {
+describe("a batch of scripts sent to a shell", () => {
+  test("completes when its last script has finished on stdout and stderr, with separate output per script", async () => {
     const { host, shell } = connected();
     const sent = shell.send([step("one"), ask("two"), step("three")], true, kill);
     host.out("a");
@@ -114,7 +114,7 @@ describe("a script that hangs", () => {
     expect(shell.isUsable).toBe(false);
   });
 
-  test("is recorded as having finished late if its shell starts the next step after the timeout", async () => {
+  test("is recorded as having finished late if its shell starts the next script after the timeout", async () => {
     const { host, shell } = connected();
     const sent = shell.send([step("a", { timeoutMs: 10 }), step("b")], true, kill);
     await elapse(10);
@@ -140,7 +140,7 @@ describe("a script that hangs", () => {
   });
 });
 
-describe("when a daemon keeps a step's output open", () => {
+describe("when a daemon keeps a script's output open", () => {
   /** Runs until the shell is about to be killed. The test decides when the kill completes. */
   async function held() {
     const { host, shell } = connected();
@@ -165,14 +165,14 @@ describe("when a daemon keeps a step's output open", () => {
     return { host, killed, outcome };
   }
 
-  test("the step counts as done, and its shell is replaced without closing the connection", async () => {
+  test("the script counts as done, and its shell is replaced without closing the connection", async () => {
     const { host, killed, outcome } = await held();
     killed.resolve();
     expect(await outcome()).toEqual({ results: ["0:started|"], retire: "held" });
     expect(host.isClosed).toBe(false);
   });
 
-  test("the following step still returns its result if it started just before the shell was killed", async () => {
+  test("the next script still returns its result if it started just before the shell was killed", async () => {
     const { host, killed, outcome } = await held();
     host.marks("clean 1 0");
     host.marks("begin 2 0");
@@ -183,7 +183,7 @@ describe("when a daemon keeps a step's output open", () => {
     expect(await outcome()).toEqual({ results: ["0:started|", "3:done|"], retire: "held" });
   });
 
-  test("the following step still times out if it started just before the shell was killed", async () => {
+  test("the next script still times out if it started just before the shell was killed", async () => {
     const { host, killed, outcome } = await held();
     host.marks("clean 1 0");
     host.marks("begin 2 0");
@@ -192,7 +192,7 @@ describe("when a daemon keeps a step's output open", () => {
     expect(await outcome()).toEqual({ results: ["0:started|", "T:"], retire: { kill: "-40 42" } });
   });
 
-  test("closing the killed shell's channel is reported as a lost connection only if a step is unfinished", async () => {
+  test("closing the killed shell's channel is reported as a lost connection only if a script is unfinished", async () => {
     const [whole, cut] = [await held(), await held()];
     for (const { host } of [whole, cut]) {
       host.marks("clean 1 0");
@@ -231,7 +231,7 @@ describe("an interrupt", () => {
 });
 
 describe("when the connection is lost", () => {
-  test("during a message, the shell's PID is recorded because it may still be running", async () => {
+  test("while scripts are running, the shell's PID is recorded because the shell may still be alive on the host", async () => {
     const { host, shell } = connected();
     const sent = expect(shell.send([step("a")], true, kill)).rejects.toMatchObject({
       code: "connection-lost",
@@ -242,7 +242,7 @@ describe("when the connection is lost", () => {
     await expect(shell.send([ask("b")], true, kill)).rejects.toThrow("reset by peer");
   });
 
-  test("between messages, no leftover shell is recorded", () => {
+  test("while no script is running, the shell is not recorded as a leftover process to kill", () => {
     const { host, shell } = connected();
     host.ends(null);
     expect([shell.isUsable, shell.leftBehind]).toEqual([false, undefined]);
@@ -327,7 +327,7 @@ test("NUL bytes are removed from a script, and a one-byte stdin is sent", () => 
 });
 
 test.each([sudo(), sudo({ password })])(
-  "no file data is sent before the shell's greeting (become: %j)",
+  "no file data is sent until the shell signals that it is ready (become: %j)",
   async (become) => {
     const { host, launch, shell } = connect(become);
     void shell.send([step("cat", streaming(Buffer.from("its content")))], true, kill);

@@ -7,7 +7,7 @@ import {
 import { nodeOf, span } from "./contexts.ts";
 
 describe("the static template check", () => {
-  test("finds every unknown filter, test and lookup in a node, as well as syntax errors", () => {
+  test("finds every unknown filter, test and lookup in a nested YAML value, as well as syntax errors", () => {
     const errors = checkTemplatesInNode(
       nodeOf({ a: ["{{ x | uper }}", "{{ x is defned }} {{ lookup('fiel') }}"], b: "{{ x", c: "{{ fine }}" }),
     );
@@ -28,7 +28,7 @@ describe("the static template check", () => {
   });
 });
 
-test("a filter that a plugin may provide is accepted in conditions, nodes and files", () => {
+test("a filter that a plugin may provide is accepted in conditions, YAML values and template files", () => {
   const mayHave = (kind: string, name: string) => kind === "filter" && name === "ours";
   const text = "x | ours | theirs";
   const found = [
@@ -69,7 +69,7 @@ test.each([
   expect(checkTemplatesInNode(nodeOf([text, 1, null]))).toEqual([]),
 );
 
-test("a plugin is matched by its kind as well as its name", () => {
+test("a filter, test or lookup is reported as unknown if only a plugin of another kind has its name", () => {
   const mayHave = (kind: string, name: string) => kind === name;
   const errors = checkTemplatesInNode(
     nodeOf("{{ [a is test, a is lookup, q('lookup'), q('test'), a | filter] }}"),

@@ -73,7 +73,7 @@ describe("a layered scope", () => {
   });
 });
 
-test("layerOf caches its result per mapping, so a later call keeps the first call's layer name", () => {
+test("a YAML mapping is turned into variables only once, and they keep the precedence level given the first time", () => {
   const node = parseYaml("a: 1", "f") as MapNode;
   expect(["first", "second"].map((name) => layerOf(node, name).get("a")?.origin.layer)).toEqual([
     "first",

@@ -8,11 +8,14 @@ test.each(pythonValues)("%s prints the same as in Python", (expression, prints) 
   expect(renderText(`<{{ ${expression} }}>`, span, contextOf({}))).toBe(`<${prints}>`);
 });
 
-test.each(expressionEdgeCases)("%s has the same outcome as in Ansible", (expression, prints) => {
-  const printed = () => renderText(`<{{ ${expression} }}>`, span, contextOf({}));
-  if (prints === null) expect(printed).toThrow(ProvisionError);
-  else expect(printed()).toBe(`<${prints}>`);
-});
+test.each(expressionEdgeCases)(
+  "the edge-case expression %s prints the same text as in Ansible, or fails where Ansible fails",
+  (expression, prints) => {
+    const printed = () => renderText(`<{{ ${expression} }}>`, span, contextOf({}));
+    if (prints === null) expect(printed).toThrow(ProvisionError);
+    else expect(printed()).toBe(`<${prints}>`);
+  },
+);
 
 // Not among the recorded cases: Jinja's compiler cannot emit these numbers as constants, so Ansible cannot verify them.
 test("non-finite numbers are serialized as by Python's json module", () => {

@@ -89,7 +89,7 @@ other: "{{ one }}"
     ["{{ [{}] | selectattr('a') }}", 'there is no key "a"'],
     ["{{ [{}] | unique(attribute='a') }}", 'there is no key "a"'],
     ["{{ list | mandatory }}", '"gone" is undefined'],
-  ])("%s fails with an explanation", (text, said) =>
+  ])("a template that uses a circular or undefined value fails with the cause (%s)", (text, said) =>
     expect(() => renderFile(text, contextFromYaml(yaml))).toThrow(said),
   );
 
@@ -261,7 +261,7 @@ describe("access to other hosts", () => {
     });
   }
 
-  test("reading another host's time-dependent variable marks the result as volatile each time", () => {
+  test("each read of another host's variable that calls now() is reported as a value that may change between renderings", () => {
     const onImpure = vi.fn();
     const asking = beside("own: '{{ now() }}'", { onImpure });
     for (const _ of [1, 2]) evaluate("theirs", asking);

@@ -351,9 +351,12 @@ test.each([
   ["csv | from_csv", [{ a: "1", b: "2" }]],
   ["csv | from_csv(fieldnames=none)", [{ a: "1", b: "2" }]],
   ["'1,2' | from_csv(fieldnames=['a', 'b', 'c'])", [{ a: "1", b: "2", c: null }]],
-])("%s takes its field names from the first row unless they are given", (expression, rows) => {
-  expect(renderText(`{{ ${expression} }}`, span, contextOf({ data: { csv: "a,b\n1,2\n" } }))).toEqual(rows);
-});
+])(
+  "the from_csv filter takes its field names from the first row unless they are given (%s)",
+  (expression, rows) => {
+    expect(renderText(`{{ ${expression} }}`, span, contextOf({ data: { csv: "a,b\n1,2\n" } }))).toEqual(rows);
+  },
+);
 
 test.each(["wurd | default(1)", "wurd is defined", "vars.wurd | default(1)", "broken | default(1)"])(
   "the expression %s handles an undefined variable without searching for a similar name to suggest",

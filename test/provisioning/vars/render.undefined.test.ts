@@ -71,16 +71,22 @@ test.each([
     "{{ ansible_python_version }}",
     '9: "ansible_python_version" is undefined | this Python fact is not gathered, because hosts do not need Python | guard it: ansible_python_version | default(…)',
   ],
-])("%s fails with: %s", (text, message) => {
-  expect(errorSummary(text)).toBe(message);
-});
+])(
+  "an undefined value in a template fails with its column and an explanation (template: %s, error: %s)",
+  (text, message) => {
+    expect(errorSummary(text)).toBe(message);
+  },
+);
 
 test.each([
   ["app.name == web", "18: \"web\" is undefined | if you meant a string, write 'web'"],
   ["'{{ app.name }}' == web", "26: \"web\" is undefined | if you meant a string, write 'web'"],
-])("the condition %s fails with: %s", (text, message) => {
-  expect(errorSummary(text, true)).toBe(message);
-});
+])(
+  "an unquoted word in a condition fails as undefined, with a hint to quote it (condition: %s, error: %s)",
+  (text, message) => {
+    expect(errorSummary(text, true)).toBe(message);
+  },
+);
 
 test("in a mapping read through hostvars, only the member that uses an undefined variable is undefined", () => {
   const app = { root: "{{ base }}/app", port: 80, again: "{{ hostvars.h1.app.port }}" };

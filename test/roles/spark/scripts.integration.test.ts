@@ -24,7 +24,7 @@ describe("inspect-source.sh", () => {
   const inspect = (path: string) =>
     JSON.parse(execFileSync("sh", [join(scripts, "inspect-source.sh"), path], { encoding: "utf8" }));
 
-  test("identifies a directory by its contents", () => {
+  test("gives Spark directories with the same contents the same id, and a different id once a jar is added", () => {
     const found = inspect(fakeSpark());
     expect(found).toEqual({ id: expect.stringMatching(/^3\.5\.5-[0-9a-f]{8}$/), is_archive: false });
     expect(inspect(fakeSpark())).toEqual(found);

@@ -71,7 +71,7 @@ test.each([
   ["slave1", undefined, "slave1"],
   ["slave1.example.com", "10.0.0.5", "slave1.example.com"],
 ])(
-  "for a browser on another network, the host %s with the address %s is linked as %s",
+  "a browser on another network gets a host's routable IP address instead of its short name (host: %s; address: %s; link: %s)",
   async (host, address, reached) => {
     expect(await hostOrAddressForBrowser(host, false, { find: async () => address })).toBe(reached);
   },

@@ -181,15 +181,18 @@ test.each([
   ["slave(1)@s-1.example:65535", 5, { host: "s-1.example", port: 65_535 }],
   ["slave(1)@10.0.0.5:123456", "s1", { status: 404 }],
   ["slave(1)@:5051", "s1", { status: 404, details: expect.stringContaining("when it reconnects") }],
-])("an agent with the pid %s and host name %j resolves to %j", async (pid, hostname, expected) => {
-  const handle: Route["handle"] = ({ query }) =>
-    jsonResponse(200, { slaves: [{ id: query.get("slave_id"), pid, hostname }] });
-  const port = await serve([{ method: "GET", path: "/slaves", handle }]);
-  const found = await addressOfAgent({ host: "127.0.0.1", port }, "S&1", undefined).catch(
-    (error: unknown) => error,
-  );
-  expect(found).toMatchObject(expected);
-});
+])(
+  "an agent's address is read from its Mesos pid, and an invalid pid is a 404 (pid: %s; host name: %j; result: %j)",
+  async (pid, hostname, expected) => {
+    const handle: Route["handle"] = ({ query }) =>
+      jsonResponse(200, { slaves: [{ id: query.get("slave_id"), pid, hostname }] });
+    const port = await serve([{ method: "GET", path: "/slaves", handle }]);
+    const found = await addressOfAgent({ host: "127.0.0.1", port }, "S&1", undefined).catch(
+      (error: unknown) => error,
+    );
+    expect(found).toMatchObject(expected);
+  },
+);
 
 test("calls to the leader have a timeout and require a master certificate; calls to an agent accept any host certificate", async () => {
   const handle = () => jsonResponse(200, { slaves: [{ id: "S1", pid: `a@127.0.0.1:${port}` }] });

@@ -41,7 +41,7 @@ test("one bad item among thousands is found in few tries", async () => {
   expect(tries).toBeLessThan(30);
 });
 
-test("if bisection runs out of tries on a later group, the good items of earlier groups are still accepted", async () => {
+test("if the search for bad items runs out of tries in a later batch, the items of earlier good batches are still accepted", async () => {
   const known = Array.from({ length: 100 }, (_, n) => n);
   const others = Array.from({ length: 1_000 }, (_, n) => 100 + n);
   const { refused, tries } = await bisectNumbers([known, others], new Set(others), 20);

@@ -268,7 +268,7 @@ test.each([
   ["reload", false, { cannotReload: true, followsNothing: true }],
   ["check", true, {}],
 ] as const)(
-  "when HAProxy's %s step fails (server lists still updated: %s), the status file records a problem with the fields %j",
+  "a failed HAProxy check or reload is recorded in the status file (failed: %s; server lists still updated: %s; fields: %j)",
   async (by, follows, marks) => {
     const { node, round, problems } = bridgeWithFakeHaproxy();
     node.refuses = () => by;

@@ -150,7 +150,7 @@ describe("scheduling of the bridge's syncs with Marathon", () => {
     ["replaced", 1_000],
     ["adjusted", 200],
   ])(
-    "after a 200 ms sync with the outcome %s, the next event is handled after a pause of %i ms",
+    "the bridge pauses longer after a reload than after a runtime API update before it syncs again (outcome: %s; pause: %i ms)",
     async (outcome, restsMs) => {
       await roundsIn(5_000);
       Object.assign(world, { outcomes: [outcome], roundMs: 200 });

@@ -26,7 +26,7 @@ test.each([
   ["adjusted", 5_000, 1_000],
   ["unchanged", 300, 0],
 ] as const)(
-  "after a sync with the outcome %s that took %i ms, the bridge pauses for %i ms",
+  "the bridge pauses for up to a second after a sync that changed HAProxy (outcome: %s; sync took %i ms; pause: %i ms)",
   (outcome, tookMs, rests) => {
     expect(pauseAfterSyncMs({ outcome }, tookMs)).toBe(rests);
   },
@@ -38,10 +38,13 @@ test.each([
   ["adjusted", 0],
   ["refused", 1],
   ["away", 1],
-])("with --once, the outcome %s gives the exit code %i", async (outcome, code) => {
-  vi.mocked(Bridge.prototype.sync).mockResolvedValue({ outcome } as SyncOutcome);
-  expect(await bridgeMain(["--once", "--config=/played"])).toBe(code);
-});
+])(
+  "--once exits with 1 only if HAProxy rejects the configuration or Marathon is unreachable (outcome: %s; exit code: %i)",
+  async (outcome, code) => {
+    vi.mocked(Bridge.prototype.sync).mockResolvedValue({ outcome } as SyncOutcome);
+    expect(await bridgeMain(["--once", "--config=/played"])).toBe(code);
+  },
+);
 
 test("a failed sync is retried with exponential backoff", () => {
   const waits = [0, 1, 2, 6, 2_000].map((failures) => nextSyncDelayMs(failures, 30_000));

@@ -73,7 +73,7 @@ describe("throttling of HAProxy updates for flapping apps", () => {
     expect(servedAt(restless, 31_000, app("/a", [a1]))).toEqual(["a1 ?"]);
   });
 
-  test("a throttled app keeps two instances on one host, and does not treat a port that both lack as a conflict", () => {
+  test("a throttled app keeps serving two instances on one host, even if both have no host port for one of the app's ports", () => {
     const both = [a1, a2].map((each) => ({ ...each, ports: [...each.ports, undefined] }));
     expect(servedAt(afterFirstFailure(both), 21_000, app("/a", both))).toEqual(["a1 true", "a2 true"]);
   });

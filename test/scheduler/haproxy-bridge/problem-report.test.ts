@@ -108,7 +108,7 @@ test("findUnbindable reports ports in use and addresses that this host does not 
   }
 });
 
-test("a port counts as moved only if it is released at one address and wanted at another", () => {
+test("the bridge detects that a port moves to another bind address only if the new configuration drops its old address", () => {
   const own = new Set(["*:1", "10.0.0.1:2", "*:3"]);
   const wanted = ["10.0.0.1:1", "10.0.0.1:2", "10.0.0.2:2", "*:3", "*:4"];
   expect([...movedBinds(wanted, own)]).toEqual(["10.0.0.1:1"]);
@@ -118,25 +118,28 @@ test.each([
   [0, 0],
   [100, 100],
   [9_000, 2_000],
-])("for a port that is released after %i ms, the bridge waits %i ms", async (heldMs, waitsMs) => {
-  vi.useFakeTimers({ toFake: ["performance"] });
-  onTestFinished(() => void vi.useRealTimers());
-  vi.advanceTimersByTime(60_000);
-  const holder = createServer();
-  onTestFinished(() => void holder.close());
-  // A separate address, because other tests bind ports at 127.0.0.1.
-  await new Promise<void>((listening) => holder.listen(0, "127.0.7.7", listening));
-  const bind = `127.0.7.7:${(holder.address() as { port: number }).port}`;
-  let waitedMs = 0;
-  vi.mocked(pause).mockImplementation(async (ms) => {
-    vi.advanceTimersByTime(ms);
-    waitedMs += ms;
-    if (waitedMs === heldMs) holder.close();
-  });
-  if (heldMs === 0) holder.close();
-  await untilBindable(new Set([bind]));
-  expect(waitedMs).toBe(waitsMs);
-});
+])(
+  "the bridge waits at most 2 s for a port to be released (released after %i ms; waits %i ms)",
+  async (heldMs, waitsMs) => {
+    vi.useFakeTimers({ toFake: ["performance"] });
+    onTestFinished(() => void vi.useRealTimers());
+    vi.advanceTimersByTime(60_000);
+    const holder = createServer();
+    onTestFinished(() => void holder.close());
+    // A separate address, because other tests bind ports at 127.0.0.1.
+    await new Promise<void>((listening) => holder.listen(0, "127.0.7.7", listening));
+    const bind = `127.0.7.7:${(holder.address() as { port: number }).port}`;
+    let waitedMs = 0;
+    vi.mocked(pause).mockImplementation(async (ms) => {
+      vi.advanceTimersByTime(ms);
+      waitedMs += ms;
+      if (waitedMs === heldMs) holder.close();
+    });
+    if (heldMs === 0) holder.close();
+    await untilBindable(new Set([bind]));
+    expect(waitedMs).toBe(waitsMs);
+  },
+);
 
 test("a port that another program uses at one address cannot be bound at all addresses", async () => {
   await using holder = createServer();

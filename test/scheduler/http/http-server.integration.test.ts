@@ -199,7 +199,7 @@ describe("a server", () => {
     }
   });
 
-  test("takes turns between the request queues of its paths, and all unknown paths share one queue", async () => {
+  test("serves queued requests round-robin by path, and all unknown paths share one queue", async () => {
     const served: string[] = [];
     const before = ({ path }: HttpRequest) => void served.push(path);
     const { dial } = await serve(okResponse, { before });

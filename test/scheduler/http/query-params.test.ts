@@ -9,12 +9,15 @@ test.each([
   ["?force=false", false],
   ["?force=FALSE&force=true", false],
   ["?force=0", false],
-])("the query %j is read as the expected boolean flag", (search, means) => {
-  const query = new QueryParams(search);
-  expect([query.flag("force", true), query.flag("force", false)]).toEqual(
-    means === "absent" ? [true, false] : [means, means],
-  );
-});
+])(
+  "a boolean query parameter accepts true, false, 1 and 0 in any case, and its first value wins (query: %j)",
+  (search, means) => {
+    const query = new QueryParams(search);
+    expect([query.flag("force", true), query.flag("force", false)]).toEqual(
+      means === "absent" ? [true, false] : [means, means],
+    );
+  },
+);
 
 test("an invalid boolean or integer is rejected, and a parameter may repeat", () => {
   expect(() => new QueryParams("?force=maybe").flag("force", false)).toThrow("must be true or false");

@@ -15,7 +15,7 @@ test.each([
   ["s1", true, "127.0.1.1", "127.0.1.1"],
   ["s1", true, undefined, "s1"],
 ])(
-  "the host %s (browser on the same network: %s), which resolves to %s, is linked as %s",
+  "a browser gets a host's IP address if it may not resolve the name (host: %s; same network: %s; address: %s; link: %s)",
   async (host, isNear, address, reached) => {
     expect(await hostOrAddressForBrowser(host, isNear, { find: async () => address })).toBe(reached);
   },

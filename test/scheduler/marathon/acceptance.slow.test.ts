@@ -120,7 +120,7 @@ describe("apps", () => {
   test.each<[string, JsonObject]>([
     ["UnfulfilledRole", { acceptedResourceRoles: ["very_random_role"] }],
     ["InsufficientCpus", { cpus: 12_345 }],
-  ])("the launch queue reports %s", async (reason, more) => {
+  ])("the launch queue reports why offers were declined (reason: %s)", async (reason, more) => {
     await call("POST", "/v2/apps", { id: "waits", cmd: "sleep 100", ...small, ...more });
     const summary = async () => (await call("GET", "/v2/queue")).queue[0]?.processedOffersSummary;
     const told = [

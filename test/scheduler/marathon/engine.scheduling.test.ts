@@ -106,12 +106,12 @@ async function engineWithFakeCore(gives: Partial<Decision> = { writes }, room = 
   return { engine, store, core, decided, told, send, holdCommit, meanwhile };
 }
 
-describe("a decision", () => {
+describe("the scheduler engine's processing of API commands and events", () => {
   const events = [{ eventType: "e", timestamp: "" }];
   const state = { ...emptyState(), frameworkId: "f" };
   const whole = { state, writes, calls: [revive], events, faults: ["odd"] };
 
-  test("is never answered or acted on before it is stored", async () => {
+  test("a command gets no reply, and no Mesos call or event is sent, until the change is stored", async () => {
     const { engine, store, told, send, holdCommit } = await engineWithFakeCore(whole);
     const letGo = holdCommit();
     const [answer] = send([commandEvent]);
@@ -123,7 +123,7 @@ describe("a decision", () => {
     expect([engine.state, store.values.has("/framework")]).toEqual([state, true]);
   });
 
-  test("a decision that is stored just as the engine stops is answered, but its actions are left to the next leader", async () => {
+  test("a change that is stored just as the engine stops is confirmed to the caller, but its Mesos calls and events are not sent", async () => {
     const { engine, told, send, holdCommit } = await engineWithFakeCore(whole);
     const letGo = holdCommit();
     const [answer] = send([commandEvent]);
@@ -138,7 +138,7 @@ describe("a decision", () => {
     [{ ok: false, error: "refused" } as const, "refused"],
     [undefined, new Error("command resetDelay got no reply")],
   ])(
-    "a decision that changes nothing is neither stored nor published, and the caller gets the error (case %#)",
+    "a command that fails stores nothing and emits no event, and the caller gets the error (case %#)",
     async (reply, error) => {
       const { engine, store, told } = await engineWithFakeCore({ reply });
       const answer = outcomeOf(engine.run(command).then(() => "done"));
@@ -148,7 +148,7 @@ describe("a decision", () => {
   );
 });
 
-test("each command gets its own decision, the events between commands are batched, and one commit stores them all", async () => {
+test("queued commands are processed one by one, the events between them in batches, and one commit stores all the changes", async () => {
   const { store, decided, send } = await engineWithFakeCore();
   send([tick, tick, commandEvent, commandEvent, tick, tick, tick]);
   await settle();
@@ -165,7 +165,7 @@ test.each<[string, CoreEvent[], number[]]>([
   ["at most 500 events", ticks(501), [500, 1]],
   ["no events after the first offers event", [tick, offers, tick], [2, 1]],
   ["at most 500 events even when offers follow", [...ticks(600), offers], [500, 101]],
-])("one decision handles %s", async (_, events, sizes) => {
+])("the engine splits queued events into batches (case: a batch has %s)", async (_, events, sizes) => {
   const { decided, meanwhile } = await engineWithFakeCore();
   await meanwhile(events);
   expect(decided.map(({ types }) => types.length)).toEqual(sizes);
@@ -177,7 +177,7 @@ describe("events that no caller waits for are batched", () => {
     [10, 60],
     [300, 1_000],
   ])(
-    "the wait for more events grows with the load: after a decision that took %d ms, the engine waits %d ms",
+    "the wait for more events grows with the load: after a batch that took %d ms to process, the engine waits %d ms",
     async (workMs, ms) => {
       const { core, decided, meanwhile } = await engineWithFakeCore();
       core.workMs = workMs;
@@ -220,7 +220,7 @@ test.each<[number, MesosCall[], number]>([
   [600, [launch], 1_000],
   [10, [revive], 0],
 ])(
-  "a busy engine pauses only after launching tasks, for twice the decision's duration and at most a second (duration: %d ms, case %#)",
+  "a busy engine pauses only after launching tasks, for twice the processing time and at most a second (processing time: %d ms, case %#)",
   async (workMs, calls, ms) => {
     const { core, decided, meanwhile } = await engineWithFakeCore({ writes, calls });
     core.workMs = workMs;
@@ -232,14 +232,17 @@ test.each<[number, MesosCall[], number]>([
 test.each([
   ["a commit", writes, 2],
   ["an extra event loop turn if nothing is written", [], 1],
-])("between two decisions, other work can run during %s", async (_, written, atOnce) => {
-  const { decided, send } = await engineWithFakeCore({ writes: written });
-  send([further, further]);
-  await settle();
-  expect(decided).toHaveLength(atOnce);
-  await advanceTime(0);
-  expect([decided.length, vi.getTimerCount()]).toEqual([2, 0]);
-});
+])(
+  "the engine yields to the event loop between two batches of offers (during %s)",
+  async (_, written, atOnce) => {
+    const { decided, send } = await engineWithFakeCore({ writes: written });
+    send([further, further]);
+    await settle();
+    expect(decided).toHaveLength(atOnce);
+    await advanceTime(0);
+    expect([decided.length, vi.getTimerCount()]).toEqual([2, 0]);
+  },
+);
 
 test("a command is never left waiting, however soon it follows the previous one", async () => {
   const { engine } = await engineWithFakeCore();
@@ -253,7 +256,7 @@ test("a command is never left waiting, however soon it follows the previous one"
 });
 
 describe("stopping the engine", () => {
-  test("the engine stops only once, and waiting and later commands fail with NothingChanged", async () => {
+  test("stopping twice reports only the first cause, and queued and later commands fail with an error that says nothing changed", async () => {
     const { engine, decided, told, send } = await engineWithFakeCore();
     send([tick]);
     await settle();

@@ -49,7 +49,7 @@ async function slowEngine() {
   return { engine, offer, declined };
 }
 
-test("the next decision starts within a second, however long the last one took", async () => {
+test("the engine handles the next offer within a second, however long the previous one took", async () => {
   const { offer, declined } = await slowEngine();
   offer("second");
   await vi.advanceTimersByTimeAsync(1_000);

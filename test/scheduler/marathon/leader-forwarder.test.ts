@@ -221,7 +221,7 @@ test.each([
   expect(await ended).toEqual([502, { Connection: "close" }, ms]);
 });
 
-test("a change is forwarded to the new leader again if that leader sent it back before learning of its own election", async () => {
+test("a write request is forwarded again if the new leader sent it back before learning of its own election", async () => {
   const { first, second, handOver } = await startTwoMarathons();
   handOver();
   const via = [first, second].map(({ url }) => `1.1 ${new URL(url).host}`).join(", ");

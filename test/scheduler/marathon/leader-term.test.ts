@@ -60,13 +60,13 @@ test("a store failure ends Marathon's term as leader, and is logged in one line"
 });
 
 test.each([new TypeError("x is undefined"), new RangeError("too deep")])(
-  "%s is an internal error, so its stack is logged",
+  "an internal error that ends Marathon's term as leader is logged with its stack (error: %s)",
   async (defect) => {
     expect((await runWithFailingStore(defect)).text).toContain(`${defect.message}\n    at `);
   },
 );
 
-test("a term that was ended from outside does not also call onEnd", async () => {
+test("a leader that was already told to step down does not report the end of its term again when its store fails", async () => {
   expect(await runWithFailingStore(new Error("the disk is full"), true)).toMatchObject({
     ends: 0,
     engine: undefined,
@@ -138,7 +138,7 @@ describe("Marathon's term as leader (with a fake engine)", () => {
     expect(posted).toMatchObject(types.map((type) => ({ type })));
   });
 
-  test("ticks and runs health checks until it ends, and then stops everything", async () => {
+  test("runs the scheduler timer, the Mesos driver and health checks until the term ends, and then stops them all", async () => {
     const { term, engine, posted, driver, prober } = await begun();
     const parts = [driver.instances.at(-1), prober.instances.at(-1)];
     for (const part of parts) expect(part?.start).toHaveBeenCalled();
@@ -184,7 +184,7 @@ describe("Marathon's term as leader (with a fake engine)", () => {
     ["an instance that is due to be stopped", instancesWith("running", "stopped"), held],
     ["nothing", instancesWith("running"), []],
   ])(
-    "starts by waiting for the proxies only if a deployment or an instance stop was in progress: %s",
+    "assumes at first that the proxies are out of date only if a deployment or an instance stop was in progress (in progress: %s)",
     async (_, stored, events) => {
       expect((await begun({}, stored)).posted).toEqual(events);
     },

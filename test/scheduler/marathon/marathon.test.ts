@@ -256,16 +256,19 @@ describe("a Marathon", () => {
     ["immediately if it is not the leader", false, 0, { is: false, afterMs: 0 }],
     ["as soon as none is left", true, 0, { is: true, afterMs: 50 }],
     ["at the timeout if a task keeps running", true, 1, { is: false, afterMs: 200 }],
-  ])("when asked to stop all its tasks, returns %s", async (_, leads, instances, outcome) => {
-    const { marathon, store, elect } = await startCandidate();
-    const world = new World();
-    world.up({ ...app, instances }, { a1: {} });
-    await store.commit(storeOperationsOf(world.writes));
-    if (leads) await elect();
-    const ended = outcomeOf(marathon.endTasks(200));
-    await advanceTime(300);
-    expect(ended).toEqual(outcome);
-  });
+  ])(
+    "stopping all tasks reports success only if this Marathon leads and no task is left (case: it returns %s)",
+    async (_, leads, instances, outcome) => {
+      const { marathon, store, elect } = await startCandidate();
+      const world = new World();
+      world.up({ ...app, instances }, { a1: {} });
+      await store.commit(storeOperationsOf(world.writes));
+      if (leads) await elect();
+      const ended = outcomeOf(marathon.endTasks(200));
+      await advanceTime(300);
+      expect(ended).toEqual(outcome);
+    },
+  );
 });
 
 describe("a standby Marathon", () => {
@@ -373,15 +376,18 @@ describe("forwarding to the leader", () => {
   test.each([
     [new NothingChanged(), 2_500, 11],
     [new Error("odd"), 0, 1],
-  ])("the leader retries a request itself only if nothing was changed: %s", async (is, afterMs, times) => {
-    const { office, toLeader } = way();
-    office.isServing = true;
-    const handle = vi.fn(() => Promise.reject(is));
-    const route = toLeader.outlasting({ method: "GET", path: "/v2/info", handle });
-    const answer = outcomeOf(Promise.resolve(route.handle(requestOf("GET /v2/info"))));
-    await advanceTime(3_000);
-    expect([answer, handle.mock.calls.length]).toEqual([{ is, afterMs }, times]);
-  });
+  ])(
+    "the leader retries a failed request itself only if the error says that nothing was changed (error: %s)",
+    async (is, afterMs, times) => {
+      const { office, toLeader } = way();
+      office.isServing = true;
+      const handle = vi.fn(() => Promise.reject(is));
+      const route = toLeader.outlasting({ method: "GET", path: "/v2/info", handle });
+      const answer = outcomeOf(Promise.resolve(route.handle(requestOf("GET /v2/info"))));
+      await advanceTime(3_000);
+      expect([answer, handle.mock.calls.length]).toEqual([{ is, afterMs }, times]);
+    },
+  );
 });
 
 describe("a single Marathon without an election", () => {

@@ -62,12 +62,15 @@ test("preloaded state is dropped when the leader responds again", async () => {
 test.each([
   ["m1:8080", 1],
   [undefined, 0],
-])("an unanswered ping is not repeated: with leader %s, %d pings are sent", async (leader, times) => {
-  const answers = vi.fn(() => new Promise<boolean>(() => undefined));
-  standingBy(answers, () => leader);
-  await advanceTime(3_000);
-  expect(answers).toHaveBeenCalledTimes(times);
-});
+])(
+  "a standby Marathon pings a known leader only once while that ping is unanswered (leader: %s, pings: %d)",
+  async (leader, times) => {
+    const answers = vi.fn(() => new Promise<boolean>(() => undefined));
+    standingBy(answers, () => leader);
+    await advanceTime(3_000);
+    expect(answers).toHaveBeenCalledTimes(times);
+  },
+);
 
 test("the log says why the state is preloaded, and why that failed", async () => {
   const { load, logged } = standingBy(async () => false);

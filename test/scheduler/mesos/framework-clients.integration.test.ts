@@ -112,9 +112,12 @@ test.each([
   ["/metrics/snapshot", "reader", 200],
   ["/state", "shop", 403],
   ["/teardown", "reader", 403],
-])("POST %s as %s returns %i", async (path, user, status) => {
-  expect((await post(path, user)).resume().statusCode).toBe(status);
-});
+])(
+  "a read-only user may POST to read-only endpoints but not /teardown, and a team user not to /state (%s as %s returns %i)",
+  async (path, user, status) => {
+    expect((await post(path, user)).resume().statusCode).toBe(status);
+  },
+);
 
 test("POST /tasks/ shows a task's IP address, and its max_completion_time still applies after an agent restart", async () => {
   const task = { ...taskOn(offer(), "t"), max_completion_time: { nanoseconds: "3600000000000" } };

@@ -208,7 +208,7 @@ test("a health check reports changes in health, and kills a task that stays unhe
   expect(killed.healthy).toBe(false);
 });
 
-test("a framework message replaces a task's health check, and with isTrusted, failures count only after the first success", async () => {
+test("a framework message replaces a task's health check, and can have failures ignored until the new check first passes", async () => {
   const checkBy = (value: string) =>
     ({
       type: "COMMAND",

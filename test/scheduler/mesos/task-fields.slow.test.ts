@@ -142,17 +142,20 @@ describe("tasks", () => {
   });
 
   for (const { name, support, needs, updates = [{ state: "TASK_FINISHED" }], stdout, inspected } of selected)
-    test.skipIf(because(needs && missing[needs]))(`${support}: ${name}`, async () => {
-      const received = () => framework.statuses.filter(({ task_id }) => task_id.value === name);
-      for (const update of updates)
-        await expect.poll(received).toContainEqual(expect.objectContaining(update));
-      if (stdout === undefined && inspected === undefined) return;
-      const sandbox = await sandboxOf(agent, name);
-      if (stdout !== undefined)
-        await expect.poll(() => readFileSync(join(sandbox, "stdout"), "utf8")).toBe(stdout);
-      if (inspected !== undefined)
-        expect(JSON.parse(docker("inspect", `mesos-${basename(sandbox)}`))).toMatchObject([inspected]);
-    });
+    test.skipIf(because(needs && missing[needs]))(
+      `a TaskInfo field has the support level that the docs state (${support}: ${name})`,
+      async () => {
+        const received = () => framework.statuses.filter(({ task_id }) => task_id.value === name);
+        for (const update of updates)
+          await expect.poll(received).toContainEqual(expect.objectContaining(update));
+        if (stdout === undefined && inspected === undefined) return;
+        const sandbox = await sandboxOf(agent, name);
+        if (stdout !== undefined)
+          await expect.poll(() => readFileSync(join(sandbox, "stdout"), "utf8")).toBe(stdout);
+        if (inspected !== undefined)
+          expect(JSON.parse(docker("inspect", `mesos-${basename(sandbox)}`))).toMatchObject([inspected]);
+      },
+    );
 
   test("offers and updates have only fields and enum values that are in the protobuf schema", () => {
     // Protobuf does not distinguish an empty list from a missing one.

@@ -37,7 +37,7 @@ test.each([
   ["delete expecting version 3", remove(3), "value", "delete 3"],
   ["delete expecting version 3", remove(3), "parent", "set 3"],
 ] as const)(
-  '%s: the store operation %j on a node of kind %s becomes the ZooKeeper operation "%s"',
+  'a put or delete becomes a ZooKeeper create, set or delete, depending on the existing node (%s: %j, node: %s, result: "%s")',
   (_what, operation, kind, wanted) => {
     expect(changes([operation], [nodes[kind]])).toBe(wanted);
   },
@@ -58,9 +58,12 @@ test.each([
   [remove(2), "value"],
   [remove(3), "folder"],
   [remove(-1), "none"],
-] as const)("the operation %j on a node of kind %s is a conflict", (operation, kind) => {
-  expect(() => changes([operation], [nodes[kind]])).toThrow(StoreConflict);
-});
+] as const)(
+  "a store operation conflicts if the node is not at the version that it expects (operation: %j, node: %s)",
+  (operation, kind) => {
+    expect(() => changes([operation], [nodes[kind]])).toThrow(StoreConflict);
+  },
+);
 
 test.each([
   [0, "none", "is at version none, not at 0"],

@@ -79,7 +79,7 @@ test("a leader whose node is removed steps down, and runs again with a new node"
   expect(election.ownPath).toBe(pathOf(2));
 });
 
-test("a follower whose node is removed reports no loss, and rejoins with a new node", async () => {
+test("a follower whose node is removed rejoins with a new node, without reporting a loss of leadership", async () => {
   const { tree, election, told, start, notice } = contend();
   tree.put(pathOf(0), "other", { ephemeralOwner: 9n });
   await start();
@@ -205,7 +205,7 @@ test.each([
   ["answered", async () => undefined],
   ["lost", () => Promise.reject(zooKeeperError("ConnectionLoss"))],
 ])(
-  "watch notifications during an election check cause one more check but no second node (the check's request is %s)",
+  "watch events while a candidate reads the election nodes cause one more read, but no second node (pending request: %s)",
   async (_, end) => {
     const { tree, told, start, notice } = contend();
     tree.put(pathOf(0), "other", { ephemeralOwner: 9n });

@@ -251,7 +251,7 @@ describe.skipIf(because(whyNoZooKeeper))("in an election on a real ZooKeeper", (
     },
   );
 
-  test("a detector follows the leader, and keeps the last one while ZooKeeper is down", async () => {
+  test("a client that only watches the election reports each new leader, and keeps the last one while ZooKeeper is down", async () => {
     const { contest: running, ensemble } = await contest(1, longSessionMs);
     const seen: (string | undefined)[] = [];
     const client = await ZooKeeperClient.connect({ servers: ensemble.servers });

@@ -205,7 +205,7 @@ test("a leader steps down when its session expires, and runs again in the next s
   `);
 });
 
-test("a detector reports each change once, ignores non-ephemeral nodes, and retries after a failure", async () => {
+test("a client that only watches the election reports each leader change once, ignores non-ephemeral nodes, and retries on failure", async () => {
   for (const owner of [0n, 8n, 9n]) folder.add(owner);
   const detector = new LeaderDetector({
     ...common(),

@@ -17,7 +17,7 @@ test("any value survives a round trip through a node", () => {
   );
 });
 
-test("only changed nodes are written, plus the fence node, whose version signals the write to other clients", () => {
+test("writing a tree sets only the changed nodes, plus one designated node whose new version signals the write to other clients", () => {
   const tree = (texts: Record<string, string>) =>
     new Map(Object.entries(texts).map(([path, text]) => [path, Buffer.from(text)]));
   const now = tree({ "/down": "2", "/fence": "1", "/same": "1", "/up": "1" });

@@ -142,7 +142,7 @@ describe("a session", () => {
     await deleted;
   });
 
-  test("after a session resumes, its last confirmed time is when the handshake was sent, and older unanswered pings are ignored", async () => {
+  test("a resumed session counts as last known alive when its handshake was sent, regardless of earlier unanswered pings", async () => {
     const { server, client } = await begin({ is: "silent" });
     await pass(5_000);
     Object.assign(server, { is: "up", helloTakesMs: 500 });
@@ -224,7 +224,7 @@ describe("a session", () => {
   test.each<[string, Partial<Server>, string[]]>([
     ["while waiting to reconnect makes no more connection attempts", { is: "down" }, []],
     ["during the handshake closes the connection", { helloTakesMs: 500 }, ["the session has expired"]],
-  ])("closing a session %s", async (_, state, ends) => {
+  ])("a closed session never reconnects (case: closing it %s)", async (_, state, ends) => {
     const { server, client, told } = await begin(state);
     await client.close();
     await pass(5_000);
@@ -446,7 +446,7 @@ test("watches are restored in batches of 500", async () => {
   expect(server.heard.map((words) => words.match(/root/g)?.length)).toEqual([500, 1]);
 });
 
-test("a ping response confirms only the oldest outstanding ping", async () => {
+test("a ping response proves the session alive only as of when the oldest unanswered ping was sent", async () => {
   const { server, client } = await begin({ is: "silent" });
   await pass(8_000);
   server.answer();

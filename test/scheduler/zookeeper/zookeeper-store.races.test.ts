@@ -275,7 +275,7 @@ describe("existing access lists", () => {
     ]);
   });
 
-  test("are opened again when certificates are no longer used", async () => {
+  test("are reset to world:anyone with all permissions when certificates are no longer used", async () => {
     const played = new FakeZooKeeperClient(paths);
     for (const path of ["/m", "/"])
       played.put(path, "", {
@@ -328,7 +328,7 @@ describe("the leader detector", () => {
     },
   );
 
-  test("reports each change once, including one during a check, and none after it is stopped", async () => {
+  test("reports each leader change once, including one that happens while it reads the election, and none after it is stopped", async () => {
     const { detector, told, hear, stand } = detecting(new FakeZooKeeperClient());
     stand("a");
     detector.start();
@@ -400,7 +400,7 @@ describe("the leader detector", () => {
     expect(detector.leader).toEqual({ name: "m_0000000001", content: Buffer.from("a") });
   });
 
-  test("runs one check at a time, however often it is started or notified", async () => {
+  test("never runs two reads of the election at once, however often it is started or notified", async () => {
     const played = new FakeZooKeeperClient();
     const { detector, hear, stand } = detecting(played);
     stand("a");

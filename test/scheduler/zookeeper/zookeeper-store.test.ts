@@ -292,7 +292,7 @@ describe("when access lists deny the store access", () => {
   );
 });
 
-test("the steps of a commit run sequentially, and the commit waits for the last", async () => {
+test("a commit of a large value sends one ZooKeeper request at a time, and returns only after the last has finished", async () => {
   const tree = new FakeZooKeeperClient(["/s", "/s/.parts", "/s/.parts/old", "/s/.parts/old/0"]);
   tree.now = 600_000;
   const { client, open } = tree.slowly();

@@ -244,11 +244,14 @@ test.each([
   ["{src: ./nowhere}", "fix: use a path relative to the current directory"],
   ["{src: ./wep.tgz}", "fix: specify a valid tar archive"],
   ["{src: 'http://me:hunter2@127.0.0.1:1/a.tgz'}", "Cannot download"],
-])("the requirement %s fails with its location and: %s", async (line, said) => {
-  execFileSync("git", ["init", "--quiet", join(dir, "repo")], { stdio: "pipe" });
-  write({ "r.yml": `- ${line.replace("DIR", dir)}\n`, "wep.tgz": "cut" });
-  const { errors } = await galaxy("install -r r.yml");
-  expect(errors).toMatch(/^r\.yml:1:3: /);
-  expect(errors).toContain(said);
-  expect(errors).not.toContain("hunter2");
-});
+])(
+  "a role that cannot be installed is reported with its line in the requirements file (entry: %s, error contains: %s)",
+  async (line, said) => {
+    execFileSync("git", ["init", "--quiet", join(dir, "repo")], { stdio: "pipe" });
+    write({ "r.yml": `- ${line.replace("DIR", dir)}\n`, "wep.tgz": "cut" });
+    const { errors } = await galaxy("install -r r.yml");
+    expect(errors).toMatch(/^r\.yml:1:3: /);
+    expect(errors).toContain(said);
+    expect(errors).not.toContain("hunter2");
+  },
+);

@@ -50,12 +50,15 @@ const explained: readonly (readonly [string, readonly string[], string])[] = [
 ];
 
 describe("--explain", () => {
-  test.each(explained)("--explain for a variable shows %s", async (_claim, argv, text) => {
-    const playbook = join(casesDir, "playbook/site.yml");
-    expect(await printed("folder", [...argv, "--playbook", playbook])).toBe(
-      text.replaceAll("../playbook", join(casesDir, "playbook")),
-    );
-  });
+  test.each(explained)(
+    "--explain prints where a variable's value comes from (case: %s)",
+    async (_claim, argv, text) => {
+      const playbook = join(casesDir, "playbook/site.yml");
+      expect(await printed("folder", [...argv, "--playbook", playbook])).toBe(
+        text.replaceAll("../playbook", join(casesDir, "playbook")),
+      );
+    },
+  );
 
   test("lists the vars_files of the plays that target the host, last file first", async () => {
     const cwd = mkdtempSync(join(tmpdir(), "provision-explain-"));
@@ -244,9 +247,12 @@ describe("for an inventory in which a group has two parents", () => {
     ["--host a --explain levle", { why: "defined variables: level, omit", fix: "--explain level" }],
     ["--host b --explain level", { why: "the host has no variables", fix: undefined }],
     ["--list --output .", { state: "the file cannot be written (EISDIR)" }],
-  ])("the arguments %s are rejected with the error %j", async (words, error) => {
-    await expect(shown(words)).rejects.toMatchObject(error);
-  });
+  ])(
+    "an unknown or ambiguous name or an invalid argument is rejected with the reason (arguments: %s, error: %j)",
+    async (words, error) => {
+      await expect(shown(words)).rejects.toMatchObject(error);
+    },
+  );
 
   test.each([
     [20, "v28, v29"],

@@ -210,11 +210,14 @@ describe("vault usage:", () => {
     [`encrypt clear.yml pass --output out ${first}`, /--output cannot be used with several files/],
     [`edit clear.yml pass ${first}`, /takes one file/],
     [`create clear.yml pass ${first}`, /takes one file/],
-  ])('"vault %s" fails with a helpful message and changes nothing', async (words, told) => {
-    const { code, said } = await vault(words);
-    expect([code, said]).toEqual([1, expect.stringMatching(told)]);
-    expect([read("clear.yml"), existsSync(join(folder, "out"))]).toEqual([text, false]);
-  });
+  ])(
+    "invalid arguments get an error that explains the mistake, and no file changes (vault %s)",
+    async (words, told) => {
+      const { code, said } = await vault(words);
+      expect([code, said]).toEqual([1, expect.stringMatching(told)]);
+      expect([read("clear.yml"), existsSync(join(folder, "out"))]).toEqual([text, false]);
+    },
+  );
 
   test("encrypted data is not encrypted again", async () => {
     await vault(`encrypt clear.yml ${first}`);

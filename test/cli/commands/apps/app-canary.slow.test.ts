@@ -71,7 +71,7 @@ test("deploy returns when the canary awaits manual promotion, and does not deplo
   expect(await deploy(3)).toMatchObject({ code: 1, errors: expect.stringContaining("app abort /shop/www") });
 });
 
-test("the Marathon view for status and doctor includes a canary that awaits promotion", async () => {
+test("the app data that status and doctor read from Marathon shows that a canary awaits promotion", async () => {
   const { url } = cluster.marathon;
   const { leader } = await (await fetch(`${url}/v2/leader`)).json();
   const ask = async (path: string) => {

@@ -93,13 +93,13 @@ describe.skipIf(because(whyNot))("app deploy with a Compose file", () => {
     expect(await stored()).toContain("/shop/b");
   });
 
-  test("a plan shows neither the old nor the new value of a variable in a command", async () => {
+  test("a dry run shows neither the old nor the new value of a variable used in a service's command", async () => {
     const { code, output } = await provision("app deploy . --profile b --dry-run");
     expect([code, output]).toEqual([0, expect.stringContaining("(hidden) → ")]);
     expect(output).not.toMatch(/first-token|other-token/);
   });
 
-  test("declining to destroy a service of an unselected profile changes nothing", async () => {
+  test("nothing changes if the user declines to destroy a deployed service whose Compose profile is no longer selected", async () => {
     const before = await stored();
     const { code, output } = await provision("app deploy .", {
       isTTY: true,

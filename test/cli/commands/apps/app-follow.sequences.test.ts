@@ -130,12 +130,15 @@ test.each<[string, readonly Move[]]>([
       { does: "patch", app: "web", wish: { cmd: "crash" }, seconds: 70 },
     ],
   ],
-])("the reported outcome is accurate for %s", async (_name, course) =>
-  expect(await misreportsOfSequence(course, 300)).toEqual([]),
+])(
+  "the CLI reports a deployment's success or failure as it happened in a simulated Marathon (case: %s)",
+  async (_name, course) => expect(await misreportsOfSequence(course, 300)).toEqual([]),
 );
 
-test.each(seeds)("the reported outcome of every random deployment is accurate (seed %i)", async (seed) =>
-  expect(await misreportsOfSequence(randomMoves(seed), seed % 2 === 0 ? 300 : 1_500)).toEqual([]),
+test.each(seeds)(
+  "the CLI reports the success or failure of random deployments as it happened in a simulated Marathon (seed %i)",
+  async (seed) =>
+    expect(await misreportsOfSequence(randomMoves(seed), seed % 2 === 0 ? 300 : 1_500)).toEqual([]),
 );
 
 test("the progress of a rollback does not count the instances that it replaces", async () => {

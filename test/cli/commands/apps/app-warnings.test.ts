@@ -32,7 +32,7 @@ test.each([
   ["previewed", " --dry-run", "n", { code: 0, questions: 0 }, false],
   ["scripted", "", undefined, { code: 0, questions: 0 }, true],
 ])(
-  "adding a volume to a public app warns once that it goes offline (confirmation: %s)",
+  "adding a volume to a public app warns once that the app will stop being publicly reachable (confirmation: %s)",
   async (id, option, answer, result, internal) => {
     await app("deploy -", { id, ...idle });
     const deployed = await app(`deploy -${option}`, { id, ...idle, ...volume }, answer);
@@ -69,7 +69,7 @@ test("a rollback asks for confirmation before it makes an app internal", async (
   expect(await isInternal("back")).toBe(false);
 });
 
-test("API clients get the warning in a header", async () => {
+test("an API request that makes an app internal by adding a volume gets a Warning header", async () => {
   await app("deploy -", { id: "api", ...idle });
   const response = await fetch(`${marathon.url}/v2/apps/api`, {
     method: "PUT",

@@ -218,10 +218,13 @@ describe("a rollback", () => {
     ["the newest earlier release if none of them ran", "c:1 b:0 a:0", "8"],
     ["the previous release of a suspended app", "c:0 b:0 a:1", "8"],
     ["an earlier suspended version of the current release", "c:1 b:0:c a:1", "8"],
-  ])("the right version is chosen as the rollback target: %s", async (_, versions, version) => {
-    history(versions);
-    expect([await aim(), sent]).toEqual([version, []]);
-  });
+  ])(
+    "targets the newest earlier configuration, preferring one that actually ran (case: %s)",
+    async (_, versions, version) => {
+      history(versions);
+      expect([await aim(), sent]).toEqual([version, []]);
+    },
+  );
 
   test("never targets the version that is being deployed", async () => {
     history("c:0 b:1", { deployments: [{ id: "d" }] });
@@ -429,7 +432,7 @@ describe("a deploy", () => {
       ],
       ["by a Marathon without the plan endpoint", 409, [["/www"]], undefined],
     ])(
-      "a deploy fails without waiting for the running deployment if it is rejected %s",
+      "a deploy fails at once unless a single, identical deployment is what blocks it (case: rejected %s)",
       async (_, status, affected, changes) => {
         underWay(...affected);
         Object.assign(answers, { "PUT /v2/apps": errorResponse(status), "PUT /v2/plan": { changes } });
@@ -456,12 +459,15 @@ describe("a deploy", () => {
         2,
         ["d0"],
       ],
-    ])("a group whose apps are already being deployed %s", async (_, outcome, then, code, ids) => {
-      underWay(["/g/in/c"]);
-      mockOutcomes(outcome);
-      answers["PUT /v2/groups/g"] = inSequence(errorResponse(409), then);
-      expect([(await deploy(group("/g"))).code, followed()]).toEqual([code, ids]);
-    });
+    ])(
+      "a group whose apps are already being deployed waits for that deployment first (case: the group %s)",
+      async (_, outcome, then, code, ids) => {
+        underWay(["/g/in/c"]);
+        mockOutcomes(outcome);
+        answers["PUT /v2/groups/g"] = inSequence(errorResponse(409), then);
+        expect([(await deploy(group("/g"))).code, followed()]).toEqual([code, ids]);
+      },
+    );
   });
 
   describe("with --dry-run", () => {
@@ -614,7 +620,7 @@ test.each([
   ["help", /^provision app list\n/],
   ["-h", /^provision app list\n/],
   ["kill -h", /^provision app kill APP INSTANCE\n(?!.*--timeout).*--inventory/s],
-])("the command line app %s is accepted", async (words, out) => {
+])("a valid list or help command exits with 0 and prints no error (app %s)", async (words, out) => {
   expect(await app(words)).toEqual({ code: 0, out: expect.stringMatching(out), errors: "" });
 });
 

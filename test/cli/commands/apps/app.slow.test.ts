@@ -148,7 +148,7 @@ describe("an app", () => {
   test.each([
     ["another release that never ran", { cmd: "never" }, "cmd: last → first"],
     ["a label added to a suspended release", { labels: { a: "b" } }, "labels.a"],
-  ])("rolls back to the right version if its history includes %s", async (_, change, told) => {
+  ])("rolls back to the last configuration that actually ran, skipping %s", async (_, change, told) => {
     const put = (body: object) =>
       fetch(`${marathon.url}/v2/apps/rested?force=true`, {
         method: "PUT",

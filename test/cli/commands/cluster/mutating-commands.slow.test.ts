@@ -313,7 +313,7 @@ describe("commands on agents:", () => {
     ["decommission s2 --now", 0, ["run decommission.yml", "mark s2 gone", "close"]],
     ["decommission s2 --now", 2, ["run decommission.yml"]],
   ])(
-    "provision %s, whose playbook exits with %d, performs these steps under the cluster lock: %j",
+    "a command holds the cluster lock while it drains agents and runs its playbook (provision %s, playbook exit code %d, steps: %j)",
     async (words, runCode, done) => {
       world.runCode = runCode;
       const { code, errors } = await provision(words);
@@ -434,12 +434,15 @@ describe("commands on masters:", () => {
     ["has just started accepts the restore", 0, 0, 0],
     ["has not served for a minute blocks the restore", 60_000, 0, 1],
     ["keeps crashing blocks the restore", 0, 1, 1],
-  ])("while ZooKeeper has no quorum, a ZooKeeper server that %s", async (_, agoMs, restarts, code) => {
-    world.zooKeepers = { m1: "none", m2: "none", m3: "none" };
-    world.running = { m1: ["zookeeper"], m2: ["zookeeper"] };
-    world.started = { startedAt: Date.now() - agoMs, restarts };
-    expect((await provision("restore empty.backup")).code).toBe(code);
-  });
+  ])(
+    "without a quorum, a restore proceeds only if ZooKeeper is still starting up (case: a server that %s)",
+    async (_, agoMs, restarts, code) => {
+      world.zooKeepers = { m1: "none", m2: "none", m3: "none" };
+      world.running = { m1: ["zookeeper"], m2: ["zookeeper"] };
+      world.started = { startedAt: Date.now() - agoMs, restarts };
+      expect((await provision("restore empty.backup")).code).toBe(code);
+    },
+  );
 
   test("start haproxy targets only the masters if the inventory has no agents", async () => {
     await provision("start haproxy -i small.ini");
@@ -818,15 +821,18 @@ test.each([
   ["restart docker", 1],
   ["start haproxy", 0],
   ["stop haproxy", 0],
-])("%s exits with %i if the service would reject its current configuration", async (words, code) => {
-  const service = words.split(" ")[1];
-  world.seen = () => ({ services: [{ service, state: "active", refusal: { said: "a bad line" } }] });
-  const ended = await provision(words);
-  expect([ended.code, ended.errors.includes("current configuration: a bad line")]).toEqual([
-    code,
-    code === 1,
-  ]);
-});
+])(
+  "only a restart is blocked by a configuration that the service would reject (%s exits with %i)",
+  async (words, code) => {
+    const service = words.split(" ")[1];
+    world.seen = () => ({ services: [{ service, state: "active", refusal: { said: "a bad line" } }] });
+    const ended = await provision(words);
+    expect([ended.code, ended.errors.includes("current configuration: a bad line")]).toEqual([
+      code,
+      code === 1,
+    ]);
+  },
+);
 
 test.each(["start docker -l s2", "restart docker -l s2", "stop mesos-slave -l s2"])(
   "%s also runs on a decommissioned host",
@@ -884,17 +890,23 @@ test.each([
   ["user add", "no user name specified"],
   ["restart", "no service specified\n"],
   ["restart", "fix: provision restart zookeeper\n"],
-])("%s takes no lock and fails with %j", async (words, said) => {
-  expect([(await provision(words)).errors, world.done]).toEqual([expect.stringContaining(said), []]);
-});
+])(
+  "a command with missing or extra arguments fails without taking the cluster lock (command: %s, error: %j)",
+  async (words, said) => {
+    expect([(await provision(words)).errors, world.done]).toEqual([expect.stringContaining(said), []]);
+  },
+);
 
 test.each([
   ["constructor", 'add a comma: "constructor,"'],
   ["app constructor", "fix: provision app --help"],
   ["user remove constructor", 'user "constructor" does not exist'],
-])('"%s" does not resolve to a property of Object.prototype', async (words, said) => {
-  expect(await provision(words)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
-});
+])(
+  'the argument "constructor" is rejected like any other unknown name (provision %s)',
+  async (words, said) => {
+    expect(await provision(words)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
+  },
+);
 
 test.each([
   [
@@ -914,10 +926,13 @@ test.each([
       find_backup_program: expect.stringContaining("cluster-backup"),
     },
   ],
-])("provision %s passes the variables and limit %j to its last playbook run", async (words, told) => {
-  await provision(words);
-  expect(world.told).toMatchObject(told);
-});
+])(
+  "a command passes its playbook the variables and host limit that it needs (provision %s: %j)",
+  async (words, told) => {
+    await provision(words);
+    expect(world.told).toMatchObject(told);
+  },
+);
 
 test("start combines --limit with the exclusion of decommissioned hosts", async () => {
   world.left = ["m3"];
@@ -980,7 +995,7 @@ test.each([
   ["decommission m3", ["election", "services"], []],
   ["restore empty.backup", ["services"], []],
 ])(
-  "provision %s probes the hosts at the detail levels %j, and its drain requests time out after %j ms",
+  "a command collects only the host state it needs and sets a drain timeout (provision %s, collected: %j, timeouts: %j ms)",
   async (words, depths, times) => {
     await provision(words);
     const cluster = { masters: ["m1", "m2", "m3"], slaves: ["s1", "s2"], toldMs: 10_500 };

@@ -154,11 +154,14 @@ describe("doctor", () => {
       2,
       "a provisioning run or reboot is in progress; wait for it to finish before you apply these fixes\n",
     ],
-  ])("reports the problem if %s", async (_, hosts, code, errors) => {
-    mockCluster({ hosts });
-    const out = expect.stringMatching(/^(?!.*no problems found).*s1/s);
-    expect(await provision("doctor")).toEqual({ code, out, errors });
-  });
+  ])(
+    "prints a finding that names the faulty host and exits with a nonzero code if %s",
+    async (_, hosts, code, errors) => {
+      mockCluster({ hosts });
+      const out = expect.stringMatching(/^(?!.*no problems found).*s1/s);
+      expect(await provision("doctor")).toEqual({ code, out, errors });
+    },
+  );
 
   test("reports an incomplete check once: as a note next to other findings, or as the only finding", async () => {
     vi.mocked(findDrifts).mockResolvedValue({ drifts: [], gap: "slow" });
@@ -218,7 +221,7 @@ describe("doctor", () => {
     [3_000, 6_000, 3_375],
     [8_000, 4_000, 1_500],
   ])(
-    "after running for %i ms, waits %i ms for a daemon that just exited, then probes with a %i ms timeout",
+    "waits, then checks a daemon that just exited again within the time left (elapsed: %i ms, wait: %i ms, timeout: %i ms)",
     async (...row) => {
       const [startMs, waitMs, ms] = row;
       sinceStartMs = startMs;
@@ -350,7 +353,7 @@ describe("logs", () => {
     expect(request()).toMatchObject(wanted);
   });
 
-  test("--json makes each host's last record a task result that contains all of that host's lines", async () => {
+  test("with --json, a host's last record also has a task result whose stdout holds all of that host's log lines", async () => {
     const at = new Date(2026, 0, 2, 3, 4, 5).getTime();
     const source = reading([], [lost("m2", false)]);
     source.push({ ...line("one"), at }, { ...line("two"), at }, { ...line("partial"), at, host: "m2" });

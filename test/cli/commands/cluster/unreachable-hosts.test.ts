@@ -89,6 +89,9 @@ test.each([
   ["standalone x", 'unexpected argument "x"'],
   ["standalone --agent-port 5050", "the master, the agent and Marathon each need their own port"],
   ["standalone --work-dir=", "--work-dir is empty"],
-])("provision %s fails with a helpful message", async (words, said) => {
-  expect(await provision(words)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
-});
+])(
+  "an invalid command line exits with 1 and names the mistake or the correct command (provision %s)",
+  async (words, said) => {
+    expect(await provision(words)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
+  },
+);

@@ -79,7 +79,10 @@ describe.each(realShells)("in $name", (shell) => {
     ["provision exec db:so", "provision exec db:solo"],
     // If the program offers nothing, the shell completes file names.
     ["provision inventory.ini sit", "provision inventory.ini site.yml"],
-  ])('Tab completes "%s"', async (line, completed) => {
-    expect(await typedInto(shell, line, completed)).toContain(completed);
-  });
+  ])(
+    "pressing Tab completes a partly typed service, host or file name (line: %s)",
+    async (line, completed) => {
+      expect(await typedInto(shell, line, completed)).toContain(completed);
+    },
+  );
 });

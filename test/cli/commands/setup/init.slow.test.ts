@@ -235,7 +235,7 @@ test.each([parseSshUser, parseClusterName])("the validator %o accepts at most 64
 });
 
 describe("ansible.cfg", () => {
-  test("sets the newest Ansible compatibility version and disables startup delays", async () => {
+  test("sets ansible_version to the newest supported version and turns startup_delays off", async () => {
     writeFileSync(join(dir, ".ansible.cfg"), "[defaults]\n# forks = 5\n");
     await provision("init", "--hosts", "a");
     const io = capturedIo({ env: { HOME: dir }, cwd: dir });

@@ -179,7 +179,7 @@ test.each<[string, Partial<typeof world>]>([
 });
 
 test.each([changed("s2", "haproxy"), changed("m1", "firewall")])(
-  "a rehearsal still passes if adding an agent causes the expected task changes %j",
+  "a rehearsal still passes if adding an agent changes only HAProxy or the firewall on existing hosts (change: %j)",
   async (result) => {
     world.results = { 4: result };
     expect((await rehearse()).code).toBe(0);
@@ -211,7 +211,7 @@ test.each(["hosts.ini/r.xml", "."])(
   },
 );
 
-test("a fault that hits every master is reported as not checked, in both the summary and the JUnit report", async () => {
+test("a rehearsal reports app availability as not checked during a fault on every master, in the summary and the JUnit report", async () => {
   const { code, out } = await rehearse("--fault", "cut:m1,m2", "--fault", "kill:m1", "--junit", "report.xml");
   expect(code).toBe(0);
   expect(out).toMatch(/not checked: apps answer during cut:m1,m2: the fault affects every master/);
@@ -334,10 +334,13 @@ test.each([
     ["-vv", "--plain"],
     ["-v", "-v", "--plain"],
   ],
-])("the options %j are passed to the runs as %j", async (words, passed) => {
-  await rehearse(...words);
-  expect(world.passed).toEqual(passed);
-});
+])(
+  "a rehearsal passes its output options on to its playbook runs (given: %j, passed: %j)",
+  async (words, passed) => {
+    await rehearse(...words);
+    expect(world.passed).toEqual(passed);
+  },
+);
 
 test("log lines show the elapsed time", async () => {
   using _clock = vi.spyOn(performance, "now").mockImplementation(() => (world.runs === 0 ? 1_000 : 13_340));

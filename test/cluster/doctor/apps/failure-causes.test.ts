@@ -49,7 +49,7 @@ describe("the suggested fix", () => {
     [pull("connection refused"), "check the registry's address"],
     ["Failed to fetch all URIs for container: 'x'", "correct the URI"],
     ["Command exited with status 1", "provision logs /www  #"],
-  ])('the fix matches the cause of an app that fails with "%s"', (message, fix) => {
+  ])("for a failing app addresses the cause in the task's error message (message: %s)", (message, fix) => {
     expect(findingsOfKind("app-failing", crashing(message, settings))[0]?.fix).toContain(fix);
   });
 
@@ -119,9 +119,12 @@ test.each<[string, DoctorCase, string[]]>([
     { ...www({ instances: [instance] }), hosts: { m1: proxy("UP 70/91") } },
     ["tasks-unreached"],
   ],
-])("doctor correctly diagnoses %s", (_, cluster, expected) => {
-  expect(causes(cluster)).toEqual(expected);
-});
+])(
+  "doctor reports an app's exits, stalled deployment or failed checks only if they are a real fault (case: %s)",
+  (_, cluster, expected) => {
+    expect(causes(cluster)).toEqual(expected);
+  },
+);
 
 test.each<[string, boolean, DoctorCase]>([
   ["an OOM kill", false, crashing("Memory limit exceeded")],
@@ -168,7 +171,7 @@ describe("doctor, shortly after a host has booted", () => {
     ["a closed port of another host", { s1, m3: up(60) }, ["port-shut"]],
     ["unreachable instances", { s1: up(60), m1: proxy("DOWN") }, ["host-booting"]],
   ])(
-    "doctor blames the boot only for connection failures that it can explain (case: %s)",
+    "doctor blames a recent boot for failed connections only to that host, and only if no firewall rule blocks them (case: %s)",
     (_, hosts, expected) => {
       expect(causes({ ...www({ instances: [instance] }), hosts })).toEqual(expected);
     },

@@ -13,9 +13,12 @@ test.each([
   ["db.marathon.l4lb.thisdcos.directory:1", ["db.marathon.l4lb.thisdcos.directory"]],
   ["http://marathon.mesos:8080 leader.mesos db.vip.mesos.example.com", []],
   ["db-$STAGE.vip.mesos %s.vip.mesos .marathon.mesos *.vip.mesos", []],
-])("the probe finds the service names in %j", (text, names) => {
-  expect(serviceNamesUsedIn({ env: { A: text }, cpus: 1, cmd: null })).toEqual(names);
-});
+])(
+  "service DNS names such as db.vip.mesos are extracted from an app's environment variables (value: %j)",
+  (text, names) => {
+    expect(serviceNamesUsedIn({ env: { A: text }, cpus: 1, cmd: null })).toEqual(names);
+  },
+);
 
 const db = { id: "/shop/db", portDefinitions: [{ labels: { VIP_0: "/shop-db:5432" } }] };
 const stopped = { instances: 0, tasksRunning: 0, tasks: [] };
@@ -51,7 +54,7 @@ test.each([
   ["only its own app uses", [{ ...client("web.marathon.mesos"), ...stopped, instances: 1 }]],
   ["belongs to Marathon", [client("_framework._tcp.marathon.mesos")]],
   ["appears only in a label", [{ id: "/web", labels: { HAPROXY_0_VHOST: "www.marathon.mesos" } }]],
-])("doctor ignores a name that %s", async (_name, apps) => {
+])("doctor does not warn that no app provides a service DNS name that %s", async (_name, apps) => {
   expect(diagnoseCluster(await probeDefinitions(apps))).toEqual([]);
 });
 

@@ -75,7 +75,7 @@ describe("a dead agent that Mesos has not yet marked unreachable", () => {
     expect(causes(dead({ apps }))).toEqual(["app-deploying", `${lost} > app-deploying > app-deploying`]);
   });
 
-  test("is recognized even if Mesos knows it by another host name", () => {
+  test("is still blamed for its instances' failed health checks if Mesos knows it by another host name", () => {
     const nodeNames = new Map([["s1", "s1.lan"]]);
     expect(
       causes(

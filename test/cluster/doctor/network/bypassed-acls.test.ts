@@ -20,7 +20,7 @@ test.each([
   ["an ACL on a fixed host port", bridged(31_000), true, fixed],
   ["an ACL on a required port", { container: null, portDefinitions: [{}], requirePorts: true }, true, fixed],
 ])(
-  "doctor warns about a bypassable restriction for an app with %s",
+  "doctor warns that clients can bypass HAProxy's access control by connecting directly to an app with %s",
   async (_name, definition, isClosed, fix) => {
     expect(await diagnosesOf(definition, isClosed)).toMatchObject([
       {
@@ -40,6 +40,9 @@ test.each([
   ["without restrictions", { labels: { HAPROXY_0_VHOST: "a.example.com" } }, false],
   ["whose ACL is for a port that it does not have", { labels: { HAPROXY_1_AUTH: "r:u:h" } }, false],
   ["that is stopped", { instances: 0, tasksRunning: 0, tasks: [] }, false],
-])("doctor does not warn about an app %s", async (_name, definition, isClosed) => {
-  expect(await diagnosesOf(definition, isClosed)).toEqual([]);
-});
+])(
+  "doctor does not warn about bypassable HAProxy access control for an app %s",
+  async (_name, definition, isClosed) => {
+    expect(await diagnosesOf(definition, isClosed)).toEqual([]);
+  },
+);

@@ -221,9 +221,12 @@ test.each<[string, DoctorCase, string[]]>([
     hung(false, "DROP"),
     ["service-hung"],
   ],
-])("doctor attributes unreachable ports to the expected causes when %s", (_, one, told) => {
-  expect(causes(one)).toEqual(told);
-});
+])(
+  "doctor blames a firewall rule for an unreachable port only if the rule explains the failure (case: %s)",
+  (_, one, told) => {
+    expect(causes(one)).toEqual(told);
+  },
+);
 
 test('a port is described as unreachable from "all other hosts" only if there are several and all fail', () => {
   const both = clusterWithDetails({ s1: cannotReach("m1", 8080), s2: cannotReach("m1", 8080) });
@@ -512,9 +515,12 @@ test.each<[string, DoctorCase, string[]]>([
     },
     ["port-shut", "port-shut"],
   ],
-])("doctor reports only the network problems that the hosts' data proves: %s", (_, one, told) => {
-  expect(causes(one)).toEqual(told);
-});
+])(
+  "doctor reports a network fault only if the data collected from the hosts proves it (case: %s)",
+  (_, one, told) => {
+    expect(causes(one)).toEqual(told);
+  },
+);
 
 test("if both ends have a blocking rule, doctor names the one on the unreachable host", () => {
   const refusingRules = ["-A INPUT -p tcp --dport 5050 -j DROP"];

@@ -77,14 +77,14 @@ test.each<[string, Problem[], Problem[], number]>([
   },
 );
 
-test("a bridge's problem is attributed to an immutable haproxy.cfg", () => {
+test("an immutable haproxy.cfg is reported as the cause of a routing problem from haproxy-bridge", () => {
   const details = { immutable: ["/etc/haproxy/haproxy.cfg"], routing: [{ what: "in any words" }] };
   expect(diagnoseCluster({ hosts: { m1: { details } } })).toMatchObject([
     { kind: "disk-read-only", follows: [{ kind: "not-routed" }] },
   ]);
 });
 
-test("every field of a bridge's problem is parsed", () => {
+test("a routing problem in haproxy-bridge's JSON report keeps all its fields when parsed", () => {
   const problem = {
     app: "/a",
     what: "b",

@@ -29,11 +29,14 @@ test.each([
   ],
   ["has lost its bridge", { "docker-network": "", "docker-bridge": "docker0" }, "restart docker -l s1"],
   ["had all its rules flushed", { "docker-rules": "whole" }, "restart docker -l s1"],
-])("an agent that %s is reported even before an app is affected", (_, sections, command) => {
-  expect(diagnoseCluster({ hosts: { s1: agentWith(sections) } })).toMatchObject([
-    { kind: "containers-cut", hosts: ["s1"], fix: expect.stringContaining(command) },
-  ]);
-});
+])(
+  "broken container networking is reported even before an app is affected (case: the agent %s)",
+  (_, sections, command) => {
+    expect(diagnoseCluster({ hosts: { s1: agentWith(sections) } })).toMatchObject([
+      { kind: "containers-cut", hosts: ["s1"], fix: expect.stringContaining(command) },
+    ]);
+  },
+);
 
 test.each<[string, HostOverrides]>([
   ["is well", agentWith({})],
@@ -42,7 +45,7 @@ test.each<[string, HostOverrides]>([
   ["has another bridge", agentWith({ "docker-network": "", "docker-bridge": "br0" })],
   ["has moved its images elsewhere", agentWith({ "docker-layers-lost": "overlay2 /data/docker" })],
   ["has just started Docker", { ...agentWith(unforwarded), services: { docker: { startedAt: ago(5) } } }],
-])("nothing is reported for an agent that %s", (_, s1) => {
+])("doctor reports no Docker network or storage fault for an agent that %s", (_, s1) => {
   expect(diagnoseCluster({ hosts: { s1 } })).toEqual([]);
 });
 
@@ -182,11 +185,14 @@ test.each([
   ["on only one agent", ["s1", "s1", "s1"], 900, "slave-failing"],
   ["on several", ["s1", "s2", "s1"], 900, "app-failing"],
   ["on one agent while only its previous release runs elsewhere", ["s1", "s1", "s1"], 100, "app-failing"],
-])("doctor blames either the agent or the app when an app exits %s", (_, on, changedSeconds, kind) => {
-  const ended = on.map((host, n) => ({ app: "/www", host, at: ago(5 + 20 * n) }));
-  const www = app("/www", { changedAt: ago(changedSeconds), instances: [instance("www.2", "s2")] });
-  expect(diagnoseCluster({ apps: [www], mesos: { ended } }).map((each) => each.kind)).toEqual([kind]);
-});
+])(
+  "doctor blames the agent only if the same app version exits there and runs elsewhere (case: the app exits %s)",
+  (_, on, changedSeconds, kind) => {
+    const ended = on.map((host, n) => ({ app: "/www", host, at: ago(5 + 20 * n) }));
+    const www = app("/www", { changedAt: ago(changedSeconds), instances: [instance("www.2", "s2")] });
+    expect(diagnoseCluster({ apps: [www], mesos: { ended } }).map((each) => each.kind)).toEqual([kind]);
+  },
+);
 
 test.each([
   ["is complete", 3, 3, []],

@@ -39,11 +39,14 @@ test.each<[string, ClusterOverrides["hosts"], string[]]>([
     { s1: probed({ "registry-pull": "" }) },
     ["s1 cannot pull from the cluster's image registry"],
   ],
-])("doctor reports the expected image registry findings, if any, for %s", (_, hosts, texts) => {
-  const found = diagnoseCluster({
-    hosts: { s1: probed(), s2: probed(), ...hosts },
-    apps: [app("/web", { builtTag: "aa" })],
-  });
-  const all = found.flatMap((one) => [one, ...one.follows]);
-  expect(all.filter(({ kind }) => /^(registry|image)-/.test(kind)).map(({ what }) => what)).toEqual(texts);
-});
+])(
+  "doctor reports a faulty image registry or a missing image, but not a healthy or merely slow one (case: %s)",
+  (_, hosts, texts) => {
+    const found = diagnoseCluster({
+      hosts: { s1: probed(), s2: probed(), ...hosts },
+      apps: [app("/web", { builtTag: "aa" })],
+    });
+    const all = found.flatMap((one) => [one, ...one.follows]);
+    expect(all.filter(({ kind }) => /^(registry|image)-/.test(kind)).map(({ what }) => what)).toEqual(texts);
+  },
+);

@@ -273,7 +273,7 @@ test("closing the tunnel disconnects its clients and stops accepting new ones", 
   await expect(once(connect(port, "127.0.0.1"), "connect")).rejects.toThrow("ECONNREFUSED");
 });
 
-test("the timeout for an election starts when the leader is found missing", async () => {
+test("the tunnel's wait for a new leader is timed from when it finds no leader, not from when it last saw one", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const { world, visit, tunnel } = await openTunnel({ patienceMs: 20_000 });
   await visit();
@@ -375,7 +375,7 @@ test("while a client is connected, the tunnel rechecks the leader periodically, 
   ]);
 });
 
-test("with TLS, the leader is queried with the host's key, and an agent's certificate is rejected", async () => {
+test("with TLS, the tunnel asks for the leader with the master's key, and rejects a leader that presents an agent's certificate", async () => {
   const selfSigned =
     "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout - -subj /CN=slave";
   const pem = execFileSync("openssl", selfSigned.split(" "), { stdio: "pipe" });

@@ -26,9 +26,12 @@ test.each(["evil.example", "printer.local", "localhost.evil.example"])(
 test.each([
   ["a body", "POST / HTTP/1.0\n\nx\nHost: evil.example\n\n"],
   ["a TLS handshake", "\x16\x03\x01"],
-])("%s is not searched for a Host header", async (_, bytes) => {
-  expect(await through(bytes)).toBe(bytes);
-});
+])(
+  "the tunnel checks the Host header only in HTTP headers, and forwards other bytes unchanged (case: %s)",
+  async (_, bytes) => {
+    expect(await through(bytes)).toBe(bytes);
+  },
+);
 
 test("unterminated headers are buffered up to 64 KiB and rejected beyond that", async () => {
   expect(await through("x".repeat(65_536))).toBe("");
@@ -45,9 +48,12 @@ test.each([
   "GET / HTTP/1.1\nHost: evil.example\n\n",
   "GET / HTTP/1.1\r\nX-Forwarded-Host: localhost\r\nHost: evil.example\r\n\r\n",
   "GET /host:localhost HTTP/1.1\r\nHost:  \t evil.example\r\n\r\n",
-])("the host name of %j is taken from its Host header", async (head) => {
-  await expect(through(head)).rejects.toThrow('does not accept the host name "evil.example"');
-});
+])(
+  "the tunnel rejects a request whose Host header names an unknown host, even if localhost appears elsewhere in it: %j",
+  async (head) => {
+    await expect(through(head)).rejects.toThrow('does not accept the host name "evil.example"');
+  },
+);
 
 test("a Host header without a space after the colon is still checked, and a TLS handshake passes without buffering", async () => {
   await expect(through("GET / HTTP/1.1\r\nHost:evil.example\r\n\r\n")).rejects.toThrow(

@@ -359,15 +359,18 @@ test.each<[string, () => unknown, object]>([
     () => read("{id: ${A}, aps: []}", { A: "a" }),
     { span: { sourceLine: "{id: ${A}, aps: []}" } },
   ],
-])("the error for %s has the expected location and advice", (_, work, told) => {
-  let error: unknown;
-  try {
-    work();
-  } catch (thrown) {
-    error = thrown;
-  }
-  expect(error).toMatchObject(told);
-});
+])(
+  "an invalid app file is rejected with the position or cause of the mistake (case: %s)",
+  (_, work, told) => {
+    let error: unknown;
+    try {
+      work();
+    } catch (thrown) {
+      error = thrown;
+    }
+    expect(error).toMatchObject(told);
+  },
+);
 
 test.each<[string, object]>([
   ["args: [a]\naps: []", { args: ["a"], aps: [] }],
@@ -384,9 +387,12 @@ test.each<[string, object]>([
     { env: { V: "v" }, check: { command: { value: "x ${V}" } } },
   ],
   ["labels: {versionInfo: a, version: ${N}}", { labels: { versionInfo: "a", version: "1" } }],
-])("unusual but valid app file text is parsed correctly (text: %j; parsed: %j)", (text, json) => {
-  expect(jsonOf(`id: /a\${E}\n${text}`, { N: "1", E: "" })).toEqual([{ id: "/a", ...json }]);
-});
+])(
+  "app file text that only resembles a typo, a document separator or an unset variable is accepted (text: %j; parsed: %j)",
+  (text, json) => {
+    expect(jsonOf(`id: /a\${E}\n${text}`, { N: "1", E: "" })).toEqual([{ id: "/a", ...json }]);
+  },
+);
 
 test("JSON may have empty comments, and an empty string before a comment", () => {
   const text = '{"id": "/a", /**/ "cmd": "", // "x"\n "user": "a\\"//" //\n}';

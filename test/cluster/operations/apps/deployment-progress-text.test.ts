@@ -64,7 +64,7 @@ describe("a deployment's progress text", () => {
     expect(gistAt(7)).not.toBe(gistAt(0, true));
   });
 
-  test("a progress line counts as new only if Marathon's deduplication key for it changes, not if only its wording does", () => {
+  test("a progress line is not treated as new if Marathon only rewords the same reason for waiting", () => {
     const gistAt = (reason: string, gist: string) =>
       waitingLines(
         { ...deploymentOf(), waitsFor: [{ app: "/www", reasons: [reason], gist }] },

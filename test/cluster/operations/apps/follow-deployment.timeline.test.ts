@@ -112,9 +112,12 @@ test.each<[string, Moment[], boolean, number, string]>([
   ],
   ["instances of the old version are not watched", [released(versions.old)], false, 2, "done"],
   ["a removed app needs no second poll", [{ apps: [] }], true, 1, "done"],
-])("polling after a deployment ends: %s", async (_, moments, isRemoval, looks, kind) => {
-  expect(await followed(moments, { isRemoval })).toMatchObject({ looks, outcome: { kind } });
-});
+])(
+  "after a deployment ends, an app without a health check is polled again to catch an early exit (case: %s)",
+  async (_, moments, isRemoval, looks, kind) => {
+    expect(await followed(moments, { isRemoval })).toMatchObject({ looks, outcome: { kind } });
+  },
+);
 
 test("an app with instances is not reported as scaled to zero", async () => {
   expect((await followed([{}])).outcome).toEqual({ kind: "done" });
@@ -213,9 +216,12 @@ test.each<[string, Moment[], object]>([
     [{ end: { hasSucceeded: false } }],
     { kind: "failed", why: "the deployment was canceled" },
   ],
-])("after Marathon has recorded a deployment's outcome, %s", async (_, moments, outcome) => {
-  expect((await followed(moments)).outcome).toMatchObject(outcome);
-});
+])(
+  "once Marathon records a deployment's outcome, only unchanged apps and those without a health check can still fail it (case: %s)",
+  async (_, moments, outcome) => {
+    expect((await followed(moments)).outcome).toMatchObject(outcome);
+  },
+);
 
 test("an app's removal is reported as successful even if someone has redeployed the app since", async () => {
   expect((await followed([succeeded(appOf(short))], { isRemoval: true })).outcome).toEqual({ kind: "done" });
@@ -255,7 +261,7 @@ test.each([
   ["an instance whose last log lines are available", { taskId: "www.1", stderr: "boom" }, 1],
   ["no instance", {}, 1],
 ])(
-  "for a failure with %s, polling repeats only while log lines are still expected",
+  "after a deployment fails, polling continues only while the failed instance's last log lines are missing (case: %s)",
   async (_, more, times) => {
     const { paths } = await followed([
       { failed: [{ id: "d", appId: "/www", reason: "no", onFailure: "hold", ...more }] },

@@ -111,7 +111,7 @@ test("an app of the same name in another Marathon is not read", async () => {
   expect(seen).toEqual(["host-A web.1 stdout: 2", "host-A web.1 stdout: 3"]);
 });
 
-test("an unreachable agent that only ran the last failed instance does not count as lost logs", async () => {
+test("if the agent of the last failed instance is unreachable, a notice says so and the running instance's logs are still printed", async () => {
   cluster.app = appWith([on("web.2", "B")], { lastTaskFailure: failed });
   cluster.agents["A"] = "away";
   const { seen, done } = read(false);

@@ -46,6 +46,9 @@ test.each([
   'env: {URL: "db://ci"}\ncmd: run ${URL}',
   `${secret}\ncmd: run $URL $\${URL}\nlabels: {args: "\${URL}"}`,
   `apps: [{id: b, ${secret}}, {id: c, cmd: "run \${URL}"}]`,
-])("%j is substituted without a warning", (text) => {
-  expect(read(text, controller)).toEqual({ json: expect.stringContaining("db://ci"), warnings: [] });
-});
+])(
+  "a variable is substituted without a warning if it conflicts with none of the app's secrets or env values: %j",
+  (text) => {
+    expect(read(text, controller)).toEqual({ json: expect.stringContaining("db://ci"), warnings: [] });
+  },
+);

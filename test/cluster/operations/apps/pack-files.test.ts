@@ -50,7 +50,7 @@ test("a path that is a symlink is followed", async () => {
   expect(await packFiles(tree({}))).toEqual(await packEmptyDirectory());
 });
 
-test("each limit has its own error, and a huge file is not read", async () => {
+test("packing fails with the reason if the files are too large, too many, missing or a device, and a huge file is not read", async () => {
   const huge = tree({ huge: "" });
   fs.truncateSync(join(huge, "huge"), 2 ** 36);
   const many = tree(Object.fromEntries(Array.from({ length: 2_001 }, (_, n) => [n, ""])));

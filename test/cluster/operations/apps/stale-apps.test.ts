@@ -48,9 +48,12 @@ test.each([
   ["two image stores", [task("a", "one", "digest"), task("b", "two", "digest")]],
   ["an image that was loaded on a host", [task("a", "one", "digest"), task("b", "one")]],
   ["an agent that reports no build", [task("a", "one"), task("b")]],
-])("instances of the same image build are not reported as differing, even with %s", (_, tasks) => {
-  expect(outdatedAppNotices(running("web:1", ...tasks), [], false)).toEqual([]);
-});
+])(
+  "instances that run the same image are not reported as running different builds (case: %s)",
+  (_, tasks) => {
+    expect(outdatedAppNotices(running("web:1", ...tasks), [], false)).toEqual([]);
+  },
+);
 
 test("the notice about outdated secrets names only the secrets that are outdated in this app", () => {
   const secrets = [
@@ -72,7 +75,7 @@ test.each([
   ["another tag", running("web:2", task("a", "new")), false],
   ["the same build", running("web:1", task("a", "old")), false],
 ])(
-  "an aborted canary leaves its image behind only if it ran a new build of the same tag (canary ran %s; left behind: %s)",
+  "aborting a canary counts as leaving its image on the agents only if it was a new build of the same tag (canary ran %s; left: %s)",
   (_, canary, isLeft) => {
     expect(didRollbackReplaceBuild(canary, running("web:1", task("b", "old")))).toBe(isLeft);
   },

@@ -129,7 +129,7 @@ test.each<[string, Variables, Variables, string[]]>([
     {},
     ['marathon_flags for "m1": the value is a list with invalid items'],
   ],
-])("settings across hosts: %s", (_, m1, s1, said) => {
+])("settings that conflict on one host or between hosts are rejected (case: %s)", (_, m1, s1, said) => {
   expect(validationErrors(m1, s1)).toEqual(said.map((words) => `Cannot use ${words}`));
 });
 
@@ -258,7 +258,7 @@ test.each(kinds)("valid values are accepted and invalid ones rejected for %s", (
     ]);
 });
 
-test("the expected settings are marked as having to match across hosts or to be unique per host", () => {
+test("cluster-wide settings such as cluster_tls are declared as having to match across hosts, and per-host ones as unique", () => {
   const bound = Object.entries(settings).flatMap(([name, { sharedBy, isOwn }]) =>
     sharedBy || isOwn ? [[name, sharedBy ?? "own"]] : [],
   );

@@ -262,11 +262,14 @@ test.each<[string, Buffer, string[]]>([
   ["in parts", sixteenLines, ["0+65536", "65536+65536"]],
   ["up to an incomplete character", Buffer.from("a€").subarray(0, 3), ["0+3", "0+2", "0+1", "1+2", "1+1"]],
   ["even if it is binary", Buffer.alloc(4, 0xff), ["0+4", "0+3", "0+2", "0+1", "1+3", "1+2", "1+1"]],
-])("output appended to a log file is read %s", async (_, bytes, readings) => {
-  const agent = agentWith(bytes);
-  await linesOf({ ...readOn(), ask: agent.ask });
-  expect(agent.readings).toEqual(readings);
-});
+])(
+  "new log output is fetched from the agent in ranges of at most 64 KiB that end on a whole character (case: read %s)",
+  async (_, bytes, readings) => {
+    const agent = agentWith(bytes);
+    await linesOf({ ...readOn(), ask: agent.ask });
+    expect(agent.readings).toEqual(readings);
+  },
+);
 
 test("all new output of any selected app is printed, regardless of the line limit", async () => {
   const { ask } = agentWith(Buffer.from("a\nb\n"));

@@ -36,9 +36,12 @@ describe("a journal", () => {
     ["what comes", { follow: true }, undefined, "-n 50 -f"],
     ["following from a given time", { follow: true, since: "-2h" }, undefined, "--since -2h -f"],
     ["following from a saved cursor", { follow: true }, "x", "-n all --after-cursor=x -f"],
-  ])("journalctl gets the right options for reading %s", async (_what, more, cursor, asked) => {
-    expect((await read(more, {}, cursor)).asked).toBe(asked);
-  });
+  ])(
+    "the line limit, start time and follow mode are passed to journalctl as options (case: %s)",
+    async (_what, more, cursor, asked) => {
+      expect((await read(more, {}, cursor)).asked).toBe(asked);
+    },
+  );
 
   test("the journal is read line by line, and its cursor is saved for the next read", async () => {
     const { texts, cursor } = await read({}, printed);

@@ -165,9 +165,12 @@ test.each<[string, object[], string[]]>([
     [agent("s1"), agent("s2", { active: false })],
     ["0 DEACTIVATE_AGENT"],
   ],
-])("draining an agent that %s prints only the notices that apply to that agent", async (_, slaves, lines) => {
-  expect((await runTimeline(drainAgents, { slaves })).course).toEqual([...lines, "0 done"]);
-});
+])(
+  "a drain prints a notice only if the agent is unregistered or disconnected (case: the agent %s)",
+  async (_, slaves, lines) => {
+    expect((await runTimeline(drainAgents, { slaves })).course).toEqual([...lines, "0 done"]);
+  },
+);
 
 test("an app without a health check gets a warning even if only one of its instances has a port on the agent", async () => {
   const on = (slaveId: string, ...ports: number[]) => ({ slaveId, ports });

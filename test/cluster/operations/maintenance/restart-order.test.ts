@@ -100,10 +100,13 @@ describe("Mesos masters and Marathons restart only if another one can lead", () 
     [["serves", "off", "off"], refusal],
     [["serves", "down", "off"], "m2 | m1 | m3"],
     [["serves"], "| m1 |"],
-  ])("a restart is planned or rejected according to the state of each master: %j", (states, said) => {
-    expect(plan("restart", "mesos-master", states)).toMatch(said);
-    expect(plan("restart", "marathon", states)).toMatch(said);
-  });
+  ])(
+    "a rolling restart starts masters that are down first, and is rejected if no other master could lead (master states: %j)",
+    (states, said) => {
+      expect(plan("restart", "mesos-master", states)).toMatch(said);
+      expect(plan("restart", "marathon", states)).toMatch(said);
+    },
+  );
 });
 
 test("when a decommissioned master prevents stopping another master, the error suggests replacing the decommissioned one", () => {

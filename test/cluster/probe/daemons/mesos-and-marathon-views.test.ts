@@ -98,7 +98,7 @@ describe("querying a Mesos master", () => {
     expect(led?.frameworks).toMatchObject([{ connectedAt: 4_000 }]);
   });
 
-  test("a leader counts as leading even if it does not return its own name", async () => {
+  test("a Mesos master that serves its agent list counts as the leader even if it does not return its own name", async () => {
     const view = await ask({ "/master/slaves": jsonResponse({ slaves: [] }) });
     expect(view).toMatchObject({
       leader: "itself",
@@ -311,7 +311,7 @@ describe("an app of a leading Marathon", () => {
     [599, 1],
     [600, 0],
   ])(
-    "an unchecked instance counts as unhealthy if it started within ten minutes after another was killed (delay: %i s; unhealthy: %i)",
+    "an instance with no health result yet is unhealthy if it started within ten minutes of another's kill (delay: %i s; unhealthy: %i)",
     async (seconds, unhealthy) => {
       const lastTaskFailure = { timestamp: at(1_000), state: "TASK_KILLED", message: "killed" };
       const tasks = [{ id: "www.1", stagedAt: at(1_000 + seconds) }];
@@ -363,9 +363,12 @@ test.each([
   [202, '"a"', undefined],
   [307, '"a"', undefined],
   [503, '"a"', undefined],
-])("reading a JSON string from HTTP %i with the body %s returns %j", (status, text, known) => {
-  expect(parseJsonResponse(z.string(), { ...none, status, body: Buffer.from(text) })).toBe(known);
-});
+])(
+  "a daemon's response is used only if it is HTTP 200 with JSON of the expected type (status: %i; body: %s; result: %j)",
+  (status, text, known) => {
+    expect(parseJsonResponse(z.string(), { ...none, status, body: Buffer.from(text) })).toBe(known);
+  },
+);
 
 test("a redirect with a full URL names the leader, and a drained IPv6 agent is parsed", async () => {
   const ask = (answer: HttpResponse) => queryMesosView(answering({ "/master/slaves": answer }), toHere);

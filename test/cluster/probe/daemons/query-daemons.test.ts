@@ -56,10 +56,13 @@ test.each([
   [200, "active"],
   [401, "active"],
   [503, "unhealthy"],
-])("a daemon that responds with HTTP %i is %s", async (answered, state) => {
-  status = answered;
-  expect(await marathon()).toMatchObject({ state, ...(state === "unhealthy" && { said: "HTTP 503" }) });
-});
+])(
+  "a daemon that asks for a password is healthy, and one that returns a server error is not (HTTP %i; state: %s)",
+  async (answered, state) => {
+    status = answered;
+    expect(await marathon()).toMatchObject({ state, ...(state === "unhealthy" && { said: "HTTP 503" }) });
+  },
+);
 
 test("an unresponsive daemon is unhealthy unless it just started, and a crashing one shows its logged error", async () => {
   expect(await marathon({}, 1)).toMatchObject({

@@ -96,7 +96,7 @@ test.each([
   [stray, `${aside} && provision run -l s1`],
   ["/etc/mesos-slave/a'; reboot", "provision exec s1 -b -- /opt/provision/current/bin/mesos-slave --version"],
 ])(
-  "doctor's suggested fix deals with the invalid config file %s before it restarts the service",
+  "doctor's fix moves aside or checks an invalid config file before it restarts the service (file: %s)",
   (file, first) => {
     const found = diagnoseCluster(refusing(file, { openFiles: { used: 95, limit: 100 } }));
     expect(found.find(({ kind }) => kind === "files-exhausted")?.fix).toBe(

@@ -199,7 +199,7 @@ describe("a service report", () => {
       ...sections,
     }).services[0];
 
-  test("the report describes a healthy service", () => {
+  test("a healthy service is reported as active, with its start time, program and open file count", () => {
     const sections = {
       processes: "pid=7\tstates=SS\tnewest=100\tused=12\tlimit=1024",
       programs: "'/proc/7/exe' -> '/usr/bin/java'",
@@ -505,7 +505,7 @@ test.each<[string, ProbeDepth[]]>([
   ["/bin/marathon --version", ["services", "election", "doctor"]],
   ['m "refusal haproxy"', []],
 ])(
-  "each probe depth runs only the checks that it needs (script text: %s; included at depths: %j)",
+  "the probe script includes firewall, user and config checks only for operations that need them (script text: %s; included for: %j)",
   (words, depths) => {
     const all: readonly ProbeDepth[] = ["services", "status", "election", "doctor"];
     expect(
@@ -548,9 +548,12 @@ test.each<[Record<string, string>, object]>([
     { "zoo.cfg": "dataDir=/z", "words zookeeper.service": "it ends", java: "sh: java: not found\nmore" },
     { ensemble: { badJava: "sh: java: not found" } },
   ],
-])("the probe output sections %j are parsed into the host details %j", (sections, details) => {
-  expect(snapshotOf(sections).details).toMatchObject(details);
-});
+])(
+  "a host's lock state, load and resolved names are parsed from the probe's output, omitting incomplete values (%j gives %j)",
+  (sections, details) => {
+    expect(snapshotOf(sections).details).toMatchObject(details);
+  },
+);
 
 test("the time at which a haproxy-bridge problem began is converted to the controller's clock", () => {
   const routing = JSON.stringify({ problems: [{ what: "a", since: ago(100) + 60_000 }, { what: "b" }] });
@@ -905,9 +908,12 @@ test.each<[string, Record<string, string>, object]>([
     },
     { refusal: { said: "unable to configure the Docker daemon with file /a: no", badFile: "/a" } },
   ],
-])("the snapshot reports the state or problem of a service that %s", (_, sections, report) => {
-  expect(snapshotOf(sections).services).toMatchObject([report]);
-});
+])(
+  "a service's state and fault are derived from its systemd unit and the probe's other output (case: a service that %s)",
+  (_, sections, report) => {
+    expect(snapshotOf(sections).services).toMatchObject([report]);
+  },
+);
 
 test("the change time of a service's file is converted to the controller's clock", () => {
   const files = `${seconds(ago(100))} regular empty file /etc/docker/daemon.json`;
@@ -951,7 +957,7 @@ test.each<[keyof HostSnapshot["details"], Record<string, string>, unknown, unkno
   ["distrustsMasters", { "distrusts-masters": "" }, true, false],
   ["isIdentityShut", { "identity-shut": "" }, true, false],
 ])(
-  "the snapshot field %s is parsed from the output %j as %j, and defaults to %j",
+  "a condition such as an edited firewall is recorded only if the probe's output shows it (field: %s; output: %j; value: %j; without that output: %j)",
   (key, sections, value, otherwise) => {
     expect([snapshotOf(sections).details[key], snapshotOf({}).details[key]]).toEqual([value, otherwise]);
   },
@@ -967,9 +973,12 @@ test.each<[Record<string, string>, object]>([
     { "haproxy-backends": "a,a.1:80,DOWN,9,* L4TOUT\na,a.2:81,DOWN,9,L4CON" },
     { unreachedServers: [{ isSilent: true }, { isSilent: false }] },
   ],
-])("the HAProxy output %j is parsed as %j", (sections, haproxy) => {
-  expect(snapshotOf({ "haproxy-check": "code=0", ...sections }).details.haproxy).toMatchObject(haproxy);
-});
+])(
+  "HAProxy's rejected options, missing socket directory and failed backends are parsed from the probe's output (%j gives %j)",
+  (sections, haproxy) => {
+    expect(snapshotOf({ "haproxy-check": "code=0", ...sections }).details.haproxy).toMatchObject(haproxy);
+  },
+);
 
 test("only the exact mount option ro makes a disk read-only, and the value in a key=value line may contain =", () => {
   const mounts = "/dev/a / ext4 rw,errors=remount-ro 0 0\n/dev/b /b ext4 ro,relatime 0 0";

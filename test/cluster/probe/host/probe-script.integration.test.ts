@@ -260,7 +260,7 @@ test.each<[string, string, boolean, boolean]>([
   },
 );
 
-test("the election probe prints rules that block, redirect and accept traffic, except the cluster's own", async () => {
+test("the probe of ZooKeeper's election ports prints firewall rules that block, redirect or accept traffic, except the cluster's own", async () => {
   const [drop, dnat, accept] = [
     "tcp dport 1 drop # handle 4",
     "tcp dport 80 dnat to 1 # handle 5",
@@ -572,7 +572,7 @@ test.each<[string, Record<string, string>, object, string[]]>([
   },
 );
 
-test("the doctor probe ignores suspended tasks while a backup's guard process runs", async () => {
+test("the doctor probe does not report suspended tasks while a backup has them frozen", async () => {
   const { sections } = await probe("doctor", {
     files: {
       "/proc/77/status": "Name:\tsh\nState:\tT (stopped)\n",

@@ -170,7 +170,7 @@ describe("the state of an app", () => {
     ["waiting", { waitsFor: ["s1: the check / fails"] }, undefined, "s1: the check / fails"],
     ["waiting", none, entry(true, []), "waiting for a resource offer"],
   ] as const)(
-    "is derived as %s from the app's fields and its launch queue entry",
+    "an app's state is derived from its fields and its launch queue entry (state: %s)",
     (word, fields, queued, why) => {
       expect(appStateOf(app("/a", fields), queued)).toMatchObject({ word, ...(why && { why }) });
     },

@@ -277,10 +277,13 @@ describe("the explanation of why an app lacks instances", () => {
       entry(false),
       ["1 instance pending for 5 s: retrying in 40 s after a failure. Retry now", told],
     ],
-  ])("shows %s", async (_what, fields, entry, said) => {
-    const { reads } = await show(why(fields, entry));
-    expect([texts("p"), queryAll("section").length, reads]).toEqual([said, Math.min(1, said.length), []]);
-  });
+  ])(
+    "gives the reasons for which the app is waiting, if there are any (case: shows %s)",
+    async (_what, fields, entry, said) => {
+      const { reads } = await show(why(fields, entry));
+      expect([texts("p"), queryAll("section").length, reads]).toEqual([said, Math.min(1, said.length), []]);
+    },
+  );
 
   test("lists at most 20 unsuitable agents, and keeps periods inside a failure message", async () => {
     const hosts = Array.from({ length: 21 }, (_, index) => `s${index}`);
@@ -369,7 +372,7 @@ describe("the history of an app", () => {
     ["/slow", never, "…"],
     ["/a?b", new ErrorResponse(503, { message: "No leader" }), "No leader"],
   ])(
-    "the history of the app %s shows a loading state or the error until it is loaded",
+    "an app's history shows a placeholder while it loads, and the error if loading fails (app: %s)",
     async (id, answer, said) => {
       await show(h(History, { id, marathon: "" }), { [`/v2/history${id.replace("?", "%3F")}`]: answer });
       expect(pageText()).toBe(said);

@@ -414,7 +414,7 @@ describe("the tabs of an app's page", () => {
   });
 });
 
-test("focus moves to an error, and returns when it is dismissed", async () => {
+test("a failed action moves focus to its error message, and dismissing the message returns focus to the button", async () => {
   await visit({ at, answers: answersFor(web()) });
   const restart = await findControl("Restart");
   const { fetch } = globalThis;
@@ -442,7 +442,7 @@ test.each(["Restart", "Instances"])("focus returns to %s after a forced change",
   expect(document.activeElement === origin).toBe(true);
 });
 
-test("a change is shown as unconfirmed until its response arrives", async () => {
+test('a slow restart request shows "not confirmed yet" until Marathon responds', async () => {
   let answer = (_: object): void => {};
   const late = () =>
     new Promise((resolve) => {

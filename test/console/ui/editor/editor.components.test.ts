@@ -80,11 +80,14 @@ describe("the app form", () => {
       "3",
       { env: { A: "1", B: "3" } },
     ],
-  ])("updates the definition: %s", async (_what, before, name, value, after) => {
-    const held = await form(before);
-    await typeInto(name, value);
-    expect(held.definition).toStrictEqual(after);
-  });
+  ])(
+    "typing in a field updates the app's JSON definition (case: %s)",
+    async (_what, before, name, value, after) => {
+      const held = await form(before);
+      await typeInto(name, value);
+      expect(held.definition).toStrictEqual(after);
+    },
+  );
 
   test.each<[string, string, JsonObject]>([
     ["Name", "a", { containerPort: 80, servicePort: 1, name: "a" }],
@@ -532,7 +535,7 @@ describe("the app editor", () => {
     },
   );
 
-  test("reads the app before and after saving", async () => {
+  test("fetches the app again before and after saving it", async () => {
     const { reads } = await edit();
     await clickOn("Save");
     expect(reads).toEqual(Array(3).fill("/v2/apps/web"));

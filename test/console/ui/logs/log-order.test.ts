@@ -32,7 +32,7 @@ test.each(["plain", "02:42:11:00:00:02", "2026-13-45 05:00:00", `${"x".repeat(10
   },
 );
 
-test("every month name is recognized", () => {
+test("log lines whose timestamps use month names, Jan to Dec, are merged in date order", () => {
   const names = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
   const named = names.map((name) => `15-${name}-2026 05:00:00\n`);
   const counted = names.map((_, index) => `2026-${String(index + 1).padStart(2, "0")}-14 05:00:00\n`);

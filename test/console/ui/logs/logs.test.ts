@@ -122,17 +122,20 @@ describe("a merged log", () => {
       ["x".repeat(maxReadBytes)],
       [`a  ${"x".repeat(maxReadBytes)}\n`],
     ],
-  ])("handles partial lines: %s", async (_what, files, expected) => {
-    const logs: Logs = {};
-    stubFetch(agentWith(logs));
-    const merged = new MergedLog("stdout");
-    const came = [];
-    for (const file of files) {
-      logs["a"] = file;
-      came.push((await merged.read([of("a")])).text);
-    }
-    expect(came).toEqual(expected);
-  });
+  ])(
+    "holds back an unfinished line only while more of it is expected (case: %s)",
+    async (_what, files, expected) => {
+      const logs: Logs = {};
+      stubFetch(agentWith(logs));
+      const merged = new MergedLog("stdout");
+      const came = [];
+      for (const file of files) {
+        logs["a"] = file;
+        came.push((await merged.read([of("a")])).text);
+      }
+      expect(came).toEqual(expected);
+    },
+  );
 
   test("follows at most 20 instances, and makes room by dropping the oldest exited instances", async () => {
     const names = Array.from({ length: 22 }, (_, index) => `t${index}`);
@@ -222,7 +225,7 @@ describe("the log of an app", () => {
   const view = (tasks: App["tasks"], more = {}) =>
     h(AppLogs, { app: app("/web", { tasks }), framework: "F1", file: "stdout", ...more });
 
-  test("covers instances that started on a known agent, including those that start later", async () => {
+  test("includes only instances that have started and whose agent is known, and adds others when they start", async () => {
     const tasks = [instance("a"), instance("b", { startedAt: undefined }), instance("c", { slaveId: "" })];
     await show(view(tasks), agentWith({ a: "1\n", b: "2\n", c: "3\n" }));
     expect([shown(), texts("[role=alert]"), texts(".bar .quiet")]).toEqual([

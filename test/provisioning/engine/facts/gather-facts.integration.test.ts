@@ -44,7 +44,7 @@ describe.skipIf(because(whyNotRoot))("implicitly gathered facts", () => {
     ]);
   });
 
-  test("report a become failure only in the first task that needs them", async () => {
+  test("a become failure during fact gathering fails only the first task that reads a fact", async () => {
     const ran = await runPlaybookText({
       playbook: `- hosts: all
   become: true
@@ -142,7 +142,7 @@ async function gatherings(plays: readonly string[], rest: Partial<PlaybookText> 
   return count;
 }
 
-describe("facts are gathered with the first message only if the play mentions any", () => {
+describe("facts are gathered at the start of a play only if the play mentions any", () => {
   const mention = "{{ ansible_kernel }}";
   const tasks = (text: string) => `tasks: [{ping: }, {debug: {msg: "${text}"}, when: false}]`;
   const role = `gather_subset: min, ${tasks("x")}, roles: [r]`;

@@ -232,14 +232,14 @@ describe("fact gathering", () => {
     },
   );
 
-  test("is sent with the first message to a host that has not been contacted yet", async () => {
+  test("happens on first contact with a host, even if that contact is another host's delegated task", async () => {
     const ran = await onTableHosts(
       gatheringPlay(["look: , delegate_to: b", readsUnnamedFact], "gather_facts: true"),
     );
     expect([gatheringTimes(ran), ...shownMessages(ran)]).toEqual(["at once", "a: of-a"]);
   });
 
-  test("facts that a task's arguments read are gathered when that task runs, not during prefetching", async () => {
+  test("facts that a task's arguments read are gathered when that task runs, not while earlier tasks run", async () => {
     const needs = `look: {path: "/{{ lookup('vars', 'ansible' + '_architecture') }}"}`;
     const { trips } = await onTableHosts(gatheringPlay(["put: {path: /a}", needs]));
     expect(trips).toEqual(["ahead /a", "write /a", "ask /of-a"]);

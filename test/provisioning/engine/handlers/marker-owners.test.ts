@@ -134,7 +134,7 @@ test.each<[Run, Run]>([
     { inventory: "prod", lists: "p" },
   ],
 ])(
-  "a pending handler still runs after the checkout, inventory or host name changes, if its owner is recognized (first run: %j, next run: %j)",
+  "a pending handler still runs if the same project is run from another checkout, inventory or host name (first run: %j, next run: %j)",
   async (first, next) => {
     await run({ ...first, changes: "a" });
     expect(hosts.scripts.join()).not.toContain("sesame");

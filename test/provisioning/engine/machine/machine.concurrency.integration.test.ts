@@ -47,7 +47,7 @@ function heldMachine() {
   return { machine, clock, told, send, believed };
 }
 
-describe("a query result is cached only if no step of another message ran at the same time (rule: stale after a step)", () => {
+describe("cached host state is kept only if no other task changed the host while it was being read (rule: stale after a step)", () => {
   // A capital letter sends the message of that name; a lowercase letter completes it.
   test.each([
     ["steps alone", "Aa", "a", ["a"]],
@@ -61,18 +61,21 @@ describe("a query result is cached only if no step of another message ran at the
     ["steps that overlap", "ABab", "ab", []],
     ["queries while steps are running", "ABb", "a", []],
     ["steps that start and finish during queries", "ABba", "b", ["b"]],
-  ])("order of the messages: %s", async (_what, course, acting, wanted) => {
-    const { send, believed } = heldMachine();
-    const ends = new Map<string, () => Promise<unknown>>();
-    for (const letter of course) {
-      const name = letter.toLowerCase();
-      if (letter === name) await ends.get(name)?.();
-      else ends.set(name, await send(name, acting.includes(name) ? [step] : []));
-    }
-    expect(believed()).toEqual(wanted);
-  });
+  ])(
+    "two tasks read (queries) or change (steps) one host (order: %s)",
+    async (_what, course, acting, wanted) => {
+      const { send, believed } = heldMachine();
+      const ends = new Map<string, () => Promise<unknown>>();
+      for (const letter of course) {
+        const name = letter.toLowerCase();
+        if (letter === name) await ends.get(name)?.();
+        else ends.set(name, await send(name, acting.includes(name) ? [step] : []));
+      }
+      expect(believed()).toEqual(wanted);
+    },
+  );
 
-  test("a failed message does not prevent caching the next one's result", async () => {
+  test("after a request to the host fails, the state that the next request reads is still cached", async () => {
     const { send, believed } = heldMachine();
     await expect((await send("a", [step]))(new Error("broke off"))).rejects.toThrow("broke off");
     await (await send("b", [step]))();
@@ -80,7 +83,7 @@ describe("a query result is cached only if no step of another message ran at the
   });
 });
 
-test("no query result is cached while an async job runs, and earlier results are dropped (rule: not beside a job)", async () => {
+test("host state is not cached while an async job runs, and state cached earlier is dropped (rule: not beside a job)", async () => {
   const { machine, send, believed } = heldMachine();
   machine.jobStarts();
   await (await send("a", []))();
@@ -97,7 +100,7 @@ test.each([
   [limits.slowStepMs, 0],
   [limits.slowStepMs + 1, 1],
 ])(
-  "steps count as slow only above the time limit: after %d ms, the slow-step callback has run %d times (rule: answers age)",
+  "a change to a host is reported as slow only above the time limit (duration: %d ms; reports: %d) (rule: answers age)",
   async (ms, times) => {
     const { clock, told, send } = heldMachine();
     clock.ms = 500;
@@ -108,7 +111,7 @@ test.each([
   },
 );
 
-test("fewer tasks are prefetched after a change to the host, and the number then grows back", () => {
+test("host state is read in advance for fewer upcoming tasks after a change to the host, and the number then grows back", () => {
   const { machine } = heldMachine();
   const windows = [false, true, false, false, false].map((acts) => machine.ahead.nextWindow(acts));
   expect(windows).toEqual([400, 25, 100, 400, 400]);

@@ -44,7 +44,7 @@ function losingReplyTo(text: string, opened: { count: number }, open = openSessi
 const play = (tasks: string): string => `- hosts: all\n  gather_facts: false\n  tasks:\n${tasks}`;
 
 describe("when the connection is lost mid-run (rule: lost message)", () => {
-  test("an idempotent task queries again and continues", async () => {
+  test("an idempotent task reads the host's state again and continues", async () => {
     const opened = { count: 0 };
     const ran = await runPlaybookText({
       playbook: play(
@@ -91,7 +91,7 @@ describe("when the connection is lost mid-run (rule: lost message)", () => {
     expect([opened.count, warnings]).toEqual([2, ["a is not what it was"]]);
   });
 
-  test("a loop sent as one message queries each item again and writes none twice", async () => {
+  test("a copy loop sent in one request checks each file again and writes none twice", async () => {
     const opened = { count: 0 };
     const ran = await runPlaybookText({
       playbook: play(
@@ -107,7 +107,7 @@ describe("when the connection is lost mid-run (rule: lost message)", () => {
     expect(opened.count).toBe(2);
   });
 
-  test("an item that was already correct before the lost message is not reported as changed", async () => {
+  test("a loop item whose file was already correct is not reported as changed", async () => {
     writeFileSync(join(dir, "f1"), "1");
     const ran = await runPlaybookText({
       playbook: play(
@@ -182,7 +182,7 @@ describe("when the connection is lost mid-run (rule: lost message)", () => {
     },
   );
 
-  test("a lost query is sent again", async () => {
+  test("a stat task is sent again and succeeds", async () => {
     const ran = await runPlaybookText({
       playbook: play(
         `    - {name: look, stat: {path: "{{ d }}"}, register: s}\n    - {name: ok, assert: {that: s.stat.isdir}}\n`,
@@ -193,7 +193,7 @@ describe("when the connection is lost mid-run (rule: lost message)", () => {
     expect(outcomes(ran)).toEqual(["look a ok", "ok a ok"]);
   });
 
-  test("handlers notified by the items of a lost message each run once", async () => {
+  test("handlers notified by the items of the interrupted loop each run once", async () => {
     const ran = await runPlaybookText({
       playbook: `${play(`    - {name: write, copy: {content: "{{ item }}", dest: "{{ d }}/f{{ item }}"}, loop: "{{ range(5) }}", notify: "h {{ item }}"}\n`)}  handlers:
 ${[0, 1, 2, 3, 4].map((item) => `    - {name: h ${item}, shell: "echo ${item} >> {{ d }}/handled"}\n`).join("")}`,
@@ -205,7 +205,7 @@ ${[0, 1, 2, 3, 4].map((item) => `    - {name: h ${item}, shell: "echo ${item} >>
   });
 
   test.each(["unsent", "unanswered"] as const)(
-    "a handler's marker file is written again before the step is resent (%s)",
+    "a handler's marker file is written again before its task's change is retried (lost request: %s)",
     async (how) => {
       const name = `lost by test ${dir}`;
       mkdirSync(join(dir, "project"));
@@ -262,7 +262,7 @@ ${[0, 1, 2, 3, 4].map((item) => `    - {name: h ${item}, shell: "echo ${item} >>
     expect(readFileSync(join(dir, "b"), "utf8")).toBe("x\n");
   });
 
-  test("reopening one host's shell on a delegate does not interrupt another host's step (rule: fresh shells)", async () => {
+  test("reopening one host's shell on a delegate does not interrupt another host's command (rule: fresh shells)", async () => {
     const ran = await runPlaybookText({
       playbook: play(
         `    - {name: step, shell: "sleep {{ 0.1 if inventory_hostname == 'a' else 0.4 }}", delegate_to: c, become: true, become_user: "{{ 'nobody' if inventory_hostname == 'a' else 'daemon' }}"}\n`,

@@ -111,8 +111,8 @@ function stopTimeAt(ms: number): void {
   onTestFinished(() => now.mockRestore());
 }
 
-describe("the steps in a message to a host", () => {
-  test("the shell checks its startup files for changes after a command, after a removal and after the last step (rule: fresh shells)", async () => {
+describe("a task's commands and file writes, sent to a host in one request:", () => {
+  test("the shell checks its startup files for changes after a command, after a removal and at the end (rule: fresh shells)", async () => {
     const { send, sent } = fakeMachines();
     const onPath = (name: string): Step => ({
       do: "run",
@@ -124,7 +124,7 @@ describe("the steps in a message to a host", () => {
     expect(sent.map(({ isWatched = false }) => isWatched)).toEqual([false, false, true, true, true]);
   });
 
-  test("run one by one, each only if the previous step succeeded, and are followed by the task's queries", async () => {
+  test("each runs only if the previous one succeeded, and the host's state is read afterwards in the same round trip", async () => {
     const { send, sent, knows, machines } = fakeMachines();
     const reply = await send({ steps: [run("one"), write("/f")], own: [script] });
     expect(
@@ -144,7 +144,7 @@ describe("the steps in a message to a host", () => {
     ["is late", late, [true, false]],
     ["does not run", skipped, [true]],
   ])(
-    "after a step that %s, no later step runs and the task's queries return no results",
+    "after a command that %s, no later command runs and no host state is returned",
     async (_, outcome, oks) => {
       const { send } = fakeMachines(({ script }) => (script.includes("second") ? outcome : undefined));
       const { steps, own } = await send({
@@ -159,7 +159,7 @@ describe("the steps in a message to a host", () => {
     },
   );
 
-  test("a failed step invalidates the query results that were cached before it", async () => {
+  test("a failed command discards the host state that was cached before it", async () => {
     const { send, knows } = fakeMachines(({ script }) =>
       script.includes("wrong") ? frameResult(1) : undefined,
     );
@@ -181,7 +181,7 @@ describe("the steps in a message to a host", () => {
     [["test", "-e", "a b"], "test -e 'a b'"],
     [undefined, "exit 0"],
   ])(
-    "a step that waits for a host to reconnect runs its test command as the task's user (command: %j)",
+    "waiting for a host to reconnect runs the test command as the task's user (command: %j)",
     async (test, script) => {
       const { send, sent } = fakeMachines();
       await send({
@@ -192,7 +192,7 @@ describe("the steps in a message to a host", () => {
     },
   );
 
-  test("if the queries after the steps time out, only the queries are sent again", async () => {
+  test("if reading the host's state afterwards times out, only the read is repeated, not the commands", async () => {
     const { send, machines } = fakeMachines(({ isOptional }) => (isOptional ? late : undefined));
     expect((await send({ steps: [run("one")], own: [script] })).own).toHaveLength(1);
     expect(machines.roundTripsOf("a")).toBe(2);
@@ -220,7 +220,7 @@ describe("the steps in a message to a host", () => {
     expect(sent.map(({ script }) => script.length > limits.bulkBytes)).toEqual([true, false]);
   });
 
-  test("a step that may mount something makes the engine read the network mounts again (rule: world at its turn)", async () => {
+  test("after a mount command, the host's network mounts are listed again (rule: world at its turn)", async () => {
     const { send, machine } = fakeMachines(({ script }) =>
       script === networkMountsScript ? frameResult(0, "mount /new\n") : undefined,
     );
@@ -249,14 +249,14 @@ describe("the steps in a message to a host", () => {
     [[write("/mount"), run("ls")], "possible", false, false],
     [[write("/x"), run("usermod", "u"), run("sh", "-c", "mount /x")], "possible", true, true],
   ])(
-    "steps are classified by whether they may change accounts, need users logged out, or mount something (case %#)",
+    "each is classified by whether it may change accounts, needs users logged out, or may mount something (case %#)",
     (steps, ...judged) => {
       expect([accountChange(steps), needsUsersLoggedOut(steps), mayHaveMounted(steps)]).toEqual(judged);
     },
   );
 });
 
-describe("batched loop items", () => {
+describe("loop items that are sent to a host in one batch", () => {
   const item = (index: number, delivery: ItemDelivery, ...steps: BulkItem["steps"]): BulkItem => ({
     index,
     delivery,
@@ -330,7 +330,7 @@ describe("batched loop items", () => {
     },
   );
 
-  test("use the step's timeout, and the failure of a script that several items share does not stop later scripts", () => {
+  test("use the task's command timeout, and the failure of a script that several items share does not stop later scripts", () => {
     const options = { stepTimeoutMs: 7, withEnvironment: (text: string) => `ENV ${text}` };
     const { frames } = compileLoopItemBatch({ items: items.slice(0, 6), guarded }, options);
     expect(
@@ -379,8 +379,8 @@ describe("batched loop items", () => {
   });
 });
 
-describe("queries", () => {
-  test("queries prefetched for another user are sent alongside the task's own, and their failures are ignored", async () => {
+describe("reads of a host's state", () => {
+  test("state read in advance for a later task's user is cached for that user only, and a timeout there fails no task", async () => {
     const { send, sent, knows } = fakeMachines();
     await send({ ahead: [{ actingUser: root, question: script }] });
     expect(sent).toMatchObject([
@@ -390,7 +390,7 @@ describe("queries", () => {
     await fakeMachines(() => late).send({ ahead: [{ actingUser: root, question: script }] });
   });
 
-  test("are deduplicated, the task's own are sent before prefetched ones, and network queries stay out of the script", () => {
+  test("are deduplicated, ordered with the current task's before later tasks', and left out of the shell script if they are TCP checks", () => {
     const tcp = { of: "tcp", host: "h", port: 1, timeoutMs: 1 } as const;
     const ahead = ["/c", "/a"].map((path) => ({ actingUser: root, question: pathOf(path) }));
     const own = [pathOf("/a"), tcp, pathOf("/b")];
@@ -398,13 +398,13 @@ describe("queries", () => {
     expect(scriptQueriesOf(message)).toEqual(["/a", "/b", "/c"].map(pathOf));
   });
 
-  test("run with the acting user's environment", async () => {
+  test("run with the task's environment variables", async () => {
     const { send, sent } = fakeMachines();
     await send({ actingUser: actingUserOf(null, { A: "1" }), own: [script] });
     expect(sent[0]?.script).toMatch(/^export A=1\n/);
   });
 
-  test("prefetching looks 25 tasks ahead after a change, and four times as far after each message without a change", async () => {
+  test("state is read in advance for 25 tasks after a change, and for four times as many after each request without one, up to 400", async () => {
     const { ahead } = await fakeMachines().machine();
     expect([false, true, false, false, false].map((acts) => ahead.nextWindow(acts))).toEqual([
       400, 25, 100, 400, 400,
@@ -415,7 +415,7 @@ describe("queries", () => {
     [5000, true],
     [5001, false],
   ])(
-    "a slow step on one host expires the cached results of other hosts (step: %i ms, still cached: %s) (rule: answers age)",
+    "a slow command on one host expires other hosts' cached state (duration: %i ms, still cached: %s) (rule: answers age)",
     async (ms, known) => {
       const all = fakeMachines((frame) => {
         if (frame.kind === "step") all.time.ms += ms;
@@ -436,7 +436,7 @@ describe("queries", () => {
     expect(await knows()).toBe(false);
   });
 
-  test("the login user and a become to that same user share their cached query results", async () => {
+  test("the login user and a become to that same user share their cached host state", async () => {
     const { send, knows, machine } = fakeMachines();
     const ann = actingUserOf({ user: "ann", method: "sudo" }, {});
     await send({ own: [script] });
@@ -447,7 +447,7 @@ describe("queries", () => {
     ]);
   });
 
-  test("the first message to a host prefetches nothing for a user whose become needs a password", async () => {
+  test("on first contact with a host, nothing is read in advance as a user whose become needs a password", async () => {
     const { machine, sent } = fakeMachines();
     const locked = actingUserOf({ user: "www", method: "sudo", password: "x" }, {});
     const frames = [{ kind: "ask", script: "first", timeoutMs: 1 }] as const;
@@ -465,7 +465,7 @@ describe("queries", () => {
       [true, false],
     ],
     ["a new connection", ({ machines }) => machines.reset("a"), [false, true]],
-  ])("cached query results expire after %s (rule: answers age)", async (_, happen, known) => {
+  ])("cached host state expires after %s (rule: answers age)", async (_, happen, known) => {
     const all = fakeMachines();
     for (const host of ["a", "here"]) await all.send({ own: [script] }, host);
     all.time.ms++;
@@ -486,7 +486,7 @@ describe("a task's timeout", () => {
     },
   );
 
-  test("a task's timeout limits its queries, and a message that also prefetches gets half of that time", async () => {
+  test("reading host state is limited to the task's remaining time, or to half of it if state for later tasks is read too", async () => {
     stopTimeAt(1000);
     const { send, sent } = fakeMachines(() => late);
     const ahead = [{ actingUser: actingAsLogin, question: pathOf("/p") }];
@@ -500,7 +500,7 @@ describe("a task's timeout", () => {
     [101, "timeout", 100, true],
     [101, undefined, 100, false],
   ] as const)(
-    "a TCP query is limited to the 100 ms that its task has left (query timeout: %i ms, failure reason: %s)",
+    "a TCP port check is limited to the 100 ms that its task has left (check's own timeout: %i ms, failure reason: %s)",
     async (timeoutMs, failedBy, given, passes) => {
       stopTimeAt(1000);
       const tcp = vi.fn(async () => ({ open: false, failedBy }));
@@ -580,7 +580,7 @@ test("each user gets its own proxy settings, and a request is retried with the h
   ]);
 });
 
-test("a host with two connections counts the round trips of both, and uses the higher of their change counters", async () => {
+test("a host reached over two connections reports the round trips of both, and a change made over either one", async () => {
   const { machines, send } = fakeMachines();
   await send({ steps: [run("ls")] });
   const plan = { host: "a", connection: "ssh", user: "other" } as ConnectionPlan;
@@ -613,7 +613,7 @@ test("a machine's login user is unknown until the machine has been contacted", a
   expect(() => fresh.base).toThrow(NotContactedError);
 });
 
-test("an error other than a lost connection is not retried, and prefetching does not swallow an internal error", async () => {
+test("an internal error is thrown without a retry, even if it occurs while reading host state for a later task", async () => {
   const { machine, send, sent } = fakeMachines(() => {
     throw new TypeError("a defect");
   });
@@ -623,7 +623,7 @@ test("an error other than a lost connection is not retried, and prefetching does
   await expect(send({ ahead: [{ actingUser: root, question: script }] })).rejects.toThrow("a defect");
 });
 
-test("become settings that differ in anything but the password share no cached results (rule: same question)", () => {
+test("become settings that differ in anything but the password share no cached host state (rule: same question)", () => {
   const become = { user: "root", method: "sudo" } as const;
   const others = [
     { user: "www" },
@@ -639,7 +639,7 @@ test("become settings that differ in anything but the password share no cached r
   expect(users.map(({ key }) => key === root.key)).toEqual([false, false, false, false, true, false]);
 });
 
-test("a step's script is sent with its stdin, success codes, timeout and environment, also for a batched loop item", async () => {
+test("a command is sent to the host with its stdin, success codes, timeout and environment, also as part of a batched loop", async () => {
   const { send, sent } = fakeMachines();
   const step = { ...run("cat"), stdin: Buffer.from("in"), okCodes: [0, 3] };
   const item = {
@@ -668,7 +668,7 @@ test("a step's script is sent with its stdin, success codes, timeout and environ
   expect(sent).toMatchObject([{ script: "note" }, frame, {}, frame, { timeoutMs: 20_000, script: exported }]);
 });
 
-test("a message writes a pending handler's marker file only once, and sends its queries only after the last step", async () => {
+test("a task with a download between two commands writes its handler's marker file once, and reads host state only at the end", async () => {
   const download = vi.fn(async () => undefined);
   const { send, sent } = fakeMachines(({ isOptional }) => (isOptional ? late : undefined), { download });
   await send({
@@ -702,7 +702,7 @@ test.each([
   },
 );
 
-test("steps after a script that writes several files run only if that script succeeds", async () => {
+test("a script that writes several files counts as successful only with exit code 0, so a failed write stops later commands", async () => {
   const { send, sent } = fakeMachines();
   await send({ steps: [write("/d/a"), write("/d/b")], found: () => "nothing" });
   expect(sent.map(({ okCodes }) => okCodes)).toEqual([[0]]);
@@ -738,7 +738,7 @@ test("a variable in a path is expanded again on a new connection", async () => {
   expect(sent).toHaveLength(2);
 });
 
-test("becoming the login user needs no second shell, and all queries of another user are sent together", async () => {
+test("becoming the login user needs no second shell, and all reads of host state as another user share one script", async () => {
   const { send, sent } = fakeMachines();
   const ann = actingUserOf({ user: "ann", method: "sudo" }, {});
   const ahead = [ann, root, root].map((actingUser, at) => ({ actingUser, question: pathOf(`/path${at}`) }));
@@ -751,7 +751,7 @@ test("becoming the login user needs no second shell, and all queries of another 
   ]);
 });
 
-test("a script's result is cached for ten seconds from when it was requested (rule: answers age)", async () => {
+test("the output of a script that reads host state is cached for ten seconds from when it was requested (rule: answers age)", async () => {
   const { send, knows, time } = fakeMachines();
   await send({ own: [script] });
   time.ms += 10_000;
@@ -770,7 +770,7 @@ test("a machine counts as running async jobs until the last one has ended (rule:
   expect(lives).toEqual([true, true, true, false]);
 });
 
-test("only previously abandoned queries, paths on network mounts and network queries are excluded from prefetching", async () => {
+test("a TCP port, or a path that timed out before, is checked only when its task runs, while other paths can be read in advance", async () => {
   const { ahead } = await fakeMachines().machine();
   ahead.giveUp(pathOf("/huge"));
   const waits = (path: string) => ahead.isAskedAtItsTurn(pathOf(path));
@@ -778,7 +778,7 @@ test("only previously abandoned queries, paths on network mounts and network que
   expect(ahead.isAskedAtItsTurn({ of: "tcp", host: "h", port: 1, timeoutMs: 1 })).toBe(true);
 });
 
-test("queries that finish within a task's timeout do not fail it", async () => {
+test("a task does not time out if reading the host's state finishes before its deadline", async () => {
   stopTimeAt(1000);
   const { own, timing } = await fakeMachines().send({ own: [script], deadline: 1100 });
   expect([own.length, timing]).toEqual([1, { networkMs: 0, hostMs: 0 }]);

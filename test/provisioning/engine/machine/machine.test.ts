@@ -47,7 +47,7 @@ test("when two callers lose the same connection, the second does not close the c
   expect(opened).toBe(2);
 });
 
-test("a query that also depends on another machine is not prefetched (rule: world at its turn)", () => {
+test("state that also depends on another machine is read only when its task runs, not in advance (rule: world at its turn)", () => {
   const machine = new Machine({
     open: () => Promise.reject(new Error("not needed")),
     now: () => 0,
@@ -60,7 +60,7 @@ test("a query that also depends on another machine is not prefetched (rule: worl
   ).toEqual([false, true]);
 });
 
-test("an HTTP query uses the host's proxies and trusted CAs, as a program on the host would", async () => {
+test("a task's HTTP request uses the host's proxies and trusted CAs, as a program on the host would", async () => {
   const bytes = (text: string) => new TextEncoder().encode(text);
   const says = (script: string) =>
     script.startsWith("env")
@@ -107,7 +107,7 @@ test("an HTTP query uses the host's proxies and trusted CAs, as a program on the
   ]);
 });
 
-test("a query that timed out during prefetching is not prefetched again (rule: silent ahead)", async () => {
+test("a file whose checksum timed out when read in advance is then read only when its task runs (rule: silent ahead)", async () => {
   const nothing = new Uint8Array();
   const late = { code: 0, stdout: nothing, stderr: nothing, skipped: false, timedOut: true, elapsedMs: 0 };
   const machine = new Machine({
@@ -126,7 +126,7 @@ test("a query that timed out during prefetching is not prefetched again (rule: s
   expect(machine.ahead.isAskedAtItsTurn(question)).toBe(true);
 });
 
-test("a message's queries get a shorter timeout if it includes prefetched queries (rule: silent ahead)", async () => {
+test("reading host state gets a shorter timeout if it includes reads for later tasks (rule: silent ahead)", async () => {
   const sent: Frame[] = [];
   const exchange = async (frames: readonly Frame[]): Promise<readonly FrameResult[]> => {
     sent.push(...frames);

@@ -30,11 +30,11 @@ function machinesOf(ids: Readonly<Record<string, string>>) {
   return { machines, stateOf };
 }
 
-test("a query cache invalidation during the first connection to a machine is kept in the machine's state", async () => {
+test("cached host state that is invalidated during the first connection stays invalid once the machine is identified", async () => {
   expect((await machinesOf({ a: "one" }).stateOf("a")).epoch).toBe(1);
 });
 
-test("two host names of one machine share its state, and another machine has its own", async () => {
+test("two host names with the same machine id share cached state, and a host with another id has its own", async () => {
   const { stateOf } = machinesOf({ a: "one", b: "one", c: "two" });
   expect(await stateOf("b")).toBe(await stateOf("a"));
   expect(await stateOf("c")).not.toBe(await stateOf("a"));
@@ -156,7 +156,7 @@ test.each([
   },
 );
 
-test("a machine's network mounts are those found through its most recently connected host name", async () => {
+test("two host names of one machine share the list of network mounts from the most recent connection", async () => {
   const firstContact = async (_: unknown, host: string) => ({
     base: {} as FirstContactResult["base"],
     machineId: "one",
@@ -219,7 +219,7 @@ test.each<[string, (machines: Machines) => Promise<void>]>([
   expect(done).toEqual(["closed"]);
 });
 
-test("a session's leftover shells are still killed after a second close", async () => {
+test("shells left behind by a closed connection are killed on reconnecting, even if it was closed twice", async () => {
   const endShells = vi.fn();
   const session = new ReconnectingSession(
     async () => ({ leftBehind: () => ["old"], endShells, close: vi.fn() }) as unknown as Session,

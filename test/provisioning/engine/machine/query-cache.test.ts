@@ -18,15 +18,15 @@ function storeWith(question: Query, answer: QueryResult): QueryCache {
   return store;
 }
 
-describe("the query cache", () => {
-  test("has no result for a different query or acting user (rule: same question)", () => {
+describe("the cache of host state (files, services) that tasks have read", () => {
+  test("has no result for a read of other fields or by another user (rule: same question)", () => {
     const store = storeWith(path, absent);
     expect(store.find(queryCacheKey(path, "root"), path, 1_000)).toBe(absent);
     expect(store.find(queryCacheKey(path, "deploy"), path, 1_000)).toBeUndefined();
     expect(store.find(queryCacheKey({ ...path, want: ["hash"] }, "root"), path, 1_000)).toBeUndefined();
   });
 
-  test("drops all results after a step runs through any host name of the same machine (rule: stale after a step)", () => {
+  test("drops all results after a change made through any inventory name of the same machine (rule: stale after a step)", () => {
     const store = storeWith(path, absent);
     const alias = new QueryCache(ages);
     const shared = new MachineState();
@@ -54,7 +54,7 @@ describe("the query cache", () => {
     },
   );
 
-  test("does not keep a result whose query was sent before a step and answered after it", () => {
+  test("does not keep a result that was requested before a change to the host and arrived after that change", () => {
     const store = new QueryCache(ages);
     const epoch = store.epoch;
     store.bump(1_500);
@@ -62,7 +62,7 @@ describe("the query cache", () => {
     expect(store.find(queryCacheKey(path, "root"), path, 1_000)).toBeUndefined();
   });
 
-  test("does not replace a fresh result with one from before a step", () => {
+  test("does not replace a fresh result with one read before the host was changed", () => {
     const store = new QueryCache(ages);
     const [key, epoch] = [queryCacheKey(path, "root"), store.epoch];
     store.bump(1_500);
@@ -93,7 +93,7 @@ describe("the query cache", () => {
   );
 });
 
-test("script, TCP and HTTP results expire as fast as service results (rule: answers age)", () => {
+test("cached results of script, TCP and HTTP checks expire as fast as cached service states (rule: answers age)", () => {
   const lasts = (of: string) => {
     const question = { of, sh: "" } as Query;
     return storeWith(question, group).find(queryCacheKey(question, "root"), question, 11_001) !== undefined;
@@ -101,7 +101,7 @@ test("script, TCP and HTTP results expire as fast as service results (rule: answ
   expect(["script", "tcp", "http", "unit", "group", "path"].filter(lasts)).toEqual(["group", "path"]);
 });
 
-test("script queries share a key only if script and arguments are identical (rule: same question)", () => {
+test("two checks by shell script share a cache entry only if script and arguments are identical (rule: same question)", () => {
   const key = (sh: string, ...args: string[]) => queryCacheKey({ of: "script", sh, args }, "root");
   expect(key("id", "a")).toBe(key("id", "a"));
   expect(new Set([key("id"), key("id", "a"), key("ls \udc80"), key("ls \udc81")]).size).toBe(4);

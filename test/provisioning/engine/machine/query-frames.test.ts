@@ -17,12 +17,12 @@ const result: FrameResult = {
   elapsedMs: 1,
 };
 
-describe("a query response (rule: silent ahead)", () => {
+describe("the output of a script that reads host state (rule: silent ahead)", () => {
   test.each([
     ["timed out", { ...result, timedOut: true }, "did not respond in time"],
     ["cannot be parsed", result, "parse the host"],
   ] as const)(
-    "a response that %s is ignored during prefetching, and is an error when its task runs",
+    "output that %s is ignored if it was read in advance for a later task, and is an error for the current task",
     (_what, outcome, message) => {
       expect(parseQueryScriptOutput(questions, outcome, true)).toBeUndefined();
       expect(() => parseQueryScriptOutput(questions, outcome, false)).toThrow(message);
@@ -30,13 +30,13 @@ describe("a query response (rule: silent ahead)", () => {
   );
 });
 
-describe("queries", () => {
+describe("scripts that read host state", () => {
   const script: Query = { of: "script", sh: "asked", args: [] };
   const pathOf = (path: string): Query => ({ of: "path", path, want: ["stat"] });
   const late = { ...result, timedOut: true };
   const skipped = { ...result, skipped: true };
 
-  test("a query script that runs after steps or for prefetching is optional, and yields no results if it is skipped", () => {
+  test("a read that follows a change or serves a later task is optional, and yields no results if the host skips it", () => {
     const isOptional = (more: object) =>
       compileQueryScript([script], { env: {}, timeoutMs: 1, ...more }).isOptional;
     expect([{}, { afterSteps: true }, { isAhead: true }].map(isOptional)).toEqual([false, true, true]);
@@ -54,11 +54,14 @@ describe("queries", () => {
     ],
     [[{ of: "http" } as Query, pathOf("/p")], "queries about http, /p"],
     [[..."abcd"].map(pathOf), "queries about a, b, c and others"],
-  ])("the error for a timeout names the queries that timed out (case %#)", (questions, named) => {
-    expect(() => parseQueryScriptOutput(questions, late, false)).toThrow(
-      expect.objectContaining({ why: `${named} timed out` }),
-    );
-  });
+  ])(
+    "a timeout error names the paths, services or checks that were being read (case %#)",
+    (questions, named) => {
+      expect(() => parseQueryScriptOutput(questions, late, false)).toThrow(
+        expect.objectContaining({ why: `${named} timed out` }),
+      );
+    },
+  );
 });
 
 test("environment variables whose names are valid in sh are quoted and exported before the script", () => {

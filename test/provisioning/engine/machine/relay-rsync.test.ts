@@ -70,7 +70,7 @@ test.each([
   [23, 0, 23],
   [0, 23, 23],
 ])(
-  "the local and remote exit codes %i and %i fail the step with code %i and the stderr of both ends",
+  "the local and remote exit codes %i and %i make rsync fail with code %i and the stderr of both ends",
   async (near, far, code) => {
     const result = await relay(fakeRsyncEnd([planned], near), fakeRsyncEnd([], far));
     expect([result.ok, result.code, result.stdout.length, Buffer.from(result.stderr).toString()]).toEqual([
@@ -121,7 +121,7 @@ function fromDelegate(asked: string, asLogin?: boolean, near = fakeRsyncEnd([ask
   return running.then(({ results }) => [results[0]?.code, far.told[0]]);
 }
 
-test("the remote end runs as the task's user unless the step asks for the login user", async () => {
+test("the remote rsync runs as the task's become user unless the module asks for the login user", async () => {
   expect(await fromDelegate(planned)).toEqual([0, "as www"]);
   expect(await fromDelegate(planned, true)).toEqual([0, "as login"]);
 });

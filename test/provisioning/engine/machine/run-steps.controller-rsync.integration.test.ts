@@ -8,7 +8,7 @@ import { directoryWith } from "../../project-files.ts";
 
 afterEach(() => void vi.unstubAllEnvs());
 
-test("rsync starts in the step's directory and gets only RSYNC_PASSWORD from the task's environment", async () => {
+test("rsync on the controller starts in the given directory and gets only RSYNC_PASSWORD from the task's environment", async () => {
   const cwd = directoryWith({ rsync: '#!/bin/sh\necho "$RSYNC_PASSWORD,$SAID"' });
   chmodSync(`${cwd}/rsync`, 0o755);
   const message = {

@@ -84,13 +84,13 @@ test.each<[Step[], (number | Error)[], object, string, boolean, number]>([
   [[fetch, run], [failure("missing-file")], {}, "download", false, 0],
   [[fetch, run], [Object.assign(new Error("full"), { syscall: "write" })], {}, "download", false, 0],
 ])(
-  "steps run in order, and none runs after a failed one (case %#)",
+  "a task's commands and downloads run in order, and none runs after a failed one (case %#)",
   async (steps, answers, more, done, isWhole, exchanges) => {
     expect(await runOnFakeConnection(steps, answers, more)).toMatchObject({ done, isWhole, exchanges });
   },
 );
 
-test("a lost connection, or a pending handler's marker file that cannot be written, throws instead of failing the step", async () => {
+test("a lost connection, or a failure to record a pending handler on the host, throws instead of returning a failed command", async () => {
   await expect(runOnFakeConnection([fetch], [failure("connection-lost")])).rejects.toMatchObject({
     code: "connection-lost",
   });
@@ -101,13 +101,13 @@ test("a lost connection, or a pending handler's marker file that cannot be writt
     });
 });
 
-test("a step that timed out reports how long it ran", async () => {
+test("a command that timed out reports how long it ran", async () => {
   expect((await runOnFakeConnection([run], [ended(124, { timedOut: true, elapsedMs: 2_600 })])).said).toMatch(
     /^said\n.*after 3 s/,
   );
 });
 
-test("a reconnect step retries its test on new connections until it succeeds or times out", async () => {
+test("waiting for a host to come back retries the test command on new connections until it succeeds or times out", async () => {
   const back = (timeoutMs: number): Step => ({ do: "reconnect", why: "wait", delayMs: 0, timeoutMs });
   expect(await runOnFakeConnection([back(600_000)], [failure("connection-lost"), 1, 0])).toMatchObject({
     done: "drop test drop test drop test",
@@ -122,11 +122,14 @@ test("a reconnect step retries its test on new connections until it succeeds or 
 test.each([
   [failure("missing-file"), failure("missing-file").message],
   [Object.assign(new Error("full"), { syscall: "write" }), `cannot write ${join(dir, "x/a")}: full`],
-])("a failed fetch reports the reason (%#)", async (error, said) => {
-  expect(await runOnFakeConnection([fetch], [error])).toMatchObject({ said, isWhole: false });
-});
+])(
+  "a failed download from a host reports the missing source or the local write error (%#)",
+  async (error, said) => {
+    expect(await runOnFakeConnection([fetch], [error])).toMatchObject({ said, isWhole: false });
+  },
+);
 
-test("a reconnect step reports its last error, and stops immediately on an unrecoverable one", async () => {
+test("waiting for a host to come back reports the last error, and stops immediately on an unrecoverable one", async () => {
   const back: Step = { do: "reconnect", why: "wait", delayMs: 0, timeoutMs: 600_000, hopelessCode: 9 };
   expect(await runOnFakeConnection([back], [9])).toMatchObject({
     done: "drop test",
@@ -140,7 +143,7 @@ test("a reconnect step reports its last error, and stops immediately on an unrec
   );
 });
 
-test("a reconnect step waits for its delay first, and pauses after each attempt", async () => {
+test("waiting for a host to come back starts after the configured delay, and pauses between attempts", async () => {
   vi.mocked(sleep).mockClear();
   await runOnFakeConnection([{ do: "reconnect", why: "wait", delayMs: 2, timeoutMs: 600_000 }], [1, 0]);
   expect(vi.mocked(sleep).mock.calls).toEqual([[2], [0]]);

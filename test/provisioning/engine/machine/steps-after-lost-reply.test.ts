@@ -35,7 +35,7 @@ test.each<[string, readonly Step[], readonly Step[], QueryResults, boolean]>([
   ["a command cannot be verified from file contents", [write("new"), run], [], found("new"), false],
   ["there were no steps", [], [], found("new"), false],
 ])(
-  "after a lost reply, the file contents decide whether the steps ran: %s",
+  "after a lost connection, writes count as done only if the files changed to the new content (%s)",
   (_what, steps, later, now, wanted) => {
     expect(wereLostStepsWritten({ questions: [], answers: found("old"), steps, later }, now)).toBe(wanted);
   },
@@ -45,7 +45,7 @@ test.each([
   [false, "the connection was lost while the step was running, so its result is unknown"],
   [true, "the connection was lost twice while the step was running, so its result is unknown"],
 ])(
-  "the error for a step whose reply was lost names the step and says that its result is unknown (lost twice: %s)",
+  "if the connection drops during a command, the error names the command and says its result is unknown (lost twice: %s)",
   (isSecond, state) => {
     const cause = lostConnection();
     expect(unknownOutcomeError("restart", isSecond, cause)).toMatchObject({
@@ -57,7 +57,7 @@ test.each([
   },
 );
 
-test("after a lost reply, a write counts as successful if its file holds the content of a later write to the same path", () => {
+test("after a lost connection, a write counts as successful if the file holds the content of a later write to the same path", () => {
   const later = [write("2"), write("3", "/b")];
   const lost = { questions: [], answers: found("0"), steps: [write("1")], later };
   expect([..."0123"].map((text) => wereLostStepsWritten(lost, found(text)))).toEqual([

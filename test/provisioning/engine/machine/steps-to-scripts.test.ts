@@ -80,9 +80,12 @@ test.each<[string, readonly Step[], PathStateLookup, string]>([
     new_,
     "0 | 1 // 0",
   ],
-])("grouping steps into scripts: %s", (_what, steps, found, groups) => {
-  expect(grouped(steps, found)).toBe(groups);
-});
+])(
+  "a task's commands and file writes are grouped, in order, into the shell scripts sent to the host (%s)",
+  (_what, steps, found, groups) => {
+    expect(grouped(steps, found)).toBe(groups);
+  },
+);
 
 test("a small controller file is inlined in the script, and a large one is streamed", () => {
   const isStreamed = (sizeBytes: number) => {

@@ -58,7 +58,7 @@ test("before a user is removed, the wait for shells to exit covers every user th
   expect([many.done, alone.done]).toEqual([["end non-root", "wait for ann bob"], []]);
 });
 
-test("root's shell is reopened only after a definite account change, and no shell is reopened after a non-root step", async () => {
+test("root's open shell is closed only after a definite account change, and a non-root user's command closes no shell", async () => {
   const { shells, done } = await usedBy("root", "ann");
   await shells.renewAfter(running("usermod", "-G", "adm", "ann"), as("ann"));
   await shells.renewAfter(running("some-script"), as("root"));
@@ -99,7 +99,7 @@ test.each<[Partial<Become>, boolean]>([
   [{ flags: ["-H", "-S", "-n", "--preserve-env=LANG"] }, false],
   [{ method: "su", exe: "/usr/local/bin/su" }, false],
 ])(
-  "only a login shell is closed after every step, whichever user ran the step (become settings: %j, login shell: %s)",
+  "a become login shell (sudo -i, su -l) is closed after any user's change, unlike other shells (become: %j, login shell: %s)",
   async (how, isLogin) => {
     const { shells, done } = await usedBy();
     const ann = { ...as("ann"), become: { ...as("ann").become, ...how } };
@@ -119,7 +119,7 @@ test.each<[readonly Step[], boolean, string[]]>([
   [running("usermod", "-d", "/srv/root", "root-ca"), false, []],
   [writing("/home/ann/.vimrc"), false, []],
 ])(
-  "the login user's shell is closed after a step that changes the groups or environment that a new shell would get (%#)",
+  "the login user's shell is closed after a task changes the groups or environment that a new shell would get (%#)",
   async (steps, isOutdated, ended) => {
     const { shells, done } = await usedBy();
     await shells.renewAfter(steps, actingAsLogin, { isOutdated });
@@ -127,7 +127,7 @@ test.each<[readonly Step[], boolean, string[]]>([
   },
 );
 
-test("only writes to account and login files count as definite account changes", () => {
+test("writing /etc/passwd, sudoers or a similar login file counts as an account change, but writing a similarly named path does not", () => {
   const names =
     `passwd group shadow gshadow sudoers sudoers.d/x pam.d/su environment security/limits.conf login.defs
     profile.d/x.sh nsswitch.conf`.split(/\s+/);
@@ -147,7 +147,7 @@ test.each([
     "amount mountpoint amount.txt myzfs zfsonlinux",
   ],
 ])(
-  "programs that change users, list processes or mount are recognized only by their full names, even inside sh -c (case %#)",
+  "only a full program name marks a command as changing users, listing processes or mounting, even inside sh -c (case %#)",
   (judge, known, others) => {
     const found = `${known} ${others}`
       .split(" ")
@@ -156,7 +156,7 @@ test.each([
   },
 );
 
-test("a step that runs no command and writes no account file closes no shell", async () => {
+test("an operation that runs no command and writes no account file leaves the open shells on the host open", async () => {
   const { shells, done } = await usedBy("ann");
   await shells.renewAfter([{ do: "fetch", why: "", path: "/a", to: "/b" }], as("root"));
   expect(done).toEqual([]);
@@ -170,7 +170,7 @@ test("all shells close when the login user is added to a group, and none when an
 });
 
 test.each(['"$USER"', "$SUDO_USER", "$(whoami)", "`id -un`"])(
-  "%s in a usermod command is recognized as the login user",
+  "a usermod that adds %s to a group is taken to change the login user, so all open shells are closed",
   async (user) => {
     const { shells, done } = await usedBy("root");
     await shells.renewAfter(running("sh", "-c", `sudo usermod -aG docker ${user}`), actingAsLogin);

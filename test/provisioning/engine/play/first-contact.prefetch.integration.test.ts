@@ -55,8 +55,8 @@ const right = [
   'lineinfile: {path: "{{ d }}/b", line: x}',
 ];
 
-describe("a play's first queries", () => {
-  test("are sent concurrently with the first message to the host", async () => {
+describe("the reads of host state for a play's first tasks", () => {
+  test("are sent together with the initial probe of the host, without waiting for its reply", async () => {
     await runPlaybookText({ playbook: tasks(right), extraVars: [`d=${dir}`] });
     const { open, depth, messages } = counting();
     const ran = await runPlaybookText({ playbook: tasks(right), extraVars: [`d=${dir}`], openSession: open });

@@ -28,7 +28,7 @@ test("a host that accepts the login and then never responds is unreachable", asy
   expect(summary.exitCode).toBe(4);
 });
 
-test("a host gets no further queries after its first one times out", async () => {
+test("a host is unreachable, and is sent no further scripts, once the first script sent to it times out", async () => {
   const asked: string[] = [];
   const send = async ([frame]: readonly Frame[]) => {
     if (frame?.script !== ":") asked.push(frame?.script ?? "");

@@ -37,7 +37,7 @@ test.each([
   expect((await run(rest, hosts)).summary.exitCode).toBe(0);
 });
 
-test("free-form text before a template is rejected before the run starts", async () => {
+test("free-form arguments that are not key=value are rejected before the run starts, even if they end in a template", async () => {
   await expect(run("  tasks: [apt: 'vim {{ x }}']")).rejects.toMatchObject({
     state: 'expected key=value, found "vim {{ x }}"',
   });

@@ -3,7 +3,7 @@ import { Machines } from "../../../../src/provisioning/engine/machine/machines.t
 import { runTasks } from "../../../support/table-hosts.ts";
 
 test.for([true, false])(
-  "a rolling wave expires cached query results only if it ran a task: task condition %s (rule: answers age)",
+  "a wave of a rolling block expires the cached host state only if it ran a task (task condition: %s) (rule: answers age)",
   async (runs, { onTestFinished }) => {
     const expire = vi.spyOn(Machines.prototype, "expire");
     onTestFinished(() => expire.mockRestore());

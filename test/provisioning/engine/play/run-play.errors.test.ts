@@ -21,7 +21,7 @@ test("a failed_when failure names its conditions, and failed_when: false suppres
 });
 
 test.each(["failed_when", "changed_when"])(
-  "a %s that cannot be evaluated fails the task, and is registered",
+  "a %s that cannot be evaluated fails the task, and the registered result holds the error",
   async (when) => {
     const ran = await run(`{debug: {msg: x}, ${when}: nope, register: r, ignore_errors: true},
     {debug: {msg: "{{ r.failed }} {{ 'nope' in r.${when}_result }}"}}`);
@@ -39,9 +39,12 @@ test.each([
     { rescued: 1, failed: 0 },
   ],
   ["{include_tasks: none.yml, when: nope}, {debug: {msg: on}}", { ok: 0, failed: 1 }],
-])("an include whose condition cannot be evaluated counts like a task: %s", async (tasks, counts) => {
-  expect((await run(tasks)).summary.recap).toMatchObject([counts]);
-});
+])(
+  "an include whose condition cannot be evaluated counts in the recap as failed, ignored or rescued, like a task: %s",
+  async (tasks, counts) => {
+    expect((await run(tasks)).summary.recap).toMatchObject([counts]);
+  },
+);
 
 test.each([
   "{block: [{fail: {}}]}",
@@ -158,12 +161,15 @@ test("arguments may come from a variable, which must hold a mapping", async () =
 test.each([
   ["{meta: end_play, when: nope}", '"nope" is undefined'],
   [`{meta: "{{ 'sleep' }}"}`, '"sleep"'],
-])("%s fails the host with a reported error", async (task, said) => {
-  const ran = await run(`{meta: noop}, ${task}`);
-  expect([outcomes(ran), failures(ran)]).toEqual([["meta a failed"], [expect.stringContaining(said)]]);
-  expect(ran.summary.recap).toMatchObject([{ ok: 0, failed: 1 }]);
-  expect(ran.events.filter(({ type }) => type === "task-end")).toHaveLength(1);
-});
+])(
+  "a meta task with an undefined condition or an unknown action fails the host and reports the error (%s)",
+  async (task, said) => {
+    const ran = await run(`{meta: noop}, ${task}`);
+    expect([outcomes(ran), failures(ran)]).toEqual([["meta a failed"], [expect.stringContaining(said)]]);
+    expect(ran.summary.recap).toMatchObject([{ ok: 0, failed: 1 }]);
+    expect(ran.events.filter(({ type }) => type === "task-end")).toHaveLength(1);
+  },
+);
 
 const option = "The task includes an option with an undefined variable. The error was:";
 

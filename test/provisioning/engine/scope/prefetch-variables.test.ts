@@ -19,7 +19,7 @@ const printed = ({ context }: TaskVariables, text: string): unknown => {
   }
 };
 
-test("during prefetching, a variable that may still change is unknown, as is any variable that refers to it", () => {
+test("when a later task is rendered in advance, a variable that may still change is unknown, as is any variable that refers to it", () => {
   const ahead = withUnknownVariables(variables, new Set(["a"]));
   expect(["{{ a }}", "{{ through }}", "{{ b }}"].map((text) => printed(ahead, text))).toEqual([
     "unknown: a",
@@ -56,7 +56,7 @@ test.each([
   },
 );
 
-test("during prefetching, time-dependent values are unknown and commands are disabled", () => {
+test("when a later task is rendered in advance, now() is unknown and lookups may not run commands", () => {
   const ahead = withoutEffects(variables);
   expect(printed(ahead, "{{ now() }}")).toMatch(/^unknown: /);
   expect([ahead.context.allowCommands, printed(ahead, "{{ b }}")]).toEqual([false, 2]);

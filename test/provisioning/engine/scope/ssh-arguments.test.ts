@@ -19,7 +19,7 @@ test.each([
   ["bastion", '"bastion" is not an ssh option'],
   ["-p", "option -p requires a value"],
   ["-W h:1", "-W is not a supported SSH connection option"],
-])("%s is rejected: %s", (text, state) => {
+])("the invalid ansible_ssh_args %s are rejected with the reason: %s", (text, state) => {
   expect(() => readSshArguments("ansible_ssh_args", text)).toThrow(state);
 });
 

@@ -128,7 +128,7 @@ describe("vars_prompt", () => {
   });
 });
 
-describe("the connection plan", () => {
+describe("a host's connection settings", () => {
   const plans = async (line: string, rest = "", request: PlaybookText["request"] = {}) => {
     const found: ConnectionPlan[] = [];
     const openSession = (plan: ConnectionPlan) => {
@@ -165,7 +165,7 @@ describe("the connection plan", () => {
     ["a ansible_timeout=2.5", "", { connectTimeoutMs: 2500, isTimeoutGiven: true }],
     ["a ansible_host_key_checking=false", "", { hostKeyChecking: "off" }],
     ["a ansible_ssh_host_key_checking=True", "", { hostKeyChecking: "strict" }],
-  ])("follows the inventory line %s and the play keywords %j", async (line, rest, plan) => {
+  ])("are taken from the inventory line %s and the play keywords %j", async (line, rest, plan) => {
     expect(await plans(line, rest)).toMatchObject(plan);
   });
 });

@@ -240,7 +240,7 @@ describe("cached facts", () => {
     expect(kept).toEqual({ ...had, os: "new" });
   });
 
-  test("are stored without protected variables", async () => {
+  test("are stored without variables that control the run or connection, such as role_path and ansible_ssh_common_args", async () => {
     const kept: unknown[] = [];
     const factCache = { read: () => cached, write: (_host: string, facts: unknown) => void kept.push(facts) };
     const tasks = `{set_fact: {ansible_ssh_common_args: x, role_path: y, cacheable: true}}, ${show("mine")}`;

@@ -13,7 +13,7 @@ test.each([
   ["fatal", false],
   ["limit", true],
 ] as const)(
-  "a rescue lifts a halt by any_errors_fatal, but not one by a failure limit (kind of halt: %s, still halted: %s)",
+  "a rescue resumes a play stopped by any_errors_fatal, but not one stopped by too many failed hosts (cause: %s, still stopped: %s)",
   (how, isEnded) => {
     const play = { batch: [] as PlayState["batch"], halted: undefined } as PlayState;
     haltPlay(play, "why", how);
@@ -61,7 +61,7 @@ test("a role is permanently done for a host once the host has run one of its tas
   expect(left()).toBe("cd");
 });
 
-test("a rescue does not resume a play or its hosts after a halt caused by the failure limit", () => {
+test("a rescue does not resume a play or its hosts after the play stopped because too many hosts failed", () => {
   const play = { run: { warn: () => undefined } } as unknown as PlayState;
   const host = new HostState("a");
   haltHosts(play, [host], "first");

@@ -76,7 +76,7 @@ test("a file is cached, and read again when its mtime, size or inode changes", (
   expect(read(ofFiles("d/a"))).toBe(read(ofFiles("d/a")));
 });
 
-test("a file too large to inline is only hashed", () => {
+test("a controller file over 256 KiB is returned as a path with checksums, without its content", () => {
   const [small, large] = ["x".repeat(262_144), "x".repeat(262_144 + 1)];
   put("small", small);
   put("large", large);

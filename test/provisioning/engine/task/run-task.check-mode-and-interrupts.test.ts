@@ -93,9 +93,12 @@ describe("in check mode", () => {
     [[`${put}, until: false`], "would-change"],
     [[`${look}, until: false`], "failed"],
     [[put, "debug: , until: false"], "would-change unsure"],
-  ])("the tasks %j end with the statuses %s", async (tasks, ended, world = {}) => {
-    expect(statuses(await runTasks(tasks, { ...world, request: { check: true } }))).toBe(ended);
-  });
+  ])(
+    'a task whose outcome depends on an unapplied change is "unsure" instead of failed (tasks: %j, statuses: %s)',
+    async (tasks, ended, world = {}) => {
+      expect(statuses(await runTasks(tasks, { ...world, request: { check: true } }))).toBe(ended);
+    },
+  );
 
   test.each([`${put}, until: false`, "far: {plan: {skip: s}}, until: false"])(
     "the task {%s} is not retried, and shows no message about waiting",
@@ -165,7 +168,7 @@ describe("in check mode", () => {
       },
     ],
   ])(
-    "after changes that check mode skipped, the task {%s} runs no step and registers %j",
+    "a task that depends on results that check mode did not produce changes nothing (task: {%s}, registered: %j)",
     async (task, result) => {
       const ran = await runTasks([unmade, "act: , register: s", task], { request: { check: true } });
       expect([ran.acts, taskResults(ran).at(-1)?.result]).toEqual([[], result]);
@@ -186,7 +189,7 @@ describe("interrupts and lost connections", () => {
     expect(ran.trips).toEqual([]);
   });
 
-  test("an edit whose reply was lost is recognized by the file's content and not applied twice", async () => {
+  test("a file edit that completed just before the connection was lost is detected from the content and not applied twice", async () => {
     const ran = await runTasks(["put: {path: /a, append: x}"], {
       paths: { "/a": "0" },
       losses: { 0: "unanswered" },
@@ -204,14 +207,14 @@ describe("interrupts and lost connections", () => {
     expect(outcomes(ran).at(-1)).toBe("h a ok");
   });
 
-  test("an item that was already correct is not reported as changed when a reply is lost", async () => {
+  test("a loop item that needed no change is still reported as ok if the connection drops during the loop", async () => {
     const tasks = ['put: {path: "/{{ item }}"}, loop: [a, right]'];
     expect(statuses(await runTasks(tasks, { paths: { "/right": "new" }, losses: { 0: "unanswered" } }))).toBe(
       "changed ok changed",
     );
   });
 
-  test("a step that succeeds despite an interrupt is reported as successful", async () => {
+  test("a command that succeeds despite an interrupt is reported as successful", async () => {
     const stop = new AbortController();
     const onEvent: TableHostsOptions["onEvent"] = ({ type }) =>
       type === "task-progress" ? stop.abort() : undefined;
@@ -219,7 +222,7 @@ describe("interrupts and lost connections", () => {
     expect([statuses(ran), failures(ran)]).toEqual(["changed", []]);
   });
 
-  test("a step killed by an interrupt is reported as interrupted, and no rescue runs", async () => {
+  test("a command killed by an interrupt is reported as interrupted, and no rescue runs", async () => {
     const stop = new AbortController();
     const ran = await runTasks(["block: [{name: t, act: {run: [x]}, until: false}], rescue: [{debug: }]"], {
       fares: { x: breaks },
@@ -236,14 +239,17 @@ describe("interrupts and lost connections", () => {
   test.each([
     ["act: ", "skipped"],
     ["act: , loop: [1, 2]", "skipped skipped"],
-  ])("%s does not fail if an interrupt closes its connection", async (task, ended) => {
-    const stop = new AbortController();
-    const onEvent: TableHostsOptions["onEvent"] = ({ type }) =>
-      type === "task-progress" ? stop.abort() : undefined;
-    expect(statuses(await runTasks([task], { losses: { 0: "unsent" }, signal: stop.signal, onEvent }))).toBe(
-      ended,
-    );
-  });
+  ])(
+    "a task is skipped, not failed, if an interrupt closes its connection (task: %s)",
+    async (task, ended) => {
+      const stop = new AbortController();
+      const onEvent: TableHostsOptions["onEvent"] = ({ type }) =>
+        type === "task-progress" ? stop.abort() : undefined;
+      expect(
+        statuses(await runTasks([task], { losses: { 0: "unsent" }, signal: stop.signal, onEvent })),
+      ).toBe(ended);
+    },
+  );
 
   test.each<[string, "unsent" | "unanswered", string, string[]]>([
     [put, "unanswered", "changed", ["write /a"]],
@@ -251,7 +257,7 @@ describe("interrupts and lost connections", () => {
     ["act: ", "unanswered", "unreachable", []],
     ["put: {plan: {leavesNoTrace: true}}", "unanswered", "unreachable", []],
   ])(
-    "after a lost connection, a task recovers only if its effect can be checked (task: {%s}, message: %s, status: %s)",
+    "after a lost connection, a task recovers only if its effect can be checked (task: {%s}, request was: %s, status: %s)",
     async (task, how, status, steps) => {
       expect(taskResults(await runTasks([task], { losses: { 0: how } }))[0]).toMatchObject({ status, steps });
     },

@@ -126,7 +126,7 @@ describe("task arguments", () => {
     [true, "changed", ["sesame"]],
     [false, "failed", []],
   ])(
-    "arguments that a built-in module rejects go to Ansible's module only if the error allows it (allowed: %s, task status: %s)",
+    "arguments that a built-in module rejects go to Ansible's module only if the error is flagged for fallback (flagged: %s, status: %s)",
     async (isForAnsible, status, masked) => {
       const ours = fakeTableModule({
         args: z.looseObject({}).refine(() => false, { params: { isForAnsible } }) as never,
@@ -172,7 +172,7 @@ describe("task arguments", () => {
       ["useradd: 3: exec: other: not found", false, "failed"],
       ["sh: 1: exec: useradd: not found", true, "failed"],
     ])(
-      "the task falls back only if a built-in step's program is missing (stderr: %j, command module: %s, task status: %s)",
+      "Ansible's module takes over only if a built-in module's own program is missing (stderr: %j, command module: %s, status: %s)",
       async (said, alwaysActs, status) => {
         const fares = { add: { ok: false, code: 127, stderr: Buffer.from(`${said}\n`) } };
         const modules = {
@@ -187,7 +187,7 @@ describe("task arguments", () => {
       [true, "changed"],
       [false, "failed"],
     ])(
-      "the task falls back to Ansible's module only if the error allows it (allowed: %s, task status: %s)",
+      "the task falls back to Ansible's module only if the error is flagged for fallback (flagged: %s, task status: %s)",
       async (isForAnsible, status) => {
         const plan = () => {
           throw new ProvisionError({
@@ -316,7 +316,7 @@ describe("a module's call context", () => {
     },
   );
 
-  test("a synchronize task whose delegate is down ends as unreachable and runs no step", async () => {
+  test("a synchronize task whose delegate is down ends as unreachable and runs no command", async () => {
     const world = { modules, isDown: (host: string) => host === "b" };
     const ran = await runTasks(["sync: {step: {do: rsync}}, delegate_to: b"], world);
     expect([statuses(ran), ran.acts]).toEqual(["unreachable", []]);
@@ -412,7 +412,7 @@ describe("an action plugin", () => {
     ["plugin: {changed: true}", true, "would-change unsure"],
     ["plugin: {changed: true, failed: true}, ignore_errors: true", true, "ignored failed"],
   ])(
-    'reading a field that a predicted change did not register gives the status "unsure" (task: {%s}, check mode: %s, statuses: %s)',
+    'in check mode, reading a field missing from a changed plugin\'s result gives the status "unsure" (task: {%s}, check mode: %s, statuses: %s)',
     async (task, check, ended) => {
       const tasks = [`${task}, register: r`, "debug: {msg: '{{ r.changed and r.more }}'}"];
       expect(statuses(await runTasks(tasks, { modules, request: { check } }))).toBe(ended);
@@ -517,7 +517,7 @@ describe("async", () => {
       `x, y, start job ${id}m`,
       { ...started, ansible_job_id: `${id}m`, results_file: "/jobs/j" },
     ],
-  ])("the async task {%s} runs the steps %j and registers its job ID", async (task, steps, result) => {
+  ])("the async task {%s} runs the commands %j and registers its job ID", async (task, steps, result) => {
     const ran = await runTasks([task], { fares });
     expect([ran.acts, taskResults(ran)[0]?.result]).toEqual([[steps], result]);
     expect(ran.messages.at(-1)).toMatchObject({ stepTimeoutMs: 10_000, deadline: undefined });
@@ -545,7 +545,7 @@ describe("async", () => {
     });
   });
 
-  test("a job is started with its directory, time limit, command and stdin, and without follow-up queries", async () => {
+  test("a job is started with its directory, time limit, command and stdin, and the host is not read right afterwards", async () => {
     const task = "shell: {cmd: do-it, stdin: text}, async: 7, poll: 0, vars: {ansible_async_dir: /own}";
     const ran = await runTasks([task, "theirs: {path: /a, run: [x]}, async: 7, poll: 0, register: r"]);
     const [shell, theirs] = ran.messages.filter(({ steps }) => steps.length > 0);
@@ -565,7 +565,7 @@ describe("async", () => {
     },
   );
 
-  test("async_status returns a third-party module's result even if the module had no steps to run", async () => {
+  test("async_status returns a third-party module's result even if the module had nothing to run on the host", async () => {
     const tasks = [
       "theirs: {plan: {steps: []}, result: {x: 1}}, async: 5, poll: 0",
       `async_status: {jid: ${id}m}`,
@@ -595,7 +595,7 @@ describe("async", () => {
     },
   );
 
-  test("check mode starts no job and predicts a change, even if the module's own steps count as unchanged", async () => {
+  test("check mode starts no job and predicts a change, even if the module itself would report none", async () => {
     const ran = await runTasks(["theirs: {plan: {unchanged: true}}, async: 5, poll: 0"], {
       request: { check: true },
     });
@@ -681,7 +681,7 @@ describe("async", () => {
     [[job, status(1)], alone],
     [["theirs: {plan: {steps: []}}, async: 5, poll: 0"], alone],
   ])(
-    "prefetching is off until async_status reports the running job as finished (tasks: %j, later round trips: %j)",
+    "host state is not read in advance until async_status reports the running job as finished (tasks: %j, later round trips: %j)",
     async (tasks, trips) => {
       const modules = {
         status: fakeTableModule({ name: "async_status", plan: () => ({ steps: [], diffs: [] }) }),
@@ -724,7 +724,7 @@ describe("timeouts, retries and pauses", () => {
     ["timeout: 0", 14 * 24 * 3600 * 1000, false],
     ["timeout: 700", 700_000, true],
   ])(
-    "the timeout keyword limits each step, and the default is 14 days (keywords: %j, limit: %d ms)",
+    "the timeout keyword limits each command of a task, and the default is 14 days (keywords: %j, limit: %d ms)",
     async (keywords, stepTimeoutMs, hasDeadline) => {
       const before = performance.now();
       const [message] = (await runTasks([`act: , ${keywords}`])).messages;
@@ -816,7 +816,7 @@ describe("timeouts, retries and pauses", () => {
     expect(await first([task], { request: { prompt } })).toMatchObject({ status: "ok", attempts: 2 });
   });
 
-  test("the task's timeout also applies to the queries sent with a step", async () => {
+  test("a task's timeout sets a deadline on the whole round trip that makes its change, including reads of host state", async () => {
     const { messages } = await runTasks(["put: {path: /a}, timeout: 700"]);
     expect(messages.map(({ deadline }) => typeof deadline)).toEqual(["number"]);
   });
@@ -841,7 +841,7 @@ describe("timeouts, retries and pauses", () => {
     });
   });
 
-  test("a task's timeout sets no deadline on a message that carries several loop items", async () => {
+  test("a task's timeout sets no deadline on a round trip that carries several loop items", async () => {
     const { messages } = await runTasks(['put: {path: "/{{ item }}"}, loop: [a, b], timeout: 700']);
     expect(messages.map(({ deadline }) => deadline)).toEqual([undefined]);
   });

@@ -36,7 +36,7 @@ describe("task events", () => {
   const end = { type: "task-end", id: 1, elapsedMs: 20 };
   const task = "name: t, put: {path: /a, result: {msg: done}}";
 
-  test("report the steps, written files, diffs and timing", async () => {
+  test("report the operations that ran on the host, the written files, diffs and timing", async () => {
     const diff = [{ before_header: "/a", after_header: "/a", before: "", after: "new" }];
     expect(await told(task)).toEqual([
       start,
@@ -82,7 +82,7 @@ describe("task events", () => {
     ]);
   });
 
-  test("report each step of a loop under its item, and not again in the task's summary", async () => {
+  test("report each operation of a loop under its item, and not again in the task's summary", async () => {
     const ran = await runTasks(['put: {path: "/{{ item }}"}, loop: [a, b]']);
     expect(taskResults(ran).map(({ item, steps }) => [item, steps])).toEqual([
       ["a", ["write /a"]],
@@ -91,7 +91,7 @@ describe("task events", () => {
     ]);
   });
 
-  test("report each item's own status and files, but no elapsed time", async () => {
+  test("report each loop item's own status and the paths that it wrote, but no elapsed time", async () => {
     const ran = await runTasks([`${put}, loop: [1], failed_when: true, ignore_errors: true`, look]);
     expect(taskResults(ran).map(({ status, writes, elapsedMs }) => [status, writes, elapsedMs])).toEqual([
       ["ignored", ["/a"], 0],
@@ -134,7 +134,7 @@ describe("task events", () => {
     ]);
   });
 
-  test("a third-party module's events report its own step and diffs, but not its upload", async () => {
+  test("a third-party module's events report the module's run and its diffs, but not its upload", async () => {
     const steps =
       "[{do: write, why: bring, path: /m, from: {}}, {do: run, why: call, argv: [], isTold: true}]";
     const result =
@@ -353,7 +353,7 @@ describe("the registered result", () => {
     ],
     [`${look}, delegate_to: down`, "unreachable", { changed: false, unreachable: true, msg: any }],
   ])(
-    "the task {%s} ends with the status %s and registers the expected fields",
+    "a task registers the result fields that belong to its outcome (task: {%s}, status: %s)",
     async (task, status, result) => {
       const ended = await last([task], { modules, fares: { x: breaks }, isDown: (host) => host === "down" });
       expect([ended?.status, ended?.result]).toEqual([status, result]);
@@ -515,9 +515,12 @@ describe("task sequences", () => {
     ],
     [[`file: {path: /a, state: "{{ 'odd' }}"}, failed_when: false`], "ok"],
     [['debug: {msg: "{{ nothing }}"}, failed_when: false'], "failed"],
-  ])("the tasks %j end with the statuses %s", async (tasks, ended, world = {}) => {
-    expect(statuses(await runTasks(tasks, world))).toBe(ended);
-  });
+  ])(
+    "keywords such as ignore_errors, failed_when and rescue decide each task's status (tasks: %j, statuses: %s)",
+    async (tasks, ended, world = {}) => {
+      expect(statuses(await runTasks(tasks, world))).toBe(ended);
+    },
+  );
 
   test.each([
     [fails, 2, ["a"]],
@@ -565,7 +568,7 @@ describe("task sequences", () => {
     [look, "ask /a,ask /a"],
     ["act: {path: /a}", "ask /a,ask /a,write /a,write /a"],
   ])(
-    "hosts that delegate to one machine take turns only if they may change the same file (task: {%s}, round trips: %s)",
+    "hosts that delegate to one machine run one at a time only if they may change the same file (task: {%s}, round trips: %s)",
     async (task, trips) => {
       const ran = await runTasks([`${task}, delegate_to: c`], two);
       expect([ran.trips.join(), ...taskResults(ran).map(({ delegatedTo }) => delegatedTo)]).toEqual([

@@ -52,9 +52,12 @@ test.each<[string, string[], number[]]>([
     ["put: {result: {stdout: Created symlink /a.wants/b.service}}", use],
     [1],
   ],
-])("startup delays: %s", async (_claim, tasks, expected) => {
-  expect(await pauses(tasks)).toEqual(expected);
-});
+])(
+  "later tasks pause briefly to let a program that a task just started come up (%s)",
+  async (_claim, tasks, expected) => {
+    expect(await pauses(tasks)).toEqual(expected);
+  },
+);
 
 test.each<[string, number[]]>([
   ["./web >log 2>&1 &", [1]],
@@ -107,7 +110,7 @@ test.each([
   },
 );
 
-test("bundled plays have no startup delays", async () => {
+test("bundled plays do not pause after a task that starts a program", async () => {
   expect(await pauses([start, use], { request: { isOwnPlay: () => true } })).toEqual([]);
 });
 
@@ -123,7 +126,7 @@ test("systemd's start counter is reset for a unit that is started again", async 
 test.each([
   ["after a start", [start, use]],
   ["between items", ["put: {run: ['{{ item }}']}, loop: [early, late], loop_control: {pause: 9}"]],
-])("an interrupt during the pause %s keeps the waiting step from running", async (_pause, tasks) => {
+])("an interrupt during the pause %s keeps the next command from running", async (_pause, tasks) => {
   const stop = new AbortController();
   const { acts } = await runTasks(tasks, { signal: stop.signal, beforePause: async () => stop.abort() });
   expect(acts).toHaveLength(1);
@@ -134,7 +137,7 @@ test.each<[string, string[], number]>([
   ["may have started a server", [command("deploy"), "database: "], 1],
   ["the connection was refused", [command("deploy"), refused()], 10],
 ])(
-  "a startup delay with the reason '%s' is reported, added to the run's total, and can be disabled",
+  "a pause to let a started program come up is reported, counted in the run's total pause time, and can be disabled (reason: '%s')",
   async (reason, tasks, count) => {
     const ran = await runTasks(tasks, { modules });
     const delay = { delayMs: 500, reason: expect.stringContaining(reason) };
@@ -144,7 +147,7 @@ test.each<[string, string[], number]>([
   },
 );
 
-test("overlapping delays count once in the total", () => {
+test("overlapping pauses for starting programs count once in the run's total pause time", () => {
   const total = new DelayTotal();
   for (const endMs of [500, 600, 3000, 4000]) total.add(500, endMs);
   expect(total.totalMs).toBe(1600);

@@ -69,9 +69,12 @@ describe("units under systemd", () => {
     ],
     ["by position if systemd spells its name differently", "Id=a\\x2d.service\n", { Id: "a\\x2d.service" }],
     ["in no entry if systemd returns more units than were requested", "Id=b.service\n\nId=c.service\n", {}],
-  ])("a unit is found %s", (_how, systemd, properties) => {
-    expect(values({ systemd }, [{ of: "unit" as const, name: "a" }])[0]?.properties).toEqual(properties);
-  });
+  ])(
+    "a requested unit is matched to an entry of systemctl's output only if the match is certain (found %s)",
+    (_how, systemd, properties) => {
+      expect(values({ systemd }, [{ of: "unit" as const, name: "a" }])[0]?.properties).toEqual(properties);
+    },
+  );
 
   test.each([
     ["UnitFileState=generated\nSourcePath=/etc/init.d/a", "disabled"],
@@ -234,7 +237,7 @@ test.each<[Query, SectionBodies, string]>([
   expect(() => values(sections, [question])).toThrow(expect.objectContaining(badAnswer(state)));
 });
 
-test("output is parsed only if its first line is the nonce that delimits its sections", () => {
+test("a host's output is parsed only if its first line is the random token that delimits its sections", () => {
   const { stdout, stderr } = scriptOutput({ sysv: "0 a\n" });
   const read = (bytes: Uint8Array) =>
     parseQueryResults({ stdout: bytes, stderr }, [{ of: "unit", name: "a" }]);
@@ -243,7 +246,7 @@ test("output is parsed only if its first line is the nonce that delimits its sec
     expect(() => read(bytes)).toThrow("the output lacks the start marker");
 });
 
-test("output is split into sections at the nonce, and a section is selected by the whole first word of its name", () => {
+test("a host's output is split at the random delimiter, and a section is selected by the whole first word of its name", () => {
   const text = `\nN a 0\nbefore|\nN a 1\nx N a 2\nNa 3\n\nN ab 4\n\nN b a 5\n\nN a 6 7\nlast|after`;
   const part = new TextEncoder().encode(text).subarray(text.indexOf("|") + 1, text.lastIndexOf("|"));
   expect(
@@ -256,7 +259,7 @@ test("output is split into sections at the nonce, and a section is selected by t
   ]);
 });
 
-test("each nonce that delimits output sections is a different 128-bit value", () => {
+test("each delimiter for the sections of a host's output is a different random 128-bit value", () => {
   expect(newNonce()).toMatch(/^[0-9a-f]{32}$/);
   expect(newNonce()).not.toBe(newNonce());
 });
@@ -465,7 +468,7 @@ test("a package name without an architecture refers to the installed architectur
   ]);
 });
 
-test("a user and a group with the same name are parsed separately, even if the name ends in a record type letter", () => {
+test("a user and a group with the same name are parsed separately, even if the name ends in the u or g that tags each output line", () => {
   const names = ["menu", "bus", "log", "wiki"];
   const accounts = names.map((name, at) => `g:${name}:x:${at}:\nu:${name}:x:7:${at}:::\n`).join("");
   const ask = (of: "user" | "group") =>
@@ -487,7 +490,7 @@ test("different scripts with the same arguments are distinct queries", () => {
 });
 
 test.each([`>${nonce}`, `${nonce}>`, "a".repeat(15), "g".repeat(32), "A".repeat(32)])(
-  "output whose first line is %j is rejected, because that is not a valid nonce",
+  "a host's output whose first line is %j is rejected, because that is not a valid section delimiter",
   (line) => {
     expect(() => parseQueryResults({ stdout: Buffer.from(`${line}\n`), stderr: Buffer.of() }, [])).toThrow(
       "lacks the start marker",

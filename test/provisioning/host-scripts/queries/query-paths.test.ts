@@ -16,7 +16,7 @@ const ask = (path: string, want: Want = "stat", more: Partial<PathQuery> = {}): 
 });
 const follow = { follow: true };
 
-describe("the path query script", () => {
+describe("the script that inspects paths on a host", () => {
   const callsOf = (questions: readonly PathQuery[]): string[] =>
     compilePathQueries(questions)
       .split(/\n(?=set -- |[A-Z]\w* \w.* "\$@"$)/m)
@@ -75,7 +75,10 @@ describe("the path query script", () => {
       [ask("/a\rb", "hash")],
       ["set -- '/a\rb'", "S s0 ''", "H1 h0"],
     ],
-  ])("the script queries %s", (_what, questions, calls) => expect(callsOf(questions)).toEqual(calls));
+  ])(
+    "the script makes only the stat, hash and read calls that the requested paths need (case: %s)",
+    (_what, questions, calls) => expect(callsOf(questions)).toEqual(calls),
+  );
 
   test.each([
     [ask("/a", "hash"), []],
@@ -113,7 +116,7 @@ describe("the path query script", () => {
   });
 });
 
-describe("the path result", () => {
+describe("the path state parsed from a host's output", () => {
   const [file, link, folder] = ["81a4", "a1ff", "41ed"];
   const stat = (name: string, mode = file, size = 5): string =>
     `${mode} 0 0 ${size} 1 2 3 10 11 1/root/root/${name}\n`;

@@ -339,7 +339,7 @@ chown -h 1 current other out r2/up; ln -s ../r1 his/up; chown -h ${user} his/up`
       expect(readdirSync(home)).toEqual(["f", "l", "new", "releases"]);
     });
 
-    test("runs batched steps one by one", () => {
+    test("applies batched mkdir, chown and chmod commands one loop item at a time, and reports each item as done", () => {
       const steps = (name: string): RunStep[] =>
         [
           ["mkdir", "-p"],

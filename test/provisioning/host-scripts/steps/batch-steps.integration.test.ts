@@ -34,7 +34,7 @@ const step = (argv: readonly string[], more: Partial<RunStep> = {}): RunStep => 
   ...more,
 });
 
-describe.each(shells)("batched steps under $name", ({ argv }) => {
+describe.each(shells)("batched file commands under $name", ({ argv }) => {
   let folder = "";
   let count = 0;
   beforeEach(() => {
@@ -58,7 +58,7 @@ describe.each(shells)("batched steps under $name", ({ argv }) => {
     expect(run([steps])).toEqual([0]);
   });
 
-  test("a batch runs the steps of every loop item, each item's in order", () => {
+  test("a batch runs the commands of every loop item, each item's in order", () => {
     const made = names.map((name) => [
       step(["mkdir", "-p", "--", at(name)]),
       step(["chmod", "0750", "--", at(name)]),
@@ -94,7 +94,7 @@ describe.each(shells)("batched steps under $name", ({ argv }) => {
   });
 });
 
-describe("batching a step", () => {
+describe("batching the commands of loop items", () => {
   test.each([
     [step(["chmod", "0644", "--", "/a"]), true],
     [step(["mkdir", "-p", "--", "/a"]), true],
@@ -105,11 +105,11 @@ describe("batching a step", () => {
     [step(["chmod", "0644", "--", "/a"], { stdin: Buffer.from("x") }), false],
     [step(["chmod", "0644", "--", "/a"], { env: { "a-b": "c" } }), false],
     [step(["cp", "--", "/a", "/b"]), false],
-  ])("a step is batched only if its command is safe to repeat (case %#)", (each, may) => {
+  ])("a command is batched only if it is safe to repeat (case %#)", (each, may) => {
     expect(isBatchableStep(each)).toBe(may);
   });
 
-  test("a step is batched only if it declares the paths that it touches", () => {
+  test("a command is batched only if it declares the paths that it touches", () => {
     const { touches: _none, ...silent } = step(["chmod", "0644", "--", "/a"]);
     expect(isBatchableStep(silent)).toBe(false);
   });

@@ -42,9 +42,12 @@ test.each([
   [run("rm -- /a", { env: { "A B": "C" } }), false],
   [run("rm -- /a", { env: { LANG: "C", "A B": "C" } }), false],
   [run("rm -- /a", { stdin: new Uint8Array() }), false],
-])("only a step that is safe to repeat can be batched (step: %j, batchable: %s)", (step, wanted) => {
-  expect(isBatchableStep(step)).toBe(wanted);
-});
+])(
+  "a loop item's command can be batched only if it is safe to repeat (command: %j, batchable: %s)",
+  (step, wanted) => {
+    expect(isBatchableStep(step)).toBe(wanted);
+  },
+);
 
 test.each(["rmdir -- /a", "chattr +i -- /a"])(
   "%s counts as a command that changes paths, so it gets the symlink checks",
@@ -53,7 +56,7 @@ test.each(["rmdir -- /a", "chattr +i -- /a"])(
   },
 );
 
-test("batched steps share a command only if their environments match, and chgrp runs with -h", () => {
+test("batched file commands are merged into one call only if their environments match, and chgrp runs with -h", () => {
   const touch = (TZ: string, path: string) => run(`touch -- ${path}`, { env: { TZ } });
   const steps = [touch("A", "/a"), touch("B", "/b"), touch("A", "/c"), run("chgrp 1 -- /d")] as RunStep[];
   const script = compileStepBatch(steps.map((step) => [step]));
@@ -81,7 +84,7 @@ test("files in sibling directories are batched separately, and so are a new and 
   expect(kind(all)).not.toBe(kind(all, file));
 });
 
-test("an existing file keeps the attributes that the step does not set, except setuid", () => {
+test("writes to existing files share a batch only if the files end up with the same owner, group and mode, setuid aside", () => {
   expect(kind({}, file)).not.toBe(kind({}, { ...file, uid: 8 }));
   // A named owner decides whether an ACL is kept.
   expect(kind({}, file)).not.toBe(kind({ owner: "1" }, file));

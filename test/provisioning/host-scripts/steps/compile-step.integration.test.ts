@@ -25,7 +25,7 @@ const root = mkdtempSync(join(tmpdir(), "provision-steps-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 const all = Buffer.from([...Array(256).keys()]);
 
-describe.each(shells)("steps under $name", ({ argv }) => {
+describe.each(shells)("the generated scripts that write files and run commands, under $name", ({ argv }) => {
   let folder = "";
   let count = 0;
   beforeEach(() => {
@@ -183,7 +183,7 @@ describe.each(shells)("steps under $name", ({ argv }) => {
     expect(String(missing.stderr)).toContain("does not exist");
   });
 
-  test("a run step gets its arguments, environment, directory, umask and stdin", () => {
+  test("a command gets its arguments, environment, directory, umask and stdin", () => {
     const result = perform({
       do: "run",
       why: "test",

@@ -73,7 +73,7 @@ const steps: Readonly<Record<string, Run | Write>> = {
   "from the host": write({ from: { hostFile: "/there", sha256: "", sizeBytes: 9 } }),
 };
 
-test("the scripts of single and batched steps match the golden file", async () => {
+test("the scripts generated for single and batched commands and writes match the golden file", async () => {
   const single = Object.entries(steps).map(([name, step]) => {
     const { script, stdin, ...rest } = compileStep(step, "NONCE");
     return `# ${name}: ${JSON.stringify({ ...rest, stdin: stdin?.length })}\n${withoutFunctions(script)}\n`;
@@ -86,7 +86,7 @@ test("the scripts of single and batched steps match the golden file", async () =
   await expect([...single, ...many].join("\n")).toMatchFileSnapshot("../../../golden/step-scripts.txt");
 });
 
-test("content is inlined up to a limit and streamed above it", () => {
+test("file content is sent along with the script up to a size limit, and is streamed separately above it", () => {
   const ways = [0, 1].map((more) => {
     const { stdin, stream } = compileStep(
       write({ from: { bytes: Buffer.alloc(limits.inlineBytes + more) } }),
@@ -157,16 +157,19 @@ test.each([
   [run("p", { touches: [] }), 91, "", { ok: false, code: 91, stdout: "" }],
   [run("rm x"), 92, "", { ok: false, code: 92, stdout: "" }],
   [write(), 0, `${nonce} backup /f~\n`, { ok: true, code: 0, stdout: `${nonce} backup /f~\n` }],
-])("a step's exit code and output are parsed into its result (case %#)", (step, code, stdout, wanted) => {
-  const result = readStepResult(step, {
-    timedOut: false,
-    code,
-    stdout: Buffer.from(stdout),
-    stderr: bytes,
-    elapsedMs: 5,
-  });
-  expect({ ...result, stdout: String(result.stdout) }).toEqual({ ...wanted, stderr: bytes, elapsedMs: 5 });
-});
+])(
+  "a script's reserved exit codes mean a missing directory or failed validation only for file operations (case %#)",
+  (step, code, stdout, wanted) => {
+    const result = readStepResult(step, {
+      timedOut: false,
+      code,
+      stdout: Buffer.from(stdout),
+      stderr: bytes,
+      elapsedMs: 5,
+    });
+    expect({ ...result, stdout: String(result.stdout) }).toEqual({ ...wanted, stderr: bytes, elapsedMs: 5 });
+  },
+);
 
 test("the owner of a file is checked again just before it is replaced, except with follow: false", () => {
   const isLookedAt = (follow: boolean) =>
@@ -231,12 +234,12 @@ test.each<[Query[], string[]]>([
   },
 );
 
-test("a step that timed out fails, whatever its exit code", () => {
+test("a command that timed out fails, whatever its exit code", () => {
   const outcome = { timedOut: true, code: 0, stdout: bytes, stderr: bytes, elapsedMs: 1 };
   expect(readStepResult(run("p"), outcome).ok).toBe(false);
 });
 
-test("the backup path is parsed from a step's output even if it follows validation output and contains a newline", () => {
+test("the backup path is parsed from a write script's output even if it follows validation output and contains a newline", () => {
   const stdout = Buffer.from(`x${nonce} backup /no~\n${nonce} backup /a\nb~\nlate~\n`);
   const outcome = { timedOut: false, code: 0, stdout, stderr: bytes, elapsedMs: 1 };
   expect(readStepResult(write({ backup: true }), outcome).backupPath).toBe("/a\nb~");

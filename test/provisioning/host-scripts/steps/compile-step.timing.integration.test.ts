@@ -14,7 +14,7 @@ const run = (shell: readonly string[], step: Omit<Run, "do" | "why">) => {
   return readStepResult(full, { ...output, timedOut: false, elapsedMs: 1 });
 };
 
-describe.each(shells)("a timed run step under $name", ({ argv: shell }) => {
+describe.each(shells)("a command whose run time is recorded, under $name", ({ argv: shell }) => {
   const sh = (text: string) => run(shell, { argv: ["sh", "-c", text] });
 
   test("reports its start and end times in date's format", () => {

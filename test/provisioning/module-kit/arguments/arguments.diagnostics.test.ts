@@ -149,9 +149,12 @@ describe("argument warnings", () => {
         'argument "marker" has no {mark}, so the begin and end markers are identical and every run adds the block again',
       ],
     ],
-  ])("%s with %j gives exactly the expected warnings", async (name, args, warnings) => {
-    expect(argumentWarnings(await argsOf(name), args)).toEqual(warnings);
-  });
+  ])(
+    "questionable module arguments give warnings that explain the problem (module: %s, arguments: %j)",
+    async (name, args, warnings) => {
+      expect(argumentWarnings(await argsOf(name), args)).toEqual(warnings);
+    },
+  );
 
   test("aliases are suggested for typos, and an alias overrides the primary name", () => {
     const schema = defineArgs({ name: text("", { aliases: ["pkg", "package"] }) }, { passesOver: true });
@@ -291,9 +294,12 @@ describe("controller modules", () => {
       { name: "[::1]:2222" },
       { name: "::1", groups: [], vars: { ansible_port: 2222, ansible_ssh_port: 2222 } },
     ],
-  ])("add_host with %j adds the expected host", async (args, host) => {
-    expect((await run("add_host", args)).effects).toEqual([{ effect: "add-host", ...host }]);
-  });
+  ])(
+    "add_host derives the host's name, port, groups and variables from the arguments %j",
+    async (args, host) => {
+      expect((await run("add_host", args)).effects).toEqual([{ effect: "add-host", ...host }]);
+    },
+  );
 
   test("add_host rejects a mapping for groups", async () => {
     expect(issuesOf(await argsOf("add_host"), { name: "web", groups: { a: 1 } })).toMatchObject([

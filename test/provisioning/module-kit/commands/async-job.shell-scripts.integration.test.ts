@@ -207,7 +207,7 @@ test("a file's flags are read from the first word of lsattr's output", async () 
   expect(host.ask(scripts[0]).stdout).toBe("--i-e-\n");
 });
 
-test("the path check rejects a FIFO before the query's program runs", () => {
+test("a FIFO given as a file is rejected before the command that would read it runs", () => {
   sh("mkfifo pipe; touch plain");
   const ends = [
     ["plain", "missing", "/dev/null"],

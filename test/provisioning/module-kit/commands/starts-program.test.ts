@@ -17,7 +17,7 @@ test.for<Command>([
   "docker ps | cut -d ' ' -f 1",
   "git -C app log --grep restart",
   "make # then start it",
-])("%j does not start a program", (command) => {
+])("the command %j is not classified as starting or stopping a program", (command) => {
   expect(startsProgram(command)).toBe(false);
 });
 
@@ -35,6 +35,6 @@ test.for<Command>([
   "su web -c './web start'",
   "docker run --name $(cat name) -d web",
   "nohup cat fifo",
-])("%j may start or stop a program", (command) => {
+])("the command %j is classified as possibly starting or stopping a program", (command) => {
   expect(startsProgram(command)).toBe(true);
 });

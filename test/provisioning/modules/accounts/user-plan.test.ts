@@ -74,8 +74,9 @@ test.each<[Partial<UserArgs>, Partial<UserState>, string[]]>([
   [{ password_lock: false }, shadow("!x"), ["usermod -U ann"]],
   [{ password_lock: false }, shadow("!"), []],
   [{ generate_ssh_key: true }, { hasKey: true }, []],
-])("the arguments %j for a user with the state %j run %j", (args, state, commands) =>
-  expect(commandsOf(plan(args, state).steps)).toEqual(commands),
+])(
+  "the user module runs only the commands needed to reach the requested account (arguments: %j, host state: %j, commands: %j)",
+  (args, state, commands) => expect(commandsOf(plan(args, state).steps)).toEqual(commands),
 );
 
 test("all differences are applied by one usermod and shown in the diff", () => {
@@ -114,7 +115,7 @@ test("the parent directory of a new home is created first", () => {
   expect(argvOf(plan({ home: "/srv/a/h/./" }, { ...fresh, hasParent: false }).steps[0])).toContain("/srv/a");
 });
 
-test("a password and a passphrase are passed on stdin in secret steps", () => {
+test("a password and an SSH key passphrase are passed on stdin, to commands that are marked as secret", () => {
   const key = {
     generate_ssh_key: true,
     force: true,
@@ -168,21 +169,24 @@ describe("user", () => {
     ],
     [{ password_lock: true, non_unique: true }, { user: { exists: false } }, ["useradd -M u"]],
     [{ state: "absent", remove: true }, {}, ["userdel -r u"]],
-  ])("with %j on the host state %j runs the expected commands", (args, state, wanted) => {
-    const { steps } = planUser(
-      { name: "u", state: "present", update_password: "always", ...args } as UserArgs,
-      {
-        user: there,
-        hasHome: true,
-        distrust: "",
-        unknownGroups: [],
-        groupNames: new Map(),
-        ...state,
-      } as unknown as UserState,
-    );
-    const commands = steps.flatMap((step) =>
-      step.do === "run" && step.argv[0] !== "awk" ? [step.argv] : [],
-    );
-    expect(commands.map((argv) => argv.slice(argv[0] === "sh" ? 3 : 0).join(" "))).toEqual(wanted);
-  });
+  ])(
+    "turns its arguments into useradd, usermod, userdel or chpasswd commands (arguments: %j, host state: %j)",
+    (args, state, wanted) => {
+      const { steps } = planUser(
+        { name: "u", state: "present", update_password: "always", ...args } as UserArgs,
+        {
+          user: there,
+          hasHome: true,
+          distrust: "",
+          unknownGroups: [],
+          groupNames: new Map(),
+          ...state,
+        } as unknown as UserState,
+      );
+      const commands = steps.flatMap((step) =>
+        step.do === "run" && step.argv[0] !== "awk" ? [step.argv] : [],
+      );
+      expect(commands.map((argv) => argv.slice(argv[0] === "sh" ? 3 : 0).join(" "))).toEqual(wanted);
+    },
+  );
 });

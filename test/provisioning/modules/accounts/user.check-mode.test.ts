@@ -16,7 +16,7 @@ test.each([
   },
 );
 
-test("in check mode, the missing group is mentioned in the step that creates the user, not in the step before it", async () => {
+test("in check mode, a missing group is mentioned in the description of creating the user, not of the preceding action", async () => {
   const args = { name: "carol", group: "admins", home: "/srv/homes/carol" };
   const { plan } = await planModule("user", args, lacksGroup, { context: { check: true, isUnsure: true } });
   expect(plan.steps.slice(0, 2).map(({ why }) => why.includes("once there is"))).toEqual([false, true]);

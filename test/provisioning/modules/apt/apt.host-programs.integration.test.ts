@@ -42,7 +42,7 @@ test.each([
   ["fails if it has expired", listing("e", "ABCDEF01") + listing("-", "12345678"), 1],
   ["is accepted even if another key has expired", listing("-", "ABCDEF01") + listing("e", "12345678"), 0],
   ["is accepted if a renewed copy is also present", listing("e", "ABCDEF01") + listing("-", "ABCDEF01"), 0],
-])("a key that was added %s", async (_claim, keyring, code) => {
+])("apt_key's import of a key from a keyserver %s", async (_claim, keyring, code) => {
   const host = createFakeHost({ programs: { gpg: 'for last do :; done; cat "$last"' }, tools });
   const { runs } = await plannedOn(host, "apt_key", { id: "abcdef01", keyserver: "k" });
   host.put("etc/apt/trusted.gpg.d/new.gpg", keyring);

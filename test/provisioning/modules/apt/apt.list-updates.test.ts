@@ -56,7 +56,7 @@ test.each([
   [false, { enabled: "static", isUnread: true }],
   [true, { enabled: "enabled", properties: { UnitFileState: "generated" } }],
 ] as const)(
-  "a unit that may have gained an [Install] section is queried again after the reload (daemon_reload: %s, unit: %j)",
+  "systemd reads a unit's state again after daemon-reload, as it may have gained [Install] (daemon_reload: %s, unit: %j)",
   async (reload, unit) => {
     const { plan } = await planModule(
       "systemd",

@@ -79,11 +79,14 @@ describe("apt", () => {
     [{ autoclean: true, autoremove: true }, ["remove old downloaded packages"], ["autoremove"]],
     [{ autoclean: true, upgrade: "dist" }, [], ["autoclean"]],
     [{ autoclean: true }, ["remove old downloaded packages"], []],
-  ])("with %j performs only the first action and warns about the rest", async (args, whys, idle) => {
-    const task = await planModule("apt", args, { ...simulated("2"), "script 2": { stdout: "2" } });
-    const warnings = (task.result()?.["warnings"] ?? []) as string[];
-    expect([task.whys, warnings.map((each) => each.split(" ")[0])]).toEqual([whys, idle]);
-  });
+  ])(
+    "given several actions, such as autoclean and autoremove, performs only one and warns about the rest (arguments: %j)",
+    async (args, whys, idle) => {
+      const task = await planModule("apt", args, { ...simulated("2"), "script 2": { stdout: "2" } });
+      const warnings = (task.result()?.["warnings"] ?? []) as string[];
+      expect([task.whys, warnings.map((each) => each.split(" ")[0])]).toEqual([whys, idle]);
+    },
+  );
 
   test.each<[JsonObject, true | undefined]>([
     [{ update_cache: true }, true],
@@ -259,9 +262,12 @@ describe("apt_key", () => {
       { "path /k.gpg": {} },
       '"/k.gpg" is too large, or not readable by this user',
     ],
-  ])("fails without changes for %j", async (args, answers, fail) => {
-    expect((await planModule("apt_key", args, answers)).plan).toEqual({ steps: [], diffs: [], fail });
-  });
+  ])(
+    "fails and changes nothing if the key is invalid or the keyring is unreadable (arguments: %j)",
+    async (args, answers, fail) => {
+      expect((await planModule("apt_key", args, answers)).plan).toEqual({ steps: [], diffs: [], fail });
+    },
+  );
 
   test.each<[JsonObject, string]>([
     [{ state: "absent" }, fingerprint],
@@ -370,7 +376,7 @@ describe("dnf", () => {
     [{ name: "a", autoremove: true, state: "present" }, [scriptPrints("no")], ["install a"]],
     [{ name: "a", list: "installed" }, [scriptPrints("no")], []],
   ])(
-    "with %j installs or removes only what is needed, given the query results %j",
+    "with %j installs or removes only what is needed (the host's responses: %j)",
     async (args, rounds, whys) => {
       expect((await planModule("dnf", args, rounds)).whys).toEqual(whys);
     },
@@ -380,7 +386,7 @@ describe("dnf", () => {
     ["a", ["--best", "upgrade", "a"], "upgrade a"],
     ["*", ["upgrade"], "upgrade packages"],
   ])(
-    "with state latest dry-runs the upgrade of %s, without prefetching, and then upgrades",
+    "with state latest runs dnf --assumeno for %s when the task starts, not in advance, and then upgrades",
     async (name, words, why) => {
       const args = { name, state: "latest" };
       expect((await planModule("dnf", args, scriptPrints("yes"))).scripts.map(({ args }) => args)).toEqual([

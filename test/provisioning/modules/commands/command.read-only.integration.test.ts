@@ -66,7 +66,7 @@ test("a read_only command runs again for each attempt of until", async () => {
   expect(results(await run([task])).at(-1)).toMatchObject({ failed: false, attempts: 3 });
 });
 
-test("a read_only command is not prefetched on the host to which an earlier task was delegated", async () => {
+test("a read_only command runs only once, even if earlier tasks were delegated to another host", async () => {
   await run([
     { command: "true", delegate_to: "b" },
     { ...query("true"), delegate_to: "b" },

@@ -38,7 +38,7 @@ async function stepOf(name: string, given: JsonObject, source: string) {
   return compileStep(step);
 }
 
-describe.each(shells)("under $name", ({ argv: [program, ...words] }) => {
+describe.each(shells)("with $name as the shell", ({ argv: [program, ...words] }) => {
   const start = ({ script, stdin }: { script: string; stdin?: Uint8Array }) => {
     const env = { ...process.env, TMPDIR: folder };
     const child = spawn(program, [...words, "-c", script], {

@@ -31,7 +31,8 @@ describe("a role's argument spec", () => {
     [{ type: "dict", ...inner }, { c: 1 }, []],
     [{ type: "dict", ...inner }, { b: 1, d: 1 }, ["a.d. Supported parameters include: b."]],
     [{ type: "list", ...inner }, [{ b: 1 }, {}], ["missing required arguments: b found in a"]],
-  ])("the option spec %j gives the expected errors for the value %j", (option, a, errors) =>
-    expect(argumentErrors({ a: option }, { a })).toEqual(errors),
+  ])(
+    "a value that violates its option spec gives an error that names the violation (spec: %j, value: %j)",
+    (option, a, errors) => expect(argumentErrors({ a: option }, { a })).toEqual(errors),
   );
 });

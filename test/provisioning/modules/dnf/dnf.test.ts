@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { planModule, scriptPrints } from "../run-module.ts";
 
-test("with allowerasing, a name that another package provides needs a second query instead of counting as installed", async () => {
+test("with allowerasing, a name that another package provides is checked further instead of counting as installed", async () => {
   const { plan } = await planModule("dnf", { name: "curl", allowerasing: true }, scriptPrints("some"));
   expect(plan).toMatchObject({ steps: [], again: true });
 });

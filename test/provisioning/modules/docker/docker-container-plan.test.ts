@@ -149,9 +149,12 @@ describe("a running container", () => {
     ["linux/x86_64", []],
     ["linux/arm64", ["pull web"]],
     ["windows/amd64", ["pull web"]],
-  ])("with the platform %s takes the steps %j", async (platform, whys) => {
-    expect((await round({ platform }, inspected(running, image))).whys).toEqual(whys);
-  });
+  ])(
+    "has its image pulled only if the requested platform differs from the image's (platform: %s, actions: %j)",
+    async (platform, whys) => {
+      expect((await round({ platform }, inspected(running, image))).whys).toEqual(whys);
+    },
+  );
 });
 
 describe("a new container", () => {

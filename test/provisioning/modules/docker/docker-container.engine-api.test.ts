@@ -115,7 +115,7 @@ describe("docker_container arguments", () => {
     { tls_hostname: "a" },
     { ssl_version: "1" },
     ...["x1s", "1sx", "s"].map((interval) => ({ healthcheck: { interval } })),
-  ])("%j is rejected", (more) => expect(() => web(more)).toThrow());
+  ])("the invalid or unsupported arguments %j are rejected", (more) => expect(() => web(more)).toThrow());
 
   test.each([
     ["-1", -1],
@@ -534,7 +534,7 @@ describe("a container", () => {
       ["dns_search_domains", "dns_servers"],
     ],
   ])(
-    "the arguments %j, compared with the container %j and its image %j, differ in the settings %j",
+    "differs from the task only in settings whose values do not match (arguments: %j, container: %j, image: %j, differing: %j)",
     (more, container, image, names) => expect(differences(more, container, image)).toEqual(names),
   );
 
@@ -658,7 +658,7 @@ describe("a container", () => {
     expect(commandsOf(plan(more).steps)).toEqual([command]),
   );
 
-  test("is created with the task's platform, first network and host address", () => {
+  test("is created with the task's platform, first network and default_host_ip", () => {
     const more = {
       image: "i",
       platform: "linux/arm64",
@@ -694,7 +694,7 @@ describe("a container", () => {
     ]);
   });
 
-  test("gets the compatibility defaults only for omitted arguments, and an update sends only the updatable settings", () => {
+  test("gets container_default_behavior's defaults only for omitted arguments, and an update sends only updatable settings", () => {
     const more = {
       image: "i",
       container_default_behavior: "compatibility",

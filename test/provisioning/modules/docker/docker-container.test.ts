@@ -188,9 +188,12 @@ test.each([
   ["127.0.0.1::80", { "80/tcp": [{ HostIp: "127.0.0.1", HostPort: "" }] }],
   ["all", { refused: '"all" is not a valid port mapping', fix: "publish_all_ports: true" }],
   ["9000-9002:80-81", { refused: '"9000-9002:80-81" maps 3 host ports to 2 container ports' }],
-])("the published port %s is parsed or rejected as expected", (text, wanted) => {
-  expect(publishedPorts([text], "0.0.0.0")).toEqual(wanted);
-});
+])(
+  "a valid published port becomes a Docker port binding, and an invalid one is rejected with a reason (%s)",
+  (text, wanted) => {
+    expect(publishedPorts([text], "0.0.0.0")).toEqual(wanted);
+  },
+);
 
 test("volumes are split into binds and anonymous volumes", () => {
   const found = volumesOf(["/a:/b", "data:/c:ro,z", "/d", "/e:ro", "~/f:/f"], (path) =>

@@ -87,7 +87,7 @@ test.each([
   ["has a damaged central directory", member, 0, 0],
   ["is a zip64", end, 10, 0xffff],
   ["has no end-of-central-directory record", end, 0, 0],
-])("a zip that %s is not listed on the controller", (_, record, offset, value) => {
+])("the controller does not try to list the members of a zip that %s", (_, record, offset, value) => {
   const bytes = zip();
   bytes.writeUInt16LE(value, bytes.indexOf(record) + offset);
   expect(listZip(bytes)).toBeUndefined();
@@ -104,7 +104,7 @@ function zipOfMebibytes(count: number): Buffer {
   return Buffer.concat([stored, ...Array<Buffer>(count).fill(entry), last]);
 }
 
-test("a zip that expands to 64 MiB is not listed on the controller, however small the archive itself is", () => {
+test("the controller does not list the members of a zip that expands to 64 MiB, however small the archive itself is", () => {
   expect(listZip(zipOfMebibytes(2))).toHaveLength(2);
   expect(listZip(zipOfMebibytes(64))).toBeUndefined();
 });
@@ -116,7 +116,7 @@ function tarMember(type: string, body = ""): Buffer {
   return blocks;
 }
 
-test("a tar with a hard link is not listed on the controller", () => {
+test("the controller does not list the members of a tar that contains a hard link", () => {
   expect(listArchive(Buffer.concat([tarMember("0"), tarMember("1")]))).toBeUndefined();
 });
 

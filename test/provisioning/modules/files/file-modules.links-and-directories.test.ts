@@ -191,7 +191,7 @@ describe("copy", () => {
     expect(askedAfter()).toEqual([{ of: "path", path: "/x", want: ["stat"], follow: true }]);
   });
 
-  test("limits the hashing of dest to the larger of the source's size and 64 MiB", async () => {
+  test("hashes an existing dest only if it is no larger than the source or 64 MiB", async () => {
     const longest = async (ran: ReturnType<typeof planModule>) => pathsIn((await ran).questions)[0]?.longest;
     expect(await longest(copy(large, {}))).toBe(sizeBytes);
     expect(await longest(planModule("copy", { content: "a", dest: "/x" }))).toBe(64 * 1024 * 1024);
@@ -261,7 +261,7 @@ describe("copy", () => {
 describe("fetch", () => {
   const args = { src: "/x", dest: "got", fail_on_missing: false };
 
-  test("follows symlinks and does not query the file's content", async () => {
+  test("follows symlinks, and inspects the source by its metadata and hash without transferring its content", async () => {
     const { questions } = await planModule("fetch", args);
     expect(pathsIn(questions)).toEqual([
       { of: "path", path: "/x", want: ["stat", "hash", "link"], follow: true },

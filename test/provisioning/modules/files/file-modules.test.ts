@@ -186,7 +186,7 @@ test.each<[string, JsonObject, object]>([
   ["fetch", { src: "../x" }, { dest: { from: "local", path: "/d/web1/x" } }],
   ["fetch", { src: "/a/b/..", dest: "/d/", flat: true }, { dest: { from: "local", path: "/d/a" } }],
   ["fetch", { src: "/a/~/b" }, { dest: { from: "local", path: "/d/web1/a/~/b" } }],
-])("%s with %j requests the controller paths %j", async (name, args, wanted) => {
+])("%s with %j resolves src or dest to a path on the controller (%j)", async (name, args, wanted) => {
   const module = await loadModule(name);
   const given: unknown = module.args.parse({ src: "s", dest: "/d", ...args });
   const expand = (path: string) => path.replace(/^~/, "/../../home/u");

@@ -20,12 +20,15 @@ test.each<[string, JsonObject, JsonObject, string]>([
   ["lineinfile", { ...line, state: "absent" }, { denied: true }, "not readable by this user"],
   ["file", { path: "/x/", state: "touch" }, {}, "can only be a directory"],
   ["file", { path: "/x/", state: "file", mode: "0600" }, {}, "can only be a directory"],
-])("%s with %j fails without any step if the path is %j", async (name, args, found, why) => {
-  expect(await summarizeModule(name, args, { ...parents, "path /x": found })).toMatchObject({
-    steps: [],
-    fail: expect.stringContaining(why),
-  });
-});
+])(
+  "%s with %j fails and changes nothing if the path is unreadable or of the wrong type (path: %j)",
+  async (name, args, found, why) => {
+    expect(await summarizeModule(name, args, { ...parents, "path /x": found })).toMatchObject({
+      steps: [],
+      fail: expect.stringContaining(why),
+    });
+  },
+);
 
 test.each([
   [{ contentTooLarge: true }, true],

@@ -246,7 +246,7 @@ describe("archives", () => {
     ).toEqual(["i -x x/y//", "--exclude=x/y -- i"]);
   });
 
-  test("tar options that depend on existing files force extraction in place", () => {
+  test("with a tar option that depends on existing files, such as --keep-old-files, tar extracts directly into dest", () => {
     const heeding = [
       "-B",
       "-k",

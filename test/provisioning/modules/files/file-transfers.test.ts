@@ -102,7 +102,7 @@ describe("unarchive", () => {
     [{ keep_newer: true }, "in place"],
     [{ extra_opts: ["--no-same-owner", "--skip-old-files"] }, "in place"],
   ])(
-    "options that depend on existing files force extraction in place (arguments: %j, mode: %j)",
+    "with options that depend on existing files, the archive is extracted directly into dest (arguments: %j, strategy: %j)",
     async (args, place) => {
       const { runs } = await round({ ...remote, ...args }, scriptPrints("verdict differs"));
       expect(runs[0]?.argv[10]).toBe(place);
@@ -243,7 +243,7 @@ describe("uri", () => {
     },
   );
 
-  test("marks a request that never reached a server as unsent", async () => {
+  test("records that a failed request was never sent if it did not reach a server", async () => {
     const answers = { [`http ${url}`]: { status: -1, failure: "no luck", isUnsent: true } };
     expect((await planModule("uri", { url }, answers)).plan.isUnsent).toBe(true);
   });
@@ -278,10 +278,13 @@ describe("synchronize", () => {
   test.each<[string, object]>([
     ["push", { path: "/home/me/b", sends: false }],
     ["pull", { path: "/a/x", sends: true }],
-  ])("in mode %s describes the remote end of the rsync transfer as %j", async (mode, far) => {
-    const { plan } = await planModule("synchronize", { ...paths, mode });
-    expect(plan.steps).toMatchObject([{ do: "rsync", far }]);
-  });
+  ])(
+    "the remote host receives into dest for push, and sends src for pull (mode: %s, remote side: %j)",
+    async (mode, far) => {
+      const { plan } = await planModule("synchronize", { ...paths, mode });
+      expect(plan.steps).toMatchObject([{ do: "rsync", far }]);
+    },
+  );
 
   test("requires src on the controller for push but not for pull", async () => {
     const failure = async (mode: string) =>
@@ -292,7 +295,7 @@ describe("synchronize", () => {
     ]);
   });
 
-  test("checks the parent directory of src and the full path of dest when both are on the same host", async () => {
+  test("checks src's parent directory and dest for untrusted symlinks when both are on the same host", async () => {
     const { runs } = await planModule("synchronize", { src: "/a/x", dest: "/b/y" }, {}, { startsOn: "host" });
     expect(runs[0]?.argv[2]?.match(/^vet .* \|\| exit$/gm)).toEqual(["vet /a/ || exit", "vet /b/y || exit"]);
   });
@@ -308,7 +311,7 @@ describe("copy with remote_src", () => {
     planModule("copy", { src: "/s", dest: "/d", remote_src: true, ...args }, answers, more);
   const folders = { "path /s/": folder, "path /d": folder };
 
-  test("queries the hash of src through symlinks, but not its content", async () => {
+  test("follows symlinks to hash src on the host, without transferring its content", async () => {
     expect((await copy({}, {})).questions[0]).toEqual({
       of: "path",
       path: "/s",
@@ -341,7 +344,7 @@ describe("copy with remote_src", () => {
     [{ mode: "0700" }, {}, ["set the mode of /d"]],
     [{ force: false }, scriptPrints("differs"), []],
   ])(
-    "copying into an existing directory plans only the needed steps (arguments: %j, query results: %j, steps: %j)",
+    "copying into an existing directory does only what is needed (arguments: %j, the host's responses: %j, actions: %j)",
     async (args, said, whys) => {
       expect((await copy({ src: "/s/", ...args }, { ...folders, ...said })).whys).toEqual(whys);
     },
@@ -374,7 +377,7 @@ describe("copy with remote_src", () => {
   });
 });
 
-test("a directory copy raises the host's hashing limit to the size of a large file", async () => {
+test("a directory copy compares even a 1 GiB file with the destination by its hash", async () => {
   const entry = { type: "file", file: "/files/f", sha256: "s", sizeBytes: 2 ** 30 } as const;
   const tree = from({ kind: "tree", entries: [{ path: "f", mode: 0o644, entry }] });
   const { questions } = await planModule("copy", { src: "s/", dest: "/d" }, {}, tree);
@@ -435,7 +438,7 @@ describe("slurp", () => {
     expect([plan.registers?.msg, result({ failed: true })]).toEqual([msg, {}]);
   });
 
-  test("reads a large file in a step whose output is hidden, and registers no content if that step fails", async () => {
+  test("reads a large file with a command whose output is hidden, and registers no content if that command fails", async () => {
     const { plan, result } = await planModule(
       "slurp",
       { src: "/f" },

@@ -126,7 +126,7 @@ test("size and contains do not filter directories, and limit truncates the list"
   expect(await found(args, ...folders, "contains")).toEqual(["a", "b"]);
 });
 
-test("two-digit counts are parsed correctly, and file names are not mistaken for counts", async () => {
+test("the examined count is read correctly from the host's output, even if a file's name looks like a count", async () => {
   expect(await resultOf({}, "below 12", file("below 5"), file("missing a"))).toMatchObject({
     examined: 14,
     msg: "All paths examined",

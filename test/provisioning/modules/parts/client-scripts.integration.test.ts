@@ -27,7 +27,7 @@ describe("docker", () => {
   const web = (more: JsonObject = {}) => containerArgs.parse({ name: "web", ...more });
   const inspect = "docker|container|inspect|--|web";
 
-  test("a query exits with 127 if docker is not installed", () => {
+  test("the script that inspects Docker objects exits with 127 if docker is not installed", () => {
     const t = fakeTreeHost();
     t.only("");
     expect(t.ask(dockerQuery(web(), "ps"))).toEqual({ ...silentSuccess, code: 127 });
@@ -110,7 +110,7 @@ describe("MySQL", () => {
   const question = mysqlQuery({ sql: "ONE;", more: "TWO;" }, login, context);
   const batch = "--batch --binary-mode --local-infile=0 --default-character-set=utf8mb4";
 
-  test("a query reports the first working login and then runs the follow-up queries in order", () => {
+  test("the script that reads the server's state reports the first working login and then runs its SQL queries in order", () => {
     const t = fakeTreeHost({
       mysql: "exit 1",
       mariadb: `grep -q tcp "\${1#*=}" || exit 1; shift; echo "$(tail -n 1) <$*>"`,
@@ -202,7 +202,7 @@ describe("PostgreSQL", () => {
     connect_params: { options: "it's\\", gone: null },
   };
 
-  test("queries and steps pass the server to psql in the environment, and the password in a temporary file", () => {
+  test("both reads and changes pass the server to psql in the environment, and the password in a temporary file", () => {
     const t = fakeTreeHost({ psql });
     t.env.PGPASSWORD = "other";
     const wanted = successWithOutput(

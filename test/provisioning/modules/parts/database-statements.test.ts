@@ -106,11 +106,12 @@ describe("a MySQL login", () => {
       },
       ["root", "ann"].map((user) => `${place} socket="/s" ssl-ca="/a" user="${user}" ${end}`),
     ],
-  ])("the arguments %j try the expected option files in order", (more, texts) =>
-    expect(files(login(more))).toEqual(texts),
+  ])(
+    "writes one client option file per login attempt, in the order in which they are tried (arguments: %j)",
+    (more, texts) => expect(files(login(more))).toEqual(texts),
   );
 
-  test("the session remembers the login that succeeded, and the defaults that config_file may override", () => {
+  test("later SQL statements reuse the login that succeeded, and the defaults that config_file may override", () => {
     const given = { ...login({ login_host: "db" }), config_overrides_defaults: true };
     expect(readMysqlSession(scriptResult("login 1\nrow\n"), given, context)).toEqual({
       login: "protocol=tcp\n[mysql]\nconnect-timeout=30",
@@ -342,8 +343,9 @@ describe("PostgreSQL", () => {
     ],
     [3, { refused: "the PostgreSQL query failed: no" }],
     [0, { refused: "unexpected output from PostgreSQL: odd" }],
-  ])("psql's exit code %i gives a specific error", (code, refusal) =>
-    expect(parsePsqlOutput(scriptResult("odd\n", code, "no\n"))).toEqual(refusal),
+  ])(
+    "a psql failure is reported by its cause, such as a failed connection or a failed query (exit code: %i)",
+    (code, refusal) => expect(parsePsqlOutput(scriptResult("odd\n", code, "no\n"))).toEqual(refusal),
   );
 
   test.each<[JsonObject, string, true | undefined]>([
@@ -530,7 +532,7 @@ describe("PostgreSQL", () => {
   );
 
   // Only a real server can validate these queries. Run databases.slow.test.ts when they change.
-  test("the queries match the snapshot that was tested against real servers", async () => {
+  test("the SQL queries that read databases, roles and accounts match the snapshot that was tested against real servers", async () => {
     const texts = [
       databaseQuery(shop, "other"),
       roleQueries(ann),

@@ -48,7 +48,7 @@ test.each([
   ["", 2, "old"],
   ["", 0, "new"],
 ])(
-  "after a forced dump prints %j and exits with %i, the target file has the %s content",
+  "mysqldump --force replaces the target only if it succeeds or just skips broken views (stderr: %j, exit code: %i, content: %s)",
   (said, code, left) => {
     const client = `client() { printf new; echo "${said}" >&2; return ${code}; }`;
     endsWell(`${client}\n${mysqldumpWithForceSh}\ndump() { forced client; }\n${writeDumpSh}`, "cat");

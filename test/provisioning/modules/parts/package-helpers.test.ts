@@ -85,7 +85,7 @@ describe("apt", () => {
     ]);
   });
 
-  test("once a task has updated the package lists, its later queries remember the update", () => {
+  test("once a task has updated the package lists, they count as updated for the rest of that task", () => {
     const read = (fetched: number, known?: ReturnType<typeof readApt>) =>
       readApt(
         {
@@ -210,7 +210,7 @@ describe("apt", () => {
   });
 });
 
-test("a module that dispatches to other modules accepts their arguments, without duplicate names", () => {
+test("a wrapper module, such as package, accepts the arguments of the modules that it calls, each name only once", () => {
   const receiver = (shape: Parameters<typeof defineArgs>[0]) =>
     ({ name: "m", args: defineArgs(shape) }) as AnyModule;
   const receivers = [
@@ -222,7 +222,7 @@ test("a module that dispatches to other modules accepts their arguments, without
   expect(() => defineArgs(behind).parse({ name: 1 })).toThrow();
 });
 
-test("a module that dispatches to another module reports the argument that the other module rejects", () => {
+test("a wrapper module, such as package, reports the argument that the host's own module rejects", () => {
   const module = { name: "m", args: defineArgs({ a: text("", { required: true }) }) } as AnyModule;
   const receiverOf = () => ({ module, args: { b: undefined } });
   const handing = defineDispatchingModule({

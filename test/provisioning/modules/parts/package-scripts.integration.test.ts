@@ -52,7 +52,7 @@ describe("apt", () => {
     ]);
   });
 
-  test("the query reports the lists' count and age, the lock holder and an interrupted dpkg", () => {
+  test("the status script reports the number and age of package lists, the process holding dpkg's lock and an interrupted dpkg run", () => {
     const t = fakeTreeHost({ date: "echo 2000" });
     const ask = () => t.ask({ sh: aptStatusSh, args: [] });
     expect(ask()).toEqual(successWithOutput("lists 0", "now 2000", "no-python-apt"));
@@ -83,7 +83,7 @@ describe("apt", () => {
     ]);
   });
 
-  test("a simulation prefixes the lines that apt-get prints before its summary with |", () => {
+  test("the output of an apt-get simulation keeps the lines before the summary, prefixed with |", () => {
     const t = fakeTreeHost({
       "apt-get": "printf '%s\\n' NOTE 'Reading package lists...' '  held' '0 upgraded, 1 not' 'W: late'",
     });
@@ -126,7 +126,7 @@ describe("apt", () => {
     expect(argv).not.toContain("--only-upgrade");
   });
 
-  test("the queries report provided names, auto-installed packages and cached archives", () => {
+  test("reads from the host which virtual packages are provided, which packages are auto-installed and how many .deb files are cached", () => {
     const t = fakeTreeHost({
       "dpkg-query":
         "printf '%s\\n' 'installed;a;all;;mta (= 1), awk:any' 'installed;dpkg;arm64;;' 'config-files;e;all;;gone' 'installed;l;armhf;same;lib' 'installed;v;armhf;foreign;vi'",
@@ -161,7 +161,7 @@ describe("apt", () => {
     ["config-files 2", control, "name web\nversion 2\ninstalled \n"],
     ["", "no package", ""],
   ])(
-    "the query reads a .deb file and the package's installed version, and never removes the file (dpkg status: %j)",
+    "inspecting a .deb file reads its fields and the installed version, and never removes the file (dpkg status: %j)",
     (status, text, stdout) => {
       const t = fakeTreeHost({
         "dpkg-deb": dpkgDeb,
@@ -210,7 +210,7 @@ describe("apt", () => {
     },
   );
 
-  test("all source lists are read, and are restored if the step fails", () => {
+  test("all source lists are read, and their old content is restored if the command that follows a change fails", () => {
     const t = fakeTreeHost();
     const names = [
       "etc/apt/sources.list",
@@ -288,7 +288,7 @@ describe("pip", () => {
     ["one pip", ["", "", "", "."], { "bin/pip": pip }, ["word /bin/pip", freeze]],
     ["nothing", ["", "", "", "."], {}, 7],
   ])(
-    "the script that lists installed packages gives the expected result (case: %s)",
+    "installed packages are listed with the pip that the task selects or the host has, or fail to list without one (case: %s)",
     (_, args, programs, wanted) => {
       const t = fakeTreeHost();
       t.only("");
@@ -344,7 +344,7 @@ describe("pip", () => {
   );
 });
 
-describe("the git checkout query", () => {
+describe("the script that inspects a git checkout", () => {
   test.skipIf(because(missingProgramsReason("git")))(
     "reports the commit, URL, branches, local changes and the remote's refs",
     () => {

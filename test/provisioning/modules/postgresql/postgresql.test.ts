@@ -13,7 +13,7 @@ test.each<[object, string, boolean]>([
   [{ login_unix_socket: "/run/pg", login_host: "db1" }, "db1", true],
   [{ login_host: "localhost" }, "localhost", false],
 ])(
-  "a query for a remote server is not prefetched, since other hosts may share it (login: %j, server: %j, remote: %s)",
+  "a remote server, which other hosts may share, is read only when the task starts (login: %j, server: %j, remote: %s)",
   (login, host, isElsewhere) => {
     const { args, atItsTurn = false } = postgresqlQuery(
       "Q",

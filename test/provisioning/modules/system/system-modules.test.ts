@@ -457,7 +457,7 @@ describe("unarchive", () => {
     ["-rw-rw-r--", 1],
     ["drw-r--r--", 1],
   ])(
-    "a symbolic mode causes a step only if it would change a member (member's mode: %s)",
+    "a symbolic mode is applied only if it would change the mode of an extracted file (file's mode: %s)",
     async (letters, count) => {
       const answers = host(`mode ${letters}`, "verdict same", "kind tar");
       expect(await stepsOf("unarchive", { ...remote, mode: "go-w,u+X" }, answers)).toHaveLength(count);

@@ -71,7 +71,7 @@ test("writes before the channel starts keep their order", async () => {
   expect(course).toEqual(["write cd"]);
 });
 
-test("a late listener still gets the close event, and a stream that arrives afterward is closed", async () => {
+test("a listener added after the channel failed still gets the close event, and an SSH stream that opens afterward is closed", async () => {
   const { course, channel, listen, start } = fakeChannel();
   channel.lost("refused");
   listen();

@@ -195,7 +195,7 @@ test.each([
   },
 );
 
-test("a new connection disables Nagle's algorithm, gets the patches that save round trips, and survives a later interrupt", async () => {
+test("a new connection disables Nagle's algorithm, skips optional SSH round trips, and stays open after a later interrupt", async () => {
   const run = new AbortController();
   const { client, socket } = connecting(ready, {}, run.signal);
   const made = await client;

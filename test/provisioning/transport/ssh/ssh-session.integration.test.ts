@@ -146,7 +146,7 @@ describe("a session", () => {
     }
   });
 
-  test("rejects pending and later messages with connection-lost if the connection dies", async () => {
+  test("fails running and later scripts with connection-lost if the connection dies", async () => {
     const shell = await (await openSessionAtSshd()).shell(null);
     await shell.exchange([ask(":")]);
     const pending = shell.exchange([ask("echo a"), step("p=$PPID; kill -9 $p; sleep 5"), ask("echo b")]);
@@ -261,7 +261,7 @@ test.each([
   [true, "ControlMaster auto\nControlPersist 60s", 1],
   [true, "ControlMaster no\nControlPersist 60s", 2],
 ])(
-  "a replacement shell logs in again only if Ansible's ssh would not share a login (custom ssh_args: %s, options: %j)",
+  "a reopened shell logs in again only if Ansible's ssh would not share a login (custom ssh_args: %s, options: %j)",
   async (hasOwnSshArgs, text, logins) => {
     const session = await openSessionAtSshd({ hasOwnSshArgs, sshOptions: sshOptionsFrom(text) });
     const from = async () =>
@@ -272,7 +272,7 @@ test.each([
   },
 );
 
-test("if the new login for a replacement shell fails, the shell opens on the existing connection", async () => {
+test("if the new SSH login for a reopened shell fails, the shell opens on the existing connection", async () => {
   const door = createServer((socket) => {
     door.close();
     pipeline(socket, connect(sshd.port, "127.0.0.1"), socket, () => undefined);

@@ -184,7 +184,7 @@ describe("a shell whose host has not noticed the lost connection", () => {
     expect(readdirSync(dir).sort()).toEqual(names);
   };
 
-  test("is killed by the next session: its running step finishes, but no further step starts", async () => {
+  test("is killed by the next session: its running script finishes, but no further script starts", async () => {
     const left = await cutInTheMiddle();
     await (await open(sshd.port)).endShells(left);
     await settled(["begun", "ended", "go"]);

@@ -44,4 +44,6 @@ test.each([
   ['{{replace "a" "b"}}', "expects 3 values"],
   ["{{lookup 1 2}}", "expects a mapping or a list"],
   ['{{indent lines "2"}}', "expects a number of spaces"],
-])("%s fails because the helper %s", (text, said) => expect(() => run(text)).toThrow(said));
+])("the invalid Handlebars helper call %s fails because the helper %s", (text, said) =>
+  expect(() => run(text)).toThrow(said),
+);

@@ -77,7 +77,7 @@ describe("a Handlebars template", () => {
     ["{{settings.__proto__}}", 'there is no key "__proto__" among "tick", "path"', 1, 3],
     ["{{hosts.constructor}}", 'a list has no member "constructor"', 1, 3],
     ["{{#each port}}{{/each}}", "{{#each}} expects a list or a mapping, got an int", 1, 1],
-  ])("%j fails with: %s", (text, state, line, column) => {
+  ])("an error gives the line, column and cause (template: %j, cause: %s)", (text, state, line, column) => {
     const error = renderErrorOf(text);
     expect([error.state, error.span?.line, error.span?.column]).toEqual([state, line, column]);
   });
@@ -104,7 +104,9 @@ test.each([
   ["{{#if}}x{{/if}}", "expects a value"],
   ["{{#eahc hosts}}x{{/eahc}}", "eahc"],
   ["{{#if yes}}x{{/each}}", "doesn't match"],
-])("%s fails with: %s", (text, words) => expect(renderErrorOf(text).message).toContain(words));
+])("a misused block or parent path is rejected (template: %s, error contains: %s)", (text, words) =>
+  expect(renderErrorOf(text).message).toContain(words),
+);
 
 test.each([
   ["{{default nope 'x'}} {{defined nope}} {{length settings}} {{length hosts}}", "x false 2 2"],
@@ -115,7 +117,10 @@ test.each([
   ["{{#each hosts as |port|}}{{../port}}{{/each}}", "8080"],
   ["{{#each hosts}}{{#each ../hosts}}{{#with this}}{{@../index}}{{/with}}{{/each}}{{/each}}", "0011"],
   ["{{1}} {{concat (add)}}", "1 0"],
-])("%s renders as %s", (text, written) => expect(run(text)).toBe(written));
+])(
+  "literals, block parameters, ../ paths and @ variables resolve to their values (template: %s, output: %s)",
+  (text, written) => expect(run(text)).toBe(written),
+);
 
 test.each<[string, object]>([
   ["{{upper 'a' 'b'}}", { state: "{{upper}} expects 1 values, and 2 were given" }],
@@ -132,7 +137,7 @@ test.each<[string, object]>([
   ["{{port ", { state: "the template ends within braces" }],
   ["=b}}\n{{=b}}", { state: "syntax error: =b}}", at: "2:3" }],
   ["a\n{{/if}}", { state: "syntax error: {{/if}}", at: "2:1" }],
-])("%j fails with the expected error", (text, said) => {
+])("a malformed template is rejected with a description of the syntax error (%j)", (text, said) => {
   expect(errorFieldsOf(() => run(text))).toMatchObject(said);
 });
 
@@ -148,10 +153,13 @@ test.each([
   ["{{#if one}}a{{/if}}{{#if 0}}b{{/if}}{{#if ''}}c{{/if}}", "a"],
   ["{{odd.a1}}{{odd.[1a]}}{{long.[10]}}", "xyk"],
   ["{{#each one as |thistle|}}{{thistle}}{{/each}}{{#each one as |isthis|}}{{isthis}}{{/each}}", "77"],
-])("edge cases of indentation, truthiness and identifiers render correctly: %j gives %j", (text, made) => {
-  const data = { one: [7], odd: { a1: "x", "1a": "y" }, long: [..."abcdefghijk"] };
-  expect(renderTemplateFile({ text, file: "t.hbs", language: "hbs" }, contextOf({ data }))).toBe(made);
-});
+])(
+  "indent skips blank lines, 0 and '' are falsy, and names may contain digits or \"this\" (template: %j, output: %j)",
+  (text, made) => {
+    const data = { one: [7], odd: { a1: "x", "1a": "y" }, long: [..."abcdefghijk"] };
+    expect(renderTemplateFile({ text, file: "t.hbs", language: "hbs" }, contextOf({ data }))).toBe(made);
+  },
+);
 
 test.each<[string, object]>([
   ["{{prt}}", { fix: 'write "port" instead of "prt"' }],
@@ -164,4 +172,7 @@ test.each<[string, object]>([
   ["{{=abcdefghijklm}}", { state: "syntax error: =abcdefghi", at: "1:3" }],
   ["a\nb\n{{!-- c", { at: "3:1" }],
   ["{{#each hosts}}{{../this}}{{/each}}", { state: '"this" is only valid inside each and with' }],
-])("the error for %j matches %j", (text, said) => expect(errorFieldsOf(() => run(text))).toMatchObject(said));
+])(
+  "an invalid template is rejected with the cause or position of the mistake (template: %j, error: %j)",
+  (text, said) => expect(errorFieldsOf(() => run(text))).toMatchObject(said),
+);

@@ -121,7 +121,10 @@ test.each([
   ["1 | json_query('length(&a)')", "length() expects a value, got an expression"],
   ["[1] | json_query('map(a, @)')", "map() expects an expression after &"],
   ["[1] | json_query(\"join('', @)\")", "join() expects a string, got a value of type array"],
-])("%s fails with: %s", (expression, said) => expect(refusal(expression).state).toContain(said));
+])(
+  "a built-in filter or lookup rejects invalid arguments with the reason (expression: %s, error: %s)",
+  (expression, said) => expect(refusal(expression).state).toContain(said),
+);
 
 test("a misspelled json_query function gets a suggestion, and mandatory fails with an undefined-variable error", () => {
   expect(refusal("1 | json_query('lenght(@)')").fix).toBe('write "length" instead of "lenght"');

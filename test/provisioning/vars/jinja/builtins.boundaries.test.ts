@@ -70,9 +70,12 @@ test.each([
   ["'255.255.255.255' | ipmath(1)", "outside the address range"],
   ["lookup('subelements', [], 'a', {}, 1)", "two or three items"],
   ["lookup('vars', 1)", "not a valid variable name"],
-])("%s fails with: %s", (expression, why) => {
-  expect(() => at(expression)).toThrow(why);
-});
+])(
+  "a Jinja expression with an out-of-range or mistyped value fails with the reason (expression: %s, error: %s)",
+  (expression, why) => {
+    expect(() => at(expression)).toThrow(why);
+  },
+);
 
 test.each<[string, unknown]>([
   ["'inf' | int(7) == 7", true],

@@ -91,16 +91,19 @@ test.each([
   ["unreachable", [1, 2, 4, 8, 10]],
   ["cut-off", [5, 10, 20, 40, 80]],
   ["refused", [60, 120, 240, 480, 960]],
-] as const)("after an order fails as %s, the retry delays are %j minutes", (failure, minutes) => {
-  let before: OrderAttempt | undefined = successfulAttempt(refused(host("a"), 0));
-  for (const wait of minutes) {
-    before = failedAttempt(host("a"), { before, failure, why: "", nowMs: 0 });
-    expect(before.retryAtMs).toBe(wait * 60_000);
-  }
-  expect(failedAttempt(host("a"), { before: undefined, failure, why: "", nowMs: 0 }).retryAtMs).toBe(
-    minutes[0] * 60_000,
-  );
-});
+] as const)(
+  "the delay before retrying a failed order doubles, from a start that depends on the failure (failure: %s; minutes: %j)",
+  (failure, minutes) => {
+    let before: OrderAttempt | undefined = successfulAttempt(refused(host("a"), 0));
+    for (const wait of minutes) {
+      before = failedAttempt(host("a"), { before, failure, why: "", nowMs: 0 });
+      expect(before.retryAtMs).toBe(wait * 60_000);
+    }
+    expect(failedAttempt(host("a"), { before: undefined, failure, why: "", nowMs: 0 }).retryAtMs).toBe(
+      minutes[0] * 60_000,
+    );
+  },
+);
 
 test.each([
   [299, 7 * day - 1, true],

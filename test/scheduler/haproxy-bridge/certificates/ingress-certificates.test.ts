@@ -176,7 +176,7 @@ describe("ingress certificates with fake validity dates", () => {
     expect(["given.org", "got.org"].map((host) => certificates.isGivenFor(host))).toEqual([true, false]);
   });
 
-  test("a certificate that is no longer served covers none of its host names, and the directory of symlinks is private", async () => {
+  test("a host name counts as having no certificate once its certificate is no longer served, and the symlink directory is private", async () => {
     const { certificates, shownAt } = given({ a: ["h.org", 0, 10], b: ["h.org lost.org", 0, 1] });
     expect([await shownAt(2 * hourMs), certificates.isGivenFor("lost.org")]).toEqual(["a", false]);
     expect(statSync(certificates.front.certificates ?? "").mode & 0o777).toBe(0o700);

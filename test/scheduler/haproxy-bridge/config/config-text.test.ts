@@ -43,7 +43,7 @@ test.each([
   },
 );
 
-test("a bind that cannot be used is removed together with its section", () => {
+test("an haproxy.cfg section is removed if one of its bind addresses is unavailable", () => {
   expect(bindsIn(text)).toEqual(["*:1", "[::1]:2", "127.0.0.1:4"]);
   expect(bindsIn(withoutBinds(text, new Map([["[::1]:2", "taken"]])))).toEqual(["127.0.0.1:4"]);
 });

@@ -56,6 +56,9 @@ test.each<[string, number, Record<string, number>, string[]]>([
   ["stays while below the failure threshold if none is healthy", 3, { a: 2, b: 3 }, ["a"]],
   ["is never added", 3, { c: 1 }, []],
   ["is removed if the check has no threshold", 0, { a: 1 }, []],
-])("an unhealthy instance %s", (_, maxConsecutiveFailures, failures, served) => {
-  expect(render({ maxConsecutiveFailures }, failures).match(/(?<= server )\w(?=:)/g) ?? []).toEqual(served);
-});
+])(
+  "HAProxy keeps an unhealthy instance only if none is healthy and it is below the failure threshold (case: it %s)",
+  (_, maxConsecutiveFailures, failures, served) => {
+    expect(render({ maxConsecutiveFailures }, failures).match(/(?<= server )\w(?=:)/g) ?? []).toEqual(served);
+  },
+);

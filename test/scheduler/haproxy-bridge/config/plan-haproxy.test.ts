@@ -295,7 +295,7 @@ test("a port's group label overrides the app's, and UDP ports are not served", (
   expect(plan(apps, { groups: ["a"] }).view.backends.map((each) => each.app)).toEqual(["/app"]);
 });
 
-test("an app with an invalid access label keeps its host names, but gets no servers and no port", () => {
+test("an app with an invalid AUTH label keeps its host names, but gets no servers and no service port", () => {
   const open = { AUTH: "odd", PORT: "7" };
   const instances = [{ id: "i", host: "h", ports: [7], isHealthy: true }];
   const { view } = plan([
@@ -424,7 +424,7 @@ describe("a route to an app without serving instances", () => {
     ["suspended, and the other app is unrelated", { heirs: ["/g/green"] }, "/g/staging", one(), "/g/blue"],
     ["only down", {}, "/g/green", one(), "/g/blue"],
   ])(
-    "a suspended app's route passes to another app only if it depends on that app and that app runs (route holder: %s)",
+    "a suspended app's route passes only to a running app that the suspended app depends on (case: the route's app is %s)",
     (_, blue, id, green, wanted) => {
       expect(led([app("/g/blue", site, blue), app(id, site, green)], [app("/g/blue", site)])).toEqual([
         wanted,
@@ -432,7 +432,7 @@ describe("a route to an app without serving instances", () => {
     },
   );
 
-  test("a suspended app without a successor is reported if it still holds a host name that a running app requests", () => {
+  test("a suspended app is reported if it still holds a host name that an unrelated running app requests", () => {
     const { problems } = plan([app("/blue", site, { heirs: [] }), app("/green", site, one())]);
     expect(problems).toEqual([
       {
@@ -447,7 +447,7 @@ describe("a route to an app without serving instances", () => {
     [{ heirs: [], ...one() }, one()],
     [{ heirs: [] }, {}],
   ])(
-    "a host name conflict is blamed on the requester if the holder is active or the requester is down (holder %j, requester %j)",
+    "a host name conflict is reported for the second app if the first is not suspended or the second is down (first: %j, second: %j)",
     (blue, green) => {
       const { problems } = plan([app("/blue", site, blue), app("/green", site, green)]);
       expect(problems.map(({ app }) => app)).toEqual(["/green"]);
@@ -497,7 +497,7 @@ test.each([
   expect(view.backends[0]?.servers[0]?.address).toBe(address);
 });
 
-test("an unready instance is served only if it already was, and an unresolvable host is reported for doctor", () => {
+test("an unready instance gets traffic only if it already did, and an instance on an unresolvable host is reported as a problem", () => {
   const instances = [
     { id: "new", host: "h", ports: [7], isUnready: true },
     { id: "old", host: "h", ports: [8], isUnready: true },
@@ -537,7 +537,7 @@ test.each([
   },
 );
 
-test("an app with an invalid access label gets no backend on another group's proxy, and its certificate is not served", () => {
+test("an app with an invalid AUTH label gets no backend on a proxy of another HAPROXY_GROUP, and its certificate is not served", () => {
   const apps = [app("/a", { AUTH: "odd", VHOST: "h.org", SSL_CERT: "/nowhere/a.pem", GROUP: "a" })];
   expect(["a", "b"].map((group) => plan(apps, { groups: [group] }).view)).toMatchObject([
     { speaksTls: false, backends: [{}] },
@@ -677,12 +677,15 @@ describe("routes", () => {
       [at("/a")],
       ["/a"],
     ],
-  ])("routes %s", (_, apps, had, led) => {
-    const before = new Set(
-      plan(had).view.front?.routes.map((each) => `use_backend ${each.backend} if ${each.condition}`),
-    );
-    expect(routesOf(apps, { before }).map((each) => each.app)).toEqual(led);
-  });
+  ])(
+    "when apps compete for a host name or path, the existing routes, weights and instances decide which gets it (case: routes %s)",
+    (_, apps, had, led) => {
+      const before = new Set(
+        plan(had).view.front?.routes.map((each) => `use_backend ${each.backend} if ${each.condition}`),
+      );
+      expect(routesOf(apps, { before }).map((each) => each.app)).toEqual(led);
+    },
+  );
 });
 
 test("a name in the ACME domain gets a certificate for the app that already holds it, and invalid DNS names get none", () => {

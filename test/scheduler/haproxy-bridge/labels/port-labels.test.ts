@@ -106,11 +106,14 @@ test.each([
     `HAPROXY_0_${name}`,
     "unknown label",
   ]),
-])("the label %s has no effect: %s", (label, why) => {
-  expect(labelProblems({ labels: { [label]: "x" }, ports: Array(12).fill(0) })).toEqual([
-    `label ${label} has no effect: ${why}`,
-  ]);
-});
+])(
+  "an unknown or unsupported HAPROXY_ label is reported as having no effect (label: %s; reason: %s)",
+  (label, why) => {
+    expect(labelProblems({ labels: { [label]: "x" }, ports: Array(12).fill(0) })).toEqual([
+      `label ${label} has no effect: ${why}`,
+    ]);
+  },
+);
 
 test.each<[Record<string, string>, string[]]>([
   [{ MY_HAPROXY_0_MODE: "udp", HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL: "::1" }, []],

@@ -332,10 +332,13 @@ describe.skipIf(because(whyNot))("service names and internal ports", { timeout: 
       ],
       ["is closed if the app runs on another agent", fixed("10.1.0.2", mapped(31_002)), ""],
       ["is closed if the app is internal", fixed("10.1.0.1", { ...mapped(31_002), internal: true }), ""],
-    ])("for a client outside the cluster, a task port %s", (_, requested, body) => {
-      sync([requested]);
-      expect(get("outsider", "10.1.0.1:31002", body === "" ? 0.3 : 15)).toBe(body);
-    });
+    ])(
+      "an outside client reaches a task port only if a public app on that agent asked for that fixed port (case: the port %s)",
+      (_, requested, body) => {
+        sync([requested]);
+        expect(get("outsider", "10.1.0.1:31002", body === "" ? 0.3 : 15)).toBe(body);
+      },
+    );
   });
 
   test("a missing firewall and a DNS failure are reported, and HAProxy is still updated", async () => {

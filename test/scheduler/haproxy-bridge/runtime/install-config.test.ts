@@ -148,11 +148,14 @@ test.each<[string, FakeHaproxyBehavior, string, object, number]>([
     { by: "load", output: expect.stringContaining("listening on *:80") },
     1,
   ],
-])("installing a configuration: %s", async (_, haproxy, text, outcome, reloads) => {
-  const { options, left } = fakeHaproxy(haproxy);
-  expect(await installConfig(text, options)).toMatchObject(outcome);
-  expect(left()).toEqual({ reloads, text: "by" in outcome ? old : text, files: ["cfg"] });
-});
+])(
+  "haproxy.cfg keeps the new configuration only if HAProxy accepts and loads it (case: %s)",
+  async (_, haproxy, text, outcome, reloads) => {
+    const { options, left } = fakeHaproxy(haproxy);
+    expect(await installConfig(text, options)).toMatchObject(outcome);
+    expect(left()).toEqual({ reloads, text: "by" in outcome ? old : text, files: ["cfg"] });
+  },
+);
 
 test("a hand-written configuration is backed up, the first time only", async () => {
   const { options } = fakeHaproxy({});
@@ -282,7 +285,7 @@ test.each<[string, string | undefined, string, FakeHaproxyBehavior, string | und
   ["are never written to a user-managed file", a1, generatedConfig(a2, c1), {}, undefined],
   ["are not written if no file exists", undefined, generatedConfig(a2, c1), {}, undefined],
 ])(
-  "when HAProxy rejects a configuration, its server lists %s",
+  "when HAProxy rejects a configuration, the bridge tries to apply only its server lists (case: the lists %s)",
   async (_, before, refused, haproxy, after) => {
     const { options } = fakeHaproxy({ runs: before, adjusts: true, ...haproxy });
     if (before === undefined) rmSync(options.config);

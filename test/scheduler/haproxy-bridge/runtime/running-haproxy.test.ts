@@ -59,7 +59,7 @@ test.each([
     ["s0"],
   ],
 ])(
-  "a frontend that stays paused counts as having lost its port (frontend states per query: %j, lost: %j)",
+  "a frontend that HAProxy keeps paused is reported as having lost its port (successive frontend states: %j; lost: %j)",
   async (rounds, wanted) => {
     const folder = mkdtempSync(join(tmpdir(), "provision-haproxy-"));
     const socketPath = join(folder, "admin.sock");
@@ -77,7 +77,7 @@ test.each([
   },
 );
 
-test("HAProxy counts as present if its socket accepts connections, even if the response is unreadable", async () => {
+test("HAProxy's admin socket counts as open if it accepts connections, even if its response is unreadable", async () => {
   const folder = mkdtempSync(join(tmpdir(), "provision-haproxy-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const config = `global\n    stats socket ${folder}/s\n`;
@@ -121,7 +121,7 @@ describe("a runtime update of servers", () => {
     return { worker, file, runs: async () => (await queryHaproxy(head))?.mark };
   }
 
-  test("changes the recorded configuration hash each time, although HAProxy itself still reports the one it loaded", async () => {
+  test("makes the bridge record the new configuration as running, although HAProxy still reports the hash of the one it loaded", async () => {
     const { worker, file, runs } = await playing({ del: "Server still has connections.\n" });
     expect([await updateHaproxyWithoutReload(file("a"), file("b")), await runs()]).toEqual([
       true,

@@ -20,11 +20,14 @@ test.each<[string, Partial<ServerCounters>, number]>([
   ["a truncated response", { responses: 1, responseErrors: 1, aborts: 1 }, 1],
   ["a GET that another server answered", { responseErrors: 1 }, 0],
   ["a 503 for too many connections", { sectionErrors: 1 }, 0],
-])("%s, which leaves the HAProxy counters %j, counts as %i server errors", (_, counters, errors) => {
-  expect(errorsOf([], [server("a", counters)])).toEqual([errors]);
-});
+])(
+  "each failed request counts as one server error, unless the instance is not at fault (case: %s; counters: %j; errors: %i)",
+  (_, counters, errors) => {
+    expect(errorsOf([], [server("a", counters)])).toEqual([errors]);
+  },
+);
 
-test("errors that HAProxy generates are attributed to the failing servers of the same section", () => {
+test("5xx responses that HAProxy itself generates are divided among the failing servers of the same backend", () => {
   const sectionErrors = 34;
   const now = [
     server("a", { responseErrors: 40, sectionErrors }),

@@ -182,7 +182,7 @@ test("the controller does not accept an agent's certificate where it expects a m
   await expect(upgradeToTls(dial(), identity, undefined, AbortSignal.abort())).rejects.toThrow("timed out");
 });
 
-test("a renewed certificate is served without a restart, and gets new connection pools", async () => {
+test("a daemon serves its renewed certificate without a restart, and stops reusing its earlier outgoing connections", async () => {
   const pool = host.hosts.agent(keepAliveIdleMs);
   expect(host.hosts.agent(keepAliveIdleMs)).toBe(pool);
   authority.renew(folder, { role: "slave", names: "DNS:s1,IP:127.0.0.2" });

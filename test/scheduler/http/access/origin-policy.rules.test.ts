@@ -94,7 +94,7 @@ test("the Host check always allows localhost, allows private names only on a net
   expect([isKnownHost("any.example", ["*"], false), isKnownHost("*", ["a"], false)]).toEqual([true, false]);
 });
 
-test("a page's host is lowercased and loses its default port, and an invalid URL has the origin null", () => {
+test("an origin's host is lowercased and loses its default port, and an invalid URL has the origin null", () => {
   expect(["HTTPS://Ui:443", "http://ui:80", "ui:", "ui:8080", "ui:4430", "xhttp://ui"].map(hostOf)).toEqual([
     "ui",
     "ui",

@@ -47,7 +47,7 @@ const statusOf = async (passwords: PasswordAuthenticator, authorization?: string
   }
 };
 
-test("a user name with dots survives the users file and a token", () => {
+test("a user name with dots is read back unchanged from the users file and from a bearer token", () => {
   const name = "ann.lee@example.com";
   expect(Object.keys(parseUsers(`${name} read / scrypt:a:b\n`))).toEqual([name]);
   expect(credentialsIn(`Bearer ${tokenOf(name, "s.cret")}`)).toEqual({ name, password: "s.cret" });

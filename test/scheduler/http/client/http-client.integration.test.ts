@@ -500,7 +500,7 @@ describe("a proxied request", () => {
     ["of known length is completed", `${head("Content-Length: 2")}o`, "k", "ok"],
     ["of unknown length is aborted", `${chunked}1\r\no\r\n`, "0\r\n\r\n", "Error: aborted"],
   ])(
-    "if the target loses leadership while it is responding, a response %s",
+    "if the proxy's target loses leadership mid-response, only a response of known length is finished (case: a response %s)",
     async (_what, begin, rest, outcome) => {
       const { port, asked } = await startRawServer();
       const answered = once(

@@ -102,25 +102,28 @@ describe("an open connection is closed only if its CA is no longer trusted", () 
     ["to other CAs plus its own", theirs + ours, true, false],
     ["to a damaged file", "-----BEGIN CERTIFICATE-----\nAA\n-----END CERTIFICATE-----", true, false],
     ["to other CAs, but the connection was unauthenticated", theirs, false, false],
-  ])("when the CA file changes %s", (_to, ca, authorized, isEnded) => {
-    vi.useFakeTimers();
-    onTestFinished(() => void vi.useRealTimers());
-    const [server, tls] = [new EventEmitter(), { files: { ca: ours } }];
-    closeExpiredConnections(server as Server, tls as HostTls);
-    const getPeerX509Certificate = () => new X509Certificate(cert);
-    const socket = Object.assign(new EventEmitter(), {
-      authorized,
-      getPeerX509Certificate,
-      destroy: vi.fn(),
-    });
-    server.emit("secureConnection", socket);
-    tls.files = { ca };
-    vi.advanceTimersByTime(30_999);
-    const response = { shouldKeepAlive: true };
-    server.emit("request", { socket }, response);
-    expect([response.shouldKeepAlive, socket.destroy.mock.calls.length]).toEqual([!isEnded, 0]);
-    vi.advanceTimersByTime(1);
-    server.emit("close");
-    expect([socket.destroy.mock.calls.length, vi.getTimerCount()]).toEqual([Number(isEnded), 0]);
-  });
+  ])(
+    "an authenticated connection is closed after a valid CA file drops its CA (case: the file changes %s)",
+    (_to, ca, authorized, isEnded) => {
+      vi.useFakeTimers();
+      onTestFinished(() => void vi.useRealTimers());
+      const [server, tls] = [new EventEmitter(), { files: { ca: ours } }];
+      closeExpiredConnections(server as Server, tls as HostTls);
+      const getPeerX509Certificate = () => new X509Certificate(cert);
+      const socket = Object.assign(new EventEmitter(), {
+        authorized,
+        getPeerX509Certificate,
+        destroy: vi.fn(),
+      });
+      server.emit("secureConnection", socket);
+      tls.files = { ca };
+      vi.advanceTimersByTime(30_999);
+      const response = { shouldKeepAlive: true };
+      server.emit("request", { socket }, response);
+      expect([response.shouldKeepAlive, socket.destroy.mock.calls.length]).toEqual([!isEnded, 0]);
+      vi.advanceTimersByTime(1);
+      server.emit("close");
+      expect([socket.destroy.mock.calls.length, vi.getTimerCount()]).toEqual([Number(isEnded), 0]);
+    },
+  );
 });

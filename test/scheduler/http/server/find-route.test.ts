@@ -9,9 +9,12 @@ test.each<[string, string, object | undefined]>([
   ["/a/*id/t", "a x u", undefined],
   ["/*", "x", { rest: "x" }],
   ["/:one", "x y", undefined],
-])("matching the pattern %s against the path %s gives the expected parameters", (pattern, path, params) => {
-  expect(compilePattern(pattern).match(path.split(" "))).toEqual(params);
-});
+])(
+  "a route pattern captures one path segment for :name and several for *name (pattern: %s; path: %s)",
+  (pattern, path, params) => {
+    expect(compilePattern(pattern).match(path.split(" "))).toEqual(params);
+  },
+);
 
 test("a path is split at slashes first, and then decoded once", () => {
   expect(splitPath("//a%2Fb/%C3%A9+%2541%3F/")).toEqual(["a/b", "é+%41?"]);

@@ -3,7 +3,7 @@ import { duplexPair } from "node:stream";
 import { expect, test, vi } from "vitest";
 import { LineClient, maxLineChars, serveLines } from "../../../../src/scheduler/http/streams/line-channel.ts";
 
-test("a request line at the size limit is handled, and each request gets its own status code", async () => {
+test("the server answers a request line of the maximum length, and each request gets its own status code", async () => {
   const [near, far] = duplexPair();
   serveLines(far, async (line) => (line === "ok" ? 202 : 400));
   const client = new LineClient(near);

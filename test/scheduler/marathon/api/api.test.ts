@@ -230,10 +230,13 @@ describe("apps", () => {
     ["GET", "/v1/endpoints", undefined, "200 www_10000 10000 \n"],
     ["POST", "/v1/tasks/kill?appId=www", undefined, `404 {"message":"No tasks matched your filters"}`],
     ["PATCH", "/v2/groups/", { enforceRole: true }, "200 "],
-  ])("the request %s %s returns the expected status and body", async (method, path, body, expected) => {
-    await send("POST", "/v2/apps", app);
-    expect(await statusAndBody(await send(method, path, body))).toBe(expected);
-  });
+  ])(
+    "the API returns the exact status and body listed for each error and simple request (%s %s)",
+    async (method, path, body, expected) => {
+      await send("POST", "/v2/apps", app);
+      expect(await statusAndBody(await send(method, path, body))).toBe(expected);
+    },
+  );
 
   test("invalid JSON is a 400 with the parser's message", async () => {
     const answer = await call("/v2/apps", { method: "POST", body: '{"id":' });

@@ -270,7 +270,7 @@ describe("reading apps", () => {
     ).toEqual(["counts", "deployments", "readiness", "taskStats", "tasks"]);
   });
 
-  test("tasks that are not running yet count as staged, and one that is to stop shows TASK_KILLING", async () => {
+  test("tasks that are not running yet count as staged, and a task that Marathon is stopping shows TASK_KILLING", async () => {
     const world = new World();
     world.create({ id: "a", cmd: "x", instances: 0 });
     insertInstance(world, "/a", "0", { goal: "stopped" });
@@ -330,7 +330,7 @@ describe("reading apps", () => {
     expect((await recordingApi().ask("GET /v2/apps/s/www")).body).toMatchObject({ app: counts });
   });
 
-  test("waitsFor is included only if an instance is unhealthy or a deployment is running", async () => {
+  test("an app lists its wait reasons (waitsFor) only if it has an unhealthy instance or a running deployment", async () => {
     const world = new World();
     world.create({ id: "ill", cmd: "x", instances: 0, healthChecks: [{}] });
     world.create({ id: "well", cmd: "x", instances: 0 });

@@ -110,7 +110,7 @@ describe("an event callback URL", () => {
   test.each([
     ["a single event larger than 16 MB", most, [chars, chars]],
     ["events that arrive while 16 MB are queued for it", most - 2 * chars, [most - chars, chars]],
-  ])("is not sent %s", async (_, more, posted) => {
+  ])("is not sent events that would exceed its 16 MB queue (case: %s)", async (_, more, posted) => {
     const { hub, posts } = calling(async () => undefined);
     for (const one of [{ ...event, timestamp: "x".repeat(more) }, event, event]) hub.publish(one);
     await settle();

@@ -25,9 +25,12 @@ test.each<[string, boolean]>([
   ["tier==front,tier in (front), tier notin (x)", true],
   ["a\\ b==x\\,\\ y", true],
   ["\\{\\{\\{ in (\\*\\*\\*, \\&\\&\\&)", true],
-])("the selector '%s' is evaluated against an app's labels", (text, expected) => {
-  expect(parseLabelSelector(text)(labels)).toBe(expected);
-});
+])(
+  "a label selector matches an app only if the app's labels satisfy all of its terms (selector: '%s')",
+  (text, expected) => {
+    expect(parseLabelSelector(text)(labels)).toBe(expected);
+  },
+);
 
 test.each(["a in b", "a some (b)", "a b", "a in (b", "a in (,)", "a==", "==b", "a,,b", "a,", "(", "\\"])(
   "the selector %s is rejected",

@@ -348,10 +348,13 @@ describe("Marathon's own endpoints", () => {
     ["*/*", { text: "pong", type: "text/plain; charset=utf-8" }],
     ["application/json", { json: "pong" }],
     ["image/png", undefined],
-  ])("/ping responds according to Accept: %s", async (accept, body) => {
-    const { response } = await apiOf(new World()).ask("GET /ping", undefined, accept);
-    expect(response.body).toEqual(body);
-  });
+  ])(
+    "/ping returns pong as text or JSON, or no body, depending on the Accept header (%s)",
+    async (accept, body) => {
+      const { response } = await apiOf(new World()).ask("GET /ping", undefined, accept);
+      expect(response.body).toEqual(body);
+    },
+  );
 });
 
 describe("events", () => {

@@ -54,9 +54,12 @@ describe("proxy routing during a release that changes an app's ports", () => {
     ["keeps the old ports while the new instance is staging", {}, [{ condition: "staging" }], asBefore],
     ["uses the new ports as soon as a new instance serves", {}, [{}, { condition: "staging" }], asNew],
     ["uses the new ports if no old instance serves", { condition: "unreachable" }, [], asNew],
-  ])("routing %s", (_, old, next, servicePorts) => {
-    expect(routed(betweenReleases(before, after, old, ...next)).ports).toEqual(servicePorts);
-  });
+  ])(
+    "proxies get the old ports until a new instance serves or no old one does (case: routing %s)",
+    (_, old, next, servicePorts) => {
+      expect(routed(betweenReleases(before, after, old, ...next)).ports).toEqual(servicePorts);
+    },
+  );
 
   test("routing uses the new ports even if an old instance started serving after the new one", () => {
     const world = betweenReleases(before, after, {}, {});
@@ -233,7 +236,7 @@ test("proxies get an app's id, port mappings, dependencies and deployment, and o
   expect(routed(world).labels).toEqual({ HAPROXY_GROUP: "a" });
 });
 
-test("an app that is scaled to zero keeps its host name until its deployment step starts", () => {
+test("proxies keep routing an app's host name until the deployment step that scales the app to zero starts", () => {
   const world = new World();
   const labels = { HAPROXY_0_VHOST: "a" };
   world.up({ id: "www", cmd: "x", labels }, { a1: {} });

@@ -225,7 +225,7 @@ test("a user receives an event only if all the apps that it concerns belong to t
   ).toContain("deployment_info");
 });
 
-test("a handler's state, history, events and commands are all restricted by the user's rights", async () => {
+test("an API route gives a restricted user only the state, history, events and commands that the user's rights allow", async () => {
   const { state } = twoTeamWorld();
   const ran: Command[] = [];
   const whole = {
@@ -337,7 +337,7 @@ test("force is ignored when deleting a group if one of its apps is in another te
   expect(authorizeCommand(command, ann, twoTeamWorld().state)).toEqual({ ...command, force: false });
 });
 
-test("a user's group can be rolled back to a version at which other teams already had their host names", () => {
+test("a user may roll back their own group even if another team's app had a virtual host at the target version", () => {
   const world = new World();
   world.create({ ...app("/team-b/db"), ...routed("b.example.com") });
   world.create(app("/team-a/www"));

@@ -321,7 +321,7 @@ describe("a deployment", () => {
   });
 });
 
-test("subscribing emits an event that names the master, and resets the suppress and revive state", () => {
+test("subscribing to a master emits an event that names it, and clears Marathon's record of earlier SUPPRESS and REVIVE calls", () => {
   const link = { connected: false, suppressed: true, revivedAt: 5, reconciledAt: 6, draining: true };
   const { state, events } = decided(stateOf([], [], { link }), {
     type: "subscribed",

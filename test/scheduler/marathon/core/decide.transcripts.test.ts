@@ -48,7 +48,7 @@ function begin(): TracedWorld {
 
 const web = { id: "web", cmd: "serve", cpus: 1, mem: 64, instances: 1 };
 
-test("the trace matches when an app is created, scaled, changed and destroyed", async () => {
+test("Marathon behaves as in the recorded transcript when an app is created, scaled, changed and destroyed", async () => {
   const world = begin();
   world.step("web is posted").create(web);
   world.step("an agent that is too small offers").offer({ small: { cpus: 0.5 } });
@@ -72,7 +72,7 @@ test("the trace matches when an app is created, scaled, changed and destroyed", 
   await story.is("marathon-life");
 });
 
-test("the trace matches when an app fails, backs off and has its deployment reverted", async () => {
+test("Marathon behaves as in the recorded transcript when an app fails, backs off and has its deployment reverted", async () => {
   const world = begin();
   world.step("web is posted").create({ ...web, backoffSeconds: 2, backoffFactor: 2 });
   for (const seconds of [3, 5]) {
@@ -93,7 +93,7 @@ test("the trace matches when an app fails, backs off and has its deployment reve
   await story.is("marathon-failing");
 });
 
-test("the trace matches when an agent is lost and returns, an unknown task appears and the master changes", async () => {
+test("Marathon behaves as in the recorded transcript when an agent is lost and returns, an unknown task appears and the master changes", async () => {
   const world = begin();
   const unreachableStrategy = { inactiveAfterSeconds: 10, expungeAfterSeconds: 30 };
   world.step("web is up on a").up({ ...web, unreachableStrategy }, { a: {} });
@@ -115,7 +115,7 @@ test("the trace matches when an agent is lost and returns, an unknown task appea
   await story.is("marathon-losses");
 });
 
-test("the trace matches when health checks delay a deployment and an unhealthy instance is replaced", async () => {
+test("Marathon behaves as in the recorded transcript when health checks delay a deployment and an unhealthy instance is replaced", async () => {
   const world = begin();
   const healthChecks = [{ protocol: "MESOS_HTTP", path: "/", gracePeriodSeconds: 5 }];
   world.step("web is posted").create({ ...web, healthChecks });

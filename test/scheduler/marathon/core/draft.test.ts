@@ -20,7 +20,7 @@ test("the default settings have the expected timeouts, limits and ports, and no 
   });
 });
 
-test("merging one draft into another carries over its Mesos calls and its changed apps", () => {
+test("merging two sets of pending scheduler changes keeps the Mesos calls and the changed apps of both", () => {
   const [draft, other] = [draftOf(), draftOf()];
   draft.call({ type: "SUPPRESS" });
   other.call({ type: "REVIVE" });

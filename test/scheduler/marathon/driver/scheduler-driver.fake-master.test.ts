@@ -361,7 +361,7 @@ describe("calls", () => {
     expect([sent(), posts[0]?.signal?.aborted]).toEqual([["SUPPRESS"], false]);
   });
 
-  test("cause a disconnection when more than 100,000 of any kind are queued", async () => {
+  test("the driver disconnects from the master when more than 100,000 calls are waiting to be sent", async () => {
     const { driver, logged } = await subscribed();
     driver.send([revive, ...acknowledgements(100_000)]);
     expect(logged).toEqual(["disconnecting from the Mesos master: too many queued calls"]);

@@ -221,7 +221,7 @@ test.each<[JsonObject, object, number]>([
     turnMs,
   ],
 ])(
-  "a check's settings determine its probe (check: %j, probe: %j, first sent after %i ms)",
+  "a health check request uses the check's protocol, path, timeout and delay (check: %j, request: %j, first sent after %i ms)",
   async (check, target, atMs) => {
     const world = new ProbedWorld();
     launch(world, withCheck(check));
@@ -344,10 +344,13 @@ describe("a probe", () => {
       {},
       11_000,
     ],
-  ])("a probe %s", async (_, app, looks, afterMs) => {
-    const { turnAt } = watching(of(app, looks));
-    expect([await turnAt(0), await turnAt(afterMs - 1), await turnAt(afterMs)]).toEqual([1, 0, 1]);
-  });
+  ])(
+    "a probe repeats at its check's interval, and sooner while the instance is not yet healthy (case: a probe %s)",
+    async (_, app, looks, afterMs) => {
+      const { turnAt } = watching(of(app, looks));
+      expect([await turnAt(0), await turnAt(afterMs - 1), await turnAt(afterMs)]).toEqual([1, 0, 1]);
+    },
+  );
 
   test("with 240 starting instances, each is probed every 600 ms", async () => {
     const { turnAt } = watching(of(checked(), ...many(240)));
@@ -391,11 +394,14 @@ describe("a probe", () => {
       200,
       [{ alive: true }],
     ],
-  ])("a probe %s", async (_, app, status, results) => {
-    const { seen, turnAt } = watching(of(app, {}), status);
-    await turnAt(0);
-    expect(seen.results).toMatchObject(results);
-  });
+  ])(
+    "a probe fails if its port does not exist, and ignoreHttp1xx discards only 1xx responses (case: a probe %s)",
+    async (_, app, status, results) => {
+      const { seen, turnAt } = watching(of(app, {}), status);
+      await turnAt(0);
+      expect(seen.results).toMatchObject(results);
+    },
+  );
 
   test("a readiness probe uses the protocol of its check", async () => {
     const { seen, turnAt } = watching(
@@ -414,7 +420,7 @@ describe("a probe", () => {
     expect(seen.targets.map(({ host, port }) => `${host}:${port}`)).toEqual(["a1:31000", "10.0.0.1:80"]);
   });
 
-  test("reports its app, instance, check and version, and frees its slot when it finishes", async () => {
+  test("reports its app, instance, check and version, and stops counting toward the concurrency limit when it finishes", async () => {
     const app = {
       ...appOf({ healthChecks: [{ portIndex: 1 }], ports: [0, 0] }),
       version: "2027-01-01T00:00:00.000Z",
@@ -441,7 +447,7 @@ describe("a probe", () => {
     expect(answers).toHaveLength(257);
   });
 
-  test("runs automatically between start() and stop()", () => {
+  test("is sent by a timer once the prober is started, and stopping the prober clears that timer", () => {
     vi.useFakeTimers();
     try {
       const { seen, prober } = watching(of(checked(), {}));

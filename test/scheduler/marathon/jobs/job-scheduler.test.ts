@@ -259,7 +259,7 @@ describe("the job store", () => {
     },
   );
 
-  test("reads format 1", async () => {
+  test("loads jobs that were stored in storage format 1", async () => {
     const h = new JobHarness();
     const at = Date.UTC(2030, 0);
     const run = {

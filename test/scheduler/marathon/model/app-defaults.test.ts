@@ -76,8 +76,9 @@ describe("defaults and legacy syntax in an app definition", () => {
       { ipAddress: { discovery: { ports: [{ number: 80, name: "web" }] } } },
       [{ ...web, hostPort: undefined, name: "web" }],
     ],
-  ])("port mappings: %s", (_, json, mappings) =>
-    expect(specOf(json).container?.portMappings).toEqual(mappings),
+  ])(
+    "port mappings are derived from an app's network mode and legacy port fields (case: %s)",
+    (_, json, mappings) => expect(specOf(json).container?.portMappings).toEqual(mappings),
   );
 
   test("a legacy container is neither privileged nor force-pulled, and accepts Docker's volume modes", () => {

@@ -44,10 +44,13 @@ describe("an app update", () => {
     ["uses ports if portDefinitions is empty", named, { portDefinitions: [], ports: [8] }, ["8 default"]],
     ["uses ports if portDefinitions is unchanged", named, { ...named, ports: [8] }, ["8 default"]],
     ["uses portDefinitions if ports lists the same ports", {}, { ...named, ports: [7] }, ["7 web"]],
-  ])("an update %s", (_, before, said, ports) => {
-    const after = portsOf(specOf(said, specOf(before)));
-    expect(after.map(({ servicePort, name = "" }) => `${servicePort} ${name}`.trim())).toEqual(ports);
-  });
+  ])(
+    "an update reconciles ports, portDefinitions and portMappings in favor of the field that changed (case: it %s)",
+    (_, before, said, ports) => {
+      const after = portsOf(specOf(said, specOf(before)));
+      expect(after.map(({ servicePort, name = "" }) => `${servicePort} ${name}`.trim())).toEqual(ports);
+    },
+  );
 
   test("changing a label needs no restart", () =>
     expect(needsRestart(specOf({}), specOf({ labels: { a: "b" } }))).toBe(false));

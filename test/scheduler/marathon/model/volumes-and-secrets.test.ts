@@ -77,7 +77,7 @@ test.each([{ secrets }, withVolumes(named)])(
   },
 );
 
-test("adding a persistent volume switches an app to other default strategies, even if the client sends the old defaults back", () => {
+test("adding a persistent volume changes the default upgradeStrategy and unreachableStrategy, even if the client resends the old ones", () => {
   const before = spec({ cmd: "x" });
   const after = spec({ ...specJson(before), ...withVolumes(data) }, before);
   expect(after).toMatchObject({

@@ -16,7 +16,7 @@ test("an uploaded secret's generated name is stable across Provision releases, s
   expect(nameOf({})).toMatchInlineSnapshot(`"shop/auto/PW-e1205385fdedc18aa472f305c94d90c0"`);
 });
 
-test("the hash depends on the key, the group, the label and the value", () => {
+test("the hash in an uploaded secret's name depends on the encryption key, the group, the secret's label and its value", () => {
   const changes = [{}, { key: 1 }, { group: "/blog" }, { label: "PWh", value: "unter2" }, { value: "" }];
   expect(new Set(changes.map((change) => nameOf(change).slice(-32))).size).toBe(changes.length);
 });
@@ -25,10 +25,13 @@ test.each([
   ["/", "PW"],
   ["/a/auto", "../conf/nginx é.conf"],
   ["/".padEnd(maxContentGroupChars, "g"), "-".repeat(300)],
-])("any label gives a valid name within its group (%#)", (group, label) => {
-  const name = nameOf({ group, label });
-  expect([isSecretName(name), groupOfContentName(name)]).toEqual([true, group]);
-});
+])(
+  "an uploaded secret gets a valid name within its group, whatever the length or characters of its label (%#)",
+  (group, label) => {
+    const name = nameOf({ group, label });
+    expect([isSecretName(name), groupOfContentName(name)]).toEqual([true, group]);
+  },
+);
 
 test("a user of the subgroup /shop/auto cannot use the uploaded secret values of /shop", () => {
   const mayUse = (group: string) =>

@@ -31,7 +31,7 @@ const put = (node: string, text: string) =>
 const formatOne =
   '{"format":1,"version":1,"updatedAt":0,"keyId":"66687aadf862bd77","data":"r9qzbUNvbZfkg3F8PHANXjfGjp+sUWsHeKJ/pDl9+hjB41g="}';
 
-test("a format 1 record decrypts, but only under its own name", async () => {
+test("a secret stored in format 1 can be decrypted, but not if it is copied to another secret's name", async () => {
   await put("shop+a", formatOne);
   await put("blog+a", formatOne);
   const secrets = await open();

@@ -81,7 +81,7 @@ test.each([
   [["ours", "next"], "stored"],
   [["next", "next but one"], "unknown"],
 ])(
-  "a leader learns the outcome of an unconfirmed commit from the next takeover (writers since: %j, outcome: %s)",
+  "a former leader finds out whether its unconfirmed commit was stored once the next leader takes over (writers since: %j, outcome: %s)",
   async (commits, fate) => {
     const store = new MemoryStore();
     const fenced = await FencedStore.take(store, "me");
@@ -151,14 +151,14 @@ test.each<[string, Error, number, string, number]>([
   },
 );
 
-test("a failure in a later part of a commit is never reported as NothingStored", async () => {
+test("a commit that fails after its first part was stored is never reported as having stored nothing", async () => {
   const store = new MemoryStore();
   const fenced = await FencedStore.take(store, "me");
   vi.spyOn(store, "commit").mockResolvedValueOnce().mockRejectedValue(away);
   await expect(fenced.commit(puts(300_000, 300_000))).rejects.toBe(away);
 });
 
-test("a permanent store failure is thrown unchanged, not as a CommitInDoubt", async () => {
+test("a permanent store failure is thrown unchanged, not as a commit with an unknown outcome", async () => {
   const store = new MemoryStore();
   const fenced = await FencedStore.take(store, "me");
   expect(Buffer.from(store.values.get("/leader")?.value ?? []).toString()).toBe('{"leader":"me","format":1}');

@@ -174,7 +174,7 @@ test("a directory that cannot be listed for another reason fails the load instea
   await expect(load(store)).rejects.toThrow("away");
 });
 
-test("callbacks are stored, but times from the leader's monotonic clock are not", async () => {
+test("event callback URLs are stored, but times from the leader's monotonic clock are not", async () => {
   const world = new World();
   world.create({ id: "a", cmd: "x" });
   world.offer({ a1: {} });
@@ -210,7 +210,7 @@ test.each<[string, object, string]>([
   ]);
 });
 
-test("deleted apps are loaded with their full ids, and a deletion can be the latest version", async () => {
+test("records of deleted apps are loaded with their full ids, and the time of a deletion counts as the latest version", async () => {
   const store = new MemoryStore();
   await store.commit(
     storeOperationsOf([

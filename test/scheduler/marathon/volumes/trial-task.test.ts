@@ -49,6 +49,9 @@ test.each([
   ["PROVISION_BACKUP_COMMAND", ""],
   ["PROVISION_BACKUP_VERIFY_COMMAND", "true"],
   ["PROVISION_BACKUP", "off"],
-])("the label %s: %j is rejected on an app without an image", (name, value) => {
-  expect(statusOf(() => definitionOf({ cmd: "db", labels: { [name]: value } }))).toBe(422);
-});
+])(
+  "an invalid backup label is rejected with 422 on an app without an image (label: %s, value: %j)",
+  (name, value) => {
+    expect(statusOf(() => definitionOf({ cmd: "db", labels: { [name]: value } }))).toBe(422);
+  },
+);

@@ -87,7 +87,7 @@ test("a new volume is backed up and verified, later backups run daily, and a lea
   ]);
 });
 
-test("a failed backup is retried after 15 minutes, and a cluster state that is never uploaded becomes overdue", async () => {
+test("a failed volume backup is retried after 15 minutes, and the cluster state's backup becomes overdue if it is never uploaded", async () => {
   const { scene, after, overview } = scheduled();
   await after(0);
   scene.isFailing = true;

@@ -22,7 +22,7 @@ describe("reconfiguring an agent that keeps its id", () => {
     ["a removed attribute", "cpus:2", "", false, false],
     ["another value", "cpus:2", "rack:b", false, false],
   ])(
-    "--reconfiguration_policy decides whether new resources and attributes are accepted (new configuration: %s)",
+    "--reconfiguration_policy equal accepts no change, additive accepts only additions, and any accepts all (new configuration: %s)",
     (_what, resources, attributes, whenEqual, whenAdditive) => {
       const fits = (policy: ReconfigurationPolicy): boolean => {
         try {

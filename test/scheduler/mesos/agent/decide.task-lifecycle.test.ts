@@ -226,7 +226,7 @@ test("an agent that is shutting down accepts no task", () => {
   expect(desk.lineUp("u")).toMatchObject([{ do: "log" }]);
 });
 
-test("the registration message includes a task's user and its acknowledged states", () => {
+test("the agent's registration message includes each task's user and acknowledged states, but not its command", () => {
   desk.launch("u", "x", { command: { value: "secret", user: "www" } });
   const [t, u] = registrationOf(desk.state, {} as never, "boot", 1).tasks;
   expect([t?.statuses.map(({ state }) => state), u?.info.command]).toEqual([

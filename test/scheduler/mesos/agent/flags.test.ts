@@ -9,7 +9,7 @@ const options = (words: string) =>
     readDaemonConfiguration(agentSpec, { argv: words.split(/\s+/), env: {}, etc: "/nonexistent" }).values,
   );
 
-test("each flag becomes its own option", () => {
+test("the agent's command-line flags are parsed into the corresponding agent options", () => {
   const logs = { maxBytes: 10_485_760, olderFiles: 4 };
   expect(
     options(`--ip=10.0.0.1 --advertise_ip=10.0.0.2 --hostname=s1 --allowed_hosts=a,b --port=2 --advertise_port=1

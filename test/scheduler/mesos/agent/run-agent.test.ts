@@ -71,7 +71,7 @@ test("disk cleanup may remove the sandbox and logs of ended tasks only", async (
   );
 });
 
-test("the evictor measures a task's sandbox and logs, and evicts it by key and container id", async () => {
+test("disk eviction measures a task's sandbox and log directories, and tells the agent which task and container to evict", async () => {
   const { desk, task } = await start({ diskReserveBytes: 7 });
   const given = vi.mocked(Evictor).mock.lastCall?.[0];
   given?.evict({ task, why: "too large" });
@@ -195,7 +195,7 @@ test("tasks are limited by cgroups only if cgroups are configured", async () => 
   ]);
 });
 
-test("the agent binds one address and advertises another, and passes its options on to its parts", async () => {
+test("the agent binds one address and advertises another, and shows its flags, attributes and log directory in its state", async () => {
   const clock = { now: () => 1, monotonic: () => 2 };
   const { agent, shared } = await start({
     ip: "10.0.0.2",

@@ -361,15 +361,18 @@ describe("frameworks", () => {
     ["another stream", "f9", "M-0000", 400],
     ["no stream", undefined, "M-0000", 400],
     ["the right stream", "f1", "M-0000", 202],
-  ])("have their calls checked against their subscription: %s", (_name, stream, frameworkId, status) => {
-    const { stage } = masterWithOffer();
-    const answer = stage.happen({
-      is: "call",
-      stream,
-      call: { type: "REVIVE", framework_id: id(frameworkId) },
-    });
-    expect(answer.status).toBe(status);
-  });
+  ])(
+    "have a call accepted only with their own framework ID and stream ID (case: %s)",
+    (_name, stream, frameworkId, status) => {
+      const { stage } = masterWithOffer();
+      const answer = stage.happen({
+        is: "call",
+        stream,
+        call: { type: "REVIVE", framework_id: id(frameworkId) },
+      });
+      expect(answer.status).toBe(status);
+    },
+  );
 
   test("get 403 for calls while they are not subscribed", () => {
     const stage = masterWithTask(partitionAware);

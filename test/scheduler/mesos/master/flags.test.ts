@@ -14,7 +14,7 @@ const values = {
   registry_max_agent_age: 8,
 } as Parameters<typeof settingsOf>[0];
 
-test("each flag sets its own setting", () => {
+test("the master's command-line flags are parsed into the corresponding settings", () => {
   expect(settingsOf({ ...values, weights: "web=12.25, , a/b=3 " })).toEqual({
     agentPingTimeoutMs: 1,
     maxAgentPingTimeouts: 2,

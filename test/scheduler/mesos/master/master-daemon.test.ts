@@ -91,7 +91,7 @@ describe("during an election", () => {
     expect((await answer).status).toBe(200);
   });
 
-  test("a waiting request is redirected to a new leader, but never to this master's own earlier candidacy", async () => {
+  test("a waiting request is redirected to a new leader, but not to this master itself when a stale election entry names it", async () => {
     const [{ begin, watcher, own }, other] = [await contender(), await contender()];
     watcher.leaderChanged({ ...own, id: "before" });
     const { answer } = await begin("/state");
@@ -213,7 +213,7 @@ describe("the master daemon, with a mocked decision core,", () => {
     expect([ask(), daemon.core, told()]).toEqual([503, undefined, []]);
   });
 
-  test("ticks every second, and ticks once more 10 ms after resources are freed", async () => {
+  test("runs its periodic work every second, and an extra allocation 10 ms after resources are freed", async () => {
     const { daemon, ask, told } = await leading();
     ask();
     await pass(999);
@@ -238,7 +238,7 @@ describe("the master daemon, with a mocked decision core,", () => {
     });
   });
 
-  test("executes all actions of a decision before it handles a client that disconnected meanwhile", async () => {
+  test("sends all messages that result from one event before it processes a client disconnect that happened meanwhile", async () => {
     const { daemon, reader, ask, told } = await leading();
     daemon.openStream("s").attach(reader("s"));
     daemon.openSession("gone").attach(reader("gone", false));
@@ -266,7 +266,7 @@ describe("the master daemon, with a mocked decision core,", () => {
     expect(told().filter((line) => line !== "tick")).toEqual(['s < {"type":"HEARTBEAT"}']);
   });
 
-  test("reports a completed registry write to the decision core, and deletes the record on a forget action", async () => {
+  test("continues once an agent's registry record is written, and deletes the record when the agent is to be forgotten", async () => {
     const { daemon, ask, told, store } = await leading();
     ask(persist);
     expect([told(), daemon.timings.waitingWrites]).toEqual([["stream-closed"], 1]);

@@ -88,7 +88,7 @@ test.each([
     "This master does not support maintenance schedules",
   ],
 ] as const)(
-  "%s %s with the body %j gets the expected status and message",
+  "master endpoints accept supported requests, and reject invalid or unsupported ones with a reason (%s %s, body: %j)",
   async (method, path, json, status, text) => {
     expect(await ask(method, path, json)).toEqual([status, text]);
   },
@@ -321,7 +321,7 @@ test("an agent's messages are accepted singly or in a batch, but only for its cu
   expect(statuses).toEqual([202, 202, 410]);
 });
 
-test("an agent has one message channel, which validates messages and closes with the session", async () => {
+test("an agent's new HTTP Upgrade connection replaces its old one, rejects invalid messages, and closes with the agent's session", async () => {
   await using cluster = await ownMaster();
   const url = `${cluster.url}/api/v1/agent-link`;
   const info = { hostname: "h", ip: "127.0.0.1", port: 1, version: "1" };
@@ -496,7 +496,7 @@ test("a subscribed framework is told the batch limit and heartbeat interval, and
   expect(said).toContain('"heartbeat_interval_seconds":15,');
 });
 
-test("with TLS, an agent's certificate authorizes only the agent link, and only under the certificate's host names", async () => {
+test("with TLS, an agent's certificate cannot read /state, and can register an agent only under the certificate's host names", async () => {
   const authority = new TestCa();
   onTestFinished(() => authority.remove());
   const tls = new HostTls(authority.certify({ role: "master" }));

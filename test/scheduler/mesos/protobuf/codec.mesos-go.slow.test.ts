@@ -69,12 +69,15 @@ describe.skipIf(!isLong || because(!isInstalled && "Go or mesos-go is not instal
     await cluster.stop();
   });
 
-  test.each(types)("an operator subscribes in %s", async (type) => {
-    const agents = [{ agent_info: { id: { value: cluster.agentId } } }];
-    await expect
-      .poll(() => received("master", type, "subscribed"))
-      .toMatchObject([{ get_state: { get_agents: { agents } } }]);
-  });
+  test.each(types)(
+    "a mesos-go client that subscribes to the operator API receives the cluster's agents (encoding: %s)",
+    async (type) => {
+      const agents = [{ agent_info: { id: { value: cluster.agentId } } }];
+      await expect
+        .poll(() => received("master", type, "subscribed"))
+        .toMatchObject([{ get_state: { get_agents: { agents } } }]);
+    },
+  );
 
   test.each(types)("a scheduler and its executors run tasks and exchange binary data in %s", async (type) => {
     subscribe("scheduler", type, `${cluster.master}/api/v1/scheduler`);

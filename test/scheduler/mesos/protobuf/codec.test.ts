@@ -66,7 +66,7 @@ describe("encoding", () => {
     );
   });
 
-  test("a JsonList is encoded like an array", async () => {
+  test("a list wrapped in the JsonList class gives the same protobuf message as a plain array", async () => {
     const state = (tasks: unknown) => ({
       type: "GET_STATE",
       get_state: { get_tasks: { tasks }, get_agents: {} },

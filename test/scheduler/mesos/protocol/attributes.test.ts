@@ -53,7 +53,7 @@ test("spaces around names and values are ignored", () => {
   ]);
 });
 
-test("the internal no-Docker attribute is hidden, and the size limit leaves space for it", () => {
+test("the provision.docker attribute of an agent without Docker is not shown, but counts toward the attribute size limit", () => {
   const said = { name: "provision.docker", type: "TEXT", text: { value: "none" } };
   expect([noDockerAttribute, attributesModel([noDockerAttribute, ...parseAttributes("a:2.5")])]).toEqual([
     said,

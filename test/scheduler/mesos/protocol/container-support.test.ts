@@ -45,10 +45,13 @@ test.each<[string, ContainerInfo, RegExp | undefined]>([
     /tty_info/,
   ],
   ["DOCKER without DockerInfo", { type: "DOCKER" }, /no DockerInfo/],
-])("validation accepts or rejects a container with %s", (_what, container, problem) => {
-  if (problem === undefined) expect(problemOfContainer(container)).toBeUndefined();
-  else expect(problemOfContainer(container)).toMatch(problem);
-});
+])(
+  "a supported container passes validation, and an unsupported or incomplete one is rejected with the reason (case: %s)",
+  (_what, container, problem) => {
+    if (problem === undefined) expect(problemOfContainer(container)).toBeUndefined();
+    else expect(problemOfContainer(container)).toMatch(problem);
+  },
+);
 
 test.each([
   [undefined, false],

@@ -349,7 +349,7 @@ test.each([
   expect(parseWire(schema, message)).toEqual(read);
 });
 
-test("lenient parsing names both errors of an invalid item, and keeps the other items", () => {
+test("lenient parsing drops an invalid list item, names each of its invalid fields, and keeps the other items", () => {
   const schema = z.array(z.object({ inner: z.object({ a: z.number(), b: z.number(), c: z.number() }) }));
   const fine = { inner: { a: 1, b: 2, c: 3 } };
   expect(parseWireLeniently(schema, [{ inner: { c: 3 } }, fine])).toEqual({

@@ -23,7 +23,7 @@ vi.mock("node:os", async (real) => {
 });
 
 describe("an API call", () => {
-  test("invalid JSON or a failed validation is returned as a problem, but an internal error is thrown", async () => {
+  test("reading a request body returns an error message for invalid JSON or failed validation, but throws on an internal error", async () => {
     const read = (text: string, error?: Error) =>
       readJson({ text: async () => text } as never, (json) => {
         if (error !== undefined) throw error;

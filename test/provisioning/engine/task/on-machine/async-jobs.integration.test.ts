@@ -92,7 +92,7 @@ describe("async jobs", () => {
     expect(String(stdout)).toBe(`folder ${job}\nruns\nstart \nend \nstdout-bytes 0\n\n`);
   });
 
-  test("prefetched results are not used while a job runs on the machine (rule: not beside a job)", async () => {
+  test("host state read in advance is not used while an async job runs on the machine (rule: not beside a job)", async () => {
     const ran = await run(`    - {name: job, shell: "sleep 0.3; printf x > {{ d }}/f", async: 20, poll: 0}
     - {name: look, stat: {path: "{{ d }}/none"}}
     - {name: time goes by, debug: {msg: "{{ lookup('pipe', 'until [ -s ' ~ d ~ '/f ]; do sleep 0.05; done') }}"}}
@@ -101,7 +101,7 @@ describe("async jobs", () => {
     expect(outcomes(ran).at(-1)).toBe("write a ok");
   });
 
-  test("prefetched results are not used while a job started under a host alias runs (rule: not beside a job)", async () => {
+  test("host state read in advance is not used while a job started under a host alias runs (rule: not beside a job)", async () => {
     const ran = await run(
       `    - {name: job, shell: "sleep 0.3; printf x > {{ d }}/f", async: 20, poll: 0, when: inventory_hostname == "a"}
     - {name: look, stat: {path: "{{ d }}/none"}}
@@ -113,7 +113,7 @@ describe("async jobs", () => {
     expect(outcomes(ran).slice(-2)).toEqual(["write a ok", "write b ok"]);
   });
 
-  test("query results obtained while a job was running are not reused after the job ends (rule: not beside a job)", async () => {
+  test("host state read while a job was running is not reused after the job ends (rule: not beside a job)", async () => {
     const ran =
       await run(`    - {name: job, shell: "sleep 0.3; printf x > {{ d }}/f", async: 20, poll: 0, register: j}
     - {name: look, stat: {path: "{{ d }}/f"}}

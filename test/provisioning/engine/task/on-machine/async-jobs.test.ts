@@ -35,7 +35,7 @@ test.each([
   [{ acted: false }, false, {}],
   [{}, true, {}],
 ])(
-  "only a polled job that ran steps adds job fields to its result (outcome: %j, poll 0: %s, added fields: %j)",
+  "a result gets ansible_job_id and related fields only if a polled job really ran (outcome: %j, poll 0: %s, added fields: %j)",
   (more, isForgotten, added) => {
     expect(withPolledJobFields(outcome(more), job(isForgotten)).result).toEqual({ rc: 0, ...added });
   },

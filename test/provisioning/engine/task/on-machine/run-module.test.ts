@@ -57,19 +57,19 @@ async function rounds(lostAt: readonly number[]): Promise<number[]> {
   return asked.filter((round, at) => round !== asked[at - 1]);
 }
 
-test("a module's query-plan-apply rounds run in sequence", async () => {
+test("a module that needs two rounds of reading and changing the host runs them in order", async () => {
   expect(await rounds([])).toEqual([0, 1]);
 });
 
-test("after a lost connection, a module restarts at its first query-plan-apply round (rule: lost message)", async () => {
+test("after a lost connection, a module starts over from its first read of the host (rule: lost message)", async () => {
   expect(await rounds([1])).toEqual([0, 1, 0, 1]);
 });
 
-test("a step that loses the connection every time is not retried forever", async () => {
+test("a change that loses the connection every time is given up after the second loss", async () => {
   await expect(rounds([0, 1, 2, 3, 4, 5])).rejects.toThrow("twice");
 });
 
-test("a module that never reaches the desired state fails after five query-plan-apply rounds", async () => {
+test("a module that never reaches the desired state fails after five rounds of changes", async () => {
   const ended = await runModule(
     request({ plan: () => ({ steps: [step], diffs: [], again: true }) }),
     succeedingHost,
@@ -77,7 +77,7 @@ test("a module that never reaches the desired state fails after five query-plan-
   expect(ended.failure?.message).toBe("the host did not reach the desired state after 5 rounds of changes");
 });
 
-test("waiting for another process does not count toward a module's limit of query-plan-apply rounds", async () => {
+test("waiting for another process does not count toward a module's limit of five rounds of changes", async () => {
   const asked: number[] = [];
   const waits: (string | undefined)[] = [];
   const module: Tested = {
@@ -115,15 +115,15 @@ async function askedAfter(registers: boolean) {
   return { questions, result: ended.result };
 }
 
-test("queries for a registered result are sent in the same message as the steps", async () => {
+test("the host state for a registered result is read in the same round trip as the change", async () => {
   expect(await askedAfter(true)).toEqual({ questions: [1], result: { isAsked: true } });
 });
 
-test("no follow-up queries are sent if the result is not registered", async () => {
+test("the host is not read again after a change if the task's result is not registered", async () => {
   expect(await askedAfter(false)).toEqual({ questions: [0], result: { isAsked: false } });
 });
 
-test("a module that plans a second time can report a change even if the second plan has no steps", async () => {
+test("a module that checks the host a second time can report changed even if nothing is left to do by then", async () => {
   const plan: Tested["plan"] = (_args, _state, { round }) =>
     round === 0
       ? { steps: [step], diffs: [], unchanged: true, again: true }
@@ -221,11 +221,11 @@ test.each<[string, Plan[], Partial<ModuleRequest>, string, number]>([
   expect(await runPlans(plans, more)).toMatchObject({ heard, taken, changed: true });
 });
 
-test("a module runs at most five query-plan-apply rounds", async () => {
+test("a module changes the host at most five times in one task, even if it keeps asking for another round", async () => {
   expect((await runPlans([again])).taken).toBe(5);
 });
 
-test("if the steps ran but their reply was lost, they are reported once and count as a change", async () => {
+test("commands that ran just before the connection was lost are reported once and count as a change", async () => {
   expect(await runPlans([one, { ...none, again: true }, none], {}, 1)).toMatchObject({
     steps: ["act"],
     changed: true,
@@ -233,12 +233,12 @@ test("if the steps ran but their reply was lost, they are reported once and coun
   expect((await runPlans([none], { mayBeDone: { ...sent, later: [] } })).changed).toBe(true);
 });
 
-test("if the connection is lost twice, the error names the last step that was sent", async () => {
+test("if the connection is lost twice, the error names the last command that was sent", async () => {
   const two = { ...one, steps: [step, { ...step, why: "end it" }] };
   await expect(runPlans([two], {}, 2)).rejects.toThrow('"end it"');
 });
 
-test("toldSteps lists the steps whose output becomes the module's result", async () => {
+test("a module's outcome lists in toldSteps only the commands whose output becomes the task's result", async () => {
   const steps = [step, { ...step, why: "tell", isTold: true }];
   expect(
     (await runModule(request({ plan: () => ({ steps, diffs: [] }) }), succeedingHost)).toldSteps,
@@ -265,7 +265,7 @@ test("a module's result function receives the elapsed time", async () => {
   expect(ended.result).toEqual({ elapsedMs: 30 });
 });
 
-test("each query-plan-apply round receives the previous round's state, even if its queries are sent with the steps", async () => {
+test("a module that reads the host a second time receives the state that it found the first time", async () => {
   const told: unknown[] = [];
   const module: Tested = {
     ask: (_args, { round, known }) => {
@@ -283,7 +283,7 @@ test("each query-plan-apply round receives the previous round's state, even if i
   ]);
 });
 
-test("a module that asks to wait is queried again only after the wait is over", async () => {
+test("a module that asks to wait continues only after the wait is over", async () => {
   const waited: number[] = [];
   const module: Tested = {
     plan: (_args, _state, { round }) => (round === 0 ? { ...none, again: true, waitMs: 7 } : none),
@@ -293,7 +293,7 @@ test("a module that asks to wait is queried again only after the wait is over", 
   expect((await runModule(request(module), { ...succeedingHost, wait })).result).toEqual({ waited: [7] });
 });
 
-test("after a lost connection, the lost steps are reported only if the retry plans no new steps", async () => {
+test("commands sent over a connection that was then lost are reported only if the retry finds nothing left to do", async () => {
   const named = (why: string, more: Partial<Plan> = {}): Plan => ({
     ...one,
     steps: [{ ...step, why }],
@@ -325,7 +325,7 @@ test.each([
   ["is only planned", {}, true, ["/upload"]],
   ["runs its steps", {}, false, []],
 ])(
-  "a temporary file is removed exactly once when the module's next plan %s",
+  "a module's uploaded temporary file is removed exactly once, however the module ends (its remaining work %s)",
   async (_, next, check, removed) => {
     const work = { steps: [{ do: "run", why: "work", argv: ["true"] }], diffs: [] } as const;
     const plan = vi

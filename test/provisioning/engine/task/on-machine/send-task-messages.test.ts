@@ -6,7 +6,7 @@ import {
   type TaskAttempt,
 } from "../../../../../src/provisioning/engine/task/on-machine/send-task-messages.ts";
 
-test("repeated waits for the same lock are reported once, but each wait expires the cached query results", async () => {
+test("repeated waits for the same lock are reported once, but each wait expires the cached host state", async () => {
   const told: string[] = [];
   let expired = 0;
   const run = {

@@ -63,7 +63,7 @@ test("a rescue runs after an internal error but does not hide it", async () => {
   expect([statuses, thrown]).toEqual([["rescued changed", "changed"], defect]);
 });
 
-test("an internal error during prefetching fails no task but is still thrown", async () => {
+test("an internal error while reading ahead for a later task fails no task, but the run still throws it", async () => {
   const { thrown, statuses } = await runWithInternalError([put, "fail: ", "asks: {path: /b}"]);
   expect(statuses).toEqual(["changed failed", "changed failed"]);
   expect(formatAnyError(thrown)).toMatch(/^error\[defect\].*TypeError: \(the error message is hidden/s);

@@ -14,7 +14,7 @@ const taken = (step: object, result: object = {}): ExecutedStep =>
   }) as unknown as ExecutedStep;
 const output = { stdout: Buffer.from("said\n"), stderr: Buffer.from("why\n") };
 
-test("a failed step shows its command and output, unless it is secret", () => {
+test("a failed command's error shows the command and its output, unless the command is marked secret", () => {
   expect(stepFailure(taken({ argv: ["ls", "x"] }, output))).toEqual({
     message: "Cannot run it",
     code: 1,
@@ -90,9 +90,12 @@ test.each<[string, ExecutedStep | undefined, string]>([
   ["chown: invalid user: ''", undefined, "chown failed: failed to look up user "],
   ["odd", undefined, "m: odd"],
   ["", undefined, "m"],
-])("a step's stderr %j is translated into the registered msg", (stderr, last, msg) => {
-  expect(failureFields({ message: "m", stderr }, {}, last)).toMatchObject({ msg });
-});
+])(
+  "a failed command's stderr %j is registered as msg, in Ansible's wording if the error is a known one",
+  (stderr, last, msg) => {
+    expect(failureFields({ message: "m", stderr }, {}, last)).toMatchObject({ msg });
+  },
+);
 
 test.each([
   [{ do: "write" }, "No space left on device", "Cannot run it: the disk is full"],

@@ -109,7 +109,7 @@ test("async_status returns the module's own result once a module's job has finis
   expect(withThirdPartyJobResult(working, asked("async_status", "j1.2m"))).toBe(working);
 });
 
-test("the outcome is left as is if the module never ran or could not be uploaded", () => {
+test("a task's result is not parsed as module output if the third-party module never ran or could not be uploaded", () => {
   const result = { changed: false };
   for (const given of [
     { ...ran, acted: false, result },

@@ -109,7 +109,7 @@ describe("a loop of 60 items needs fewer than six round trips when", () => {
   });
 });
 
-test("large files are copied intact in one message, and a second run changes nothing", async () => {
+test("a loop copies large files intact in two round trips, and a second run changes nothing", async () => {
   const names = ["a", "b", "c", "d", "e"];
   for (const name of names) writeFileSync(join(dir, `${name}.src`), name.repeat(1_000_000));
   const copies = `copy: {src: "{{ d }}/{{ item }}.src", dest: "{{ d }}/{{ item }}"}\nloop: [${names.join()}]`;
@@ -126,7 +126,7 @@ describe("the items of a loop", () => {
   const many =
     'copy: {content: "{{ item }}", dest: "{{ d }}/{{ item }}", mode: "0640"}\nloop: "{{ range(300) }}"';
 
-  test("are written in a few messages, however many there are", async () => {
+  test("write 300 files in fewer than six round trips", async () => {
     const ran = await run(many);
     expect(readdirSync(dir)).toHaveLength(300);
     expect(readFileSync(join(dir, "299"), "utf8")).toBe("299");
@@ -156,14 +156,19 @@ describe("the items of a loop", () => {
   test.each([
     ["small", "content: x"],
     ["large", 'src: "{{ d }}/large"'],
-  ])("notice that a symlink and its target are the same directory, for %s files", async (_size, what) => {
-    writeFileSync(join(dir, "large"), "x".repeat(1_000_000));
-    mkdirSync(join(dir, "real"));
-    symlinkSync("real", join(dir, "alias"));
-    mkdirSync(join(dir, "other"));
-    const ran = await run(`copy: {${what}, dest: "{{ d }}/{{ item }}/f"}\nloop: [other, real, alias, real]`);
-    expect(itemStatuses(ran)).toEqual(["changed", "changed", "ok", "ok"]);
-  });
+  ])(
+    "report ok for a file that an earlier item already wrote through a symlinked directory (%s files)",
+    async (_size, what) => {
+      writeFileSync(join(dir, "large"), "x".repeat(1_000_000));
+      mkdirSync(join(dir, "real"));
+      symlinkSync("real", join(dir, "alias"));
+      mkdirSync(join(dir, "other"));
+      const ran = await run(
+        `copy: {${what}, dest: "{{ d }}/{{ item }}/f"}\nloop: [other, real, alias, real]`,
+      );
+      expect(itemStatuses(ran)).toEqual(["changed", "changed", "ok", "ok"]);
+    },
+  );
 
   test("that edit the same file each see the previous edit", async () => {
     writeFileSync(join(dir, "f"), "x=0\n");
@@ -174,7 +179,7 @@ describe("the items of a loop", () => {
     expect(read("f")).toBe("x=1\n");
   });
 
-  test("notice the removal of a directory that is reached through a symlink", async () => {
+  test("report ok for a directory that an earlier item already removed under another, symlinked path", async () => {
     mkdirSync(join(dir, "real/d"), { recursive: true });
     symlinkSync("real", join(dir, "alias"));
     const ran = await run(
@@ -184,7 +189,7 @@ describe("the items of a loop", () => {
   });
 
   test.each([["l, x"], ["x, l"], ["y, l, x"], ["y, x, l"]])(
-    "notice that one item's path is a symlink to another's: %s",
+    "keep each other's edits if one item's path is a symlink to another's: %s",
     async (loop) => {
       for (const name of ["x", "y"]) writeFileSync(join(dir, name), "old\n");
       symlinkSync("x", join(dir, "l"));
@@ -195,7 +200,7 @@ describe("the items of a loop", () => {
     },
   );
 
-  test("notice that two paths are hard links to one file", async () => {
+  test("report ok for a hard link to a file that an earlier item already changed", async () => {
     writeFileSync(join(dir, "a"), "");
     linkSync(join(dir, "a"), join(dir, "b"));
     const ran = await run('file: {path: "{{ d }}/{{ item }}", mode: "0600"}\nloop: [a, b]');

@@ -18,7 +18,7 @@ test.each([
   ["set_fact: {new: 1}, when: r is changed", "query('varnames', '^new$') | first"],
   ["include_vars: v.yml, when: r is changed", "p"],
 ])(
-  "after the task {%s}, the next message prefetches with the new value of {{ %s }}",
+  "after the task {%s}, reading ahead for a later task uses the new value of {{ %s }}",
   async (setter, expression) => {
     const { messages } = await runTasks(
       [

@@ -26,7 +26,7 @@ test.each<[string, Partial<Existing>, boolean]>([
   ["a file with a second hard link", { nlink: 2 }, false],
   ["a link", { type: "link" }, false],
 ])(
-  "a prefetched result survives a change to another path only if no link can connect the two (queried: %s, still valid: %s)",
+  "a path's cached state survives a write to another path only if no link can connect the two (path: %s, still valid: %s)",
   (_what, more, isKnown) => {
     const changed = new ChangedPaths();
     expect(changed.add([{ do: "write", path: "/srv/y" } as Parameters<ChangedPaths["add"]>[0][number]])).toBe(
@@ -37,7 +37,7 @@ test.each<[string, Partial<Existing>, boolean]>([
   },
 );
 
-test("the prefetched result for a written file is dropped unless the new content is known", () => {
+test("a file's cached state is dropped after a write to that file, unless the new content is known", () => {
   const changed = new ChangedPaths();
   changed.add([{ do: "write", path: "/etc/x" } as Parameters<ChangedPaths["add"]>[0][number]]);
   expect(changed.foresee(question, answerWith({}), [question])).toBeUndefined();
@@ -74,7 +74,7 @@ test.each<[Step, boolean]>([
   [write("/a/../b"), false],
   [write("a"), false],
 ])(
-  "a step's changes are known only if it names absolute, normalized paths (step: %j, known: %s)",
+  "the paths that an operation changes count as known only if it lists them, absolute and normalized (operation: %j, known: %s)",
   (step, isSo) => {
     expect(new ChangedPaths().add([step])).toBe(isSo);
   },
@@ -86,7 +86,7 @@ test.each<[string, Partial<Existing>, Query["of"][], object, boolean]>([
   ["for more than its stat", { type: "directory" }, ["path"], { want: ["stat", "hash"] }, false],
   ["when it was a file", {}, ["path"], {}, false],
 ])(
-  "creating a file invalidates its directory's prefetched result, unless that was only a parent check (queried %s, still valid: %s)",
+  "creating a file invalidates its directory's cached state, unless that was read only as a parent (read %s, still valid: %s)",
   (_, found, others, more, isKnown) => {
     const changed = new ChangedPaths();
     changed.add([write("/etc/x/new")]);
@@ -96,7 +96,7 @@ test.each<[string, Partial<Existing>, Query["of"][], object, boolean]>([
   },
 );
 
-test("the symlink check covers each queried path's directory, and the path itself if all its queries follow symlinks", () => {
+test("a batch checks for symlinks in the directory of each path it read, and at the path itself if all reads followed symlinks", () => {
   const changed = new ChangedPaths();
   const asked = (path: string, follow: boolean) => ({ ...question, path, follow });
   changed.note([
@@ -142,7 +142,7 @@ describe("the scripts that run a batch of loop items", () => {
     item(8, { by: "itself" }, run("mv", "a", "b"), run("chmod", "1", "--", "b")),
   ]);
 
-  test("consist of a symlink check, one script for all commands, one for all files, and one for each other step", () => {
+  test("consist of a symlink check, one script for all file commands, one for all writes, and one for each other operation", () => {
     const anyEnd = [0, 1, 2, 126, 127];
     expect(bulk.frames.map(({ kind, script }) => [kind, script.startsWith("ENV")])).toEqual([
       ["ask", false],
@@ -215,7 +215,7 @@ test.each([
   ["/etc", false],
   ["/var", true],
 ])(
-  "a write to /etc/x invalidates the prefetched results of its ancestors only (directory: %s, still valid: %s)",
+  "a write to /etc/x invalidates the cached state of its ancestor directories only (directory: %s, still valid: %s)",
   (path, isKnown) => {
     const changed = new ChangedPaths();
     changed.add([{ do: "write", path: "/etc/x" } as Step]);
@@ -234,7 +234,7 @@ describe("after the content of /etc/x has changed", () => {
     return changed.foresee(asked, { of: "path", value: { stat, ...value } }, [asked])?.value;
   };
 
-  test("the file's predicted hash and content are updated, if they were queried", () => {
+  test("the file's cached hash and content are updated without reading the host again", () => {
     const sha256 = createHash("sha256").update(bytes).digest("hex");
     expect(foresee({ sha256: "old" })).toEqual({ stat, sha256 });
     expect(foresee({ content: Buffer.from("old") })).toEqual({ stat, content: bytes });
@@ -246,12 +246,12 @@ describe("after the content of /etc/x has changed", () => {
     ["a relative path", {}, "x"],
     ["a path below the file", {}, "/etc/x/y"],
     ["the root", { stat: { ...stat, type: "directory" } }, "/"],
-  ])("no result is predicted for %s", (_what, value, path = undefined) => {
+  ])("the state of %s cannot be derived from the cache", (_what, value, path = undefined) => {
     expect(foresee(value, path)).toBeUndefined();
   });
 });
 
-test("a step's changes are unknown if any of its paths is relative", () => {
+test("the paths that a command changes count as unknown if any of them is relative", () => {
   expect(new ChangedPaths().add([{ do: "run", why: "", argv: [], touches: ["/a", "b"] }])).toBe(false);
 });
 
@@ -275,7 +275,7 @@ test.each<[string, Partial<Existing>, boolean]>([
   ["/e", { type: "directory", nlink: 2 }, true],
   ["/a/b/c/d", {}, false],
 ])(
-  "after a change to /a/b, the prefetched result for %s is kept only if it is clearly unaffected (case %#)",
+  "after a change to /a/b, the cached state of %s is kept only if that path is clearly unaffected (case %#)",
   (path, more, isKnown) => {
     const changed = new ChangedPaths();
     changed.add([write("/a/b")]);

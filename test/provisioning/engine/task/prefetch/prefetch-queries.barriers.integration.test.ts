@@ -14,7 +14,7 @@ async function barriersOf(tasks: string): Promise<readonly string[]> {
 
 const stat = "    - {name: look, stat: {path: /}}\n";
 
-describe("prefetching", () => {
+describe("reading host state in advance for later tasks", () => {
   test.each([
     ["nothing", `${stat}    - {name: never, command: "true", when: false}\n`, []],
     [

@@ -19,7 +19,9 @@ const bounds = { numRuns: 100_000 };
 describe.skipIf(because(!canCreateNamespacedMachines() && "they need namespaces of their own"))(
   "random playbooks",
   () => {
-    test("give the same result with and without prefetching", { timeout: timeLimitMs * 4 }, async () => {
+    test("give the same result whether or not host state is read in advance for later tasks", {
+      timeout: timeLimitMs * 4,
+    }, async () => {
       const endIfLate = sampleTimeLimit(timeLimitMs);
       await fc.assert(
         fc.asyncProperty(randomPlaybook(most), async (each) => {

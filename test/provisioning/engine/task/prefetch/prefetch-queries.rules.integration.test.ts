@@ -58,7 +58,7 @@ async function tasksThatSentMark(tasks: string): Promise<string[]> {
 }
 
 /** In each case, a prefetched result would be wrong by the time the task runs. */
-describe("prefetching", () => {
+describe("reading host state in advance for later tasks", () => {
   test("ignores a result if the task turns out to target another file (rule: same question)", async () => {
     const ran = await run(`    - {name: look, stat: {path: "{{ d }}"}}
     - {name: decide, set_fact: {target: "{{ d }}/second"}}
@@ -79,7 +79,7 @@ describe("prefetching", () => {
     expect(readFileSync(join(dir, "f3"), "utf8")).toBe("new");
   });
 
-  test("discards results after a step on the same machine under another host name (rule: stale after a step)", async () => {
+  test("discards results after a change to the same machine under another host name (rule: stale after a step)", async () => {
     const ran = await run(
       `    - {name: look, stat: {path: "{{ d }}"}}
     - {name: act, shell: "printf x > {{ d }}/f", when: inventory_hostname == "a"}
@@ -91,7 +91,7 @@ describe("prefetching", () => {
   });
 
   test.skipIf(because(!canCreateNamespacedMachines() && "they need namespaces of their own"))(
-    "discards results after a step on a machine that has no machine-id (rule: stale after a step)",
+    "discards results after a change to a machine that has no machine-id (rule: stale after a step)",
     async () => {
       const world = await createNamespacedMachines(false);
       try {
@@ -113,7 +113,7 @@ describe("prefetching", () => {
     },
   );
 
-  test("discards results after a delegated step (rule: stale after a step)", async () => {
+  test("discards results after a change by a delegated task (rule: stale after a step)", async () => {
     const ran = await run(
       `    - {name: look, stat: {path: "{{ d }}"}}
     - {name: act, shell: "printf x > {{ d }}/f", delegate_to: b, when: inventory_hostname == "a"}
@@ -173,7 +173,7 @@ describe("prefetching", () => {
     expect(asked).toEqual(["wait"]);
   });
 
-  test("never queries with the old value of a variable that an earlier task will set (rule: unknown until set)", async () => {
+  test("never uses the old value of a variable that an earlier task will set (rule: unknown until set)", async () => {
     const asked = await tasksThatSentMark(`    - {name: first, set_fact: {target: MARK}}
     - {name: act, command: "true"}
     - {name: then, set_fact: {target: second}}
@@ -227,7 +227,7 @@ describe("prefetching", () => {
     expect(readFileSync(join(dir, "second"), "utf8")).toBe("x");
   });
 
-  test("does not report a failed query of a task that is then skipped (rule: silent ahead)", async () => {
+  test("does not report a failed read for a task that is then skipped (rule: silent ahead)", async () => {
     const ran = await run(`    - {name: look, stat: {path: "{{ d }}"}}
     - {name: never, slurp: {src: "{{ d }}/absent"}, when: false}
     - {name: next, stat: {path: "{{ d }}"}}
@@ -242,7 +242,7 @@ describe("prefetching", () => {
     expect(outcomes(ran)).toEqual(["act a changed", "bad a failed"]);
   });
 
-  test("postpones the query for a path that contains a shell variable, also in loops (rule: silent ahead)", async () => {
+  test("leaves a path that contains a shell variable until its task runs, also in loops (rule: silent ahead)", async () => {
     const ran = await run(`    - {name: look, stat: {path: "{{ d }}"}}
     - {name: one, copy: {content: x, dest: "$FIRST/one"}, environment: {FIRST: "{{ d }}"}}
     - {name: many, copy: {content: x, dest: "$THEN/{{ item }}"}, environment: {THEN: "{{ d }}"}, loop: [two, three]}
@@ -414,7 +414,7 @@ test.each<[string, "first" | "later"]>([
   ["command: 'true', run_once: true", "later"],
   ["command: 'true {{ r.changed }}'", "later"],
 ])(
-  "a query is prefetched only past tasks that cannot affect it (task in between: {%s}, query sent with the %s task)",
+  "a path is read in advance only if the tasks in between cannot affect it (task in between: {%s}, read with the %s task)",
   async (between, when) => {
     const tasks = [
       "name: first, stat: {path: /}, register: r",

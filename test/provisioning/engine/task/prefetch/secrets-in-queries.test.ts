@@ -52,12 +52,12 @@ test.each<[string, string[], string, string[]]>([
   ],
   ["a secret in file content causes no delay", ["look: {path: /a, add: hush}"], "", ["ahead /a"]],
 ])(
-  "a query that contains a secret is not prefetched until the host has received that secret: %s",
+  "a check that contains a secret is not sent ahead of its task until the host has already received that secret: %s",
   async (_, tasks, keywords, wanted) => {
     expect(await trips(tasks, keywords)).toEqual(wanted);
   },
 );
 
-test("no_log in bundled roles does not prevent prefetching", async () => {
+test("no_log in bundled roles does not prevent reading host state in advance for their tasks", async () => {
   expect(await trips([look("a", "no_log: true")], "", { isOwnRole: () => true })).toEqual(["ahead /a"]);
 });

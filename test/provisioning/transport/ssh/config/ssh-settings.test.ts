@@ -392,8 +392,9 @@ test.each<[string, Partial<SshSettings>]>([
     { port: 2, user: "u" },
   ],
   [`Match user ${userInfo().username}\n Tag t\nMatch tagged t\n Port 2`, { port: 2 }],
-])("the config %j resolves to %j", async (config, settings) =>
-  expect(await settingsOf(config)).toMatchObject(settings),
+])(
+  "ssh_config options become the corresponding connection settings (config: %j, settings: %j)",
+  async (config, settings) => expect(await settingsOf(config)).toMatchObject(settings),
 );
 
 test("inventory values are passed through unchanged", async () => {
@@ -404,7 +405,7 @@ test("inventory values are passed through unchanged", async () => {
 });
 
 test.each(["port 0x16", "port 2e1", "connecttimeout x1", "serveraliveinterval 1x"])(
-  "%s is rejected, and the error names its origin",
+  "the SSH option %s is rejected for its malformed number, and the error says where the option was set",
   async (text) => {
     await expect(settingsOf("", { sshOptions: sshOptionsFrom(text) })).rejects.toMatchObject({
       action: `read "${text}" (the test)`,

@@ -138,7 +138,7 @@ describe("public key authentication", () => {
     ["an unparsed key is left to ssh2", "ssh-ed25519 AAAA", undefined, "ask plain"],
     ["an agent's key queries first", { isPrivateKey: (): boolean => false }, undefined, "ask plain"],
   ])(
-    "skips the query whether the server accepts a key only for some kinds of key: %s",
+    "signs without first asking whether the server accepts the key, except for ssh-rsa, agent and unparsed keys: %s",
     (_what, key, algorithm, left) => {
       const fake = new FakeClient();
       skipPublicKeyAcceptanceQuery(clientOf(fake));
@@ -173,7 +173,7 @@ describe("public key authentication", () => {
   });
 });
 
-test("a server's announcement of other host keys is ignored, and other global requests are handled", () => {
+test("a server's announcement of other host keys is ignored, and other global requests are passed on to ssh2", () => {
   const heard: unknown[] = [];
   const handlers = { GLOBAL_REQUEST: (...all: unknown[]) => void heard.push(all.slice(1)) };
   skipHostKeyProofs(clientOf({ _protocol: { _handlers: handlers } }));

@@ -19,12 +19,15 @@ const mistakes = readFileSync(join(import.meta.dirname, "../../../../cases/expre
   .filter((paragraph) => !paragraph.startsWith("#"))
   .map((paragraph) => [paragraph.slice(0, paragraph.indexOf("\n")), paragraph] as const);
 
-test.each(mistakes)("%s fails with the expected message and column", (text, paragraph) => {
-  const { state, fix, span } = errorThrownBy(() => renderFile(text, contextOf({})));
-  const indent = " ".repeat((span?.column ?? 1) - 1);
-  const advice = fix === undefined ? [] : [`${indent}  fix: ${fix}`];
-  expect([text, `${indent}^ ${state}`, ...advice].join("\n")).toBe(paragraph);
-});
+test.each(mistakes)(
+  "the faulty template %s fails with a message that names the mistake and points to its column",
+  (text, paragraph) => {
+    const { state, fix, span } = errorThrownBy(() => renderFile(text, contextOf({})));
+    const indent = " ".repeat((span?.column ?? 1) - 1);
+    const advice = fix === undefined ? [] : [`${indent}  fix: ${fix}`];
+    expect([text, `${indent}^ ${state}`, ...advice].join("\n")).toBe(paragraph);
+  },
+);
 
 test.each(statementEdgeCases)("the template %j has the same outcome as in Ansible", (text, prints) => {
   const printed = () => renderFile(text, contextOf({}));
@@ -179,7 +182,7 @@ describe("a template error in a YAML value", () => {
     ["at the end of a block", "|-\n  {% if 1 %}", "{% if 1 %}", "3:13"],
     ["at the start of the value if the block has since changed", "|\n  other", "{{ gone }}\n", "2:4"],
     ["at the start of the value if the block has since been truncated", "|\n  x", "x\n1 {{ gone }}\n", "2:4"],
-  ])("is located correctly %s", (_where, written, value, place) =>
+  ])("is reported with a line and column in the YAML file (%s)", (_where, written, value, place) =>
     expect(placed(written, value)).toBe(place),
   );
 

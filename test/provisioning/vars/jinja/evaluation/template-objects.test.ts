@@ -16,7 +16,7 @@ test.each([
   ["loop.previtem | default('-')", "- a b"],
   ["loop.nextitem | default('-')", "b c -"],
   ["loop.changed(item == 'c')", "True False True"],
-])("{{ %s }} has the expected value in each iteration of a for loop", (expression, values) => {
+])("in a for loop, {{ %s }} reflects the current iteration", (expression, values) => {
   const text = `{% for item in ['a', 'b', 'c'] %}{{ ${expression} }} {% endfor %}.`;
   expect(renderText(text, span, context)).toBe(`${values} .`);
 });

@@ -10,6 +10,9 @@ test.each([
   "password is undefined",
   "lookup('vars', 'password') | default('')",
   "lookup('vars', 'password', default='')",
-])("%s does not suppress a mandatory error inside the variable", (expression) => {
-  expect(() => renderFile(`{{ ${expression} }}`, contextOf({ templates }))).toThrow("give it");
-});
+])(
+  "the expression %s still fails if the variable's own template uses the mandatory filter on an undefined value",
+  (expression) => {
+    expect(() => renderFile(`{{ ${expression} }}`, contextOf({ templates }))).toThrow("give it");
+  },
+);

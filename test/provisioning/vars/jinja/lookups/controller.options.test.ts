@@ -116,7 +116,7 @@ test.each<[string, object]>([
       { cause: { says: expect.stringContaining("No key to lookup") } },
     ],
   ),
-])("%s fails with the expected error", (expression, said) =>
+])("an invalid lookup call fails with an error that gives the cause (%s)", (expression, said) =>
   expect(errorThrownBy(() => printed(expression))).toMatchObject(said),
 );
 

@@ -70,7 +70,7 @@ describe("file lookups", () => {
     ["lookup('ini', 'port', type='properties', file='a.ini')", "1"],
     ["query('ini', 'port', 'root', section='web', file='defaults.ini')", "['2', '/srv']"],
     ["query('ini', 'host.', file='a.ini', re=true)", "['a', 'b']"],
-  ])("%s gives the expected result", (expression, prints) => {
+  ])("a lookup returns the requested data from files on the controller (%s)", (expression, prints) => {
     expect(evaluate(expression)).toBe(prints);
   });
 
@@ -95,9 +95,12 @@ describe("file lookups", () => {
     ["lookup('csvfile', 'b', file='table.csv', delimiter=',,')", "one character"],
     ["lookup('pipe', 'echo no >&2; exit 3')", "exited with 3: no"],
     ["lookup('password', '/dev/null encrypt=des_crypt')", "supports sha512_crypt, sha256_crypt"],
-  ])("%s fails with an explanation", (expression, said) => {
-    expect(() => evaluate(expression)).toThrow(said);
-  });
+  ])(
+    "a lookup that has invalid options or cannot get its data fails with the reason (%s)",
+    (expression, said) => {
+      expect(() => evaluate(expression)).toThrow(said);
+    },
+  );
 });
 
 describe("a looked-up password", () => {
@@ -238,9 +241,12 @@ describe("in a role's task", () => {
     ["lookup('ini', 'a', section='web', file='a.ini')", "No section 'web' in a.ini"],
     ["lookup('csvfile', 'file=a.csv')", "Search key is required but was not found"],
     ["undef('say why')", "say why"],
-  ])("%s fails with Ansible's message: %s", (expression, says) => {
-    expect(errorThrownBy(() => inRole(expression)).cause).toMatchObject({ says });
-  });
+  ])(
+    "an invalid call fails with the same message as in Ansible (expression: %s, message: %s)",
+    (expression, says) => {
+      expect(errorThrownBy(() => inRole(expression)).cause).toMatchObject({ says });
+    },
+  );
 
   test.each([
     ["lookup('ini', 'a', file='twice.ini')", "a appears twice in a section"],
@@ -248,7 +254,9 @@ describe("in a role's task", () => {
     ["lookup('file', 'secret')", "no vault password was given"],
     ["lookup('url', 'file:///etc/passwd')", "supports http and https"],
     ["lookup('url', 'no address')", "supports http and https"],
-  ])("%s is rejected", (expression, said) => expect(() => inRole(expression)).toThrow(said));
+  ])("a lookup with invalid options or unreadable input fails with the reason (%s)", (expression, said) =>
+    expect(() => inRole(expression)).toThrow(said),
+  );
 
   test("the file lookup decrypts a vault file", () => {
     expect(inRole("lookup('file', 'secret')", { openVault: () => "plain" })).toBe("plain");
@@ -363,7 +371,7 @@ describe("the password lookup's file", () => {
     // Matches Python's random.Random(1).choice.
     ["chars='digits', length=4, seed=1", "7701"],
   ])(
-    "no file is needed with the path /dev/null, and the options %s generate the expected password",
+    "no file is needed with the path /dev/null, and the password follows the chars, length and seed options (%s)",
     (settings, made) => {
       expect(evaluate(`lookup('password', '/dev/null', ${settings})`, { random })).toBe(made);
     },

@@ -17,7 +17,7 @@ test.each([
   ["lookup('subelements', [{'n': 1, 'a': [2, 3]}], 'a', wantlist=true)", "[({'n': 1}, 2), ({'n': 1}, 3)]"],
   ["lookup('subelements', [{'n': 1}], 'a', {'skip_missing': true}, wantlist=true)", "[]"],
   ["lookup('subelements', [{'skipped': true}, {'a': [1]}], 'a', wantlist=true)", "[({}, 1)]"],
-])("%s returns %s", (expression, prints) => {
+])("a list lookup builds its items from its arguments (expression: %s, result: %s)", (expression, prints) => {
   expect(run(expression)).toBe(prints);
 });
 
@@ -34,6 +34,6 @@ test.each([
   ["lookup('subelements', [{'n': 1}])", "expects a list of two or three items"],
   ["lookup('subelements', 'x', 'a')", "expects a dictionary or a list"],
   ["lookup('dict', 'x')", "expects a dict"],
-])("%s fails: %s", (expression, why) => {
+])("a list lookup rejects malformed arguments (expression: %s, error: %s)", (expression, why) => {
   expect(() => run(expression)).toThrow(why);
 });

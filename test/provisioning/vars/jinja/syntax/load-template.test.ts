@@ -53,7 +53,7 @@ test.each([
 ])("the including template %j renders as %j", (text, prints) => expect(rendered(text)).toBe(prints));
 
 test.each(["{% include 'a' ignore it %}", "{% include 'a' with it %}", "{% from 'macros' import _own %}"])(
-  "%s is rejected",
+  "a malformed include, or an import of a private name, is rejected with its line (%s)",
   (text) => expect(errorThrownBy(() => rendered(text)).span).toMatchObject({ line: 1 }),
 );
 

@@ -63,7 +63,7 @@ test.each<[test: string, holds: readonly string[], fails: readonly string[]]>([
   ["version('1.2')", ["'1.2'"], ["'1.3'", "'1.2.0'"]],
   ["version('1.2', strict=true)", ["'1.2.0'"], ["'1.2.1'"]],
   ["version('1.2', '>=', strict=true)", ["'1.2.0'", "'1.10'"], ["'1.1'"]],
-])("the Jinja test %s accepts and rejects the expected values", (name, holds, fails) => {
+])("the Jinja test %s is true for values that satisfy it and false for the others", (name, holds, fails) => {
   expect(holds.filter((value) => at(`${value} is ${name}`) !== true)).toEqual([]);
   expect(fails.filter((value) => at(`${value} is ${name}`) !== false)).toEqual([]);
 });
@@ -87,6 +87,6 @@ test.each([
   ["'1' is version('1', version_type='odd')", 'not "odd"'],
   ["'1.a' is version('1.2')", "cannot compare the version components"],
   ["'x' is version('1', version_type='semver')", '"x" is not valid for this version_type'],
-])("%s fails with an explanation", (expression, said) => {
+])("a Jinja test with invalid arguments fails with the reason (%s)", (expression, said) => {
   expect(() => at(expression)).toThrow(said);
 });

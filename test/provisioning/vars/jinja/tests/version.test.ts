@@ -10,7 +10,7 @@ test.each([
   ["1.0.0-rc1", "1.0.0-rc2"],
   ["1.0.0-alpha", "1.0.0-alpha.1"],
   ["1.9", "1.10"],
-])("%s is older than %s", (older, newer) => {
+])("the semantic version %s sorts before %s", (older, newer) => {
   expect(Math.sign(compareSemanticVersions(older, newer))).toBe(-1);
   expect(Math.sign(compareSemanticVersions(newer, older))).toBe(1);
 });

@@ -65,9 +65,12 @@ test.each([
   [{ mem: 2048, instances: 0 }, /needs 2048 MiB of mem and the largest agent has 1024;/],
   [{ cpus: 3, mem: 1000 }, /largest otherwise suitable agent has 512/],
   [volume(200), /200 MiB of disk \(including volumes\)/],
-])("deploying an app with %j returns a warning", async (app, warning) => {
-  expect(await cluster().deploy(app)).toEqual([expect.stringMatching(warning)]);
-});
+])(
+  "deploying an app that fits no agent, lacks capacity or has an ineffective setting returns a warning (app: %j)",
+  async (app, warning) => {
+    expect(await cluster().deploy(app)).toEqual([expect.stringMatching(warning)]);
+  },
+);
 
 test.each([
   { cpus: 4, mem: 512 },

@@ -31,9 +31,12 @@ test.each([
   [migrating(persistent), /does not get the single-writer volume at data,/],
   [migrating({ ...mount, external }), /does not get the single-writer volume at \/data,/],
   [migrating({ ...mount, hostPath: "/srv/a" }), /can write to the volume \/srv\/a while the old instance/],
-])("deploying an app with %j returns a warning", async (app, warning) => {
-  expect(await warningsFor(app)).toEqual([expect.stringMatching(warning)]);
-});
+])(
+  "deploying an app with an unpinned image, or a preDeploy command with an unshareable volume, returns a warning (app: %j)",
+  async (app, warning) => {
+    expect(await warningsFor(app)).toEqual([expect.stringMatching(warning)]);
+  },
+);
 
 test.each([
   image("registry.example.com:5000/web:1"),

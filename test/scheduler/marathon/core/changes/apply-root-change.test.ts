@@ -150,10 +150,15 @@ test.each<[string, Command, unknown]>([
   ["an app below an app", put({ "/g/a/b": { cmd: "x" } }), invalid("/id", "same identifier: /g/a")],
   ["a group below an app", group("/g/a/b", {}), invalid("/id", "same identifier: /g/a")],
   ["a group with a cyclic dependency", group("/g", { dependencies: ["/db"] }), invalid("/", "cyclic")],
-])("a command is rejected with the expected error for %s", (_, command, told) => {
-  const apps = [web, appAt("/g/a"), appAt("/db", { dependencies: ["/g/a"] })];
-  expect(apiErrorOf(draftOf(apps, [instanceOf(web, "0")], { deployment: restart() }), command)).toEqual(told);
-});
+])(
+  "an invalid or conflicting change of apps or groups is rejected with an HTTP status and a reason (case: %s)",
+  (_, command, told) => {
+    const apps = [web, appAt("/g/a"), appAt("/db", { dependencies: ["/g/a"] })];
+    expect(apiErrorOf(draftOf(apps, [instanceOf(web, "0")], { deployment: restart() }), command)).toEqual(
+      told,
+    );
+  },
+);
 
 describe("groups", () => {
   const apps = [appAt("/g/a"), appAt("/g/h/b"), appAt("/gg/c")];
@@ -190,7 +195,7 @@ describe("groups", () => {
     );
   });
 
-  test("still exist after their last app is deleted, and get a stored record only if nothing else implies them", () => {
+  test("still exist after their last app is deleted, and are then stored explicitly unless they already are or have other members", () => {
     const made = (id: string, more: AppDefinition[] = []) =>
       [
         ...run(draftOf([...apps, ...more], [], { groups }), {
@@ -575,7 +580,7 @@ describe("a deployment that fails", () => {
     expect(draft.state.apps.get("/web")).toMatchObject(app);
   });
 
-  test("a missed deadline is attributed to the first overdue app, and the previous version's deadline applies only in a rollback", () => {
+  test("a missed deployment deadline names the first overdue app, and the previous version's deadline applies only in a rollback", () => {
     const hasty = { upgradeStrategy: { deadlineSeconds: 1 } };
     const both = [appAt("/a", hasty), appAt("/b", hasty)];
     expect(
@@ -708,7 +713,7 @@ test.each([
   },
 );
 
-test("an app counts as reached by its deployment as soon as its first step begins", () => {
+test("a deployment counts as having started to change an app as soon as its first step for that app begins", () => {
   const deployment = deploymentOf([changeOf(undefined, web)], ["Start /web", "Scale /web"]);
   expect(hasReachedApp(deployment, "/web")).toBe(true);
 });

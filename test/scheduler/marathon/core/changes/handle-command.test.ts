@@ -328,15 +328,18 @@ describe("a request", () => {
     ["that resumes a suspended app records the version", { instances: 1 }, [], v(1)],
     ["that arrives while the app is still stopping records the version", { mem: 1 }, [is.ending], v(1)],
     ["that leaves the app suspended records no version", { mem: 1 }, [], undefined],
-  ])("a request %s that last worked (the rollback target)", (_, json, looks, worked) => {
-    const { made } = outcomeOf(
-      put({ "/web": json }),
-      [web, web2, off],
-      instancesLike(web2, ...looks),
-      suspended,
-    );
-    expect(made?.changes).toEqual([{ app: "/web", from: v(3), to: newVersion, worked }]);
-  });
+  ])(
+    "an update of a suspended app records its last working version for rollback, unless it stays suspended (case: a request %s)",
+    (_, json, looks, worked) => {
+      const { made } = outcomeOf(
+        put({ "/web": json }),
+        [web, web2, off],
+        instancesLike(web2, ...looks),
+        suspended,
+      );
+      expect(made?.changes).toEqual([{ app: "/web", from: v(3), to: newVersion, worked }]);
+    },
+  );
 
   test.each<[InstanceOverrides, Version | undefined]>([
     [is.failingNewCheck, v(1)],

@@ -515,7 +515,7 @@ describe("a group request", () => {
     ["/deep", nested(32), 200],
     ["/deep", nested(33), 400],
   ])(
-    "a request for the group %s is accepted, or rejected with 400, 404 or 422, depending on its body (case %#)",
+    "a request for the group %s gets 400 if malformed, 404 for an unknown group or version, 422 if invalid, and otherwise 200 (case %#)",
     (id, json, status) => {
       expect(statusOf(() => shop().group(id, json))).toBe(status);
     },
@@ -552,8 +552,11 @@ test.each([
   ["is scaled to zero", "/shop", { scaleBy: 0 }, 200],
   ["is scaled but does not exist", "/none", { scaleBy: 2 }, 404],
   ["is rolled back to a version before its creation", "/shop", { version: "2020-01-01T00:00:00.000Z" }, 404],
-])("a group request gets the expected status if the group %s", (_what, id, json, status) => {
-  const world = new World();
-  world.group("/shop", { apps: [www] });
-  expect(statusOf(() => world.group(id, json))).toBe(status);
-});
+])(
+  "an invalid group request gets 422, one for an unknown group or version 404, and a valid one 200 (case: the group %s)",
+  (_what, id, json, status) => {
+    const world = new World();
+    world.group("/shop", { apps: [www] });
+    expect(statusOf(() => world.group(id, json))).toBe(status);
+  },
+);

@@ -56,7 +56,7 @@ test.each([
   ["web admin more", [0, 1, undefined]],
   ["admin", [1]],
 ])(
-  "during a release, old instances' ports (http admin) are matched to the new ports by name (new names: %s, old indexes: %j)",
+  "during a release, proxies reach an old instance's ports by name, even if the new version reorders them (new names: %s, old indexes: %j)",
   (names, places) => {
     const ports = (all: string) => ({ portDefinitions: all.split(" ").map((name) => ({ port: 0, name })) });
     const world = running(ports("http admin"));
@@ -139,7 +139,7 @@ test.each([
   },
 );
 
-test("instances of a release that never served do not affect the routed ports", () => {
+test("proxies keep the serving version's ports when a release with other ports is superseded before it serves", () => {
   const world = running(http("/"));
   world.update("/www", {
     portDefinitions: [
@@ -324,7 +324,7 @@ describe("a changed health check", () => {
   });
 
   test.each(["taken back", "stopped", "overtaken"])(
-    "a check that never passed is marked as abandoned when its deployment is %s",
+    "the version with a health check that never passed is marked as abandoned in the history when its deployment is %s",
     (how) => {
       const world = running(http("/"));
       world.update("/www", http("/helth"));
@@ -374,7 +374,7 @@ describe("a changed health check", () => {
     expect(world.killed()).toEqual([one.id]);
   });
 
-  test("is enforced for an instance from its first success", () => {
+  test("can get an instance killed for failing it once that instance has passed it", () => {
     const world = running(http("/"));
     world.update("/www", http("/health"));
     const [one] = world.living("/www") as [Instance];

@@ -290,12 +290,15 @@ describe("instances are reused without a restart", () => {
     ],
     ["or none", back, alike(3), [], 1],
     ["only from the target version in a rollback", { configVersion: v(1) }, alike(3), [alike(3)], 1],
-  ])("running instances are reused %s", (_, wanted, from, running, config) => {
-    const living = running.map((app, at) => instanceOf(app, String(at)));
-    expect(
-      reusableConfigVersion(stateOf([web, alike(2), from]), { spec: labelled, ...wanted }, from, living),
-    ).toBe(config && v(config));
-  });
+  ])(
+    "a changed app keeps the running instances of a version with an equivalent definition (case: %s)",
+    (_, wanted, from, running, config) => {
+      const living = running.map((app, at) => instanceOf(app, String(at)));
+      expect(
+        reusableConfigVersion(stateOf([web, alike(2), from]), { spec: labelled, ...wanted }, from, living),
+      ).toBe(config && v(config));
+    },
+  );
 });
 
 describe("service ports", () => {

@@ -28,13 +28,16 @@ describe("the version history", () => {
     ["in bytes", [3, 3, 3], 50, ["v1", "v2"], "v0"],
     ["to the newest version if the limit is 0", [0, 0], 0, ["v1"], "v0"],
     ["but keeps the newest version even if it is oversized", [0, 9], 50, ["v1"], "v0"],
-  ])("is bounded %s", (_, sizes, most, left, forgotten) => {
-    const { state, writes } = kept(sizes, most);
-    expect(state.versions.get("/a")?.map(({ version }) => version)).toEqual(left);
-    expect(state.forgotten.get("/a")).toBe(forgotten);
-    expect(writes).toContainEqual({ kind: "version", id: "/a", version: forgotten, value: undefined });
-    expect(writes).toContainEqual({ kind: "forgotten", id: "/a", version: forgotten });
-  });
+  ])(
+    "old versions are dropped when the history exceeds its count or size limit (case: bounded %s)",
+    (_, sizes, most, left, forgotten) => {
+      const { state, writes } = kept(sizes, most);
+      expect(state.versions.get("/a")?.map(({ version }) => version)).toEqual(left);
+      expect(state.forgotten.get("/a")).toBe(forgotten);
+      expect(writes).toContainEqual({ kind: "version", id: "/a", version: forgotten, value: undefined });
+      expect(writes).toContainEqual({ kind: "forgotten", id: "/a", version: forgotten });
+    },
+  );
 
   test("exceeds its limit to keep versions that a deployment refers to", () => {
     const change = { app: "/a", from: "v0", to: "v1", worked: "v2", runsAs: { version: "v3" } };

@@ -610,10 +610,16 @@ describe("the canary API", () => {
     [withVolume({ persistent: { size: 1 } }), 422, "the app has persistent volumes"],
     [{ ...withVolume({ hostPath: "/srv" }), constraints: [["hostname", "IS", "a"]] }, 422, "only one writer"],
     [{ labels: { MARATHON_SINGLE_INSTANCE_APP: "true" } }, 422, "the app has the label"],
-  ])("an app with the settings %j is rejected", async (fields, status, text) => {
-    const response = await apiOf(new CanaryWorld()).ask("POST /v2/apps", { ...web, ...fields });
-    expect([response.status, JSON.stringify(response.body)]).toEqual([status, expect.stringContaining(text)]);
-  });
+  ])(
+    "an app with invalid canary or drain settings, or one that cannot run beside a canary, is rejected (settings: %j)",
+    async (fields, status, text) => {
+      const response = await apiOf(new CanaryWorld()).ask("POST /v2/apps", { ...web, ...fields });
+      expect([response.status, JSON.stringify(response.body)]).toEqual([
+        status,
+        expect.stringContaining(text),
+      ]);
+    },
+  );
 
   test.each<[JsonObject, string]>([
     [{ upgradeStrategy: { canery: { instances: 1 } } }, "canary"],

@@ -51,7 +51,7 @@ describe("a deployment", () => {
     expect(advanced([db, web], instancesLike(db, is.serving), { deployment }).events).toEqual([]);
   });
 
-  test("emits events for at most twenty steps at once", () => {
+  test("emits at most twenty deployment_step_success events when many steps finish at once", () => {
     const deployment = deploymentOf([changeOf(undefined, web)], Array(30).fill("Start /web"), {
       currentStep: 1,
     });
@@ -94,7 +94,9 @@ describe("a deployment", () => {
       ["/g/a", "/g/b", "/c"],
     ],
     ["puts apps with circular dependencies in one step", { "/a": ["/b"], "/b": ["/a"] }, ["/a /b"]],
-  ])("a deployment %s", (_, needs, expected) => expect(levels(needs)).toEqual(expected));
+  ])("a deployment orders its apps into steps by their dependencies (case: it %s)", (_, needs, expected) =>
+    expect(levels(needs)).toEqual(expected),
+  );
 });
 
 describe("a request that cancels a deployment", () => {
@@ -127,7 +129,7 @@ describe("a request that cancels a deployment", () => {
     expect([state.failedDeployments.get("d")?.isStopped, failedDeploymentsOf(state)]).toEqual([true, []]);
   });
 
-  test("records the version that a waiting app still runs, and the count it was scaled to", () => {
+  test("the replacing deployment records the version and instance count of an app that the canceled one had not reached", () => {
     const deployment = deploymentOf(
       [changeOf(db, db2), { ...changeOf(web, web2), scaledTo: 1 }],
       ["Restart /db", "Restart /web"],
@@ -150,7 +152,7 @@ describe("a request that cancels a deployment", () => {
       ["Scale /web, Restart /db"],
     ],
   ])(
-    "if the canceled deployment had not started a new app, that app, when its labels are changed %s",
+    "a new app that the canceled deployment never started starts on a label change only if another app changes too (case: %s)",
     (_, apps, steps) => {
       expect(
         outcomeOf(put(apps), [db, db2, web], [], { deployment: deploymentAfterDb(undefined, web) }).steps,
@@ -186,12 +188,18 @@ describe("a request that cancels a deployment", () => {
       { kind: "revertDeployment", id: "d", cancelOnly: false },
       ["/db", "/web"],
     ],
-  ])("tracks the apps that the canceled deployment deleted: %s", (_, deployment, command, changes) => {
-    const { made } = outcomeOf(command, [db, web, web2], [], { deployment, apps: new Map([["/web", web2]]) });
-    expect(
-      made?.changes.map(({ app, worked }) => (app === "/db" && worked ? `${app} ${worked}` : app)),
-    ).toEqual(changes);
-  });
+  ])(
+    "the replacing deployment remembers the apps that a canceled release deleted, so that a rollback can restore them (case: %s)",
+    (_, deployment, command, changes) => {
+      const { made } = outcomeOf(command, [db, web, web2], [], {
+        deployment,
+        apps: new Map([["/web", web2]]),
+      });
+      expect(
+        made?.changes.map(({ app, worked }) => (app === "/db" && worked ? `${app} ${worked}` : app)),
+      ).toEqual(changes);
+    },
+  );
 });
 
 describe("a forced scale", () => {
@@ -213,13 +221,16 @@ describe("a forced scale", () => {
     ["does not join it as part of a full app definition", scale(3, { isDescribed: true }), false],
     ["does not join it if the definition is only stored, not deployed", scale(3, { isAtRest: true }), false],
     ["does not join it if another field changes too", scale(3, {}, { ...web2, mem: 1 }), false],
-  ])("a forced scale during a release %s", (_, change, goesOn) => {
-    const found = deploymentsContinuedByScale(
-      stateOf([web, web2], [], { deployment: restart(), settings }),
-      change,
-    );
-    expect([...found.values()]).toEqual(goesOn ? [new Map([["/web", 3]])] : []);
-  });
+  ])(
+    "a forced change of only the instance count is merged into the running release instead of canceling it (case: the scale %s)",
+    (_, change, goesOn) => {
+      const found = deploymentsContinuedByScale(
+        stateOf([web, web2], [], { deployment: restart(), settings }),
+        change,
+      );
+      expect([...found.values()]).toEqual(goesOn ? [new Map([["/web", 3]])] : []);
+    },
+  );
 
   test.each<[string, AppDefinition | undefined, AppDefinition, string, StateOverrides, boolean]>([
     ["a restart counts as a release", web, restarted, "Restart", { settings }, true],

@@ -84,8 +84,9 @@ describe("instance failures in a deployment", () => {
     ["are counted while the counts fit into 64 KB", crowded(65_536), 2, web2, [1, false]],
     ["are not counted once the counts exceed 64 KB", crowded(65_537), 2, web2, [undefined, false]],
     ["are counted beyond 64 KB if the failure ends the deployment", crowded(65_537), 1, web2, [1, true]],
-  ])("instance failures %s", (_, deployment, most, app, after) =>
-    expect(counted(deployment, most, app)).toEqual(after),
+  ])(
+    "only failures of new instances count toward maxFailures, once their app's step has begun (case: failures %s)",
+    (_, deployment, most, app, after) => expect(counted(deployment, most, app)).toEqual(after),
   );
 });
 
@@ -128,13 +129,20 @@ describe("a deployment deadline", () => {
       undefined,
     ],
     ["is missed if an old instance is a minute late in stopping", {}, is.serving, 123_000, "/web"],
-  ])("the deadline %s", (_, more, looks, endingMs, late) => {
-    const kills = new Map([["web.old", { since: now - endingMs, attempts: 1, nextAt: now }]]);
-    const all = [instanceOf(web2, "0", looks), instanceOf(web, "old", is.ending)];
-    expect(
-      overdueApp(stateOf([web, web2], all, { kills, settings: { deadlineSeconds: 3 } }), restart(more), now),
-    ).toBe(late);
-  });
+  ])(
+    "a deployment misses its deadline if an app's step stays unfinished for too long (case: the deadline %s)",
+    (_, more, looks, endingMs, late) => {
+      const kills = new Map([["web.old", { since: now - endingMs, attempts: 1, nextAt: now }]]);
+      const all = [instanceOf(web2, "0", looks), instanceOf(web, "old", is.ending)];
+      expect(
+        overdueApp(
+          stateOf([web, web2], all, { kills, settings: { deadlineSeconds: 3 } }),
+          restart(more),
+          now,
+        ),
+      ).toBe(late);
+    },
+  );
 });
 
 describe("an overdue deployment", () => {
@@ -198,7 +206,7 @@ describe("an overdue deployment", () => {
     ],
     ["a release is rolled back even with a healthy new instance", web2, [is.serving, is.ill], {}, "rollback"],
   ])(
-    "is either rolled back or left as it is (held), depending on what it changed: %s",
+    "is rolled back if it is a release, but left as it is if it is a rollback or changes no definition (case: %s)",
     (_, to, looks, more, remedy) => {
       const { told } = overdue([web, to], instancesLike(to, ...looks), restart(more, to));
       expect([told?.remedy, told?.worked]).toEqual([remedy, more.reverts === undefined ? v(1) : undefined]);
@@ -243,7 +251,7 @@ describe("an overdue deployment", () => {
     },
   );
 
-  test("unblocks the apps that it reached, even if an earlier failure blocked them, and blocks those it never reached", () => {
+  test("blocks new apps that it never reached from starting, and lifts an earlier failure's block on the apps that it reached", () => {
     const earlier = failureOf({ unstarted: ["/db", "/other"] });
     const { draft, told } = overdue([db, db2, web], [], deploymentAfterDb(undefined, web), {
       failed: [earlier],
@@ -268,12 +276,17 @@ describe("an app that a failed or canceled deployment never reached", () => {
     ["is not blocked once it is scaled", changedInPlace(web2, 3, { instances: 2 }), [], false],
     ["is not blocked once it is restarted", { ...web2, lastConfigChangeAt: v(3) }, [], false],
     ["is the only app that is blocked", db, [], false],
-  ])("the app %s", (_, app, looks, isOff) => {
-    expect(
-      blockingFailureOf(stateOf([app], instancesLike(app, ...looks), { failed: [blockingFailure] }), app) !==
-        undefined,
-    ).toBe(isOff);
-  });
+  ])(
+    "the app is blocked from starting until it is scaled or restarted, unless it has instances (case: it %s)",
+    (_, app, looks, isOff) => {
+      expect(
+        blockingFailureOf(
+          stateOf([app], instancesLike(app, ...looks), { failed: [blockingFailure] }),
+          app,
+        ) !== undefined,
+      ).toBe(isOff);
+    },
+  );
 
   const labelled = changedInPlace(web, 3, { labels: { a: "b" } });
   test.each<[string, AppDefinition[], AppDefinition, InstanceOverrides[], boolean]>([
@@ -293,15 +306,18 @@ describe("an app that a failed or canceled deployment never reached", () => {
       [],
       false,
     ],
-  ])("the app %s", (_, others, to, looks, stays) => {
-    expect(
-      staysBlocked(
-        stateOf([...others, web], instancesLike(db, ...looks), { failed: [blockingFailure] }),
-        { from: web, to },
-        now,
-      ),
-    ).toBe(stays);
-  });
+  ])(
+    "a blocked app may start after a change only if its failed dependency no longer holds it back (case: it %s)",
+    (_, others, to, looks, stays) => {
+      expect(
+        staysBlocked(
+          stateOf([...others, web], instancesLike(db, ...looks), { failed: [blockingFailure] }),
+          { from: web, to },
+          now,
+        ),
+      ).toBe(stays);
+    },
+  );
 
   test.each<[string, Deployment, FailedDeployment[], string[]]>([
     ["counts as unstarted if it is new", deploymentAfterDb(undefined, web), [], ["/web"]],
@@ -324,8 +340,10 @@ describe("an app that a failed or canceled deployment never reached", () => {
       [],
       [],
     ],
-  ])("the app %s", (_, deployment, failed, apps) =>
-    expect(unstartedAppsOf(stateOf([db, db2, web, web2], [], { failed }), deployment)).toEqual(apps),
+  ])(
+    "the app is recorded as never started only if it is new or was already blocked from starting (case: it %s)",
+    (_, deployment, failed, apps) =>
+      expect(unstartedAppsOf(stateOf([db, db2, web, web2], [], { failed }), deployment)).toEqual(apps),
   );
 
   const next = (isAlone: boolean, ...ids: string[]) => ({
@@ -384,7 +402,7 @@ describe("an app that a failed or canceled deployment never reached", () => {
     expect(draft.state.failedDeployments.get("d")).toEqual(kept && { ...stop, ...kept });
   });
 
-  test("the app may start once a canceled deployment has reached it, and no other failure record is rewritten", () => {
+  test("the app is no longer blocked from starting once a later deployment reaches it, even if that one is canceled", () => {
     const draft = draftOf([db, db2, web], [], {
       failed: [blockingFailure, failureOf({ id: "g", unstarted: ["/other"] })],
     });
@@ -401,7 +419,7 @@ describe("an app that a failed or canceled deployment never reached", () => {
     expect(draft.state.failedDeployments.get("f")?.unstarted).toEqual([]);
   });
 
-  test("is reconciled again when the failure record that blocked it is evicted by fifty later ones", () => {
+  test("is no longer blocked from starting once fifty later failed deployments push that one out of the history", () => {
     const draft = draftOf([], [], {
       failed: [blockingFailure, ...Array.from({ length: 49 }, (_, at) => failureOf({ id: `f${at}` }))],
     });
@@ -426,14 +444,17 @@ describe("an app that a failed or canceled deployment never reached", () => {
     ["has nothing to restore if it is new", undefined, to(1), {}, undefined],
     ["has nothing to restore if it is being removed", named, undefined, {}, undefined],
     ["has nothing to restore in a rollback", named, to(1), { reverts: "f" }, undefined],
-  ])("the app %s", (_, from, after, more, spec) => {
-    const spared = preservedApps(
-      stateOf([db, db2, named, after ?? named]),
-      deploymentAfterDb(from, after, more),
-    ).get("/web");
-    expect(spared?.spec).toEqual(spec && { ...spec, lastScalingAt: v(2) });
-    expect(spared?.isAtRest).toBe(spec && true);
-  });
+  ])(
+    "the app gets its previous instance count back if the deployment would have changed it (case: it %s)",
+    (_, from, after, more, spec) => {
+      const spared = preservedApps(
+        stateOf([db, db2, named, after ?? named]),
+        deploymentAfterDb(from, after, more),
+      ).get("/web");
+      expect(spared?.spec).toEqual(spec && { ...spec, lastScalingAt: v(2) });
+      expect(spared?.isAtRest).toBe(spec && true);
+    },
+  );
 });
 
 describe("an app's target instance count", () => {

@@ -237,7 +237,7 @@ describe("a health check that was changed in place", () => {
     [[assumedHealthy, passed], true],
     [[passed, assumedHealthy], false],
   ])(
-    "if the changed check is the app's second one, its own interval and results decide on a replacement (case %#)",
+    "if the app's second check was changed, a failing instance is replaced only if another instance passes that check (case %#)",
     (health, isReplaced) => {
       const app = appOf({ healthChecks: [{}, { intervalSeconds: 20 }] });
       const checks = { health: [passed, assumedHealthy], complaint: { ...checkFailure, check: 1 } };
@@ -280,7 +280,7 @@ describe("a health check that was changed in place", () => {
       true,
     ],
   ])(
-    "an instance that is marked for replacement is reevaluated against the check: %s",
+    "an instance's replacement for failing the new check is canceled once the instance passes it (case: %s)",
     (_, checks, after, goes) => {
       const draft = draftOf(
         [web],
@@ -325,11 +325,14 @@ describe("a readiness result", () => {
       { configVersion: v(0) },
       { ready: true },
     ],
-  ])("after an in-place change, the readiness result %s", (_, json, looks, readiness) => {
-    const draft = draftOf([first], instancesLike(first, { ...is.serving, ...looks }));
-    remapCheckResults(draft, changedInPlace(first, 2, json));
-    expect(checksIn(draft)?.readiness).toEqual(readiness);
-  });
+  ])(
+    "an in-place change clears an instance's readiness result only if it changes that instance's check (case: the result %s)",
+    (_, json, looks, readiness) => {
+      const draft = draftOf([first], instancesLike(first, { ...is.serving, ...looks }));
+      remapCheckResults(draft, changedInPlace(first, 2, json));
+      expect(checksIn(draft)?.readiness).toEqual(readiness);
+    },
+  );
 
   test.each([
     ["web.0", true, ["instance_changed_event"]],

@@ -203,7 +203,7 @@ describe("failover and partitions", () => {
     expect(world.killed()).toEqual([one?.id]);
   });
 
-  test("a status update is acknowledged in the decision that stores the instance's new state", () => {
+  test("handling a status update produces both the acknowledgement and the store write of the instance's new state", () => {
     const world = new World();
     world.create(app);
     world.offer({ a1: {} });

@@ -244,8 +244,9 @@ describe("failures of a release", () => {
     ["not if the task was killed", release, [], { state: "TASK_KILLED" }, false],
     ["not if the failure belongs to an earlier version", release, [], { version: v(1) }, false],
     ["not if the tasks exited with status 0", release, [], undefined, false],
-  ])("a failing release counts as never having worked (case: %s)", (_, app, looks, last, never) =>
-    expect(judge(app, looks, last)).toBe(never),
+  ])(
+    "a release counts as never having worked if its tasks keep failing and none stays running (case: %s)",
+    (_, app, looks, last, never) => expect(judge(app, looks, last)).toBe(never),
   );
 
   test("failures count against a host only from the second one, and the backoff records the time of the first", () => {
@@ -343,7 +344,7 @@ describe("stopping an instance", () => {
     expect(callTypesIn(done(is.ending, resumeKill))).toEqual(["KILL"]);
   });
 
-  test("removes its record, its check results and its pending kill", () => {
+  test("removing a stopped instance also removes its check results and its pending kill", () => {
     const { state } = done(is.ending, (draft, one) => draft.removeInstance(one), { kills: killOf(7) });
     expect([state.instances.size, state.checks.size, state.kills.size]).toEqual([0, 0, 0]);
   });
@@ -376,7 +377,7 @@ describe("stopping an instance", () => {
     [patient, 72_999, undefined],
     ["disabled", 900_000, undefined],
   ])(
-    "a replacement launches once the kill is overdue by inactiveAfterSeconds (unreachableStrategy: %j, %i ms after the kill)",
+    "an instance that does not stop is replaced inactiveAfterSeconds after its kill is overdue (unreachableStrategy: %j, %i ms after the kill)",
     (unreachableStrategy, ms, count) => {
       const app = appOf({ unreachableStrategy });
       const draft = draftOf([app], instancesLike(app, is.ending), { kills: killOf(now - ms) });
@@ -389,7 +390,7 @@ describe("stopping an instance", () => {
     [{}, ["KILL"]],
     [{ dependencies: ["/db"] }, []],
   ])(
-    "when an app is scaled to zero, the kill waits for the proxies only if another app may take over (app settings: %j)",
+    "an app that is scaled to zero is killed without waiting for the proxies, unless it has dependencies (app settings: %j)",
     (json, calls) => {
       const app = appOf({ ...json, instances: 0 });
       const draft = draftOf([app], instancesLike(app, {}));

@@ -209,7 +209,7 @@ describe("an instance", () => {
     [{ ...is.unjudged, checks: { health: [], complaint: checkFailure } }, false, false],
     [{ ...is.serving, condition: "unreachable" }, false, false],
   ])(
-    "check results decide whether an instance is unchecked or healthy (instance: %j, unchecked since the leader change: %s, healthy: %s)",
+    "a running instance without check results counts as unchecked, not as healthy (instance: %j, unchecked since the leader change: %s, healthy: %s)",
     (looks, ...told) => {
       const one = instanceOf(checked, "0", looks);
       expect(
@@ -293,7 +293,7 @@ describe("an instance", () => {
     [["hostname", "GROUP_BY", "2"], { isToBeReplaced: true }, false],
     [["hostname", "LIKE", "b"], { isToBeReplaced: true }, true],
   ])(
-    "an instance marked for replacement counts toward a restart only if the constraint allows it (constraint: %j, instance: %j, restart finished: %s)",
+    "an instance being replaced does not count toward finishing a restart under MAX_PER or GROUP_BY (constraint: %j, instance: %j, finished: %s)",
     (constraint, looks, isDone) => {
       const app = released(web, 2, { instances: 2, constraints: [constraint] });
       const state = stateOf([app], instancesLike(app, {}, looks, { ...is.ending, condition: "unreachable" }));
@@ -335,7 +335,7 @@ describe("offers", () => {
     expect(callTypesIn(draft)).toEqual(["SUPPRESS"]);
   });
 
-  test("when an app needs more instances, its queue entry gets a time later than the last REVIVE call", () => {
+  test("an app that needs more instances is queued as newer than the last REVIVE call, so that offers are requested again", () => {
     const app = appOf({ instances: 2 });
     const entry = (scene: StateOverrides) => {
       const draft = draftOf([app], [], scene);
@@ -369,7 +369,7 @@ describe("offers", () => {
     );
     return all.map((id) => instancesIn(draft).filter(({ agentId }) => agentId === id).length);
   };
-  test("are used to balance instances across agents, with at most 250 launches per decision", () => {
+  test("are used to balance instances across agents, with at most 250 launches at a time", () => {
     expect([
       placed(3, "a b", "a", "a", "a"),
       placed(2, "a b", "a"),
@@ -502,7 +502,7 @@ describe("a periodic scheduler tick", () => {
     ["staging", 10_000, []],
     ["staging", 300_000, ["KILL"]],
   ] as const)(
-    "a silent launch is reconciled every ten seconds and killed at the launch timeout (instance is %s for %i ms, calls: %j)",
+    "a launch without a status update is reconciled every ten seconds and killed at the launch timeout (instance is %s for %i ms, calls: %j)",
     (condition, ms, calls) => {
       const looks = [{ condition, since: now - ms }];
       expect([
@@ -648,11 +648,14 @@ describe("an app that has one old instance and wants two new ones", () => {
       { deployment: back, queue, link: { connected: false } },
       "running",
     ],
-  ])("the old instance %s", (_, looks, scene, goal) => {
-    const draft = draftOf([checked, next], instancesLike(checked, looks), scene);
-    reconcileApp(draft, "/web");
-    expect(instancesIn(draft)).toMatchObject([{ goal }]);
-  });
+  ])(
+    "the old instance is stopped to make room in an upgrade, but in a rollback only if resources are short (case: it %s)",
+    (_, looks, scene, goal) => {
+      const draft = draftOf([checked, next], instancesLike(checked, looks), scene);
+      reconcileApp(draft, "/web");
+      expect(instancesIn(draft)).toMatchObject([{ goal }]);
+    },
+  );
 
   test("the old instance affects the placement of new ones only outside an upgrade", () => {
     const staying = (deployment?: typeof back) =>

@@ -22,19 +22,22 @@ test.each<[string, object, number, number]>([
     2,
     0,
   ],
-])("the next step of a rolling upgrade: %s", (_, more, kill, start) => {
-  const counts = {
-    wanted: 2,
-    old: 2,
-    oldHealthy: 2,
-    oldUnjudged: 0,
-    fresh: 0,
-    freshReady: 0,
-    leaving: 0,
-    ...more,
-  };
-  expect(nextRollingUpgradeStep(counts, { minimumHealthCapacity: 1, maximumOverCapacity: 0.5 })).toEqual({
-    kill,
-    start,
-  });
-});
+])(
+  "a rolling upgrade kills and starts only as many instances as its capacity limits allow (case: %s)",
+  (_, more, kill, start) => {
+    const counts = {
+      wanted: 2,
+      old: 2,
+      oldHealthy: 2,
+      oldUnjudged: 0,
+      fresh: 0,
+      freshReady: 0,
+      leaving: 0,
+      ...more,
+    };
+    expect(nextRollingUpgradeStep(counts, { minimumHealthCapacity: 1, maximumOverCapacity: 0.5 })).toEqual({
+      kill,
+      start,
+    });
+  },
+);

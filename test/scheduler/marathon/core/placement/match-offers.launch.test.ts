@@ -52,7 +52,7 @@ describe("launching", () => {
     expect(world.instances("/www").map(({ agentId }) => agentId)).toEqual(["a1", "a1", "a1", "a1"]);
   });
 
-  test("an instance is written to the store in the same decision that launches it", () => {
+  test("accepting an offer produces both the ACCEPT call and the store write of the new instance", () => {
     const world = new World();
     world.create(app);
     const { writes, calls } = world.offer({ a1: {} });
@@ -61,7 +61,7 @@ describe("launching", () => {
     expect(writes).toContainEqual(expect.objectContaining({ kind: "instance", id: task?.task_id.value }));
   });
 
-  test("launches per decision are limited, and unexamined offers are declined without a filter", () => {
+  test("at most 250 instances launch per batch of offers, and the unexamined offers are declined with refuse_seconds 0", () => {
     const world = new World();
     world.create({ ...app, cpus: 0.01, mem: 1, instances: 550 });
     const agents = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`a${index}`, {}]));

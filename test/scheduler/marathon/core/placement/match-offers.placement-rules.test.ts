@@ -275,15 +275,18 @@ describe("offers", () => {
     ["are revived when one of two apps needs more instances", {}, ["REVIVE"]],
     ["are not revived while no master is connected", { connected: false }, []],
     ["are not revived while Marathon is shutting down", { draining: true }, []],
-  ])("offers %s", (_, link, calls) => {
-    const db = appOf({}, "/db");
-    const draft = draftOf([two, db], [], {
-      link,
-      queue: new Map([...queueOf(db, { raisedAt: 0 }), ...queueOf(two)]),
-    });
-    adjustDemand(draft);
-    expect(callTypesIn(draft)).toEqual(calls);
-  });
+  ])(
+    "Marathon sends REVIVE when an app needs instances, unless it is disconnected or shutting down (case: offers %s)",
+    (_, link, calls) => {
+      const db = appOf({}, "/db");
+      const draft = draftOf([two, db], [], {
+        link,
+        queue: new Map([...queueOf(db, { raisedAt: 0 }), ...queueOf(two)]),
+      });
+      adjustDemand(draft);
+      expect(callTypesIn(draft)).toEqual(calls);
+    },
+  );
 });
 
 describe("a task", () => {
@@ -418,8 +421,9 @@ describe("replacing an app's instances", () => {
       {},
       1,
     ],
-  ])("replacing instances %s", (_, fresh, reverts, scene, count) =>
-    expect(ended([is.serving], fresh, reverts, scene)).toBe(count),
+  ])(
+    "a rollback keeps serving instances until new ones serve or resources run short (case: replacing instances %s)",
+    (_, fresh, reverts, scene, count) => expect(ended([is.serving], fresh, reverts, scene)).toBe(count),
   );
 
   test("a rollback stops an old instance that never became ready, whereas an upgrade keeps it", () => {

@@ -22,7 +22,7 @@ test.each([
     ],
   ],
 ])(
-  "%i offers are split into batches of a hundred, and the first batch lists the remaining offers",
+  "%i offers are split into batches of a hundred, and the first batch also announces the offers still to come",
   (count, parts) => {
     const offers = Array.from({ length: count }, (_, at) => at);
     const events = coreEventsOf({ type: "OFFERS", offers: { offers } } as never).filter(
@@ -62,10 +62,13 @@ test.each([
   [1_000, 10],
   [2_000, 5],
   [50_000, 4],
-])("with %i known agents, 1,000 offers take %i decisions", (agents, decisions) => {
-  const offers = Array<Offer>(1_000).fill(offerOf("s1"));
-  expect(coreEventsOf({ type: "OFFERS", offers: { offers } }, agents)).toHaveLength(decisions);
-});
+])(
+  "offers are handled in fewer, larger batches in a larger cluster (known agents: %i, batches for 1,000 offers: %i)",
+  (agents, decisions) => {
+    const offers = Array<Offer>(1_000).fill(offerOf("s1"));
+    expect(coreEventsOf({ type: "OFFERS", offers: { offers } }, agents)).toHaveLength(decisions);
+  },
+);
 
 test.each([
   ["has its share in a large cluster", { agents: 300, instances: 300 }, 0.2],

@@ -269,7 +269,7 @@ describe("traffic reports", () => {
     [{ lb1: "unrouted", agent1: "down", agent2: "up" }, "ok"],
     [{ lb1: "unrouted" }, "ok"],
   ])(
-    "the statuses that proxies report for an instance (%j) combine into one reachability result",
+    "an instance is reachable if every load balancer that routes to it reaches it, or else if any agent does (reported statuses: %j)",
     (statuses, verdict) => {
       const reports = new TrafficReports();
       for (const [proxy, status] of Object.entries(statuses)) reports.add(report(proxy, { status }), 0);

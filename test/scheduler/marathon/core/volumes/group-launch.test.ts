@@ -297,7 +297,7 @@ describe("definitions", () => {
     ["replicas", { instances: 2 }, 1],
     ["a canary", { upgradeStrategy: { canary: { instances: 1 } } }, 1],
   ])(
-    "the default upgrade strategy is stop-first only for a single writer (case: %s)",
+    "an app defaults to stopping before it starts only if its single instance writes to the volume (case: %s)",
     (_name, more, capacity) => {
       const world = new VolumeWorld();
       world.create(app("db", ["d"], more));

@@ -149,9 +149,12 @@ describe("a periodic scheduler tick", () => {
       true,
     ],
     ["no for an app with nothing in progress", plain, [{}], { settings }, false],
-  ])("decides whether to reconcile an app: %s", (_, app, looks, scene, looksAt) => {
-    expect(ticked([app], instancesLike(app, ...looks), scene).dirty.has("/web")).toBe(looksAt);
-  });
+  ])(
+    "reevaluates an app only if it is waiting for something that depends on time (case: %s)",
+    (_, app, looks, scene, looksAt) => {
+      expect(ticked([app], instancesLike(app, ...looks), scene).dirty.has("/web")).toBe(looksAt);
+    },
+  );
 
   test.each([
     [true, [["web.0"], []]],
@@ -216,7 +219,7 @@ describe("the connection to the Mesos master", () => {
     expect(calls).toContainEqual(killCall({ id: "db.0", agentId: "a1" }));
   });
 
-  test("offers that arrive with the subscription are used at once, and the agents of later batches are remembered", () => {
+  test("offers that arrive with the subscription are used at once, and agents whose offers are still queued become known", () => {
     const after = decided(stateOf([web]), subscribed, {
       type: "offers",
       offers: [offerOf("a1")],
@@ -246,7 +249,7 @@ describe("the connection to the Mesos master", () => {
   );
 });
 
-test("an internal error outside the core is recorded as the app's last failure", () => {
+test("an internal error that is reported for an app is recorded as that app's last failure", () => {
   const { state } = decided(stateOf([web]), { type: "fault", appId: "/web", error: "odd" });
   expect(state.failures.get("/web")?.message).toBe(
     "Internal error in Marathon while processing this app: odd",
@@ -306,7 +309,7 @@ describe("the reasons why agents take no instance", () => {
     );
   });
 
-  test("list three agents separately, sorted by name", () => {
+  test("name each agent on its own line, sorted by name, if there are only three", () => {
     const hosts = ["a1", "a2", "a3"];
     expect(
       said(
@@ -391,7 +394,7 @@ describe("a waiting app", () => {
     ],
     ["not started, because /db failed to deploy first: deploy again", web, [], keptOff(false)],
     ["", { ...web, instances: 0 }, [], keptOff(false)],
-  ])("reports the reason %j", (words, app, looks, scene) => {
+  ])("reports why it is waiting, or nothing if it is not (reason: %j)", (words, app, looks, scene) => {
     expect(waitsFor(stateOf([app], instancesLike(app, ...looks), scene), "/web", moment).join("; ")).toBe(
       words,
     );
@@ -440,10 +443,13 @@ describe("a waiting app", () => {
       { upgradeStrategy: { maxFailures: 1 } },
       { since: now - 4_000 },
     ],
-  ])("reports for a running instance: %s", (words, json, looks) => {
-    const app = appOf(json);
-    expect(waitsFor(stateOf([app], instancesLike(app, looks)), "/web", moment)).toEqual([`a1: ${words}`]);
-  });
+  ])(
+    "reports the check or minimum uptime that a running instance is still waiting for (reason: %s)",
+    (words, json, looks) => {
+      const app = appOf(json);
+      expect(waitsFor(stateOf([app], instancesLike(app, looks)), "/web", moment)).toEqual([`a1: ${words}`]);
+    },
+  );
 
   test("reports the task state of a failure that has no host and no message", () => {
     const draft = draftOf([web], [], { queue, failures: new Map([["/web", appErrorAsFailure(web, "", 0)]]) });

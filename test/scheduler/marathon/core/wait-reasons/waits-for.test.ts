@@ -64,7 +64,7 @@ test("a constraint at its limit is reported separately from a missing attribute,
   ]);
 });
 
-test("the reported resource shortfall accounts for launches made in the same decision", () => {
+test("the reported resource shortfall accounts for instances just launched on the same offer", () => {
   const world = new World();
   world.create({ ...app, instances: 3 });
   world.offer({ s1: { cpus: 2.5 } });
@@ -142,7 +142,7 @@ test("during a launch delay, the app reports the time until the retry and the la
   expect(deployment && waitingApps(world.state, deployment, world)).toMatchObject([{ tellsFailure: true }]);
 });
 
-test("the summary of reasons ignores the passing of time, but changes with the reasons", () => {
+test("the wait reasons without their durations stay the same as time passes, and change when the app's situation does", () => {
   const world = new World();
   world.create(app);
   world.offer({ s1: {} });

@@ -666,7 +666,9 @@ describe("parsing", () => {
       { uris: ["a", "c"], fetch: [{ uri: "a" }, { uri: "b" }] },
       { uris: [file("a", false), file("c", false)], fetch: [file("a", true), file("b", true)] },
     ],
-  ])("%j is parsed as %j", (json, update) => expect(read(json)).toEqual(update));
+  ])("a partial app definition is parsed into its normalized form (input: %j, result: %j)", (json, update) =>
+    expect(read(json)).toEqual(update),
+  );
 
   test("a group's version is parsed as a timestamp, and an unknown field causes a warning even if it is zero", () => {
     const warnings: string[] = [];
@@ -693,7 +695,7 @@ describe("parsing", () => {
     ]);
   });
 
-  test("an app that becomes single-instance keeps its deployment limits", () => {
+  test("an app that gets the label MARATHON_SINGLE_INSTANCE_APP keeps its upgradeStrategy.maxFailures", () => {
     const single = read({ labels: { MARATHON_SINGLE_INSTANCE_APP: "true" } });
     expect(
       applyUpdate("/web", appOf({ upgradeStrategy: { maxFailures: 2 } }), single).upgradeStrategy,
@@ -800,7 +802,7 @@ test("instances restart only for fields that affect their launch, including adde
   });
 });
 
-test("ids are validated and compared segment by segment, from their start", () => {
+test("an id is invalid if it is too long, has uppercase letters or ends in a reserved word such as tasks or restart", () => {
   expect(
     [
       "/a/b/restart",
@@ -822,7 +824,7 @@ test("ids are validated and compared segment by segment, from their start", () =
   );
 });
 
-test("a version may omit its seconds, and is normalized only if it is nothing but a timestamp", () => {
+test("a version timestamp is normalized to UTC even without seconds or a zone, but not if other text surrounds it", () => {
   const others = ["x2026-01-01T00:00:00Z", "2026-01-01T00:00:00Zx"];
   expect(["2026-01-01T02:00+02:00", "2026-01-01T00:00:00", ...others].map(normalizeVersion)).toEqual([
     v(0),

@@ -146,7 +146,7 @@ describe("parsing the app formats that clients post", () => {
       },
       { container: { portMappings: [{ containerPort: 80, hostPort: 0, servicePort: 0 }] } },
     ],
-  ])("understands %s", (_name, json, expected) => {
+  ])("a posted app is converted to the current definition format (case: %s)", (_name, json, expected) => {
     expect(parse({ id: "a", ...json })).toMatchObject(expected);
   });
 

@@ -117,7 +117,7 @@ describe("app validation", () => {
     ]);
   });
 
-  test("uses upper bounds that fit 32-bit integers, timers, exact thousandths and Linux's argument limit", () => {
+  test("numeric limits are set so that values fit 32-bit integers, timers, three exact decimals and Linux's argument size", () => {
     expect(bounds).toMatchObject({
       max32Bits: 2_147_483_647,
       maxWaitSeconds: 2_147_483,

@@ -31,18 +31,23 @@ test.each<[JsonObject, string]>([
     '/groupNetwork: cannot be combined with the Docker parameter "dns-option"',
   ],
   [labelled("ture"), '/container/portMappings(0)/labels/PROVISION_INTERNAL: must be "true" or "false"'],
-])("an app with %j is rejected", (json, message) => {
-  expect(appViolations(appOf(json)).map(({ path, errors }) => `${path}: ${errors}`)).toEqual([
-    expect.stringContaining(message),
-  ]);
-});
+])(
+  "groupNetwork with host networking or conflicting Docker parameters is rejected, as is a non-boolean PROVISION_INTERNAL (app: %j)",
+  (json, message) => {
+    expect(appViolations(appOf(json)).map(({ path, errors }) => `${path}: ${errors}`)).toEqual([
+      expect.stringContaining(message),
+    ]);
+  },
+);
 
 test.each<JsonObject>([
   parameter("hostname", "db"),
   parameter("dns-option", "use-vc"),
   labelled("false"),
   { ...parameter("dns", "192.0.2.1"), groupNetwork: false },
-])("an app with %j is valid", (json) => expect(appViolations(appOf(json))).toEqual([]));
+])("Docker parameters and labels that do not conflict with groupNetwork are accepted (app: %j)", (json) =>
+  expect(appViolations(appOf(json))).toEqual([]),
+);
 
 test("groupNetwork: false is the same as leaving it out", () => {
   expect(applyUpdate("/web", appOf({}), { groupNetwork: false })).not.toHaveProperty("groupNetwork");

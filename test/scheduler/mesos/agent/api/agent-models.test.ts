@@ -162,7 +162,7 @@ test("the state and metrics show a task's health, an empty command and failed la
   });
 });
 
-test("each metric reports its own counter", () => {
+test("each agent metric reports the value of the matching task count or I/O counter", () => {
   const before = { ...ioCounters };
   onTestFinished(() => void Object.assign(ioCounters, before));
   Object.assign(ioCounters, {

@@ -199,16 +199,19 @@ test.each([
   ["POST", undefined, 400],
   ["POST", "application/xml", 415],
   ["POST", "Application/JSON; charset=utf-8", 200],
-])("a %s request with the content type %s gets status %d", async (method, type, status) => {
-  const request = {
-    method,
-    accepts: () => true,
-    query: new URLSearchParams(),
-    header: () => type,
-    text: async () => '{"type": "GET_HEALTH"}',
-  };
-  expect(await handleRequest("/api/v1", request)).toMatchObject({ status });
-});
+])(
+  "the operator API accepts only POST requests with a JSON content type (method: %s, content type: %s, status: %d)",
+  async (method, type, status) => {
+    const request = {
+      method,
+      accepts: () => true,
+      query: new URLSearchParams(),
+      header: () => type,
+      text: async () => '{"type": "GET_HEALTH"}',
+    };
+    expect(await handleRequest("/api/v1", request)).toMatchObject({ status });
+  },
+);
 
 test.each([
   [[], 200],

@@ -63,6 +63,9 @@ test("a task that requests an unknown user fails instead of running as the agent
 test.each<[CommandInfo, string[]]>([
   [{ value: "a | b", arguments: ["c"] }, ["/bin/sh", "-c", "a | b"]],
   [{ value: "/bin/a", shell: false, arguments: ["a", "-v"] }, ["/bin/a", "-v"]],
-])("the command %j runs as %j, after all its ports are reclaimed", async (command, argv) => {
-  expect(await prepared(command)).toMatchObject({ argv, freed: [5, 6, 7, 9] });
-});
+])(
+  "the command %j runs as %j, after the task's ports are freed from other containers",
+  async (command, argv) => {
+    expect(await prepared(command)).toMatchObject({ argv, freed: [5, 6, 7, 9] });
+  },
+);

@@ -247,7 +247,7 @@ describe("a Docker task", () => {
     expect(host.done.at(-1)).toBe("cannot stop the container of task t: No such container");
   });
 
-  test("cannot set variables that affect the Docker client that runs its checks", () => {
+  test("a task's check cannot set variables such as DOCKER_HOST or LD_PRELOAD for the Docker client that runs it", () => {
     vi.stubEnv("DOCKER_HOST", "unix:///ours");
     vi.stubEnv("DOCKER_CONFIG", undefined);
     const variables = ["A", "DOCKER_HOST", "DOCKER_CONFIG", "LD_PRELOAD"].map((name) => ({

@@ -117,7 +117,7 @@ describe("a container", () => {
     ["true", "REASON_CONTAINER_LAUNCH_FAILED", undefined],
     ["false", undefined, undefined],
   ])(
-    "that was stopped externally is flagged as interrupted if it opted in and ran (own-exit label: %s, reason: %s, flagged: %s)",
+    "a container labeled provision.own-exit counts as interrupted if Docker or the host stops it (label: %s, reason: %s, interrupted: %s)",
     async (value, reason, expected) => {
       const { containers, observer, toEnd } = course({
         explain: async () => ({ reason }),
@@ -171,11 +171,14 @@ describe("a container", () => {
       { exitCode: 0 },
       ["spawned", "confine", "go", "tidy", { exitCode: 0 }],
     ],
-  ])("a container %s", async (_, ways, exit, wanted) => {
-    const { start, toEnd } = course(ways);
-    start();
-    expect(await toEnd(exit)).toEqual(wanted);
-  });
+  ])(
+    "a container's command starts only after its limits are set, and its outcome is reported after cleanup (case: a container %s)",
+    async (_, ways, exit, wanted) => {
+      const { start, toEnd } = course(ways);
+      start();
+      expect(await toEnd(exit)).toEqual(wanted);
+    },
+  );
 
   test("a container that is stopped during preparation never gets a process, while a started container is asked to stop", async () => {
     const { containers, start, toEnd } = course();
@@ -412,9 +415,12 @@ describe("the Docker engine client", () => {
     ],
     ["does not wait for a log stream that has ended", { logsCode: 0 }, [...watched, ...over]],
     ["does not delay the agent's shutdown", { stopsAgent: true }, [...watched, ...over]],
-  ])("a container that outlives its `docker run` client %s", async (_what, scene, wanted) => {
-    expect(await followed(scene)).toEqual(wanted);
-  });
+  ])(
+    "the agent keeps watching a container that outlives its `docker run` client (case: the container %s)",
+    async (_what, scene, wanted) => {
+      expect(await followed(scene)).toEqual(wanted);
+    },
+  );
 
   test("passes the container name and the agent's abort signal to Docker commands, and sends container output to the task's logs", async () => {
     await followed({ task: { directory: "/sandbox", kill: { hard: true } } });
@@ -453,7 +459,7 @@ describe("the Docker engine client", () => {
     ["1970-01-01T00:00:04Z", 0],
     ["0001-01-01T00:00:00Z", 0],
   ])(
-    "the log of a restarted container resumes between its two runs (started at second 4, last exit: %s, resumes at second %d)",
+    "a restarted container's log is read from between its two runs, so old lines are not repeated (started at second 4, last exit: %s, read from second %d)",
     async (finished, since) => {
       const times = `started=1970-01-01T00:00:04Z finished=${finished}`;
       expect(await followed({ times })).toContain(`logs -f --since ${since} mesos-c`);
@@ -472,7 +478,7 @@ test("only variables that a shell would drop are passed under temporary names, a
   expect(argv.join()).not.toContain("secret");
 });
 
-test("protecting variables from the shell needs no extra wrapper program if only an argument contains an equals sign", () => {
+test("a variable whose name a shell would drop is restored by /usr/bin/env alone, even if an argument contains an equals sign", () => {
   expect(protectEnvFromShell({ argv: ["p", "a=b"], env: { "1st": "x=y" } })).toMatchObject({
     argv: ["/usr/bin/env", "-S", expect.any(String), "p", "a=b"],
     env: { PROVISION_VARIABLE_0: "1st=x=y" },
@@ -495,25 +501,28 @@ test.each([
   [undefined, 60_000],
   [0.5, 1],
   [1e12, 2_147_483_647],
-])("a tool with a timeout of %s ms is killed after %d ms", async (timeoutMs, timeout) => {
-  const real = await vi.importActual<{ runToolThrottled: typeof runToolThrottled }>(
-    "../../../../../src/scheduler/mesos/agent/process/run-tool.ts",
-  );
-  vi.mocked(execFile).mockImplementation(((...all: ((...answer: unknown[]) => void)[]) =>
-    all[3]?.(new Error("killed"), "out", "err")) as never);
-  expect(await real.runToolThrottled("t", ["a"], { cwd: "/s", ...(timeoutMs && { timeoutMs }) })).toEqual({
-    exitCode: undefined,
-    isMissing: false,
-    stdout: "out",
-    stderr: "err",
-  });
-  expect(vi.mocked(execFile).mock.lastCall?.[2]).toEqual({
-    cwd: "/s",
-    timeout,
-    maxBuffer: 4_194_304,
-    killSignal: "SIGKILL",
-  });
-});
+])(
+  "a program that the agent runs is killed at its timeout, 60 s by default (requested: %s ms, effective: %d ms)",
+  async (timeoutMs, timeout) => {
+    const real = await vi.importActual<{ runToolThrottled: typeof runToolThrottled }>(
+      "../../../../../src/scheduler/mesos/agent/process/run-tool.ts",
+    );
+    vi.mocked(execFile).mockImplementation(((...all: ((...answer: unknown[]) => void)[]) =>
+      all[3]?.(new Error("killed"), "out", "err")) as never);
+    expect(await real.runToolThrottled("t", ["a"], { cwd: "/s", ...(timeoutMs && { timeoutMs }) })).toEqual({
+      exitCode: undefined,
+      isMissing: false,
+      stdout: "out",
+      stderr: "err",
+    });
+    expect(vi.mocked(execFile).mock.lastCall?.[2]).toEqual({
+      cwd: "/s",
+      timeout,
+      maxBuffer: 4_194_304,
+      killSignal: "SIGKILL",
+    });
+  },
+);
 
 test("runToolThrottled runs at most four programs at once, and starts the fifth when one finishes", async () => {
   const real = await vi.importActual<{ runToolThrottled: typeof runToolThrottled }>(

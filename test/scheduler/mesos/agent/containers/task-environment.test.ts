@@ -68,7 +68,7 @@ test.each<[string, Case, object]>([
   expect(environment(task)).toMatchObject(seen);
 });
 
-test("a task's environment handles an IPv6 agent address, a role on any of its resources, and a variable without a value", () => {
+test("a task's environment has the agent's IPv6 address, the role of its resources, and an empty string for a variable without a value", () => {
   const resources = [{}, { allocation_info: {} }, { allocation_info: { role: "db" } }];
   const command = { environment: { variables: [{ name: "EMPTY" }] } };
   const task = { info: { task_id: id("t"), resources, command } } as AgentTask;
@@ -104,7 +104,7 @@ test("a task inherits the agent's locale variables, but not its other variables"
   expect(seen).toEqual([["LANG", "de_DE.UTF-8"]]);
 });
 
-test("a task gets exactly the expected variables about itself and its agent", () => {
+test("a task's environment has only the Mesos and libprocess variables, and the agent's PATH, locale and time zone", () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   const passed = { PATH: "/p", LANG: "l", LC_ALL: "a", TZ: "UTC" };
   for (const [name, value] of Object.entries(passed)) vi.stubEnv(name, value);

@@ -14,12 +14,18 @@ test.each([
   ["is not explained without an OOM kill", { mem: unlimited, hasOomKill: false }, /^$/],
   ["is not explained if the agent sent it", { mem: unlimited, kill: { hard: true } }, /^$/],
   ["is not explained if the task stays within its reservation", { mem: 64 }, /^$/],
-])("a SIGKILL that no cgroup explains %s", async (_, { mem, hasOomKill = true, kill }, problem) => {
-  const task = { kill, info: { resources: parseResources("mem:64").toWire(), limits: { mem } } };
-  const driver = withOomOrder({ explain: async () => killed, salvage: async () => killed }, () => hasOomKill);
-  for (const outcome of [await driver.explain(task, killed), await driver.salvage(task)])
-    expect(outcome.problem ?? "").toMatch(problem);
-});
+])(
+  "a task's SIGKILL is reported as out of memory only after a host OOM kill, if the task may exceed its reservation (case: it %s)",
+  async (_, { mem, hasOomKill = true, kill }, problem) => {
+    const task = { kill, info: { resources: parseResources("mem:64").toWire(), limits: { mem } } };
+    const driver = withOomOrder(
+      { explain: async () => killed, salvage: async () => killed },
+      () => hasOomKill,
+    );
+    for (const outcome of [await driver.explain(task, killed), await driver.salvage(task)])
+      expect(outcome.problem ?? "").toMatch(problem);
+  },
+);
 
 test("an OOM kill on the host counts as recent immediately, and stops counting within ten seconds", () => {
   vi.useFakeTimers();

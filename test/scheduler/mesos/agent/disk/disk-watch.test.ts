@@ -54,7 +54,7 @@ test("free space is limited by both blocks and inodes, and a disk is full below 
   expect(await isDiskFull("/")).toBe(true);
 });
 
-test("reserved disk space is released in halves down to one block, and can be reserved again", () => {
+test("the file that reserves disk space shrinks by half at each release, down to one block, and can be restored to full size", () => {
   const path = join(folder, "room");
   const room = new ReservedSpace(path);
   expect(room.giveUp()).toBe(false);
@@ -222,15 +222,18 @@ test.each<[string, number, Held[], number | undefined]>([
     undefined,
   ],
   ["nothing if there are no tasks", 0, [], undefined],
-])("disk eviction picks %s", (_who, free, all, chosen) => {
-  const holders = all.map(([held, asked, mostFree]) => ({
-    task: { info: { resources: parseResources(`disk:${asked}`).toWire() } } as AgentTask,
-    held: held * mb,
-    mostFree: mostFree * mb,
-  }));
-  const eviction = chooseEviction(holders, { of: "bytes", free: free * mb }, 64 * mb);
-  expect(eviction && holders.findIndex(({ task }) => task === eviction.task)).toBe(chosen);
-});
+])(
+  "disk eviction picks the task responsible for the shortage, if there is one (picks %s)",
+  (_who, free, all, chosen) => {
+    const holders = all.map(([held, asked, mostFree]) => ({
+      task: { info: { resources: parseResources(`disk:${asked}`).toWire() } } as AgentTask,
+      held: held * mb,
+      mostFree: mostFree * mb,
+    }));
+    const eviction = chooseEviction(holders, { of: "bytes", free: free * mb }, 64 * mb);
+    expect(eviction && holders.findIndex(({ task }) => task === eviction.task)).toBe(chosen);
+  },
+);
 
 test("an eviction message gives the task's usage, its request and the free space", () => {
   const task = { info: { resources: parseResources("mem:7;disk:5").toWire() } } as AgentTask;

@@ -142,7 +142,7 @@ test("empty du output is an error, and never means empty sandboxes", async () =>
   await expect(evictorAt(disk(1000)).evictOne()).rejects.toThrow("du: cannot read");
 });
 
-test("a task that starts before the first disk check is judged against the free space at agent startup", async () => {
+test("a task that fills the disk before the first disk check is still evicted, based on the free space at agent startup", async () => {
   const evictor = evictorAt(disk(410));
   start("a");
   setDuOutput({ "/a": 200 * mb });

@@ -31,7 +31,7 @@ test("ports are published on loopback only for an internal task on an agent with
   expect(await containerNetwork({}, "127.0.0.1", noRole)).toEqual({});
 });
 
-test("on a standalone agent, a public task's ports are bound to loopback only if labelled PROVISION_INTERNAL", async () => {
+test("an agent at 127.0.0.1 publishes a port labelled PROVISION_INTERNAL on loopback only, but not the task's other ports", async () => {
   const labels = { labels: [{ key: "PROVISION_INTERNAL", value: "true" }] };
   const discovery = { visibility: "FRAMEWORK", ports: { ports: [{ number: 1 }, { number: 2, labels }] } };
   expect(await containerNetwork({ discovery }, "127.0.0.1", join(directory, "missing"))).toEqual({

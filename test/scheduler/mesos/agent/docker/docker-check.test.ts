@@ -50,7 +50,7 @@ test("aborting a check signals its shell, then kills children before their paren
   expect(Date.now()).toBe(60);
 });
 
-test("a check without a shell gets no SIGALRM, which would kill it before its children", async () => {
+test("aborting a check that has no shell sends only SIGKILL, to children before their parents, and no SIGALRM", async () => {
   expect(await abortCheck(false)).toEqual(fromBelow);
 });
 

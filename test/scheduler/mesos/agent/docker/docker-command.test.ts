@@ -257,7 +257,7 @@ test("an env parameter without a variable name is ignored, and an overlong varia
   ]);
 });
 
-test("variables that affect a shell, the loader or a Go program are recognized, but not similar names", () => {
+test("variables such as PATH, LD_* and GODEBUG count as affecting the Docker client, but similar names such as MY_PATH do not", () => {
   const names =
     "PATH HOME IFS ENV PS4 SHELLOPTS BASH BASH_ENV XDG_A SSL_CERT_FILE SSL_CERT_DIR SSLKEYLOGFILE DOCKER_A LD_A no_proxy HTTP_PROXY GODEBUG GOLANG_A".split(
       " ",

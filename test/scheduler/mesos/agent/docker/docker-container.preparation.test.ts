@@ -352,7 +352,7 @@ test.each(["a.zip.txt", "a.gz.sig", "atar", "azip"])("%s is not treated as an ar
   expect(commands()).toEqual([]);
 });
 
-test("an image task of the Mesos containerizer makes the expected Docker queries, pull and run arguments", async () => {
+test("an image task of the Mesos containerizer is pulled with the agent's logins, and run with its ports, user and limits", async () => {
   const [directory, runFolder] = [join(root, "whole"), join(root, "whole.run")];
   const theirs = {
     PATH: "/p",

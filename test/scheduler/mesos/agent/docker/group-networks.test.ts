@@ -65,7 +65,7 @@ test("a task gets an address that neither a container nor another starting task 
   expect(await launch()).toBe("198.19.0.2");
 });
 
-test("a subnet that Docker has given away is skipped, and a full pool fails the launch", async () => {
+test("a subnet that overlaps another Docker network is skipped, and the launch fails if dns_group_pool has no free subnet", async () => {
   const refusing = (subnet: string) => agent((command) => command.includes(subnet) && "Pool overlaps");
   expect(await refusing("198.19.0.0").networks.join(taskIn("/shop"), signal)).toMatchObject({
     nameServer: "198.19.1.1",
@@ -93,7 +93,7 @@ test("a launch waits until its own group's DNS names are published, and does not
   expect(ran("reload-or-restart")).toHaveLength(2);
 });
 
-test("a name that the bridge does not publish in time is logged, and the task starts", async () => {
+test("a task starts anyway, with a log message, if haproxy-bridge does not publish its DNS name in time", async () => {
   const { networks, logged } = agent(undefined, 0);
   expect(await networks.join(taskIn("/shop", "db"), signal)).toMatchObject({ nameServer: "198.19.0.1" });
   expect(logged).toEqual(["starting a task of /shop before haproxy-bridge has published db"]);

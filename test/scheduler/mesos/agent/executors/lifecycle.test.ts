@@ -193,7 +193,7 @@ describe("kill and shutdown", () => {
     expect(desk.state.frameworks.size).toBe(0);
   });
 
-  test("an executor's exit gives each task a final state that depends on its progress", () => {
+  test("when an executor exits, its running task fails, a task being killed becomes TASK_KILLED, and a queued one TASK_DROPPED", () => {
     const desk = ExecutorHarness.with("running", "killed");
     desk.kill("killed");
     desk.assign("queued");

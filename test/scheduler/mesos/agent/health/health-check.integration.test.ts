@@ -94,7 +94,7 @@ describe("a check command", () => {
   });
 });
 
-test("a probe from inside a container relays the request and the response, and detects a closed port", async () => {
+test("an HTTP check from inside a container's network namespace returns the response status, and fails on a closed port", async () => {
   const server = createPlainServer(({ url }, answer) => answer.writeHead(url === "/up" ? 204 : 500).end());
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address() as AddressInfo;

@@ -275,7 +275,7 @@ test("a check command that returned its exit status after the timeout is not ret
   expect([told, run.mock.calls.length]).toEqual([["exited with status 3"], 1]);
 });
 
-test("at most five causes are reported for a task that fails differently each time", async () => {
+test("at most five failure messages are reported for a task whose health check fails differently each time", async () => {
   const outside = [..."abcdefg"].map((failure) => ({ failure }));
   expect((await watch(tcp, { outside, seconds: 6.5 })).told).toEqual([..."abcde", false, false]);
 });

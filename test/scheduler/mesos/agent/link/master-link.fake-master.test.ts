@@ -91,7 +91,7 @@ function holdResponses(): () => void {
   return resolve;
 }
 
-test("pings keep the link open; silence beyond the master's limit closes it, and the agent registers again", async () => {
+test("the master's pings keep the agent connected; if they stop for too long, the agent disconnects and registers again", async () => {
   for (let round = 0; round < 3; round++) {
     await vi.advanceTimersByTimeAsync(5_000);
     say({ type: "PING" });
@@ -124,7 +124,7 @@ test("jitter shortens a backoff by at most half, so that agents do not all recon
   expect(hellos).toBe(2);
 });
 
-test("commands are delivered with their session, including those that arrive with the response headers", async () => {
+test("each command from the master is tagged with its connection's session ID, even if it arrives with the response headers", async () => {
   beforeAnswer = () => say({ type: "PING" });
   link.relink();
   await pass(60_000);
@@ -138,7 +138,7 @@ test("commands are delivered with their session, including those that arrive wit
   ]);
 });
 
-test("a command on an abandoned stream is never delivered", async () => {
+test("the agent ignores a command that arrives on an earlier connection to the master", async () => {
   const sayOnOld = say;
   link.relink();
   await pass(0);
@@ -252,7 +252,7 @@ describe("messages to the master", () => {
     expect(lost).toBe(0);
   });
 
-  test("are sent individually, sixteen at a time, to a master that accepts no lists", async () => {
+  test("are sent individually, sixteen at a time, to a master that does not accept batches", async () => {
     sendPongs(20);
     await pass(5);
     expect(bodies()).toHaveLength(16);
@@ -260,7 +260,7 @@ describe("messages to the master", () => {
     expect(bodies()).toEqual(Array(20).fill(pong));
   });
 
-  test("are sent one list at a time to a master that accepts lists, alternating between frameworks", async () => {
+  test("are sent one batch at a time to a master that accepts batches, alternating between frameworks", async () => {
     inList = 3;
     link.relink();
     await pass(0);
@@ -294,7 +294,7 @@ describe("messages to the master", () => {
     expect(bodies()).toHaveLength(16);
   });
 
-  test("close the link once more than 10,000 are queued", () => {
+  test("the agent disconnects from the master once more than 10,000 messages are waiting to be sent", () => {
     clearRecord();
     sendPongs(10_000);
     expect(course).toEqual([]);
@@ -350,7 +350,7 @@ test("a registration is sent as JSON with its attempt number since boot, on a st
   expect([first?.signal?.aborted, second?.signal?.aborted]).toEqual([true, false]);
 });
 
-test("the link times out after 90 s of silence if the master has announced no silence limit", async () => {
+test("the agent disconnects after 90 s without a message if the master has announced no timeout of its own", async () => {
   link.relink();
   await pass(90_999);
   expect(lost).toBe(1);

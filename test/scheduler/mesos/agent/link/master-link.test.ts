@@ -109,7 +109,7 @@ test.each([
   ["declined", 5],
   ["absent", 4],
 ] as const)(
-  "batches of updates arrive in order with or without the upgraded message connection (connection: %s, HTTP requests: %i)",
+  "status updates reach the master in order, with or without an HTTP Upgrade connection (upgrade: %s, HTTP requests: %i)",
   async (support, count) => {
     await relinkWith(support);
     const apps = ["a", "b", "c".repeat(maxLineChars), "d", "e", "f", "g", "h"];
@@ -119,14 +119,14 @@ test.each([
   },
 );
 
-test("an error status on the upgraded message connection makes the agent register again", async () => {
+test("the agent registers again if the master rejects a message sent over the HTTP Upgrade connection", async () => {
   await relinkWith("open");
   lineStatus = 410;
   sendUpdate("a");
   await expect.poll(() => links, { timeout: 20_000 }).toBe(3);
 });
 
-test("status updates are batched for a master that accepts lists", async () => {
+test("a hundred status updates take only two requests if the master accepts batches of 50", async () => {
   inList = "50";
   link.relink();
   await expect.poll(() => links).toBe(2);

@@ -63,7 +63,7 @@ test("when its master stops, the agent asks the next one, and logs why masters d
   expect(lines.join("\n")).toContain("This master cannot reach ZooKeeper");
 });
 
-test("the agent uses its fallback leader source only while older masters deny its request for the leader", async () => {
+test("the agent falls back to ZooKeeper for the leader only while the masters that respond are older ones that deny its request", async () => {
   const older = createServer((_, response) => response.writeHead(403).end());
   await once(older.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void older.close());

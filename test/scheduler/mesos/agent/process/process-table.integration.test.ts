@@ -117,13 +117,16 @@ test.skipIf(because(whyNotRoot))(
 test.each([
   ["has its client process killed", undefined, "SIGKILL"],
   ["causes no signal to a process that has reused its client's PID", "1", "SIGTERM"],
-])("a container that Docker cannot kill %s", async (_what, startTicks, signal) => {
-  const other = spawn("sleep", ["1000"], { detached: true, stdio: "ignore" });
-  await once(other, "spawn");
-  const ended = once(other, "exit");
-  const found = identifyProcess(other.pid ?? 0);
-  const process = found && { ...found, startTicks: startTicks ?? found.startTicks };
-  await stopContainer({ containerId: "c", process }, { docker: "false", hard: true, graceMs: 0 });
-  other.kill("SIGTERM");
-  expect(await ended).toEqual([null, signal]);
-});
+])(
+  "if Docker cannot kill a container, its client process is killed unless the PID was reused (case: the container %s)",
+  async (_what, startTicks, signal) => {
+    const other = spawn("sleep", ["1000"], { detached: true, stdio: "ignore" });
+    await once(other, "spawn");
+    const ended = once(other, "exit");
+    const found = identifyProcess(other.pid ?? 0);
+    const process = found && { ...found, startTicks: startTicks ?? found.startTicks };
+    await stopContainer({ containerId: "c", process }, { docker: "false", hard: true, graceMs: 0 });
+    other.kill("SIGTERM");
+    expect(await ended).toEqual([null, signal]);
+  },
+);

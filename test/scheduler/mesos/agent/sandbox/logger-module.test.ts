@@ -39,7 +39,7 @@ test.each([
   expect(() => logLimitsOf(modules, name)).toThrow(state);
 });
 
-test("every module of every library is read, and parameters are optional", () => {
+test("log limits are read from every module of every library in --modules, and a module needs no parameters", () => {
   const parameters = [{ key: "max_stderr_size", value: "8KB" }];
   const beside = (name: string) =>
     logLimitsOf(

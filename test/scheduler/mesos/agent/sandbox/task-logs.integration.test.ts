@@ -116,7 +116,7 @@ test.each([
   ["go", { exitCode: 3 }, ["out", "err"]],
   ["cancel", undefined, ["", ""]],
 ] as const)(
-  'a supervisor waits in its own session, and after the command "%s" records the exit status %j',
+  "a task's supervisor runs the task's command only after being told to go (told: \"%s\", recorded exit status: %j)",
   async (word, exit, printed) => {
     const folder = join(runFolder(), "new");
     const argv = ["/bin/sh", "-c", "printf out; printf err >&2; exit 3"];

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { PendingWrites } from "../../../../../src/scheduler/mesos/agent/tasks/pending-writes.ts";
 
-test("each failed write stays pending under its own name, with its latest error", () => {
+test("failed checkpoint writes are tracked separately, each with its latest error, until they succeed", () => {
   const owed = new PendingWrites(() => undefined);
   let tries = 0;
   const fail = (): never => {
@@ -13,7 +13,7 @@ test("each failed write stays pending under its own name, with its latest error"
   expect(["a", "b", "c"].map((name) => owed.whyOwed(name))).toEqual(["try 4", undefined, "try 5"]);
 });
 
-test("a failed write is logged once, and the newest write of that name is retried until it succeeds", () => {
+test("a failed checkpoint write is logged once, and only its newest content is retried until the write succeeds", () => {
   const [logged, written]: [string[], string[]] = [[], []];
   const owed = new PendingWrites((line) => void logged.push(line));
   let isFull = true;
@@ -32,7 +32,7 @@ test("a failed write is logged once, and the newest write of that name is retrie
   expect([owed.whyOwed("task"), written]).toEqual([undefined, ["new"]]);
 });
 
-test("a callback waits until a failed write has succeeded", () => {
+test("a callback that waits for a checkpoint write runs once, and only after a retry of the failed write succeeds", () => {
   const writes = new PendingWrites(() => undefined);
   let [isFull, calls] = [true, 0];
   writes.attempt("task", () => {

@@ -171,7 +171,7 @@ test("if volume operations cannot be checkpointed, the task launched with them i
 });
 
 test.each(["{", '{"format":2,"reserved":[]}'])(
-  "an agent does not start with the reservations file %s",
+  "an agent does not start if its reservations file is corrupt or of a later format (content: %s)",
   async (text) => {
     const file = inWorkDir("volumes/reservations.json");
     mkdirSync(inWorkDir("volumes"));

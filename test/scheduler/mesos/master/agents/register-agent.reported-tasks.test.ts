@@ -34,13 +34,16 @@ test.each<[TaskState[], TaskState[]]>([
     ["TASK_STARTING", "TASK_RUNNING", "TASK_KILLING"],
     ["TASK_RUNNING", "TASK_KILLING"],
   ],
-])("a running task that is reported with the states %j keeps the statuses %j", (said, kept) => {
-  const stage = masterWithTask();
-  reregister(stage, [report("t1", ...said)]);
-  expect(tasksOf(stage).map(({ state, statuses }) => [state, statuses.map((one) => one.state)])).toEqual([
-    [kept.at(-1), kept],
-  ]);
-});
+])(
+  "the master updates a running task's status history from its agent's re-registration (reported: %j, history: %j)",
+  (said, kept) => {
+    const stage = masterWithTask();
+    reregister(stage, [report("t1", ...said)]);
+    expect(tasksOf(stage).map(({ state, statuses }) => [state, statuses.map((one) => one.state)])).toEqual([
+      [kept.at(-1), kept],
+    ]);
+  },
+);
 
 test("a task that the master does not know is not killed if the agent that reports it was never unreachable", () => {
   const stage = masterWithTask();
@@ -143,7 +146,7 @@ describe("the size limit for agents of one address", () => {
     [[], 19_998_001, false],
     [[{}, { from: "there" }, { writing: true }], 9_998_000, true],
   ])(
-    "a new agent is admitted only if its address's agent info stays within the limit (existing agents: %j, new info: %i characters, admitted: %s)",
+    "a new agent is admitted only if the agents at its address stay within a total info size (others: %j, new size: %i, admitted: %s)",
     (agents, chars, hasRoom) => {
       expect(roomAmong(agents, chars)).toBe(hasRoom);
     },
@@ -274,7 +277,7 @@ test.each<[TaskState, object[]]>([
   ],
   ["TASK_FAILED", []],
 ])(
-  "an unreachable task that its agent reports again as %s is recognized by the master, and its framework is sent %j",
+  "an unreachable task that its returning agent reports is announced to its framework only if still running (state: %s, sent: %j)",
   (state, told) => {
     const stage = masterWithTask(partitionAware);
     stage.happen({ is: "agent-closed", session: "a1" });

@@ -145,7 +145,7 @@ describe.each<[string, readonly AgentRecord[], boolean]>([
     return stage;
   }
 
-  test("is counted as returned, with the time of its re-registration", () => {
+  test("is counted as a re-registration, and has its re-registration time recorded", () => {
     const stage = back();
     expect([stage.core.state.tally.returnedAgents, agentOf(stage).reregisteredAt]).toEqual([1, stage.date]);
   });
@@ -255,7 +255,7 @@ describe("when an agent claims another agent's task", () => {
     ]);
   });
 
-  test("the task moves from an unreachable agent to the claimant once a reconcile request names the claimant", () => {
+  test("the task moves from an unreachable agent to the other agent that reports it, once a reconcile request names that agent", () => {
     const first = record("admitted");
     const stage = new MasterHarness({ records: [first, { ...first, id: "M-S1", hostname: "a2", ip: "a2" }] });
     stage.framework("f1", { ...partitionAware, id: framework_id });

@@ -321,7 +321,7 @@ test("an offer_timeout below 5 s is honored", () => {
 });
 
 describe("an unanswered offer", () => {
-  test("stays for 15 s with a framework that has launched a task, and is then counted as unanswered", () => {
+  test("is kept for 15 s by a framework that has launched a task, and then goes to a waiting framework", () => {
     const stage = new MasterHarness();
     stage.framework("f1");
     stage.agent("a1", { resources: "cpus:1" });

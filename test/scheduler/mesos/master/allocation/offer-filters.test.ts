@@ -28,7 +28,7 @@ test("filters with the same expiry end together, at the next quarter of a second
   expect([1_249, 1_250].map((now) => [...filters.expire(now)])).toEqual([[], ["a", "b"]]);
 });
 
-test("a long filter that was cleared is fully removed after a minute", () => {
+test("a long decline filter that was cleared early is dropped from memory after a minute", () => {
   const filters = new OfferFilters();
   filters.add({ audience: "f", agentId: "a", refused: few, until: 1e9 }, 1_000);
   filters.clear("f");

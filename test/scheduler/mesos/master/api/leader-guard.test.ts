@@ -84,7 +84,7 @@ test.each<[string, object, Record<string, string>, string]>([
     "503 Master has not finished recovery after 0 ms",
   ],
 ])(
-  "a request to a non-leader is redirected or fails after the expected wait when %s",
+  "a master that cannot serve a request redirects it to the leader or returns 503, at once or after a timeout (case: %s)",
   async (_while, state, headers, outcome) => {
     expect(await sendRequest(state, headers).outcome()).toBe(outcome);
   },
@@ -105,7 +105,7 @@ test.each([
   [false, /^200 /],
   [true, /^503 /],
 ])(
-  "a request that waits for a leader (its client has disconnected: %s) gets a response matching %s",
+  "a request waiting for an election is served afterwards unless its client has left (disconnected: %s, response: %s)",
   async (destroyed, outcome) => {
     const waiting = sendRequest({});
     await vi.advanceTimersByTimeAsync(100);
@@ -131,7 +131,7 @@ describe("through an SSH tunnel", () => {
     },
   );
 
-  test("requests are recognized by a localhost Host header in any spelling, and others are not proxied", async () => {
+  test("a non-leader proxies a request to the leader only if its Host header is localhost or a loopback address such as ::1", async () => {
     vi.mocked(proxyRequest).mockResolvedValue({ status: 200 });
     const own = ["LocalHost", "127.0.0.1:15050", "[::1]:1", "::1", "::ffff:127.0.0.1"];
     const passedOn = [];
@@ -162,7 +162,7 @@ describe("through an SSH tunnel", () => {
     });
   });
 
-  test("a proxied request detects that its leader was replaced as soon as another master is elected", async () => {
+  test("while a request is proxied to the leader, the proxying master notices at once that another master has been elected", async () => {
     vi.mocked(proxyRequest).mockResolvedValue({ status: 200 });
     const { daemon, outcome } = sendRequest({ leader: other }, tunnel);
     await outcome();
@@ -181,7 +181,7 @@ test("a redirect uses the leader's host name, or its IP address if it has none",
   ]);
 });
 
-test("leader announcements go to connected subscribers, whose streams end when ZooKeeper is unreachable", () => {
+test("subscribers are sent each new leader until they disconnect, and their streams end when the master loses ZooKeeper", () => {
   const master = { leader: undefined as MasterInfo | undefined, isCutOff: false };
   const news = new LeaderAnnouncer(master);
   const course: string[] = [];

@@ -141,7 +141,7 @@ test.each([
   ['{"version":2}', "later release", 409],
   ["{", "corrupt", 200],
 ])(
-  "the stored roles record %s is logged as %s, and a weight change then returns %i",
+  "stored quotas and weights of a later release block a weight change, but corrupt ones do not (record: %s, log: %s, status: %i)",
   async (record, problem, status) => {
     const { call, logged } = await start(storeWith(record));
     expect((await call("UPDATE_WEIGHTS", { weight_infos }))[0]).toBe(status);

@@ -12,7 +12,7 @@ test("the usage history keeps exactly one hour of the cluster's totals", () => {
   expect(points.at(-1)).toEqual({ at: 7_185_000, cpus: 3, mem: 128, tasks: 2 });
 });
 
-test("a usage point is the sum over all agents", () => {
+test("each sample in the usage history sums the used CPUs, memory and tasks of all agents", () => {
   const history = new UsageHistory();
   const agent = (used: string, names: string) => ({
     used: parseResources(used),

@@ -98,7 +98,7 @@ test.each([
   [4, 0],
   [5, 1],
 ])(
-  "a task with a restart policy needs an agent that can tell a stop from an exit (protocol version: %d, launches: %d)",
+  "a task with a restart policy launches only on an agent that can tell docker stop from an exit (protocol version: %d, launches: %d)",
   (version, launches) => {
     const { stage, offer } = masterWithOffer();
     agentOf(stage).linkVersion = version;
@@ -162,7 +162,7 @@ test.each([
   [5, [{ key: "provision.oom-order" }], 1],
   [4, [], 1],
 ])(
-  "a task with limits needs a newer agent only if it has the oom-order label (protocol version: %d, labels: %j, launches: %d)",
+  "an older agent can run a task with limits unless it has the provision.oom-order label (protocol version: %d, labels: %j, launches: %d)",
   (version, labels, launches) => {
     const { stage, offer } = masterWithOffer();
     agentOf(stage).linkVersion = version;

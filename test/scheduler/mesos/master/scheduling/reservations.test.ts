@@ -101,7 +101,7 @@ test("destroying and re-creating a volume is sent to the agent as two commands, 
   expect(commandsTo(stage.tape, "a1").map(({ type }) => type)).toEqual(["APPLY", "APPLY"]);
 });
 
-test("the agent's re-registration overrides unconfirmed operations", () => {
+test("a volume whose DESTROY the agent never confirmed is offered again if the agent re-registers with it", () => {
   const { stage, accept, offered } = cluster({ reserved: volume() });
   accept(destroy(volume()));
   stage.agent("a1", { id: "M-S0", resources, reserved: volume() });
