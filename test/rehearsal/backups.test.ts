@@ -95,7 +95,7 @@ describe.skipIf(!isLong || because(!existsSync(seaweed) && "SeaweedFS is not ins
       expect(await cli("volume verify /shop/db")).toContain("passed its check");
       await shell("old1", "systemctl start provision-backup-upload");
       expect(await shell("old1", "journalctl -u provision-backup-upload")).toContain("saved as snapshot");
-      await cli("doctor");
+      await cli("doctor -T 60");
     });
 
     test("a wrong backup password fails the run, and the previous backup settings keep working", async () => {
@@ -127,7 +127,7 @@ describe.skipIf(!isLong || because(!existsSync(seaweed) && "SeaweedFS is not ins
       const hostsOfWeb = async () =>
         JSON.parse(await cli("app show /shop/web --json")).tasks.map(({ host }) => host);
       await expect.poll(hostsOfWeb, { timeout: 120_000, interval: 2_000 }).toEqual(["new"]);
-      await cli("doctor");
+      await cli("doctor -T 60");
     });
   },
 );

@@ -196,7 +196,8 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
   });
 
   test("doctor finds no problem, and no listing shows a secret", async () => {
-    await succeed("doctor");
+    // The default time limit is for hosts that do not share their CPUs with each other and with the controller.
+    await succeed("doctor", "-T", "60");
     for (const kind of ["app", "secret"]) await succeed(kind, "list", "--json");
   });
 });
