@@ -22,6 +22,7 @@ import { QuotaWatch } from "./driver/quota-watch.ts";
 import { type MasterDetector, SchedulerDriver } from "./driver/scheduler-driver.ts";
 import { fetchStderrTail } from "./driver/stderr-tail.ts";
 import { Engine, type PreloadedState } from "./engine.ts";
+import { FailureRecorder } from "./failures/failure-recorder.ts";
 import { Prober } from "./health/prober.ts";
 import { JobScheduler, type MesosConnection, type MesosListener } from "./jobs/job-scheduler.ts";
 import { secretsOfJobs } from "./jobs/job-secrets.ts";
@@ -64,6 +65,7 @@ export class LeaderTerm {
   secrets: SecretStore | undefined;
   jobs: JobScheduler | undefined;
   volumes: VolumeService | undefined;
+  failures: FailureRecorder | undefined;
   readonly #options: TermOptions;
   #engine: Engine | undefined;
   #driver: SchedulerDriver | undefined;
@@ -95,7 +97,10 @@ export class LeaderTerm {
         log,
         ahead,
         onCalls: (calls) => this.#driver?.send(this.secrets?.resolve(calls) ?? calls),
-        onStored: (state) => this.jobs?.setPreDeploys(pendingPreDeploys(state)),
+        onStored: (state) => {
+          this.jobs?.setPreDeploys(pendingPreDeploys(state));
+          this.failures?.observe(state);
+        },
         onEvents: (events) => {
           for (const event of events) {
             this.history.note(event, this.#engine?.state);
@@ -123,6 +128,11 @@ export class LeaderTerm {
       this.#engine = engine;
       this.#startJobs(engine, holder);
       this.#startVolumeService(engine, holder);
+      this.failures = new FailureRecorder({
+        ...this.#options,
+        holder,
+        resolveSecret: (secret) => this.secrets?.resolver()(secret) ?? secret,
+      });
       this.#secretCleanup = startInterval(secretCleanupIntervalMs, () => void this.#cleanUpSecrets(engine));
       this.#startDriver(engine);
     } catch (cause) {
@@ -332,6 +342,7 @@ export class LeaderTerm {
     this.#prober?.stop();
     this.jobs?.stop();
     this.volumes?.stop();
+    this.failures?.stop();
     this.#driver?.stop();
   }
 }

@@ -315,6 +315,7 @@ class Marathon {
       proxiesBehind: () => this.#term?.proxies.behind() ?? [],
       ingresses: () => this.#term?.proxies.ingresses(this.#clock.monotonic()) ?? [],
       history: (appId) => this.#term?.history.of(appId) ?? [],
+      failures: async (appId) => (await this.#term?.failures?.of(appId)) ?? [],
       hasSucceeded: (id) => this.#term?.history.hasSucceeded(id),
       clock: this.#clock,
       leader: () => this.#leadership?.leader(),

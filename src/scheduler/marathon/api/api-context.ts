@@ -11,6 +11,7 @@ import type { Command, CommandResult } from "../core/command.ts";
 import { stepJson } from "../core/deployments/deployment-json.ts";
 import type { MarathonState } from "../core/state.ts";
 import type { TaskResourceUsage } from "../core/wait-reasons/capacity-holders.ts";
+import type { FailureJson } from "../failures/failure-record.ts";
 import { unparsableJson } from "../model/api-error.ts";
 import type { AppId } from "../model/app.ts";
 import { appOfInstance } from "../model/instance.ts";
@@ -36,6 +37,8 @@ export interface ApiContext {
   ingresses(): readonly Ingress[];
   /** The app's history under this leader, newest first. */
   history(appId: AppId): readonly HistoryEntry[];
+  /** The app's stored failures, newest first. */
+  failures(appId: AppId): Promise<readonly FailureJson[]>;
   /**
    * Whether a finished deployment succeeded. Undefined if it is still running, or did not end recently under this
    * leader.

@@ -1,4 +1,4 @@
-/** Routes for /v2/tasks, /v2/queue, /v2/history, and information about this Marathon. */
+/** Routes for /v2/tasks, /v2/queue, /v2/history, /v2/failures, and information about this Marathon. */
 
 import { compact } from "../../../base/data/compact.ts";
 import { isJsonObject } from "../../../base/data/json.ts";
@@ -35,6 +35,7 @@ export const miscRoutes = (context: ApiContext): readonly Route[] => [
   { method: "GET", path: "/v2/queue", handle: (request) => showQueue(context, request) },
   { method: "DELETE", path: "/v2/queue/*id/delay", handle: (request) => resetDelay(context, request) },
   { method: "GET", path: "/v2/history/*id", handle: (request) => showHistory(context, request) },
+  { method: "GET", path: "/v2/failures/*id", handle: (request) => showFailures(context, request) },
   { method: "GET", path: "/v2/info", handle: () => jsonResponse(200, infoJson(context)) },
   { method: "GET", path: "/v2/leader", handle: (request) => showLeader(context, request) },
   { method: "DELETE", path: "/v2/leader", handle: (request) => abdicate(context, request) },
@@ -127,6 +128,13 @@ function showQueue({ state, clock }: ApiContext, { query }: HttpRequest): HttpRe
 /** Returns an app's history, even if the app has been deleted. */
 const showHistory = ({ history }: ApiContext, { params }: HttpRequest): HttpResponse =>
   jsonResponse(200, { history: history(absoluteId(params.id ?? "")) });
+
+/** Returns an app's stored failures, even if the app has been deleted. */
+async function showFailures(context: ApiContext, { params }: HttpRequest): Promise<HttpResponse> {
+  // Throws 503 until this leader has loaded its state. An empty list would claim that the app never failed.
+  context.state();
+  return jsonResponse(200, { failures: await context.failures(absoluteId(params.id ?? "")) });
+}
 
 async function resetDelay(context: ApiContext, request: HttpRequest): Promise<HttpResponse> {
   const id = absoluteId(request.params.id ?? "");

@@ -71,6 +71,7 @@ function contextFor(user: User, unrestricted: ApiContext): ApiContext {
     proxies: () => undefined,
     info: { ...unrestricted.info, callbackUrls: [] },
     history: (id) => (canSee(user, id) ? unrestricted.history(id) : []),
+    failures: async (id) => (canSee(user, id) ? await unrestricted.failures(id) : []),
     holdings: () =>
       (unrestricted.holdings?.() ?? []).map((held) =>
         held.owner !== undefined && canSee(user, held.owner.path) ? held : { ...held, owner: undefined },

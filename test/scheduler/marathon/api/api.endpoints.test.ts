@@ -50,6 +50,7 @@ test.each([
   ["POST", "/v1/apps/scale", { id: "/new", instances: 1 }, 404, "/new"],
   ["GET", "/v2/apps?label=a%20in%20b", undefined, 400, "Cannot parse label selector"],
   ["GET", "/v2/pods", undefined, 200, "[]"],
+  ["GET", "/v2/failures/none", undefined, 200, '{"failures":[]}'],
   ["GET", "/v2/history/none", undefined, 200, '{"history":[]}'],
   ["GET", "/v1/debug/leaderUrl", undefined, 200, "127.0.0.1:"],
 ])("the request %s %s with the body %j returns status %d", async (method, path, body, status, text) => {

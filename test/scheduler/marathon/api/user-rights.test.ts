@@ -225,7 +225,7 @@ test("a user receives an event only if all the apps that it concerns belong to t
   ).toContain("deployment_info");
 });
 
-test("an API route gives a restricted user only the state, history, events and commands that the user's rights allow", async () => {
+test("an API route gives a restricted user only the state, history, failures, events and commands that the user's rights allow", async () => {
   const { state } = twoTeamWorld();
   const ran: Command[] = [];
   const whole = {
@@ -233,6 +233,7 @@ test("an API route gives a restricted user only the state, history, events and c
     state: () => state,
     run: async (command: Command) => ran.push(command),
     history: (id: string) => [id],
+    failures: async (id: string) => [id],
     hub: {
       listen: (hear: (event: object) => void) =>
         [{ appId: "/team-a/www" }, { appId: "/team-b/db" }, {}].map(hear),
@@ -246,6 +247,10 @@ test("an API route gives a restricted user only the state, history, events and c
   await route?.handle({ user: ann } as HttpRequest);
   expect([...own.state().apps.keys()]).toEqual(["/team-a/www"]);
   expect([own.history("/team-a/www"), own.history("/team-b/db")]).toEqual([["/team-a/www"], []]);
+  expect([await own.failures("/team-a/www"), await own.failures("/team-b/db")]).toEqual([
+    ["/team-a/www"],
+    [],
+  ]);
   const heard: unknown[] = [];
   own.hub.listen((event) => void heard.push(event));
   expect(heard).toEqual([{ appId: "/team-a/www" }]);

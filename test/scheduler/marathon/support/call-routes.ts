@@ -73,6 +73,7 @@ export function apiOf(world: World, more: Partial<ApiContext> = {}) {
     proxies: () => undefined,
     proxiesBehind: () => [],
     history: () => [],
+    failures: async () => [],
     hasSucceeded: () => undefined,
     clock: { now: () => world.date, monotonic: () => world.monotonic },
     leader: () => "m1:8080",
