@@ -1,9 +1,10 @@
-/** The read-only subcommands: `provision app list | show | logs`. */
+/** The read-only subcommands: `provision app list | show | logs | failures`. */
 
 import { ProvisionError } from "../../../base/errors/errors.ts";
 import { exitCodes } from "../../../base/errors/exit-codes.ts";
 import { closestMatch } from "../../../base/text/closest-match.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
+import { fetchFailures, fetchFailuresIfAvailable } from "../../../cluster/client/app-failures.ts";
 import { type Canary, unpromotedCanaries } from "../../../cluster/client/canaries.ts";
 import {
   type App,
@@ -14,6 +15,7 @@ import {
 import { appsOfVolume, fetchVolumes } from "../../../cluster/client/volume-client.ts";
 import { parseAppDetails } from "../../../cluster/operations/apps/app-details.ts";
 import { formatApp, formatAppList } from "../../../cluster/operations/apps/app-text.ts";
+import { failuresHint, formatFailures } from "../../../cluster/operations/apps/failure-text.ts";
 import { lastFailureStderr, readInstanceLogs } from "../../../cluster/operations/apps/instance-logs.ts";
 import { formatLogLine } from "../../../cluster/operations/logs/log-line.ts";
 import { unresponsiveHostLines, volumeTable } from "../../../cluster/operations/volume-text.ts";
@@ -73,7 +75,10 @@ export async function showApp(call: AppCommandContext): Promise<number> {
     const stderr = await lastFailureStderr(marathon.within(stderrTailTimeoutMs), app, io.signal);
     const canaries = await canariesOf(marathon, [app]);
     const secrets = await warnIfReportFails(call, () => secretAges(call, [app]));
-    io.stdout(formatApp(app, { queue, canaries, secrets, colour: io.colour, now: Date.now() }, stderr));
+    const failures = await fetchFailuresIfAvailable(marathon.within(stderrTailTimeoutMs), app.id);
+    io.stdout(
+      formatApp(app, { queue, canaries, secrets, failures, colour: io.colour, now: Date.now() }, stderr),
+    );
     const details = parseAppDetails(app);
     const volumes =
       details !== undefined && (isResident(details) || usesGroupVolumes(details))
@@ -85,12 +90,27 @@ export async function showApp(call: AppCommandContext): Promise<number> {
   return exitCodes.fine;
 }
 
+export async function appFailures({ marathon, options, words, io }: AppCommandContext): Promise<number> {
+  const [word = ""] = words;
+  const id = parseMarathonId(word, "an app");
+  const failures = await fetchFailures(marathon, id);
+  // A deleted app may have failures. Without any, a mistyped id must not look like a healthy app.
+  if (failures.length === 0) await fetchExistingApp(marathon, word);
+  io.stdout(options.has("json") ? jsonLine(failures) : formatFailures(id, failures, Date.now()));
+  return exitCodes.fine;
+}
+
 const defaultLogLines = 50;
 
 export async function appLogs({ marathon, options, words, io }: AppCommandContext): Promise<number> {
   const { id } = await fetchExistingApp(marathon, words[0]);
   const colours = palette(io.colour);
   let isComplete = true;
+  let hasNotice = false;
+  const notify = (text: string): void => {
+    hasNotice = true;
+    io.stderr(`${stripControls(text)}\n`);
+  };
   if (options.has("follow")) io.endWithReader?.();
   await readInstanceLogs(marathon, {
     id,
@@ -98,12 +118,14 @@ export async function appLogs({ marathon, options, words, io }: AppCommandContex
     follow: options.has("follow"),
     signal: io.signal,
     print: (line) => io.stdout(formatLogLine(line, colours)),
-    away: (text) => io.stderr(`${stripControls(text)}\n`),
+    away: notify,
     lost: (text) => {
       isComplete = false;
-      io.stderr(`${stripControls(text)}\n`);
+      notify(text);
     },
   });
+  const failures = hasNotice && !options.has("follow") ? await fetchFailuresIfAvailable(marathon, id) : [];
+  if (failures.length > 0) notify(failuresHint(id, failures));
   return isComplete ? exitCodes.fine : exitCodes.hostFailed;
 }
 

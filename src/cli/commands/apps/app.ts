@@ -125,6 +125,12 @@ const subcommands: Readonly<Record<string, Subcommand | LocalSubcommand>> = {
     ],
     load: async () => (await inspect()).appLogs,
   },
+  failures: {
+    takes: "APP",
+    summary: "Show an app's recent failures, with exit code, host and last log lines",
+    specs: [json],
+    load: async () => (await inspect()).appFailures,
+  },
   exec: execSubcommand,
   kill: {
     takes: "APP INSTANCE",
@@ -165,6 +171,7 @@ const synonyms: Readonly<Record<string, string>> = {
   up: "start",
   describe: "show",
   log: "logs",
+  crashes: "failures",
   revert: "rollback",
   cancel: "abort",
   approve: "promote",

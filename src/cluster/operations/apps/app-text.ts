@@ -13,11 +13,13 @@ import { instanceSizeText } from "../../../console/shared/instance-size.ts";
 import type { App, Canary, QueueEntry } from "../../../console/shared/marathon.ts";
 import { duration, megabytes, number, plural } from "../../../console/shared/text.ts";
 import { type Palette, palette } from "../../../provisioning/reporting/colour.ts";
+import type { StoredFailure } from "../../client/app-failures.ts";
 import { canaryDetails } from "../../client/canaries.ts";
 import { alignColumns, fittedTable } from "../status-text.ts";
 import { detailLines, parseAppDetails } from "./app-details.ts";
 import { buildsOf, mixedBuildsWarning } from "./builds.ts";
 import { failureOf } from "./deployment-progress-text.ts";
+import { storedFailureLines } from "./failure-text.ts";
 import { type SecretStaleness, staleSecretsNotice } from "./stale-apps.ts";
 
 export interface AppsView {
@@ -25,6 +27,8 @@ export interface AppsView {
   /** Canaries that are not promoted yet. */
   readonly canaries?: readonly Canary[];
   readonly secrets?: readonly SecretStaleness[];
+  /** The stored failures of the one app that is shown, newest first. */
+  readonly failures?: readonly StoredFailure[];
   readonly colour: boolean;
   /** Milliseconds since the epoch. */
   readonly now: number;
@@ -132,6 +136,16 @@ export function formatApp(app: App, view: AppsView, stderr: readonly string[] = 
     ...(waits ? [`waiting: ${waits}`] : []),
     ...(failure === undefined ? [] : [`last failure: ${failure}`]),
     ...(stderr.length === 0 ? [] : [["last lines of stderr:", ...stderr].join("\n")]),
+    ...storedFailureLines(
+      {
+        id: app.id,
+        configVersion: app.versionInfo.lastConfigChangeAt,
+        failedTaskId: failure === undefined ? undefined : app.lastTaskFailure?.taskId,
+        hasStderr: stderr.length > 0,
+      },
+      view.failures ?? [],
+      view.now,
+    ),
     ...(rows.length === 0
       ? []
       : ["", ...alignColumns([["instance", "state", "address", "age", ""], ...rows])]),

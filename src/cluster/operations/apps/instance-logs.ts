@@ -5,7 +5,7 @@ import type { App } from "../../../console/shared/marathon.ts";
 import type { HttpResponse } from "../../../provisioning/host-scripts/query.ts";
 import { appOfInstance } from "../../../scheduler/marathon/model/instance.ts";
 import { type MarathonClient, MarathonRejectedError, marathonSchemas } from "../../client/marathon-client.ts";
-import { type Sandbox, streamAppLogs } from "../logs/app-logs.ts";
+import { AgentUnavailableError, type Sandbox, streamAppLogs } from "../logs/app-logs.ts";
 import type { LogLine } from "../logs/log-line.ts";
 import { failureOf } from "./deployment-progress-text.ts";
 
@@ -66,13 +66,15 @@ export async function readInstanceLogs(marathon: MarathonClient, wanted: Instanc
         if (isUnauthorized(error)) unauthorized.abort();
         if (signal.aborted) return;
         const { tasks = [] } = app;
+        const hostProblem = describeLostHost(host, error);
         // Print only a notice for an agent without a current instance. It may be known only from the last failure, and
         // may have been removed long ago.
         if (tasks.length > 0 && tasks.every(({ slaveId }) => slaveId !== agent))
           wanted.away?.(
-            `${host}: cannot read the logs of finished instances because the agent is unavailable`,
+            hostProblem ??
+              `${host}: cannot read the logs of finished instances because the agent is unavailable`,
           );
-        else lost(`${host}: ${error instanceof Error ? error.message : String(error)}`);
+        else lost(hostProblem ?? `${host}: ${error instanceof Error ? error.message : String(error)}`);
       });
       readers.set(agent, reader);
     }
@@ -96,6 +98,16 @@ export async function readInstanceLogs(marathon: MarathonClient, wanted: Instanc
       why: "the password was changed or the user was removed",
       fix: "run the command again, with the new password if --url or PROVISION_MARATHON_URL holds one",
     });
+}
+
+/** Explains the responses with which Marathon reports an agent that it cannot find or reach. */
+function describeLostHost(host: string, error: unknown): string | undefined {
+  const status = error instanceof AgentUnavailableError ? error.status : undefined;
+  if (status === 404)
+    return `${host} is gone: its agent is not registered with Mesos, so its logs cannot be read unless it returns`;
+  if (status === 502 || status === 504)
+    return `${host} is unreachable: its agent does not respond, so its logs cannot be read`;
+  return undefined;
 }
 
 const isUnauthorized = (error: unknown): boolean =>

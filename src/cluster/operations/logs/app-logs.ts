@@ -65,6 +65,13 @@ export interface FileState {
 
 export class AgentUnavailableError extends Error {
   override readonly name = "AgentAway";
+  /** The HTTP status of the failed request, or -1 if there was no response. */
+  readonly status: number | undefined;
+
+  constructor(message: string, status?: number) {
+    super(message);
+    this.status = status;
+  }
 }
 
 /** Yields the log lines. With `follow`, continues indefinitely and includes new instances. */
@@ -92,6 +99,7 @@ async function sandboxesOf({
   if (state === undefined)
     throw new AgentUnavailableError(
       `mesos-slave is not responding: ${response.failure ?? `HTTP ${response.status}`}`,
+      response.status,
     );
   const isSelected = ({ id }: Sandbox): boolean =>
     apps.some((app) => `${appOfInstance(id)}/`.startsWith(app.replace(/\/?$/, "/")));

@@ -562,7 +562,10 @@ describe("inspecting apps:", () => {
 
   test.each([
     ["list", ["/v2/apps?embed=apps.lastTaskFailure&embed=apps.waitsFor", "/v2/queue?embed=waitsFor"]],
-    ["show www", ["/v2/apps/www?embed=app.waitsFor&embed=app.images", "/v2/queue?embed=waitsFor"]],
+    [
+      "show www",
+      ["/v2/apps/www?embed=app.waitsFor&embed=app.images", "/v2/queue?embed=waitsFor", "/v2/failures/www"],
+    ],
   ])("%s requests the reasons why apps are waiting", async (words, paths) => {
     await app(words);
     expect(vi.mocked(MarathonClient.prototype.ask).mock.calls.map(([path]) => path)).toEqual(paths);
@@ -580,6 +583,40 @@ describe("inspecting apps:", () => {
       errors: "s2 is away\n",
     });
     expect(vi.mocked(readInstanceLogs).mock.lastCall?.[1].signal).toBe(signal);
+  });
+
+  const crash = {
+    taskId: "www.0",
+    host: "s2",
+    timestamp: "2026-01-01T00:00:00.000Z",
+    state: "TASK_FAILED",
+    message: "Command exited with status 3",
+    version: "9",
+    exitCode: 3,
+  };
+
+  test("logs points to the stored failures if a host is gone", async () => {
+    answers["GET /v2/failures/www"] = { failures: [crash] };
+    vi.mocked(readInstanceLogs).mockImplementation(async (_, { lost }) => lost("s2 is gone"));
+    expect((await app("logs www")).errors).toBe(
+      "s2 is gone\n1 failure stored, with any last log lines: provision app failures /www\n",
+    );
+  });
+
+  test("failures prints those of a deleted app, as text or JSON", async () => {
+    answers["GET /v2/failures/old"] = { failures: [crash] };
+    expect((await app("failures old")).out).toContain("on s2: exit code 3\n");
+    expect(JSON.parse((await app("failures old --json")).out)).toEqual([crash]);
+  });
+
+  test("failures distinguishes an app without failures from an unknown app", async () => {
+    answers["GET /v2/failures/www"] = answers["GET /v2/failures/wwx"] = { failures: [] };
+    expect(await app("failures www")).toMatchObject({ code: 0, out: "No failures of /www are stored.\n" });
+    expect((await app("failures wwx")).errors).toContain("app /wwx does not exist");
+  });
+
+  test("failures suggests an upgrade if Marathon lacks the route", async () => {
+    expect((await app("failures www")).errors).toMatch(/keeps no failure history.*fix: upgrade the cluster/s);
   });
 
   test("show prints text or JSON", async () => {

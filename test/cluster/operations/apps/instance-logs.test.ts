@@ -104,6 +104,16 @@ test("each instance's last lines are printed, and an unreachable agent is report
   ]);
 });
 
+test.each([
+  [404, /^lost host-A is gone: its agent is not registered with Mesos/],
+  [502, /^lost host-A is unreachable: its agent does not respond/],
+] as const)("HTTP %i for an agent is reported as the loss of its host", async (status, text) => {
+  cluster.agents["A"] = status;
+  const { seen, done } = read(false);
+  await done;
+  expect(seen).toEqual([expect.stringMatching(text)]);
+});
+
 test("an app of the same name in another Marathon is not read", async () => {
   cluster.files["/other/web.9/stdout"] = "staging\n";
   const { seen, done } = read(false);
