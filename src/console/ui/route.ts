@@ -38,6 +38,10 @@ export function linkTo(parts: readonly string[], query: Readonly<Record<string, 
   return `#/${parts.map(encodeURIComponent).join("/")}${queryString === "" ? "" : `?${queryString}`}`;
 }
 
+/** Links to `route` with some query parameters changed. */
+export const linkWith = ({ parts, query }: Route, change: Readonly<Record<string, string>>): string =>
+  linkTo(parts, { ...Object.fromEntries(query), ...change });
+
 export const linkToApp = (id: string, query: Readonly<Record<string, string>> = {}): string =>
   linkTo(["app", ...id.split("/").filter(Boolean)], query);
 
