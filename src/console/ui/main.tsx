@@ -6,6 +6,7 @@ import { AppPage } from "./apps/app-page.tsx";
 import { AppsPage } from "./apps/apps-page.tsx";
 import { AgentPage } from "./cluster/agent-page.tsx";
 import { ClusterPage } from "./cluster/cluster-page.tsx";
+import { HostPage } from "./cluster/host-page.tsx";
 import { EditAppPage, NewAppPage } from "./editor/editor.tsx";
 import { FilesPage } from "./logs/files-page.tsx";
 import { JobPage } from "./resources/job-page.tsx";
@@ -23,6 +24,8 @@ import { KeyboardShortcuts } from "./widgets/keyboard-shortcuts.tsx";
 const { server = "marathon" } = document.body.dataset;
 /** The path prefix of Marathon's API on the daemon that served this page. */
 const marathon = server === "marathon" ? "" : "/ui/marathon";
+/** Undefined on an agent, which does not proxy Marathon's API. */
+const reachableMarathon = server === "agent" ? undefined : marathon;
 
 interface NavSection {
   readonly name: string;
@@ -35,7 +38,7 @@ const apps: NavSection = { name: "Apps", page: "apps", pages: ["apps", "app", "n
 const jobs: NavSection = { name: "Jobs", page: "jobs", pages: ["jobs", "job"] };
 const volumes: NavSection = { name: "Volumes", page: "volumes", pages: ["volumes", "volume"] };
 const secrets: NavSection = { name: "Secrets", page: "secrets", pages: ["secrets"] };
-const cluster: NavSection = { name: "Cluster", page: "cluster", pages: ["cluster", "agent"] };
+const cluster: NavSection = { name: "Cluster", page: "cluster", pages: ["cluster", "agent", "host"] };
 const thisAgent: NavSection = { name: "This agent", page: "self", pages: ["self"] };
 /** The navigation sections for each kind of daemon. The first is the start page. */
 const parts: Readonly<Record<string, readonly NavSection[]>> = {
@@ -103,14 +106,9 @@ function Page({ page, route }: { page: string; route: Route }) {
     case "files":
       return <FilesPage key={where} route={route} />;
     case "agent":
-      return (
-        <AgentPage
-          key={where}
-          route={route}
-          id={route.parts[1] ?? ""}
-          marathon={server === "agent" ? undefined : marathon}
-        />
-      );
+      return <AgentPage key={where} route={route} id={route.parts[1] ?? ""} marathon={reachableMarathon} />;
+    case "host":
+      return <HostPage key={where} route={route} marathon={reachableMarathon} />;
     case "self":
       return <AgentPage route={route} id="self" />;
     default:

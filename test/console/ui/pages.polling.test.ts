@@ -54,6 +54,8 @@ test.each<[string, (props: ReturnType<typeof at>) => ComponentChildren, Record<s
       "/ui/mesos/tasks?framework_id=F1&limit=2000&order=desc": 5,
     },
   ],
+  ["app/web?tab=graphs", AppPage, { ...ofApp("web"), "/m/v2/graphs/apps/web?seconds=3600": 30 }],
+  ["app/web?tab=failures", AppPage, { ...ofApp("web"), "/m/v2/failures/web": 5 }],
   ["app/web?tab=history", AppPage, { ...ofApp("web"), "/m/v2/history/web": 2 }],
   [
     "app/web?tab=logs&file=stderr",

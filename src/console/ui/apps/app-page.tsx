@@ -9,6 +9,7 @@ import { plural } from "../../shared/text.ts";
 import { ApiRequestError, callApi } from "../api/call-api.ts";
 import { usePolledApi } from "../api/live.ts";
 import { AppLogs } from "../logs/app-logs.tsx";
+import { AppGraphPanel } from "../monitoring/graphs.tsx";
 import { encodeIdForPath, linkTo, linkToApp, type Route } from "../route.ts";
 import { useShell } from "../shell.tsx";
 import { replaceRoute } from "../use-route.ts";
@@ -17,11 +18,12 @@ import { AppDetails, AppVolumes } from "./app-details.tsx";
 import { AppDiagnosis } from "./app-diagnosis.tsx";
 import { hasPersistentVolumes, isInternal } from "./app-features.ts";
 import { Deployments, LastFailedDeployment } from "./deployments.tsx";
+import { Failures } from "./failures.tsx";
 import { History } from "./history.tsx";
 import { Instances } from "./instances.tsx";
 import { Versions } from "./versions.tsx";
 
-const tabs = ["instances", "logs", "history", "configuration", "versions"] as const;
+const tabs = ["instances", "graphs", "logs", "failures", "history", "configuration", "versions"] as const;
 
 export function AppPage({ route, marathon }: { route: Route; marathon: string }) {
   const id = `/${route.parts.slice(1).join("/").replace(/^\/+/, "")}`;
@@ -95,6 +97,7 @@ export function AppPage({ route, marathon }: { route: Route; marathon: string })
       </nav>
       {tab === "instances" ? <Instances app={app} path={path} framework={framework} /> : null}
       {tab === "instances" && hasPersistentVolumes(app) ? <AppVolumes app={app} marathon={marathon} /> : null}
+      {tab === "graphs" ? <AppGraphPanel id={id} route={route} marathon={marathon} /> : null}
       {tab === "logs" ? (
         <AppLogs
           app={app}
@@ -102,6 +105,7 @@ export function AppPage({ route, marathon }: { route: Route; marathon: string })
           file={route.query.get("file") === "stderr" ? "stderr" : "stdout"}
         />
       ) : null}
+      {tab === "failures" ? <Failures id={id} marathon={marathon} /> : null}
       {tab === "history" ? <History id={id} marathon={marathon} /> : null}
       {tab === "configuration" ? <Configuration app={app} /> : null}
       {tab === "versions" ? <Versions app={app} path={path} failed={failed.value ?? []} /> : null}

@@ -92,6 +92,7 @@ export function AgentActions({ id, marathon, isAway }: AgentActionsProps) {
       {isAway ? <h1>{agent.hostname}</h1> : null}
       <StatusLabel mood={mood}>{word}</StatusLabel>
       {isAway ? <a href={linkTo(["cluster", "tasks"], { search: agent.hostname })}>View tasks</a> : null}
+      {isAway ? <a href={linkTo(["host", agent.hostname])}>View graphs</a> : null}
       {agent.deactivated === true ? (
         <button type="button" onClick={() => void act(reactivate)}>
           Reactivate

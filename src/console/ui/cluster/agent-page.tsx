@@ -4,8 +4,9 @@ import { useActualUsage } from "../api/actual-usage.ts";
 import { ApiRequestError } from "../api/call-api.ts";
 import { usePolledApi } from "../api/live.ts";
 import { type AgentState, executorIdOfTask, resourceKinds, sumResources } from "../api/mesos.ts";
-import { sumOfUsages } from "../api/usage-rates.ts";
-import { linkTo, type Route } from "../route.ts";
+import { totalUsage } from "../api/usage-rates.ts";
+import { HostGraphPanel } from "../monitoring/graphs.tsx";
+import { linkTo, linkWith, type Route } from "../route.ts";
 import { replaceRoute } from "../use-route.ts";
 import { CopyableId, Empty, LoadError, Meter } from "../widgets/components.tsx";
 import { AgentActions } from "./agent-actions.tsx";
@@ -16,7 +17,7 @@ interface AgentPageProps {
   readonly route: Route;
   /** The agent id, or `self` for the agent that served this page. */
   readonly id: string;
-  /** The base path of Marathon's API. Undefined if an agent served this page, which then offers no actions. */
+  /** The base path of Marathon's API. Undefined if an agent served this page, which then has no actions or graphs. */
   readonly marathon?: string | undefined;
 }
 
@@ -76,6 +77,9 @@ export function AgentPage({ route, id, marathon }: AgentPageProps) {
           </div>
         ))}
       </dl>
+      {marathon === undefined ? null : (
+        <HostGraphPanel host={value.hostname} route={route} marathon={marathon} />
+      )}
       <div class="bar">
         <h2>Tasks</h2>
         <input
@@ -84,7 +88,7 @@ export function AgentPage({ route, id, marathon }: AgentPageProps) {
           placeholder="Search"
           aria-label="Search tasks"
           value={search}
-          onInput={(event) => replaceRoute(linkTo(route.parts, { search: event.currentTarget.value }))}
+          onInput={(event) => replaceRoute(linkWith(route, { search: event.currentTarget.value }))}
         />
       </div>
       <TaskRows label="Tasks" views={living} search={search.toLowerCase()} />

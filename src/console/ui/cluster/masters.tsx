@@ -3,6 +3,7 @@
 import { number } from "../../shared/text.ts";
 import { usePolledApi } from "../api/live.ts";
 import type { Masters, ZooKeeper } from "../api/mesos.ts";
+import { linkTo } from "../route.ts";
 import { Empty, LoadError, StatusLabel, Table } from "../widgets/components.tsx";
 
 const everyMs = 5_000;
@@ -81,12 +82,14 @@ interface ElectionProps {
   readonly servers: readonly string[];
 }
 
+const HostLink = ({ name }: { name: string }) => <a href={linkTo(["host", hostOf(name)])}>{name}</a>;
+
 function Election({ kind, more, standing, servers }: ElectionProps) {
   if (standing.length === 0) return null;
   const present = standing.map(({ name, leads, more: cells }) => ({
     key: [name, ...cells].join(" "),
     cells: [
-      name,
+      <HostLink key="name" name={name} />,
       <StatusLabel key="state" mood={leads ? "good" : "off"}>
         {leads ? "leader" : "standby"}
       </StatusLabel>,
@@ -96,7 +99,7 @@ function Election({ kind, more, standing, servers }: ElectionProps) {
   const absent = absentOf(standing, servers).map((name) => ({
     key: name,
     cells: [
-      name,
+      <HostLink key="name" name={name} />,
       <StatusLabel key="state" mood="bad">
         down or unreachable
       </StatusLabel>,

@@ -322,7 +322,7 @@ describe("an agent", () => {
 
   test("an agent that does not respond can still be marked gone", async () => {
     await visitCluster({ "/ui/mesos/slaves": ofAgent["/ui/mesos/slaves"] }, "#/agent/S1");
-    await waitForText("slave1activeView tasksDrainMark gone");
+    await waitForText("slave1activeView tasksView graphsDrainMark gone");
     await waitForText("nothing at /ui/mesos/agents/S1/state");
   });
 
