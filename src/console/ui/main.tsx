@@ -112,7 +112,7 @@ function Page({ page, route }: { page: string; route: Route }) {
     case "self":
       return <AgentPage route={route} id="self" />;
     default:
-      return <ClusterPage route={route} marathon={marathon} />;
+      return <ClusterPage route={route} marathon={marathon} showsProblems={server === "master"} />;
   }
 }
 

@@ -43,6 +43,9 @@ test.each<[string, (props: ReturnType<typeof at>) => ComponentChildren, Record<s
       "/m/v2/deployments?embed=reverts&embed=readOnly": 2,
       "/m/v2/info": 10,
       "/m/v2/tasks": 10,
+      "/m/v2/alerts": 10,
+      "/m/v2/jobs?embed=activeRuns&embed=schedules&embed=historySummary": 10,
+      "/m/v2/volumes": 60,
     },
   ],
   [

@@ -4,6 +4,7 @@ import { appStatusWords, expectedInstances } from "../../shared/app-state.ts";
 import type { AppList, Deployment, Info, Queue, Task } from "../../shared/marathon.ts";
 import { megabytes, number, plural } from "../../shared/text.ts";
 import { usePolledApi } from "../api/live.ts";
+import { Problems } from "../monitoring/problems.tsx";
 import { linkTo, linkToApp, type Route } from "../route.ts";
 import { replaceRoute } from "../use-route.ts";
 import { CopyableId, Empty, LoadError, Meter, StatusLabel } from "../widgets/components.tsx";
@@ -45,6 +46,7 @@ export function AppsPage({ route, marathon }: { route: Route; marathon: string }
   return (
     <main>
       <LoadError of={[list, queue, deployments]} />
+      <Problems marathon={marathon} />
       <div class="bar">
         <h1>Apps</h1>
         <input

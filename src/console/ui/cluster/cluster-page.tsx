@@ -14,6 +14,7 @@ import {
   sumResources,
   type UsageHistory,
 } from "../api/mesos.ts";
+import { Problems } from "../monitoring/problems.tsx";
 import { linkTo, type Route } from "../route.ts";
 import { replaceRoute } from "../use-route.ts";
 import { Chart, type Point } from "../widgets/chart.tsx";
@@ -27,21 +28,31 @@ import { TaskRows, type TaskView } from "./task-rows.tsx";
 const maxAbsentAgentsShown = 10;
 const tabs = ["agents", "tasks", "ended", "frameworks", "roles", "masters"] as const;
 
-export function ClusterPage({ route, marathon }: { route: Route; marathon: string }) {
+interface ClusterPageProps {
+  readonly route: Route;
+  readonly marathon: string;
+  /** True on a master, where this is the start page. */
+  readonly showsProblems?: boolean;
+}
+
+export function ClusterPage({ route, marathon, showsProblems = false }: ClusterPageProps) {
   const live = usePolledApi<MasterState>("/ui/mesos/state", 3_000);
   const tab = tabs.find((name) => name === route.parts[1]) ?? "agents";
   const search = route.query.get("search") ?? "";
   const { value } = live;
+  const problems = showsProblems ? <Problems marathon={marathon} /> : null;
   if (value === undefined)
     return (
       <main>
         <LoadError of={[live]} />
+        {problems}
         {live.error === undefined ? null : <ZooKeeperRows />}
       </main>
     );
   return (
     <main>
       <LoadError of={[live]} />
+      {problems}
       <div class="bar">
         <h1>{value.cluster ?? "Cluster"}</h1>
         <LeaderSummary state={value} />
