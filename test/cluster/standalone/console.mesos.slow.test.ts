@@ -41,15 +41,16 @@ describe.skipIf(because(whyNoChromium))("the Mesos console", () => {
     for (const cleanup of cleanups.reverse()) await cleanup();
   });
 
-  test("a master shows used and free resources, and links through an agent to a task's log", async () => {
+  test("a master shows reserved and used resources, and links through an agent to a task's log", async () => {
     const page = await browser.open(cluster.master.url);
-    await page.sees("0.5 used");
+    await page.sees("0.5 reserved");
+    await page.sees("tasks use");
     await page.sees("512 MB of 2 GB");
     await page.click("127.0.0.1");
     // Wait for text that only the agent's page has: on the previous page, the first link is an agent, not a task.
     await page.sees("Completed tasks");
     // Shown even without cgroups to measure it.
-    await page.sees("actual usage");
+    await page.sees("tasks use");
     await page.sees("web.");
     const task = await page.run(`document.querySelector("td.app a").innerText`);
     await page.click(String(task));
@@ -82,7 +83,7 @@ describe.skipIf(because(whyNoChromium))("the Mesos console", () => {
   test("no page scrolls horizontally on a narrow screen", async () => {
     for (const place of ["agents", "tasks", "ended", "frameworks", "roles", "masters"]) {
       const page = await browser.open(`${cluster.master.url}/#/cluster/${place}`, { width: 390 });
-      await page.sees("used");
+      await page.sees("reserved");
       expect([place, await page.run("document.documentElement.scrollWidth <= 390")]).toEqual([place, true]);
     }
   });
@@ -109,7 +110,7 @@ describe.skipIf(because(whyNoChromium))("the Mesos console", () => {
       json: { id: "/large", cmd: "true", cpus: 99 },
     });
     const places: readonly (readonly [string, string])[] = [
-      [`${cluster.master.url}/#/cluster/agents`, "free"],
+      [`${cluster.master.url}/#/cluster/agents`, "unreserved"],
       [`${cluster.master.url}/#/cluster/tasks`, "running"],
       [`${cluster.master.url}/#/cluster/masters`, "ZooKeeper"],
       [`${cluster.agent.url}/`, "running"],

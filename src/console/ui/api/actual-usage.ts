@@ -1,19 +1,26 @@
 /** Polls agents for the actual resource usage of tasks, as opposed to their reservations. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { callApi } from "./call-api.ts";
 import { startPolling } from "./poll.ts";
 import { type ExecutorSample, type Usage, usageBetween } from "./usage-rates.ts";
 
 const everyMs = 5_000;
-const maxAgents = 20;
+/** Further agents are not polled. */
+export const maxMeasuredAgents = 20;
 
 type Usages = ReadonlyMap<string, Usage>;
-const none: Usages = new Map();
+const none: ReadonlyMap<string, Usages> = new Map();
 
 /** Usage by task id. Tasks are missing if their agent reports no statistics or is unreachable. */
 export function useActualUsage(agents: readonly string[]): Usages {
+  const byAgent = useActualUsageByAgent(agents);
+  return useMemo(() => new Map([...byAgent.values()].flatMap((found) => [...found])), [byAgent]);
+}
+
+/** Usage by agent id, then by executor id. */
+export function useActualUsageByAgent(agents: readonly string[]): ReadonlyMap<string, Usages> {
   const [usages, setUsages] = useState(none);
-  const agentIds = [...new Set(agents)].slice(0, maxAgents).sort().join(" ");
+  const agentIds = [...new Set(agents)].slice(0, maxMeasuredAgents).sort().join(" ");
   useEffect(() => {
     if (agentIds === "") return;
     const byAgent = new Map<string, Usages>();
@@ -26,7 +33,7 @@ export function useActualUsage(agents: readonly string[]): Usages {
         ({ value: now = [] }) => {
           byAgent.set(agent, usageBetween(before, now));
           before = now;
-          setUsages(new Map([...byAgent.values()].flatMap((found) => [...found])));
+          setUsages(new Map(byAgent));
         },
       );
     });

@@ -52,5 +52,11 @@ export const sumOfUsages = (usages: Iterable<Usage>): Usage =>
     mem: 0,
   });
 
+/** Like `sumOfUsages`, but leaves the CPUs out until every task has a second sample. */
+export function totalUsage(usages: readonly Usage[]): Usage {
+  const total = sumOfUsages(usages);
+  return usages.some(({ cpus }) => cpus === undefined) ? { mem: total.mem } : total;
+}
+
 export const usageText = ({ cpus, mem }: Usage): string =>
   `${cpus === undefined ? "" : `${number(cpus)} CPUs, `}${bytes(Math.round(mem * 1024 * 1024))}`;

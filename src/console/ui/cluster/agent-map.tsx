@@ -1,4 +1,4 @@
-/** An overview of all agents. Each bar shows the agent's CPU or memory usage, whichever share is higher. */
+/** An overview of all agents. Each bar shows the agent's reserved CPU or memory, whichever share is higher. */
 
 import { megabytes, number, plural } from "../../shared/text.ts";
 import { type Agent, agentStatusOf, appIdOfTask, type Framework } from "../api/mesos.ts";
@@ -42,7 +42,7 @@ export const AgentMap = ({ agents, found, tasks }: AgentMapProps) =>
             class={found.has(agent) ? agentStatusOf(agent).mood : "faint"}
             href={linkTo(["agent", id])}
             tabIndex={-1}
-            title={`${hostname}, ${agentStatusOf(agent).word}: ${number(used.cpus)} of ${number(resources.cpus)} CPUs, ${megabytes(used.mem)} of ${megabytes(resources.mem)}, ${count}`}
+            title={`${hostname}, ${agentStatusOf(agent).word}: ${number(used.cpus)} of ${number(resources.cpus)} CPUs, ${megabytes(used.mem)} of ${megabytes(resources.mem)} reserved, ${count}`}
           >
             <i style={{ height: `${Math.min(100, 100 * Math.max(share("cpus"), share("mem")))}%` }} />
           </a>

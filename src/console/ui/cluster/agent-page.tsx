@@ -41,7 +41,7 @@ export function AgentPage({ route, id, marathon }: AgentPageProps) {
   const isMeasured = living.every(
     ({ task }) => task.state !== "TASK_RUNNING" || usages.has(executorIdOfTask(task)),
   );
-  const actual = sumOfUsages(usages.values());
+  const actual = totalUsage([...usages.values()]);
   const executors = customExecutorsOf(value);
   const commands = living.map(({ task }) => task).filter(({ executor_id }) => !executor_id);
   const used = sumResources([...commands, ...executors].map(({ resources }) => resources));
@@ -67,12 +67,12 @@ export function AgentPage({ route, id, marathon }: AgentPageProps) {
             <dd>
               <Meter
                 all={value.resources[kind]}
-                shares={[{ name: "used", value: used[kind], look: "used" }]}
+                shares={[{ name: "reserved", value: used[kind], look: "used" }]}
               />
-              {text(used[kind])} of {text(value.resources[kind])}
-              {usages.size === 0 || !isMeasured || kind === "disk"
+              {text(used[kind])} of {text(value.resources[kind])} reserved
+              {usages.size === 0 || !isMeasured || kind === "disk" || actual[kind] === undefined
                 ? ""
-                : `, actual usage: ${text(actual[kind] ?? 0)}`}
+                : `, tasks use ${text(actual[kind])}`}
             </dd>
           </div>
         ))}

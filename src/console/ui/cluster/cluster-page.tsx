@@ -1,12 +1,14 @@
 /** The cluster's agents, with their resources, usage and tasks. */
 import { useMemo } from "preact/hooks";
 import { compareNames, megabytes, number, plural } from "../../shared/text.ts";
+import { maxMeasuredAgents, useActualUsageByAgent } from "../api/actual-usage.ts";
 import { useHostLinks } from "../api/host-links.ts";
 import { usePolledApi } from "../api/live.ts";
 import {
   type AbsentAgent,
   type Agent,
   agentStatusOf,
+  executorIdOfTask,
   type Framework,
   type MasterState,
   type Masters,
@@ -14,6 +16,7 @@ import {
   sumResources,
   type UsageHistory,
 } from "../api/mesos.ts";
+import { type Usage as TaskUsage, totalUsage } from "../api/usage-rates.ts";
 import { Problems } from "../monitoring/problems.tsx";
 import { linkTo, type Route } from "../route.ts";
 import { replaceRoute } from "../use-route.ts";
@@ -134,12 +137,25 @@ function Tab({ tab, state, search }: { tab: (typeof tabs)[number]; state: Master
   return <Tasks key={tab} state={state} isEnded={tab === "ended"} search={search} />;
 }
 
+/** The measured usage of all running tasks. Undefined unless each is measured, because a partial sum would mislead. */
+function useTotalUsage(agents: readonly Agent[], frameworks: readonly Framework[]): TaskUsage | undefined {
+  const running = frameworks.flatMap(({ tasks }) => tasks).filter(({ state }) => state === "TASK_RUNNING");
+  const busy = new Set(running.map(({ slave_id }) => slave_id));
+  const isMeasurable =
+    busy.size <= maxMeasuredAgents && agents.every(({ id, active }) => active || !busy.has(id));
+  const byAgent = useActualUsageByAgent(isMeasurable ? [...busy] : []);
+  const isMeasured = running.every((task) => byAgent.get(task.slave_id)?.has(executorIdOfTask(task)));
+  if (!isMeasurable || !isMeasured || running.length === 0) return undefined;
+  return totalUsage([...busy].flatMap((id) => [...(byAgent.get(id)?.values() ?? [])]));
+}
+
 /**
- * The total resources of all agents: used, offered and free. Capacity on drained or disconnected agents does not count
- * as free.
+ * The total resources of all agents: reserved, offered and unreserved. Capacity on drained or disconnected agents does
+ * not count as unreserved. Mesos calls reservations "used", but they say nothing about the load on a host.
  */
 function Usage({ state: { slaves: agents, frameworks, hostname } }: { state: MasterState }) {
   const { points = [] } = usePolledApi<UsageHistory>("/ui/mesos/usage", 15_000).value ?? {};
+  const actual = useTotalUsage(agents, frameworks);
   const historyOf = (kind: "cpus" | "mem" | "tasks"): readonly Point[] =>
     points.map((point) => ({ at: point.at, value: point[kind] }));
   const all = sumResources(agents.map(({ resources }) => resources));
@@ -159,13 +175,25 @@ function Usage({ state: { slaves: agents, frameworks, hostname } }: { state: Mas
         <div key={kind}>
           <dt>
             {name} <span class="quiet">{text(all[kind])}</span>
+            {kind === "disk" || actual?.[kind] === undefined ? null : (
+              <span class="actual">tasks use {text(actual[kind])}</span>
+            )}
           </dt>
           <dd>
             <Share all={all[kind]} used={used[kind]} offered={offered[kind]} />
-            {text(used[kind])} used, {text(offered[kind])} offered, {text(restOf(open, kind))} free
-            {closed.length === 0 ? "" : `, ${text(restOf(closed, kind))} drained or disconnected`}
-            {kind === "disk" ? null : (
-              <Chart name={`${name} used`} points={historyOf(kind)} all={all[kind]} text={text} />
+            <span class="amounts">
+              <span>{text(used[kind])} reserved,</span> <span>{text(offered[kind])} offered,</span>{" "}
+              <span>
+                {text(restOf(open, kind))} unreserved{closed.length === 0 ? "" : ","}
+              </span>
+              {closed.length === 0 ? "" : ` ${text(restOf(closed, kind))} drained or disconnected`}
+            </span>
+            {kind === "disk" ? (
+              <p class="quiet">
+                Unreserved is not free space: images, logs and other files also fill the disks.
+              </p>
+            ) : (
+              <Chart name={`${name} reserved`} points={historyOf(kind)} all={all[kind]} text={text} />
             )}
           </dd>
         </div>
@@ -194,7 +222,7 @@ const Share = ({ all, used, offered }: { all: number; used: number; offered: num
   <Meter
     all={all}
     shares={[
-      { name: "used", value: used, look: "used" },
+      { name: "reserved", value: used, look: "used" },
       { name: "offered", value: offered, look: "offered" },
     ]}
   />
@@ -203,9 +231,9 @@ const Share = ({ all, used, offered }: { all: number; used: number; offered: num
 const agentColumns = [
   ["Agent", "app"],
   ["State", "how"],
-  ["CPUs", "share"],
-  ["Memory", "share"],
-  ["Disk", "share"],
+  ["CPUs reserved", "share"],
+  ["Memory reserved", "share"],
+  ["Disk reserved", "share"],
   ["Attributes", "attributes"],
 ] as const;
 
@@ -264,8 +292,8 @@ function Frameworks({ frameworks, search }: { frameworks: readonly Framework[]; 
     { name: "ID", isExtra: true },
     { name: "Role" },
     { name: "Tasks", isNumber: true },
-    { name: "CPUs", isNumber: true },
-    { name: "Memory", isNumber: true },
+    { name: "CPUs reserved", isNumber: true },
+    { name: "Memory reserved", isNumber: true },
     { name: "State" },
   ];
   const rows = found.map((one) => ({

@@ -44,7 +44,7 @@ export function RoleRows({ frameworks, search }: { frameworks: readonly Framewor
 const quotaColumns = [
   { name: "Role" },
   { name: "Resource" },
-  ...["Used or reserved", "Guarantee", "Limit"].map((name) => ({ name, isNumber: true })),
+  ...["Reserved", "Guarantee", "Limit"].map((name) => ({ name, isNumber: true })),
   { name: "State" },
 ];
 
@@ -87,5 +87,5 @@ function QuotaState({ used, guarantee = 0, limit, held, text }: QuotaStateProps)
   if (held === undefined || used >= guarantee) return null;
   const missing = Math.round((guarantee - used - held) * 1000) / 1000;
   if (missing > 0) return <StatusLabel mood="bad">{`${text(missing)} short of the guarantee`}</StatusLabel>;
-  return <StatusLabel mood="good">{`${text(held)} kept free`}</StatusLabel>;
+  return <StatusLabel mood="good">{`${text(held)} held back`}</StatusLabel>;
 }

@@ -39,9 +39,50 @@ describe("the cluster page", () => {
     expect(texts(".empty, table")).toEqual([said]);
   });
 
-  test("shows 0 free on an agent that is overcommitted", async () => {
+  test("shows 0 unreserved on an agent that is overcommitted", async () => {
     await showCluster("agents", { slaves: [agent("S1", { used_resources: { cpus: 5, mem: 0, disk: 0 } })] });
-    expect(texts(".usage dd")[0]).toBe("5 used, 0 offered, 0 free");
+    expect(texts(".usage dd")[0]).toBe("5 reserved, 0 offered, 0 unreserved");
+  });
+
+  describe("actual usage", () => {
+    const showBusy = (count: number, measured: number) => {
+      const ids = Array.from({ length: count }, (_, index) => `S${index}`);
+      // Every task has the same id, as the executors of Spark jobs do.
+      const frameworks = [framework("F1", { tasks: ids.map((slave_id) => task("0", { slave_id })) })];
+      const sample = () => {
+        const timestamp = Date.now() / 1000;
+        const statistics = { timestamp, cpus_user_time_secs: timestamp / 4, mem_rss_bytes: 100 * 2 ** 20 };
+        return [{ executor_id: "0", statistics }];
+      };
+      const samples = ids
+        .slice(0, measured)
+        .map((id) => [`/ui/mesos/agents/${id}/monitor/statistics`, sample]);
+      return showCluster(
+        "agents",
+        { slaves: ids.map((id) => agent(id)), frameworks },
+        Object.fromEntries(samples),
+      );
+    };
+
+    test("is summed over the agents, and includes CPUs after the second sample", async () => {
+      await showBusy(2, 2);
+      expect(texts(".actual")).toEqual(["tasks use 200 MB"]);
+      await advanceTime(5_000);
+      expect(texts(".actual")).toEqual(["tasks use 0.5", "tasks use 200 MB"]);
+    });
+
+    test("is hidden if an agent reports no statistics", async () => {
+      await showBusy(2, 1);
+      expect(texts(".actual")).toEqual([]);
+    });
+
+    test("is not requested if more than 20 agents run tasks", async () => {
+      const { reads } = await showBusy(21, 21);
+      // The first render shows the cached state of the previous test.
+      const before = reads.length;
+      await advanceTime(5_000);
+      expect(reads.slice(before).filter((path) => path.includes("statistics"))).toEqual([]);
+    });
   });
 
   test.each([
@@ -69,7 +110,7 @@ describe("the cluster page", () => {
     ).toEqual([undefined, undefined, "https://m1/a", "http://10.0.0.1:81/b"]);
     expect(states()).toEqual(["bad: disconnected", ...Array(3).fill("good: connected")]);
     expect(columnsOf("Frameworks").join(" ")).toBe(
-      "Framework ID.extra Role Tasks.number CPUs.number Memory.number State",
+      "Framework ID.extra Role Tasks.number CPUs reserved.number Memory reserved.number State",
     );
   });
 
@@ -100,7 +141,7 @@ describe("the cluster page", () => {
     await show(h(AgentMap, { agents, found: new Set(agents), tasks }));
     const bar = queryAll(".map a")[1];
     expect([bar?.title, bar?.getAttribute("tabindex")]).toEqual([
-      "slave-S1, active: 0 of 4 CPUs, 0 MB of 4 GB, 2 tasks",
+      "slave-S1, active: 0 of 4 CPUs, 0 MB of 4 GB reserved, 2 tasks",
       "-1",
     ]);
   });
@@ -225,7 +266,7 @@ describe("an agent", () => {
           statistics,
         })),
       });
-      expect(pageText().includes("actual usage")).toBe(isSaid);
+      expect(pageText().includes("tasks use")).toBe(isSaid);
     },
   );
 });
@@ -281,7 +322,7 @@ test("standby masters are named, and each chart shows its own metric", async () 
     { "/ui/mesos/masters": { masters }, "/ui/mesos/usage": { points } },
   );
   expect(pageText()).toContain(", standby: m2, c, version");
-  expect(pageText()).toContain("0 free, 4 drained or disconnected");
+  expect(pageText()).toContain("0 unreserved, 4 drained or disconnected");
   expect(texts("svg title").map((label) => label.split("peak ")[1])).toEqual(["1", "2 MB", "3"]);
 });
 
@@ -312,7 +353,7 @@ test("the agent map appears only with eight or more agents, and each bar links t
   const [bar] = queryAll(".map a");
   expect([bar?.getAttribute("href"), bar?.title, queryAll(".map i")[0]?.style.height]).toEqual([
     "#/agent/S0",
-    "slave-S0, active: 0.25 of 0.5 CPUs, 1 MB of 8 MB, 0 tasks",
+    "slave-S0, active: 0.25 of 0.5 CPUs, 1 MB of 8 MB reserved, 0 tasks",
     "50%",
   ]);
 });
@@ -425,7 +466,7 @@ test("the roles tab shows each quota with its use and state", async () => {
     { "/ui/mesos/roles": { roles: [{ name: "ml", weight: 1, frameworks: [], resources, quota }] } },
   );
   expect(rowsOf("Quotas")).toEqual([
-    ["ml", "CPUs", "1", "3", "none", "2 kept free"],
+    ["ml", "CPUs", "1", "3", "none", "2 held back"],
     ["ml", "Memory", "1 GB", "4 GB", "none", "2 GB short of the guarantee"],
     ["ml", "gpus", "2", "none", "2", "at the limit"],
   ]);
@@ -448,7 +489,7 @@ test("an agent's page counts a custom executor's resources once, and links the e
   await show(h(AgentPage, { route: routeOf("#/self"), id: "self" }), {
     "/ui/mesos/agents/self/state": { ...agent("S1"), frameworks, completed_frameworks: [] },
   });
-  expect(texts(".usage dd")[0]).toBe("3 of 4");
+  expect(texts(".usage dd")[0]).toBe("3 of 4 reserved");
   expect(rowsOf("Tasks").map(([name]) => name)).toEqual(["0 count (primes)", "1 count (primes)"]);
   for (const name of ["0", "worker"]) expect(await linkOf(name)).toBe("#/files/S1/F1/worker?file=stdout");
 });

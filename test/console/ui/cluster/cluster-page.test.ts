@@ -82,14 +82,14 @@ describe("the cluster page", () => {
     await waitForNoText("Charts start");
   });
 
-  test("shows the leader, the standbys, and the total, used and offered resources", async () => {
+  test("shows the leader, the standbys, and the total, reserved and offered resources", async () => {
     await visitCluster();
     await waitForText("Atticleader master1 for 4 min, standby: 10.0.0.2, version 1.21 agent lost");
-    await waitForText("CPUs 121 used, 2 offered, 1 free, 8 drained or disconnected");
+    await waitForText("CPUs 121 reserved, 2 offered, 1 unreserved, 8 drained or disconnected");
     const charts = [...document.querySelectorAll("svg")].map((chart) => chart.getAttribute("aria-label"));
     expect(charts).toEqual([
-      "CPUs used in the last 5 min: from 1 to 2, peak 3",
-      "Memory used in the last 5 min: from 0 MB to 0 MB, peak 0 MB",
+      "CPUs reserved in the last 5 min: from 1 to 2, peak 3",
+      "Memory reserved in the last 5 min: from 0 MB to 0 MB, peak 0 MB",
       "Tasks in the last 5 min: from 1 to 1, peak 5",
     ]);
     // The chart is ten minutes wide, with the newest point at the right edge, and its height is all CPUs.
@@ -122,7 +122,7 @@ describe("the cluster page", () => {
     await waitForText("No matching agents.");
   });
 
-  test("draws a map for many agents, with each bar as high as its CPU or memory usage", async () => {
+  test("draws a map for many agents, with each bar as high as its reserved CPU or memory", async () => {
     const many = Array.from({ length: 8 }, (_, index) =>
       agent(`S${index}`, { used_resources: { cpus: index, mem: index === 1 ? 3_072 : 0, disk: 0 } }),
     );
@@ -132,7 +132,7 @@ describe("the cluster page", () => {
     );
     await eventually(() => expect(document.querySelectorAll(".map a")).toHaveLength(8));
     const bars = [...document.querySelectorAll<HTMLElement>(".map a")];
-    expect(bars[2]?.title).toBe("slave-S2, active: 2 of 4 CPUs, 0 MB of 4 GB, 1 task");
+    expect(bars[2]?.title).toBe("slave-S2, active: 2 of 4 CPUs, 0 MB of 4 GB reserved, 1 task");
     expect(bars.map((bar) => bar.className)).toEqual(many.map(({ id }) => (id === "S2" ? "good" : "faint")));
     expect(bars.map((bar) => bar.querySelector("i")?.style.height)).toEqual([
       "0%",
@@ -255,11 +255,11 @@ describe("an agent", () => {
     },
   };
 
-  test("shows allocated and actual resource usage, and completed tasks newest first", async () => {
+  test("shows reserved resources and actual resource usage, and completed tasks newest first", async () => {
     await visitCluster(ofAgent, "#/agent/S1");
     await waitForText("master master1, version 1.2");
-    await waitForText("CPUs1 of 4, actual usage: 0");
-    await waitForText("Memory512 MB of 4 GB, actual usage: 100 MBDisk0 MB of 10 GBTasks");
+    await waitForText("CPUs1 of 4 reservedMemory");
+    await waitForText("Memory512 MB of 4 GB reserved, tasks use 100 MBDisk0 MB of 10 GB reserved");
     await eventually(() =>
       expect(rowsOf("Completed tasks").map(([id]) => id)).toEqual(["web.new", "web.old"]),
     );
