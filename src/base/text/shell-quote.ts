@@ -8,3 +8,9 @@ export const pythonQuote = (text: string): string => shellQuote(text).replaceAll
 export const shellQuoteArgv = (argv: readonly string[]): string => argv.map(shellQuote).join(" ");
 
 export const unclosedQuoteFix = "close the quote; to pass a variable to a shell, use {{ name | quote }}";
+
+/**
+ * Quotes a name as an argument of provision. Strips leading dashes, because an option such as -e could change how hosts
+ * are reached.
+ */
+export const quoteUntrustedName = (name: string): string => shellQuote(name.replace(/^-+/, ""));

@@ -1,14 +1,10 @@
 /** Handles untrusted values from hosts and apps in commands that the user pastes into a shell on the controller. */
-import { shellQuote, shellQuoteArgv } from "../../base/text/shell-quote.ts";
+import { shellQuoteArgv } from "../../base/text/shell-quote.ts";
+
+export { quoteUntrustedName } from "../../base/text/shell-quote.ts";
 
 /** Wraps a script in `sh -c`. Values in the script must be quoted separately, for the host's shell. */
 export const wrapInSh = (script: string): string => shellQuoteArgv(["sh", "-c", script]);
-
-/**
- * Quotes a name as an argument of provision. Strips leading dashes, because an option such as -e could change how hosts
- * are reached.
- */
-export const quoteUntrustedName = (name: string): string => shellQuote(name.replace(/^-+/, ""));
 
 /**
  * Whether a host name or address is safe to use unquoted. Quoting would not help where the value ends up in a sed

@@ -16,3 +16,28 @@ export const prometheusText = (
       return `# HELP ${name} ${helpText}\n# TYPE ${name} ${type}\n${name} ${value}\n`;
     })
     .join("");
+
+export type MetricLabels = Readonly<Record<string, string | undefined>>;
+
+export interface LabeledMetric {
+  readonly name: string;
+  readonly help: string;
+  readonly samples: readonly (readonly [labels: MetricLabels, value: number])[];
+}
+
+const labelsText = (labels: MetricLabels): string =>
+  Object.entries(labels)
+    .flatMap(([name, value]) =>
+      value === undefined ? [] : `${name}="${value.replaceAll(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`,
+    )
+    .join(",");
+
+/** Formats metrics that have labels. A name that ends in `_total` is a counter. */
+export const labeledMetricsText = (metrics: readonly LabeledMetric[]): string =>
+  metrics
+    .filter(({ samples }) => samples.length > 0)
+    .flatMap(({ name, help, samples }) => [
+      `# HELP ${name} ${help}\n# TYPE ${name} ${name.endsWith("_total") ? "counter" : "gauge"}\n`,
+      ...samples.map(([labels, value]) => `${name}{${labelsText(labels)}} ${value}\n`),
+    ])
+    .join("");

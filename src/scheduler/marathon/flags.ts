@@ -4,6 +4,7 @@ import type { DaemonSpec } from "../daemon-spec.ts";
 import { defaultPorts } from "../default-ports.ts";
 import { defaultBackupSettingsFile } from "../restic/backup-settings.ts";
 import { defaultSettings as settings } from "./core/state.ts";
+import { defaultMonitoringSettingsFile } from "./monitoring/monitoring-client.ts";
 import { defaultKeyFile } from "./secrets/keyring.ts";
 
 export const marathonFlags = {
@@ -44,6 +45,12 @@ export const marathonFlags = {
     kind: "text",
     default: defaultBackupSettingsFile,
     summary: "File with the backup repository and its password. Without it, volumes are not backed up.",
+  },
+  monitoring_settings_file: {
+    kind: "text",
+    default: defaultMonitoringSettingsFile,
+    summary:
+      "File with the addresses of Prometheus and Alertmanager. Without it, there are no alerts or graphs.",
   },
   http_credentials: { kind: "text", isSecret: true, summary: "user:password for HTTP basic authentication." },
   http_realm: { kind: "text", default: "Mesosphere", summary: "Realm for HTTP basic authentication." },

@@ -137,6 +137,7 @@ export function optionsFromFlags(flags: Flags, shown: JsonObject): FlagOptions {
     },
     secretsKeyFile: flags.secrets_key_file,
     backupSettingsFile: flags.backup_settings_file,
+    monitoringSettingsFile: flags.monitoring_settings_file,
     mesosCredentials: mesosCredentialsOf(flags),
     httpCredentials: httpCredentialsOf(flags),
     settings: {

@@ -46,6 +46,10 @@ import { LeaderForwarder } from "./leader-forwarder.ts";
 import { LeaderTerm } from "./leader-term.ts";
 import type { Leadership } from "./leadership.ts";
 import { ApiError, apiError, NothingChanged } from "./model/api-error.ts";
+import { alertsPath, alertsRoutes } from "./monitoring/alerts-routes.ts";
+import { graphsRoutes } from "./monitoring/graphs-routes.ts";
+import { MonitoringClient } from "./monitoring/monitoring-client.ts";
+import { scrapeRoutes } from "./monitoring/scrape-routes.ts";
 import { checkCommandSecrets } from "./secrets/references.ts";
 import type { SecretStore } from "./secrets/secret-store.ts";
 import { secretsRoutes } from "./secrets/secrets-routes.ts";
@@ -69,6 +73,7 @@ export interface MarathonOptions {
   readonly mesosCredentials?: string | undefined;
   readonly secretsKeyFile?: string | undefined;
   readonly backupSettingsFile?: string | undefined;
+  readonly monitoringSettingsFile?: string | undefined;
   readonly tls?: HostTls | undefined;
   readonly settings?: Partial<MarathonSettings>;
   readonly httpCredentials?:
@@ -167,6 +172,13 @@ class Marathon {
       leader: () => this.#leadership?.leader(),
       clock: this.#clock,
     };
+    const monitoring = {
+      client: () => MonitoringClient.from(this.#options.monitoringSettingsFile),
+      state: () => this.#engine().state,
+      jobs: () => this.#jobs().state,
+      volumes: () => this.#volumes(),
+      clock: this.#clock,
+    };
     const server = createServer({
       routes: [
         ...withUserRights(apiRoutes, this.#context()).map(this.#forwarder.outlasting),
@@ -179,6 +191,7 @@ class Marathon {
         ...operationsRoutes({ state: () => this.#engine().state, volumes: () => this.#volumes() }).map(
           this.#forwarder.outlasting,
         ),
+        ...[alertsRoutes, graphsRoutes, scrapeRoutes].flatMap((routes) => routes(monitoring)),
         execRoute({ state: () => this.#engine().state, mesos }),
         imagesRoute({ state: () => this.#engine().state, secrets: () => this.#secrets(), mesos }),
         ...consoleRoutes("marathon", "/ui"),
@@ -417,7 +430,8 @@ const apiRoutes = (context: ApiContext): readonly Route[] =>
 /** Requests allowed with an agent certificate, because every host runs haproxy-bridge. */
 const bridgeRequests = ["GET /v2/apps", "GET /v2/events", `POST ${trafficPath}`];
 
-const isForLeader = (path: string): boolean => /^\/+(?:v[012]|scheduler)\//.test(path);
+const isForLeader = (path: string): boolean =>
+  /^\/+(?:v[012]|scheduler)\//.test(path) && !path.startsWith(alertsPath);
 
 function apiErrorResponse(error: unknown): HttpResponse | undefined {
   return error instanceof ApiError ? jsonResponse(error.status, error.body) : undefined;

@@ -35,6 +35,10 @@ const causes = [
   ],
 ] as const;
 
+/** Returns the cause within the message of a `ResticError`, without the repository's location and restic's output. */
+export const repositoryProblemIn = (text: string): string | undefined =>
+  causes.map(([, , problem]) => problem).find((problem) => text.includes(problem));
+
 export class ResticError extends Error {
   override readonly name = "ResticError";
   readonly kind: (typeof causes)[number][0] | undefined;

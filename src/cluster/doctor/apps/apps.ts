@@ -3,6 +3,14 @@
 import { joinTruncated } from "../../../base/text/join-truncated.ts";
 import { shellQuote } from "../../../base/text/shell-quote.ts";
 import { formatDuration } from "../../../base/time/format-time.ts";
+import { appText } from "../../../scheduler/marathon/monitoring/problems/app-text.ts";
+import {
+  failureKindOf,
+  forceFlag,
+  raiseMemoryFix,
+  redeployFix,
+  suggestFixForFailure,
+} from "../../../scheduler/marathon/monitoring/problems/failure-fixes.ts";
 import { exitCodeIn } from "../../../scheduler/mesos/protocol/exit-messages.ts";
 import { sharedVolumeHint, volumeOverlapFix } from "../../client/volume-overlap.ts";
 import { longestIntervalMs } from "../../probe/crash-loop.ts";
@@ -14,14 +22,9 @@ import { hostsPlaceholder } from "../finding.ts";
 import { quoteUntrustedName } from "../untrusted-values.ts";
 import { exitedFinding } from "./exited-apps.ts";
 import {
-  failureKindOf,
-  forceFlag,
   hasUnexplainedFailure,
   networkCauses,
   networkCausesOfCrash,
-  raiseMemoryFix,
-  redeployFix,
-  suggestFixForFailure,
   unwritableVolumeCauses,
 } from "./failure-causes.ts";
 import { secretCauses } from "./secrets.ts";
@@ -305,7 +308,7 @@ function findingOf(app: AppView, ends: readonly number[], context: CheckContext)
   const age = (at: number | undefined): number => (at === undefined ? 0 : report.at - at);
   const common = {
     subject: id,
-    why: `${Math.max(0, running - unhealthy)} of ${wanted} instances are available`,
+    why: appText.availability(Math.max(0, running - unhealthy), wanted),
     after: [
       { kind: "no-leader", subject: "mesos-master" },
       ...secretCauses(id, context),
@@ -344,10 +347,8 @@ function findingOf(app: AppView, ends: readonly number[], context: CheckContext)
       kind: "app-failing",
       weight: "failure",
       since: Math.min(...ends, ...(isFailing ? [lastFailure.at] : [])),
-      what: `app ${id} is in a crash loop${ends.length < 2 ? "" : ` (${ends.length} exits in ${formatDuration(recentMs)})`}${failureText}`,
-      fix:
-        suggestFixForFailure(app, context) ??
-        rollbackFixOr(app, context, `${logs}  # shows the error; then fix the app`),
+      what: `${appText.crashLoop(id)}${ends.length < 2 ? "" : ` (${ends.length} exits in ${formatDuration(recentMs)})`}${failureText}`,
+      fix: suggestFixForFailure(app, context) ?? rollbackFixOr(app, context, appText.readLogs(id, context)),
     };
   const complaint = app.instances.find((each) => each.complaint !== undefined)?.complaint;
   if (unhealthy > 0)
@@ -365,7 +366,7 @@ function findingOf(app: AppView, ends: readonly number[], context: CheckContext)
       ],
       kind: "app-unhealthy",
       weight: "failure",
-      what: `app ${id} fails its health check${complaint === undefined ? "" : `: ${complaint}`}`,
+      what: `${appText.unhealthy(id)}${complaint === undefined ? "" : `: ${complaint}`}`,
       fix: rollbackFixOr(app, context, `${restartCommand(app, context)}  # check its logs with ${logs}`),
     };
   if (waiting !== undefined && age(waiting.since) > startMs && running < wanted)
@@ -375,7 +376,7 @@ function findingOf(app: AppView, ends: readonly number[], context: CheckContext)
       kind: "app-waiting",
       weight: "failure",
       since: waiting.since,
-      what: `app ${id} cannot be placed on an agent: ${whyNoOffer(waiting)}`,
+      what: `${appText.waiting(id)}: ${whyNoOffer(waiting)}`,
       fix:
         running === 0
           ? redeployFix(app, context, placementEdit(waiting))

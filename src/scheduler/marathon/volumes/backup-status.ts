@@ -1,4 +1,5 @@
 /** Decides when backups and verifications are due or overdue, and formats their status. Pure. */
+import { labeledMetricsText } from "../../http/prometheus-text.ts";
 import type { BackupSettings } from "../../restic/backup-settings.ts";
 import type { VolumeSet } from "../core/volumes/volume-sets.ts";
 import { backupTimes } from "../model/backup-labels.ts";
@@ -94,17 +95,15 @@ export function backupMetricsText(statuses: ReadonlyMap<string, Partial<SetStatu
       ({ overdue }) => Number(overdue),
     ],
   ] as const satisfies readonly (readonly [string, string, (status: StatusJson) => number])[];
-  return (["backup", "verification"] as const)
-    .flatMap((kind) =>
-      gauges.map(([suffix, help, valueIn]) => {
-        const name = `marathon_volume_${kind}_${suffix}`;
-        const lines = [...statuses].flatMap(([key, { [kind]: status }]) =>
-          status === undefined ? [] : `${name}{volumes=${JSON.stringify(key)}} ${valueIn(status)}\n`,
-        );
-        return lines.length === 0
-          ? ""
-          : `# HELP ${name} ${help} ${kind}\n# TYPE ${name} gauge\n${lines.join("")}`;
-      }),
-    )
-    .join("");
+  return labeledMetricsText(
+    (["backup", "verification"] as const).flatMap((kind) =>
+      gauges.map(([suffix, help, valueIn]) => ({
+        name: `marathon_volume_${kind}_${suffix}`,
+        help: `${help} ${kind}`,
+        samples: [...statuses].flatMap(([volumes, { [kind]: status }]) =>
+          status === undefined ? [] : [[{ volumes }, valueIn(status)] as const],
+        ),
+      })),
+    ),
+  );
 }

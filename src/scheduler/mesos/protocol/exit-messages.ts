@@ -7,3 +7,7 @@ export function exitCodeIn(message: string): number | undefined {
   const [, code] = /\bexited with status (\d+)/.exec(message) ?? [];
   return code === undefined ? undefined : Number(code);
 }
+
+/** Returns the result of `exitStatusMessage` within a longer message. */
+export const exitStatusIn = (message: string): string | undefined =>
+  /\b(?:Command|Container) exited with status \d{1,3}\b/.exec(message)?.[0];

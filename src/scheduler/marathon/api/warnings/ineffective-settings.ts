@@ -1,6 +1,7 @@
 /** Valid settings that do nothing, on any cluster. Only fields that the request sets are reported. */
 import { parseBooleanLabel } from "../../../boolean-label.ts";
 import { portsOf, usesHostNetwork } from "../../model/app.ts";
+import { metricsEndpointOf } from "../../monitoring/scrape-targets.ts";
 import { type DefinitionProblem, portFieldPath } from "./problem.ts";
 import type { RequestedApp } from "./requested-apps.ts";
 
@@ -17,6 +18,12 @@ export function ineffectiveSettings(requested: RequestedApp): readonly Definitio
     problems.push({
       field: "/user",
       text: 'it applies only to the sandbox, and the container runs as the image\'s user; add the key "user" to container.docker.parameters',
+    });
+  const metrics = update.labels && metricsEndpointOf(app);
+  if (metrics !== undefined && "problem" in metrics)
+    problems.push({
+      field: `/labels/${metrics.label}`,
+      text: `its metrics are not scraped: ${metrics.problem}`,
     });
   return problems;
 }

@@ -314,7 +314,7 @@ function queuedDefinition(state: MarathonState, appId: AppId): AppDefinition | u
 }
 
 /** Reports why the missing instances have not been launched. */
-function launchReasons(state: MarathonState, appId: AppId, context: ReasonContext): readonly string[] {
+export function launchReasons(state: MarathonState, appId: AppId, context: ReasonContext): readonly string[] {
   const { now, lasting } = context;
   const entry = state.queue.get(appId);
   const definition = queuedDefinition(state, appId);

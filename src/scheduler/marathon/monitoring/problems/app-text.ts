@@ -1,0 +1,18 @@
+import { quoteUntrustedName } from "../../../../base/text/shell-quote.ts";
+import { detailOf, type HintContext, type ProblemText } from "./problem.ts";
+
+/** The wording of app problems that both `doctor` and the alerts report. */
+export const appText = {
+  crashLoop: (id: string): string => `app ${id} is in a crash loop`,
+  unhealthy: (id: string): string => `app ${id} fails its health check`,
+  waiting: (id: string): string => `app ${id} cannot be placed on an agent`,
+  availability: (available: number, wanted: number): string =>
+    `${available} of ${wanted} instances are available`,
+  readLogs: (id: string, { type }: HintContext): string =>
+    `${type(`logs ${quoteUntrustedName(id)}`)}  # shows the error; then fix the app`,
+  exited: (id: string, detail: string | undefined, { type }: HintContext): ProblemText => ({
+    what: `app ${id} has exited${detailOf(detail)}`,
+    why: "its restartPolicy is never, so the instance is not replaced",
+    fix: `${type(`app logs ${quoteUntrustedName(id)}`)}  # shows the error; then run ${type(`app restart ${quoteUntrustedName(id)}`)}`,
+  }),
+};

@@ -1,0 +1,88 @@
+/** The routes that Prometheus reads. They name every app, so they need a master's certificate or an administrator. */
+import { type Clock, momentOf } from "../../../base/time/clock.ts";
+import { requireAdmin } from "../../console-routes/mesos-for-users.ts";
+import type { Route } from "../../http/http-server.ts";
+import { labeledMetricsText } from "../../http/prometheus-text.ts";
+import { jsonResponse, textResponse } from "../../http/response.ts";
+import type { MarathonState } from "../core/state.ts";
+import type { JobsState } from "../jobs/core/state.ts";
+import { isSuccess } from "../jobs/model/run.ts";
+import { ApiError } from "../model/api-error.ts";
+import type { VolumeService } from "../volumes/volume-service.ts";
+import { appProblems, appStatusOf } from "./problems/app-problems.ts";
+import { backupProblems } from "./problems/backup-problems.ts";
+import { jobProblems } from "./problems/job-problems.ts";
+import { ScrapeTargets } from "./scrape-targets.ts";
+
+/** The functions throw ApiError unless this Marathon leads and has loaded that state. */
+export interface ScrapeContext {
+  state(): MarathonState;
+  jobs(): JobsState;
+  volumes(): VolumeService;
+  readonly clock: Clock;
+}
+
+export function scrapeRoutes(context: ScrapeContext): readonly Route[] {
+  const targets = new ScrapeTargets();
+  const route = (path: string, respond: () => ReturnType<Route["handle"]>): Route => ({
+    method: "GET",
+    path,
+    handle: ({ user }) => {
+      requireAdmin(user);
+      return respond();
+    },
+  });
+  return [
+    route("/metrics/workloads", () => textResponse(200, metricsIfLeading(context))),
+    route("/v2/metrics/targets", () => jsonResponse(200, targets.list(context.state()))),
+  ];
+}
+
+function metricsIfLeading(context: ScrapeContext): string {
+  try {
+    return workloadMetrics(context);
+  } catch (error) {
+    if (error instanceof ApiError) return "";
+    throw error;
+  }
+}
+
+function workloadMetrics(context: ScrapeContext): string {
+  const [state, jobs, now] = [context.state(), context.jobs(), momentOf(context.clock)];
+  const apps = [...state.apps.values()].map((app) => appStatusOf(state, app));
+  const problems = [
+    ...appProblems(state, apps, now),
+    ...jobProblems(jobs, now.date),
+    ...backupProblems(state, context.volumes()),
+  ];
+  return labeledMetricsText([
+    {
+      name: "marathon_problems",
+      help: "Number of problems; absent on a standby",
+      samples: [[{}, problems.length]],
+    },
+    {
+      name: "marathon_problem",
+      help: "1 for each app, job or backup that has a problem",
+      samples: problems.map(({ subject, ...labels }) => [{ ...subject, ...labels }, 1]),
+    },
+    {
+      name: "marathon_app_instances_wanted",
+      help: "Instances that should be running",
+      samples: apps.map(({ app, wanted }) => [{ app: app.id }, wanted]),
+    },
+    {
+      name: "marathon_app_instances_available",
+      help: "Instances that are running and healthy",
+      samples: apps.map(({ app, available }) => [{ app: app.id }, available]),
+    },
+    {
+      name: "marathon_job_last_success_seconds",
+      help: "Unix time at which the last successful run finished, or 0",
+      samples: [...jobs.jobs.values()].map(({ job, history }) => [
+        { job_id: job.id },
+        (history.finished.find(isSuccess)?.finishedAt ?? 0) / 1000,
+      ]),
+    },
+  ]);
+}
