@@ -3,6 +3,7 @@ import { pause } from "../../base/time/timers.ts";
 import { Bridge, type BridgeOptions, type SyncOutcome } from "./bridge.ts";
 import type { MarathonSource } from "./marathon-source.ts";
 import { MetricsFile } from "./metrics-file.ts";
+import { writeMonitoringFile } from "./monitoring-file.ts";
 
 export interface BridgeDaemonOptions extends BridgeOptions {
   readonly pollIntervalMs?: number;
@@ -70,6 +71,7 @@ export function runBridge(options: BridgeDaemonOptions): RunningBridge {
   const obtaining = options.acme === undefined ? undefined : obtainCertificates(bridge, trigger, stop.signal);
   const watching = watchHaproxy(bridge, trigger, stop.signal);
   const reporting = reportTraffic(bridge, stop.signal);
+  const monitoring = writeMonitoringFile(options, stop.signal);
   const syncing = (async () => {
     let failures = 0;
     while (!stop.signal.aborted) {
@@ -99,7 +101,7 @@ export function runBridge(options: BridgeDaemonOptions): RunningBridge {
     rounds: () => rounds,
     stop: async () => {
       stop.abort();
-      await Promise.all([following, networking, obtaining, watching, reporting, syncing]);
+      await Promise.all([following, networking, obtaining, watching, reporting, monitoring, syncing]);
     },
   };
 }

@@ -7,6 +7,12 @@ import { systemClock } from "../../base/time/clock.ts";
 import { type MetricHelp, prometheusText } from "../http/prometheus-text.ts";
 import type { SyncOutcome } from "./bridge.ts";
 
+/** Replaces the file atomically, because the node exporter may read it at any time. */
+export async function replaceMetricsFile(path: string, text: string): Promise<void> {
+  await writeFile(`${path}.new`, text, { mode: 0o644 });
+  await rename(`${path}.new`, path);
+}
+
 export class MetricsFile {
   readonly #path: string;
   readonly #log: (line: string) => void;
@@ -37,10 +43,7 @@ export class MetricsFile {
       rounds_without_marathon_total: this.#rounds.away,
     };
     try {
-      await writeFile(`${this.#path}.new`, prometheusText("haproxy_bridge", metrics, metricHelp), {
-        mode: 0o644,
-      });
-      await rename(`${this.#path}.new`, this.#path);
+      await replaceMetricsFile(this.#path, prometheusText("haproxy_bridge", metrics, metricHelp));
       this.#hasFailed = false;
     } catch (error) {
       if (!this.#hasFailed) this.#log(`"${this.#path}" cannot be written: ${String(error)}`);

@@ -42,7 +42,13 @@ export async function readServers(adminSocket: string): Promise<readonly ServerS
 
 const responseColumns = ["1xx", "2xx", "3xx", "4xx", "5xx", "other"].map((kind) => `hrsp_${kind}`);
 
-function parseServers(output: string): readonly ServerStats[] | undefined {
+interface StatsRow {
+  text(column: string): string;
+  count(column: string): number;
+}
+
+/** Parses the output of `show info;show stat`. */
+function parseStats(output: string): { pid: string | undefined; rows: readonly StatsRow[] } | undefined {
   const start = output.indexOf("# pxname,");
   if (start === -1) return undefined;
   const pid = /^Pid: (\d+)$/m.exec(output)?.[1];
@@ -55,6 +61,37 @@ function parseServers(output: string): readonly ServerStats[] | undefined {
     const count = (name: string): number => Number(text(name)) || 0;
     return { text, count };
   });
+  return { pid, rows };
+}
+
+const responsesIn = ({ count }: StatsRow): number =>
+  responseColumns.reduce((sum, name) => sum + count(name), 0);
+
+export interface BackendStats extends Pick<ServerCounters, "responses" | "serverErrors"> {
+  /** Identifies one set of counters by worker and section. */
+  readonly key: string;
+  readonly section: string;
+  /** The average of the last 1,024 responses. */
+  readonly meanResponseMs: number;
+}
+
+/** The current worker's totals for each section, including responses that HAProxy generated. Undefined if it does not respond. */
+export async function readBackends(adminSocket: string): Promise<readonly BackendStats[] | undefined> {
+  const stats = parseStats(
+    await sendHaproxyCommand(adminSocket, "show info;show stat -1 2 -1", maxStatisticsCharacters),
+  );
+  return stats?.rows.map((row) => ({
+    key: `${stats.pid} ${row.text("pxname")}`,
+    section: row.text("pxname"),
+    responses: responsesIn(row),
+    serverErrors: row.count("hrsp_5xx"),
+    meanResponseMs: row.count("rtime"),
+  }));
+}
+
+function parseServers(output: string): readonly ServerStats[] | undefined {
+  const { pid, rows } = parseStats(output) ?? {};
+  if (rows === undefined) return undefined;
   const sectionErrors = new Map(
     rows
       .filter(({ text }) => text("svname") === "BACKEND")
@@ -73,7 +110,7 @@ function parseServers(output: string): readonly ServerStats[] | undefined {
       lastCheck: `${text("check_desc")} ${count("check_code") || ""}`.trim(),
       open: count("scur") + count("qcur"),
       counters: {
-        responses: responseColumns.reduce((sum, name) => sum + count(name), 0),
+        responses: responsesIn({ text, count }),
         serverErrors: count("hrsp_5xx"),
         responseErrors: text("mode") === "http" ? count("eresp") : 0,
         aborts: text("mode") === "http" ? count("srv_abrt") : 0,

@@ -18,6 +18,7 @@ import { type AgentState, type AgentTask, type CompletedTask, containersOf } fro
 import type { Cgroups } from "../containers/cgroups.ts";
 import { type ResourceUsage, usageBySession, usageOfProcess } from "../containers/resource-usage.ts";
 import { redactExecutor } from "../executors/redact-executor.ts";
+import type { MeasuredContainer } from "./container-metrics.ts";
 
 export interface AgentModelContext {
   readonly daemon: AgentDaemon;
@@ -221,6 +222,18 @@ export function containersModel(daemon: AgentDaemon, cgroups: Cgroups | undefine
     statistics: statisticsOf(task, usageOf(task)),
     status: statusOf(task) ?? {},
   }));
+}
+
+export function measuredContainers(
+  daemon: AgentDaemon,
+  cgroups: Cgroups | undefined,
+): readonly MeasuredContainer[] {
+  const tasks = activeContainers(daemon);
+  const usageOf = createUsageReader(tasks, cgroups);
+  return tasks.flatMap((task) => {
+    const [usage, framework] = [usageOf(task), daemon.state.frameworks.get(task.frameworkId)];
+    return usage === undefined ? [] : { id: task.containerId, task: task.info, framework, usage };
+  });
 }
 
 function createUsageReader(

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { HostTls } from "../../../host-tls.ts";
 import type { Route } from "../../../http/http-server.ts";
 import type { HostPort } from "../../../http/origin.ts";
-import { jsonResponse } from "../../../http/response.ts";
+import { jsonResponse, textResponse } from "../../../http/response.ts";
 import { agentVolumesPath } from "../../protocol/agent-volumes.ts";
 import { taskKey } from "../../protocol/task.ts";
 import { commonRoutes, readRoute, withHelp, withPathPrefixes } from "../../shared/common-routes.ts";
@@ -16,8 +16,15 @@ import { executorApiRoute } from "../executors/executor-api.ts";
 import { latestLink } from "../sandbox/sandbox.ts";
 import type { VolumeMonitor } from "../volumes/volume-monitor.ts";
 import { agentMetrics } from "./agent-metrics.ts";
-import { type AgentModelContext, agentStateModel, containersModel, statisticsModel } from "./agent-models.ts";
+import {
+  type AgentModelContext,
+  agentStateModel,
+  containersModel,
+  measuredContainers,
+  statisticsModel,
+} from "./agent-models.ts";
 import { agentConsoleRoutes } from "./console-routes.ts";
+import { ContainerMetrics } from "./container-metrics.ts";
 import { operatorApiRoute } from "./operator-api.ts";
 
 export interface AgentRouteOptions {
@@ -49,11 +56,15 @@ export function agentRoutes({
     [path, `${path}.json`].map((each) => readRoute(each, () => jsonResponse(200, make())));
   const all = (): AgentModelContext => ({ ...shown(), daemon: daemon() });
   const common = { flags, metrics: () => agentMetrics(daemon(), shown().resources) };
+  const containerMetrics = new ContainerMetrics();
   const routes = withHelp([
     ...model("/state", () => agentStateModel(all())),
     ...model("/containers", () => containersModel(daemon(), cgroups)),
     ...model("/monitor/statistics", () => statisticsModel(daemon(), cgroups)),
     readRoute(agentVolumesPath, () => jsonResponse(200, { volumes: volumes.list(daemon().state) })),
+    readRoute("/metrics/workloads", () =>
+      textResponse(200, containerMetrics.text(measuredContainers(daemon(), cgroups))),
+    ),
     ...commonRoutes(common),
     operatorApiRoute({ ...common, shown: all, cgroups }),
     executorApiRoute(daemon, tls),
