@@ -141,6 +141,12 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     yieldsToInventory: true,
     load: async () => (await import("./commands/marathon/volume.ts")).volumeCommand,
   },
+  alert: {
+    usage: "alert list | test | silence",
+    summary: "List, test and silence alerts",
+    yieldsToInventory: true,
+    load: async () => (await import("./commands/marathon/alert.ts")).alertCommand,
+  },
   open: {
     usage: "open [marathon|mesos] [-i INVENTORY]",
     summary: "Open SSH tunnels to the web console and the APIs",

@@ -43,6 +43,7 @@ import { routingFindings } from "./network/routing.ts";
 import { certificateFindings } from "./services/certificates.ts";
 import { containerFindings } from "./services/containers.ts";
 import { mesosFindings } from "./services/mesos.ts";
+import { monitoringFindings } from "./services/monitoring.ts";
 import { registryFindings } from "./services/registry.ts";
 import { withInvalidConfigFindings } from "./services/rejected-config.ts";
 import { removedDataFindings } from "./services/removed-data.ts";
@@ -92,6 +93,7 @@ export function diagnose(
     ...routingFindings(context),
     ...registryFindings(context),
     ...backupFindings(context),
+    ...monitoringFindings(context),
     ...journalFindings(context),
     ...pendingHandlerFindings(context, playbook),
   ];

@@ -150,7 +150,7 @@ export function diagnosisJson({ follows, ...own }: Diagnosis): object {
  * apps.
  */
 export function diagnosisText(
-  { what, since, why, fix, follows }: Diagnosis,
+  { what, since, why, fix, follows }: Pick<Diagnosis, "what" | "since" | "why" | "fix" | "follows">,
   now: number,
   columns = Number.POSITIVE_INFINITY,
 ): string {

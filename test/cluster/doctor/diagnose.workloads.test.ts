@@ -42,3 +42,20 @@ test("a group volume is never reported as over its size, and an orphaned one is 
     { what: "volume data of group /shop on s1 is orphaned: no app uses it" },
   ]);
 });
+
+test("doctor reports faults of the monitoring, but does not repeat other alerts", () => {
+  const alert = (name: string) => ({
+    name,
+    summary: `about ${name}`,
+    description: "",
+    since: "2030-01-01T00:00:00Z",
+  });
+  const workloads = { alerts: ["ReceiverFailing", "MonitoringDown", "HighErrorRate"].map(alert) };
+  expect(causes({ workloads })).toHaveLength(2);
+  expect(findingsOfKind("alerts-undelivered", { workloads })).toMatchObject([
+    { what: "about ReceiverFailing", fix: expect.stringContaining("alert test") },
+  ]);
+  expect(
+    findingsOfKind("monitoring-down", { workloads: { monitoringError: "no Prometheus" } }),
+  ).toMatchObject([{ what: "no Prometheus" }]);
+});

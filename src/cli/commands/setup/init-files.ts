@@ -126,6 +126,10 @@ cluster_close_task_ports: true
 # backup_repository: sftp:backup@backup.example.com:/srv/restic
 # backup_password: "{{ vault_backup_password }}"
 
+# Record metrics and send alerts. Slack and e-mail work too; see docs/operations/monitoring.md.
+# monitoring_enabled: true
+# monitoring_webhook_url: https://alerts.example.com/hook
+
 # Cluster services use TLS with generated certificates. Set false to rely on the firewall alone.
 # cluster_tls: false
 

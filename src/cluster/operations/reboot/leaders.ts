@@ -1,4 +1,7 @@
 /** The calls that a rolling reboot makes to Mesos and Marathon. */
+import { ProvisionError } from "../../../base/errors/errors.ts";
+import { silenceAlerts } from "../../client/alert-client.ts";
+import { MarathonClient, MarathonRejectedError } from "../../client/marathon-client.ts";
 import type { MaintenanceContext } from "../maintenance/agent-maintenance.ts";
 import {
   cancelReplacements,
@@ -18,10 +21,16 @@ export interface LeaderOperations {
   killTasks(agentId: string): Promise<void>;
   /** Cancels pending replacements. Works after Ctrl-C. */
   keep(agentIds: readonly string[]): Promise<void>;
+  /**
+   * Silences the alerts that a reboot causes, for this long from now. 0 ends the silence. Works after Ctrl-C, and only
+   * warns if it fails.
+   */
+  silence(ms: number): Promise<void>;
   /** Closes the tunnel to the leaders. The next call reconnects. */
   disconnect(): Promise<void>;
 }
 
+const silenceTimeoutMs = 10_000;
 const advice = "run provision doctor to find the cause; stop or scale down an app that cannot move";
 
 export function leadersOf(
@@ -40,6 +49,20 @@ export function leadersOf(
     evict: async (hosts, eviction) => await evictTasks(await connect(hosts), eviction),
     killTasks: async (id) => await sendAgentCall(await connect(), "DRAIN_AGENT", id),
     keep: async (ids) => await cancelReplacements(await connect(), ids),
+    async silence(ms) {
+      try {
+        const { url, credentials } = (await connect()).marathon;
+        await silenceAlerts(new MarathonClient(url, AbortSignal.timeout(silenceTimeoutMs), credentials), {
+          match: { scope: "availability" },
+          seconds: Math.ceil(ms / 1000),
+          comment: "provision reboot",
+        });
+      } catch (error) {
+        if (!(error instanceof ProvisionError)) throw error;
+        const hasNoMonitoring = error instanceof MarathonRejectedError && [404, 409].includes(error.status);
+        if (!hasNoMonitoring) report(`warning: cannot ${error.action}: ${error.state}`);
+      }
+    },
     async disconnect() {
       await tunnel?.close();
       tunnel = undefined;

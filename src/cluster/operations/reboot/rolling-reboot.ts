@@ -11,6 +11,8 @@ import { awaitRecovery, beginHostReboot, cancelDrain, prepareHost } from "./rebo
 import type { Workload } from "./workload.ts";
 
 const maxConnections = 10;
+/** An alert keeps firing for a minute after its cause is gone, and Prometheus needs time to notice that. */
+const settleMs = 2 * 60_000;
 
 export class RollingReboot {
   readonly #cluster: ClusterAccess;
@@ -51,6 +53,22 @@ export class RollingReboot {
    * Returns false if the user declines.
    */
   async run(plans: readonly HostPlan[], confirm: (host: string) => Promise<boolean>): Promise<boolean> {
+    const { leaders } = this.#cluster;
+    try {
+      const isComplete = await this.#rebootAll(plans, confirm);
+      await leaders.silence(settleMs);
+      return isComplete;
+    } catch (error) {
+      // A host that did not return is a real fault.
+      await leaders.silence(0);
+      throw error;
+    }
+  }
+
+  async #rebootAll(
+    plans: readonly HostPlan[],
+    confirm: (host: string) => Promise<boolean>,
+  ): Promise<boolean> {
     const cluster = this.#cluster;
     for (const [index, announced] of plans.entries()) {
       const { host } = announced;
@@ -103,7 +121,9 @@ export class RollingReboot {
     const hostReboot = current?.host === host ? { ...current, agent: fresh.agent ?? current.agent } : fresh;
     this.#save({ current: hostReboot });
     try {
+      await cluster.leaders.silence(cluster.hostTimeoutMs + settleMs);
       await prepareHost(cluster, hostReboot, { outages, upgrade });
+      await cluster.leaders.silence(cluster.hostTimeoutMs + settleMs);
       const { boot } = await this.#identify(host);
       cluster.signal.throwIfAborted();
       this.#save({ current: { ...hostReboot, boot } });

@@ -1,9 +1,10 @@
-/** Volumes, secrets and jobs, as the leading Marathon reports them. */
+/** Volumes, secrets, jobs and alerts, as the leading Marathon reports them. */
 
 import { z } from "zod";
 import type { HttpResponse } from "../../../provisioning/host-scripts/query.ts";
+import { type Alerts, alertsSchema } from "../../client/alert-client.ts";
 import { backupStatusSchema, volumeBackupFields } from "../../client/volume-client.ts";
-import { parseJsonResponse } from "./parse-json-response.ts";
+import { parseJsonBytes, parseJsonResponse } from "./parse-json-response.ts";
 import { serviceNamesUsedIn } from "./used-names.ts";
 
 const volumesSchema = z.object({
@@ -31,6 +32,8 @@ const volumesSchema = z.object({
     })
     .optional(),
 });
+
+const errorSchema = z.object({ message: z.string() });
 
 const referenceSchema = z.object({ name: z.string(), apps: z.array(z.string()), jobs: z.array(z.string()) });
 const secretsSchema = z.object({
@@ -84,6 +87,9 @@ export interface Workloads {
   readonly backups?: z.infer<typeof volumesSchema>["backups"];
   readonly secrets?: z.infer<typeof secretsSchema> | undefined;
   readonly jobs?: readonly JobView[] | undefined;
+  readonly alerts?: Alerts["alerts"] | undefined;
+  /** Why Marathon cannot read the alerts, although monitoring is enabled. */
+  readonly monitoringError?: string | undefined;
   /** The workload listings, such as jobs or volumes, that this Marathon supports but failed to return. */
   readonly unread?: readonly string[];
 }
@@ -99,10 +105,19 @@ export async function queryWorkloads(
     if (list === undefined && response.status !== 404) unread.push(name);
     return list;
   };
-  const [volumes, secrets, jobs] = await Promise.all([
+  const [volumes, secrets, jobs, alerts] = await Promise.all([
     read("volumes", "/v2/volumes", volumesSchema),
     read("secrets", "/v2/secrets", secretsSchema),
     read("jobs", "/v1/jobs?embed=activeRuns&embed=schedules&embed=historySummary", jobsSchema(toHere)),
+    ask("/v2/alerts"),
   ]);
-  return { volumes: volumes?.volumes, backups: volumes?.backups, secrets, jobs, unread: unread.sort() };
+  return {
+    volumes: volumes?.volumes,
+    backups: volumes?.backups,
+    secrets,
+    jobs,
+    alerts: parseJsonResponse(alertsSchema, alerts)?.alerts,
+    monitoringError: alerts.status === 502 ? parseJsonBytes(errorSchema, alerts.body)?.message : undefined,
+    unread: unread.sort(),
+  };
 }

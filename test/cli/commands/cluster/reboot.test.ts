@@ -52,6 +52,19 @@ const failAt = (step: string) =>
     throw new PlayFailed(4);
   });
 
+test("silences alerts before each host, and for two more minutes at the end", async () => {
+  await reboot("--yes");
+  const long = cluster.silences.slice(0, -1);
+  expect(new Set(long.map(({ rebooted }) => rebooted))).toEqual(new Set([0, 1, 2, 3, 4]));
+  expect(cluster.silences.at(-1)).toEqual({ ms: 120_000, rebooted: 5 });
+});
+
+test("ends the silence if a host does not return", async () => {
+  failAt("reboot s2");
+  expect((await reboot("--yes")).code).toBe(4);
+  expect(cluster.silences.at(-1)?.ms).toBe(0);
+});
+
 test("reboots agents first and the leader last, then rebalances", async () => {
   expect((await reboot("--yes")).code).toBe(0);
   expect(cluster.rebooted).toEqual(["s1", "s2", "m2", "m3", "m1"]);

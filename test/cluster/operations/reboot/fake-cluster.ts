@@ -43,6 +43,7 @@ export const workloadOf = (tasks: readonly Task[], agents = [agent("s1"), agent(
 
 export class FakeCluster {
   readonly steps: string[] = [];
+  readonly silences: { ms: number; rebooted: number }[] = [];
   readonly drained: Set<string> = new Set();
   readonly hosts: Record<string, HostOverrides | "off"> = Object.fromEntries(
     ["m1", "m2", "m3", "s1", "s2"].map((host) => [host, { details: { routing: [] } }]),
@@ -107,6 +108,7 @@ export class FakeCluster {
           this.otherFrameworks = this.otherFrameworks.filter(({ agentId }) => agentId !== id);
         },
         keep: async (ids) => this.#step(`keep ${ids}`),
+        silence: async (ms) => void this.silences.push({ ms, rebooted: this.rebooted.length }),
         disconnect: async () => undefined,
       },
     };
