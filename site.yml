@@ -72,6 +72,7 @@
   roles:
     - {role: spark, tags: spark}
 
+# The verify role first runs the monitoring role.
 - name: Verify the cluster
   hosts: mesos_masters:mesos_slaves
   become: true

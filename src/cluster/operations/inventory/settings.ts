@@ -131,6 +131,15 @@ const cronOrOff = matching(
   /^(?:off|false|@\w+|\S+(?: +\S+){4})$/,
 );
 
+const plainDirectory = matching(
+  "an absolute path without spaces; not below /home, /root, /tmp or /var/tmp",
+  /^(?!\/(?:home|root|tmp|var\/tmp)\/)(?:\/[\w.-]+)+$/,
+);
+const email = matching("an email address", /^[^\s@]+@[^\s@]+$/);
+/** Any master may be the one that sends a notification. */
+const receiverUrl: Setting = { ...orEmpty(url), sharedBy: "masters" };
+const alertmanagerSettings = mapOf("Alertmanager settings", /^\w+$/, anything);
+
 export const settings: Readonly<Record<string, Setting>> = {
   backup_dir: serviceDirectory,
   backup_environment: {
@@ -199,7 +208,7 @@ export const settings: Readonly<Record<string, Setting>> = {
   haproxy_acme: orEmpty(either(oneOf("letsencrypt", "letsencrypt-staging"), url)),
   haproxy_acme_check: booleanSetting,
   haproxy_acme_domain: orEmpty(host),
-  haproxy_acme_email: orEmpty(matching("an email address", /^[^\s@]+@[^\s@]+$/)),
+  haproxy_acme_email: orEmpty(email),
   haproxy_acme_root: orEmpty(line),
   haproxy_bridge: oneOf("daemon", "cron", "none"),
   haproxy_certificate_files: either(line, listOf(line)),
@@ -295,11 +304,36 @@ export const settings: Readonly<Record<string, Setting>> = {
   mesos_slave_resources: orEmpty(matching('a string like "cpus:4;mem:8192"', /:/)),
   mesos_slave_work_dir: directory,
 
+  monitoring_alertmanager_config: alertmanagerSettings,
+  monitoring_alertmanager_port: { ...port, sharedBy: "all" },
+  monitoring_app_sample_limit: integer(1),
+  monitoring_dir: plainDirectory,
+  monitoring_email_from: orEmpty(email),
+  monitoring_email_to: { ...orEmpty(either(email, listOf(email))), sharedBy: "masters" },
+  monitoring_enabled: { ...booleanSetting, sharedBy: "all" },
+  monitoring_gossip_port: { ...port, sharedBy: "all" },
+  monitoring_heartbeat_url: receiverUrl,
+  monitoring_max_size_mb: integer(512),
+  monitoring_node_exporter_port: { ...port, sharedBy: "all" },
+  monitoring_prometheus_port: { ...port, sharedBy: "all" },
+  monitoring_receiver_config: alertmanagerSettings,
+  monitoring_reminder_hours: integer(0),
+  monitoring_retention_days: integer(1),
+  monitoring_rule_files: listOf(line),
+  monitoring_slack_url: receiverUrl,
+  monitoring_smtp_url: {
+    ...orEmpty(
+      matching(
+        "a URL like smtp://USER:PASSWORD@HOST:587 (STARTTLS), smtps://USER:PASSWORD@HOST (port 465) or smtp+plain://HOST:25 (no TLS, no password), with special characters percent-encoded",
+        /^(?:smtp:\/\/(?:[^\s/?#]+@)?[\w.[\]:-]+|smtps:\/\/(?:[^\s/?#]+@)?[\w.-]+(?::465)?|smtp\+plain:\/\/[\w.[\]:-]+)\/?$/,
+      ),
+    ),
+    sharedBy: "masters",
+  },
+  monitoring_webhook_url: receiverUrl,
+
   registry_address: orEmpty(host),
-  registry_dir: matching(
-    "an absolute path without spaces; not below /home, /root, /tmp or /var/tmp",
-    /^(?!\/(?:home|root|tmp|var\/tmp)\/)(?:\/[\w.-]+)+$/,
-  ),
+  registry_dir: plainDirectory,
   registry_hosts: { ...listOf(line), sharedBy: "all" },
   registry_kept_images: { ...integer(2), sharedBy: "all" },
   registry_max_size_gb: matching("a number of GiB above 0", /^(?=.*[1-9])\d+(?:\.\d+)?$/),

@@ -1,4 +1,20 @@
 # `provision decommission HOST`
+- name: Stop monitoring the hosts
+  hosts: "{{ leaving }}"
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Remove the hosts from the masters' scrape targets
+      lineinfile:
+        path: /etc/provision/monitoring/hosts.yml
+        regexp: '"host": "({{ leaving.split(",") | map("regex_escape") | join("|") }})",'
+        state: absent
+      delegate_to: "{{ item }}"
+      loop: "{{ groups['mesos_masters'] | default([]) | difference(leaving.split(',')) }}"
+      run_once: true
+      ignore_unreachable: true
+      when: monitoring_enabled | default(false) | bool
+
 - name: Decommission hosts
   hosts: "{{ leaving }}"
   become: true
@@ -55,10 +71,10 @@
         enabled: false
       when: backup_timer.stat.exists
 
-    - name: Find the upload timer and the image registry's units
+    - name: Find the upload timer and the units of monitoring and the image registry
       find:
         paths: /etc/systemd/system
-        patterns: [provision-backup-upload.timer, provision-registry.service, provision-registry-proxy.service, provision-registry-*.timer, provision-registry-*.path]
+        patterns: [provision-backup-upload.timer, provision-registry.service, provision-registry-proxy.service, provision-registry-*.timer, provision-registry-*.path, provision-prometheus.service, provision-alertmanager.service, provision-node-exporter.service]
       register: registry_units
 
     - name: Disable those units
@@ -76,6 +92,8 @@
         - /etc/marathon/conf/http_credentials
         - /etc/default/marathon
         - /etc/haproxy/marathon-credentials
+        - /etc/provision/monitoring/prometheus.yml
+        - /etc/provision/monitoring/alertmanager.yml
       diff: false
 
     # Whoever gets the host or its disk next would be a master, or a slave that is sent apps and their

@@ -1,0 +1,331 @@
+# Provision's alert rules. docs/reference/alerts.md describes them.
+#
+# One fault raises one alert. An effect is held back in its own expression, not by Alertmanager's inhibition, which would
+# lose resolutions and let the effect through when its cause resolves first. "COND and ALERTS{firing}" keeps an alert that
+# is already firing, so that a later fault does not resolve it.
+groups:
+  - name: provision
+    rules:
+      - record: provision:host_down
+        expr: max by (host, hostname, master, agent) (up{job=~"node|mesos-master|mesos-slave|marathon"}) == 0
+      # Services and apps need some time after their host returns.
+      - record: provision:host_recently_down
+        expr: max_over_time(provision:host_down[2m])
+      # No ZooKeeper server serves without a quorum.
+      - record: provision:no_quorum
+        expr: max(mesos_zookeeper_servers_serving) == 0
+      - record: provision:no_leader
+        expr: absent(mesos_master_elected == 1) or absent(marathon_leader_gauge == 1)
+      # 1 if the service is stopped, 2 if it has failed or is restarting, 3 if it runs but does not respond.
+      - record: provision:service_down
+        expr: >-
+          min by (host, service) (
+            label_replace(
+              (node_systemd_unit_state{state="inactive"} == 1) or 2 * (node_systemd_unit_state{state=~"failed|activating"} == 1),
+              "service", "$1", "name", "(?:provision-)?(.+)[.]service")
+            or label_replace(3 + (up{job=~"mesos-master|mesos-slave|marathon"} == 0), "service", "$1", "job", "(.+)"))
+          unless on (service) label_replace(vector(1), "service", "backup", "", "")
+      # Marathon's problems stay as they were while no leader reports them.
+      - record: provision:problem
+        expr: >-
+          max by (kind, app, job_id, volumes, hostname, what, why, fix) (label_replace(marathon_problem, "hostname", "$1", "exported_hostname", "(.*)"))
+          or (provision:problem unless on () marathon_problems)
+      - record: provision:app_errors
+        expr: >-
+          sum by (app) (rate(haproxy_bridge_server_errors_total[1m]) * 60) >= 5
+          and sum by (app) (rate(haproxy_bridge_server_errors_total[1m])) > 0.05 * sum by (app) (rate(haproxy_bridge_responses_total[1m]))
+      # App trouble that begins within three minutes of an agent's death counts as its effect, until the agent is back.
+      - record: provision:host_effect
+        expr: >-
+          group by (app) (provision:problem{app!=""} or provision:app_errors)
+          and on () provision:host_recently_down{agent="true"}
+          and on (app) (
+            max_over_time(provision:host_effect[2m])
+            or (group by (app) (provision:problem{app!=""} or provision:app_errors)
+              and on () (provision:host_down{agent="true"} unless provision:host_down offset 3m)))
+          unless on (app) ALERTS{alertstate="firing"}
+
+      - alert: HostDown
+        # Without a quorum, one alert names all lost masters.
+        expr: >-
+          max by (host, master) (provision:host_down unless on () provision:no_quorum)
+          or max by (host, master) (provision:host_down and on (host) ALERTS{alertname="HostDown", alertstate="firing"})
+        for: 45s
+        keep_firing_for: 1m
+        labels: &outage {severity: critical, scope: availability}
+        annotations:
+          summary: "{{ $labels.host }} is unreachable: the host is down, or there is no route to it"
+          description: >-
+            {{ if $labels.master }}a master is missing from the ZooKeeper quorum{{ else }}its tasks are rescheduled on other agents
+            if there is capacity, except those with persistent volumes{{ end }}{{ with query "topk(20, provision:host_effect)" }};
+            affected apps:{{ range sortByLabel "app" . }} {{ .Labels.app }}{{ end }}{{ end }}
+          fix: start the host (test the connection with provision exec {{ $labels.host }} -- true)
+
+      - alert: NoQuorum
+        expr: provision:no_quorum
+        for: 45s
+        keep_firing_for: 1m
+        labels: *outage
+        annotations:
+          summary: >-
+            ZooKeeper has no quorum{{ range $index, $down := query "provision:host_down{master='true'} or provision:service_down{service='zookeeper'}"
+            | sortByLabel "host" }}{{ if $index }},{{ else }}:{{ end }} {{ if .Labels.service }}zookeeper on {{ .Labels.host }} is
+            down{{ else }}{{ .Labels.host }} is unreachable{{ end }}{{ end }}
+          description: nothing can be scheduled; running tasks are not affected
+          fix: >-
+            {{ if query "provision:service_down{service='zookeeper'} == 1" }}provision start zookeeper{{ else }}provision doctor{{ end }}
+
+      - alert: NoLeader
+        # Marathon comes second, so that one alert covers a fault that stops both elections.
+        expr: >-
+          (label_replace(max(mesos_master_elected) == 0, "service", "mesos-master", "", "")
+            or on () label_replace(max(marathon_leader_gauge) == 0, "service", "marathon", "", ""))
+          unless on () max_over_time(provision:no_quorum[2m])
+        for: 1m
+        keep_firing_for: 1m
+        labels: *outage
+        annotations:
+          summary: "{{ $labels.service }} has no leader"
+          description: '{{ if eq $labels.service "marathon" }}no app instance is started or replaced{{ else }}no task can start{{ end }}'
+          fix: provision restart {{ $labels.service }}
+
+      - alert: ServiceDown
+        expr: >-
+          provision:service_down unless on (host) provision:host_recently_down
+            unless (provision:service_down{service=~"zookeeper|mesos-master|marathon"} and on () max_over_time(provision:no_quorum[2m]))
+          or (provision:service_down and on (host, service) ALERTS{alertname="ServiceDown", alertstate="firing"})
+        for: 45s
+        keep_firing_for: 1m
+        labels: *outage
+        annotations:
+          summary: >-
+            {{ $labels.service }} on {{ $labels.host }} {{ if eq $value 1.0 }}is stopped{{ else if eq $value 2.0 }}has failed{{ else }}is
+            running but not responding{{ end }}
+          description: >-
+            {{ with $labels.service }}
+            {{- if eq . "zookeeper" }}the ZooKeeper quorum has one fewer server
+            {{- else if eq . "mesos-master" }}one fewer Mesos master is available for failover
+            {{- else if eq . "marathon" }}one fewer Marathon is available for failover
+            {{- else if eq . "mesos-slave" }}no new tasks start on the host, and its running tasks are eventually marked lost
+            {{- else if eq . "docker" }}Docker containers cannot start on the host
+            {{- else if eq . "firewall" }}anyone who can reach the ZooKeeper, Mesos and Marathon ports can run commands as root
+            {{- else if eq . "dns" }}containers on this host cannot resolve any name
+            {{- else if eq . "haproxy" }}apps are unreachable through this host
+            {{- else }}this host's HAProxy receives no backend updates{{ end }}{{ end }}
+          fix: provision {{ if eq $value 1.0 }}start{{ else }}restart{{ end }} {{ $labels.service }} -l {{ $labels.host }}
+
+      # Each master checks every server. A server counts as serving if any master reaches it.
+      - alert: ZooKeeperServerApart
+        expr: >-
+          min(mesos_zookeeper_servers - mesos_zookeeper_servers_serving) > 0
+          unless on () (provision:no_quorum or provision:host_recently_down{master="true"} or provision:service_down{service="zookeeper"})
+        for: 5m
+        labels: &risk {severity: warning, scope: availability}
+        annotations:
+          summary: a ZooKeeper server is running but has not joined the quorum, or is unresponsive
+          description: the quorum has one fewer server, and this server does not answer clients
+          fix: "provision doctor  # names the server and the cause"
+
+      - alert: MarathonWithoutMesos
+        expr: max(marathon_mesos_connected_gauge and marathon_leader_gauge == 1) == 0 unless on () provision:no_leader
+        for: 2m
+        labels: *outage
+        annotations:
+          summary: the framework "marathon" is not connected to Mesos
+          description: it cannot launch tasks or receive their status updates
+          fix: provision restart marathon
+
+      - alert: AgentNotRegistered
+        expr: max by (host) (mesos_slave_registered) == 0 unless on () provision:no_leader
+        for: 2m
+        labels: *outage
+        annotations:
+          summary: mesos-slave on {{ $labels.host }} is running but not registered with the Mesos master
+          description: no new tasks start on the agent, and its running tasks are considered lost
+          fix: provision restart mesos-slave -l {{ $labels.host }}
+
+      - alert: HaproxyOutOfSync
+        expr: >-
+          max by (host) (time() - haproxy_bridge_in_step_timestamp_seconds) > 120
+          unless on () provision:no_leader
+          unless on (host) provision:service_down{service=~"haproxy|haproxy-bridge"}
+        for: 3m
+        labels: *outage
+        annotations:
+          summary: HAProxy on {{ $labels.host }} is out of sync with Marathon
+          description: it sends requests to outdated backend addresses
+          fix: "provision logs haproxy-bridge -l {{ $labels.host }}  # shows the cause"
+
+      - alert: RoutingProblem
+        expr: >-
+          max(haproxy_bridge_problems) > 0
+          unless on () (provision:no_leader or provision:service_down{service=~"haproxy|haproxy-bridge"} or ALERTS{alertname="HaproxyOutOfSync"})
+        for: 10m
+        labels: *risk
+        annotations:
+          summary: HAProxy cannot route all apps as their definitions ask
+          description: a port, host name, label or certificate is unusable
+          fix: "provision doctor  # names the app and the cause"
+
+      - alert: AppFailing
+        expr: >-
+          group by (app) (provision:problem{kind=~"app-failing|app-down|app-exited"}) unless on (app) provision:host_effect
+            unless on (app) ALERTS{alertname="DeploymentFailed", alertstate="firing"}
+          or group by (app) (provision:problem{kind=~"app-failing|app-down|app-exited|app-starting|deployment-failed"}
+            and on (app) ALERTS{alertname="AppFailing", alertstate="firing"})
+        for: 45s
+        keep_firing_for: 1m
+        labels: *outage
+        # The texts are not labels, because a changed label would make it a new alert.
+        annotations: &problem
+          summary: >-
+            {{ with printf "provision:problem{app=%q, job_id=%q, volumes=%q}" $labels.app $labels.job_id $labels.volumes | query }}{{ first . | label "what" }}{{ end }}
+          description: >-
+            {{ with printf "provision:problem{app=%q, job_id=%q, volumes=%q}" $labels.app $labels.job_id $labels.volumes | query }}{{ first . | label "why" }}{{ end }}
+          fix: >-
+            {{ with printf "provision:problem{app=%q, job_id=%q, volumes=%q}" $labels.app $labels.job_id $labels.volumes | query }}{{ first . | label "fix" }}{{ end }}
+
+      - alert: DeploymentFailed
+        expr: group by (app) (provision:problem{kind="deployment-failed"}) unless on (app) ALERTS{alertname="AppFailing", alertstate="firing"}
+        for: 45s
+        labels: &warning {severity: warning}
+        annotations: *problem
+
+      - alert: AppDegraded
+        expr: >-
+          group by (app) (provision:problem{kind="app-degraded"}) unless on (app) provision:host_effect
+          or group by (app) (provision:problem{app!=""} and on (app) ALERTS{alertname="AppDegraded", alertstate="firing"})
+        for: 10m
+        keep_firing_for: 1m
+        labels: *risk
+        annotations: *problem
+
+      - alert: HighErrorRate
+        # An app without instances also returns 503: it is suspended, in a stop-first update, or has its own alert.
+        expr: >-
+          provision:app_errors
+            and on (app) (min by (app) (min_over_time(marathon_app_instances_available[2m])) > 0)
+            unless on (app) (provision:host_effect or provision:problem{kind=~"app-failing|deployment-failed"})
+          or (provision:app_errors and on (app) ALERTS{alertname="HighErrorRate", alertstate="firing"})
+        for: 90s
+        keep_firing_for: 1m
+        labels: *outage
+        annotations:
+          summary: app {{ $labels.app }} answers more than 5% of its requests with HTTP 5xx
+          description: '{{ printf "%.0f" $value }} requests failed in the last minute'
+          fix: "provision logs {{ $labels.app }}  # shows the errors; provision app rollback {{ $labels.app }} restores the previous configuration"
+
+      - alert: JobFailing
+        expr: >-
+          group by (job_id) (provision:problem{job_id!=""} unless on (hostname) provision:host_recently_down
+            unless (provision:problem{kind="job-waiting"} and on () (provision:no_leader or provision:host_recently_down{agent="true"}))
+            or (provision:problem{job_id!=""} and on (job_id) ALERTS{alertname="JobFailing", alertstate="firing"}))
+        labels: *warning
+        annotations: *problem
+
+      - alert: BackupFailing
+        # A backup is retried 15 minutes after it fails.
+        expr: >-
+          group by (volumes) (provision:problem{volumes!=""} unless on (hostname) max_over_time(provision:host_down[20m])
+            or (provision:problem{volumes!=""} and on (volumes) ALERTS{alertname="BackupFailing", alertstate="firing"}))
+        for: 30s
+        keep_firing_for: 1m
+        labels: *warning
+        annotations: *problem
+
+      - alert: MasterBackupFailed
+        expr: >-
+          group by (host) (node_systemd_unit_state{name="provision-backup.service", state="failed"} == 1)
+          unless on () max_over_time(provision:no_quorum[10m])
+        labels: *warning
+        annotations:
+          summary: the last backup on {{ $labels.host }} failed
+          description: changes since the last successful backup cannot be restored from this host
+          fix: "provision exec {{ $labels.host }} -b -- systemctl start provision-backup  # retries the backup; fix the cause first"
+
+      # As df counts it. A device is listed once, however often it is mounted, and keeps its value while its host is down.
+      - record: provision:disk_used_ratio
+        expr: >-
+          max by (host, device) (
+            (node_filesystem_size_bytes - node_filesystem_free_bytes)
+            / (node_filesystem_size_bytes - node_filesystem_free_bytes + node_filesystem_avail_bytes > 0))
+          or (provision:disk_used_ratio and on (host) up{job="node"} == 0)
+
+      - alert: DiskFilling
+        # The forecast must hold for half an hour, so that one large image pull does not count.
+        expr: >-
+          provision:disk_used_ratio >= 0.9 and on (host, device) node_filesystem_avail_bytes < 20 * 2^30
+          or provision:disk_used_ratio and on (host, device) node_filesystem_files_free < 0.1 * node_filesystem_files
+          or provision:disk_used_ratio > 0.7
+            and on (host, device) max_over_time(predict_linear(node_filesystem_avail_bytes[20m], 12 * 3600)[30m:5m]) < 0
+            and on (host, device) node_filesystem_avail_bytes offset 50m
+          or provision:disk_used_ratio and on (host, device) ALERTS{alertname="DiskFilling", alertstate="firing"}
+            and on (host) up{job="node"} == 0
+        for: 45s
+        keep_firing_for: 1m
+        labels: *warning
+        annotations:
+          summary: >-
+            {{ $disk := printf "{host=%q, device=%q}" $labels.host $labels.device -}}
+            {{ $free := printf "last_over_time(node_filesystem_avail_bytes%s[1d])" $disk -}}
+            {{ with printf "%s < 1.01 * scalar(min(%s)) + 1" $free $free | query | sortByLabel "mountpoint" }}{{ first . | label "mountpoint" }}{{ end }}
+            on {{ $labels.host }} {{ if printf "node_filesystem_files_free%s < 0.1 * node_filesystem_files" $disk | query }}is running out of
+            inodes{{ else }}is {{ range printf "ceil(100 * provision:disk_used_ratio%s)" $disk | query }}{{ .Value }}{{ end }}%
+            full{{ if lt $value 0.9 }}, and will be full within 12 hours at this rate{{ end }}{{ end }}
+          description: daemons crash and tasks fail when they cannot write to disk
+          fix: "provision doctor -l {{ $labels.host }}  # from 90%, shows what to remove"
+
+      # As in doctor: the last 21 days, but at most the last quarter of the lifetime.
+      - record: provision:certificate_expiry
+        expr: >-
+          max by (host, certificate) (haproxy_bridge_certificate_expiry_seconds
+            and haproxy_bridge_certificate_expiry_seconds - time()
+              < clamp_max((haproxy_bridge_certificate_expiry_seconds - haproxy_bridge_certificate_start_seconds) / 4, 21 * 86400))
+          or (provision:certificate_expiry and on (host) up{job="node"} unless on (host) haproxy_bridge_certificate_expiry_seconds
+            and on (host) (provision:host_recently_down or up{job="node"} == 0))
+
+      - alert: CertificateExpiring
+        expr: min by (certificate) (provision:certificate_expiry) - time()
+        for: 30s
+        keep_firing_for: 1m
+        labels: *warning
+        annotations:
+          summary: >-
+            the certificate {{ $labels.certificate }} on
+            {{- range $index, $each := printf "bottomk(4, provision:certificate_expiry{certificate=%q})" $labels.certificate | query | sortByLabel "host" }}
+            {{- if $index }},{{ end }} {{ .Labels.host }}{{ end }}
+            {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ humanizeDuration $value | reReplaceAll " .*" "" }}{{ end }}
+          description: >-
+            {{ if match "^/etc/provision/tls/" $labels.certificate }}other cluster hosts{{ else }}browsers{{ end }} will refuse connections
+            that use an expired certificate
+          fix: >-
+            {{ if match "^/etc/provision/tls/" $labels.certificate }}provision run --tags certificates,zookeeper
+            {{- else if match "^/etc/haproxy/acme/" $labels.certificate }}provision logs haproxy-bridge  # shows why the renewal fails
+            {{- else if match "^/etc/provision/front/" $labels.certificate }}replace the certificate in haproxy_certificate_files in the inventory,
+            then provision run --tags haproxy
+            {{- else }}replace the certificate file; HAProxy loads it within a minute{{ end }}
+
+      - alert: MonitoringDown
+        expr: >-
+          max by (host, service) (label_replace(up{job=~"node|prometheus|alertmanager"} == 0, "service", "$1", "job", "(.+)"))
+          unless on (host) provision:host_recently_down
+        for: 2m
+        labels: *risk
+        annotations:
+          summary: >-
+            {{ if eq $labels.service "node" }}the node exporter{{ else }}{{ title $labels.service }}{{ end }} on {{ $labels.host }} is not responding
+          description: failures may go unreported
+          fix: provision run --tags monitoring
+
+      # Not sent to the receivers. The console, provision alert list and provision doctor show it.
+      - alert: ReceiverFailing
+        expr: group by (integration) (increase(alertmanager_notification_requests_failed_total[2m]) > 0)
+        labels: *warning
+        annotations:
+          summary: Alertmanager cannot deliver notifications by {{ $labels.integration }}
+          description: it keeps retrying the alerts that are still firing
+          fix: "provision alert test  # shows the error"
+
+      - alert: Heartbeat
+        expr: vector(1)
+        labels: {severity: none}

@@ -1,0 +1,400 @@
+/** Runs the alert rules with promtool. Each case lists every alert that fires, and each must fire exactly once. */
+import { execFile } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { parse } from "yaml";
+import { serviceImpacts } from "../../../src/cluster/doctor/services/service-impact.ts";
+import { whyNoPrometheus } from "../../support/monitoring.ts";
+import { packageRoot } from "../../support/provision.ts";
+import { because } from "../../support/skip-reasons.ts";
+import { type Faults, inputSeries, stepSeconds } from "./simulated-metrics.ts";
+
+const rulesFile = join(packageRoot, "roles/monitoring/files/alerts.yml");
+const rules = parse(readFileSync(rulesFile, "utf8")).groups[0].rules;
+
+interface Expected {
+  readonly name: string;
+  readonly labels?: Record<string, string>;
+  /** The minute by which it fires. */
+  readonly by: number;
+  /** Summary, description and fix at that time. */
+  readonly texts: readonly [string, string, string];
+  /** A minute at which it still fires. */
+  readonly until?: number;
+}
+
+/** Returns promtool's complaints. All alerts must be resolved at the end. */
+async function check(
+  minutes: number,
+  faultsAt: (minute: number) => Faults,
+  expected: readonly Expected[],
+): Promise<string> {
+  const firing = 'ALERTS{alertstate="firing", alertname!="Heartbeat"}';
+  const starts = `sum by (alertname) (count_over_time((${firing} unless ${firing} offset ${stepSeconds}s)[${minutes}m:${stepSeconds}s]))`;
+  const at = (minute: number) => `${minute * 60}s`;
+  const counts = [...Map.groupBy(expected, ({ name }) => name)].map(([name, same]) => ({
+    labels: `{alertname="${name}"}`,
+    value: same.length,
+  }));
+  const lasting = expected.flatMap(({ name, until }) =>
+    until === undefined
+      ? []
+      : {
+          expr: `count(${firing.replace('!="Heartbeat"', `="${name}"`)})`,
+          eval_time: at(until),
+          exp_samples: [{ value: 1 }],
+        },
+  );
+  const tests = {
+    interval: `${stepSeconds}s`,
+    input_series: inputSeries(minutes, faultsAt),
+    promql_expr_test: [
+      { expr: starts, eval_time: at(minutes), exp_samples: counts },
+      { expr: firing, eval_time: at(minutes), exp_samples: [] },
+      ...lasting,
+    ],
+    alert_rule_test: expected.map(({ name, labels, by, texts: [summary, description, fix] }) => ({
+      alertname: name,
+      eval_time: at(by),
+      exp_alerts: [
+        {
+          exp_labels: { ...rules.find(({ alert }) => alert === name).labels, ...labels },
+          exp_annotations: { summary, description, fix },
+        },
+      ],
+    })),
+  };
+  const directory = mkdtempSync(join(tmpdir(), "provision-rules-"));
+  const file = join(directory, "test.yml");
+  writeFileSync(
+    file,
+    JSON.stringify({ rule_files: [rulesFile], evaluation_interval: `${stepSeconds}s`, tests: [tests] }),
+  );
+  const output = await new Promise<string>((resolve) =>
+    execFile("promtool", ["test", "rules", file], (error, stdout, stderr) =>
+      resolve(error === null ? "" : stdout + stderr),
+    ),
+  );
+  rmSync(directory, { recursive: true });
+  return output;
+}
+
+/** Each entry holds from its first minute until just before its second. */
+const timeline =
+  (...spans: readonly (readonly [number, number, Faults])[]) =>
+  (minute: number): Faults =>
+    Object.assign(
+      {},
+      ...spans.filter(([from, to]) => from <= minute && minute < to).map(([, , faults]) => faults),
+    );
+
+const problem = (kind: string, subject: Record<string, string> = { app: "/web" }) => ({
+  kind,
+  ...subject,
+  what: `what ${kind}`,
+  why: "why",
+  fix: "fix",
+});
+const textsOf = (kind: string) => [`what ${kind}`, "why", "fix"] as const;
+const web = { app: "/web" };
+
+const hostDown = (host: string, by: number, effects = ""): Expected => ({
+  name: "HostDown",
+  labels: { host, ...(host.startsWith("m") && { master: "true" }) },
+  by,
+  texts: [
+    `${host} is unreachable: the host is down, or there is no route to it`,
+    host.startsWith("m")
+      ? "a master is missing from the ZooKeeper quorum"
+      : `its tasks are rescheduled on other agents if there is capacity, except those with persistent volumes${effects}`,
+    `start the host (test the connection with provision exec ${host} -- true)`,
+  ],
+});
+
+const serviceDown = (service: string, host: string, by: number): Expected => ({
+  name: "ServiceDown",
+  labels: { host, service },
+  by,
+  texts: [
+    `${service} on ${host} is stopped`,
+    serviceImpacts[service],
+    `provision start ${service} -l ${host}`,
+  ],
+});
+
+const noQuorum = (cause: string, by: number, fix: string): Expected => ({
+  name: "NoQuorum",
+  by,
+  texts: [
+    `ZooKeeper has no quorum: ${cause}`,
+    "nothing can be scheduled; running tasks are not affected",
+    fix,
+  ],
+});
+
+const diskFilling = (summary: string, by: number): Expected => ({
+  name: "DiskFilling",
+  labels: { host: "a1", device: "/dev/sda1" },
+  by,
+  texts: [
+    summary,
+    "daemons crash and tasks fail when they cannot write to disk",
+    "provision doctor -l a1  # from 90%, shows what to remove",
+  ],
+});
+
+const day = 86_400;
+const hostile = 'a"b\\c} or vector(1) {{ x }}';
+
+const cases: readonly (readonly [string, number, (minute: number) => Faults, readonly Expected[]])[] = [
+  [
+    "short restarts, a failover and a burst of errors raise no alert",
+    14,
+    timeline(
+      [1, 1.5, { stopped: ["marathon m1", "zookeeper m2"], hasNoLeader: true }],
+      [3, 3.5, { dead: ["a1"] }],
+      [7, 7.5, { errorsPerStep: 100, problems: [problem("app-down")] }],
+      [9, 13, { problems: [problem("app-starting")] }],
+    ),
+    [],
+  ],
+  [
+    "the errors of a suspended app raise no alert",
+    10,
+    timeline([1, 7, { errorsPerStep: 100, available: 0 }]),
+    [],
+  ],
+  [
+    "a dead master raises one alert",
+    18,
+    timeline([4, 13, { dead: ["m1"] }], [13, 14, { stopped: ["zookeeper m1"] }]),
+    [hostDown("m1", 5)],
+  ],
+  [
+    "a dead agent's alert names its apps, and its apps, jobs and backups raise none",
+    26,
+    timeline(
+      [4, 20, { dead: ["a1"] }],
+      [4.5, 21, { problems: [problem("app-down", { app: "/db" })] }],
+      [6, 21, { errorsPerStep: 100 }],
+      [
+        15,
+        21,
+        {
+          problems: [
+            problem("app-down", { app: "/db" }),
+            problem("job-failed", { job_id: "j", hostname: "a1" }),
+            problem("volume-backup-failed", { volumes: "/db#0", hostname: "a1" }),
+          ],
+        },
+      ],
+    ),
+    [hostDown("a1", 5, "; affected apps: /db")],
+  ],
+  [
+    "an app that fails long after an agent died raises its own alert",
+    18,
+    timeline([4, 15, { dead: ["a1"] }], [10, 13, { problems: [problem("app-failing")] }]),
+    [hostDown("a1", 5), { name: "AppFailing", labels: web, by: 11, texts: textsOf("app-failing") }],
+  ],
+  [
+    "an app that stays down after its agent returns raises its own alert",
+    16,
+    timeline([4, 8, { dead: ["a1"] }], [4.5, 13, { problems: [problem("app-down")] }]),
+    [
+      hostDown("a1", 5, "; affected apps: /web"),
+      { name: "AppFailing", labels: web, by: 11, texts: textsOf("app-down") },
+    ],
+  ],
+  [
+    "an app's alert is not resolved by a dead agent or a lost quorum",
+    22,
+    timeline(
+      [1, 18, { problems: [problem("app-failing")] }],
+      [5, 8, { dead: ["a1"] }],
+      [11, 16, { dead: ["m2", "m3"] }],
+    ),
+    [
+      { name: "AppFailing", labels: web, by: 2, texts: textsOf("app-failing"), until: 17 },
+      hostDown("a1", 6),
+      noQuorum("m2 is unreachable, m3 is unreachable", 12, "provision doctor"),
+    ],
+  ],
+  [
+    "two stopped ZooKeeper servers raise only the alert for the lost quorum",
+    13,
+    timeline([1, 9, { stopped: ["zookeeper m1", "zookeeper m2"] }], [9, 9.5, { hasNoLeader: true }]),
+    [noQuorum("zookeeper on m1 is down, zookeeper on m2 is down", 2, "provision start zookeeper")],
+  ],
+  [
+    "a failed election raises one alert",
+    10,
+    timeline([1, 7, { hasNoLeader: true }]),
+    [
+      {
+        name: "NoLeader",
+        labels: { service: "mesos-master" },
+        by: 2,
+        texts: ["mesos-master has no leader", "no task can start", "provision restart mesos-master"],
+      },
+    ],
+  ],
+  ...(["zookeeper m2", "mesos-master m1", "marathon m1", "mesos-slave a1", "docker a2"].map((unit) => {
+    const [service, host] = unit.split(" ");
+    return [
+      `stopping ${service} raises one alert in doctor's words`,
+      10,
+      timeline([1, 8, { stopped: [unit] }]),
+      [serviceDown(service, host, 2)],
+    ];
+  }) as typeof cases),
+  [
+    "an outage that changes its cause and is rolled back raises one alert",
+    14,
+    timeline(
+      [1, 3, { problems: [problem("app-down")], errorsPerStep: 100, available: 0 }],
+      [3, 6, { problems: [problem("app-failing")], errorsPerStep: 50 }],
+      [6, 11, { problems: [problem("deployment-failed")] }],
+    ),
+    [{ name: "AppFailing", labels: web, by: 2, texts: textsOf("app-down"), until: 11 }],
+  ],
+  [
+    "a rolled-back deployment raises one alert",
+    13,
+    timeline([1, 11, { problems: [problem("deployment-failed")] }]),
+    [{ name: "DeploymentFailed", labels: web, by: 2, texts: textsOf("deployment-failed") }],
+  ],
+  [
+    "an app that is short of instances raises an alert after 10 minutes",
+    22,
+    timeline(
+      [1, 5, { problems: [problem("app-degraded")] }],
+      [6, 19, { problems: [problem("app-degraded")] }],
+    ),
+    [{ name: "AppDegraded", labels: web, by: 16, texts: textsOf("app-degraded") }],
+  ],
+  [
+    "a high 5xx rate raises an alert within 3 minutes",
+    12,
+    timeline([2, 8, { errorsPerStep: 20 }]),
+    [
+      {
+        name: "HighErrorRate",
+        labels: web,
+        by: 4.5,
+        texts: [
+          "app /web answers more than 5% of its requests with HTTP 5xx",
+          "80 requests failed in the last minute",
+          "provision logs /web  # shows the errors; provision app rollback /web restores the previous configuration",
+        ],
+      },
+    ],
+  ],
+  [
+    "a job's name stays text in the rule's queries",
+    5,
+    timeline([1, 3, { problems: [problem("job-failed", { job_id: hostile }), problem("app-starting")] }]),
+    [{ name: "JobFailing", labels: { job_id: hostile }, by: 1, texts: textsOf("job-failed") }],
+  ],
+  [
+    "failed backups raise their alerts",
+    8,
+    timeline([
+      1,
+      5,
+      {
+        problems: [problem("volume-backup-failed", { volumes: "/db#0", hostname: "a1" })],
+        failed: ["provision-backup m2"],
+      },
+    ]),
+    [
+      { name: "BackupFailing", labels: { volumes: "/db#0" }, by: 2, texts: textsOf("volume-backup-failed") },
+      {
+        name: "MasterBackupFailed",
+        labels: { host: "m2" },
+        by: 1,
+        texts: [
+          "the last backup on m2 failed",
+          "changes since the last successful backup cannot be restored from this host",
+          "provision exec m2 -b -- systemctl start provision-backup  # retries the backup; fix the cause first",
+        ],
+      },
+    ],
+  ],
+  [
+    "a full disk raises one alert, which lasts through its host's reboot",
+    14,
+    timeline([1, 11, { usedGb: 92.5 }], [5, 8, { dead: ["a1"] }]),
+    [{ ...diskFilling("/ on a1 is 93% full", 2), until: 7.5 }, hostDown("a1", 6)],
+  ],
+  [
+    "a disk that fills steadily raises an alert before it is full",
+    62,
+    (minute) => ({ usedGb: minute < 58 ? 72.5 + minute / 10 : 10 }),
+    [diskFilling("/ on a1 is 78% full, and will be full within 12 hours at this rate", 52)],
+  ],
+  ["one large download raises no alert", 80, (minute) => ({ usedGb: minute < 52 ? 60 : 85 }), []],
+  [
+    "a certificate on three hosts raises one alert",
+    6,
+    (minute) => ({ certificate: { start: -80 * day, expiry: minute < 3 ? 10.5 * day : 90 * day } }),
+    [
+      {
+        name: "CertificateExpiring",
+        labels: { certificate: "/etc/provision/front/www.pem" },
+        by: 1,
+        texts: [
+          "the certificate /etc/provision/front/www.pem on m1, m2, m3 expires in 10d",
+          "browsers will refuse connections that use an expired certificate",
+          "replace the certificate in haproxy_certificate_files in the inventory, then provision run --tags haproxy",
+        ],
+      },
+    ],
+  ],
+  [
+    "a short-lived certificate with half of its life left raises no alert",
+    3,
+    () => ({ certificate: { start: -3 * day, expiry: 3 * day } }),
+    [],
+  ],
+  [
+    "a stopped Prometheus and a failing receiver are reported",
+    9,
+    timeline([1, 5, { stopped: ["prometheus m2"], undelivered: true }]),
+    [
+      {
+        name: "MonitoringDown",
+        labels: { host: "m2", service: "prometheus" },
+        by: 3,
+        texts: [
+          "Prometheus on m2 is not responding",
+          "failures may go unreported",
+          "provision run --tags monitoring",
+        ],
+      },
+      {
+        name: "ReceiverFailing",
+        labels: { integration: "webhook" },
+        by: 2,
+        texts: [
+          "Alertmanager cannot deliver notifications by webhook",
+          "it keeps retrying the alerts that are still firing",
+          "provision alert test  # shows the error",
+        ],
+      },
+    ],
+  ],
+];
+
+describe.skipIf(because(whyNoPrometheus))("the alert rules", () => {
+  test.each(cases)("%s", async (_, minutes, faultsAt, expected) => {
+    expect(await check(minutes, faultsAt, expected)).toBe("");
+  });
+});
+
+test("the manual lists every alert", () => {
+  const page = readFileSync(join(packageRoot, "docs/reference/alerts.md"), "utf8");
+  expect(rules.filter(({ alert }) => alert !== undefined && !page.includes(`\`${alert}\``))).toEqual([]);
+});
