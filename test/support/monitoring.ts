@@ -1,15 +1,46 @@
-/** Receivers for Alertmanager's notifications. */
-import { existsSync } from "node:fs";
+/** The monitoring role's configuration outside a cluster, and receivers for Alertmanager's notifications. */
+import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, createServer, type Server } from "node:net";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
+import { runProgram } from "../../src/base/process/run-program.ts";
+import { packageRoot, program } from "./provision.ts";
 
 export const whyNoPrometheus = ["promtool", "prometheus-alertmanager"].every((name) =>
   existsSync(`/usr/bin/${name}`),
 )
   ? undefined
   : "the packages prometheus and prometheus-alertmanager are not installed";
+
+/** Writes the files of a master named "node" into `etc`. By default, it is also the only agent. */
+export async function renderMonitoring(etc: string, variables: object, agents = ["node"]): Promise<void> {
+  const role = join(packageRoot, "roles/monitoring");
+  cpSync(`${role}/files`, etc, { recursive: true });
+  const tasks = [
+    ...["prometheus.yml", "alertmanager.yml", "hosts.yml"].map((name) => ({
+      template: { src: `${role}/templates/${name}.j2`, dest: `${etc}/${name}` },
+    })),
+    { copy: { content: "{{ monitoring_marathon_settings | to_json }}", dest: `${etc}/marathon.json` } },
+  ];
+  const play = {
+    hosts: "node",
+    gather_facts: false,
+    vars_files: [`${role}/defaults/main.yml`, `${role}/vars/main.yml`],
+    tasks,
+  };
+  writeFileSync(`${etc}/render.yml`, JSON.stringify([play]));
+  writeFileSync(
+    `${etc}/hosts.ini`,
+    `[mesos_masters]\nnode ansible_connection=local\n[mesos_slaves]\n${agents.join("\n")}\n`,
+  );
+  await runProgram(
+    program,
+    ["-i", "hosts.ini", "render.yml", "-e", JSON.stringify({ ...variables, monitoring_etc: etc })],
+    { cwd: etc },
+  );
+}
 
 async function listen(server: Server, host: string): Promise<number> {
   await new Promise<void>((resolve) => server.listen(0, host, resolve));

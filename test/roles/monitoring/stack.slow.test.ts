@@ -1,6 +1,6 @@
 /** Runs the role's configuration on loopback, with the real Prometheus and Alertmanager, a master, an agent and Marathon. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -21,14 +21,16 @@ import { callMarathon } from "../../scheduler/marathon/support/loopback-marathon
 import { LoopbackCluster } from "../../scheduler/mesos/loopback-cluster.ts";
 import { killOnParentExit } from "../../support/kill-on-parent-exit.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
-import { startSmtpServer, startWebhook, whyNoPrometheus } from "../../support/monitoring.ts";
-import { packageRoot } from "../../support/provision.ts";
+import {
+  renderMonitoring,
+  startSmtpServer,
+  startWebhook,
+  whyNoPrometheus,
+} from "../../support/monitoring.ts";
 import { runInProcess } from "../../support/run-in-process.ts";
-import { failures, runPlaybookText } from "../../support/run-playbook.ts";
 import { because } from "../../support/skip-reasons.ts";
 import { freePorts } from "../../support/zookeeper.ts";
 
-const role = join(packageRoot, "roles/monitoring");
 const jobId = "shop.report";
 
 describe.skipIf(because(whyNoPrometheus))("the monitoring stack", () => {
@@ -41,27 +43,7 @@ describe.skipIf(because(whyNoPrometheus))("the monitoring stack", () => {
   let variables: Record<string, unknown>;
   let prometheus: string;
 
-  async function render(more: object = {}): Promise<void> {
-    const tasks = ["prometheus.yml", "alertmanager.yml", "hosts.yml"].map((name) => ({
-      template: { src: `${role}/templates/${name}.j2`, dest: `${etc}/${name}` },
-    }));
-    const settings = {
-      copy: { content: "{{ monitoring_marathon_settings | to_json }}", dest: `${etc}/marathon.json` },
-    };
-    const run = await runPlaybookText({
-      inventory: "[mesos_masters]\nnode ansible_connection=local\n[mesos_slaves]\nnode\n",
-      playbook: JSON.stringify([
-        {
-          hosts: "all",
-          gather_facts: false,
-          vars_files: [`${role}/defaults/main.yml`, `${role}/vars/main.yml`],
-          tasks: [...tasks, settings],
-        },
-      ]),
-      extraVars: [JSON.stringify({ ...variables, ...more })],
-    });
-    expect(failures(run)).toEqual([]);
-  }
+  const render = (more: object = {}) => renderMonitoring(etc, { ...variables, ...more });
 
   const alert = (...args: string[]) =>
     runInProcess(etc, ["alert", ...args, "--url", marathon.url], { HOME: etc });
@@ -113,7 +95,6 @@ describe.skipIf(because(whyNoPrometheus))("the monitoring stack", () => {
       mesos_master_port: master.port,
       mesos_slave_port: agent.port,
       marathon_http_port: marathon.port,
-      monitoring_etc: etc,
       monitoring_prometheus_port: prometheusPort,
       monitoring_alertmanager_port: alertmanagerPort,
       monitoring_node_exporter_port: nodePort,
@@ -124,7 +105,6 @@ describe.skipIf(because(whyNoPrometheus))("the monitoring stack", () => {
       monitoring_smtp_url: smtp.url,
       monitoring_alertmanager_config: { route: { group_wait: "1s" } },
     };
-    cpSync(`${role}/files`, etc, { recursive: true });
     await render();
     await runProgram("promtool", ["check", "config", `${etc}/prometheus.yml`]);
     writeFileSync(
