@@ -46,11 +46,12 @@ test.each([
   expect(await provision("inventory", ...argv)).toContain(said);
 });
 
-test.each(["job", "secret", "volume"])(
+test.each(["alert", "job", "secret", "volume"])(
   "`provision %s …` uses a file named like that command as the inventory, unless a subcommand follows",
   async (name) => {
     writeFileSync(join(dir, name), "a ansible_connection=local\n");
     expect(await provision(name, "web.yml")).toContain("it ran");
-    expect(await provision(name, "rm")).toContain(`fix: provision ${name} rm`);
+    const subcommand = name === "alert" ? "silence" : "rm";
+    expect(await provision(name, subcommand)).toContain(`fix: provision ${name} ${subcommand}`);
   },
 );

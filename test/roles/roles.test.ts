@@ -662,7 +662,7 @@ describe("the bundled roles", () => {
         leaving.replace(/,.*/, ""),
         [],
       );
-      const removed = removedBy(tasksOf(plays[0]?.tasks ?? []), context);
+      const removed = removedBy(tasksOf(plays.at(-1)?.tasks ?? []), context);
       expect(removed.includes("/etc/provision/tls/host.pem")).toBe(taken.length > 0);
       expect(keys.filter((key) => removed.includes(key))).toEqual(taken);
       expect(removed).toContain("/etc/marathon/conf/http_credentials");

@@ -99,6 +99,7 @@ describe("Marathon's flags", () => {
     expect(options(...words.split(/\s+/).map((word) => `--${word}`))).toEqual({
       secretsKeyFile: "/etc/marathon/secrets.key",
       backupSettingsFile: "/etc/marathon/backup.json",
+      monitoringSettingsFile: "/etc/marathon/monitoring.json",
       bindIp: "10.0.0.1",
       port: 1,
       hostname: hostname(),

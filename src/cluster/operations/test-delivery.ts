@@ -2,6 +2,7 @@
  * Sends a test alert through a temporary Alertmanager with the cluster's configuration. The running one counts
  * deliveries only by type, so its real alerts and heartbeats would hide the test's result.
  */
+import { compact } from "../../base/data/compact.ts";
 import { ProvisionError } from "../../base/errors/errors.ts";
 import { pause } from "../../base/time/timers.ts";
 import type { ReachableHost } from "../../provisioning/engine/hosts-for-commands.ts";
@@ -57,12 +58,12 @@ export async function deliverFrom(
     directory = "/etc/provision/monitoring",
   }: { readonly signal: AbortSignal; readonly directory?: string },
 ): Promise<readonly Delivery[]> {
-  const call = async (path: string, json?: unknown): Promise<string | undefined> => {
+  const call = async (path: string, alerts?: readonly object[]): Promise<string | undefined> => {
     const { status, body } = await session.http({
       url: `http://${address}${path}`,
-      method: json === undefined ? "GET" : "POST",
+      method: alerts === undefined ? "GET" : "POST",
       headers: { "Content-Type": "application/json" },
-      ...(json !== undefined && { body: Buffer.from(JSON.stringify(json)) }),
+      ...compact({ body: alerts && Buffer.from(JSON.stringify(alerts)) }),
       timeoutMs: 5_000,
       followRedirects: "none",
       validateCerts: false,

@@ -12,7 +12,9 @@ import { mutated, pick, randomYaml } from "./random-yaml.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const read = (file: string): string => readFileSync(join(root, file), "utf8");
-const bundled = globSync(["site.yml", "roles/**/*.yml"], { cwd: root }).sort();
+/** Prometheus parses its rules; a run only copies them. */
+const exclude = ["roles/monitoring/files/alerts.yml"];
+const bundled = globSync(["site.yml", "roles/**/*.yml"], { cwd: root, exclude }).sort();
 
 /** Returns whether the fast path accepts the text. If so, the full parser must give the same nodes without a warning. */
 function compare(text: string, keysAreText = false): boolean {

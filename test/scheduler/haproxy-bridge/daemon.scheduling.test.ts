@@ -33,6 +33,7 @@ const fresh = () => ({
 });
 let world = fresh();
 
+vi.mock("../../../src/scheduler/haproxy-bridge/monitoring-file.ts");
 vi.mock("../../../src/scheduler/haproxy-bridge/bridge.ts", () => ({
   Bridge: class {
     constructor(options: object) {

@@ -3,32 +3,31 @@ import { quoteUntrustedName } from "../../../../base/text/shell-quote.ts";
 import { detailOf, type HintContext, type ProblemText } from "./problem.ts";
 
 export interface BackupAction extends Omit<ProblemText, "what"> {
-  /** The finding's kind, without `-failed` or `-overdue`. */
-  readonly kind: string;
+  readonly kinds: { readonly failed: string; readonly overdue: string };
   readonly name: string;
 }
 
 export const backupActions = {
   backup: (key: string, { type }: HintContext): BackupAction => ({
-    kind: "volume-backup",
+    kinds: { failed: "volume-backup-failed", overdue: "volume-backup-overdue" },
     name: `the backup of ${key}`,
     why: "changes since the last backup exist on one host only",
     fix: `${type(`volume backup ${quoteUntrustedName(key)}`)}  # tries again; fix the cause first`,
   }),
   verification: (key: string, { type }: HintContext): BackupAction => ({
-    kind: "volume-verification",
+    kinds: { failed: "volume-verification-failed", overdue: "volume-verification-overdue" },
     name: `the verification of the backup of ${key}`,
     why: "the backup may not be usable",
     fix: `${type(`volume verify ${quoteUntrustedName(key)}`)}  # tries again, and shows the app's log if it fails`,
   }),
   cluster: ({ type }: HintContext): BackupAction => ({
-    kind: "cluster-upload",
+    kinds: { failed: "cluster-upload-failed", overdue: "cluster-upload-overdue" },
     name: "the upload of the cluster state to the backup repository",
     why: "if all masters are lost, so are the apps, jobs and secrets that changed since",
     fix: `${type("backup --repository")}  # tries again; the masters' provision-backup-upload.timer does it hourly`,
   }),
   retention: ({ type }: HintContext): BackupAction => ({
-    kind: "backup-retention",
+    kinds: { failed: "backup-retention-failed", overdue: "backup-retention-overdue" },
     name: "the removal of old snapshots",
     why: "the backup repository keeps growing",
     fix: `${type("logs marathon")}  # it is retried hourly while no other volume operation runs; fix the cause`,
@@ -45,19 +44,19 @@ type BackupProblem = ProblemText & { readonly kind: string };
 
 /** Undefined if the action has neither failed nor is overdue. */
 export function backupProblemOf(
-  { kind, name, why, fix }: BackupAction,
+  { kinds, name, why, fix }: BackupAction,
   { failure, last, overdue = false }: BackupResult = {},
 ): BackupProblem | undefined {
   const success =
     last === undefined ? "none has succeeded" : `the last success was at ${last.at.slice(0, 16)}Z`;
   if (failure !== undefined)
     return {
-      kind: `${kind}-failed`,
+      kind: kinds.failed,
       what: `${name} failed${detailOf(failure.message)}`,
       why: `${why}; ${success}`,
       fix,
     };
-  return overdue ? { kind: `${kind}-overdue`, what: `${name} is overdue: ${success}`, why, fix } : undefined;
+  return overdue ? { kind: kinds.overdue, what: `${name} is overdue: ${success}`, why, fix } : undefined;
 }
 
 export const invalidSettingsProblem = (what: string, { type }: HintContext): BackupProblem => ({
