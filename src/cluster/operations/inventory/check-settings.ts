@@ -93,14 +93,14 @@ function findPortConflict(host: string, { masters, slaves, defaults, variable }:
   return undefined;
 }
 
-function wrongValue(name: string, { accepts, wanted, explain }: Setting, given: readonly Given[]) {
+function wrongValue(name: string, { accepts, wanted, explain, isSecret }: Setting, given: readonly Given[]) {
   const wrong = given.find(({ value }) => !accepts(value));
   if (wrong === undefined) return undefined;
   return new ProvisionError({
     code: "bad-setting",
     action: `use ${name} for "${wrong.host}"`,
     state: explain?.(wrong.value) ?? `the value is ${describeValue(wrong.value)}`,
-    span: wrong.span,
+    span: isSecret ? undefined : wrong.span,
     why: `expected ${wanted}`,
   });
 }
@@ -128,7 +128,7 @@ function differing(name: string, given: readonly Given[]) {
     code: "bad-setting",
     action: `use ${name} for "${first.host}"`,
     state: `"${other.host}" ${other.span === undefined ? "does not set this variable" : "has a different value"}`,
-    span: first.span,
+    span: settings[name]?.isSecret ? undefined : first.span,
     why: "the hosts need the same value to connect to each other",
     fix: "set it once, under [all:vars] or in group_vars/all.yml",
   });

@@ -14,6 +14,8 @@ export interface Setting {
   readonly accepts: (value: JsonValue) => boolean;
   /** Names the invalid part of a nested value. */
   readonly explain?: (value: JsonValue) => string | undefined;
+  /** An error shows neither the value nor its source line. */
+  readonly isSecret?: true;
   /** The hosts that must share one value, because they use it to find each other. */
   readonly sharedBy?: "masters" | "all";
   /** No two hosts can have the same value. */
@@ -123,7 +125,10 @@ const portRange = kind("a first and a last port, such as [31000, 32000]", (value
 });
 
 /** Describes a wrong secret without its value. */
-const withoutValue = (problem: string) => (value: JsonValue) => (value === null ? undefined : problem);
+const secret = (problem: string): Pick<Setting, "explain" | "isSecret"> => ({
+  explain: (value) => (value === null ? undefined : problem),
+  isSecret: true,
+});
 
 /** An unquoted `off` is false in YAML. */
 const cronOrOff = matching(
@@ -137,17 +142,17 @@ const plainDirectory = matching(
 );
 const email = matching("an email address", /^[^\s@]+@[^\s@]+$/);
 /** Any master may be the one that sends a notification. */
-const receiverUrl: Setting = { ...orEmpty(url), sharedBy: "masters" };
+const receiverUrl: Setting = { ...orEmpty(url), ...secret("it is not a URL"), sharedBy: "masters" };
 const alertmanagerSettings = mapOf("Alertmanager settings", /^\w+$/, anything);
 
 export const settings: Readonly<Record<string, Setting>> = {
   backup_dir: serviceDirectory,
   backup_environment: {
     ...mapOf("variable names and their values", /^[A-Za-z_]\w*$/, line),
-    explain: withoutValue("it is not a map of names to lines of text"),
+    ...secret("it is not a map of names to lines of text"),
   },
   backup_kept: integer(1),
-  backup_password: { ...orEmpty(line), explain: withoutValue("it is not one line of text") },
+  backup_password: { ...orEmpty(line), ...secret("it is not one line of text") },
   backup_repository: {
     ...orEmpty(
       either(
@@ -170,7 +175,7 @@ export const settings: Readonly<Record<string, Setting>> = {
   ),
   backup_ssh_key: {
     ...orEmpty(matching("the text of a private SSH key without a passphrase", /PRIVATE KEY-----/)),
-    explain: withoutValue("it is not a private key"),
+    ...secret("it is not a private key"),
   },
   backup_verify_schedule: cronOrOff,
   backup_volume_schedule: cronOrOff,
@@ -328,6 +333,7 @@ export const settings: Readonly<Record<string, Setting>> = {
         /^(?:smtp:\/\/(?:[^\s/?#]+@)?[\w.[\]:-]+|smtps:\/\/(?:[^\s/?#]+@)?[\w.-]+(?::465)?|smtp\+plain:\/\/[\w.[\]:-]+)\/?$/,
       ),
     ),
+    ...secret("it is not an SMTP URL"),
     sharedBy: "masters",
   },
   monitoring_webhook_url: receiverUrl,
