@@ -289,7 +289,7 @@ describe.skipIf(!isLong)("monitoring", () => {
 
   test("a dead agent gives one notification, although its database is down", async () => {
     await expectOneEach([{ summary: /^a1 is unreachable: the host is down/, ...power("a1") }], async () => {
-      await expect.poll(() => cli("alert list"), slowly).toMatch(/affected apps:.* \/db/);
+      expect(smtp.messages.at(-1)).toMatch(/apps down:[^;]* \/db/);
       await expect.poll(() => cli("app show /db"), slowly).toMatch(/unreachable/);
       expect(await cli("app failures /crashing")).toContain("the password is ********");
       // Long enough for the database's own alert to fire, if it were not suppressed.

@@ -34,22 +34,29 @@ groups:
         expr: >-
           sum by (app) (rate(haproxy_bridge_server_errors_total[1m]) * 60) >= 5
           and sum by (app) (rate(haproxy_bridge_server_errors_total[1m])) > 0.05 * sum by (app) (rate(haproxy_bridge_responses_total[1m]))
-      # App trouble that begins within three minutes of an agent's death counts as its effect, until the agent is back.
+      - record: provision:agent_down
+        expr: group by (host) (provision:host_down{agent="true"} or provision:service_down{service=~"mesos-slave|docker"})
+      # Marathon learns of a dead agent only after the alert is sent, or ten minutes later if the leading master died too.
+      - record: provision:agent_apps
+        expr: >-
+          group by (host, app) (mesos_containers_running{app!=""})
+          or (provision:agent_apps and on (host) up{job="containers"} == 0)
+      # App trouble that begins around an agent's loss counts as its effect, until the agent is back.
       - record: provision:host_effect
         expr: >-
           group by (app) (provision:problem{app!=""} or provision:app_errors)
-          and on () provision:host_recently_down{agent="true"}
+          and on () max_over_time(provision:agent_down[2m])
           and on (app) (
             max_over_time(provision:host_effect[2m])
             or (group by (app) (provision:problem{app!=""} or provision:app_errors)
-              and on () (provision:host_down{agent="true"} unless provision:host_down offset 3m)))
+              and on () (provision:agent_down unless provision:agent_down offset 3m)))
           unless on (app) ALERTS{alertstate="firing"}
 
       - alert: HostDown
         # Without a quorum, one alert names all lost masters.
         expr: >-
-          max by (host, master) (provision:host_down unless on () provision:no_quorum)
-          or max by (host, master) (provision:host_down and on (host) ALERTS{alertname="HostDown", alertstate="firing"})
+          max by (host, master, agent) (provision:host_down unless on () provision:no_quorum)
+          or max by (host, master, agent) (provision:host_down and on (host) ALERTS{alertname="HostDown", alertstate="firing"})
         for: 45s
         keep_firing_for: 1m
         labels: &outage {severity: critical, scope: availability}
@@ -57,8 +64,11 @@ groups:
           summary: "{{ $labels.host }} is unreachable: the host is down, or there is no route to it"
           description: >-
             {{ if $labels.master }}a master is missing from the ZooKeeper quorum{{ else }}its tasks are rescheduled on other agents
-            if there is capacity, except those with persistent volumes{{ end }}{{ with query "topk(20, provision:host_effect)" }};
-            affected apps:{{ range sortByLabel "app" . }} {{ .Labels.app }}{{ end }}{{ end }}
+            if there is capacity, except those with persistent volumes{{ end }}{{ if $labels.agent }}
+            {{- $down := printf "provision:agent_apps{host=%q} unless on (app) mesos_containers_running" $labels.host }}
+            {{- with printf "topk(20, %s)" $down | query }}; apps down:{{ range sortByLabel "app" . }} {{ .Labels.app }}{{ end }}{{ end }}
+            {{- with printf "topk(20, provision:host_effect unless on (app) (%s))" $down | query }}; affected
+            apps:{{ range sortByLabel "app" . }} {{ .Labels.app }}{{ end }}{{ end }}{{ end }}
           fix: start the host (test the connection with provision exec {{ $labels.host }} -- true)
 
       - alert: NoQuorum
@@ -112,6 +122,8 @@ groups:
             {{- else if eq . "dns" }}containers on this host cannot resolve any name
             {{- else if eq . "haproxy" }}apps are unreachable through this host
             {{- else }}this host's HAProxy receives no backend updates{{ end }}{{ end }}
+            {{- if match "^(mesos-slave|docker)$" $labels.service }}{{ with query "topk(20, provision:host_effect)" }}; affected
+            apps:{{ range sortByLabel "app" . }} {{ .Labels.app }}{{ end }}{{ end }}{{ end }}
           fix: provision {{ if eq $value 1.0 }}start{{ else }}restart{{ end }} {{ $labels.service }} -l {{ $labels.host }}
 
       # Each master checks every server. A server counts as serving if any master reaches it.
@@ -218,7 +230,7 @@ groups:
       - alert: JobFailing
         expr: >-
           group by (job_id) (provision:problem{job_id!=""} unless on (hostname) provision:host_recently_down
-            unless (provision:problem{kind="job-waiting"} and on () (provision:no_leader or provision:host_recently_down{agent="true"}))
+            unless (provision:problem{kind="job-waiting"} and on () (provision:no_leader or max_over_time(provision:agent_down[2m])))
             or (provision:problem{job_id!=""} and on (job_id) ALERTS{alertname="JobFailing", alertstate="firing"}))
         labels: *warning
         annotations: *problem

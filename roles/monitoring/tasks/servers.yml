@@ -72,7 +72,8 @@
     dest: "{{ monitoring_etc }}/{{ item.name }}"
     group: "{{ monitoring_user }}"
     mode: "0640"
-    validate: "{{ item.check }} %s"
+    # amtool prints the reason on standard output.
+    validate: sh -c '{{ item.check }} "$0" >&2' %s
   loop:
     - {name: prometheus.yml, check: promtool check config}
     - {name: alertmanager.yml, check: amtool check-config}

@@ -102,24 +102,24 @@ const web = { app: "/web" };
 
 const hostDown = (host: string, by: number, effects = ""): Expected => ({
   name: "HostDown",
-  labels: { host, ...(host.startsWith("m") && { master: "true" }) },
+  labels: { host, [host.startsWith("m") ? "master" : "agent"]: "true" },
   by,
   texts: [
     `${host} is unreachable: the host is down, or there is no route to it`,
     host.startsWith("m")
       ? "a master is missing from the ZooKeeper quorum"
-      : `its tasks are rescheduled on other agents if there is capacity, except those with persistent volumes${effects}`,
+      : `its tasks are rescheduled on other agents if there is capacity, except those with persistent volumes; apps down: /db${effects}`,
     `start the host (test the connection with provision exec ${host} -- true)`,
   ],
 });
 
-const serviceDown = (service: string, host: string, by: number): Expected => ({
+const serviceDown = (service: string, host: string, by: number, effects = ""): Expected => ({
   name: "ServiceDown",
   labels: { host, service },
   by,
   texts: [
     `${service} on ${host} is stopped`,
-    serviceImpacts[service],
+    serviceImpacts[service] + effects,
     `provision start ${service} -l ${host}`,
   ],
 });
@@ -191,7 +191,16 @@ const cases: readonly (readonly [string, number, (minute: number) => Faults, rea
         },
       ],
     ),
-    [hostDown("a1", 5, "; affected apps: /db")],
+    [hostDown("a1", 5)],
+  ],
+  [
+    "a drained agent raises one alert, which names the app that stopped just before it",
+    13,
+    timeline(
+      [4.5, 9, { stopped: ["mesos-slave a1"] }],
+      [4, 9.5, { problems: [problem("app-down", { app: "/db" })] }],
+    ),
+    [serviceDown("mesos-slave", "a1", 5.5, "; affected apps: /db")],
   ],
   [
     "an app that fails long after an agent died raises its own alert",

@@ -81,9 +81,14 @@ function samplesOf(host: string, faults: Faults, seconds: number): readonly Samp
         ] as const)
       : []),
   ]);
+  // Both agents run /web, and a1 also runs /db.
+  const containers = (host === "a1" ? ["/web", "/db"] : ["/web"]).map(
+    (app): Sample => ["mesos_containers_running", { app }, 1],
+  );
   if (!isMaster)
     return [
       ...node,
+      ...target("containers", "mesos-slave", containers),
       ...target("mesos-slave", "mesos-slave", [
         ["mesos_slave_registered", {}, Number(leaderOf("mesos-master") !== undefined)],
       ]),

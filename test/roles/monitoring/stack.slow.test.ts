@@ -103,7 +103,9 @@ describe.skipIf(because(whyNoPrometheus))("the monitoring stack", () => {
       monitoring_heartbeat_url: `${webhook.url}/heartbeat`,
       monitoring_email_to: "ops@example.test",
       monitoring_smtp_url: smtp.url,
-      monitoring_alertmanager_config: { route: { group_wait: "1s" } },
+      monitoring_alertmanager_config: {
+        route: { group_wait: "1s", routes: [{ receiver: "none", continue: true }] },
+      },
     };
     await render();
     await runProgram("promtool", ["check", "config", `${etc}/prometheus.yml`]);
@@ -199,6 +201,7 @@ describe.skipIf(because(whyNoPrometheus))("the monitoring stack", () => {
     const statuses = await Promise.all([
       asUserOf("/shop", "GET /v2/graphs/apps/shop/web"),
       asUserOf("/shop", "POST /v2/alerts/silences", { match: { app: "/shop/web" }, seconds: 0 }),
+      asUserOf("/shop", "POST /v2/alerts/silences", { match: { job: jobId }, seconds: 0 }),
       asUserOf("/sho", "GET /v2/graphs/apps/shop/web"),
       asUserOf("/shop", "GET /v2/graphs/hosts/127.0.0.1"),
       asUserOf("/sho", "POST /v2/alerts/silences", { match: { app: "/shop" }, seconds: 60 }),
@@ -206,7 +209,7 @@ describe.skipIf(because(whyNoPrometheus))("the monitoring stack", () => {
       asUserOf("/shop", "GET /metrics/workloads"),
       asUserOf("/shop", "GET /v2/metrics/targets"),
     ]);
-    expect(statuses.map(({ status }) => status)).toEqual([200, 200, 404, 403, 403, 403, 403, 403]);
+    expect(statuses.map(({ status }) => status)).toEqual([200, 200, 200, 404, 403, 403, 403, 403, 403]);
   });
 
   test("a silence marks the alerts that it matches, replaces an equal one, and can be ended", async () => {

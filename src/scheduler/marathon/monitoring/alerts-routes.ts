@@ -43,10 +43,14 @@ const alertsSchema = z.array(
   }),
 );
 
+type Labels = Readonly<Record<string, string | undefined>>;
+
 /** Returns the app or group that an alert is about, or "/" for the whole cluster. */
-function pathOf({ app, job_id: id, volumes = "" }: z.infer<typeof texts>): string {
+function pathOf({ app, job_id: id, volumes = "" }: Labels): string {
   return app ?? (id === undefined ? (/^\/[^#:]*/.exec(volumes)?.[0] ?? "/") : jobPath({ id }));
 }
+
+const pathOfSilence = ({ app, job }: Labels): string => pathOf({ app, job_id: job });
 
 const maySee = (user: User | undefined, path: string): boolean => user === undefined || canSee(user, path);
 
@@ -77,7 +81,7 @@ async function listAlerts(context: AlertsContext, { user }: HttpRequest): Promis
   return jsonResponse(200, {
     enabled: true,
     alerts,
-    silences: silences.filter(({ match }) => maySee(user, match.app ?? "/")),
+    silences: silences.filter(({ match }) => maySee(user, pathOfSilence(match))),
   });
 }
 
@@ -88,15 +92,16 @@ async function silence(context: AlertsContext, request: HttpRequest): Promise<Ht
       parsed.error.issues.map(({ path, message }) => violation(`/${path.join("/")}`, message)),
     );
   const { user } = request;
-  const { name, app } = parsed.data.match;
+  const { match } = parsed.data;
+  const { name } = match;
   if (
     user !== undefined &&
     !isAdminUser(user) &&
-    !(mayDeploy(user) && app !== undefined && canSee(user, app))
+    !(mayDeploy(user) && (match.app ?? match.job) !== undefined && canSee(user, pathOfSilence(match)))
   )
     throw apiError(
       403,
-      `User ${user.name} can silence only the apps that they may deploy; other alerts need the "admin" right`,
+      `User ${user.name} can silence only the apps and jobs that they may deploy; other alerts need the "admin" right`,
     );
   const client = context.client();
   if (client === undefined)

@@ -62,14 +62,18 @@ export const graphsRoutes = (context: GraphsContext): readonly Route[] => [
       const versions = context.state().versions.get(id);
       if (versions === undefined || (request.user !== undefined && !canSee(request.user, id)))
         throw unknownApp(id);
-      const changes = new Set(
-        versions.map(({ lastConfigChangeAt }) => Date.parse(lastConfigChangeAt) / 1000),
-      );
+      // A rollback restores an earlier `lastConfigChangeAt`, and scaling keeps it.
+      const deployments = versions
+        .filter((one, index) => one.lastConfigChangeAt !== versions[index - 1]?.lastConfigChangeAt)
+        .map(
+          ({ version, lastConfigChangeAt }, index) =>
+            Date.parse(index === 0 ? lastConfigChangeAt : version) / 1000,
+        );
       return graphs(context, request, {
         label: "app",
         value: id,
         queries: appQueries,
-        deployments: [...changes],
+        deployments,
       });
     },
   },

@@ -71,7 +71,11 @@ function problemOf(
   // Such a deployment is reported when it fails, as long as the old instances serve.
   const failsByItself = deployment !== undefined && available > 0 && deadlineSeconds + maxFailures > 0;
   if (wanted > 0 && !failsByItself && isInCrashLoop(state, app, now))
-    return { kind: "app-failing", why, ...crashText(state, app) };
+    return {
+      kind: "app-failing",
+      why: "its instances fail again after each restart",
+      ...crashText(state, app),
+    };
   const exit = exitsOf(state, app).findLast(({ isCompleted }) => !isCompleted);
   if (exit !== undefined && deployment === undefined)
     return { kind: "app-exited", ...appText.exited(app.id, publicCauseOf(exit.message), plainHints) };

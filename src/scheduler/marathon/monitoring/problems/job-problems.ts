@@ -32,18 +32,20 @@ function waitingRun(state: JobsState, { job, runs }: JobEntry, now: number): Job
 }
 
 function causeOf({ reason, message }: Failure): string | undefined {
-  if (reason === "failed") return publicCauseOf(message);
-  // The scheduler writes the other messages itself.
-  return reason === "lost" ? "its task was lost, and the result is unknown" : message;
+  if (reason === "lost") return undefined;
+  // The scheduler writes the messages for the other reasons itself.
+  return reason === "failed" ? publicCauseOf(message) : message;
 }
 
 function failedRun({ job, history }: JobEntry): JobProblem | undefined {
   const { failure, attempts } = history.finished[0] ?? {};
   if (failure === undefined || failure.reason === "stopped") return undefined;
+  const [cause, host] = [causeOf(failure), attempts?.at(-1)?.host];
+  const detail = cause ?? `its task on ${host} was lost or ended without an exit code`;
   return {
     kind: "job-failed",
-    hostname: failure.reason === "lost" ? attempts?.at(-1)?.host : undefined,
-    ...jobText.failed({ id: job.id, detail: causeOf(failure), reason: failure.reason }, plainHints),
+    hostname: cause === undefined ? host : undefined,
+    ...jobText.failed({ id: job.id, detail, reason: failure.reason }, plainHints),
   };
 }
 

@@ -57,7 +57,7 @@ test("three failures make a crash loop, which ends after twice their interval", 
       kind: "app-failing",
       subject: { app: "/web" },
       what: `app /web is in a crash loop: ${exited}`,
-      why: "2 of 2 instances are available",
+      why: "its instances fail again after each restart",
       fix: "provision logs /web  # shows the error; then fix the app",
     },
   ]);

@@ -23,6 +23,14 @@ test("a scheduled job's failure is reported without the task's message, until a 
   expect(problemsOf(h)).toEqual([]);
 });
 
+test("a run that ended with its host names that host, so that the host's alert can cover it", async () => {
+  const h = await JobHarness.start(nightly);
+  await h.report(await h.launch("a"), "TASK_FAILED", { message: "the agent was restarted" });
+  expect(problemsOf(h)).toMatchObject([
+    { hostname: "a", what: expect.stringContaining("its task on a was lost") },
+  ]);
+});
+
 test("a run that has not started after 10 minutes is overdue", async () => {
   const h = await JobHarness.start(nightly);
   await h.ask("POST /v1/jobs/a/runs");
