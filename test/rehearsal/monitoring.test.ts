@@ -138,10 +138,9 @@ describe.skipIf(!isLong)("monitoring", () => {
       process.stdout.write(`  ${seconds[index]} s: ${firingFor(fault)[0].summary}\n`);
     await whileFiring();
     for (const { repair } of faults) await repair();
-    await expect.poll(() => withStatus("resolved").length, slowly).toBeGreaterThanOrEqual(faults.length);
     await expect.poll(listedAlerts, slowly).toEqual([]);
+    await expect.poll(() => withStatus("resolved"), slowly).toHaveLength(faults.length);
     expect(withStatus("firing")).toHaveLength(faults.length);
-    expect(withStatus("resolved")).toHaveLength(faults.length);
     // The time to notify is the product's documented behavior, and is set by the rules' delays, not by the machine's speed.
     expect(
       faults.filter(({ minutes = 2 }, index) => seconds[index] > minutes * 60).map(({ summary }) => summary),
@@ -210,6 +209,8 @@ describe.skipIf(!isLong)("monitoring", () => {
     });
     await Promise.all(Object.keys(apps).map((name) => deploy(name)));
     await cli("volume backup /db");
+    // Otherwise the first verification would run during the backup's fault, and need a repair of its own.
+    await cli("volume verify /db");
     const request = {
       host: hosts.addresses.get("m3"),
       port: 80,
@@ -290,7 +291,7 @@ describe.skipIf(!isLong)("monitoring", () => {
   test("a dead agent gives one notification, although its database is down", async () => {
     await expectOneEach([{ summary: /^a1 is unreachable: the host is down/, ...power("a1") }], async () => {
       expect(smtp.messages.at(-1)).toMatch(/apps down:[^;]* \/db/);
-      await expect.poll(() => cli("app show /db"), slowly).toMatch(/unreachable/);
+      await expect.poll(() => cli("app show /db"), slowly).toContain("0 of 1 instance");
       expect(await cli("app failures /crashing")).toContain("the password is ********");
       // Long enough for the database's own alert to fire, if it were not suppressed.
       await sleep(2 * minuteMs);

@@ -416,3 +416,12 @@ test.each<[string, JsonValue[], number]>([
     expect(errorsOf(name, ...values)).toHaveLength(errors);
   },
 );
+
+test.each([
+  ["monitoring_smtp_url", "smtp://ann:hunter2@mail host"],
+  ["monitoring_webhook_url", "example.com/hunter2"],
+  ["backup_ssh_key", "hunter2"],
+])("the error for an invalid %s shows neither the value nor its source line", (name, value) => {
+  const [error] = errorsOf(name, value, value, value);
+  expect([error.span, error.message]).toEqual([undefined, expect.not.stringContaining("hunter2")]);
+});
