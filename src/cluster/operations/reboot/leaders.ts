@@ -38,6 +38,7 @@ export function leadersOf(
   patienceMs: number,
 ): LeaderOperations {
   let tunnel: Awaited<ReturnType<typeof openLeaders>> | undefined;
+  let hasNoMonitoring = false;
   const connect = async (hosts: readonly string[] = ["agents"]): Promise<DrainContext> => {
     tunnel ??= await openLeaders();
     return { ...tunnel, hosts, patienceMs, advice, signal, say: report };
@@ -50,17 +51,20 @@ export function leadersOf(
     killTasks: async (id) => await sendAgentCall(await connect(), "DRAIN_AGENT", id),
     keep: async (ids) => await cancelReplacements(await connect(), ids),
     async silence(ms) {
+      if (hasNoMonitoring) return;
+      const timeout = AbortSignal.timeout(silenceTimeoutMs);
       try {
         const { url, credentials } = (await connect()).marathon;
-        await silenceAlerts(new MarathonClient(url, AbortSignal.timeout(silenceTimeoutMs), credentials), {
+        await silenceAlerts(new MarathonClient(url, timeout, credentials), {
           match: { scope: "availability" },
           seconds: Math.ceil(ms / 1000),
           comment: "provision reboot",
         });
       } catch (error) {
-        if (!(error instanceof ProvisionError)) throw error;
-        const hasNoMonitoring = error instanceof MarathonRejectedError && [404, 409].includes(error.status);
-        if (!hasNoMonitoring) report(`warning: cannot ${error.action}: ${error.state}`);
+        if (!(error instanceof ProvisionError || timeout.aborted || signal.aborted)) throw error;
+        hasNoMonitoring = error instanceof MarathonRejectedError && [404, 405, 409].includes(error.status);
+        const reason = error instanceof ProvisionError ? error.state : "no response";
+        if (!hasNoMonitoring) report(`warning: cannot update the silence of the reboot's alerts: ${reason}`);
       }
     },
     async disconnect() {
