@@ -176,24 +176,27 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
     await expectData();
   });
 
-  test("a second deployment under another project name has its own database, port and HTTPS host name", async () => {
-    writeFileSync(inProject("second.env"), "POSTGRES_PASSWORD=a-second-password\n");
-    writeFileSync(inProject("second.yml"), "services: {nginx: {x-provision: {hosts: [words.test]}}}\n");
-    const output = await deploy(
-      inProject("second.yml"),
-      "--project-name=second",
-      "--env-file",
-      inProject("second.env"),
-    );
-    expect(output).toContain("/wordcount/nginx uses port 8000");
-    const [named, byPort] = urlsIn(output);
-    expect([named, await json(`${byPort}/texts`)]).toEqual(["https://words.test", []]);
-    const tls = ["--cacert", join(example.directory, "site.pem")];
-    const dns = ["--noproxy", "*", "--resolve", `words.test:443:${new URL(byPort).hostname}`];
-    await runProgram("curl", ["--fail", ...tls, ...dns, "--data", "two words", `${named}/texts`]);
-    await expect.poll(() => json(`${byPort}/texts`)).toEqual([{ id: 1, words: 2 }]);
-    expect(await json(`${url}/texts`)).toEqual([{ id: 1, words: 3 }]);
-  });
+  test.runIf(isLong)(
+    "a second deployment under another project name has its own database, port and HTTPS host name",
+    async () => {
+      writeFileSync(inProject("second.env"), "POSTGRES_PASSWORD=a-second-password\n");
+      writeFileSync(inProject("second.yml"), "services: {nginx: {x-provision: {hosts: [words.test]}}}\n");
+      const output = await deploy(
+        inProject("second.yml"),
+        "--project-name=second",
+        "--env-file",
+        inProject("second.env"),
+      );
+      expect(output).toContain("/wordcount/nginx uses port 8000");
+      const [named, byPort] = urlsIn(output);
+      expect([named, await json(`${byPort}/texts`)]).toEqual(["https://words.test", []]);
+      const tls = ["--cacert", join(example.directory, "site.pem")];
+      const dns = ["--noproxy", "*", "--resolve", `words.test:443:${new URL(byPort).hostname}`];
+      await runProgram("curl", ["--fail", ...tls, ...dns, "--data", "two words", `${named}/texts`]);
+      await expect.poll(() => json(`${byPort}/texts`)).toEqual([{ id: 1, words: 2 }]);
+      expect(await json(`${url}/texts`)).toEqual([{ id: 1, words: 3 }]);
+    },
+  );
 
   test("doctor finds no problem, and no listing shows a secret", async () => {
     // The default time limit is for hosts that do not share their CPUs with each other and with the controller.
