@@ -121,6 +121,8 @@ const membershipChanges = [...masters, ...slaves].flatMap((name) =>
     firewallTaskName,
   ].map((task) => `${name}: ${task}`),
 );
+/** What changes with the list of agents. `--tags firewall` does not cover it. */
+const nameChanges = slaves.map((name) => `${name}: Enable service names in haproxy-bridge`);
 const internalPorts = () => closedPorts(masters.map(address), slaves.map(address));
 const probeInternalPorts = (): Promise<string[]> =>
   Promise.all(internalPorts().map((port) => tryConnect(...port)));
@@ -504,7 +506,6 @@ describe("a five-host cluster provisioned from one inventory", { concurrent: fal
       const ran = await add();
       expect(ran.code, ran.stderr).toBe(0);
       const others = changesOf(ran).filter((change) => !change.startsWith("slave3:"));
-      const nameChanges = slaves.map((name) => `${name}: Enable service names in haproxy-bridge`);
       expect(others.sort()).toEqual([...membershipChanges, ...nameChanges].sort());
       expect(changesOf(ran).length).toBeGreaterThan(5);
       await fetchUntil(
@@ -540,6 +541,10 @@ describe("a five-host cluster provisioned from one inventory", { concurrent: fal
     const ran = await siteRun("--tags", "firewall");
     expect(changesOf(ran).sort()).toEqual(membershipChanges);
     expect(await fromSlave3()).toMatch(/connection refused/i);
+  });
+
+  test.runIf(isLong)("the next full run removes that host from the service names", async () => {
+    expect(changesOf(await siteRun()).sort()).toEqual(nameChanges);
   });
 
   test("Marathon denies access to a container even on the host network", async () => {
