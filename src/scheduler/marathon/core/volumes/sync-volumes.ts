@@ -5,7 +5,6 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { Resource } from "../../../mesos/protocol/resource.ts";
-import { isVolumeOwner } from "../../model/group-volumes.ts";
 import { appOfInstance, type Instance } from "../../model/instance.ts";
 import { isDeleted, type LocalVolume, type Reservation } from "../../model/reservation.ts";
 import type { Draft } from "../draft.ts";
@@ -35,16 +34,14 @@ export function syncVolumes(draft: Draft, pools: readonly AgentPool[]): void {
   }
 }
 
-/** True if a group volume's CREATE or DESTROY is unconfirmed, and its agent is gone. The host may have a new agent ID. */
-const isStranded = (state: MarathonState, { appId, agentId, volumes }: Reservation): boolean =>
-  isVolumeOwner(appId) &&
-  !state.agents.has(agentId) &&
-  volumes.every(({ status }) => status === "creating" || status === "deleting");
+/** True if a volume's CREATE or DESTROY is unconfirmed, and its agent is gone. The host may have a new agent ID. */
+const isStranded = (state: MarathonState, { agentId, volumes }: Reservation): boolean =>
+  !state.agents.has(agentId) && volumes.every(({ status }) => status === "creating" || status === "deleting");
 
 function forgetStranded(draft: Draft, id: string, pool: AgentPool): void {
   const record = recordOf(draft.state, id);
   if (record === undefined || !isStranded(draft.state, record)) return;
-  const users = instancesOn(draft.state, record);
+  const users = usersOf(draft.state, record);
   if (!users.every((instance) => hasEnded(instance, pool))) return;
   for (const instance of users) draft.removeInstance(instance);
   draft.putReservation({ ...record, volumes: [] });
@@ -86,7 +83,7 @@ function syncReservation(
   if (!isDeepStrictEqual(before, after)) draft.putReservation(after);
 }
 
-/** True if the host of an unreachable instance's group volume is back, but without the instance. */
+/** True if the host of an unreachable instance's volume is back, but without the instance. */
 const hasEnded = ({ id, condition }: Instance, { volumes }: AgentPool): boolean =>
   condition === "unreachable" && volumes?.task_ids?.includes(id) === false;
 

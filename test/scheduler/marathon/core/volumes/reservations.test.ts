@@ -8,6 +8,7 @@ import {
 } from "../../../../../src/scheduler/marathon/backup/preserve-running-instances.ts";
 import { waitsFor } from "../../../../../src/scheduler/marathon/core/wait-reasons/waits-for.ts";
 import { storeOperationsOf } from "../../../../../src/scheduler/marathon/storage/state-store.ts";
+import type { TaskState } from "../../../../../src/scheduler/mesos/protocol/task.ts";
 import { MemoryStore } from "../../../../support/memory-store.ts";
 import { apiOf } from "../../support/call-routes.ts";
 import { FakeAgent, VolumeWorld } from "../../support/volume-world.ts";
@@ -306,6 +307,46 @@ describe("faults", () => {
     for (const one of world.instances(id)) world.exit(one, "TASK_DROPPED");
     world.settle();
     expect(volumesJson(world.state)).toMatchObject([{ id: world.mounted[0], state: "attached" }]);
+  });
+
+  test.each<TaskState>(["TASK_DROPPED", "TASK_UNREACHABLE"])(
+    "a volume that was never created is created anew when its host returns under a new agent id (%s)",
+    (state) => {
+      const world = new VolumeWorld();
+      world.create(db);
+      world.offerAll({ isAcceptLost: true });
+      const task = world.instances(id)[0] ?? expect.fail("no instance");
+      const home = world.agents.find((agent) => agent.id === task.agentId) ?? expect.fail("no agent");
+      world.status(task, state);
+      world.send({ type: "agentLost", agentId: home.id });
+      home.id = "a3";
+      world.settle();
+      expect(world.mounted).toHaveLength(1);
+      expect(volumesJson(world.state)).toMatchObject([{ id: world.mounted[0], state: "attached" }]);
+    },
+  );
+
+  test("a destroyed volume is forgotten when its host returns under a new agent id", async () => {
+    const { world, home, remove, states } = running();
+    world.update(id, { instances: 0 });
+    world.settle();
+    await remove();
+    world.offerAll();
+    expect([home.volumes, states()]).toEqual([[], ["deleting"]]);
+    world.send({ type: "agentLost", agentId: home.id });
+    home.id = "a3";
+    world.settle();
+    expect(states()).toEqual([]);
+  });
+
+  test("a used volume is never replaced when its host returns without it under a new agent id", () => {
+    const { world, task, home, volume } = running();
+    world.status(task, "TASK_UNREACHABLE");
+    world.send({ type: "agentLost", agentId: home.id });
+    Object.assign(home, { id: "a3", total: new FakeAgent("empty").total });
+    home.tasks.clear();
+    world.settle();
+    expect([world.volumes, volumesJson(world.state)]).toMatchObject([[], [{ id: volume }]]);
   });
 
   test("agents without volume support get no instance", () => {
