@@ -52,7 +52,7 @@ export class Framework {
   }
 
   kill(taskId: string): void {
-    this.#life.do(() => this.#call("KILL", { task_id: { value: taskId } }));
+    this.#life.do(() => this.#call("KILL", this.#reference(taskId)));
   }
 
   async #subscribe(): Promise<void> {
@@ -115,15 +115,13 @@ export class Framework {
     this.#call("ACCEPT", { offer_ids, operations, filters: { refuse_seconds: 1 } });
   }
 
-  /**
-   * Reconciles all living tasks. Each task's agent is named, because a master may otherwise report a task on an
-   * unreachable agent as unknown.
-   */
+  /** Names the task's agent too, because a master may otherwise report a task on an unreachable agent as unknown. */
+  #reference(taskId: string): object {
+    return { task_id: { value: taskId }, agent_id: { value: this.#tasks.get(taskId)?.agent } };
+  }
+
   #reconcile(): void {
-    const tasks = this.living.map((taskId) => ({
-      task_id: { value: taskId },
-      agent_id: { value: this.#tasks.get(taskId)?.agent },
-    }));
+    const tasks = this.living.map((taskId) => this.#reference(taskId));
     if (tasks.length > 0) this.#call("RECONCILE", { tasks });
   }
 
