@@ -307,6 +307,9 @@ function errorsOf(name: string, ...values: readonly JsonValue[]) {
     zookeeper_election_port: 3888,
     mesos_master_port: 5050,
     haproxy_acme: "",
+    monitoring_smtp_url: "",
+    monitoring_webhook_url: "",
+    backup_ssh_key: "",
   };
   const masters = ["m1", "m2", "m3"];
   const variable = (file: string, asked: string) => {
@@ -422,6 +425,7 @@ test.each([
   ["monitoring_webhook_url", "example.com/hunter2"],
   ["backup_ssh_key", "hunter2"],
 ])("the error for an invalid %s shows neither the value nor its source line", (name, value) => {
-  const [error] = errorsOf(name, value, value, value);
-  expect([error.span, error.message]).toEqual([undefined, expect.not.stringContaining("hunter2")]);
+  const [[code, file, ...text]] = errorsOf(name, value, value, value);
+  expect([code, file]).toEqual(["bad-setting", undefined]);
+  expect(text.join()).not.toContain("hunter2");
 });
