@@ -75,14 +75,14 @@
       find:
         paths: /etc/systemd/system
         patterns: [provision-backup-upload.timer, provision-registry.service, provision-registry-proxy.service, provision-registry-*.timer, provision-registry-*.path, provision-prometheus.service, provision-alertmanager.service, provision-node-exporter.service]
-      register: registry_units
+      register: optional_units
 
     - name: Disable those units
       systemd:
         name: "{{ item }}"
         state: stopped
         enabled: false
-      loop: "{{ registry_units.files | map(attribute='path') | map('basename') | list }}"
+      loop: "{{ optional_units.files | map(attribute='path') | map('basename') | list }}"
 
     - name: Remove the Marathon credentials
       file:
