@@ -83,6 +83,9 @@ public final class ScriptedScheduler implements Scheduler {
 
   public void error(SchedulerDriver driver, String message) {
     System.out.println("error " + message);
+    if (Boolean.getBoolean("errorBlocks")) {
+      driver.join();
+    }
   }
 
   public void offerRescinded(SchedulerDriver driver, OfferID id) {}

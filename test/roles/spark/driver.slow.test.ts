@@ -235,6 +235,12 @@ describe.skipIf(!isLong || because(whyNoSpark ?? (missing && `${missing} is miss
       );
     });
 
+    test("aborts even if the error callback waits for the driver to end, as Spark's can", async () => {
+      const master = await fakeMaster((_, response) => response.writeHead(503).end("No leader elected"));
+      const flags = [...oneAttempt, "-DerrorBlocks=true"];
+      expect(await startScheduler([master], { flags }).exited).toMatch(/No leader elected.*DRIVER_ABORTED/s);
+    });
+
     test.each([
       ["99999999999\n", "invalid RecordIO length"],
       ["9\nabc", "in the middle of an event"],

@@ -4,6 +4,7 @@ import java.lang.System.Logger.Level;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.apache.mesos.Protos.Credential;
 import org.apache.mesos.Protos.ExecutorID;
 import org.apache.mesos.Protos.Filters;
@@ -21,6 +22,7 @@ import org.apache.mesos.scheduler.Protos.Call;
 /** A scheduler driver without native code. All methods are thread-safe, and all callbacks come from one thread. */
 public class MesosSchedulerDriver implements SchedulerDriver {
   private static final System.Logger LOG = System.getLogger(MesosSchedulerDriver.class.getName());
+  private static final long REPORT_TIMEOUT_SECONDS = 5;
 
   private final Scheduler scheduler;
   private final boolean implicitAcknowledgements;
@@ -126,6 +128,8 @@ public class MesosSchedulerDriver implements SchedulerDriver {
       status = Status.DRIVER_ABORTED;
       session.mute();
     }
+    // Spark's error callback can wait for a lock that is held until join() returns.
+    finished.completeOnTimeout(null, REPORT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
     try {
       report.run();
     } finally {
