@@ -27,7 +27,7 @@ export const canCreateNamespacedMachines = (): boolean => {
 
 const aptGet = `#!/bin/sh
 # apt-get of the small world: only dpkg's database says what is installed.
-v= n=; while [ $# -gt 0 ]; do case $1 in -o) shift;; -*) ;; install|remove|purge|update) v=$1;; *) n="$n $1";; esac; shift; done
+v= n=; while [ $# -gt 0 ]; do case $1 in -s) exit;; -o) shift;; -*) ;; install|remove|purge|update) v=$1;; *) n="$n $1";; esac; shift; done
 s=/var/lib/dpkg/status
 for p in $n; do
 awk -v p="$p" 'BEGIN { RS = ""; ORS = "\\n\\n" } $0 !~ "^Package: " p "\\n"' $s >$s.t && cp $s.t $s && rm $s.t
