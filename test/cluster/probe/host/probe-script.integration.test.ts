@@ -771,3 +771,21 @@ test("the probe reports no secrets keys, DNS or internal ports on a host provisi
     internalPorts: "unsupported",
   });
 });
+
+test.each([
+  ["3.4.13", "log.1", ""],
+  ["3.4.13", "log.9", "snapshots"],
+  ["3.8.0", "log.1", "snapshots"],
+])(
+  "only ZooKeeper 3.4 may lack a snapshot, while it has its first log (%s with %s)",
+  async (version, log, gone) => {
+    const host = hostWith({
+      files: {
+        "/etc/zookeeper/conf/zoo.cfg": "dataDir=/var/z\n",
+        [`/var/z/version-2/${log}`]: "",
+        "/usr/share/java/zookeeper.jar": `-> zookeeper-${version}.jar`,
+      },
+    });
+    expect((await host.run(scriptOf("doctor"))).sections["zookeeper-gone"]).toBe(gone);
+  },
+);

@@ -22,6 +22,8 @@ if [ -r /etc/zookeeper/conf/zoo.cfg ]; then
   find "$z/version-2" ! -perm -u+rw -print -quit
   m zookeeper-gone
   set -- "$z"/version-2/snapshot.*
+  # A standalone ZooKeeper 3.4 writes its first snapshot late, and can start from its first log until then.
+  case $(readlink /usr/share/java/zookeeper.jar) in *-3.4.*) [ -e "$1" ] || set -- "$z/version-2/log.1" ;; esac
   # shellcheck disable=SC2154 # units.sh sets $pids.
   if [ ! -e "$1" ]; then
     [ -d "$z" ] && [ ! -x "$z" ] || echo snapshots
