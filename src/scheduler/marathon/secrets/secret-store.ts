@@ -57,9 +57,15 @@ export interface SecretStatus {
 /** The placeholder for an unreadable record, so that the secret can still be listed, replaced and removed. */
 const damaged: StoredSecret = { format: 1, version: 0, updatedAt: 0, keyId: "", data: "" };
 
+const kindOf = (secret: StoredSecret): "contentAddressed" | "named" =>
+  isContentAddressed(secret) ? "contentAddressed" : "named";
+
 export class SecretStore {
   readonly #options: SecretStoreOptions;
   readonly #secrets = new Map<string, StoredSecret>();
+  /** Totals over `#secrets`, so that a write need not visit them all. */
+  readonly #storedBytes = { named: 0, contentAddressed: 0 };
+  readonly #secretsByKeyId = new Map<string, number>();
   /** The monotonic time since which each content-addressed secret has been unneeded. A new leader starts over. */
   readonly #unneededSince = new Map<string, number>();
   /** Records that decrypted before. The console polls the list, and the values can add up to many megabytes. */
@@ -86,7 +92,7 @@ export class SecretStore {
       const secret = parseStoredSecret(stored.value);
       if (secret === undefined)
         this.#options.log(`the stored record of secret ${secretNameOfNode(node)} is unreadable`);
-      this.#secrets.set(secretNameOfNode(node), secret ?? damaged);
+      this.#remember(secretNameOfNode(node), secret ?? damaged);
     });
   }
 
@@ -196,7 +202,20 @@ export class SecretStore {
 
   #forget(name: string): boolean {
     this.#unneededSince.delete(name);
+    this.#count(this.#secrets.get(name), -1);
     return this.#secrets.delete(name);
+  }
+
+  #remember(name: string, secret: StoredSecret): void {
+    this.#count(this.#secrets.get(name), -1);
+    this.#count(secret, 1);
+    this.#secrets.set(name, secret);
+  }
+
+  #count(secret: StoredSecret | undefined, sign: 1 | -1): void {
+    if (secret === undefined) return;
+    this.#storedBytes[kindOf(secret)] += sign * secret.data.length;
+    this.#secretsByKeyId.set(secret.keyId, (this.#secretsByKeyId.get(secret.keyId) ?? 0) + sign);
   }
 
   /**
@@ -249,8 +268,7 @@ export class SecretStore {
 
   /** Prefers a key that is in use: the other masters and the operator's saved copy have it. */
   #writingKey(keys: Keyring): Key {
-    const inUse = new Set([...this.#secrets.values()].map(({ keyId }) => keyId));
-    const key = keys.find(({ id }) => inUse.has(id)) ?? keys[0];
+    const key = keys.find(({ id }) => (this.#secretsByKeyId.get(id) ?? 0) > 0) ?? keys[0];
     if (key !== undefined) return key;
     throw apiError(
       409,
@@ -261,12 +279,17 @@ export class SecretStore {
 
   /** The records in `added` all have the same format. */
   #checkCapacity(added: ReadonlyMap<string, StoredSecret>): void {
-    const after = [...new Map([...this.#secrets, ...added]).values()];
     const isContent = [...added.values()].some(isContentAddressed);
-    const alike = after.filter((secret) => isContentAddressed(secret) === isContent);
-    const bytes = alike.reduce((sum, { data }) => sum + data.length, 0);
+    const bytes = { ...this.#storedBytes };
+    let count = this.#secrets.size;
+    for (const [name, secret] of added) {
+      const before = this.#secrets.get(name);
+      if (before === undefined) count += 1;
+      else bytes[kindOf(before)] -= before.data.length;
+      bytes[kindOf(secret)] += secret.data.length;
+    }
     const maxBytes = isContent ? maxContentBytes : maxStoredBytes;
-    if (after.length <= maxSecrets && bytes <= maxBytes) return;
+    if (count <= maxSecrets && bytes[isContent ? "contentAddressed" : "named"] <= maxBytes) return;
     const fix = isContent
       ? " of uploaded values. Move large files into images; provision secret list --all shows what is stored"
       : ". Remove unused secrets with provision secret rm";
@@ -285,7 +308,7 @@ export class SecretStore {
         value: Buffer.from(JSON.stringify(secret)),
       })),
     );
-    for (const [name, secret] of added) this.#secrets.set(name, secret);
+    for (const [name, secret] of added) this.#remember(name, secret);
   }
 
   async #commit(operations: readonly StoreOperation[]): Promise<void> {

@@ -88,6 +88,9 @@ test("a full store rejects new secrets, but still accepts changes to existing on
   );
   expect(results.filter(({ status }) => status === "rejected")).toMatchObject([{ reason: { status: 422 } }]);
   expect(await secrets.set("s0", Buffer.alloc(65_536, 1))).toBe("updated");
+  await secrets.remove("s1", () => undefined);
+  expect(await secrets.set("new", Buffer.alloc(65_536))).toBe("created");
+  await expect((await open()).set("more", Buffer.alloc(65_536))).rejects.toMatchObject({ status: 422 });
 });
 
 const labeled = (...labels: string[]) => labels.map((label) => ({ label, value }));
