@@ -1,5 +1,9 @@
-/** A service manager cannot tell that a daemon hangs. So a second thread kills a hung daemon, which is then restarted. */
-import { Worker } from "node:worker_threads";
+/**
+ * A service manager cannot tell that a daemon hangs. So a small shell kills a hung daemon, which is then restarted. A
+ * worker thread would take 10 MiB more.
+ */
+import { spawn } from "node:child_process";
+import type { Socket } from "node:net";
 import { errorText } from "../base/errors/error-text.ts";
 import { ProvisionError } from "../base/errors/errors.ts";
 import { startInterval } from "../base/time/timers.ts";
@@ -10,22 +14,22 @@ import { startInterval } from "../base/time/timers.ts";
  */
 const rounds = 12;
 
-/** Only SIGKILL stops a process whose main thread is in a loop or blocked in the kernel. */
-const kill = 'process.kill(process.pid, "SIGKILL")';
-
 /**
- * Code for a third thread, which kills the process after one second. It is needed if a blocked log caused the hang,
- * because the watchdog thread then blocks on its final message too.
+ * Arguments: the seconds of a round, and the last log line. The script exits when the daemon does, and spares a daemon
+ * that a signal or a debugger has stopped. Logging has a timeout, because a blocked log may have caused the hang.
  */
-const killSoon = `Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000); ${kill}`;
-
-const watch = `const { Worker, workerData: { missed, roundMs, words } } = require("node:worker_threads");
-while (Atomics.add(missed, 0, 1) < ${rounds}) Atomics.wait(missed, 1, 0, roundMs);
-try { new Worker(${JSON.stringify(killSoon)}, { eval: true }); require("node:fs").writeSync(2, words); }
-finally { ${kill}; }`;
+const script = `trap '' INT HUP
+missed=0
+while ((missed < ${rounds})); do
+  if read -rt "$1"; then missed=0
+  elif (($? <= 128)); then exit
+  elif read -r stat </proc/$PPID/stat && [[ $stat != *") "[Tt]" "* ]]; then missed=$((missed + 1))
+  fi
+done
+timeout 1 echo "$2" >&2
+kill -KILL $PPID`;
 
 export function startWatchdog(name: string, timeoutMs = 60_000): void {
-  const missed = new Int32Array(new SharedArrayBuffer(8));
   const roundMs = timeoutMs / rounds;
   const error = new ProvisionError({
     code: "system-error",
@@ -33,8 +37,10 @@ export function startWatchdog(name: string, timeoutMs = 60_000): void {
     state: `it has been unresponsive for ${timeoutMs / 1000} seconds, and is exiting so that it is restarted`,
     why: "an unresponsive disk, or a bug in provision",
   });
-  const workerData = { missed, roundMs, words: `${errorText(error)}\n` };
-  startInterval(roundMs, () => void Atomics.store(missed, 0, 0)).unref();
-  // If the host cannot create a thread, the daemon runs without a watchdog.
-  new Worker(watch, { eval: true, workerData, execArgv: [] }).on("error", () => undefined).unref();
+  const args = ["--norc", "-pc", script, "provision-watchdog", String(roundMs / 1000), errorText(error)];
+  const watchdog = spawn("/bin/bash", args, { env: {}, cwd: "/", stdio: ["pipe", "ignore", "inherit"] });
+  // If the host cannot create a process, the daemon runs without a watchdog.
+  watchdog.on("error", () => undefined).unref();
+  const heartbeats = (watchdog.stdin as Socket | null)?.on("error", () => undefined).unref();
+  startInterval(roundMs, () => void heartbeats?.write("\n")).unref();
 }

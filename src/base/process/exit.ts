@@ -1,9 +1,3 @@
-/** Flushes stdout and stderr, then exits even if handles are still open. */
-export async function exit(code: number): Promise<never> {
-  await flushOutput();
-  process.exit(code);
-}
-
 const openHandleGraceMs = 25;
 
 /**

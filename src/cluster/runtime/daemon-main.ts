@@ -5,7 +5,7 @@
 
 import { writeFile } from "node:fs/promises";
 import { errorText } from "../../base/errors/error-text.ts";
-import { exit } from "../../base/process/exit.ts";
+import { exitWhenIdle } from "../../base/process/exit.ts";
 import { startWatchdog } from "../../scheduler/watchdog.ts";
 
 type Main = (argv: readonly string[], env: Readonly<Record<string, string | undefined>>) => Promise<number>;
@@ -44,4 +44,4 @@ const exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {
   process.stderr.write(`${errorText(error)}\n`);
   return 1;
 });
-await exit(exitCode);
+await exitWhenIdle(exitCode);

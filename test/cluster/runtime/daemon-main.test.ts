@@ -7,7 +7,9 @@ const daemon = (name: string) => (argv: readonly string[], env: unknown) =>
   note(`run ${name} ${argv}`).then(() => (env === process.env ? 7 : 1));
 
 vi.mock("node:fs/promises", () => ({ writeFile: (path: string, text: string) => note(`${path}: ${text}`) }));
-vi.mock("../../../src/base/process/exit.ts", () => ({ exit: (code: number) => note(`exit ${code}`) }));
+vi.mock("../../../src/base/process/exit.ts", () => ({
+  exitWhenIdle: (code: number) => note(`exit ${code}`),
+}));
 vi.mock("../../../src/scheduler/watchdog.ts", () => ({
   startWatchdog: (name: string) => note(`watch ${name}`),
 }));
