@@ -22,6 +22,10 @@ export const library = () => import("./src/cluster/rehearsal/library.ts");`;
 /** These packages are native or read their own files, so they stay in node_modules. */
 const external = ["testcontainers", "esbuild", "cpu-features"];
 
+/** esbuild drops unused exports, such as zod's locales, only from a namespace import. */
+export const withZodNamespace = (source: string): string =>
+  source.replace(/^import \{ z \} from "zod";$/m, 'import * as z from "zod";');
+
 const dependencies: Plugin = {
   name: "dependencies",
   setup({ onLoad, onResolve }) {
@@ -29,11 +33,11 @@ const dependencies: Plugin = {
       const source = readFileSync(path, "utf8");
       if (/^export (?:let|var) /m.test(source))
         throw new Error(`cannot bundle the mutable export in ${path}: export a function`);
-      const contents = source
-        // esbuild bundles only calls to the global `require`.
-        .replace(/^const require = createRequire\(import\.meta\.url\);$/m, "")
-        // esbuild drops unused exports, such as zod's locales, only from a namespace import.
-        .replace(/^import \{ z \} from "zod";$/m, 'import * as z from "zod";');
+      // esbuild bundles only calls to the global `require`.
+      const contents = withZodNamespace(source).replace(
+        /^const require = createRequire\(import\.meta\.url\);$/m,
+        "",
+      );
       return contents === source ? undefined : { contents, loader: "ts" };
     });
     // ssh2 has an optional native addon.

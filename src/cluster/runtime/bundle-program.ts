@@ -3,16 +3,17 @@
  * installed package in the user's cache (installed-bundle.mjs).
  */
 import { existsSync, statSync } from "node:fs";
-import { mkdir, readdir, rename, rm, utimes, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rename, rm, utimes, writeFile } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { packageRoot } from "../../base/package-root.ts";
 import { buildConsole } from "../../console/build-console.ts";
 import { containerInitScript } from "../../scheduler/mesos/agent/container-init-script.ts";
+import { attachScript } from "../../scheduler/mesos/agent/docker/attach-script.ts";
 import { logWriterScript } from "../../scheduler/mesos/agent/log-writer-script.ts";
 import { schemaSources } from "../../scheduler/mesos/protobuf/schema-sources.ts";
-import { bundleChunks } from "./bundle-chunks.ts";
+import { bundleChunks, withZodNamespace } from "./bundle-chunks.ts";
 import { daemonsFile } from "./daemons-file.ts";
 
 /** Embeds the built web console, so that nothing has to be built where the bundle runs. */
@@ -24,7 +25,7 @@ const builtConsole: Plugin = {
     })),
 };
 
-/** Hosts receive the daemons as one file, so it must include the agent's shell scripts and the protobuf schema. */
+/** Hosts receive the daemons as one file, so it must include the agent's scripts and the protobuf schema. */
 const embeddedFiles: Plugin = {
   name: "embedded files",
   setup({ onLoad }) {
@@ -34,10 +35,22 @@ const embeddedFiles: Plugin = {
     onLoad({ filter: /\/src\/scheduler\/mesos\/agent\/log-writer-script\.ts$/ }, () => ({
       contents: `export const logWriterScript = () => ${JSON.stringify(logWriterScript())};`,
     }));
+    onLoad({ filter: /\/src\/scheduler\/mesos\/agent\/docker\/attach-script\.ts$/ }, () => ({
+      contents: `export const attachScript = () => ${JSON.stringify(attachScript())};`,
+    }));
     onLoad({ filter: /\/src\/scheduler\/mesos\/agent\/container-init-script\.ts$/ }, () => ({
       contents: `export const containerInitScript = () => ${JSON.stringify(containerInitScript())};`,
     }));
   },
+};
+
+const smallZod: Plugin = {
+  name: "small zod",
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /\.ts$/ }, async ({ path }) => ({
+      contents: withZodNamespace(await readFile(path, "utf8")),
+      loader: "ts",
+    })),
 };
 
 /** CommonJS packages expect a `require`, which an ES module lacks. */
@@ -107,13 +120,20 @@ export async function bundleDaemons(): Promise<Uint8Array> {
   const result = await build({
     ...common,
     entryPoints: [join(packageRoot, "src/cluster/runtime/daemon-main.ts")],
-    plugins: [...common.plugins, embeddedFiles],
+    plugins: [...common.plugins, embeddedFiles, smallZod],
+    // Each daemon keeps the text in memory. Names stay, for stack traces.
+    minifyWhitespace: true,
+    lineLimit: 200,
     metafile: true,
   });
   const [file] = result.outputFiles;
   if (file === undefined) throw new Error("esbuild gave no bundle of the daemons");
-  return Buffer.from(withUniformPaths(file.text, Object.keys(result.metafile.inputs)));
+  return Buffer.from(escapeNonAscii(withUniformPaths(file.text, Object.keys(result.metafile.inputs))));
 }
+
+/** One such character makes V8 store the whole text with two bytes each. esbuild leaves them in regular expressions. */
+const escapeNonAscii = (code: string): string =>
+  code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /**
  * Makes the dependency paths in the bundle the same for every installation. esbuild labels each module with its path,

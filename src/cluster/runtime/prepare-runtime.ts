@@ -99,7 +99,12 @@ async function stage({ work, version, daemons, nodeFile }: Staging): Promise<voi
     await chmod(join(home, path), 0o755);
 }
 
+/**
+ * The variables make glibc return freed memory, which saves 10 MiB in an idle daemon. By default, each thread keeps its
+ * own arena, and freeing one large block raises the size up to which blocks are kept.
+ */
 const launcher = (program: string): string => `#!/bin/sh
+export MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=131072
 home=$(dirname -- "$(dirname -- "$0")")
 exec "$home/bin/node" "$home/daemons.mjs" ${program} "$@"
 `;

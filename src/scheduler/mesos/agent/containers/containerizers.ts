@@ -7,6 +7,7 @@ import type { AgentOptions } from "../agent-options.ts";
 import { type AgentTask, defaultAgentSettings } from "../agent-state.ts";
 import { type DockerCleanup, openDockerCleanup } from "../cleanup/docker-cleanup.ts";
 import { defaultReserveBytes, isDiskFull } from "../disk/disk-space.ts";
+import { socketQuery } from "../docker/docker-client.ts";
 import { type DockerOptions, dockerDriver } from "../docker/docker-container.ts";
 import { removeOrphans } from "../docker/docker-engine.ts";
 import { openFilesQuery } from "../docker/docker-open-files.ts";
@@ -62,7 +63,8 @@ export function openContainerizers(options: AgentOptions, shared: SharedContaine
     remark: async ({ containerId }) => whyEnded(containerId) ?? (await diskFullNote(workDir)),
     log: options.log,
   };
-  const docker = dockerOptions(options, workDir);
+  const configured = dockerOptions(options, workDir);
+  const docker = { findSocket: socketQuery(configured.docker), ...configured };
   const secrets = new SecretDirectories(workDir);
   const archives = SecretDirectories.forArchives(workDir);
   const [store, fence] = [new VolumeStore(workDir), new VolumeFence(docker.docker)];

@@ -22,6 +22,8 @@ import type { OpenFileLimit } from "./docker-open-files.ts";
 
 export interface DockerRun extends ContainerNetwork {
   readonly docker: string;
+  /** Builds `docker create` instead of `docker run`. */
+  readonly createsOnly?: boolean;
   readonly containerId: string;
   readonly container: ContainerInfo;
   readonly command: CommandInfo | undefined;
@@ -84,7 +86,7 @@ export function dockerRunArgv(run: DockerRun, owner: string): readonly string[] 
   const memBytes = Math.max(minMemBytes, Math.round(limits.memMb * 1024 * 1024));
   return [
     run.docker,
-    "run",
+    run.createsOnly ? "create" : "run",
     ...(docker.privileged === true ? ["--privileged"] : []),
     "--cpu-shares",
     String(cpuSharesOf(limits.cpus)),
@@ -118,8 +120,7 @@ export function dockerRunArgv(run: DockerRun, owner: string): readonly string[] 
     containerName(run.containerId),
     "--label",
     `${ownerLabel}=${owner}`,
-    "--sig-proxy=false",
-    "--detach=false",
+    ...(run.createsOnly ? [] : ["--sig-proxy=false", "--detach=false"]),
     "--restart=no",
     docker.image,
     ...runCommandArgs(run),

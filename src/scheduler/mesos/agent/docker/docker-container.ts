@@ -1,7 +1,7 @@
 /**
- * Runs Docker tasks through the docker CLI. `docker run` runs under the same supervisor as a command task, so its
- * output reaches the sandbox and its exit status is recorded while the agent is down. If the client dies and the
- * container keeps running, the agent follows it with `docker logs` and `docker wait`.
+ * Runs Docker tasks. `docker create` and attach.pl, or else `docker run`, run under the same supervisor as a command
+ * task, so the output reaches the sandbox and the exit status is recorded while the agent is down. If that client dies
+ * and the container keeps running, the agent follows it with `docker logs` and `docker wait`.
  */
 
 import { readFile, writeFile } from "node:fs/promises";
@@ -13,7 +13,6 @@ import { UntrustedDirectory } from "../../../../base/files/untrusted-directory.t
 import { mayAffectDockerClient } from "../../../../base/process/docker-client-env.ts";
 import { pause, startTimer } from "../../../../base/time/timers.ts";
 import { Resources } from "../../protocol/resources.ts";
-import type { ContainerInfo } from "../../protocol/task.ts";
 import type { Account } from "../../shared/account-names.ts";
 import type { AgentTask } from "../agent-state.ts";
 import type { ImageCollector } from "../cleanup/image-collector.ts";
@@ -32,12 +31,14 @@ import {
 } from "../containers/task-environment.ts";
 import type { ContainerOutcome } from "../events.ts";
 import { isAlive, signalGroup } from "../process/process-table.ts";
-import { firstLine, lastLine, runTool, runToolThrottled } from "../process/run-tool.ts";
+import { firstLine, lastLine } from "../process/run-tool.ts";
 import { decodeExitCode, type Exit } from "../process/supervisor.ts";
 import { shareSandbox } from "../sandbox/sandbox.ts";
 import { dockerSeconds, type GraceDefaults, graceMsOf } from "../tasks/grace-period.ts";
+import { attachCommand } from "./attach-command.ts";
 import { containerNetwork } from "./container-network.ts";
 import { dockerCheck } from "./docker-check.ts";
+import { callDocker, type DockerClient } from "./docker-client.ts";
 import {
   containerName,
   type DockerRun,
@@ -52,16 +53,15 @@ import {
   type DockerEngine,
   type InspectedContainer,
 } from "./docker-engine.ts";
-import { ensureImage, exposedPorts, workingDirectoryOf } from "./docker-image.ts";
+import { ensureImage, exposedPorts } from "./docker-image.ts";
 import { type LogDriverQuery, logDriverQuery } from "./docker-log-limits.ts";
 import { type OpenFilesQuery, setsOpenFiles } from "./docker-open-files.ts";
 import type { GroupNetworks } from "./group-networks.ts";
 import { openImageFiles } from "./image-files.ts";
+import { inspectImage, type LocalImage } from "./inspect-image.ts";
 import { hasExitedByItself } from "./own-exit.ts";
 
-export interface DockerOptions {
-  /** The name or path of the docker executable. */
-  readonly docker: string;
+export interface DockerOptions extends DockerClient {
   readonly owner: string;
   readonly agent?: DockerRun["agent"];
   readonly cfsQuota: boolean;
@@ -81,9 +81,9 @@ const stopRetryMs = 1_000;
 const defaultStopTimeoutMs = 10_000;
 
 export function dockerDriver(around: ContainerContext, options: DockerOptions): ContainerDriver {
-  const { docker } = options;
-  const engine: DockerEngine = { docker, around };
-  const logDriver = logDriverQuery(docker);
+  const { docker, findSocket } = options;
+  const engine: DockerEngine = { docker, findSocket, around };
+  const logDriver = logDriverQuery(engine);
   return {
     async prepare(preparation) {
       return await prepare(preparation, engine, { ...options, logDriver });
@@ -106,14 +106,16 @@ export function dockerDriver(around: ContainerContext, options: DockerOptions): 
     explain: (task, exit, signal) => explain(task, exit, engine, signal),
     hasExitedByItself: (task, signal) => hasExitedByItself(docker, task.containerId, signal),
     stop(task, hard, graceMs) {
-      void stopContainer(task, { docker, hard, graceMs }).then((problem) => {
+      void stopContainer(task, { docker, findSocket, hard, graceMs }).then((problem) => {
         if (problem !== undefined)
           around.log(`cannot stop the container of task ${task.info.task_id.value}: ${problem}`);
       });
     },
     tidy(task) {
       startTimer(options.removeDelayMs, () => {
-        void runToolThrottled(docker, ["rm", "-f", "-v", containerName(task.containerId)]);
+        const name = containerName(task.containerId);
+        const path = `/containers/${name}?force=1&v=1`;
+        void callDocker(engine, { args: ["rm", "-f", "-v", name], method: "DELETE", path });
       }).unref();
     },
     runFolder: around.runFolder,
@@ -124,7 +126,7 @@ export function dockerDriver(around: ContainerContext, options: DockerOptions): 
 
 async function prepare(
   preparation: PrepareOptions,
-  { docker, around }: DockerEngine,
+  { around, ...client }: DockerEngine,
   {
     pullTimeoutMs,
     logins,
@@ -139,12 +141,13 @@ async function prepare(
   }: DockerOptions & { readonly logDriver: LogDriverQuery },
 ): Promise<PreparedCommand> {
   const { task, framework, signal } = preparation;
+  const { docker } = client;
   const { directory, containerId, info } = task;
   const runFolder = around.runFolder(containerId);
   const privateDirectory = preparation.secrets?.directory ?? runFolder;
   const account = await stageSandbox(preparation, around);
   await ensureImage(task, {
-    docker,
+    ...client,
     pullTimeoutMs,
     logins,
     images,
@@ -167,8 +170,11 @@ async function prepare(
     await writeFile(variablesPath, variables, { mode: 0o600 });
   }
   const dockerInfo = info.container?.docker ?? { image: "" };
+  const inspected = await inspectImage(client, dockerInfo.image, { signal });
+  const attach = await attachCommand(client, containerId, info.container);
   const run = {
     docker,
+    createsOnly: attach !== undefined,
     containerId,
     container: info.container ?? { type: "DOCKER" as const },
     command: info.command,
@@ -186,15 +192,13 @@ async function prepare(
     mostProcesses: taskPidLimit(around.instancesBeside(task)),
     ...(await containerNetwork(info, around.ip)),
     ...(await groupNetworks?.join(info, signal)),
-    extraPorts: await exposedPorts(info, { docker, signal }),
-    ...(info.container?.mesos === undefined
-      ? {}
-      : await mesosImageDefaults(info.container, account, { docker, signal })),
+    extraPorts: exposedPorts(info, inspected.exposedPorts),
+    ...(info.container?.mesos === undefined ? {} : mesosImageDefaults(inspected, account)),
     logBytes: around.logLimits.stdout.maxBytes,
     logDriver: await logDriver(signal),
     openFiles: setsOpenFiles(dockerInfo.parameters) ? undefined : await openFiles?.(signal),
   };
-  const image = await openImageFiles({
+  const image = await openImageFiles(inspected, {
     docker,
     owner,
     containerId,
@@ -206,6 +210,7 @@ async function prepare(
   return {
     image,
     argv: dockerRunArgv(run, owner),
+    afterward: attach,
     directory,
     runFolder,
     env: clientEnvironment(env),
@@ -218,15 +223,14 @@ async function prepare(
  * Returns the defaults for an image in a MESOS container. As in upstream Mesos, it runs as the task's user, and in the
  * sandbox unless the image sets a working directory.
  */
-async function mesosImageDefaults(
-  { docker: { image } = { image: "" } }: ContainerInfo,
+function mesosImageDefaults(
+  image: LocalImage,
   account: Account | undefined,
-  client: { readonly docker: string; readonly signal: AbortSignal },
-): Promise<Pick<DockerRun, "user" | "workingDirectory">> {
+): Pick<DockerRun, "user" | "workingDirectory"> {
   const { uid, gid } = account ?? { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
   return {
     user: `${uid}:${gid}`,
-    workingDirectory: (await workingDirectoryOf(image, client)) ?? sandboxInContainer,
+    workingDirectory: image.workingDirectory ?? sandboxInContainer,
   };
 }
 
@@ -323,8 +327,7 @@ export function dockerErrorIn(stderrText: string): string {
   return daemonError ?? firstLine(stderrText);
 }
 
-interface StopOptions {
-  readonly docker: string;
+interface StopOptions extends DockerClient {
   readonly hard: boolean;
   readonly graceMs: number;
 }
@@ -335,16 +338,23 @@ interface StopOptions {
  */
 export async function stopContainer(
   task: Pick<AgentTask, "containerId" | "process">,
-  { docker, hard, graceMs }: StopOptions,
+  { hard, graceMs, ...client }: StopOptions,
 ): Promise<string | undefined> {
   const name = containerName(task.containerId);
-  const args = hard ? ["kill", name] : ["stop", "-t", dockerSeconds(graceMs), name];
-  const { exitCode, stderr } = await runTool(docker, args, { timeoutMs: graceMs + stopSlackMs });
+  const seconds = dockerSeconds(graceMs);
+  const call = hard
+    ? { args: ["kill", name], path: `/containers/${name}/kill` }
+    : { args: ["stop", "-t", seconds, name], path: `/containers/${name}/stop?t=${seconds}` };
+  const { exitCode, stderr } = await callDocker(
+    client,
+    { ...call, method: "POST", isLong: true },
+    { timeoutMs: graceMs + stopSlackMs },
+  );
   if (exitCode === 0) return undefined;
   // Retry while Docker is down. With live-restore, the container keeps running during a Docker restart.
   if (!hard && graceMs > stopRetryMs && /(?:cannot|failed to) connect to the docker/i.test(stderr)) {
     await pause(stopRetryMs);
-    return await stopContainer(task, { docker, hard, graceMs: graceMs - stopRetryMs });
+    return await stopContainer(task, { ...client, hard, graceMs: graceMs - stopRetryMs });
   }
   // Kill the docker client only if it is still the same process. Its PID may have been reused, for example by a daemon.
   if (hard && task.process !== undefined && isAlive(task.process)) signalGroup(task.process.pid, "SIGKILL");

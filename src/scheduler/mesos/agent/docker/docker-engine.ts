@@ -5,20 +5,23 @@ import { once } from "node:events";
 import { stat } from "node:fs/promises";
 import { isIP } from "node:net";
 import { join } from "node:path";
+import { z } from "zod";
+import { parseJson } from "../../../../base/data/parse-json.ts";
+import { systemClock } from "../../../../base/time/clock.ts";
 import { pause, waitAtMost } from "../../../../base/time/timers.ts";
 import type { TaskImage } from "../../protocol/task-image.ts";
 import type { AgentTask } from "../agent-state.ts";
 import { imageVersionOf, repositoryOf } from "../cleanup/image-name.ts";
 import type { ContainerContext } from "../containers/command-container.ts";
 import type { StartedContainer } from "../containers/containerizer.ts";
-import { firstLine, runTool, runToolThrottled } from "../process/run-tool.ts";
+import { firstLine, runTool } from "../process/run-tool.ts";
 import { throttleSpawn } from "../process/spawn-throttle.ts";
 import { awaitLogsFlushed, openTaskLogs } from "../sandbox/task-logs.ts";
+import { awaitStartEvent, type DockerClient, inspect } from "./docker-client.ts";
 import { containerName, mainContainerNameOf, ownerLabel } from "./docker-command.ts";
+import { inspectImage } from "./inspect-image.ts";
 
-export interface DockerEngine {
-  /** The name or path of the docker executable. */
-  readonly docker: string;
+export interface DockerEngine extends DockerClient {
   readonly around: ContainerContext;
 }
 
@@ -37,8 +40,21 @@ export interface InspectedContainer {
   readonly problem: string;
 }
 
-const inspectFormat =
-  "running={{.State.Running}} started={{.State.StartedAt}} finished={{.State.FinishedAt}} pid={{.State.Pid}} image={{.Image}} code={{.State.ExitCode}} oom={{.State.OOMKilled}} {{range .NetworkSettings.Networks}}ip={{.IPAddress}} {{end}}\n{{.State.Error}}";
+const inspectedSchema = z.object({
+  Image: z.string().optional(),
+  State: z.object({
+    Running: z.boolean(),
+    StartedAt: z.string(),
+    FinishedAt: z.string(),
+    Pid: z.number(),
+    ExitCode: z.number(),
+    OOMKilled: z.boolean(),
+    Error: z.string(),
+  }),
+  NetworkSettings: z
+    .object({ Networks: z.record(z.string(), z.object({ IPAddress: z.string().optional() })).nullish() })
+    .nullish(),
+});
 const zeroTime = "0001-01-01T00:00:00Z";
 const pollMs = 200;
 const engineRetryMs = 1_000;
@@ -52,39 +68,45 @@ const lastLinesMs = 2_000;
  */
 async function inspectContainer(
   task: AgentTask,
-  { docker, around }: DockerEngine,
+  engine: DockerEngine,
   signal: AbortSignal,
 ): Promise<InspectedContainer | undefined> {
-  const args = ["container", "inspect", "-f", inspectFormat, containerName(task.containerId)];
+  const name = containerName(task.containerId);
   for (let isFirst = true; !signal.aborted; isFirst = false) {
-    const result = await runToolThrottled(docker, args, { signal, timeoutMs: responseTimeoutMs });
-    if (result.exitCode === 0) return parseInspected(result.stdout);
+    const result = await inspect(engine, "container", name, { signal, timeoutMs: responseTimeoutMs });
+    try {
+      if (result.exitCode === 0) return parseInspected(result.stdout);
+    } catch {
+      // The error is not logged, because it may quote the container's variables.
+    }
     if (signal.aborted || /no such container/i.test(result.stderr)) return undefined;
-    if (isFirst) around.log(`the Docker daemon is not responding; retrying: ${firstLine(result.stderr)}`);
+    if (isFirst)
+      engine.around.log(
+        `the Docker daemon is not responding; retrying: ${firstLine(result.stderr) || "invalid response"}`,
+      );
     await pause(engineRetryMs, signal);
   }
   return undefined;
 }
 
-/** Parses the output of `docker container inspect` with `inspectFormat`. */
-export function parseInspected(text: string): InspectedContainer {
-  const [facts = "", ...problem] = text.split("\n");
-  const all = (name: string): readonly string[] => facts.match(new RegExp(`(?<=\\b${name}=)\\S+`, "g")) ?? [];
-  const one = (name: string): string | undefined => all(name)[0];
-  const [started, finished] = [Date.parse(one("started") ?? ""), Date.parse(one("finished") ?? "")];
+/** Parses the JSON of `docker container inspect`. */
+export function parseInspected(json: string): InspectedContainer {
+  const { Image, State, NetworkSettings } = inspectedSchema.parse(parseJson(json));
+  const [started, finished] = [Date.parse(State.StartedAt), Date.parse(State.FinishedAt)];
   return {
-    isRunning: one("running") === "true",
-    hasStarted: one("started") !== zeroTime,
+    isRunning: State.Running,
+    hasStarted: State.StartedAt !== zeroTime,
     // Use the midpoint between the two runs, because Docker's log timestamps can fall slightly before a run's start or
     // after its end.
     restartedAt: finished > 0 && finished < started ? (finished + started) / 2 : undefined,
-    pid: Number(one("pid")),
-    imageId: one("image"),
-    exitCode: Number(one("code")),
-    isOutOfMemory: one("oom") === "true",
-    // For a container without an address of its own, Docker CLI 29 prints "invalid IP".
-    ips: all("ip").filter((ip) => isIP(ip) !== 0),
-    problem: problem.join(" ").trim(),
+    pid: State.Pid,
+    imageId: Image,
+    exitCode: State.ExitCode,
+    isOutOfMemory: State.OOMKilled,
+    ips: Object.values(NetworkSettings?.Networks ?? {})
+      .map(({ IPAddress = "" }) => IPAddress)
+      .filter((ip) => isIP(ip) !== 0),
+    problem: State.Error.replaceAll("\n", " ").trim(),
   };
 }
 
@@ -95,6 +117,7 @@ export async function awaitContainerStart(
   signal: AbortSignal,
 ): Promise<StartedContainer | undefined> {
   while (!signal.aborted) {
+    const since = systemClock.now();
     const found = await inspectContainer(task, engine, signal);
     if (found?.isRunning === true) {
       const ips = found.ips.length === 0 ? [engine.around.ip] : found.ips;
@@ -102,10 +125,10 @@ export async function awaitContainerStart(
         container_id: { value: task.containerId },
         network_infos: [{ ip_addresses: ips.map((ip_address) => ({ protocol: "IPv4", ip_address })) }],
         executor_pid: found.pid,
-        image: await imageOf(task, found.imageId, { docker: engine.docker, signal }),
+        image: await imageOf(task, found.imageId, engine, signal),
       };
     }
-    await pause(pollMs, signal);
+    await awaitStartEvent(engine, containerName(task.containerId), { since, signal });
   }
   return undefined;
 }
@@ -117,14 +140,16 @@ export async function awaitContainerStart(
 async function imageOf(
   task: AgentTask,
   id: string | undefined,
-  { docker, signal }: { readonly docker: string; readonly signal: AbortSignal },
+  client: DockerClient,
+  signal: AbortSignal,
 ): Promise<TaskImage | undefined> {
   if (id === undefined) return undefined;
   const name = task.info.container?.docker?.image ?? "";
   if (name.includes("@")) return { id, digest: imageVersionOf(name)?.slice(1) };
-  const args = ["image", "inspect", "-f", "{{range .RepoDigests}}{{println .}}{{end}}", id];
-  const { stdout } = await runToolThrottled(docker, args, { signal, timeoutMs: responseTimeoutMs });
-  const pinned = stdout.split("\n").find((line) => repositoryOf(line) === repositoryOf(name));
+  const image = await inspectImage(client, id, { signal, timeoutMs: responseTimeoutMs }).catch(
+    () => undefined,
+  );
+  const pinned = image?.digests.find((line) => repositoryOf(line) === repositoryOf(name));
   return { id, digest: pinned?.split("@")[1] };
 }
 

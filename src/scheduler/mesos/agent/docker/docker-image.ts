@@ -12,11 +12,11 @@ import { exposedPortsLabel, parseExposedPorts } from "../../protocol/exposed-por
 import type { TaskInfo } from "../../protocol/task.ts";
 import type { AgentTask } from "../agent-state.ts";
 import type { ImageCollector } from "../cleanup/image-collector.ts";
-import { lastLine, runTool, runToolThrottled } from "../process/run-tool.ts";
+import { lastLine, runTool } from "../process/run-tool.ts";
+import { type DockerClient, inspect } from "./docker-client.ts";
 import { mapExposedPorts, type PortMapping } from "./docker-command.ts";
 
-export interface ImagePullOptions {
-  readonly docker: string;
+export interface ImagePullOptions extends DockerClient {
   readonly pullTimeoutMs: number;
   readonly images?: ImageCollector | undefined;
   /** Default credentials, for a task that has none. */
@@ -32,15 +32,12 @@ export interface ImagePullOptions {
 }
 
 export async function ensureImage(task: AgentTask, pullOptions: ImagePullOptions): Promise<void> {
-  const { docker, signal, env, images } = pullOptions;
+  const { signal, env, images } = pullOptions;
   const { image = "", force_pull_image } = task.info.container?.docker ?? {};
   if (image === "" || image.startsWith("-")) throw new Error(`"${image}" is not a valid image name`);
   await images?.beforeLaunch(task.info, image);
   if (force_pull_image !== true) {
-    const { exitCode } = await runToolThrottled(docker, ["image", "inspect", "-f", "{{.Id}}", image], {
-      signal,
-      env,
-    });
+    const { exitCode } = await inspect(pullOptions, "image", image, { signal, env });
     if (exitCode === 0) return;
   }
   const config = await writeRegistryConfig(task.directory, pullOptions);
@@ -110,30 +107,9 @@ async function readJson(sandbox: string, path: string): Promise<JsonObject | und
 export const registryCredentialsIn = (config: JsonObject): JsonObject =>
   isJsonObject(config.auths) ? config.auths : config;
 
-/** Returns the image's WORKDIR. Undefined if it has none. */
-export async function workingDirectoryOf(
-  image: string,
-  { docker, signal }: Pick<ImagePullOptions, "docker" | "signal">,
-): Promise<string | undefined> {
-  const args = ["image", "inspect", "-f", "{{.Config.WorkingDir}}", image];
-  const named = (await runToolThrottled(docker, args, { signal })).stdout.trim();
-  return named === "" ? undefined : named;
-}
-
 /** Maps the image's EXPOSEd ports to host ports, if the framework asked the agent to publish them. */
-export async function exposedPorts(
-  info: TaskInfo,
-  { docker, signal }: Pick<ImagePullOptions, "docker" | "signal">,
-): Promise<readonly PortMapping[]> {
+export function exposedPorts(info: TaskInfo, exposed: readonly string[]): readonly PortMapping[] {
   const label = info.labels?.labels.find(({ key }) => key === exposedPortsLabel)?.value;
   const hostPorts = label === undefined ? undefined : parseExposedPorts(label);
-  if (hostPorts === undefined) return [];
-  const image = info.container?.docker?.image ?? "";
-  const args = ["image", "inspect", "-f", "{{json .Config.ExposedPorts}}", image];
-  const { stdout } = await runToolThrottled(docker, args, { signal });
-  const exposed: unknown = parseJson(stdout.trim() === "" ? "null" : stdout);
-  return mapExposedPorts(
-    hostPorts,
-    typeof exposed === "object" && exposed !== null ? Object.keys(exposed) : [],
-  );
+  return hostPorts === undefined ? [] : mapExposedPorts(hostPorts, exposed);
 }

@@ -1,7 +1,7 @@
 /** Limits the size of Docker's own copy of a container's output, which is unlimited by default. */
 import { type Clock, systemClock } from "../../../../base/time/clock.ts";
 import type { DockerInfo } from "../../protocol/task.ts";
-import { runToolThrottled } from "../process/run-tool.ts";
+import { callDocker, type DockerClient } from "./docker-client.ts";
 
 /** The log drivers that accept size options. Other drivers reject them. */
 const fileDrivers: ReadonlySet<string> = new Set(["json-file", "local"]);
@@ -33,13 +33,13 @@ export type LogDriverQuery = (signal: AbortSignal) => Promise<string>;
  * Returns a function that gets Docker's default log driver. If Docker does not respond, the function returns its last
  * result.
  */
-export function logDriverQuery(docker: string, clock: Clock = systemClock): LogDriverQuery {
+export function logDriverQuery(client: DockerClient, clock: Clock = systemClock): LogDriverQuery {
   let cached = { driver: "", at: Number.NEGATIVE_INFINITY };
   return async (signal) => {
     if (clock.monotonic() - cached.at < driverCacheMs) return cached.driver;
-    const driver = (
-      await runToolThrottled(docker, ["info", "-f", "{{.LoggingDriver}}"], { signal })
-    ).stdout.trim();
+    const call = { args: ["info", "-f", "{{json .}}"], path: "/info" };
+    const { stdout } = await callDocker(client, call, { signal });
+    const driver = /"LoggingDriver":"([^"]*)"/.exec(stdout)?.[1] ?? "";
     if (driver !== "") cached = { driver, at: clock.monotonic() };
     return cached.driver;
   };

@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import type { DockerInfo } from "../../protocol/task.ts";
 import { lastLine, runTool, runToolThrottled } from "../process/run-tool.ts";
 import { csvLine, helperContainerName, ownerLabel } from "./docker-command.ts";
+import type { LocalImage } from "./inspect-image.ts";
 
 export interface UserIds {
   readonly uid: number;
@@ -43,12 +44,11 @@ const maxCachedFiles = 64;
 /** A cache of /etc/passwd and /etc/group, keyed by image ID and path. The contents of an image ID never change. */
 const accountFiles = new Map<string, string>();
 
-export async function openImageFiles(source: ImageSource): Promise<ImageFiles> {
-  const { docker, info, signal } = source;
-  const args = ["image", "inspect", "-f", "{{.Id}}:user={{.Config.User}}", info.image];
-  const { exitCode, stdout, stderr } = await runToolThrottled(docker, args, { signal });
-  if (exitCode !== 0) throw new Error(`cannot inspect the image ${info.image}: ${lastLine(stderr)}`);
-  const [id = "", imageUser = ""] = stdout.trim().split(":user=");
+export async function openImageFiles(
+  { id, user: imageUser }: LocalImage,
+  source: ImageSource,
+): Promise<ImageFiles> {
+  const { info } = source;
   const image = { ...source, id };
   const findUser = (spec: string): Promise<UserIds | undefined> =>
     resolveUser(spec, (path) => readAccountFile(image, path));

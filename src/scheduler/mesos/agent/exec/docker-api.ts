@@ -9,7 +9,8 @@ import type { JsonObject, JsonValue } from "../../../../base/data/json.ts";
 import { parseJson } from "../../../../base/data/parse-json.ts";
 import { startTimer } from "../../../../base/time/timers.ts";
 import { prepareUpgradedSocket } from "../../../http/streams/upgrade.ts";
-import { firstLine, runTool } from "../process/run-tool.ts";
+import { findDockerSocket } from "../docker/docker-client.ts";
+import { firstLine } from "../process/run-tool.ts";
 
 const responseTimeoutMs = 30_000;
 
@@ -22,16 +23,10 @@ export class DockerApi {
 
   /** Returns a client for the Docker engine that the `docker` CLI uses. */
   static async find(docker: string): Promise<DockerApi> {
-    const { stdout, stderr } = await runTool(docker, [
-      "context",
-      "inspect",
-      "-f",
-      "{{.Endpoints.docker.Host}}",
-    ]);
-    const [, path] = /^unix:\/\/(.+)/.exec(stdout) ?? [];
-    if (path !== undefined) return new DockerApi(path);
+    const found = await findDockerSocket(docker);
+    if (typeof found === "string") return new DockerApi(found);
     throw new Error(
-      `exec needs Docker on a local Unix socket, but docker reports: ${firstLine(stdout || stderr)}`,
+      `exec needs Docker on a local Unix socket, but docker reports: ${firstLine(found.stdout || found.stderr)}`,
     );
   }
 

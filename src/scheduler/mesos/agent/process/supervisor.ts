@@ -10,6 +10,7 @@ import { open, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { hasCode } from "../../../../base/errors/system-error.ts";
 import { makeDirectory } from "../../../../base/files/make-directory.ts";
+import { shellQuoteArgv } from "../../../../base/text/shell-quote.ts";
 import { pause } from "../../../../base/time/timers.ts";
 import type { RunningProcess } from "../agent-state.ts";
 import { type LogLimits, openTaskLogs } from "../sandbox/task-logs.ts";
@@ -21,17 +22,24 @@ import { throttleSpawn } from "./spawn-throttle.ts";
  * The supervisor's script. The status file is created filled with spaces, which the exit status overwrites, so writing
  * it works even on a full disk.
  */
-const script = `trap : TERM INT HUP QUIT
+const scriptOf = ({ afterward }: SupervisedCommand): string => `trap : TERM INT HUP QUIT
 read -r go || exit 125
-"$@" </dev/null 3>&-
+${afterward === undefined ? '"$@"' : twoSteps(afterward)} </dev/null 3>&-
 code=$?
 echo "$code" >&3
 exit "$code"`;
+const twoSteps = (second: readonly string[]): string =>
+  `("$@" >/dev/null || exit 125; exec /usr/bin/env -i ${shellQuoteArgv(second)})`;
 const statusFile = "status";
 const blankStatus = "    ";
 
 export interface SupervisedCommand {
   readonly argv: readonly string[];
+  /**
+   * Runs with an empty environment once `argv` has succeeded. The stdout of `argv` is then discarded, and its failure
+   * gives the status 125.
+   */
+  readonly afterward?: readonly string[] | undefined;
   /** The sandbox. */
   readonly directory: string;
   readonly runFolder: string;
@@ -61,7 +69,7 @@ export async function supervise(command: SupervisedCommand): Promise<Supervised>
   await using _stderr = stderr;
   await using status = await open(join(runFolder, statusFile), "r+");
   await throttleSpawn();
-  const child = spawn("/bin/sh", ["-c", script, nameOfSupervisor(runFolder), ...argv], {
+  const child = spawn("/bin/sh", ["-c", scriptOf(command), nameOfSupervisor(runFolder), ...argv], {
     cwd: directory,
     env,
     detached: true,

@@ -29,6 +29,7 @@ import { parseResources } from "../../../../../src/scheduler/mesos/protocol/reso
 import { findAccount } from "../../../../../src/scheduler/mesos/shared/account-names.ts";
 import { errno } from "../../../../support/errno.ts";
 import { AgentHarness } from "../agent-harness.ts";
+import { containerJson, neverStarted } from "../docker/inspect-output.ts";
 
 vi.mock("node:child_process", async (real) => ({ ...(await real<object>()), spawn: vi.fn() }));
 vi.mock("../../../../../src/scheduler/mesos/agent/sandbox/fetcher.ts");
@@ -210,15 +211,15 @@ describe("a Docker task", () => {
   });
 
   const gone = { exitCode: 1, stdout: "", stderr: "No such container" };
-  const left = (facts: string) => ({ exitCode: 0, stdout: `running=false ${facts}`, stderr: "" });
+  const left = (state: object) => ({ exitCode: 0, stdout: containerJson(state), stderr: "" });
   test.each([
-    [0, left("started=2026 code=9"), { exitCode: 0 }],
-    [1, left("started=2026 code=9"), { exitCode: 9 }],
+    [0, left({ ExitCode: 9 }), { exitCode: 0 }],
+    [1, left({ ExitCode: 9 }), { exitCode: 9 }],
     [1, gone, { exitCode: 1 }],
     [125, gone, expect.objectContaining({ reason: "REASON_CONTAINER_LAUNCH_FAILED" })],
     [
       127,
-      left("started=0001-01-01T00:00:00Z code=127\nno such file"),
+      left({ StartedAt: neverStarted, ExitCode: 127, Error: "no such file" }),
       expect.objectContaining({ problem: "docker run failed: no such file" }),
     ],
   ])(
@@ -230,7 +231,7 @@ describe("a Docker task", () => {
   );
 
   test.each([
-    [left("started=2026 code=9"), { exitCode: 9 }],
+    [left({ ExitCode: 9 }), { exitCode: 9 }],
     [gone, { problem: "The task's Docker container no longer exists" }],
   ])(
     "if the Docker client is gone after an agent restart, the task's outcome comes from the result of docker inspect (%j)",

@@ -35,6 +35,7 @@ import {
   openTaskLogs,
 } from "../../../../../src/scheduler/mesos/agent/sandbox/task-logs.ts";
 import { agentRestartedReason } from "../../../../../src/scheduler/mesos/protocol/task.ts";
+import { containerJson } from "../docker/inspect-output.ts";
 
 vi.mock("node:child_process", async (real) => ({
   ...(await real<object>()),
@@ -314,13 +315,13 @@ describe("the Docker engine client", () => {
   }
 
   test.each([
-    ["ip=172.17.0.2", "172.17.0.2"],
-    ["ip= ", "10.0.0.1"],
+    ["172.17.0.2", "172.17.0.2"],
+    ["", "10.0.0.1"],
   ])(
-    "polls until the container runs, then reports its IP address or else the agent's (inspect output: %j, address: %s)",
-    async (ips, ip_address) => {
-      const before = [refuses("down"), refuses("still"), refuses("No such container"), says("running=false")];
-      answering(runToolThrottled, ...before, says(`running=true pid=7 ${ips}`));
+    "polls until the container runs, then reports its IP address or else the agent's (container's address: %j, address: %s)",
+    async (ip, ip_address) => {
+      const before = [refuses("down"), says("not JSON"), refuses("No such container"), says(containerJson())];
+      answering(runToolThrottled, ...before, says(containerJson({ Running: true, Pid: 7 }, [ip])));
       expect(await awaitContainerStart(taskWith(), engine, signal)).toEqual({
         container_id: { value: "c" },
         network_infos: [{ ip_addresses: [{ protocol: "IPv4", ip_address }] }],
@@ -332,20 +333,22 @@ describe("the Docker engine client", () => {
   );
 
   test.each([
-    ["docker.io/library/nginx:1", "mirror/nginx@sha256:aa\nnginx@sha256:bb\n", "sha256:bb"],
-    ["nginx:1@sha256:cc", "nginx@sha256:bb\n", "sha256:cc"],
-    ["built-here", "\n", undefined],
+    ["docker.io/library/nginx:1", ["mirror/nginx@sha256:aa", "nginx@sha256:bb"], "sha256:bb"],
+    ["nginx:1@sha256:cc", ["nginx@sha256:bb"], "sha256:cc"],
+    ["built-here", [], undefined],
   ])(
     "reports the ID of the image %s, and the digest from the image's own repository",
     async (image, listed, digest) => {
-      answering(runToolThrottled, says("running=true pid=7 image=sha256:11"), says(listed));
+      const container = { ...JSON.parse(containerJson({ Running: true })), Image: "sha256:11" };
+      const outputs = [container, { Id: "sha256:11", RepoDigests: listed }];
+      answering(runToolThrottled, ...outputs.map((json) => says(JSON.stringify(json))));
       const task = taskWith({ info: { container: { docker: { image } } } });
       expect((await awaitContainerStart(task, engine, signal))?.image).toEqual({ id: "sha256:11", digest });
     },
   );
 
   test("reports an exited container's status, or nothing if the container is gone", async () => {
-    answering(runToolThrottled, says("running=false code=3"), refuses("Error: No such container: c"));
+    answering(runToolThrottled, says(containerJson({ ExitCode: 3 })), refuses("Error: No such container: c"));
     expect(await awaitContainerExit(taskWith(), engine, signal)).toMatchObject({ exitCode: 3 });
     expect(await awaitContainerExit(taskWith(), engine, signal)).toBeUndefined();
   });
@@ -370,7 +373,7 @@ describe("the Docker engine client", () => {
    * Returns everything that is done for a container that is running at the first inspection and has exited at the
    * second.
    */
-  async function followed({ times = "", task = {}, logsCode = null as number | null, stopsAgent = false }) {
+  async function followed({ times = {}, task = {}, logsCode = null as number | null, stopsAgent = false }) {
     closed = [];
     const done: string[] = [];
     const stop = new AbortController();
@@ -380,7 +383,7 @@ describe("the Docker engine client", () => {
     });
     const end = (fd: number) =>
       ({ fd, [Symbol.asyncDispose]: async () => void closed.push(fd) }) as FileHandle;
-    answering(runToolThrottled, says(`running=true ${times}`), says("running=false"));
+    answering(runToolThrottled, says(containerJson({ Running: true, ...times })), says(containerJson()));
     vi.mocked(awaitLogsFlushed).mockImplementation(async () => void done.push("written"));
     vi.mocked(openTaskLogs).mockResolvedValue([end(11), end(12)]);
     vi.mocked(spawn).mockImplementation((_docker, words) => (done.push(words.join(" ")) && logs) as never);
@@ -425,11 +428,9 @@ describe("the Docker engine client", () => {
   test("passes the container name and the agent's abort signal to Docker commands, and sends container output to the task's logs", async () => {
     await followed({ task: { directory: "/sandbox", kill: { hard: true } } });
     const signal = expect.any(AbortSignal);
-    const format =
-      "running={{.State.Running}} started={{.State.StartedAt}} finished={{.State.FinishedAt}} pid={{.State.Pid}} image={{.Image}} code={{.State.ExitCode}} oom={{.State.OOMKilled}} {{range .NetworkSettings.Networks}}ip={{.IPAddress}} {{end}}\n{{.State.Error}}";
     expect(runToolThrottled).toHaveBeenLastCalledWith(
       "d",
-      ["container", "inspect", "-f", format, "mesos-c"],
+      ["container", "inspect", "-f", "{{json .}}", "mesos-c"],
       {
         signal,
         timeoutMs: 10_000,
@@ -461,7 +462,7 @@ describe("the Docker engine client", () => {
   ])(
     "a restarted container's log is read from between its two runs, so old lines are not repeated (started at second 4, last exit: %s, read from second %d)",
     async (finished, since) => {
-      const times = `started=1970-01-01T00:00:04Z finished=${finished}`;
+      const times = { StartedAt: "1970-01-01T00:00:04Z", FinishedAt: finished };
       expect(await followed({ times })).toContain(`logs -f --since ${since} mesos-c`);
     },
   );

@@ -12,14 +12,10 @@ import {
   decodeExitCode,
   readExitStatus,
 } from "../../../../../src/scheduler/mesos/agent/process/supervisor.ts";
+import { containerJson, neverStarted } from "./inspect-output.ts";
 
-const begun = "2026-01-02T03:04:05Z";
-const never = "0001-01-01T00:00:00Z";
-
-test("inspect output is parsed from its first line, and the error from the following lines", () => {
-  expect(
-    parseInspected(`running=true started=${begun} pid=77 code=0 oom=false ip=172.17.0.2 ip=10.0.0.2 \n\n`),
-  ).toEqual({
+test("inspect output is parsed, with its error on one line", () => {
+  expect(parseInspected(containerJson({ Running: true, Pid: 77 }, ["172.17.0.2", "10.0.0.2"]))).toEqual({
     isRunning: true,
     hasStarted: true,
     pid: 77,
@@ -29,7 +25,7 @@ test("inspect output is parsed from its first line, and the error from the follo
     problem: "",
   });
   expect(
-    parseInspected(`running=false started=${never} pid=0 code=127 oom=false ip= \nno such\nfile\n`),
+    parseInspected(containerJson({ StartedAt: neverStarted, ExitCode: 127, Error: "no such\nfile\n" }, [""])),
   ).toMatchObject({
     isRunning: false,
     hasStarted: false,
@@ -40,21 +36,21 @@ test("inspect output is parsed from its first line, and the error from the follo
 });
 
 test.each([
-  ["ended well", `running=false started=${begun} pid=0 code=0 oom=false`, { exitCode: 0 }],
-  ["failed", `running=false started=${begun} pid=0 code=3 oom=false`, { exitCode: 3 }],
+  ["ended well", containerJson(), { exitCode: 0 }],
+  ["failed", containerJson({ ExitCode: 3 }), { exitCode: 3 }],
   [
     "was killed",
-    `running=false started=${begun} pid=0 code=137 oom=false`,
+    containerJson({ ExitCode: 137 }),
     { signal: "Killed", guess: expect.stringMatching(/memory.*docker rm -f.*Docker/) },
   ],
   [
     "ran out of memory",
-    `running=false started=${begun} pid=0 code=137 oom=true`,
+    containerJson({ ExitCode: 137, OOMKilled: true }),
     { signal: "Killed", problem: "Memory limit exceeded" },
   ],
   [
     "never began",
-    `running=false started=${never} pid=0 code=127 oom=false\nno such file`,
+    containerJson({ StartedAt: neverStarted, ExitCode: 127, Error: "no such file" }),
     { problem: "docker run failed: no such file", reason: "REASON_CONTAINER_LAUNCH_FAILED" },
   ],
 ])("Docker's inspect output gives the task's outcome for a container that %s", (_what, text, ending) => {
@@ -115,6 +111,6 @@ test("signals are named as strsignal names them", () => {
 test.each(["", "invalid IP"])(
   "a container on the host network has no IP address when docker inspect prints %j for it",
   (ip) => {
-    expect(parseInspected(`running=true pid=77 code=0 oom=false ip=${ip} \n\n`).ips).toEqual([]);
+    expect(parseInspected(containerJson({ Running: true }, [ip])).ips).toEqual([]);
   },
 );

@@ -20,6 +20,7 @@ import {
 import type { TaskInfo } from "../../../../../src/scheduler/mesos/protocol/task.ts";
 import { id } from "../../../../../src/scheduler/mesos/protocol/wire.ts";
 import { FakeDockerCli } from "../../../../support/fake-docker-cli.ts";
+import { containerJson, imageJson } from "./inspect-output.ts";
 
 const docker = new FakeDockerCli();
 const folder = mkdtempSync(join(tmpdir(), "provision-docker-tasks-"));
@@ -72,10 +73,12 @@ const prepare = (task: AgentTask, more: Partial<DockerOptions> = {}) => {
   return dockerDriver(around, { ...options, ...more }).prepare({ task, framework, signal, onPull });
 };
 
-const has = '"image inspect -f {{.Id}} "*) ;;';
-const lacks = '"image inspect -f {{.Id}} "*) exit 1;;';
-const state = (text: string): string => `"container inspect "*) printf '${text}';;`;
-const begun = "2026-01-02T03:04:05Z";
+const image = (config: object = {}): string => `"image inspect "*) echo '${imageJson(config)}';;`;
+const has = image();
+/** The image is missing until it is pulled. */
+const lacks = `"image inspect "*) tail -n 2 '${docker.folder}/told' | grep -q ^pull && echo '${imageJson()}';;`;
+const print = (state: object, ips: string[] = []): string => `echo '${containerJson(state, ips)}'`;
+const state = (...of: Parameters<typeof print>): string => `"container inspect "*) ${print(...of)};;`;
 
 beforeEach(() => {
   for (const each of [sandbox, runFolder]) {
@@ -133,16 +136,16 @@ test("an image is pulled with the task's logins, or else the agent's, and no oth
 });
 
 test("an image's EXPOSEd ports are published, and the log is limited if Docker keeps it in files", async () => {
-  const exposed = `"image inspect -f {{json"*) echo '{"8080/tcp":{}}';;`;
+  const exposed = image({ ExposedPorts: { "8080/tcp": {} } });
   const task = taskOf({
     container: { type: "DOCKER", docker: { image: "img", network: "BRIDGE" } },
     labels: { labels: [{ key: exposedPortsLabel, value: formatExposedPorts([31_000]) }] },
   });
-  docker.answer(has, exposed, '"info "*) echo json-file;;');
+  docker.answer(exposed, `"info "*) echo '{"LoggingDriver":"json-file"}';;`);
   const files = (await prepare(task)).argv.join(" ");
   expect(files).toContain("-p 31000:8080");
   expect(files).toContain("--log-opt max-size=4096");
-  docker.answer(has, exposed, '"info "*) echo journald;;');
+  docker.answer(exposed, `"info "*) echo '{"LoggingDriver":"journald"}';;`);
   expect((await prepare(task)).argv.join(" ")).not.toContain("--log-opt");
 });
 
@@ -157,7 +160,7 @@ test("an image task of the Mesos containerizer runs as the task's user, in the i
   const who = `--user ${process.getuid?.()}:${process.getgid?.()}`;
   const argv = async (): Promise<string> => (await prepare(task)).argv.join(" ");
   expect(await argv()).toMatch(new RegExp(`${who}.* -?-w(orkdir)? /mnt/mesos/sandbox`));
-  docker.answer(has, '"image inspect -f {{.Config.WorkingDir}} "*) echo /srv;;');
+  docker.answer(image({ WorkingDir: "/srv" }));
   expect(await argv()).toMatch(/-?-w(orkdir)? \/srv/);
 });
 
@@ -171,12 +174,12 @@ test("a volume that is a symlink out of the sandbox is rejected", async () => {
 
 test("a task is reported as running once Docker says so, with its container's IP address or else the agent's", async () => {
   const ways = dockerDriver(around, options);
-  docker.answer(state(`running=true started=${begun} pid=77 code=0 oom=false ip=172.17.0.2 \\n`));
+  docker.answer(state({ Running: true, Pid: 77 }, ["172.17.0.2"]));
   expect(await ways.awaitStart(taskOf(), signal)).toMatchObject({
     network_infos: [{ ip_addresses: [{ ip_address: "172.17.0.2" }] }],
     executor_pid: 77,
   });
-  docker.answer(state(`running=true started=${begun} pid=77 code=0 oom=false\\n`));
+  docker.answer(state({ Running: true, Pid: 77 }));
   expect(await ways.awaitStart(taskOf(), signal)).toMatchObject({
     network_infos: [{ ip_addresses: [{ ip_address: "10.0.0.5" }] }],
   });
@@ -185,9 +188,7 @@ test("a task is reported as running once Docker says so, with its container's IP
 test("an unresponsive Docker daemon is queried again; a container that is gone counts as ended", async () => {
   const ways = dockerDriver(around, options);
   const busy = `[ -e '${folder}/busy' ] || { touch '${folder}/busy'; echo "Cannot connect" >&2; exit 1; }`;
-  docker.answer(
-    `"container inspect "*) ${busy}; printf 'running=false started=${begun} pid=0 code=3 oom=false\\n';;`,
-  );
+  docker.answer(`"container inspect "*) ${busy}; ${print({ ExitCode: 3 })};;`);
   expect(await ways.salvage(taskOf(), signal)).toEqual({ exitCode: 3 });
   expect(log).toEqual(["the Docker daemon is not responding; retrying: Cannot connect"]);
   docker.answer('"container inspect "*) echo "Error: No such container: c1" >&2; exit 1;;');
@@ -198,7 +199,7 @@ test("an unresponsive Docker daemon is queried again; a container that is gone c
 
 test("a container that outlives its `docker run` client is watched until it exits", async () => {
   docker.answer(
-    `"container inspect "*) [ -e '${folder}/over' ] && printf 'running=false started=${begun} pid=0 code=4 oom=false\\n' || printf 'running=true started=${begun} pid=7 code=0 oom=false\\n';;`,
+    `"container inspect "*) [ -e '${folder}/over' ] && ${print({ ExitCode: 4 })} || ${print({ Running: true })};;`,
     `"logs "*) echo more; touch '${folder}/logged';;`,
     `"wait "*) until [ -e '${folder}/logged' ]; do sleep 0.1; done; touch '${folder}/over';;`,
   );
@@ -212,9 +213,9 @@ test("a container that outlives its `docker run` client is watched until it exit
 });
 
 test("after docker restart, the log is followed from a time between the two runs, regardless of the log file's timestamp", async () => {
-  const times = "started=2100-01-01T00:00:02.000000001Z finished=2100-01-01T00:00:00.000000001Z";
+  const times = { StartedAt: "2100-01-01T00:00:02.000000001Z", FinishedAt: "2100-01-01T00:00:00.000000001Z" };
   docker.answer(
-    `"container inspect "*) [ -e '${folder}/again' ] || printf 'running=true '; echo ${times} code=4;;`,
+    `"container inspect "*) [ -e '${folder}/again' ] && ${print(times)} || ${print({ ...times, Running: true })};;`,
     `"logs "*) touch '${folder}/again';;`,
   );
   await dockerDriver(around, options).explain(taskOf(), { exitCode: 143 }, signal);

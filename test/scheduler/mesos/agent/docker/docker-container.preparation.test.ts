@@ -21,8 +21,8 @@ import {
   ensureImage,
   exposedPorts,
   registryCredentialsIn,
-  workingDirectoryOf,
 } from "../../../../../src/scheduler/mesos/agent/docker/docker-image.ts";
+import { inspectImage } from "../../../../../src/scheduler/mesos/agent/docker/inspect-image.ts";
 import {
   runTool,
   runToolThrottled,
@@ -31,6 +31,7 @@ import {
 } from "../../../../../src/scheduler/mesos/agent/process/run-tool.ts";
 import { defaultLogLimits } from "../../../../../src/scheduler/mesos/agent/sandbox/task-logs.ts";
 import { unpack } from "../../../../../src/scheduler/mesos/agent/sandbox/unpack.ts";
+import { imageJson } from "./inspect-output.ts";
 
 vi.mock("../../../../../src/scheduler/mesos/agent/process/run-tool.ts", async (real) => ({
   ...(await real<object>()),
@@ -184,13 +185,13 @@ describe("an image", () => {
   });
 
   test.each([
-    ["/app\n", "/app"],
-    ["\n", undefined],
+    ["/app", "/app"],
+    ["", undefined],
   ])(
-    "an image's working directory is read from docker inspect (output: %j, directory: %s)",
-    async (stdout, wanted) => {
-      mockToolResults({}, { stdout });
-      expect(await workingDirectoryOf("i", { docker: "d", signal })).toBe(wanted);
+    "an image's working directory is read from docker inspect (WorkingDir: %j, directory: %s)",
+    async (WorkingDir, wanted) => {
+      mockToolResults({}, { stdout: imageJson({ WorkingDir }) });
+      expect((await inspectImage({ docker: "d" }, "i", { signal })).workingDirectory).toBe(wanted);
     },
   );
 });
@@ -217,8 +218,9 @@ test.each([
   ["7,8,9", '{"443/tcp":{},"53/udp":{}}', ["7:53/udp", "8:443/tcp"]],
   ["7,8", "null", ["7:7/tcp"]],
   ["7", "", ["7:7/tcp"]],
-])("the host ports %s are mapped to the image's exposed ports %s", async (value, stdout, wanted) => {
-  mockToolResults({}, { stdout });
+])("the host ports %s are mapped to the image's exposed ports %s", async (value, json, wanted) => {
+  mockToolResults({}, { stdout: imageJson(json === "" ? {} : { ExposedPorts: JSON.parse(json) }) });
+  const image = await inspectImage({ docker: "d" }, "i", { signal });
   const labels =
     value === undefined
       ? []
@@ -226,7 +228,7 @@ test.each([
           { key: "other", value: "1" },
           { key: "provision.exposed-ports", value },
         ];
-  const ports = await exposedPorts({ labels: { labels } } as AgentTask["info"], { docker: "d", signal });
+  const ports = exposedPorts({ labels: { labels } } as AgentTask["info"], image.exposedPorts);
   expect(ports.map((port) => `${port.host_port}:${port.container_port}/${port.protocol}`)).toEqual(wanted);
 });
 
@@ -241,7 +243,7 @@ test("logins are read from a config.json, and from the older .dockercfg", () => 
 describe("preparing a container", () => {
   /** Each sandbox contains a symlink named "link", such as an archive might leave. */
   function engine() {
-    mockToolResults({}, { stdout: "json-file\n" });
+    mockToolResults({}, { stdout: JSON.stringify({ Id: "sha256:1", LoggingDriver: "json-file" }) });
     vi.mocked(runToolThrottled).mockClear();
     const base = mkdtempSync(join(root, "c"));
     let directory = "";
@@ -366,7 +368,11 @@ test("an image task of the Mesos containerizer is pulled with the agent's logins
   onTestFinished(() => void vi.unstubAllEnvs());
   mockToolResults({});
   vi.mocked(runToolThrottled).mockReset();
-  for (const stdout of [undefined, '{"80/tcp":{}}', "\n", "local\n", "sha256:1:user=app\n"])
+  for (const stdout of [
+    undefined,
+    imageJson({ User: "app", ExposedPorts: { "80/tcp": {} } }),
+    '{"LoggingDriver":"local"}',
+  ])
     vi.mocked(runToolThrottled).mockResolvedValueOnce({
       exitCode: stdout === undefined ? 1 : 0,
       stdout: stdout ?? "",
@@ -397,13 +403,11 @@ test("an image task of the Mesos containerizer is pulled with the agent's logins
     signal,
     onPull: vi.fn(),
   });
-  const inspect = (format: string) => ["image", "inspect", "-f", format, "my-i"];
+  const inspect = ["image", "inspect", "-f", "{{json .}}", "my-i"];
   expect(vi.mocked(runToolThrottled).mock.calls).toEqual([
-    ["d", inspect("{{.Id}}"), { signal, env: theirs }],
-    ["d", inspect("{{json .Config.ExposedPorts}}"), { signal }],
-    ["d", inspect("{{.Config.WorkingDir}}"), { signal }],
-    ["d", ["info", "-f", "{{.LoggingDriver}}"], { signal }],
-    ["d", inspect("{{.Id}}:user={{.Config.User}}"), { signal }],
+    ["d", inspect, { signal, env: theirs }],
+    ["d", inspect, { signal }],
+    ["d", ["info", "-f", "{{json .}}"], { signal }],
   ]);
   const logins = join(runFolder, "docker");
   expect(vi.mocked(runTool).mock.calls).toEqual([
@@ -435,5 +439,5 @@ test("an exited container is removed with its volumes after the removal delay", 
   vi.advanceTimersByTime(8);
   expect(runToolThrottled).not.toHaveBeenCalled();
   vi.advanceTimersByTime(1);
-  expect(runToolThrottled).toHaveBeenCalledExactlyOnceWith("d", ["rm", "-f", "-v", "mesos-c"]);
+  expect(runToolThrottled).toHaveBeenCalledExactlyOnceWith("d", ["rm", "-f", "-v", "mesos-c"], {});
 });

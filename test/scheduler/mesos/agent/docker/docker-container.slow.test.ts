@@ -232,6 +232,47 @@ describe.skipIf(because(problem))("a Docker task", () => {
     expect(framework.statesOf("t1").filter((state) => state === "TASK_STARTING")).toHaveLength(1);
   });
 
+  test.each([
+    ["perl", []],
+    ["docker", [{ key: "interactive", value: "false" }]],
+  ])(
+    "keeps every byte of its output across an agent restart, with %s as its client",
+    async (client, parameters) => {
+      const value = `busybox seq 50000; busybox cat /bin/busybox >&2
+until test -e $MESOS_SANDBOX/go; do busybox sleep 0.1; done; busybox seq 50001 100000; printf end; exit 6`;
+      // Perl would fail to start if it saw these.
+      const variables = [
+        { name: "PERL5OPT", value: "-Mnosuch" },
+        { name: "LC_ALL", value: "nosuch" },
+      ];
+      const container = { ...bridge, docker: { ...bridge.docker, parameters } };
+      framework.launch({ id: "t1", container, command: { value, environment: { variables } } });
+      await framework.state("t1", "TASK_RUNNING", 40_000);
+      const sandbox = await sandboxOf(cluster.agents[0], "t1");
+      const name = execFileSync("docker", [
+        "inspect",
+        "-f",
+        "{{.Name}}",
+        ownContainers(cluster.folder).trim(),
+      ]);
+      const clients = execFileSync("pgrep", [
+        "-lf",
+        `^(docker|/usr/bin/perl) .*${String(name).trim().slice(1)}`,
+      ]);
+      expect(String(clients)).toMatch(new RegExp(`^\\d+ ${client}\n$`));
+      await cluster.agents[0]?.stop();
+      writeFileSync(join(sandbox, "go"), "");
+      await cluster.until(() => readFileSync(join(sandbox, "stdout"), "utf8").endsWith("end"));
+      await cluster.agent({ containerizers: ["docker", "mesos"], docker });
+      expect((await framework.state("t1", "TASK_FAILED", 40_000)).message).toBe(
+        "Container exited with status 6",
+      );
+      expect(readFileSync(join(sandbox, "stdout"), "utf8")).toBe(`${execFileSync("seq", ["100000"])}end`);
+      const busybox = execFileSync("sh", ["-c", 'cat "$(command -v busybox)"'], { maxBuffer: 2 ** 24 });
+      expect(readFileSync(join(sandbox, "stderr")).equals(busybox)).toBe(true);
+    },
+  );
+
   test("is checked by commands that run in the container, with its variables", async () => {
     const variables = [{ name: "WORD", value: "said" }];
     const check = (command: object): object => ({

@@ -25,9 +25,10 @@ test.each([
 
 test("a change of Docker's default log driver is noticed, and a failed query keeps the last known driver", async () => {
   let now = 0;
-  const query = logDriverQuery("docker", { now: () => now, monotonic: () => now });
+  const query = logDriverQuery({ docker: "docker" }, { now: () => now, monotonic: () => now });
   const seen: string[] = [];
-  for (const stdout of ["journald\n", "json-file\n", ""]) {
+  for (const LoggingDriver of ["journald", "json-file", ""]) {
+    const stdout = LoggingDriver && JSON.stringify({ LoggingDriver });
     vi.mocked(runToolThrottled).mockResolvedValue({ exitCode: stdout ? 0 : 1, stdout, stderr: "" });
     seen.push(await query(new AbortController().signal));
     now += 10_000;

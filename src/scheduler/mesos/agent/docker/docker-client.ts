@@ -1,0 +1,129 @@
+/**
+ * Makes the Docker calls that every task needs. They go to the engine's socket if it is local, because starting the
+ * docker CLI costs far more than the call. Otherwise the CLI makes them, which also supports TLS and SSH.
+ */
+import { once } from "node:events";
+import { type IncomingMessage, request } from "node:http";
+import { text } from "node:stream/consumers";
+import { z } from "zod";
+import { parseJson } from "../../../../base/data/parse-json.ts";
+import { pause, startTimer } from "../../../../base/time/timers.ts";
+import { runTool, runToolThrottled, type ToolOptions, type ToolResult } from "../process/run-tool.ts";
+
+export interface DockerClient {
+  /** The name or path of the docker executable. */
+  readonly docker: string;
+  /** Resolves with the path of the engine's socket, or undefined if it is not local. */
+  readonly findSocket?: (() => Promise<string | undefined>) | undefined;
+}
+
+/** Returns the socket that the docker CLI uses, or the CLI's output if that names no Unix socket. */
+export async function findDockerSocket(docker: string): Promise<string | ToolResult> {
+  const result = await runTool(docker, ["context", "inspect", "-f", "{{.Endpoints.docker.Host}}"]);
+  return /^unix:\/\/(.+)/.exec(result.stdout)?.[1] ?? result;
+}
+
+/** Returns a `findSocket` that runs the CLI until it has succeeded once. */
+export function socketQuery(docker: string): () => Promise<string | undefined> {
+  let query: Promise<string | ToolResult> | undefined;
+  return async () => {
+    query ??= findDockerSocket(docker);
+    const found = await query;
+    if (typeof found === "string") return found;
+    if (found.exitCode !== 0) query = undefined;
+    return undefined;
+  };
+}
+
+/** One call, in the CLI's form and in the API's. Both must give the same output. */
+interface DockerCall {
+  readonly args: readonly string[];
+  readonly method?: "POST" | "DELETE";
+  readonly path: string;
+  /** The call may wait for a container, so it must not hold up short ones. */
+  readonly isLong?: boolean;
+}
+
+type CallOptions = Pick<ToolOptions, "signal" | "timeoutMs" | "env">;
+
+/** Never rejects. Errors have the CLI's wording. */
+export async function callDocker(
+  { docker, findSocket }: DockerClient,
+  call: DockerCall,
+  options: CallOptions = {},
+): Promise<ToolResult> {
+  const socketPath = findSocket && (await findSocket());
+  if (socketPath === undefined)
+    return await (call.isLong ? runTool : runToolThrottled)(docker, call.args, options);
+  try {
+    return await send({ socketPath, ...call, ...options }, async (response) => {
+      const body = await text(response);
+      // 304 means that the container has already stopped.
+      if ((response.statusCode ?? 0) < 300 || response.statusCode === 304)
+        return { exitCode: 0, stdout: body, stderr: "" };
+      return { exitCode: 1, stdout: "", stderr: `Error response from daemon: ${messageIn(body)}` };
+    });
+  } catch (error) {
+    return { exitCode: 1, stdout: "", stderr: `Cannot connect to the Docker daemon: ${String(error)}` };
+  }
+}
+
+function messageIn(body: string): string {
+  try {
+    return z.object({ message: z.string() }).parse(parseJson(body)).message;
+  } catch {
+    return body.trim();
+  }
+}
+
+const defaultTimeoutMs = 60_000;
+
+async function send<T>(
+  call: Pick<DockerCall, "method" | "path"> & CallOptions & { readonly socketPath: string },
+  read: (response: IncomingMessage) => Promise<T>,
+): Promise<T> {
+  const { socketPath, method, path, signal, timeoutMs = defaultTimeoutMs } = call;
+  const outgoing = request({ socketPath, method, path, signal, agent: false });
+  const timeout = startTimer(timeoutMs, () => outgoing.destroy(new Error("the request timed out")));
+  try {
+    return await read(
+      await new Promise((resolve, reject) => outgoing.on("error", reject).once("response", resolve).end()),
+    );
+  } finally {
+    timeout.stop();
+    outgoing.destroy();
+  }
+}
+
+export function inspect(
+  client: DockerClient,
+  kind: "container" | "image",
+  name: string,
+  options: CallOptions,
+): Promise<ToolResult> {
+  const args = [kind, "inspect", "-f", "{{json .}}", name];
+  return callDocker(client, { args, path: `/${kind}s/${encodeURIComponent(name)}/json` }, options);
+}
+
+const pollMs = 200;
+const eventTimeoutMs = 2_000;
+
+/**
+ * Waits until the container may have started, at the date `since` or later. Callers must inspect it, because this also
+ * returns after a short time without an event.
+ */
+export async function awaitStartEvent(
+  { findSocket }: DockerClient,
+  name: string,
+  { since, signal }: { readonly since: number; readonly signal: AbortSignal },
+): Promise<void> {
+  const socketPath = await findSocket?.();
+  if (socketPath === undefined) return await pause(pollMs, signal);
+  const filters = JSON.stringify({ container: [name], event: ["start"] });
+  const path = `/events?${new URLSearchParams({ since: (since / 1000).toFixed(3), filters })}`;
+  await send({ socketPath, path, signal, timeoutMs: eventTimeoutMs }, async (response) => {
+    if (response.statusCode !== 200) throw new Error(`HTTP ${response.statusCode}`);
+    await once(response, "readable");
+    if (response.read() === null) throw new Error("the event stream ended");
+  }).catch(() => pause(pollMs, signal));
+}
