@@ -1,7 +1,7 @@
 /** One leadership term: the engine and its supporting services, from the election until leadership ends. */
 
 import { type Clock, momentOf, type Random } from "../../base/time/clock.ts";
-import { startInterval, type Timer } from "../../base/time/timers.ts";
+import { startInterval, startTimer, type Timer } from "../../base/time/timers.ts";
 import type { HostTls } from "../host-tls.ts";
 import { type FrameworkInfo, ownUrlLabel, reservationRoleLabel } from "../mesos/protocol/framework.ts";
 import { quotaRoleLabel } from "../mesos/protocol/quota.ts";
@@ -23,6 +23,7 @@ import { type MasterDetector, SchedulerDriver } from "./driver/scheduler-driver.
 import { fetchStderrTail } from "./driver/stderr-tail.ts";
 import { Engine, type PreloadedState } from "./engine.ts";
 import { FailureRecorder } from "./failures/failure-recorder.ts";
+import { AgentWatch } from "./health/agent-watch.ts";
 import { Prober } from "./health/prober.ts";
 import { JobScheduler, type MesosConnection, type MesosListener } from "./jobs/job-scheduler.ts";
 import { secretsOfJobs } from "./jobs/job-secrets.ts";
@@ -54,6 +55,7 @@ export interface TermOptions {
 }
 
 const secretCleanupIntervalMs = 60_000;
+const bridgeProgressDelayMs = 20;
 
 /** True if the previous leader left a deployment running or an instance being stopped. */
 const hasWorkInProgress = ({ deployments, instances }: MarathonState): boolean =>
@@ -61,7 +63,7 @@ const hasWorkInProgress = ({ deployments, instances }: MarathonState): boolean =
 
 export class LeaderTerm {
   readonly history = new History();
-  readonly proxies = new BridgeTracker();
+  readonly proxies = new BridgeTracker(() => this.#passOnBridgeProgress());
   secrets: SecretStore | undefined;
   jobs: JobScheduler | undefined;
   volumes: VolumeService | undefined;
@@ -71,6 +73,7 @@ export class LeaderTerm {
   #driver: SchedulerDriver | undefined;
   #prober: Prober | undefined;
   #ticks: Timer | undefined;
+  #bridgeProgress: Timer | undefined;
   #secretCleanup: Timer | undefined;
   #hasEnded = false;
 
@@ -268,6 +271,7 @@ export class LeaderTerm {
       clock,
     });
     const quotaWatch = new QuotaWatch(this.#options);
+    const agentWatch = new AgentWatch(clock);
     const tick = (): void => {
       const [proxies, now] = [this.proxies, clock.monotonic()];
       proxies.awaitedBy(engine.state.unserved.values(), now);
@@ -277,6 +281,7 @@ export class LeaderTerm {
         servedUntil: proxies.servedUntil(now),
         reports: proxies.summary(now),
         quotas: quotaWatch.poll(engine.state, now),
+        silence: agentWatch.poll(engine.state),
       });
     };
     if (hasWorkInProgress(engine.state)) {
@@ -286,6 +291,19 @@ export class LeaderTerm {
     this.#ticks = startInterval(tickMs, tick);
     this.#driver.start();
     this.#prober.start();
+  }
+
+  /** Lets a deployment go on without waiting for the next tick. Each agent has a bridge, so more agents wait longer. */
+  #passOnBridgeProgress(): void {
+    const { engine, proxies } = this;
+    if (engine === undefined || this.#bridgeProgress !== undefined) return;
+    const delayMs = bridgeProgressDelayMs + engine.state.agents.size;
+    if (delayMs >= tickMs || engine.state.deployments.size === 0) return;
+    this.#bridgeProgress = startTimer(delayMs, () => {
+      this.#bridgeProgress = undefined;
+      const now = this.#options.clock.monotonic();
+      engine.post({ type: "bridges", servedUntil: proxies.servedUntil(now), reports: proxies.summary(now) });
+    });
   }
 
   /**
@@ -338,6 +356,7 @@ export class LeaderTerm {
   #stop(): void {
     this.#hasEnded = true;
     this.#ticks?.stop();
+    this.#bridgeProgress?.stop();
     this.#secretCleanup?.stop();
     this.#prober?.stop();
     this.jobs?.stop();

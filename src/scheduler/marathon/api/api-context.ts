@@ -31,7 +31,7 @@ export interface ApiContext {
    * The state of the haproxy-bridge daemons. Undefined if the caller is not allowed to act as a bridge, since a bridge
    * can delay draining.
    */
-  proxies(): Pick<BridgeTracker, "asks" | "serves" | "isBehind" | "reports"> | undefined;
+  proxies(): Pick<BridgeTracker, "asks" | "serves" | "isBehind" | "addReport"> | undefined;
   /** The hosts whose HAProxy has not applied the latest deployment. */
   proxiesBehind(): readonly string[];
   ingresses(): readonly Ingress[];

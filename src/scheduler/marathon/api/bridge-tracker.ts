@@ -3,7 +3,7 @@
  * after every bridge has applied a list with that change. A reload may be slow, and a bridge may be connected to an
  * unresponsive master.
  */
-import type { Ingress } from "../../traffic-report.ts";
+import type { Ingress, TrafficReport } from "../../traffic-report.ts";
 import type { ReportSummary } from "../core/traffic/traffic.ts";
 import { TrafficReports } from "./traffic-reports.ts";
 
@@ -27,10 +27,21 @@ interface BridgeStatus {
 /** The state of all bridges. Times are on the leader's monotonic clock. */
 export class BridgeTracker {
   readonly reports = new TrafficReports();
+  readonly #onProgress: () => void;
   readonly #known = new Map<string, BridgeStatus>();
   #expectedUntil = Number.NEGATIVE_INFINITY;
   /** A bridge counts as behind if it has not applied all changes made up to this time. */
   #dueUntil = Number.NEGATIVE_INFINITY;
+
+  /** `onProgress` is called for each traffic report, and when a bridge has applied a list. */
+  constructor(onProgress: () => void = () => undefined) {
+    this.#onProgress = onProgress;
+  }
+
+  addReport(report: TrafficReport, now: number): void {
+    this.reports.add(report, now);
+    this.#onProgress();
+  }
 
   /**
    * Starts a grace period after a failover, in which no change counts as applied. The previous leader may have been
@@ -50,6 +61,7 @@ export class BridgeTracker {
   serves(name: string, isRefused = false): void {
     const askedAt = this.#known.get(name)?.askedAt;
     if (askedAt !== undefined) this.#known.set(name, { askedAt, servedAt: askedAt, isRefused });
+    this.#onProgress();
   }
 
   /**

@@ -20,7 +20,7 @@ export const trafficRoute = ({ proxies, clock }: ApiContext): Route => ({
       throw invalidJson(
         error.issues.slice(0, 1).map((one) => ({ path: `/${one.path.join("/")}`, errors: [one.message] })),
       );
-    receiver.reports.add(data, clock.monotonic());
+    receiver.addReport(data, clock.monotonic());
     return emptyResponse(204);
   },
 });

@@ -24,6 +24,7 @@ import {
 import { handleStatus } from "./instances/handle-status.ts";
 import { killInstance, postponeKillsForProxies, resumeDraining } from "./instances/kill.ts";
 import { reconcileApp } from "./instances/reconcile-app.ts";
+import { handleSilence } from "./instances/silent-agents.ts";
 import { deploymentOf } from "./instances/target.ts";
 import { isolateAppErrors, recordAppError } from "./isolate-app-errors.ts";
 import { adjustDemand } from "./placement/demand.ts";
@@ -50,15 +51,21 @@ export type CoreEvent =
   | { readonly type: "fault"; readonly appId: string; readonly error: unknown }
   /** The last stderr lines of the instance that made a deployment fail. */
   | { readonly type: "lastWords"; readonly deploymentId: string; readonly stderr: string }
-  /** `servedUntil` is the monotonic time up to which all bridges have applied every change. */
-  | {
+  | (BridgeProgress & {
       readonly type: "tick";
-      readonly servedUntil?: number;
-      readonly reports?: ReportSummary;
       readonly quotas?: MarathonState["quotas"];
-    }
+      readonly silence?: MarathonState["silence"];
+    })
+  /** A bridge has reported between two ticks. */
+  | (BridgeProgress & { readonly type: "bridges" })
   /** The daemon is shutting down and stops its tasks. The apps stay defined, and start again on the next run. */
   | { readonly type: "drain" };
+
+interface BridgeProgress {
+  /** The monotonic time up to which all bridges have applied every change. */
+  readonly servedUntil?: number;
+  readonly reports?: ReportSummary;
+}
 
 /** A large set of offers is split into several events, so that other work can run between the decisions. */
 interface OffersEvent {
@@ -187,12 +194,12 @@ function handle(draft: Draft, event: NonCommandEvent): void {
     case "lastWords":
       recordStderrTail(draft, event.deploymentId, event.stderr);
       return;
+    case "bridges":
+      handleBridgeProgress(draft, event);
+      return;
     case "tick":
-      recordProxyProgress(draft, event.servedUntil);
-      postponeKillsForProxies(draft);
-      if (event.reports !== undefined) draft.patch({ traffic: event.reports.traffic });
-      awaitOpenRequests(draft);
-      updateReachability(draft, event.reports);
+      handleBridgeProgress(draft, event);
+      handleSilence(draft, event.silence);
       if (event.quotas !== draft.state.quotas) draft.patch({ quotas: event.quotas });
       handleTick(draft);
       return;
@@ -200,6 +207,14 @@ function handle(draft: Draft, event: NonCommandEvent): void {
       drain(draft);
       return;
   }
+}
+
+function handleBridgeProgress(draft: Draft, { servedUntil, reports }: BridgeProgress): void {
+  recordProxyProgress(draft, servedUntil);
+  postponeKillsForProxies(draft);
+  if (reports !== undefined) draft.patch({ traffic: reports.traffic });
+  awaitOpenRequests(draft);
+  updateReachability(draft, reports);
 }
 
 function handleSubscribed(draft: Draft, frameworkId: string, master: string): void {

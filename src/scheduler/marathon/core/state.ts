@@ -94,6 +94,8 @@ export interface InstanceChecks {
   readonly complaint?: CheckFailure;
   /** True if the instance is marked for replacement because it fails a newly added check that other instances pass. */
   readonly isDoubted?: boolean;
+  /** True if the instance is marked for replacement because its host does not respond. */
+  readonly isOnSilentAgent?: boolean;
   /** Processes killed at the memory limit while the instance kept running, and the date of the last report. */
   readonly oomKills?: { readonly count: number; readonly lastAt: number };
   /** The image build that the instance runs. Not stored, because reconciliation reports it again. */
@@ -141,8 +143,15 @@ export interface KnownAgent extends AgentTraits {
   /** The unused resources of the agent's latest offers. */
   readonly free: FreeResources;
   readonly seenAt: number;
+  readonly address?: { readonly host: string; readonly port: number } | undefined;
   readonly supportsVolumes?: boolean;
   readonly supportsGroupVolumes?: boolean;
+}
+
+export interface AgentSilence {
+  readonly agentIds: ReadonlySet<string>;
+  /** True if most agents do not respond. The fault is then probably on Marathon's side, and `agentIds` is empty. */
+  readonly isCutOff: boolean;
 }
 
 interface MasterLink {
@@ -249,6 +258,8 @@ export interface MarathonState {
   /** URLs that events are posted to, for tools that cannot read a stream. */
   readonly callbackUrls: readonly string[];
   readonly agents: ReadonlyMap<string, KnownAgent>;
+  /** The agents whose hosts do not respond. Not stored. */
+  readonly silence?: AgentSilence | undefined;
   readonly link: MasterLink;
 }
 

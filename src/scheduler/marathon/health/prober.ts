@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from "../../../base/time/clock.ts";
-import { startInterval, type Timer } from "../../../base/time/timers.ts";
+import { startInterval, startTimer, type Timer } from "../../../base/time/timers.ts";
 import { type Probe, probe as probeForReal, startupProbeDelayMs } from "../../http/client/probe.ts";
 import type { HealthResult, ReadinessResult } from "../core/instances/handle-checks.ts";
 import { checksOf, effectiveDefinitionOf } from "../core/instances/readiness.ts";
@@ -30,6 +30,12 @@ export interface ProberOptions {
 }
 
 const probeTickMs = 250;
+/** While an instance is starting, extra turns run at this interval, unless there are many instances to visit. */
+const quickTurnMs = 50;
+const maxInstancesForQuickTurns = 1_000;
+const newInstanceMs = 2_000;
+/** Further new instances get no probe before their delay has passed. */
+const maxEarlyChecks = 50;
 const maxRunningProbes = 1_024;
 const maxRunningProbesOfApp = 256;
 const shortestIntervalMs = 100;
@@ -42,8 +48,8 @@ const awaitedIntervalMsEach = 2.5;
 interface TimedCheck {
   readonly key: string;
   readonly instance: Instance;
-  /** The delay of the first check after the instance starts running. */
-  readonly firstMs: number;
+  /** The time after the instance starts running in which only a success counts. */
+  readonly delayMs: number;
   readonly intervalMs: number;
   /** True if the check has not passed yet and is within its grace period. A deployment may be waiting for it. */
   readonly isAwaited: boolean;
@@ -58,6 +64,7 @@ export class Prober {
   readonly #running = new Set<string>();
   readonly #runningOfApp = new Map<AppId, number>();
   #timer: Timer | undefined;
+  #quickTurn: Timer | undefined;
 
   constructor(options: ProberOptions) {
     this.#options = options;
@@ -70,20 +77,26 @@ export class Prober {
 
   stop(): void {
     this.#timer?.stop();
+    this.#timer = undefined;
+    this.#quickTurn?.stop();
   }
 
   turn(): void {
     const state = this.#options.state();
     if (state === undefined) return;
     const due = new Map<string, number>();
-    let awaited = 0;
+    let [awaited, early, count, isAnyNew] = [0, 0, 0, false];
+    const now = this.#options.clock.monotonic();
     const visit = (timed: TimedCheck, work: () => Promise<void>): void => {
       if (timed.isAwaited) awaited += 1;
+      if (now - timed.instance.since < timed.delayMs && ++early > maxEarlyChecks) return;
       due.set(timed.key, this.#startIfDue(timed, work));
     };
     for (const [appId, instances] of state.instances) {
       try {
+        count += instances.size;
         for (const instance of instances.values()) {
+          isAnyNew ||= now - instance.since < newInstanceMs;
           if (instance.condition === "running" && isMeantToRun(instance)) this.#visit(state, instance, visit);
         }
       } catch (error) {
@@ -92,6 +105,9 @@ export class Prober {
     }
     this.#due = due;
     this.#awaited = awaited;
+    this.#quickTurn?.stop();
+    if (isAnyNew && count <= maxInstancesForQuickTurns && this.#timer !== undefined)
+      this.#quickTurn = startTimer(quickTurnMs, () => this.turn());
   }
 
   #visit(
@@ -105,28 +121,29 @@ export class Prober {
     const ageMs = this.#options.clock.monotonic() - instance.since;
     for (const [index, check] of app.healthChecks.entries()) {
       if (isRunByAgent(check)) continue;
+      const hasPassed = results?.health[index]?.firstSuccess !== undefined;
+      const delayMs = hasPassed ? 0 : Math.min(check.delaySeconds, 1) * 1000;
       const timed: TimedCheck = {
         key: `${instance.id} ${index}`,
         instance,
-        firstMs: Math.min(check.delaySeconds, 1) * 1000,
+        delayMs,
         intervalMs: check.intervalSeconds * 1000,
-        isAwaited:
-          results?.health[index]?.firstSuccess === undefined && ageMs < check.gracePeriodSeconds * 1000,
+        isAwaited: !hasPassed && ageMs < check.gracePeriodSeconds * 1000,
       };
-      visit(timed, () => this.#health(app, instance, index));
+      visit(timed, () => this.#health(app, instance, index, ageMs < delayMs));
     }
     const [readiness] = app.readinessChecks;
     if (readiness === undefined || results?.readiness?.ready === true) return;
     const intervalMs = readiness.intervalSeconds * 1000;
-    const timed = { key: `${instance.id} readiness`, instance, firstMs: 0, intervalMs, isAwaited: true };
+    const timed = { key: `${instance.id} readiness`, instance, delayMs: 0, intervalMs, isAwaited: true };
     visit(timed, () => this.#readiness(app, instance));
   }
 
   /** Starts the check if it is due, and returns its next due time. */
   #startIfDue(timed: TimedCheck, work: () => Promise<void>): number {
-    const { key, instance, firstMs } = timed;
+    const { key, instance } = timed;
     const now = this.#options.clock.monotonic();
-    const due = this.#due.get(key) ?? instance.since + firstMs;
+    const due = this.#due.get(key) ?? instance.since;
     const ofApp = this.#runningOfApp.get(instance.appId) ?? 0;
     // An app may start a probe only while it has fewer running than there are free slots. So apps with unresponsive
     // instances always leave slots for other apps.
@@ -147,19 +164,21 @@ export class Prober {
     else this.#runningOfApp.set(appId, left);
   }
 
-  #waitMs({ intervalMs, isAwaited }: TimedCheck, ageMs: number): number {
+  #waitMs({ intervalMs, isAwaited, delayMs }: TimedCheck, ageMs: number): number {
+    const sharedMs = this.#awaited * awaitedIntervalMsEach;
+    if (ageMs < delayMs) return Math.min(delayMs - ageMs, Math.max(shortestIntervalMs, ageMs / 2, sharedMs));
     const normalMs = Math.max(shortestIntervalMs, intervalMs);
     if (!isAwaited) return normalMs;
-    return Math.min(normalMs, Math.max(startupProbeDelayMs(ageMs), this.#awaited * awaitedIntervalMsEach));
+    return Math.min(normalMs, Math.max(startupProbeDelayMs(ageMs), sharedMs));
   }
 
-  async #health(app: AppDefinition, instance: Instance, index: number): Promise<void> {
+  async #health(app: AppDefinition, instance: Instance, index: number, isEarly: boolean): Promise<void> {
     const check = app.healthChecks[index];
     if (check === undefined) return;
     const base = { appId: app.id, instanceId: instance.id, check: index, version: app.version };
     const target = targetOf(app, instance, check);
     if (target === undefined) {
-      this.#options.onHealth({ ...base, alive: false, cause: "the instance has no such port" });
+      if (!isEarly) this.#options.onHealth({ ...base, alive: false, cause: "the instance has no such port" });
       return;
     }
     const outcome = await this.#probe({
@@ -172,7 +191,7 @@ export class Prober {
     if (outcome.status !== undefined && check.ignoreHttp1xx && outcome.status < 200) return;
     const alive = outcome.failure === undefined && isGood(outcome.status);
     const cause = outcome.failure ?? `returned HTTP ${outcome.status ?? ""}`.trim();
-    this.#options.onHealth({ ...base, alive, ...(alive ? {} : { cause }) });
+    if (alive || !isEarly) this.#options.onHealth({ ...base, alive, ...(alive ? {} : { cause }) });
   }
 
   async #readiness(app: AppDefinition, instance: Instance): Promise<void> {

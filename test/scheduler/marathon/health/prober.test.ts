@@ -72,6 +72,20 @@ describe("a starting instance", () => {
     },
   );
 
+  test("is healthy as soon as it serves, but cannot fail in its first second", async () => {
+    const world = new ProbedWorld();
+    world.serves = () => world.elapsedMs >= 500;
+    launch(world, withCheck({ gracePeriodSeconds: 0, maxConsecutiveFailures: 1 }));
+    await world.pass(500);
+    expect([world.looks.length, world.deployments(), world.killed()]).toEqual([2, 0, []]);
+    world.serves = () => false;
+    launch(world, { ...withCheck({ gracePeriodSeconds: 0, maxConsecutiveFailures: 1 }), id: "b" });
+    await world.pass(750);
+    expect(world.killed().filter((id) => id.startsWith("b."))).toEqual([]);
+    await world.pass(250);
+    expect(world.killed().filter((id) => id.startsWith("b."))).toHaveLength(1);
+  });
+
   test("is seen to pass its readiness check soon after it begins to serve", async () => {
     const world = new ProbedWorld();
     const portDefinitions = [{ port: 0, name: "http-api" }];
@@ -214,14 +228,14 @@ test("no instance is killed when Marathon runs out of file descriptors for probi
 });
 
 test.each<[JsonObject, object, number]>([
-  [{}, { protocol: "HTTP", path: "/", timeoutMs: 20_000 }, 1_000],
+  [{}, { protocol: "HTTP", path: "/", timeoutMs: 20_000 }, turnMs],
   [
     { protocol: "HTTPS", path: "/up", timeoutSeconds: 3, delaySeconds: 0 },
     { protocol: "HTTPS", path: "/up", timeoutMs: 3_000 },
     turnMs,
   ],
 ])(
-  "a health check request uses the check's protocol, path, timeout and delay (check: %j, request: %j, first sent after %i ms)",
+  "a health check request uses the check's protocol, path and timeout (check: %j, request: %j, first sent after %i ms)",
   async (check, target, atMs) => {
     const world = new ProbedWorld();
     launch(world, withCheck(check));

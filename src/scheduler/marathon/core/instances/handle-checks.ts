@@ -46,7 +46,10 @@ export function handleHealth(draft: Draft, result: HealthResult): void {
   const complaint = nextCheckFailure(checks.complaint, result, draft.monotonic);
   const counts = result.alive || !isInGrace(check, instance, before, draft.monotonic);
   if (!counts && complaint === checks.complaint) return;
-  const after = counts ? nextResult(before, result, draft.date) : before;
+  const next = counts ? nextResult(before, result, draft.date) : before;
+  // While Marathon cannot reach most agents, a failure says nothing about the instance, and must not get it killed.
+  const isExcused = !result.alive && draft.state.silence?.isCutOff === true;
+  const after = isExcused && next !== undefined ? { ...next, consecutiveFailures: 0 } : next;
   const wasHealthy = healthOf(draft.state, instance);
   const health = [...checks.health];
   health[result.check] = after;

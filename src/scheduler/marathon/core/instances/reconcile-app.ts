@@ -20,6 +20,7 @@ import { pruneExits, unreachableStrategyOf, withoutExited } from "./exits.ts";
 import { chooseInstancesToStop, drainAndStopInstance, stopInstance } from "./kill.ts";
 import { effectiveDefinitionOf, isHealthy, isReady, isUncheckedSinceFailover } from "./readiness.ts";
 import { nextRollingUpgradeStep } from "./rolling-counts.ts";
+import { isAbandoned } from "./silent-agents.ts";
 import { type AppTarget, deploymentOf, targetOf } from "./target.ts";
 
 interface CurrentInstances {
@@ -43,7 +44,8 @@ export function reconcileApp(draft: Draft, appId: AppId): void {
   const isGivenUp = (instance: Instance): boolean =>
     strategy !== "disabled" &&
     isKillOverdue(draft.state, instance, draft.monotonic - strategy.inactiveAfterSeconds * 1000);
-  const isLeaving = (instance: Instance): boolean => !isMeantToRun(instance) && !isGivenUp(instance);
+  const isLeaving = (instance: Instance): boolean =>
+    !isMeantToRun(instance) && !isGivenUp(instance) && !isAbandoned(draft.state, instance);
   const current: CurrentInstances = {
     living: liveInstancesOf(draft.state, appId, target.definition, draft.monotonic),
     leaving: [...instancesOf(draft.state, appId).values()].filter(isLeaving),

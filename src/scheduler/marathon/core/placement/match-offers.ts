@@ -105,9 +105,10 @@ export const rememberAgents = (draft: Draft, offers: readonly Offer[]): void =>
   recordAgents(draft, poolsOf(offers));
 
 function recordAgents(draft: Draft, pools: readonly AgentPool[]): void {
-  for (const { agentId, host, attributes, free, volumes } of pools)
+  for (const { agentId, host, address, attributes, free, volumes } of pools)
     draft.set("agents", agentId, {
       host,
+      address,
       attributes,
       free,
       seenAt: draft.monotonic,

@@ -3,6 +3,7 @@ import type { Offer } from "../../../mesos/protocol/offer.ts";
 import type { Resource } from "../../../mesos/protocol/resource.ts";
 import type { Operation } from "../../../mesos/protocol/scheduler-call.ts";
 import type { TaskInfo } from "../../../mesos/protocol/task.ts";
+import type { KnownAgent } from "../state.ts";
 import { reservationIdOf } from "../volumes/reserved-resources.ts";
 import { type AgentTraits, attributeTexts } from "./constraints.ts";
 import { FreeResources } from "./free-resources.ts";
@@ -16,6 +17,7 @@ const maxArchivesPerCall = 32;
 export class AgentPool implements AgentTraits {
   readonly agentId: string;
   readonly host: string;
+  readonly address: KnownAgent["address"];
   readonly attributes: Readonly<Record<string, string>>;
   readonly offers: Offer[] = [];
   readonly free = new FreeResources();
@@ -33,6 +35,8 @@ export class AgentPool implements AgentTraits {
   constructor(offer: Offer) {
     this.agentId = offer.agent_id.value;
     this.host = offer.hostname;
+    const { ip, port = 0 } = offer.url?.address ?? {};
+    this.address = ip === undefined ? undefined : { host: ip, port };
     this.attributes = attributeTexts(offer.attributes ?? []);
   }
 

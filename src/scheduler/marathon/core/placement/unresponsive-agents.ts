@@ -16,7 +16,7 @@ const killTimeoutMs = 60_000;
 const defaultGraceSeconds = 3;
 
 export function unresponsiveAgents(state: MarathonState, now: number): ReadonlySet<string> {
-  const agentIds = new Set<string>();
+  const agentIds = new Set(state.silence?.agentIds);
   for (const instances of state.instances.values())
     for (const instance of instances.values())
       if (isLaunchStalled(instance, now) || isKillOverdue(state, instance, now))

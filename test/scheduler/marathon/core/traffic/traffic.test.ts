@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../../../src/base/data/json.ts";
 import type { ApiContext } from "../../../../../src/scheduler/marathon/api/api-context.ts";
+import { BridgeTracker } from "../../../../../src/scheduler/marathon/api/bridge-tracker.ts";
 import { TrafficReports } from "../../../../../src/scheduler/marathon/api/traffic-reports.ts";
 import {
   trafficReportRequestOf,
@@ -290,9 +291,9 @@ describe("traffic reports", () => {
   });
 
   test.each([
-    ["a bridge", 204, { reports: new TrafficReports() }, 1],
+    ["a bridge", 204, new BridgeTracker(), 1],
     ["a user", 403, undefined, 1],
-    ["a negative count", 400, { reports: new TrafficReports() }, -1],
+    ["a negative count", 400, new BridgeTracker(), -1],
   ])(
     "a traffic report is accepted only if it is valid and comes from a bridge (case: %s, status: %i)",
     async (_, status, proxies, open) => {
