@@ -17,15 +17,17 @@ const defaultPollIntervalMs = 30_000;
 const defaultQuietMs = 50;
 /** The longest that a continuous stream of events can delay a sync. */
 const maxQuietMs = 1_000;
-/** Minimum time between two reloads, so that changes to many apps are batched. */
+/** The pause after each further reload of a series, so that changes to many apps are batched. */
 const reloadGapMs = 1_000;
+/** A reload this long after the last one begins a new series. It gets no pause, because a new app's instances follow. */
+const seriesGapMs = 5_000;
 
 /**
  * Returns how long to pause after a sync round. If instances change constantly, every sync runs HAProxy's configuration
  * check. Pausing for as long as the sync took limits that work to half a CPU core.
  */
-export function pauseAfterSyncMs({ outcome }: SyncOutcome, tookMs: number): number {
-  if (outcome === "replaced") return reloadGapMs;
+export function pauseAfterSyncMs({ outcome }: SyncOutcome, tookMs: number, sinceReloadMs = 0): number {
+  if (outcome === "replaced") return sinceReloadMs < seriesGapMs ? reloadGapMs : 0;
   return outcome === "adjusted" ? Math.min(reloadGapMs, tookMs) : 0;
 }
 
@@ -74,6 +76,7 @@ export function runBridge(options: BridgeDaemonOptions): RunningBridge {
   const monitoring = writeMonitoringFile(options, stop.signal);
   const syncing = (async () => {
     let failures = 0;
+    let reloadedAt = Number.NEGATIVE_INFINITY;
     while (!stop.signal.aborted) {
       // A missing prerequisite throws here. The error is deliberately not caught, so that the process exits.
       bridge.requireMeans();
@@ -88,7 +91,8 @@ export function runBridge(options: BridgeDaemonOptions): RunningBridge {
       if (outcome.outcome !== "away" && !(await bridge.source.tellServed(isRefused))) trigger.ring();
       rounds += 1;
       await metrics?.note(outcome, bridge.problems);
-      await pause(pauseAfterSyncMs(outcome, tookMs), stop.signal);
+      await pause(pauseAfterSyncMs(outcome, tookMs, beganAt - reloadedAt), stop.signal);
+      if (outcome.outcome === "replaced") reloadedAt = beganAt + tookMs;
       isInRound = false;
       failures = outcome.outcome === "away" ? failures + 1 : 0;
       await trigger.wait(

@@ -148,12 +148,16 @@ describe("scheduling of the bridge's syncs with Marathon", () => {
   });
 
   test.each([
-    ["replaced", 1_000],
-    ["adjusted", 200],
+    ["replaced", "replaced", 1_000],
+    ["adjusted", "replaced", 1],
+    ["adjusted", "adjusted", 200],
   ])(
-    "the bridge pauses longer after a reload than after a runtime API update before it syncs again (outcome: %s; pause: %i ms)",
-    async (outcome, restsMs) => {
+    "the bridge pauses longest after a repeated reload, and not after a single one (outcomes: %s, %s; pause: %i ms)",
+    async (earlier, outcome, restsMs) => {
       await roundsIn(5_000);
+      world.outcomes = [earlier];
+      world.tell();
+      await roundsIn(2_000);
       Object.assign(world, { outcomes: [outcome], roundMs: 200 });
       world.tell();
       expect(await roundsIn(250)).toBe(1);

@@ -90,6 +90,10 @@ global
     # With thousands of apps it may want more files than it is allowed: fewer connections are better than no start.
     no strict-limits
 {{/if}}
+{{#if hasHttpClient}}
+    # The built-in HTTP client is not used. Loading its CA certificates would take most of each check and reload.
+    httpclient.ssl.verify none
+{{/if}}
     # Old workers exit with their last connection. haproxy-bridge limits their number and memory.
     ${maxReloadsDirective}
     server-state-file {{adminSocket}}.state

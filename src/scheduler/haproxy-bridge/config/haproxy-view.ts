@@ -91,6 +91,7 @@ export interface HaproxyView {
   readonly keepsPortsToItself: boolean;
   /** True if this HAProxy version needs `no strict-limits` to start with lower resource limits than it wants. */
   readonly startsPastLimits: boolean;
+  readonly hasHttpClient: boolean;
   /** True if this HAProxy version closes idle connections at a reload, unless configured to wait for one more request. */
   readonly closesIdleAtReload: boolean;
   readonly hasAccessLog: boolean;

@@ -82,6 +82,7 @@ export function planHaproxy(apps: readonly ServedApp[], options: HaproxyOptions)
     repeatsReads: canRetryReads(options),
     keepsPortsToItself: isHaproxyAtLeast(options, 2, 0),
     startsPastLimits: isHaproxyAtLeast(options, 2, 3),
+    hasHttpClient: isHaproxyAtLeast(options, 2, 6),
     closesIdleAtReload: isHaproxyAtLeast(options, 2, 4),
     frontendRules: frontendRules(
       routed.map(({ wishes }) => wishes),

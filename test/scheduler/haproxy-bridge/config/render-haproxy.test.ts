@@ -195,7 +195,7 @@ describe("haproxy.cfg", () => {
       ),
     });
     const known =
-      /^($|# |(global|defaults|listen [\w.-]+|frontend [\w-]+|backend (app|health):[\w.:-]+)$| {4}(log|stats|chroot|user|group|daemon|max-spread-checks|load-server-state-from-file|mworker-max-reloads|no strict-limits|noreuseport|#|mode|retry-on|option|balance|retries|timeout|default-server|bind|http-check|http-request|use_backend|stick-table|cookie|server) ?)/;
+      /^($|# |(global|defaults|listen [\w.-]+|frontend [\w-]+|backend (app|health):[\w.:-]+)$| {4}(log|stats|chroot|user|group|daemon|max-spread-checks|load-server-state-from-file|mworker-max-reloads|no strict-limits|noreuseport|httpclient.ssl.verify|#|mode|retry-on|option|balance|retries|timeout|default-server|bind|http-check|http-request|use_backend|stick-table|cookie|server) ?)/;
     fc.assert(
       fc.property(fc.array(app, { maxLength: 5 }), (apps) => {
         const { text } = renderHaproxy(apps, { frontPort: 80 });
