@@ -42,7 +42,7 @@
         path: "{{ item }}"
         state: absent
       loop: >-
-        {{ (["multi-user.target.wants/provision-dns.service"] + dns_units) | map("regex_replace", "^", "/etc/systemd/system/") | list
+        {{ (["multi-user.target.wants/provision-dns.service", "provision-dns-group@.service"] + dns_units) | map("regex_replace", "^", "/etc/systemd/system/") | list
         + dns_scripts.values() | list + [dns_records_directory, "/run/provision-dns", dns_directory] }}
 
     - name: Unload the DNS units

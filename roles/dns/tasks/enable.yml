@@ -36,6 +36,21 @@
   loop: "{{ dns_units }}"
   notify: restart dns
 
+# These do not restart provision-dns, which would fail the lookups and VIP connections of that moment.
+- name: Install the script of the groups' DNS servers
+  copy:
+    src: group.sh
+    dest: "{{ dns_directory }}/group.sh"
+    mode: "0644"
+  notify: restart group dns
+
+- name: Install the unit of the groups' DNS servers
+  template:
+    src: provision-dns-group@.service.hbs
+    dest: /etc/systemd/system/provision-dns-group@.service
+    mode: "0644"
+  notify: restart group dns
+
 - name: Enable service names in haproxy-bridge
   copy:
     content: "{{ dns_bridge_settings | to_nice_json }}\n"

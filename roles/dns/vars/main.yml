@@ -14,14 +14,12 @@ dns_warnings: "{{ dns_connected.stdout_lines | default([]) | reject('equalto', '
 
 dns_scripts:
   link.sh: "{{ dns_directory }}/link.sh"
-  group.sh: "{{ dns_directory }}/group.sh"
   resolver.sh: "{{ dns_directory }}/resolver.sh"
   dhclient-hook.sh: /etc/dhcp/dhclient-enter-hooks.d/provision-dns
 dns_units:
   - provision-dns.service
   - provision-dns-link.service
   - provision-dns-records@.service
-  - provision-dns-group@.service
   - provision-dns-resolver.service
   - provision-dns-resolver.path
 
