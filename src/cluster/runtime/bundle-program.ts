@@ -121,9 +121,6 @@ export async function bundleDaemons(): Promise<Uint8Array> {
     ...common,
     entryPoints: [join(packageRoot, "src/cluster/runtime/daemon-main.ts")],
     plugins: [...common.plugins, embeddedFiles, smallZod],
-    // Each daemon keeps the text in memory. Names stay, for stack traces.
-    minifyWhitespace: true,
-    lineLimit: 200,
     metafile: true,
   });
   const [file] = result.outputFiles;
@@ -131,7 +128,7 @@ export async function bundleDaemons(): Promise<Uint8Array> {
   return Buffer.from(escapeNonAscii(withUniformPaths(file.text, Object.keys(result.metafile.inputs))));
 }
 
-/** One such character makes V8 store the whole text with two bytes each. esbuild leaves them in regular expressions. */
+/** One such character, in a comment or a regular expression, makes V8 keep the whole text with two bytes each. */
 const escapeNonAscii = (code: string): string =>
   code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
