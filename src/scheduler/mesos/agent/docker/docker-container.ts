@@ -77,6 +77,8 @@ export interface DockerOptions extends DockerClient {
 
 const stopSlackMs = 15_000;
 const stopRetryMs = 1_000;
+/** A stop waits until the container is this old, because process 1 drops a signal for which it has no handler yet. */
+const settleMs = 1_000;
 /** Docker's default stop timeout. It still applies if the agent's default grace period is shorter. */
 const defaultStopTimeoutMs = 10_000;
 
@@ -84,6 +86,8 @@ export function dockerDriver(around: ContainerContext, options: DockerOptions): 
   const { docker, findSocket } = options;
   const engine: DockerEngine = { docker, findSocket, around };
   const logDriver = logDriverQuery(engine);
+  /** For each container that has just started, resolves when it may be stopped. */
+  const settling = new Map<string, Promise<void>>();
   return {
     async prepare(preparation) {
       return await prepare(preparation, engine, { ...options, logDriver });
@@ -96,7 +100,12 @@ export function dockerDriver(around: ContainerContext, options: DockerOptions): 
       account: undefined,
       confine: () => undefined,
     }),
-    awaitStart: (task, signal) => awaitContainerStart(task, engine, signal),
+    async awaitStart(task, signal) {
+      const started = await awaitContainerStart(task, engine, signal);
+      const settled = pause(settleMs, signal).then(() => void settling.delete(task.containerId));
+      settling.set(task.containerId, settled);
+      return started;
+    },
     async salvage(task, signal) {
       const found = await awaitContainerExit(task, engine, signal);
       return found === undefined
@@ -106,10 +115,12 @@ export function dockerDriver(around: ContainerContext, options: DockerOptions): 
     explain: (task, exit, signal) => explain(task, exit, engine, signal),
     hasExitedByItself: (task, signal) => hasExitedByItself(docker, task.containerId, signal),
     stop(task, hard, graceMs) {
-      void stopContainer(task, { docker, findSocket, hard, graceMs }).then((problem) => {
+      const stop = async (): Promise<void> => {
+        const problem = await stopContainer(task, { docker, findSocket, hard, graceMs });
         if (problem !== undefined)
           around.log(`cannot stop the container of task ${task.info.task_id.value}: ${problem}`);
-      });
+      };
+      void ((hard ? undefined : settling.get(task.containerId)?.then(stop)) ?? stop());
     },
     tidy(task) {
       startTimer(options.removeDelayMs, () => {

@@ -170,6 +170,14 @@ describe.skipIf(because(problem))("a Docker task", () => {
     expect(output()).toBe("up\nterm\nsaved\n");
   });
 
+  test("gets its stop signal even if it is killed the moment it starts", async () => {
+    const value = "exec sh -c 'busybox sleep 0.2; trap \"exit 0\" TERM; while :; do busybox sleep 0.1; done'";
+    framework.launch({ id: "t1", container: bridge, command: { value }, kill_policy });
+    await framework.state("t1", "TASK_RUNNING", 40_000);
+    await framework.kill("t1");
+    expect((await framework.state("t1", "TASK_KILLED", 40_000)).state).toBe("TASK_KILLED");
+  });
+
   test("finishes its shutdown during stop-tasks and is reported as killed, as is a command task", async () => {
     const outputs = [
       await launchServer("t1", { container: bridge }),
