@@ -11,18 +11,22 @@ export interface Ended {
   readonly signal: NodeJS.Signals | null;
 }
 
+interface Options {
+  /** Code that runs in the daemon before it starts. */
+  readonly preload?: string;
+  readonly etc?: string;
+  /** The daemon bundle to run. */
+  readonly bundle?: string;
+  readonly env?: NodeJS.ProcessEnv;
+}
+
 export class DaemonUnderTest {
   readonly process: ChildProcess;
   readonly ended: Promise<Ended>;
   output = "";
   readonly #listeners = new Set<() => void>();
 
-  /** `preload`: code that runs in the daemon before it starts. `bundle`: the daemon bundle to run. */
-  constructor(
-    name: string,
-    flags: readonly string[],
-    { preload, etc, bundle }: { preload?: string; etc?: string; bundle?: string } = {},
-  ) {
+  constructor(name: string, flags: readonly string[], { preload, etc, bundle, env }: Options = {}) {
     const before =
       preload === undefined ? [] : ["--import", `data:text/javascript,${encodeURIComponent(preload)}`];
     const source = join(src, name === "standalone" ? "main.ts" : "cluster/runtime/daemon-main.ts");
@@ -31,7 +35,7 @@ export class DaemonUnderTest {
     const entry = bundle ?? (name === "standalone" || preload !== undefined ? source : daemonBundle());
     this.process = spawn(process.execPath, [...before, entry, name, ...flags], {
       stdio: ["ignore", "pipe", "pipe"],
-      env: { ...process.env, PROVISION_ETC: etc ?? "/nonexistent" },
+      env: { ...process.env, ...env, PROVISION_ETC: etc ?? "/nonexistent" },
     });
     killOnParentExit(this.process);
     for (const stream of [this.process.stdout, this.process.stderr])

@@ -100,11 +100,14 @@ async function stage({ work, version, daemons, nodeFile }: Staging): Promise<voi
 }
 
 /**
- * The variables make glibc return freed memory, which saves 10 MiB in an idle daemon. By default, each thread keeps its
+ * These variables make glibc return freed memory, which saves 10 MiB in an idle daemon. By default, each thread keeps its
  * own arena, and freeing one large block raises the size up to which blocks are kept.
  */
+export const daemonEnvironment = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: "131072" };
+const assignments = Object.entries(daemonEnvironment).map((entry) => entry.join("="));
+
 const launcher = (program: string): string => `#!/bin/sh
-export MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=131072
+export ${assignments.join(" ")}
 home=$(dirname -- "$(dirname -- "$0")")
 exec "$home/bin/node" "$home/daemons.mjs" ${program} "$@"
 `;

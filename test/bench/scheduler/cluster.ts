@@ -1,15 +1,19 @@
 /** Runs ZooKeeper, masters, Marathons and the simulated agents as separate processes. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import pLimit from "p-limit";
+import { parse } from "yaml";
 import { pause } from "../../../src/base/time/timers.ts";
+import { daemonEnvironment } from "../../../src/cluster/runtime/prepare-runtime.ts";
 import { HostTls } from "../../../src/scheduler/host-tls.ts";
 import { requestBytes } from "../../../src/scheduler/http/client/http-client.ts";
 import { TestCa } from "../../support/certificates.ts";
 import { DaemonUnderTest } from "../../support/daemon.ts";
 import { daemonBundle } from "../../support/daemon-bundle.ts";
 import { killOnParentExit } from "../../support/kill-on-parent-exit.ts";
+import { packageRoot } from "../../support/provision.ts";
 import { freePorts, startZooKeeper, type ZooKeeperEnsemble } from "../../support/zookeeper.ts";
 import { Reader } from "./reader.ts";
 import { agentName, agentsPerCertificate, firstPort } from "./simulated-agent.ts";
@@ -24,9 +28,11 @@ export interface Daemon {
 interface BenchOptions {
   readonly tls: boolean;
   readonly sessionSeconds: number;
-  /** The daemon bundle to run. Default: this checkout's. */
+  /** A released daemon bundle, which runs with Java's and glibc's defaults. Default: this checkout's, as on a host. */
   readonly bundle?: string | undefined;
 }
+
+const zookeeperDefaults = parse(readFileSync(join(packageRoot, "roles/zookeeper/defaults/main.yml"), "utf8"));
 
 /**
  * Pause before measuring a launch. Marathon revives offers at most every second or two, and a wait caused by earlier
@@ -46,7 +52,7 @@ export class BenchCluster {
   readonly #folder: string | undefined;
   readonly #tls: HostTls | undefined;
   readonly #sessionSeconds: number;
-  readonly #bundle: string;
+  readonly #bundle: string | undefined;
   readonly #daemons: Daemon[] = [];
   #agents: ChildProcess | undefined;
 
@@ -54,7 +60,7 @@ export class BenchCluster {
     zookeeper: ZooKeeperEnsemble,
     authority: TestCa | undefined,
     folder: string | undefined,
-    { sessionSeconds, bundle = daemonBundle() }: BenchOptions,
+    { sessionSeconds, bundle }: BenchOptions,
   ) {
     this.#bundle = bundle;
     this.#sessionSeconds = sessionSeconds;
@@ -73,7 +79,8 @@ export class BenchCluster {
     // All simulated agents find the leader through one ZooKeeper session, because masters start on ports that are not
     // known in advance.
     const admitsSlaves = true;
-    const zookeeper = await startZooKeeper({ tickMs, javaOptions: ["-Xmx1024m"], tls: folder, admitsSlaves });
+    const javaOptions = ["-Xmx1024m", ...(options.bundle ? [] : zookeeperDefaults.zookeeper_java_options)];
+    const zookeeper = await startZooKeeper({ tickMs, javaOptions, tls: folder, admitsSlaves });
     return new BenchCluster(zookeeper, authority, folder, options);
   }
 
@@ -96,7 +103,8 @@ export class BenchCluster {
     const tls = this.#folder === undefined ? [] : [`--tls_dir=${this.#folder}`];
     const process = new DaemonUnderTest(name, [...flags(port), "--hostname=localhost", ...tls], {
       preload: reportLongestStall,
-      bundle: this.#bundle,
+      bundle: this.#bundle ?? daemonBundle(),
+      env: this.#bundle ? {} : daemonEnvironment,
     });
     const daemon = { port, pid: process.process.pid ?? 0, process };
     this.#daemons.push(daemon);

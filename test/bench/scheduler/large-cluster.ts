@@ -1,10 +1,9 @@
-/** Launch rate, API latency and memory on a large cluster, for this checkout and for the baseline release. */
+/** Launch rate, API latency and memory on a large cluster, for this checkout and for the last release. */
 import { availableParallelism, loadavg } from "node:os";
 import { join } from "node:path";
 import { pause } from "../../../src/base/time/timers.ts";
 import { daemonsFile } from "../../../src/cluster/runtime/daemons-file.ts";
-import { daemonBundle } from "../../support/daemon-bundle.ts";
-import { baselineCommit, prepareBaseline } from "../baseline.ts";
+import { lastRelease, prepareBaseline } from "../baseline.ts";
 import { type BenchCluster, restMs } from "./cluster.ts";
 import { type Measured, measure } from "./measure.ts";
 import { memoryMiBOf } from "./usage.ts";
@@ -31,16 +30,16 @@ interface LargeResults {
 }
 
 export async function measureLargeCluster(
-  startCluster: (bundle: string) => Promise<BenchCluster>,
+  startCluster: (bundle?: string) => Promise<BenchCluster>,
   size: Size,
 ): Promise<LargeResults> {
   const [load = 0] = loadavg();
-  const baseline = join(await prepareBaseline(), ".cache/program", daemonsFile);
+  const baseline = join(await prepareBaseline(lastRelease), ".cache/program", daemonsFile);
   let isTls = false;
   const runs = new Map<string, Run>();
   for (const [name, bundle] of [
-    ["Current", daemonBundle()],
-    [baselineCommit, baseline],
+    ["Current", undefined],
+    [lastRelease, baseline],
   ]) {
     const cluster = await startCluster(bundle);
     isTls = cluster.tls !== undefined;
@@ -94,7 +93,7 @@ export function largeClusterReport({ size, load, isTls, runs }: LargeResults): s
   return [
     "## Large cluster",
     "",
-    `Marathon launches an app with ${instances} instances on ${agents} simulated agents, ${isTls ? "with" : "without"} TLS, while a client polls the five endpoints listed under [Latency under load](#latency-under-load). Measured by \`npm run bench:scheduler -- --large\` on ${new Date().toISOString().slice(0, 10)}, with all processes on the same ${availableParallelism()} cores (load average ${load.toFixed(0)} at the start). The same run measures the daemons of release ${baselineCommit}. Each launch is measured once, and rates can differ by a third between runs.`,
+    `Marathon launches an app with ${instances} instances on ${agents} simulated agents, ${isTls ? "with" : "without"} TLS, while a client polls the five endpoints listed under [Latency under load](#latency-under-load). Measured by \`npm run bench:scheduler -- --large\` on ${new Date().toISOString().slice(0, 10)}, with all processes on the same ${availableParallelism()} cores (load average ${load.toFixed(0)} at the start). The same run measures the daemons of release ${lastRelease}. Each launch is measured once, and rates can differ by a third between runs.`,
     ...launchTable("first", apps),
     ...launchTable("last", tasksBeforeLast(size)),
     header(`Peak memory with ${tasksBeforeLast(size) + instances} tasks (MiB)`),

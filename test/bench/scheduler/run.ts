@@ -3,7 +3,7 @@
  *
  *   --small          small sizes, for a quick check
  *   --standard       only apps, latency, memory and failover
- *   --large          only 5,000 agents, compared with the baseline release
+ *   --large          only 5,000 agents, compared with the last release
  *   --jobs           only the job scheduler
  *   --frameworks     only the third-party frameworks, in JSON and protobuf
  *   --tls            all links speak TLS
