@@ -15,6 +15,7 @@ interface Protocol {
   authPK(user: string, key: unknown, algorithm: string | undefined, sign?: Signer): void;
   exec(channel: number, command: string, wantReply: boolean): void;
   channelData(channel: number, bytes: Uint8Array): void;
+  ping(): void;
   readonly _handlers: { GLOBAL_REQUEST?: GlobalRequest };
 }
 type GlobalRequest = (protocol: unknown, name: string, ...rest: readonly unknown[]) => void;
@@ -27,6 +28,8 @@ interface OpenChannel {
 interface Parts {
   readonly _protocol?: Partial<Protocol>;
   readonly _chanMgr?: { readonly _channels?: Readonly<Record<number, unknown>> };
+  /** One for each global request that awaits its reply, in order. */
+  readonly _callbacks?: (() => void)[];
   readonly _remoteVer?: string;
   readonly _sock?: Duplex;
 }
@@ -59,7 +62,19 @@ export function skipHostKeyProofs(client: Client): void {
   handlers.GLOBAL_REQUEST = (protocol, name, wantsReply, ...rest) => {
     if (name !== "hostkeys-00@openssh.com" || wantsReply === true)
       handle(protocol, name, wantsReply, ...rest);
+    else acknowledgeNow(client);
   };
+}
+
+/**
+ * Sends a keepalive, whose packet acknowledges the received data. Until a session starts, sshd uses Nagle's algorithm,
+ * so its next message would wait 40 ms for the kernel's delayed acknowledgment.
+ */
+function acknowledgeNow(client: Client): void {
+  const { _protocol: protocol, _callbacks: callbacks, _sock: sock } = partsOf(client);
+  if (protocol?.ping === undefined || callbacks === undefined || sock?.writable !== true) return;
+  callbacks.push(() => undefined);
+  protocol.ping();
 }
 
 /** Coalesces the writes of one tick into one packet. */

@@ -186,6 +186,18 @@ test("a server's announcement of other host keys is ignored, and other global re
   ]);
 });
 
+test.each([
+  [true, 1],
+  [false, 0],
+])("the announcement is acknowledged with a keepalive if the socket is writable (%s)", (writable, pings) => {
+  const handlers = { GLOBAL_REQUEST: vi.fn() };
+  const parts = { _protocol: { _handlers: handlers, ping: vi.fn() }, _callbacks: [], _sock: { writable } };
+  skipHostKeyProofs(clientOf(parts));
+  handlers.GLOBAL_REQUEST({}, "hostkeys-00@openssh.com", false, "keys");
+  expect(parts._protocol.ping).toHaveBeenCalledTimes(pings);
+  expect(parts._callbacks).toHaveLength(pings);
+});
+
 test("writes in the same tick are sent together and in order", async () => {
   const packets: string[] = [];
   const sock = new Writable({
