@@ -41,6 +41,8 @@ export const nextSyncDelayMs = (failures: number, pollMs: number): number =>
 /** The pause between DNS and firewall updates. It limits the extra requests to Marathon during a large deployment. */
 const networkGapMs = 500;
 const reportIntervalMs = 1_000;
+/** A report also follows each sync after this delay, which lets HAProxy check the new servers (`max-spread-checks`). */
+const reportAfterSyncMs = 250;
 const reconnectMs = 2_000;
 /** The interval for checking for hosts without a certificate, and the pause between two certificate orders. */
 const obtainIntervalMs = 10_000;
@@ -72,7 +74,8 @@ export function runBridge(options: BridgeDaemonOptions): RunningBridge {
   const following = followEvents(bridge.source, { ring }, stop.signal, options.log);
   const obtaining = options.acme === undefined ? undefined : obtainCertificates(bridge, trigger, stop.signal);
   const watching = watchHaproxy(bridge, trigger, stop.signal);
-  const reporting = reportTraffic(bridge, stop.signal);
+  const reportTrigger = new DebouncedTrigger(reportAfterSyncMs);
+  const reporting = reportTraffic(bridge, reportTrigger, stop.signal);
   const monitoring = writeMonitoringFile(options, stop.signal);
   const syncing = (async () => {
     let failures = 0;
@@ -89,6 +92,7 @@ export function runBridge(options: BridgeDaemonOptions): RunningBridge {
       // it has.
       if (outcome.outcome !== "away") await bridge.reportTraffic();
       if (outcome.outcome !== "away" && !(await bridge.source.tellServed(isRefused))) trigger.ring();
+      reportTrigger.ring();
       rounds += 1;
       await metrics?.note(outcome, bridge.problems);
       await pause(pauseAfterSyncMs(outcome, tookMs, beganAt - reloadedAt), stop.signal);
@@ -122,10 +126,10 @@ async function updateNetwork(bridge: Bridge, trigger: DebouncedTrigger, signal: 
   }
 }
 
-async function reportTraffic(bridge: Bridge, signal: AbortSignal): Promise<void> {
+async function reportTraffic(bridge: Bridge, trigger: DebouncedTrigger, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     await bridge.reportTraffic();
-    await pause(reportIntervalMs, signal);
+    await trigger.wait(reportIntervalMs, signal);
   }
 }
 

@@ -97,7 +97,8 @@ global
     # Old workers exit with their last connection. haproxy-bridge limits their number and memory.
     ${maxReloadsDirective}
     server-state-file {{adminSocket}}.state
-    max-spread-checks 1s
+    # A new server is first checked after this delay, and a deployment waits for that check.
+    max-spread-checks 200ms
 
 defaults
     log global
