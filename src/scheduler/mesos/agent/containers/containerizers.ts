@@ -125,6 +125,8 @@ export function openContainerizers(options: AgentOptions, shared: SharedContaine
       archives.removeUnknown(isKnown);
       if (containerizers.docker !== undefined)
         await removeOrphans({ docker: docker.docker, around }, docker.owner, isKnown, signal);
+      // Measure the limit now, so that the first task does not wait for it. The query rejects only when aborted.
+      if (kinds.includes("docker")) await openFiles(signal).catch(() => undefined);
     },
   };
 }
