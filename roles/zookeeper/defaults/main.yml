@@ -17,7 +17,8 @@ zookeeper_four_letter_words: [ruok, srvr, mntr, conf, isro]
 
 # An eighth of the host's memory, between 256 and 2048 MB: Marathon keeps 64 MB there at most.
 zookeeper_heap_mb: "{{ [[(ansible_memtotal_mb // 8), 256] | max, 2048] | min }}"
-zookeeper_java_options: [-Xms24m, -XX:+UseSerialGC, -XX:TieredStopAtLevel=1]
+# maxOrder shrinks each of Netty's buffer pools from 16 MiB to 512 KiB.
+zookeeper_java_options: [-Xms24m, -XX:+UseSerialGC, -XX:TieredStopAtLevel=1, -Dio.netty.allocator.maxOrder=6]
 
 zookeeper_extra_config: {}
 
