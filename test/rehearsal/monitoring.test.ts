@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { runProgram } from "../../src/base/process/run-program.ts";
 import { commandEnvironment } from "../../src/cluster/rehearsal/command-environment.ts";
 import { containerName, type RehearsalHosts, startHosts } from "../../src/cluster/rehearsal/hosts.ts";
@@ -72,6 +72,7 @@ describe.skipIf(!isLong)("monitoring", () => {
   let traffic: NodeJS.Timeout;
   /** The number of notifications that earlier tests have accounted for. */
   let accounted = 0;
+  let expectedMails = 0;
 
   const shell = (host: string, script: string, ...args: string[]) =>
     runProgram("docker", ["exec", containerName(hosts.id, host), "sh", "-ec", script, ...args]);
@@ -117,6 +118,8 @@ describe.skipIf(!isLong)("monitoring", () => {
     readonly summary: RegExp;
     /** Default: 2. */
     readonly minutes?: number;
+    /** The most copies of the notification that the webhook may get. Default: 1. */
+    readonly copies?: number;
     inject(): Promise<unknown>;
     repair(): Promise<unknown>;
   }
@@ -139,13 +142,17 @@ describe.skipIf(!isLong)("monitoring", () => {
     await whileFiring();
     for (const { repair } of faults) await repair();
     await expect.poll(listedAlerts, slowly).toEqual([]);
-    await expect.poll(() => withStatus("resolved"), slowly).toHaveLength(faults.length);
-    expect(withStatus("firing")).toHaveLength(faults.length);
+    await expect.poll(() => withStatus("resolved").length, slowly).toBeGreaterThanOrEqual(faults.length);
+    // A duplicate from another master would arrive within Alertmanager's group interval.
+    await sleep(30_000);
+    expect(withStatus("resolved")).toHaveLength(faults.length);
+    expect(faults.filter((fault) => firingFor(fault).length > (fault.copies ?? 1))).toEqual([]);
+    expect(withStatus("firing")).toHaveLength(faults.flatMap(firingFor).length);
+    expectedMails += 2 * faults.length;
     // The time to notify is the product's documented behavior, and is set by the rules' delays, not by the machine's speed.
     expect(
       faults.filter(({ minutes = 2 }, index) => seconds[index] > minutes * 60).map(({ summary }) => summary),
     ).toEqual([]);
-    accounted += 2 * faults.length;
   }
 
   const flag = (name: string) => ({
@@ -221,6 +228,10 @@ describe.skipIf(!isLong)("monitoring", () => {
       () => fetchText({ ...request, signal: AbortSignal.timeout(5_000) }).catch(() => undefined),
       500,
     );
+  });
+
+  afterEach(() => {
+    accounted += notifications().length;
   });
 
   afterAll(async () => {
@@ -318,11 +329,12 @@ describe.skipIf(!isLong)("monitoring", () => {
         .toContain("Alertmanager cannot deliver notifications by webhook");
       webhook.status = 200;
     }
-    await expectOneEach([{ ...job, inject }]);
+    // Each master retries by itself, because none has delivered the alert.
+    await expectOneEach([{ ...job, inject, copies: masters.length }]);
   });
 
   test("e-mail got the same notifications, and no receiver got a secret or a log line", () => {
-    expect(smtp.messages).toHaveLength(accounted);
+    expect(smtp.messages).toHaveLength(expectedMails);
     expect(webhook.bodiesAt("/heartbeat")).not.toEqual([]);
     expect(JSON.stringify([webhook.requests, smtp.messages])).not.toMatch(/hunter2|the password is/);
   });
@@ -343,4 +355,13 @@ describe.skipIf(!isLong)("monitoring", () => {
     },
     (quietMinutes + 30) * minuteMs,
   );
+
+  test("a decommissioned agent gives no notification when it is powered off", async () => {
+    await cli("decommission a2 --yes");
+    await hosts.kill("a2");
+    // Longer than a dead agent's notification may take.
+    await sleep(2 * minuteMs);
+    expect(notifications()).toEqual([]);
+    expect(await listedAlerts()).toEqual([]);
+  });
 });
