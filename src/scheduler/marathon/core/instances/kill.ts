@@ -92,8 +92,13 @@ export function postponeKillsForProxies(draft: Draft): void {
       draft.set("kills", id, { ...kill, since, nextAt: since });
 }
 
-export const awaitsProxies = ({ kills, unserved }: MarathonState): boolean =>
-  unserved.size > 0 || [...kills.values()].some(({ retiredAt }) => retiredAt !== undefined);
+/** True if the bridges must confirm each app list that they apply. Each user of `isPendingOnProxies` needs a case here. */
+export const awaitsProxies = ({ kills, unserved, deployments }: MarathonState): boolean =>
+  unserved.size > 0 ||
+  [...kills.values()].some(({ retiredAt }) => retiredAt !== undefined) ||
+  [...deployments.values()].some(({ canaries = {} }) =>
+    Object.values(canaries).some(({ phase }) => phase === "starting"),
+  );
 
 /** Marks an instance for replacement. It runs until its successor serves, and the app's `upgradeStrategy` sets the pace. */
 export function replaceInstance(draft: Draft, instance: Instance): void {

@@ -7,6 +7,7 @@ import {
   preserveRunningInstances,
 } from "../../../../../src/scheduler/marathon/backup/preserve-running-instances.ts";
 import { pendingPreDeploys } from "../../../../../src/scheduler/marathon/core/deployments/pre-deploy.ts";
+import { awaitsProxies } from "../../../../../src/scheduler/marathon/core/instances/kill.ts";
 import { effectiveDefinitionOf } from "../../../../../src/scheduler/marathon/core/instances/readiness.ts";
 import { failedDeploymentsOf } from "../../../../../src/scheduler/marathon/core/state.ts";
 import { waitsFor } from "../../../../../src/scheduler/marathon/core/wait-reasons/waits-for.ts";
@@ -136,9 +137,9 @@ describe("canary promotion", () => {
     world.update("/web", { cmd: "v2" });
     world.settle(1);
     world.wait(5_000, world.monotonic);
-    expect(statusOf(() => world.promote())).toBe(409);
+    expect([statusOf(() => world.promote()), awaitsProxies(world.state)]).toEqual([409, true]);
     world.wait(500, world.monotonic);
-    expect(world.progress?.phase).toBe("holding");
+    expect([world.progress?.phase, awaitsProxies(world.state)]).toEqual(["holding", false]);
   });
 
   test("the canary's hold time pauses while it is unhealthy or Mesos is disconnected", () => {
