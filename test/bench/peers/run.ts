@@ -24,6 +24,8 @@ const systems: Readonly<Record<string, (hosts: BenchHosts) => System>> = {
   Nomad: (hosts) => nomad(hosts, nomadBinary),
 };
 const settleMs = 30_000;
+/** Nomad's instances respond before their first health check. */
+const firstCheckMs = 6_000;
 
 async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   const startedAt = performance.now();
@@ -87,7 +89,11 @@ async function measureApp(hosts: BenchHosts, system: System, report: Report): Pr
   const { failed } = await change("Rolling update of 20", 20, () => system.update(version, 20));
   report("Failed requests in that update", failed);
 
-  await scaleTo(4);
+  // Scaling down may leave all instances on one agent, so start them again.
+  await scaleTo(0);
+  const apply = () => system.scale(4);
+  await watchChange({ version, count: 4, gone: [], endpoints: system.endpoints, apply });
+  await sleep(firstCheckMs);
   const lost = await hosts.containersOn(agents[1]);
   if (lost.length === 0) throw new Error(`no instance runs on ${agents[1]}`);
   await change("Replace a powered-off agent's instances", 4, () => hosts.powerOff(agents[1]), lost);
