@@ -1,6 +1,8 @@
 /** Dead hosts, from the probes to the replacement of their instances. */
 import { expect, test } from "vitest";
 import type { JsonObject } from "../../../../src/base/data/json.ts";
+import { createWaitReasonLookup } from "../../../../src/scheduler/marathon/api/app-info.ts";
+import { waitsFor } from "../../../../src/scheduler/marathon/core/wait-reasons/waits-for.ts";
 import { AgentWatch } from "../../../../src/scheduler/marathon/health/agent-watch.ts";
 import { World } from "../support/world.ts";
 
@@ -103,6 +105,44 @@ test("an instance is kept if its host returns before there is a replacement", as
   world.outcomes.clear();
   await world.pass(1);
   expect([world.queued, world.killed(), world.on("b")[0].isToBeReplaced]).toEqual([0, [], false]);
+});
+
+test("a silent host does not get the replacement for its own instance, even if it is the only choice", async () => {
+  const world = await running({ constraints: [["hostname", "UNIQUE"]] });
+  const before = world.on("b").map(({ id }) => id);
+  world.cut("b");
+  await world.pass(30);
+  world.offer({ a: {}, b: {} });
+  expect([world.on("b").map(({ id }) => id), world.queued]).toEqual([before, 1]);
+  expect(waitsFor(world.state, "/web", world).filter((text) => text.startsWith("b."))).toEqual([
+    "b.local: the host does not respond",
+  ]);
+});
+
+test("a deployment does not wait for an instance on a dead host to exit", async () => {
+  const world = await running({}, ["a", "b", "c"]);
+  const [lost] = world.on("b");
+  world.cut("b");
+  await world.pass(15);
+  world.update("/web", { cmd: "serve better" });
+  for (let round = 0; round < 4; round++) {
+    world.offer({ a: {}, c: {} });
+    world.runAll("/web");
+    await world.pass(6);
+    for (const one of world.instances("/web"))
+      if (one.goal === "stopped" && one.id !== lost.id) world.status(one, "TASK_KILLED");
+  }
+  expect([world.deployments(), world.on("b")[0].goal]).toEqual([0, "stopped"]);
+});
+
+test("the app list names the dead host of an instance that is not replaced early", async () => {
+  const world = await running({ unreachableStrategy: "disabled" });
+  world.cut("b");
+  await world.pass(15);
+  const [app] = world.state.apps.values();
+  expect(createWaitReasonLookup(world.state, world)(app)).toEqual({
+    waitsFor: ["b.local: the host does not respond"],
+  });
 });
 
 test.each([

@@ -16,6 +16,7 @@ import type { Draft } from "../draft.ts";
 import { requiredRunningCount } from "../instances/exits.ts";
 import { isReady } from "../instances/readiness.ts";
 import { hasConfigOf, liveInstancesOf } from "../instances/reconcile-app.ts";
+import { isAbandoned } from "../instances/silent-agents.ts";
 import { constraintValueOf, Placement } from "../placement/constraints.ts";
 import { definitionOf, type GroupSpec, instancesOf, type MarathonState } from "../state.ts";
 import { holdForProxies } from "../traffic/await-proxies.ts";
@@ -141,8 +142,10 @@ export function isActionDone(
 ): boolean {
   if (action === "StartApplication") return true;
   const all = [...instancesOf(state, app).values()];
-  // An unreachable instance does not block a deployment.
-  const isStopping = all.some(({ goal, condition }) => goal === "stopped" && condition !== "unreachable");
+  // An unreachable or abandoned instance does not block a deployment.
+  const isStopping = all.some(
+    (one) => one.goal === "stopped" && one.condition !== "unreachable" && !isAbandoned(state, one),
+  );
   return !isStopping && areActionInstancesReady(state, deployment, { action, app }, now);
 }
 

@@ -23,9 +23,12 @@ function mayRunTwice(app: AppDefinition | undefined): boolean {
   return startsFirst && !hasVolume && strategy !== "disabled" && strategy.inactiveAfterSeconds === 0;
 }
 
+export const isAgentSilent = ({ silence }: MarathonState, agentId: string): boolean =>
+  silence?.agentIds.has(agentId) === true;
+
 /** True if the instance's agent is silent, and its replacement need not wait for it to exit. */
 export const isAbandoned = (state: MarathonState, instance: Instance): boolean =>
-  state.silence?.agentIds.has(instance.agentId) === true &&
+  isAgentSilent(state, instance.agentId) &&
   mayRunTwice(state.apps.get(instance.appId)) &&
   mayRunTwice(effectiveDefinitionOf(state, instance));
 

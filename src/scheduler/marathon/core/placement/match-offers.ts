@@ -15,6 +15,7 @@ import { withImagePull } from "../deployments/image-pull.ts";
 import type { Draft } from "../draft.ts";
 import { failureCountOnAgent, launchableAt } from "../instances/backoff.ts";
 import { countsTowardTarget, liveInstancesOf } from "../instances/reconcile-app.ts";
+import { isAgentSilent } from "../instances/silent-agents.ts";
 import { targetOf } from "../instances/target.ts";
 import { isolateAppErrors } from "../isolate-app-errors.ts";
 import { definitionOf, type KnownAgent, type MarathonState, type QueueEntry } from "../state.ts";
@@ -257,7 +258,8 @@ function placeResident(draft: Draft, demand: LaunchDemand, round: OfferRound): P
 /**
  * Chooses an agent, preferring those that keep the app spread out. Other agents are used only if no better offer is
  * expected. Unresponsive agents, and agents where the app has only failed, come last. A broken host has the most free
- * resources, so it would otherwise get every instance again.
+ * resources, so it would otherwise get every instance again. A silent agent gets none, or it could get the replacement
+ * for its own instance.
  */
 function place(draft: Draft, demand: LaunchDemand, round: OfferRound): PlacementChoice | undefined {
   const { placement, onAgent, definition, need, roles, refusals } = demand;
@@ -293,7 +295,8 @@ function place(draft: Draft, demand: LaunchDemand, round: OfferRound): Placement
   const since = Math.max(demand.entry.raisedAt, launchableAt(draft.state, definition));
   const waitsForBetterOffer = !round.isWhole && draft.monotonic - since < spreadWaitOf(demand);
   for (const pool of crowded) {
-    const taken = waitsForBetterOffer ? "SpreadingOut" : pool.free.take(need, roles, draft.random);
+    const isSkipped = waitsForBetterOffer || isAgentSilent(draft.state, pool.agentId);
+    const taken = isSkipped ? "SpreadingOut" : pool.free.take(need, roles, draft.random);
     if (typeof taken !== "string") return { pool, taken };
     refusals.set(pool, taken);
   }

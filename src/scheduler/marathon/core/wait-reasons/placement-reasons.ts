@@ -25,6 +25,8 @@ interface Obstacle {
   readonly weight: number;
 }
 
+export const silentHostText = "the host does not respond";
+
 export function explainAgents(
   state: MarathonState,
   definition: AppDefinition,
@@ -41,11 +43,18 @@ export function explainAgents(
   const holders = portHolders(state, definition);
   const all = [...instancesOf(state, definition.id).values()];
   const vacatedHosts = new Set(all.flatMap((one) => (one.isToBeReplaced === true ? one.host : [])));
+  const silentHosts = new Set([...(state.silence?.agentIds ?? [])].map((id) => state.agents.get(id)?.host));
   const inOrder = agents
     .map((agent) => ({
       host: agent.host,
       ...(obstacleOn(agent, unreservedResourcesNeeded(definition), { roles, placement, holders }) ??
-        missingOfferObstacle(now - Math.max(askedAt, agent.seenAt), lasting, vacatedHosts.has(agent.host))),
+        (silentHosts.has(agent.host)
+          ? { words: () => silentHostText, weight: 1.5 }
+          : missingOfferObstacle(
+              now - Math.max(askedAt, agent.seenAt),
+              lasting,
+              vacatedHosts.has(agent.host),
+            ))),
     }))
     .sort((a, b) => a.weight - b.weight || (a.host < b.host ? -1 : 1));
   return summarizeReasons(inOrder.map(({ host, words, kind = words() }) => ({ host, kind, words })));

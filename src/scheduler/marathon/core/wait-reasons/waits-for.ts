@@ -24,6 +24,7 @@ import { failsNewReadiness } from "../instances/changed-checks.ts";
 import { awaitsCompletion } from "../instances/exits.ts";
 import { checksOf, effectiveDefinitionOf, isReady } from "../instances/readiness.ts";
 import { hasConfigOf } from "../instances/reconcile-app.ts";
+import { isAgentSilent } from "../instances/silent-agents.ts";
 import { deploymentOf, targetOf } from "../instances/target.ts";
 import { knownAgents } from "../placement/match-offers.ts";
 import { isKillOverdue, isLaunchStalled } from "../placement/unresponsive-agents.ts";
@@ -34,7 +35,7 @@ import { reachabilityWaitReason } from "../traffic/reachability.ts";
 import { reservationsToCreate, unreservedResourcesNeeded } from "../volumes/reservations.ts";
 import { orphansOf } from "../volumes/volume-holders.ts";
 import { groupVolumeWaitReasons } from "./group-volume-waits.ts";
-import { explainAgents } from "./placement-reasons.ts";
+import { explainAgents, silentHostText } from "./placement-reasons.ts";
 import { quotaGuaranteeWaitReasons, quotaLimitWaitReason } from "./quota-waits.ts";
 import { formatWaitTime, type ReasonContext, summarizeReasons, truncateList } from "./summarize-reasons.ts";
 import { lostHostAdvice, volumeWaitReasons } from "./volume-waits.ts";
@@ -58,7 +59,7 @@ export const waitReasonsWithoutDurations = (
 
 function reasonsOf(state: MarathonState, appId: AppId, context: ReasonContext): readonly string[] {
   const instances = [...instancesOf(state, appId).values()];
-  return [
+  const reasons = [
     ...preDeployReasons(state, appId),
     ...unreadyReasons(state, instances, context),
     ...launchReasons(state, appId, context),
@@ -70,6 +71,8 @@ function reasonsOf(state: MarathonState, appId: AppId, context: ReasonContext): 
     ...dependencyReasons(state, appId),
     ...unfinishedDeploymentReasons(state, appId, instances),
   ];
+  // A silent host can be the reason for both an instance and a launch.
+  return [...new Set(reasons)];
 }
 
 function preDeployReasons(state: MarathonState, appId: AppId): readonly string[] {
@@ -123,10 +126,11 @@ function overdueKillReasons(
   return summarizeReasons([...hosts].map((host) => ({ host, kind, words: () => kind })));
 }
 
-/** True if a failed or canceled deployment left something to report. Cheaper than computing the reasons. */
+/** True if a lost host or an unfinished deployment left something to report. Cheaper than computing the reasons. */
 export function hasUnfinishedWork(state: MarathonState, app: AppDefinition): boolean {
   for (const one of instancesOf(state, app.id).values()) {
     if (one.condition === "unreachable" && (one.reservationId ?? one.volumeIds) !== undefined) return true;
+    if (isMeantToRun(one) && isAgentSilent(state, one.agentId)) return true;
     const { complaint, health = [] } = checksOf(state, one) ?? {};
     const hasNeverPassed = complaint !== undefined && health[complaint.check]?.firstSuccess === undefined;
     if (isMeantToRun(one) && (hasNeverPassed || failsNewReadiness(state, one) || !hasConfigOf(one, app)))
@@ -219,7 +223,8 @@ function unreadyReasons(
 ): readonly string[] {
   const longest = new Map<string, Unready>();
   for (const instance of instances) {
-    if (!isMeantToRun(instance) || isReady(state, instance, now)) continue;
+    if (!isMeantToRun(instance)) continue;
+    if (isReady(state, instance, now) && !isAgentSilent(state, instance.agentId)) continue;
     const found = unreadiness(state, instance, now);
     const kind = `${found.host} ${found.words("")}`;
     if (found.since < (longest.get(kind)?.since ?? Number.POSITIVE_INFINITY)) longest.set(kind, found);
@@ -242,6 +247,7 @@ function unreadiness(state: MarathonState, instance: Instance, now: number): Unr
         `unreachable ${since}, and the app's volume is on this host: ${lostHostAdvice(instance.appId)}`,
     );
   if (condition === "unreachable") return reasonWith((since) => `agent unreachable ${since}`);
+  if (isAgentSilent(state, instance.agentId)) return reasonWith(() => silentHostText);
   if (isLaunchStalled(instance, now))
     return reasonWith(
       (since) => `an instance has waited ${since} for the agent, which is busy or unresponsive`,
