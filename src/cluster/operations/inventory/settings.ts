@@ -377,6 +377,7 @@ export const settings: Readonly<Record<string, Setting>> = {
   zookeeper_heap_mb: integer(32),
   zookeeper_hosts: listOf(line, 1),
   zookeeper_init_limit_ticks: integer(1),
+  zookeeper_java_options: listOf(matching("a Java option without spaces or quotes", /^-[^\s"$`\\]+$/)),
   zookeeper_max_client_connections: integer(0),
   zookeeper_peer_port: { ...port, sharedBy: "masters" },
   zookeeper_purge_interval_hours: integer(0),
