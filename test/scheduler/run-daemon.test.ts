@@ -1,19 +1,17 @@
+import { spawn } from "node:child_process";
 import { setFlagsFromString } from "node:v8";
-import { Worker } from "node:worker_threads";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../src/base/errors/errors.ts";
 import { type DaemonProcess, logLine, runDaemon, runUntilStopped } from "../../src/scheduler/run-daemon.ts";
 import { startWatchdog } from "../../src/scheduler/watchdog.ts";
 
 vi.mock("node:v8", () => ({ setFlagsFromString: vi.fn() }));
-vi.mock("node:worker_threads", () => ({
-  Worker: vi.fn(
-    class {
-      on = () => this;
-      unref = () => this;
-    },
-  ),
-}));
+const heartbeats = vi.hoisted(() => vi.fn());
+vi.mock("node:child_process", () => {
+  const stdin = { on: () => stdin, unref: () => stdin, write: heartbeats };
+  const child = { on: () => child, unref: () => child, stdin };
+  return { spawn: vi.fn(() => child) };
+});
 
 let stderrLines: string[];
 let closed: string[];
@@ -153,17 +151,14 @@ test("--help skips validation and takes precedence over --version", async () => 
 
 test("a responsive daemon resets its watchdog every 5 s, and the watchdog's limit is a minute", () => {
   vi.useFakeTimers();
-  vi.mocked(Worker).mockClear();
+  heartbeats.mockClear();
   startWatchdog("d");
-  const options = vi.mocked(Worker).mock.lastCall?.[1];
-  expect(options).toMatchObject({
-    eval: true,
-    workerData: { roundMs: 5_000, words: expect.stringContaining("for 60 seconds") },
-  });
-  const missed: Int32Array = options?.workerData.missed;
-  missed[0] = 11;
-  vi.advanceTimersByTime(5_000);
-  expect([...missed]).toEqual([0, 0]);
+  expect(vi.mocked(spawn).mock.lastCall?.[1]?.slice(-2)).toEqual([
+    "5",
+    expect.stringContaining("for 60 seconds"),
+  ]);
+  vi.advanceTimersByTime(10_000);
+  expect(heartbeats.mock.calls).toEqual([["\n"], ["\n"]]);
 });
 
 test("shutdown waits at most eight seconds, and SIGUSR2 is ignored", async () => {
