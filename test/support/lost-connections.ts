@@ -47,5 +47,7 @@ export const isUnnoticed = (ended: {
   readonly stories: Readonly<Record<string, readonly string[]>>;
 }): boolean =>
   !Object.values(ended.stories).some((story) =>
-    story.some((line) => /result is unknown|the connection was lost|unreachable .*the connection ended/.test(line)),
+    story.some((line) =>
+      /result is unknown|the connection was lost|unreachable .*the connection ended/.test(line),
+    ),
   );
