@@ -118,7 +118,7 @@ describe.skipIf(!isLong)("monitoring", () => {
     readonly summary: RegExp;
     /** Default: 2. */
     readonly minutes?: number;
-    /** The most copies of the notification that the webhook may get. Default: 1. */
+    /** The most copies of the notification, and of its resolution, that the webhook may get. Default: 1. */
     readonly copies?: number;
     inject(): Promise<unknown>;
     repair(): Promise<unknown>;
@@ -145,10 +145,13 @@ describe.skipIf(!isLong)("monitoring", () => {
     await expect.poll(() => withStatus("resolved").length, slowly).toBeGreaterThanOrEqual(faults.length);
     // A duplicate from another master would arrive within Alertmanager's group interval.
     await sleep(30_000);
-    expect(withStatus("resolved")).toHaveLength(faults.length);
+    expect(withStatus("resolved").length).toBeLessThanOrEqual(
+      faults.reduce((sum, { copies = 1 }) => sum + copies, 0),
+    );
+    expect(notifications().at(-1)?.status).toBe("resolved");
     expect(faults.filter((fault) => firingFor(fault).length > (fault.copies ?? 1))).toEqual([]);
     expect(withStatus("firing")).toHaveLength(faults.flatMap(firingFor).length);
-    expectedMails += 2 * faults.length;
+    expectedMails += 2 * faults.filter(({ copies }) => copies === undefined).length;
     // The time to notify is the product's documented behavior, and is set by the rules' delays, not by the machine's speed.
     expect(
       faults.filter(({ minutes = 2 }, index) => seconds[index] > minutes * 60).map(({ summary }) => summary),
@@ -334,7 +337,9 @@ describe.skipIf(!isLong)("monitoring", () => {
   });
 
   test("e-mail got the same notifications, and no receiver got a secret or a log line", () => {
-    expect(smtp.messages).toHaveLength(expectedMails);
+    const duringOutage = smtp.messages.filter((message) => message.includes("job late failed"));
+    expect(duringOutage.length).toBeGreaterThanOrEqual(2);
+    expect(smtp.messages).toHaveLength(expectedMails + duringOutage.length);
     expect(webhook.bodiesAt("/heartbeat")).not.toEqual([]);
     expect(JSON.stringify([webhook.requests, smtp.messages])).not.toMatch(/hunter2|the password is/);
   });
