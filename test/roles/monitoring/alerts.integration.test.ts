@@ -407,3 +407,15 @@ test("the manual lists every alert", () => {
   const page = readFileSync(join(packageRoot, "docs/reference/alerts.md"), "utf8");
   expect(rules.filter(({ alert }) => alert !== undefined && !page.includes(`\`${alert}\``))).toEqual([]);
 });
+
+test("the lookback time spans a slow scrape, but a series that ended during a restart cannot report an outage", () => {
+  const secondsOf = (file: string, pattern: RegExp) =>
+    Number(pattern.exec(readFileSync(join(packageRoot, "roles/monitoring/templates", file), "utf8"))?.[1]);
+  const lookback = secondsOf("provision-prometheus.service.j2", /lookback-delta=(\d+)s/);
+  const [interval, timeout] = [/scrape_interval: (\d+)s/, /scrape_timeout: (\d+)s/].map((pattern) =>
+    secondsOf("prometheus.yml.j2", pattern),
+  );
+  expect(lookback).toBeGreaterThan(interval + timeout);
+  for (const name of ["HostDown", "NoQuorum", "ServiceDown"])
+    expect(lookback).toBeLessThan(Number.parseInt(rules.find(({ alert }) => alert === name).for, 10));
+});
