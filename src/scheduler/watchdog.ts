@@ -42,5 +42,6 @@ export function startWatchdog(name: string, timeoutMs = 60_000): void {
   // If the host cannot create a process, the daemon runs without a watchdog.
   watchdog.on("error", () => undefined).unref();
   const heartbeats = (watchdog.stdin as Socket | null)?.on("error", () => undefined).unref();
-  startInterval(roundMs, () => void heartbeats?.write("\n")).unref();
+  // A heartbeat that arrives just as `read` times out can be lost, so the two must not have the same period.
+  startInterval(roundMs / 2, () => void heartbeats?.write("\n")).unref();
 }

@@ -149,7 +149,7 @@ test("--help skips validation and takes precedence over --version", async () => 
   expect([write.mock.calls, check.mock.calls]).toEqual([[[expect.stringMatching(/^Usage: d /)]], []]);
 });
 
-test("a responsive daemon resets its watchdog every 5 s, and the watchdog's limit is a minute", () => {
+test("a responsive daemon sends two heartbeats in each 5 s round, and the watchdog's limit is a minute", () => {
   vi.useFakeTimers();
   heartbeats.mockClear();
   startWatchdog("d");
@@ -157,7 +157,7 @@ test("a responsive daemon resets its watchdog every 5 s, and the watchdog's limi
     "5",
     expect.stringContaining("for 60 seconds"),
   ]);
-  vi.advanceTimersByTime(10_000);
+  vi.advanceTimersByTime(5_000);
   expect(heartbeats.mock.calls).toEqual([["\n"], ["\n"]]);
 });
 
