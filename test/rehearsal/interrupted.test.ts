@@ -21,7 +21,8 @@ import { seeded } from "../support/seeded.ts";
 import { diagnosisOf } from "./faults.ts";
 
 const first = Number(process.env["PROVISION_TEST_SEED"] ?? Date.now() % 1_000_000);
-const seeds = Array.from({ length: 50 }, (_, n) => first + n);
+const count = Number(process.env["PROVISION_TEST_INTERRUPTIONS"] ?? 50);
+const seeds = Array.from({ length: count }, (_, n) => first + n);
 const ways = ["SIGINT", "SIGKILL", "no network"] as const;
 
 /** Switching between the two settings restarts every daemon and adds and removes files. */
