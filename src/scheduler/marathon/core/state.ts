@@ -6,7 +6,7 @@
  */
 import type { Offer } from "../../mesos/protocol/offer.ts";
 import type { TaskImage } from "../../mesos/protocol/task-image.ts";
-import type { AppDefinition, AppId, Version } from "../model/app.ts";
+import type { AppDefinition, AppId, HealthCheck, Version } from "../model/app.ts";
 import {
   type Deployment,
   type DeploymentChange,
@@ -89,6 +89,8 @@ export interface Readiness {
 export interface InstanceChecks {
   /** One entry per health check of the app. Undefined if there is no result yet. */
   readonly health: readonly (CheckResult | undefined)[];
+  /** The checks from its launch that the instance had passed when the app's checks last changed. */
+  readonly passedAtLaunch?: readonly HealthCheck[];
   readonly readiness?: Readiness;
   /** The current failure of one of the checks, even if it does not count against the instance yet. */
   readonly complaint?: CheckFailure;

@@ -109,6 +109,22 @@ function forgetReadiness(draft: Draft, to: AppDefinition): void {
   }
 }
 
+/**
+ * Returns the checks that the instance was launched with and has passed. Its current results refer to `current`. An
+ * instance that a rollback kept may never have passed them.
+ */
+function passedLaunchChecks(
+  state: MarathonState,
+  instance: Instance,
+  current: AppDefinition,
+): readonly HealthCheck[] {
+  const { health = [], passedAtLaunch = [] } = checksOf(state, instance) ?? {};
+  const passedNow = current.healthChecks.filter((_, index) => health[index]?.firstSuccess !== undefined);
+  const passed = [...passedAtLaunch, ...passedNow];
+  const { healthChecks = [] } = definitionOf(state, instance.appId, instance.version) ?? {};
+  return healthChecks.filter((check) => passed.some((one) => isCompatibleCheck(one, check)));
+}
+
 /** Moves each instance's results to the indexes of the new checks. Call it before the app changes. */
 export function remapCheckResults(draft: Draft, to: AppDefinition): void {
   // Find the last definition with the same configuration. It may not be the current one, because the app can return to
@@ -136,16 +152,15 @@ export function remapCheckResults(draft: Draft, to: AppDefinition): void {
     // Also count instances that are unchecked since a failover, because a new leader handles waiting requests before
     // the first check results arrive.
     const isServing = isHealthy || isUncheckedSinceFailover(draft.state, instance);
-    const launched = definitionOf(draft.state, to.id, instance.version);
+    const passedAtLaunch = passedLaunchChecks(draft.state, instance, from);
     const health = to.healthChecks.map((check) => {
       const before = from.healthChecks.findIndex((one) => isCompatibleCheck(one, check));
       if (before !== -1) return checks?.health[before];
       // The instance passed this same check at launch, before the check was changed, so the check is known to work.
-      const hasPassed =
-        isHealthy && launched?.healthChecks.some((one) => isCompatibleCheck(one, check)) === true;
+      const hasPassed = isHealthy && passedAtLaunch.some((one) => isCompatibleCheck(one, check));
       return { ...assumedHealthy, alive: isServing, ...(hasPassed && { firstSuccess: draft.date }) };
     });
     const telling = isNewToAgent && { telling: { ...checks?.telling, attempts: 0, nextAt: draft.monotonic } };
-    draft.putChecks(instance, { ...checks, ...telling, health, complaint: undefined });
+    draft.putChecks(instance, { ...checks, ...telling, health, passedAtLaunch, complaint: undefined });
   }
 }

@@ -179,6 +179,12 @@ test.each<Move>([
   },
 );
 
+test("a broken check fails again on instances that were launched with it and kept by its rollback", () => {
+  const wrong: Move = { does: "file", web: { check: "HTTP wrong" }, seconds: 2 };
+  const team = teamAfter(wrong, { does: "scaleBy", by: 1.5, seconds: 42 }, { ...wrong, seconds });
+  expect([team.world.state.failedDeployments.size, shown(team)[1], ...team.broken]).toEqual([2, "/a"]);
+});
+
 test("a broken check that is deployed before a new leader has check results stops no instance", () => {
   const wrong: Move = { does: "file", web: { check: "HTTP wrong" }, seconds: 20 };
   expect(ids(teamAfter({ does: "changeLeader", seconds: 0 }, wrong))).toEqual(ids(teamAfter()));
