@@ -32,8 +32,13 @@ export function deploymentsContinuedByScale(
     if (wanted.spec.instances === 0 && hasPendingAction(deployment, id)) return new Map();
     found.set(deployment, (found.get(deployment) ?? new Map()).set(id, wanted.spec.instances));
   }
-  return [...found.keys()].every((one) => isReleaseThatCanFail(state, one)) ? found : new Map();
+  const continues = (one: Deployment): boolean => hasCanaries(one) || isReleaseThatCanFail(state, one);
+  return [...found.keys()].every(continues) ? found : new Map();
 }
+
+/** Includes a deployment that stops rejected canaries. If it were canceled, they would keep serving. */
+const hasCanaries = ({ canaries, changes }: Deployment): boolean =>
+  canaries !== undefined || changes.some(({ dropsCanaries }) => dropsCanaries === true);
 
 export const isScalingField = (key: string): boolean => key === "instances" || metadataFields.includes(key);
 
@@ -50,8 +55,7 @@ const isScale = (
 const hasPendingAction = (deployment: Deployment, id: AppId): boolean =>
   appStepsOf(deployment, id)?.actions.some(({ step }) => step >= deployment.currentStep) === true;
 
-function isReleaseThatCanFail(state: MarathonState, { changes, steps, canaries }: Deployment): boolean {
-  if (canaries !== undefined) return true;
+function isReleaseThatCanFail(state: MarathonState, { changes, steps }: Deployment): boolean {
   const pairs = changes.flatMap(({ app, from, worked = from, to }) => {
     const after = definitionOf(state, app, to);
     return after === undefined ? [] : [{ before: definitionOf(state, app, worked), after }];

@@ -5,7 +5,7 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import type { AppDefinition, AppId, Version } from "../../model/app.ts";
+import { type AppDefinition, type AppId, needsRestart, type Version } from "../../model/app.ts";
 import { appStepsOf, type FailedDeployment } from "../../model/deployment.ts";
 import type { Instance } from "../../model/instance.ts";
 import { failsNewReadiness } from "../instances/changed-checks.ts";
@@ -115,7 +115,10 @@ function lastWorkingVersion(
   // results yet, and that deployment's instances may all be gone.
   if (isHeld && serving.every((one) => !isReady(state, one, now))) return failed.worked;
   if (serving.some((one) => hasConfigOf(one, app))) return undefined;
-  const newest = serving.at(-1);
+  // After an interrupted restart, prefer the instances from before it to a newer version that was rolled back.
+  const isUnchanged = (one: Instance): boolean =>
+    !needsRestart(effectiveDefinitionOf(state, one) ?? app, app);
+  const newest = serving.findLast(isUnchanged) ?? serving.at(-1);
   const rules = newest && effectiveDefinitionOf(state, newest);
   if (newest === undefined || rules === undefined) return undefined;
   return failsNewCheck(state, newest) ? beforeFailedCheck(state, rules) : rules.version;

@@ -7,6 +7,7 @@ import { isMeantToRun } from "../../model/instance.ts";
 import { reasonVersionsCannotOverlap } from "../../model/validate/validate-canary.ts";
 import type { AppsAndGroupsChange, WantedApp } from "../changes/root-change.ts";
 import type { Draft } from "../draft.ts";
+import { effectiveDefinitionOf } from "../instances/readiness.ts";
 import { hasConfigOf } from "../instances/reconcile-app.ts";
 import { deploymentOf } from "../instances/target.ts";
 import { definitionOf, instancesOf, type MarathonState } from "../state.ts";
@@ -52,8 +53,8 @@ export function withCanary(draft: Draft, change: AppChange, { wanted, replaced }
 }
 
 /**
- * Returns the version to compare the canaries with: the last one that worked, or else the current one. Undefined if
- * neither has a running instance.
+ * Returns the version to compare the canaries with: the last one that worked, the current one, or else an earlier
+ * one that an interrupted deployment left running. Undefined if no other version has a running instance.
  */
 function runningVersion(
   state: MarathonState,
@@ -67,7 +68,11 @@ function runningVersion(
   const started = living.filter((one) => hasConfigOf(one, to) && one.isToBeReplaced !== true).length;
   if (started > (to.upgradeStrategy.canary?.instances ?? 0)) return undefined;
   const worked = definitionOf(state, id, unfinished?.worked);
-  return (worked?.lastConfigChangeAt === from.lastConfigChangeAt ? [from] : [worked, from]).find(runs);
+  const known = worked?.lastConfigChangeAt === from.lastConfigChangeAt ? [from] : [worked, from];
+  const earlier = living
+    .filter((one) => !hasConfigOf(one, to))
+    .map((one) => effectiveDefinitionOf(state, one));
+  return [...known, ...earlier].find(runs);
 }
 
 function changesRouting(stable: AppDefinition, next: AppDefinition): boolean {

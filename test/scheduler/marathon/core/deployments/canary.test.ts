@@ -295,6 +295,39 @@ describe("canaries and other changes", () => {
     world.expectSettled("v1 v1 v1");
   });
 
+  test.each([false, true])(
+    "a forced scale during an abort does not keep the canary (cancel only: %s)",
+    (cancelOnly) => {
+      const world = holding();
+      world.exit(world.one("v1"));
+      world.abort(cancelOnly);
+      world.update("/web", { instances: 3 }, force);
+      world.expectSettled("v1 v1 v1");
+    },
+  );
+
+  test("a release starts with a canary although all instances come from a canceled restart", () => {
+    const world = running();
+    world.run({ kind: "restartApp", id: "/web", force: true });
+    const old = world.living("/web");
+    world.settle(1);
+    for (const one of old) world.exit(one);
+    world.abort();
+    world.update("/web", { cmd: "v2" }, force);
+    world.expectHolding();
+  });
+
+  test("a rejected canary that outlives a canceled restart does not become the stable version", () => {
+    const world = holding();
+    world.exit(world.one("v1"));
+    world.abort();
+    world.run({ kind: "restartApp", id: "/web", force: true });
+    world.abort(true);
+    expect(world.commands()).toBe("v1 v2");
+    world.update("/web", { cmd: "v3" });
+    world.expectHolding("v1 v1 v3");
+  });
+
   test.each<JsonObject>([{ labels: { a: "b" } }, { cmd: "v2" }])(
     "forcing the change %j keeps the canary and restarts its hold time",
     (change) => {
