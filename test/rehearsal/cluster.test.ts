@@ -435,6 +435,12 @@ describe("a five-host cluster provisioned from one inventory", { concurrent: fal
   );
 
   test.runIf(isLong)("a lost agent's instances move to another agent, and no request fails", async () => {
+    // One of the injected faults cut slave1 off, which moved its instances to slave2.
+    expect((await marathon("/v2/apps/www/restart", { method: "POST" })).status).toBe(200);
+    await expect
+      .poll(async () => (await marathon("/v2/apps/www")).body, settling)
+      .toContain('"deployments":[]');
+    expect(new Set((await running("www", 4)).map(({ host }) => host))).toEqual(new Set(slaves));
     const watch = watchApp(`http://${address("master1")}/`, "www.example.com");
     await timed("a lost slave's instances run elsewhere", async () => {
       await hosts.stop("slave2");
