@@ -138,7 +138,7 @@ const stateSh = `
   places="/etc /opt /usr/local /root /home /tmp /var/tmp /var/lib/provision /var/backups/provision"
   find $places -name 'systemd-private-*' -prune -o ! -name '*.backup' -printf '%p %y %m %u:%g %l\\n'
   find /etc /usr/local -type f -newer /etc/hostname |
-    grep -Ev '(\\.pem|password|read-by-zookeeper|key\\.json|cacerts|\\.shared)$|^/etc/(ssh/|g?shadow|machine-id|ld.so.cache)' |
+    grep -Ev '(\\.pem|password|read-by-zookeeper|key\\.json|secrets\\.key|cacerts|\\.shared)$|^/etc/(ssh/|g?shadow|machine-id|ld.so.cache)' |
     while read -r file; do echo "$file $(sed "$alike" "$file" | cksum)"; done
   systemctl list-unit-files --no-legend --state=enabled,masked
   systemctl list-units --plain --no-legend --state=running,waiting,failed --type=service,timer | cut -d' ' -f1
