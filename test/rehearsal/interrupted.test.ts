@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { containerName, type RehearsalHosts, startHosts } from "../../src/cluster/rehearsal/hosts.ts";
 import { prepareRehearsal } from "../../src/cluster/rehearsal/rehearse.ts";
 import { services } from "../../src/cluster/services/services.ts";
@@ -146,7 +146,12 @@ const stateSh = `
   dpkg-query --show --showformat='\${Package} \${Status}\\n'
   nft list table inet provision | sed "$alike"
 `;
-const state = async (): Promise<readonly string[]> => (await onHost(stateSh)).split("\n").sort();
+
+async function state(): Promise<readonly string[]> {
+  // A new bridge writes its DNS files once it has reached Marathon, which can be after the run ends. This one comes last.
+  await vi.waitFor(() => onHost("test -e /etc/haproxy/dns/groups.sum"), { timeout: 30_000, interval: 500 });
+  return (await onHost(stateSh)).split("\n").sort();
+}
 
 /** Prints the config files that were written after their daemon started. */
 const staleConfigSh = services
