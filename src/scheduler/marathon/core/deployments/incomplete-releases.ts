@@ -115,6 +115,7 @@ function lastWorkingVersion(
   // results yet, and that deployment's instances may all be gone.
   if (isHeld && serving.every((one) => !isReady(state, one, now))) return failed.worked;
   if (serving.some((one) => hasConfigOf(one, app))) return undefined;
+  if (isBackAndStarting(state, app, serving, now)) return undefined;
   // After an interrupted restart, prefer the instances from before it to a newer version that was rolled back.
   const isUnchanged = (one: Instance): boolean =>
     !needsRestart(effectiveDefinitionOf(state, one) ?? app, app);
@@ -122,6 +123,20 @@ function lastWorkingVersion(
   const rules = newest && effectiveDefinitionOf(state, newest);
   if (newest === undefined || rules === undefined) return undefined;
   return failsNewCheck(state, newest) ? beforeFailedCheck(state, rules) : rules.version;
+}
+
+/** True if only versions that were rolled back serve, while the version that replaces them is still starting. */
+function isBackAndStarting(
+  state: MarathonState,
+  app: AppDefinition,
+  serving: readonly Instance[],
+  now: number,
+): boolean {
+  const abandoned = new Set(state.versions.get(app.id)?.map(({ givenUp }) => givenUp));
+  return (
+    serving.every((one) => abandoned.has(effectiveDefinitionOf(state, one)?.version ?? "")) &&
+    liveInstancesOf(state, app.id, app, now).some((one) => hasConfigOf(one, app) && isHealthy(state, one))
+  );
 }
 
 /**

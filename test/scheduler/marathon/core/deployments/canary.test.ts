@@ -328,6 +328,18 @@ describe("canaries and other changes", () => {
     world.expectHolding("v1 v1 v3");
   });
 
+  test("a rejected canary does not become the stable version while it is the only ready instance", () => {
+    const world = holding();
+    world.exit(world.one("v1"));
+    world.exit(world.one("v1"));
+    world.abort();
+    world.settle(1);
+    world.abort(true);
+    expect(world.commands()).toContain("v2");
+    world.update("/web", { cmd: "v3" });
+    world.expectHolding("v1 v1 v3");
+  });
+
   test.each<JsonObject>([{ labels: { a: "b" } }, { cmd: "v2" }])(
     "forcing the change %j keeps the canary and restarts its hold time",
     (change) => {

@@ -170,12 +170,13 @@ describe("a health check that was changed in place", () => {
   const results = { health: [passed, { ...passed, firstSuccess: 2 }], complaint: checkFailure };
 
   test("moves the results of the unchanged checks to their new indexes", () => {
-    expect(moved([two], withHealthChecks("/a", "/c"), { checks: results })).toEqual({
-      health: [passed, assumedHealthy],
-    });
-    expect(moved([two, other], withHealthChecks("/c"), { checks: results })).toEqual({
-      health: [results.health[1]],
-    });
+    expect(moved([two], withHealthChecks("/a", "/c"), { checks: results })?.health).toEqual([
+      passed,
+      assumedHealthy,
+    ]);
+    expect(moved([two, other], withHealthChecks("/c"), { checks: results })?.health).toEqual([
+      results.health[1],
+    ]);
   });
 
   test.each<[string, JsonObject, InstanceOverrides]>([

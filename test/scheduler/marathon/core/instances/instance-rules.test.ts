@@ -124,9 +124,14 @@ describe("a check that is changed in place", () => {
     },
   );
 
+  const passedAtLaunch = checked.healthChecks;
   test.each<[InstanceOverrides, object]>([
-    [is.serving, { ...assumedHealthy, firstSuccess: moment.date }],
-    [is.failingNewCheck, { ...assumedHealthy, firstSuccess: moment.date }],
+    [{ checks: { ...is.serving.checks, passedAtLaunch } }, { ...assumedHealthy, firstSuccess: moment.date }],
+    [is.serving, assumedHealthy],
+    [
+      { checks: { ...is.failingNewCheck.checks, passedAtLaunch } },
+      { ...assumedHealthy, firstSuccess: moment.date },
+    ],
     [is.unjudged, assumedHealthy],
     [is.ill, { ...assumedHealthy, alive: false }],
   ])(
