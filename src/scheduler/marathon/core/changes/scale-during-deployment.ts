@@ -1,5 +1,5 @@
 /**
- * Handles a forced scale request during a deployment that can fail, such as one with a deadline. The deployment
+ * Handles a forced scale request during a deployment that can fail or that starts or stops canaries. The deployment
  * continues with the new instance count, and keeps its elapsed time and failure count. If scaling canceled the
  * deployment instead, an autoscaler could leave a broken definition in place with no failure reported.
  */
@@ -36,7 +36,7 @@ export function deploymentsContinuedByScale(
   return [...found.keys()].every(continues) ? found : new Map();
 }
 
-/** Includes a deployment that stops rejected canaries. If it were canceled, they would keep serving. */
+/** True if the deployment starts or stops canaries. If it were canceled, they would keep serving. */
 const hasCanaries = ({ canaries, changes }: Deployment): boolean =>
   canaries !== undefined || changes.some(({ dropsCanaries }) => dropsCanaries === true);
 

@@ -110,8 +110,8 @@ function forgetReadiness(draft: Draft, to: AppDefinition): void {
 }
 
 /**
- * Returns the checks that the instance was launched with and has passed. Its current results refer to `current`. An
- * instance that a rollback kept may never have passed them.
+ * Returns the checks that the instance was launched with and has passed. A rollback can keep an instance that never
+ * passed them. `current` is the definition that its check results belong to.
  */
 function passedLaunchChecks(
   state: MarathonState,
