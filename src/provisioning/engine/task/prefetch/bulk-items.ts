@@ -169,7 +169,7 @@ function itemAt(
     const after = task.register === undefined ? [] : (module.after?.(prepared.args, state, context) ?? []);
     if (after.some((question) => question.of === "path" && changed.knowsContentOf(question.path)))
       return undefined;
-    const notified = isNeverChanged(task) ? [] : notifiedBy(work, variables);
+    const notified = steps.length === 0 || isNeverChanged(task) ? [] : notifiedBy(work, variables);
     const item: BulkItem = { index, questions, answers, steps, delivery, after };
     return { ...item, notified };
   } catch (error) {

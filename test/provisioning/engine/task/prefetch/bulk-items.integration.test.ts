@@ -299,3 +299,25 @@ describe("a loop item is not run early", () => {
     async (keyword) => expect(roundTrips(await run(`${copy()}\n${keyword}`))).toBeGreaterThanOrEqual(5),
   );
 });
+
+test("an unchanged loop item leaves no pending handler when a later task fails", async () => {
+  writeFileSync(join(dir, "b"), "x");
+  const playbook = `- hosts: all
+  gather_facts: false
+  tasks:
+    - {copy: {content: x, dest: "${dir}/{{ item }}"}, loop: [a, b, c], notify: "restart {{ item }}"}
+    - fail:
+  handlers:
+    - {name: restart a, ping: }
+    - {name: restart b, ping: }
+    - {name: restart c, ping: }
+`;
+  expect(itemStatuses(await runPlaybookText({ playbook, folder: dir }))).toEqual([
+    "changed",
+    "ok",
+    "changed",
+  ]);
+  const { events } = await runPlaybookText({ playbook, folder: dir });
+  const pending = events.flatMap((event) => (event.type === "owed-handlers" ? event.handlers : []));
+  expect(pending.toSorted()).toEqual(["restart a", "restart c"]);
+});
