@@ -1,11 +1,12 @@
 /** Runs the volume operations of one leadership term: those that users request, and the scheduled ones. */
 import { randomUUID } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import pLimit, { type LimitFunction } from "p-limit";
 import { systemErrorDescription } from "../../../base/errors/system-error.ts";
 import { startInterval, type Timer } from "../../../base/time/timers.ts";
 import type { BackupSettings } from "../../restic/backup-settings.ts";
 import type { Store } from "../../store.ts";
-import { type VolumeSet, volumeSetsOf } from "../core/volumes/volume-sets.ts";
+import { type VolumeSet, volumeIdsOf, volumeSetsOf } from "../core/volumes/volume-sets.ts";
 import { apiError } from "../model/api-error.ts";
 import type { AppId } from "../model/app.ts";
 import { StepError } from "./agent-client.ts";
@@ -140,6 +141,8 @@ export class VolumeService {
     }
     this.#pruning?.cancel.abort();
     return plans.map((plan) => {
+      const finished = this.#finishedDuringPlanning(plan);
+      if (finished !== undefined) return finished;
       const other = this.#running.get(plan.set.key);
       // A backup that has begun may lack the latest writes, so a new one follows it.
       const isStale = plan.action === "backup" && other?.progress.phase !== "waiting";
@@ -194,6 +197,17 @@ export class VolumeService {
       cluster: periodicStatusJson(this.#cluster ?? newRecord(retention.since), clusterIntervalMs, now),
       retention: periodicStatusJson(retention, retentionIntervalMs, now),
     };
+  }
+
+  /** Returns an identical move or restore that has replaced the plan's volumes since they were read. */
+  #finishedDuringPlanning(plan: Plan): Operation | undefined {
+    const { key } = plan.set;
+    const last = this.operations.findLast((one) => one.plan.set.key === key && one.outcome?.result?.replaced);
+    if (last === undefined || !isSameWork(last.plan, plan)) return undefined;
+    const planned = volumeIdsOf(plan.set);
+    const current = volumeSetsOf(this.#options.engine.state).find((set) => set.key === key);
+    const isOutdated = current !== undefined && !isDeepStrictEqual(volumeIdsOf(current), planned);
+    return isOutdated && isDeepStrictEqual(volumeIdsOf(last.plan.set), planned) ? last : undefined;
   }
 
   #begin(plan: Plan, isScheduled: boolean): Operation {

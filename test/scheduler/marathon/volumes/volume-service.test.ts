@@ -1,4 +1,4 @@
-/** The schedule, with a fake agent and a fake clock. */
+/** The schedule and repeated requests, with a fake agent and a fake clock. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -29,7 +29,7 @@ function scheduled() {
     { id: "abcdef12", time: "2027-01-04T12:10Z", tags: ["app=/db", "instance=0", "volume=data"] },
   ];
   const agents = {
-    list: async () => world.agents.map(({ id, host }) => ({ id, host })),
+    list: async () => world.agents.map(({ id, host, free }) => ({ id, host, free, acceptsTasks: true })),
     volumesOn: async () => [],
     run: async (_agent: unknown, { step }: { step: string }) => {
       if (step !== "list") scene.steps.push(step);
@@ -40,7 +40,12 @@ function scheduled() {
   const store = new MemoryStore();
   const clock = { now: () => scene.now, monotonic: () => scene.now };
   const options = {
-    engine: world,
+    engine: {
+      get state() {
+        return world.state;
+      },
+      run: async (command) => world.run(command),
+    },
     agents,
     store,
     clock,
@@ -55,6 +60,8 @@ function scheduled() {
   });
   return {
     scene,
+    world,
+    service: () => service,
     overview: () => service.overview(),
     failOver: () => {
       service.stop();
@@ -95,4 +102,25 @@ test("a failed volume backup is retried after 15 minutes, and the cluster state'
   expect(overview().cluster).toMatchObject({ overdue: false });
   await after(7 * 60);
   expect(overview().cluster).toMatchObject({ overdue: true });
+});
+
+test("a restore joins an identical one that finished while it was being planned, but a later one runs again", async () => {
+  const { scene, world, service, after } = scheduled();
+  await after(0);
+  const plan = async () =>
+    (await service().plan({ action: "restore", target: "/db", avoid: [] }, () => true)).plans;
+  const finish = async ([operation]) => {
+    await expect
+      .poll(() => {
+        world.settle();
+        return operation.outcome;
+      })
+      .toBeDefined();
+    return operation.outcome.error;
+  };
+  const [first, overlapping] = [await plan(), await plan()];
+  for (const plans of [first, overlapping]) expect(await finish(service().start(plans))).toBeUndefined();
+  expect(scene.steps.splice(0)).toEqual(["fetch", "seal"]);
+  expect(await finish(service().start(await plan()))).toBeUndefined();
+  expect(scene.steps).toEqual(["fetch", "seal"]);
 });

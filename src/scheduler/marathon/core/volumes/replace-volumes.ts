@@ -13,7 +13,7 @@ import { stopInstance } from "../instances/kill.ts";
 import type { AgentPool } from "../placement/offer-pool.ts";
 import { reservationsOf, usersOf } from "./reservations.ts";
 import { reservedScalars, volumeResource } from "./reserved-resources.ts";
-import { type VolumeSet, volumeSetsOf, volumesInSet } from "./volume-sets.ts";
+import { type VolumeSet, volumeIdsOf, volumeSetsOf } from "./volume-sets.ts";
 
 export function holdVolumes(draft: Draft, { set, reason }: Extract<Command, { kind: "holdVolumes" }>): void {
   const reservations = reason === undefined ? set.reservations : unchangedSet(draft, set).reservations;
@@ -54,9 +54,8 @@ const isWhole =
 
 /** Returns the current form of a set. Throws ApiError 409 if its volumes are no longer the same. */
 function unchangedSet({ state }: Draft, planned: VolumeSet): VolumeSet {
-  const idsOf = (set: VolumeSet): readonly string[] => volumesInSet(set).map(({ id }) => id);
   const set = volumeSetsOf(state).find(({ key }) => key === planned.key);
-  if (set !== undefined && isDeepStrictEqual(idsOf(set), idsOf(planned))) return set;
+  if (set !== undefined && isDeepStrictEqual(volumeIdsOf(set), volumeIdsOf(planned))) return set;
   throw apiError(409, `The volumes of ${planned.key} changed during the operation: run it again`);
 }
 

@@ -34,6 +34,8 @@ export interface VolumeSet {
 export const volumesInSet = ({ reservations }: VolumeSet): readonly LocalVolume[] =>
   reservations.flatMap(keptVolumes);
 
+export const volumeIdsOf = (set: VolumeSet): readonly string[] => volumesInSet(set).map(({ id }) => id);
+
 export function volumeSetsOf(state: MarathonState): readonly VolumeSet[] {
   const apps = [...state.apps.values()];
   const sharing = Map.groupBy(apps.filter(usesGroupVolumes), ({ id }) => volumeOwnerOf(id));
