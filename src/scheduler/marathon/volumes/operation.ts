@@ -4,7 +4,7 @@ import type { FrameworkInfo } from "../../mesos/protocol/framework.ts";
 import type { Secret } from "../../mesos/protocol/task.ts";
 import type { WorkPhase } from "../../mesos/protocol/volume-work.ts";
 import type { Repository } from "../../restic/backup-settings.ts";
-import { volumesInSet } from "../core/volumes/volume-sets.ts";
+import { volumeIdsOf } from "../core/volumes/volume-sets.ts";
 import type { Engine } from "../engine.ts";
 import type { AgentClient, StepOptions } from "./agent-client.ts";
 import type { History } from "./backup-records.ts";
@@ -61,7 +61,7 @@ export const planJson = ({ action, set, agent, snapshot, kept, emptied, isLost }
   apps: set.apps.map(({ id }) => id),
   host: set.reservations[0]?.host,
   hostLost: isLost || undefined,
-  volumes: volumesInSet(set).map(({ id }) => id),
+  volumes: volumeIdsOf(set),
   to: agent?.host,
   snapshot,
   kept: kept?.flatMap(({ volumes }) => volumes.map(({ id }) => id)),

@@ -6,7 +6,7 @@ import { isReady } from "../core/instances/readiness.ts";
 import { targetOf } from "../core/instances/target.ts";
 import type { MarathonState } from "../core/state.ts";
 import { activeReservations, nextOrdinal, reservationsOf, usersOf } from "../core/volumes/reservations.ts";
-import { type VolumeSet, volumesInSet } from "../core/volumes/volume-sets.ts";
+import { type VolumeSet, volumeIdsOf } from "../core/volumes/volume-sets.ts";
 import { ensureImageOn } from "../driver/inspect-on-agents.ts";
 import { ApiError, apiError } from "../model/api-error.ts";
 import { instanceIdOf, isMeantToRun } from "../model/instance.ts";
@@ -62,7 +62,7 @@ export async function runReplacement(plan: Plan, context: OperationContext): Pro
   }
   const warning = imageProblem ?? (await awaitApps(set, context));
   const downtimeMs = warning === undefined ? Math.round(clock.monotonic() - stoppedAt) : undefined;
-  return { snapshot: snapshot?.id, replaced: volumesInSet(set).map(({ id }) => id), downtimeMs, warning };
+  return { snapshot: snapshot?.id, replaced: volumeIdsOf(set), downtimeMs, warning };
 }
 
 /** Returns the problem with the first image that the agent cannot get. */
