@@ -1,0 +1,11 @@
+cluster_database_replication: synchronous
+cluster_database_parameters: {}
+cluster_database_extensions: []
+cluster_database_packages: []
+cluster_database_dir: /var/lib/provision-database
+cluster_database_max_wal_mb: 2048
+cluster_database_recovery_days: 14
+cluster_database_repository: ""
+cluster_database_environment: {}
+cluster_database_address: ""
+cluster_database_reset_etcd: false

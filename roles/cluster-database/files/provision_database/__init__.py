@@ -1,0 +1,1 @@
+"""The control service of the database hosts. src/scheduler/databases.ts defines its requests and replies."""
