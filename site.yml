@@ -25,6 +25,15 @@
     - {role: backup, tags: backup}
     - {role: haproxy, tags: haproxy}
 
+# Before the agents, so that the databases admit a new one before it runs tasks.
+- name: Set up the databases
+  hosts: "mesos_masters:mesos_slaves{{ ':cluster_databases' if 'cluster_databases' in groups else '' }}"
+  become: true
+  gather_facts: false
+  module_defaults: {apt: {lock_timeout: 900}}
+  roles:
+    - {role: cluster-database, tags: [cluster-database, firewall]}
+
 - name: Set up the agents
   hosts: mesos_slaves
   become: true

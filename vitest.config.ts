@@ -18,7 +18,21 @@ const clusterFiles = "test/rehearsal/**/*.test.ts";
 /** The cluster test of `npm test`. It often waits, so it shares the cores with the unit tests. */
 const smokeTest = "test/rehearsal/cluster.test.ts";
 const allFiles = "test/**/*.test.ts";
-const notUnit = [integrationFiles, clusterFiles, ...releaseFiles];
+/** Tests of the daemons and the hosts' scripts, and others that need /proc or Linux's programs. */
+const linuxFiles = [
+  "test/{scheduler,roles}/**",
+  "test/cluster/{probe,rehearsal,runtime,standalone}/**",
+  "test/provisioning/host-scripts/**",
+  "test/**/{safe-local-path.symlinks-and-modes,process-identity,host-identity,user-file,paths-changed-in-bulk,host-paths}.test.ts",
+  "test/cluster/{doctor/services/certificates,operations/playbooks/restore}.test.ts",
+  "test/cli/commands/setup/rehears*",
+];
+const notUnit = [
+  integrationFiles,
+  clusterFiles,
+  ...releaseFiles,
+  ...(process.platform === "linux" ? [] : linuxFiles),
+];
 /** Sharing a worker saves a Node start and all imports for each file. */
 const sharedUnitFiles = filesWithout(needsOwnWorker, [allFiles], notUnit);
 
@@ -45,23 +59,27 @@ const project = (name: string, testTimeout: number, options: object) => ({
 const group = (groupOrder: number, maxWorkers: number) => ({ sequence: { groupOrder }, maxWorkers });
 
 /**
- * Two cores carry one cluster beside the integration tests, or two clusters alone. So the longest cluster test starts
- * first, and the others wait until all integration files have started.
+ * Two cores carry one busy cluster beside the integration tests, or beside a cluster that mostly waits. With more, a master
+ * can lose its ZooKeeper session. So the longest cluster test starts first, the databases' when that one is about to end,
+ * and the others once all integration files have started.
  */
-class OneClusterFirst extends BaseSequencer {
+class StaggeredClusters extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rankOf = ({ project, moduleId }: TestSpecification): number => {
-      if (project.name !== "cluster") return 1;
-      return moduleId.endsWith("/upgrade-failover-backup.test.ts") ? 0 : 2;
+    const sorted = await super.sort(files);
+    const integration = sorted.filter(({ project }) => project.name === "integration");
+    const positionOf = (file: TestSpecification): number => {
+      if (file.project.name !== "cluster") return integration.indexOf(file);
+      if (file.moduleId.endsWith("/upgrade-failover-backup.test.ts")) return -1;
+      return integration.length * (file.moduleId.endsWith("/databases.test.ts") ? 0.3 : 1);
     };
-    return (await super.sort(files)).toSorted((one, other) => rankOf(one) - rankOf(other));
+    return sorted.toSorted((one, other) => positionOf(one) - positionOf(other));
   }
 }
 
 export default defineConfig({
   test: {
     reporters: ["default", "./test/support/closing-line-reporter.ts"],
-    sequence: { sequencer: OneClusterFirst },
+    sequence: { sequencer: StaggeredClusters },
     projects: [
       project("unit", 60_000, {
         ...group(1, cores),

@@ -37,8 +37,8 @@ jobs:
         job: ${{ fromJSON(needs.list.outputs.release) }}
     name: release ${{ matrix.job }}
     runs-on: ubuntu-24.04
-    # The job's own limit is 25 minutes. The rest is for installing the tools.
-    timeout-minutes: 55
+    # The job's own limit is at most 45 minutes. The rest is for installing the tools.
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v4
         with:

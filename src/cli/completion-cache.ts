@@ -1,5 +1,5 @@
 /**
- * Caches the names of apps, jobs, secrets and volumes for shell completion, which cannot wait for SSH or ask for a
+ * Caches the names of apps, jobs, secrets, volumes and databases for shell completion, which cannot wait for SSH or ask for a
  * password. `status` and the `list` subcommands fill the cache.
  */
 
@@ -13,7 +13,7 @@ import type { CliIo } from "./io.ts";
 import type { ParsedOptions } from "./options/parse-options.ts";
 import { defaultInventorySources } from "./project/inventory-source.ts";
 
-export type NameKind = "apps" | "jobs" | "secrets" | "volumes";
+export type NameKind = "apps" | "jobs" | "secrets" | "volumes" | "databases";
 
 /** A cluster as identified on the command line. With neither field, it is the cluster of the default inventory. */
 interface NamedCluster {

@@ -141,6 +141,12 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     yieldsToInventory: true,
     load: async () => (await import("./commands/marathon/volume.ts")).volumeCommand,
   },
+  db: {
+    usage: "db list | psql | restore | import | …",
+    summary: "Manage replicated PostgreSQL; also switchover, backup, verify and delete",
+    yieldsToInventory: true,
+    load: async () => (await import("./commands/databases/db.ts")).dbCommand,
+  },
   alert: {
     usage: "alert list | test | silence",
     summary: "List, test and silence alerts",

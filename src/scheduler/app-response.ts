@@ -145,6 +145,7 @@ const exitFields = { id: text, host: text, slaveId: text, state: text, message: 
 const shownAppFields = {
   id: text,
   instances: (value: unknown) => someNumber(value) ?? 1,
+  autoscale: optional(looseObject({ min: count, max: count })),
   cpus: count,
   mem: count,
   version: text,
@@ -191,6 +192,8 @@ const readAppFields = object({
   upgradeStrategy: object({ minimumHealthCapacity: someNumber, drainSeconds: count }),
   // Only in the routing view (marathon/api/routing-info.ts).
   compose: flag,
+  preview: flag,
+  database: optional(object({ addresses: texts, port: count, healthPort: count })),
   upcomingVips: optional(texts),
   unreadyTasks: texts,
   irreplaceableTasks: texts,

@@ -1,6 +1,7 @@
 /** Lists the URLs at which outside clients reach a deployed app's ports. Pure. */
 import { isIPv6 } from "node:net";
 import { appDnsLabel, requestedVhosts } from "./ingress-host-names.ts";
+import { previewLabel } from "./preview-label.ts";
 import type { Ingress } from "./traffic-report.ts";
 import { likelySchemeOf } from "./well-known-ports.ts";
 
@@ -41,6 +42,9 @@ export function appUrls(
   const at = (host: string, number: number | undefined): AppUrl => ({
     url: `${schemeOf(port)}://${isIPv6(host) ? `[${host}]` : host}:${number}`,
   });
+  // A preview's ports are closed, so only its own host names lead to it.
+  if (ingress !== undefined && previewLabel in app.labels)
+    return hostNamesOf(app, port, { ...ingress, acme: undefined }).map((name) => namedUrl(name, ingress));
   if (ingress === undefined || port.protocol === "udp")
     return (app.tasks ?? []).map(({ host, ports }) => at(host, ports[port.portIndex]));
   return [

@@ -108,6 +108,11 @@ export class HostTls {
     return join(this.#directory, "users");
   }
 
+  /** The file of the CAs that sign only masters' certificates. */
+  get mastersCaFile(): string {
+    return join(this.#directory, "masters.pem");
+  }
+
   /** True while the cluster is switching to or from TLS. Plain-text clients are then accepted. */
   get takesPlainText(): boolean {
     return existsSync(join(this.#directory, "plain-text"));

@@ -30,6 +30,8 @@ export const trafficRequestSchema = z.object({
       draining: z.array(z.string()),
     }),
   ),
+  /** The apps whose request rates Marathon needs for autoscaling. */
+  rated: z.array(z.string()).optional(),
 });
 
 const instanceReportSchema = z.object({
@@ -56,6 +58,10 @@ export const ingressSettingsSchema = z.object({
   certifiedHosts: z.array(z.string()).readonly(),
   /** Present if the ingress orders certificates. Each app also has a name in `domain`. */
   acme: z.object({ domain: z.string().optional() }).optional(),
+  /** The cluster has `cluster_isolate_projects`. */
+  isolatesProjects: z.boolean().optional(),
+  /** The host has no cluster firewall, so the ports of its internal apps are open. */
+  exposesInternalPorts: z.boolean().optional(),
 });
 
 export const trafficReportSchema = z.object({
@@ -68,6 +74,8 @@ export const trafficReportSchema = z.object({
   instances: z.array(instanceReportSchema),
   /** The responses of the requested apps in the last two minutes. Kept only while a Compose service publishes a port. */
   recent: z.array(z.object({ app: z.string().max(1_000), responses: count, serverErrors: count })).optional(),
+  /** The HTTP responses per second of each app in `rated`, over the last five seconds. Absent if HAProxy gave no counters. */
+  rates: z.array(z.object({ app: z.string().max(1_000), perSecond: z.number().min(0) })).optional(),
 });
 
 export type TrafficRequest = z.infer<typeof trafficRequestSchema>;

@@ -1,10 +1,12 @@
 /** Measures redeploying examples/compose, and writes the results into docs/reference/benchmarks.md. */
 import { randomBytes } from "node:crypto";
-import { appendFileSync } from "node:fs";
+import { appendFileSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { runProgram } from "../../src/base/process/run-program.ts";
+import { minUptimeMs } from "../../src/scheduler/marathon/model/instance.ts";
 import { ComposeExample } from "../support/compose-example.ts";
+import { startOtherDockerd } from "../support/other-dockerd.ts";
 import { program } from "../support/provision.ts";
 import { medianOf, say, type Usage, withUsage } from "./measure.ts";
 import { table, twoDecimals } from "./report.ts";
@@ -14,8 +16,9 @@ const rounds = 3;
 const largeLayerMiB = 500;
 const example = new ComposeExample("bench");
 
-async function deploy(): Promise<Usage> {
-  const usage = await withUsage({ argv: [program, "app", "deploy", example.project], env: example.env });
+async function deploy(moreEnv: NodeJS.ProcessEnv = {}): Promise<Usage> {
+  const env = { ...example.env, ...moreEnv };
+  const usage = await withUsage({ argv: [program, "app", "deploy", example.project], env });
   say(`provision: ${twoDecimals(usage.seconds)} s`);
   return usage;
 }
@@ -46,13 +49,31 @@ const sentBy = ({ output }: Usage): string =>
     .map(([, host, size]) => `${size} to ${host}`)
     .join(", ");
 
-async function deployLargeImage(): Promise<Usage> {
+function writeLargeFile(): void {
   const padding = join(example.project, "app/padding");
+  rmSync(padding, { force: true });
   for (let mib = 0; mib < largeLayerMiB; mib++) appendFileSync(padding, randomBytes(1024 * 1024));
+}
+
+async function deployLargeImage(): Promise<Usage> {
+  writeLargeFile();
   example.edit("app/Dockerfile", "USER nobody", "COPY padding /\nUSER nobody");
   const usage = await deploy();
   await runProgram("docker", ["rmi", "provision-build:wordcount_migrate"]);
   return usage;
+}
+
+/** This daemon cannot reach the tunnel to the registry, so Provision uploads the image itself. */
+async function deployLargeImageFromOtherDocker(): Promise<Usage> {
+  const other = await startOtherDockerd();
+  try {
+    const [host, base] = [`unix://${other.socket}`, `${example.env.REGISTRY}/python:3.13-slim`];
+    await runProgram("sh", ["-c", 'docker save "$1" | docker -H "$2" load', "-", base, host]);
+    writeLargeFile();
+    return await deploy({ DOCKER_HOST: host });
+  } finally {
+    await other.stop();
+  }
 }
 
 async function measureAll(): Promise<string> {
@@ -69,6 +90,7 @@ async function measureAll(): Promise<string> {
   await deploy();
   const undrained = await medianOfChanges(async () => (await deploy()).seconds);
   const large = await deployLargeImage();
+  const uploaded = await deployLargeImageFromOtherDocker();
   const timeRow = (name: string, seconds: number) => [
     name,
     twoDecimals(seconds),
@@ -78,6 +100,7 @@ async function measureAll(): Promise<string> {
   return [
     "## Compose projects",
     `Redeploying [the example](../../examples/compose/README.md) after a one-line source change, which reruns the migration and\nreplaces two services. Times are medians of ${rounds} runs. The cluster has one master and two agents.`,
+    `The example's worker has no health check. Provision therefore lets it run for ${minUptimeMs / 1000} s before it stops the old one, so that a\nworker that crashes is rolled back. Compose stops the old one first and does not wait.`,
     table(
       ["Command", "Time (s)", "Ratio"],
       [
@@ -92,6 +115,7 @@ async function measureAll(): Promise<string> {
         usageRow("First", first),
         usageRow("One changed line", change),
         usageRow(`A new layer of ${largeLayerMiB} MiB`, large),
+        usageRow("The same, from a Docker that cannot push", uploaded),
       ],
     ),
     `Measured by \`npm run bench:compose\` on ${new Date().toISOString().slice(0, 10)}, with ${availableParallelism()} cores and Node ${process.version}.`,

@@ -46,12 +46,12 @@ test.each([
   expect(await provision("inventory", ...argv)).toContain(said);
 });
 
-test.each(["alert", "job", "secret", "volume"])(
+test.each(["alert", "db", "job", "secret", "volume"])(
   "`provision %s …` uses a file named like that command as the inventory, unless a subcommand follows",
   async (name) => {
     writeFileSync(join(dir, name), "a ansible_connection=local\n");
     expect(await provision(name, "web.yml")).toContain("it ran");
-    const subcommand = name === "alert" ? "silence" : "rm";
+    const subcommand = { alert: "silence", db: "delete" }[name] ?? "rm";
     expect(await provision(name, subcommand)).toContain(`fix: provision ${name} ${subcommand}`);
   },
 );

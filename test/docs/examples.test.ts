@@ -98,7 +98,7 @@ function commandsIn(page: string): string[] {
 
 /** Subcommands and flags that are missing from the command's `--help`. */
 async function unknownWords(command: string): Promise<string[]> {
-  const subcommands = /^(?:(?:alert|app|job|secret|volume|user|vault|galaxy) )?[a-z][a-z-]*(?= |$)/
+  const subcommands = /^(?:(?:alert|app|db|job|secret|volume|user|vault|galaxy) )?[a-z][a-z-]*(?= |$)/
     .exec(command)?.[0]
     .split(" ") ?? ["run"];
   const { code, text } = await runInProcess(root, [...subcommands, "--help"], { HOME: root });
@@ -127,7 +127,11 @@ const captures = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].
 const findingKinds = captures(readPage("docs/reference/doctor.md"), /^\| `(\w+-[\w-]+)` \|/gm);
 
 test("the doctor reference and the source code list the same finding kinds", () => {
-  const patterns = ["src/cluster/doctor/**/*.ts", "src/scheduler/marathon/monitoring/problems/*-text.ts"];
+  const patterns = [
+    "src/cluster/doctor/**/*.ts",
+    "src/scheduler/marathon/monitoring/problems/database-problems.ts",
+    "src/scheduler/marathon/monitoring/problems/*-text.ts",
+  ];
   const source = globSync(patterns, { cwd: packageRoot }).map(readPage).join("\n");
   expect(findingKinds.filter((kind) => !source.includes(`"${kind}"`))).toEqual([]);
   expect(captures(source, /kind: "(\w+-[\w-]+)"/g).filter((kind) => !findingKinds.includes(kind))).toEqual(

@@ -19,7 +19,12 @@ test("role-variables.md matches the roles (vitest -u regenerates it)", async () 
 });
 
 test("every role variable is described in exactly one role README", () => {
-  const defined = new Set([settings, ...roles.map(defaultsOf)].flatMap((each) => Object.keys(each)));
+  // marathon_public_api_host has no default, and its own check.
+  const defined = new Set(
+    [settings, { marathon_public_api_host: "" }, ...roles.map(defaultsOf)].flatMap((each) =>
+      Object.keys(each),
+    ),
+  );
   expect(variables.map(({ name }) => name).toSorted()).toEqual([...defined].toSorted());
 });
 

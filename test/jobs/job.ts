@@ -3,6 +3,8 @@ export type Job = {
   readonly name: string;
   /** The expected duration on two idle cores. */
   readonly minutes: number;
+  /** Replaces `releaseLimitMinutes`, for a job that cannot be split. */
+  readonly limitMinutes?: number;
   readonly env?: Readonly<Record<string, string>>;
 } & ({ readonly files: readonly string[] } | { readonly command: readonly string[] });
 

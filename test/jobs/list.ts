@@ -1,6 +1,6 @@
 /**
  * The jobs of `npm run test:release` and of the GitHub workflow's matrix, in the order in which they run. Each
- * `*.release.*` file belongs to exactly one job. A job fails if it skips a test or takes more than 25 minutes.
+ * `*.release.*` file belongs to exactly one job. A job fails if it skips a test or exceeds its time limit.
  */
 import type { Job } from "./job.ts";
 
@@ -77,9 +77,13 @@ export const jobs: readonly Job[] = [
   { name: "compose", minutes: 5, files: cluster("compose") },
   { name: "real-applications", minutes: 10, files: cluster("real-applications") },
   { name: "network", minutes: 5, files: cluster("network") },
+  { name: "autoscale", minutes: 6, files: cluster("autoscale") },
   { name: "clusters-databases", minutes: 12, files: cluster("clusters.databases") },
   { name: "clusters-storage", minutes: 10, files: cluster("clusters.storage") },
   { name: "clusters-storm", minutes: 7, files: cluster("clusters.storm") },
+  { name: "database-faults", minutes: 12, files: cluster("databases.faults") },
+  { name: "database-lifecycle", minutes: 11, files: cluster("databases.lifecycle") },
+  { name: "database-upgrade", minutes: 7, files: cluster("databases.upgrade") },
   { name: "backups-s3", minutes: 3, files: cluster("backups-s3") },
   { name: "examples", minutes: 7, files: cluster("quickstart", "shop") },
   { name: "settings", minutes: 11, files: cluster("settings", "secrets-restore") },
@@ -88,10 +92,12 @@ export const jobs: readonly Job[] = [
   { name: "interruptions", minutes: 12, files: cluster("interrupted") },
   { name: "traffic", minutes: 15, files: cluster("traffic", "load-balancer") },
   { name: "upgrade-and-growth", minutes: 13, files: cluster("upgrade-and-growth") },
+  { name: "upgrade-compose", minutes: 10, files: cluster("upgrade-compose") },
   { name: "spark", minutes: 10, files: cluster("spark") },
   { name: "monitoring-apps", minutes: 14, files: cluster("monitoring.apps") },
   { name: "monitoring-hosts", minutes: 17, files: cluster("monitoring.hosts") },
   { name: "monitoring-quiet", minutes: 15, files: cluster("monitoring.quiet") },
   { name: "versions", minutes: 12, files: integration("versions/versions") },
-  { name: "vm", minutes: 17, command: ["sh", "test/vm/run"] },
+  // This is the time without KVM. Split in two, each job would spend 14 minutes on the set-up.
+  { name: "vm", minutes: 35, limitMinutes: 45, command: ["sh", "test/vm/run"] },
 ];

@@ -85,7 +85,7 @@ async function runAndRecord(job: Job, tree: string, { root, env, signal, print }
     env,
     signal,
     logDirectory,
-    limitMs: releaseLimitMinutes * 60_000,
+    limitMs: (job.limitMinutes ?? releaseLimitMinutes) * 60_000,
   });
   let row: Row = { name: job.name, ...result };
   if (sourceTreeOf(root) !== tree)

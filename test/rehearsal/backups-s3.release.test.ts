@@ -30,7 +30,7 @@ describe.skipIf(because(!existsSync(seaweed) && "SeaweedFS is not installed"))("
     expect(result.code, `${line}\n${stderr}${stdout.slice(-3000)}`).toBe(code);
     for (const secret of [password, credentials.AWS_SECRET_ACCESS_KEY])
       expect(stdout + stderr).not.toContain(secret);
-    return stdout + stderr;
+    return args.includes("--json") ? stdout : stdout + stderr;
   }
   const sql = async (query: string) =>
     (await cli("app exec /shop/db -- psql -U postgres -qAt", query)).trim();

@@ -23,6 +23,7 @@ import {
   urlsIn,
   useExample,
 } from "./compose/example.ts";
+import { ciSettings, testGithubWorkflow } from "./compose/github-workflow.ts";
 
 /** Exercises every service: nginx's file, the .env, the migrated table, the queue and the shared volume. */
 async function behaviorAt(base: string) {
@@ -33,7 +34,7 @@ async function behaviorAt(base: string) {
 }
 
 // The release job of the same name uses the proxied network.
-useExample({ cluster_network: "routed", cluster_isolate_projects: true });
+useExample({ cluster_network: "routed", cluster_isolate_projects: true, ...ciSettings });
 
 describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }, () => {
   skipAfterFailure();
@@ -50,7 +51,7 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
       deployFirst(),
       example.compose("up", "--build", "--wait", "--pull", "never"),
     ]);
-    expect(output.match(/warning.*/g)).toEqual([
+    expect(output.match(/^warning.*/gm)).toEqual([
       expect.stringMatching(/^warning: 3 volumes of \/\S+ have no backup/),
     ]);
     expect(urlsIn(output)).toEqual([`http://${example.hosts.addresses.get("master1")}:8000`]);
@@ -95,6 +96,8 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
     expect(await json(`${url}/texts`)).toEqual([{ id: 1, words: 3 }]);
     expect(await json(`${url}/texts/1`)).toEqual({ text: "one two three" });
   });
+
+  testGithubWorkflow();
 
   test("doctor finds no problem, and no listing shows a secret", async () => {
     // The default time limit is for hosts that do not share their CPUs with each other and with the controller.

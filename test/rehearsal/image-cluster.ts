@@ -1,5 +1,5 @@
 /** A rehearsal cluster with one master, for Compose projects whose images are built on this machine. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runProgram } from "../../src/base/process/run-program.ts";
@@ -15,12 +15,14 @@ export const registry = "provision-test.invalid";
 export interface ClusterOptions {
   readonly name: string;
   readonly agents: readonly string[];
+  /** Hosts that start with the others, and join the cluster in `addSpareAgents`. */
+  readonly spareAgents?: readonly string[];
   /** Returns the content of group_vars/all.yml. */
   variables(hosts: RehearsalHosts): object;
 }
 
 export class ImageCluster {
-  readonly #options: ClusterOptions;
+  #options: ClusterOptions;
   readonly directory: string;
   hosts: RehearsalHosts;
 
@@ -35,16 +37,29 @@ export class ImageCluster {
 
   /** Builds the cluster. `meanwhile` runs once the hosts are up, so it finds their image built. */
   async start(meanwhile: () => Promise<unknown>): Promise<void> {
-    const { name, agents, variables } = this.#options;
+    const { name, agents, spareAgents = [], variables } = this.#options;
     const say = () => undefined;
     const image = await prepareRehearsal(say);
     const id = `${name}-${process.pid}`;
-    this.hosts = await startHosts({ id, image, names: ["master1", ...agents], keep: false, say });
+    this.hosts = await startHosts({
+      id,
+      image,
+      names: ["master1", ...agents, ...spareAgents],
+      keep: false,
+      say,
+    });
     const groups = `[mesos_masters]\nmaster1 zoo_id=1\n[mesos_agents]\n${agents.join("\n")}\n`;
     writeFileSync(this.#inventory, groups);
     mkdirSync(join(this.directory, "group_vars"));
     writeFileSync(join(this.directory, "group_vars/all.yml"), JSON.stringify(variables(this.hosts)));
     await Promise.all([this.succeed("run", "--plain"), meanwhile()]);
+  }
+
+  async addSpareAgents(): Promise<void> {
+    const { agents, spareAgents = [] } = this.#options;
+    this.#options = { ...this.#options, agents: [...agents, ...spareAgents], spareAgents: [] };
+    appendFileSync(this.#inventory, `${spareAgents.join("\n")}\n`);
+    await this.succeed("run", "--plain");
   }
 
   /** Copies images from this machine to every agent. */

@@ -83,7 +83,7 @@ export async function cli(line: string, code = 0): Promise<string> {
     env: environment(),
   });
   expect(result.code, `${line}\n${stdout.slice(-4_000)}\n${stderr}`).toBe(code);
-  return stdout + stderr;
+  return line.includes("--json") ? stdout : stdout + stderr;
 }
 
 function fileWith(content: unknown): string {

@@ -16,6 +16,7 @@ import { tryConnectScript } from "../support/closed-ports.ts";
 import { type CliResult, changesOf, packageRoot, provision } from "../support/provision.ts";
 import { skipAfterFailure } from "../support/skip-after-failure.ts";
 import { because } from "../support/skip-reasons.ts";
+import { underRequests } from "../support/steady-requests.ts";
 import { watchApp } from "../support/watch-app.ts";
 import { diagnosisOf } from "./faults.ts";
 import {
@@ -124,29 +125,17 @@ describe("a cluster that the last release built", { concurrent: false }, () => {
     async () => {
       const before = await taskIds(builder);
       expect(before.trim().split("\n")).toHaveLength(4);
-      let orders = 0;
-      const failures: string[] = [];
-      let isOrdering = true;
-      const ordering = masters.map(async (through) => {
-        const url = `http://${address(through)}/orders`;
-        for (; isOrdering; await sleep(500)) {
-          const { status, body } = await fetchText({ url, method: "POST", host: "shop.example.com" }).catch(
-            (error) => ({ status: 0, body: String(error) }),
-          );
-          if (status === 200) orders += 1;
-          else failures.push(`${new Date().toISOString()} ${through}: ${status} ${body}`);
-        }
-      });
-      try {
-        await timed("upgrade", () => run("./provision run --plain"));
-        await sleep(5_000);
-      } finally {
-        isOrdering = false;
-        await Promise.all(ordering);
-      }
-      expect(failures).toEqual([]);
+      const orders = masters.map((name) => ({
+        url: `http://${address(name)}/orders`,
+        method: "POST",
+        host: "shop.example.com",
+      }));
+      const { responses, lost } = await underRequests(orders, folder, () =>
+        timed("upgrade", () => run("./provision run --plain")),
+      );
+      expect(lost).toEqual([]);
       expect(await taskIds(packageRoot)).toBe(before);
-      expect(await countOrders()).toBe(orders);
+      expect(await countOrders()).toBe(responses.length);
       const log = await run("./provision app logs /counter -n 5000 | grep -oE 'line [0-9]+'");
       const lines = log.trim().split("\n");
       expect(lines).toEqual(lines.map((_, index) => `line ${index + 1}`));

@@ -285,9 +285,9 @@ function expectGolden(name: string, text: string): void {
   expect(text).toBe(readFileSync(file, "utf8"));
 }
 
-const [every, masters, slaves] = site.plays;
+const [every, masters, , slaves] = site.plays;
 if (every === undefined || masters === undefined || slaves === undefined)
-  throw new Error("site.yml has three plays");
+  throw new Error("site.yml lacks a play");
 const builtin = { scheduler_source: "builtin" };
 const packaged = { scheduler_source: "package", haproxy_bridge: "none" };
 
@@ -310,6 +310,40 @@ describe("the bundled roles", () => {
       expect(allowed.map((file) => /^User=(.*)/m.exec(file)?.[1])).toEqual(users);
     },
   );
+
+  test("marathon_rebalance sets Marathon's flag only if it is true", () => {
+    const files = (vars: JsonObject): string =>
+      filesOf(
+        masters,
+        { masters: 1, slaves: 1, vars: { ...builtin, ...vars }, serviceManager: "systemd" },
+        "master1",
+      );
+    expect(files({ marathon_rebalance: true })).toContain("==> /etc/marathon/conf/rebalance\ntrue\n");
+    expect(files({ marathon_rebalance: false })).not.toContain("conf/rebalance");
+    expect(files({ marathon_rebalance: { mine: [] } })).toBe(files({}));
+  });
+
+  describe("marathon_public_api_host", () => {
+    const files = (vars: JsonObject, play = masters, host = "master1"): string => {
+      const all = { ...builtin, cluster_tls: true, haproxy_acme: "letsencrypt", ...vars };
+      return filesOf(play, { masters: 1, slaves: 1, vars: all, serviceManager: "systemd" }, host);
+    };
+
+    test("reaches Marathon and the bridge of an ingress", () => {
+      const vars = { marathon_public_api_host: "deploy.example.com" };
+      expect(files(vars)).toContain("==> /etc/marathon/conf/ingress_api_host\ndeploy.example.com\n");
+      expect(files(vars)).toContain('"apiHost": "deploy.example.com"');
+      expect(files(vars, slaves, "slave1")).not.toContain("apiHost");
+      expect(files({ ...vars, haproxy_front: true }, slaves, "slave1")).toContain('"apiHost"');
+    });
+
+    test.each<JsonValue>(["", null, "master1", "a.example.com:8080", "10.0.0.1", { mine: [] }])(
+      "changes no file if it is %j",
+      (value) => {
+        expect(files({ marathon_public_api_host: value })).toBe(files({}));
+      },
+    );
+  });
 
   test.each([1, 3, 5])(
     "the files for the first of %i masters under systemd match the golden file",

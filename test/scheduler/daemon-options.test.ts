@@ -51,6 +51,8 @@ describe("Marathon's flags", () => {
 
   test.each([
     [["--mesos_role=a b"], '"a b" is not a valid role name'],
+    [["--ingress_api_host=https://a.example.com", "--tls_dir=/tls"], "is not a lower-case host name"],
+    [["--ingress_api_host=a.example.com"], "logins need TLS"],
     [["--local_port_min=30000"], "30000 is above local_port_max"],
     [["--http_credentials=ann"], "the value is not in the form user:password"],
     [
@@ -95,11 +97,13 @@ describe("Marathon's flags", () => {
       mesos_role=web failover_timeout=2 webui_url=http://proxy decline_offer_duration=3 task_launch_timeout=4
       reconciliation_interval=5 drain_time=6 drain_timeout=14 max_running_deployments=7 deployment_deadline=8 deployment_max_failures=9
       zk_max_versions=10 local_port_min=11 local_port_max=12 default_network_name=net zk=zk://u:pw@z/m
-      omit_default_roles routed_network zk_session_timeout=13 http_realm=r http_credentials=u:p`;
+      omit_default_roles routed_network rebalance rebalance_delay=15 zk_session_timeout=13 http_realm=r http_credentials=u:p`;
     expect(options(...words.split(/\s+/).map((word) => `--${word}`))).toEqual({
       secretsKeyFile: "/etc/marathon/secrets.key",
       backupSettingsFile: "/etc/marathon/backup.json",
       monitoringSettingsFile: "/etc/marathon/monitoring.json",
+      databaseSettingsFile: "/etc/provision/database/marathon.json",
+      registrySettingsFile: "/etc/provision/registry/marathon.json",
       bindIp: "10.0.0.1",
       port: 1,
       hostname: hostname(),
@@ -129,6 +133,8 @@ describe("Marathon's flags", () => {
         role: "web",
         omitsDefaultRoles: true,
         hasRoutedNetwork: true,
+        rebalancesAutomatically: true,
+        rebalanceDelayMs: 15_000,
         isUpstreamMesos: false,
         defaultNetworkName: "net",
       },

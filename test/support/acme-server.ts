@@ -19,6 +19,8 @@ const isListening = (port: number): Promise<boolean> =>
 
 export interface AcmeServer {
   readonly port: number;
+  /** Returns the root certificate of the issued certificates, as PEM. */
+  root(): string;
   /** Paths of the API's self-signed certificate and its key. */
   readonly certificate: string;
   readonly key: string;
@@ -65,6 +67,14 @@ export async function startAcmeServer(folder: string, httpPort: number): Promise
   while (!(await isListening(api))) await pause(20);
   return {
     port: api,
+    root: () =>
+      execFileSync(
+        "curl",
+        ["-sSf", "--noproxy", "*", "--cacert", certificate, `https://127.0.0.1:${management}/roots/0`],
+        {
+          encoding: "utf8",
+        },
+      ),
     certificate,
     key,
     order: (accountKey) => [

@@ -24,6 +24,12 @@ export function removeContainersOf(agentWorkDir: string): void {
   if (ids !== "") spawnSync("docker", ["rm", "-fv", ...ids.split("\n")]);
 }
 
+/** An agent that stops leaves the networks of its groups, and Docker has addresses for only about 30. */
+export function removeNetworksOf(agentWorkDir: string): void {
+  const ids = docker("network", "ls", "-q", "--filter", `label=${ownerLabel}=${hostname()}:${agentWorkDir}`);
+  if (ids !== "") spawnSync("docker", ["network", "rm", ...ids.split("\n")]);
+}
+
 export function removeImageAndContainers(image: string, agentWorkDir: string): void {
   removeContainersOf(agentWorkDir);
   docker("rmi", "-f", image);

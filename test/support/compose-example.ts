@@ -21,6 +21,8 @@ export class ComposeExample {
   readonly project = join(this.directory, "project");
   readonly #inventory = join(this.directory, "inventory.ini");
   hosts: RehearsalHosts | undefined;
+  /** `succeed` throws if a command prints one of these. */
+  secrets: readonly string[] = [];
 
   constructor(name: string) {
     this.#id = `${name}-${process.pid}`;
@@ -62,12 +64,14 @@ export class ComposeExample {
     return provision(args, { timeoutMs: 900_000, env: this.env });
   }
 
-  /** Returns the standard output and the standard error. */
+  /** Returns the standard output and, without `--json`, the standard error. */
   async succeed(...args: string[]): Promise<string> {
     const { code, stdout, stderr } = await this.run(...args);
     if (code !== 0)
       throw new Error(`${args.join(" ")} exited with ${code}:\n${stdout.slice(-6_000)}\n${stderr}`);
-    return stdout + stderr;
+    const leaked = this.secrets.find((secret) => (stdout + stderr).includes(secret));
+    if (leaked !== undefined) throw new Error(`${args.join(" ")} printed the secret ${leaked}`);
+    return args.includes("--json") ? stdout : stdout + stderr;
   }
 
   /** Runs Docker Compose on this machine, with the published port on loopback. */

@@ -43,6 +43,9 @@ start() {
   provision-registry-proxy.service)
     sed 's/bind 127.0.0.1:505/bind 127.0.0.1:${pullPort}/; s/bind :/bind ${address}:/' /etc/provision/registry/proxy.cfg >/run/proxy.cfg
     /usr/sbin/haproxy -D -p "$pid" -f /run/proxy.cfg </dev/null >/run/proxy.log 2>&1 ;;
+  provision-registry-command.socket)
+    socket=$(setting ListenStream); rm -f "$socket"
+    (setsid socat "UNIX-LISTEN:$socket,fork,mode=$(setting SocketMode),group=$(setting SocketGroup)" 'EXEC:provision-registry serve,nofork' & echo $! >"$pid") </dev/null >/run/command.log 2>&1 ;;
   *) : >"$pid" ;;
   esac
 }

@@ -9,7 +9,7 @@ import { expect } from "vitest";
 import { runProgram } from "../../src/base/process/run-program.ts";
 import { withRepository } from "../../src/scheduler/marathon/backup/repository-commands.ts";
 import { readBackupSettings, repositoryForAgents } from "../../src/scheduler/restic/backup-settings.ts";
-import { removeContainersOf, whyNoBusyboxImage } from "./busybox-image.ts";
+import { removeContainersOf, removeNetworksOf, whyNoBusyboxImage } from "./busybox-image.ts";
 import type { DaemonUnderTest } from "./daemon.ts";
 import { whyNoPostgresql } from "./database-servers.ts";
 import { killTasksIn } from "./kill-tasks.ts";
@@ -70,7 +70,7 @@ export class VolumeCluster extends TlsCluster {
   readonly #path = process.env["PATH"];
 
   /** `firstPort` begins a range of 40 task ports. */
-  async startWithAgents(firstPort: number, diskMiB = 2000): Promise<void> {
+  async startWithAgents(firstPort: number, diskMiB = 2000, names = ["agent1", "agent2"]): Promise<void> {
     this.#installGates();
     const script = join(import.meta.dirname, "postgres-image.sh");
     await Promise.all([
@@ -78,8 +78,8 @@ export class VolumeCluster extends TlsCluster {
       this.startWithoutAgent(),
       this.useRepository().then(() => this.#useCheapKeys()),
     ]);
-    for (const [index, port] of (await freePorts(2)).entries()) {
-      const [name, from] = [`agent${index + 1}`, firstPort + 20 * index];
+    for (const [index, port] of (await freePorts(names.length)).entries()) {
+      const [name, from] = [names[index] ?? "", firstPort + 20 * index];
       const flags = [
         ...[
           "--ip=127.0.0.1",
@@ -285,6 +285,7 @@ exec ${pathOf(program)} "$@"
       for (const name of this.#agents.keys()) {
         killTasksIn(this.workDirOf(name));
         removeContainersOf(this.workDirOf(name));
+        removeNetworksOf(this.workDirOf(name));
       }
     }
   }

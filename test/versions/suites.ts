@@ -18,6 +18,7 @@ const docker = (age: Age): Suite => ({
   versions: age === "newest" ? { docker: age, buildx: age } : { docker: age },
   files: [
     "cli/commands/apps/app-images",
+    "cli/commands/apps/app-images.remote",
     "cluster/images/build-image",
     "cluster/standalone/image-pull",
     ...under(

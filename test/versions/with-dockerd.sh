@@ -3,7 +3,8 @@
 # Runs a command beside the dockerd that is first on the PATH, with that image store and no images. Needs root.
 #
 # Both run in new network, mount and PID namespaces, which have no route to the outside. A second daemon in the
-# machine's network namespace would take over docker0 and the firewall rules of the first.
+# machine's network namespace would take over docker0 and the firewall rules of the first. Other processes reach
+# it at $PROVISION_TEST_DOCKERD_HOME/docker.sock.
 set -eu
 
 case ${1:-} in
@@ -39,7 +40,8 @@ mount --move /run/cgroup /sys/fs/cgroup
 ip link set lo up
 
 echo "$config" >"$home/daemon.json"
-dockerd --config-file "$home/daemon.json" --data-root "$home/data" >"$home/log" 2>&1 &
+dockerd --config-file "$home/daemon.json" --data-root "$home/data" \
+  -H unix:///run/docker.sock -H "unix://$home/docker.sock" >"$home/log" 2>&1 &
 daemon=$!
 tries=300
 until docker version >/dev/null 2>&1; do

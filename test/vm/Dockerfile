@@ -20,3 +20,7 @@ RUN systemctl unmask systemd-udevd.service systemd-udevd-kernel.socket systemd-u
  && printf '/dev/nvme0n1 / ext4 defaults 0 0\n/dev/vda none swap x-systemd.makefs,nofail 0 0\n' >/etc/fstab
 # Like cloud-init with manage_etc_hosts, rewrite /etc/hosts at each boot.
 RUN printf '%s\n' 'f+! /etc/hosts 0644 - - - 127.0.0.1 localhost\n127.0.1.1 node1\n' >/etc/tmpfiles.d/hosts.conf
+# Under emulation, Java's compiled code can die of SIGILL in the set-up of ca-certificates-java. Packages use the interpreter.
+RUN printf '#!/bin/sh\nJAVA_TOOL_OPTIONS=-Xint exec /usr/bin/dpkg "$@"\n' >/usr/local/bin/dpkg-interpreted \
+ && chmod 755 /usr/local/bin/dpkg-interpreted \
+ && echo 'Dir::Bin::dpkg "/usr/local/bin/dpkg-interpreted";' >/etc/apt/apt.conf.d/90interpreted

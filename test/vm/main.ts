@@ -4,8 +4,17 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { runProgram } from "../../src/base/process/run-program.ts";
 import { helloImage } from "../../src/cluster/rehearsal/images.ts";
@@ -17,6 +26,7 @@ import { boot, buildDisks } from "./machine.ts";
 
 const commandTimeoutMs = 3_600_000;
 const waitTimeoutMs = 600_000;
+const buildx = join(packageRoot, ".cache/docker-buildx/bin/docker-buildx");
 const shutdownLog = "/var/tmp/idle-shutdowns";
 
 const directory = mkdtempSync("/var/tmp/provision-vm-");
@@ -249,6 +259,56 @@ const checkCompose = () =>
     await ssh(`sudo docker pull "$(sudo docker inspect -f '{{.Config.Image}}' ${site})"`);
   });
 
+/** Runs the command that Marathon would send, through the proxy and the socket's sandbox. */
+async function checkRegistrySocket() {
+  const post = `const key = fs.readFileSync("/etc/provision/tls/host.pem");
+    const options = { method: "POST", key, cert: key, rejectUnauthorized: false };
+    https.request("https://127.0.0.1:506/command", options, (reply) => reply.pipe(process.stdout))
+      .end(JSON.stringify(["status"]) + "\\n");`;
+  assert.notEqual(JSON.parse(await ssh(`sudo /opt/provision/current/bin/node -e '${post}'`)).tags.length, 0);
+}
+
+/** Without `--cgroup-parent`, a step lands where Docker 20.10 always puts it. */
+async function checkBuilder(hasCgroupParent: boolean) {
+  const context = mkdtempSync("build-");
+  const wait = "/bin/busybox sleep 599";
+  writeFileSync(
+    `${context}/Dockerfile`,
+    `FROM ${helloImage}\nRUN ["/bin/busybox", "sh", "-c", "${wait}; : ${context}"]\n`,
+  );
+  writeFileSync(`${context}/app.yml`, "{id: /built, instances: 0, container: {docker: {build: .}}}");
+  mkdirSync(`${context}/cli-plugins`);
+  symlinkSync(buildx, `${context}/cli-plugins/docker-buildx`);
+  const strip =
+    'for word; do shift; case $word in --cgroup-parent=*) ;; *) set -- "$@" "$word" ;; esac; done';
+  const docker = (await run("sh", "-c", "command -v docker")).trim();
+  writeFileSync(`${context}/docker`, `#!/bin/sh\n${hasCgroupParent ? "" : strip}\nexec ${docker} "$@"\n`, {
+    mode: 0o755,
+  });
+  const settings = [
+    `PATH=${resolve(context)}:${env.PATH}`,
+    `DOCKER_CONFIG=${resolve(context)}`,
+    "DOCKER_HOST=unix:///none",
+  ];
+  const deploy = [
+    "app",
+    "deploy",
+    `${context}/app.yml`,
+    "--builder",
+    "node1",
+    ...(hasCgroupParent ? [] : ["--dry-run"]),
+  ];
+  const readLimits = `for i in $(seq 300); do pid=$(pgrep -fx '${wait}') && break; sleep 1; done; sleep 2
+    group=$(cut -d: -f3- /proc/$pid/cgroup); cd "/sys/fs/cgroup\${group%/buildkit/*}"
+    echo "$group" $(cat memory.max memory.swap.max cpu.weight); sudo kill $pid`;
+  const [, limits] = await Promise.all([
+    run("env", ...settings, "prefix/bin/provision", ...deploy),
+    ssh(readLimits),
+  ]);
+  assert.match(limits, / \d+ 0 10$/);
+  return limits;
+}
+
 async function backUp() {
   assert.match(await provision("volume", "backup", "/notes"), /The app was paused/);
   await provision("volume", "verify", "/notes");
@@ -413,6 +473,9 @@ try {
   await step("The bare name resolves again", checkBareNames);
   await step("The peer reaches the container again", checkKernelTunnel);
   await step("The project is back, and its migration did not run again", checkCompose);
+  await step("The registry takes a master's commands", checkRegistrySocket);
+  await step("A build on the host is limited", () => checkBuilder(true));
+  await step("So is one that ignores --cgroup-parent", () => checkBuilder(false));
   await step("The internal app's ports are still closed", checkInternal);
   await step("An assigned task port is still closed", checkTaskPortClosed);
   await step("The limit on memory mappings is still raised", checkMapCount);

@@ -31,7 +31,7 @@
 
     - name: Check the registry's variables
       assert:
-        that: not base_registry_record.stat.exists
+        that: not base_registry_record.stat.exists and registry_api_uploads | default(false) | string | lower not in ["true", "yes", "on", "1"]
         fail_msg: "{{ provision_registry_errors | join('; ') }}"
         quiet: true
       any_errors_fatal: true

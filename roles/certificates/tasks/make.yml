@@ -232,12 +232,15 @@
     mode: "0644"
   when: certificates_trusted.stdout is defined
 
+# An ingress that serves Marathon's API needs it too.
 - name: Install the trust store for ZooKeeper peers
   copy:
     content: "{{ certificates_trusted.stdout.split('-----BEGIN')[1::2] | map('regex_replace', '^', '-----BEGIN') | join('') }}"
     dest: "{{ certificates_dir }}/masters.pem"
     mode: "0644"
-  when: certificates_trusted.stdout is defined and certificates_role == "master"
+  when:
+    - certificates_trusted.stdout is defined
+    - certificates_role == "master" or haproxy_front | default(false) | bool and marathon_public_api_host | default("") != ""
 
 - name: Check whether the host needs a certificate
   command:

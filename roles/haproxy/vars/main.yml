@@ -47,6 +47,12 @@ haproxy_credentials_file: /etc/haproxy/marathon-credentials
 haproxy_credentials: >-
   {{ "" if haproxy_tls or haproxy_bridge == "none" else hostvars[groups["mesos_masters"] | first].marathon_extra_flags.http_credentials
   | default(hostvars[groups["mesos_masters"] | first].marathon_flags.http_credentials) | default(marathon_extra_flags.http_credentials) | default("") }}
+# marathon_public_api_host has no default, and counts only as a DNS name that is not an inventory host: a project may have its own
+# variable of that name. check-api-host.ts has the same rule.
+haproxy_marathon_api_host: >-
+  {{ marathon_public_api_host if marathon_public_api_host is defined and marathon_public_api_host is string
+  and marathon_public_api_host not in groups["mesos_masters"] | default([]) + groups["mesos_slaves"] | default([])
+  and marathon_public_api_host is match("([a-z0-9]([a-z0-9-]*[a-z0-9])?[.])+[a-z][a-z0-9-]*[a-z0-9]$") else "" }}
 haproxy_bridge_config:
   marathons: "{{ haproxy_marathons }}"
   tlsDir: "{{ '/etc/provision/tls' if haproxy_tls else none }}"
@@ -60,7 +66,8 @@ haproxy_bridge_config:
   numbers: /run/haproxy-bridge.prom
   groups: "{{ haproxy_groups }}"
   serviceAddress: "{{ haproxy_publish if haproxy_publish != '*' else none }}"
-  # These two are omitted by default, because older bridges reject the keys.
+  # These three are omitted by default, because older bridges reject the keys.
+  apiHost: "{{ haproxy_marathon_api_host if haproxy_front | bool else '' }}"
   accessLog: "{{ '' if haproxy_access_log | bool else false }}"
   proxyProtocolFrom: "{{ haproxy_proxy_protocol_from if haproxy_proxy_protocol_from | length > 0 else '' }}"
   # One place alone as text: a run of this role alone may meet a bridge of a version that takes no list.
@@ -70,7 +77,8 @@ haproxy_bridge_config:
     else haproxy_certificate_dir if haproxy_certificates == ""
     else [haproxy_certificate_dir, haproxy_certificates] }}
   acme: "{{ haproxy_acme_config if haproxy_is_acme else none }}"
-  reservedPorts: "{{ haproxy_reserved_ports | map('int') | list }}"
+  reservedPorts: >-
+    {{ haproxy_reserved_ports | map("int") | list + ([956, 957, 958, 959, 960] if groups["cluster_databases"] | default([]) | length > 0 else []) }}
   taskPorts: "{{ haproxy_task_ports }}"
   # Also out of the state in which systemd has given it up; one that somebody has stopped stays so.
   reload:

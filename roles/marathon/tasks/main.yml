@@ -4,6 +4,16 @@
     reachable_urls: ["{{ marathon_zk }}"]
     reachable_own_port: "{{ zookeeper_client_port | default(2181) }}"
 
+# The inventory check cannot know that TLS stayed off because ZooKeeper is too old.
+- name: Check that marathon_public_api_host can require a login
+  assert:
+    that: marathon_source == "builtin" and mesos_tls_dir != ""
+    fail_msg: >-
+      marathon_public_api_host needs the built-in Marathon and cluster TLS, because logins do: set cluster_tls to true, or remove
+      marathon_public_api_host
+    quiet: true
+  when: marathon_ingress_api_host != ""
+
 # Apps that are deployed for the routed network do not work without it.
 - name: Check that the routed network is set up
   command:

@@ -1,9 +1,17 @@
 # The packages read their files as root, whoever Marathon runs as then.
 marathon_group: "{{ 'marathon' if marathon_source | default('builtin') == 'builtin' else 'root' }}"
+# marathon_public_api_host has no default, and counts only as a DNS name that is not an inventory host: a project may have its own
+# variable of that name. check-api-host.ts has the same rule.
+marathon_ingress_api_host: >-
+  {{ marathon_public_api_host if marathon_public_api_host is defined and marathon_public_api_host is string
+  and marathon_public_api_host not in groups["mesos_masters"] | default([]) + groups["mesos_slaves"] | default([])
+  and marathon_public_api_host is match("([a-z0-9]([a-z0-9-]*[a-z0-9])?[.])+[a-z][a-z0-9-]*[a-z0-9]$") else "" }}
 marathon_own_flags: >-
   {{ {} if marathon_source != 'builtin' else {} | combine(
     {'allowed_hosts': mesos_allowed_hosts | join(',')} if mesos_allowed_hosts else {},
+    {'ingress_api_host': marathon_ingress_api_host} if marathon_ingress_api_host else {},
     {'routed_network': 'true'} if cluster_network | default('') == 'routed' else {},
+    {'rebalance': 'true'} if marathon_rebalance | string | lower in ['true', 'yes', 'on', '1'] else {},
     {'upstream_mesos': 'true'} if scheduler_source == 'package' else {}) }}
 # Values stand in double quotes there, and may be passwords. "?name" is a file's way to say it.
 marathon_environment: >-

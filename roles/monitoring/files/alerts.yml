@@ -41,6 +41,10 @@ groups:
         expr: >-
           max by (kind, app, job_id, volumes, hostname, what, why, fix) (label_replace(marathon_problem, "hostname", "$1", "exported_hostname", "(.*)"))
           or (provision:problem unless on () marathon_problems)
+      - record: provision:database_problem
+        expr: >-
+          max by (kind, host, app, what, why, fix) (label_replace(marathon_database_problem, "host", "$1", "data_host", "(.*)"))
+          or (provision:database_problem unless on () marathon_database_problems and on () (provision:no_leader or last_over_time(marathon_database_problems[5m])))
       - record: provision:app_errors
         expr: >-
           sum by (app) (rate(haproxy_bridge_server_errors_total[1m]) * 60) >= 5
@@ -71,8 +75,10 @@ groups:
           or (max by (host, peer) (haproxy_bridge_tunnel_up) == 0 and provision:tunnel_down and provision:tunnel_down offset 1m)
       # A dying host's tunnels are down for one scrape before the host is.
       - record: provision:app_disruption
-        expr: provision:agent_down or group(provision:tunnel_down and provision:tunnel_down offset 30s)
-      # App trouble that begins around the loss of an agent or a tunnel counts as its effect, until that is back.
+        expr: >-
+          provision:agent_down or group(provision:tunnel_down and provision:tunnel_down offset 30s)
+          or group(provision:database_problem{kind="database-no-primary"})
+      # App trouble that begins around the loss of an agent, a tunnel or the database primary counts as its effect, until that is back.
       - record: provision:host_effect
         expr: >-
           group by (app) (provision:problem{app!=""} or provision:app_errors)
@@ -106,6 +112,7 @@ groups:
             ({{ if .Value }}snapshot {{ humanizeDuration .Value | reReplaceAll "^([^ ]+ [^ ]+) .*" "$1" }} old{{ else }}no snapshot{{ end }}){{ end }}{{ end }}
             {{- with printf "topk(20, provision:host_path_apps %s)" $here | query }}; waiting for their host paths, which have no
             backup:{{ range sortByLabel "app" . }} {{ .Labels.app }}{{ end }}{{ end }}{{ end }}
+            {{- range printf "provision:database_problem{host=%q}" $labels.host | query }}; {{ .Labels.what }}: {{ .Labels.why }}{{ end }}
           # A host that is only cut off from the masters still takes writes, which a restore would leave behind.
           fix: >-
             {{ $here := printf "and on (hostname) provision:host_down{host=%q}" $labels.host -}}
@@ -245,7 +252,7 @@ groups:
       - alert: AppFailing
         expr: >-
           group by (app) (provision:problem{kind=~"app-failing|app-down|app-exited"}) unless on (app) provision:host_effect
-            unless on (app) ALERTS{alertname="DeploymentFailed", alertstate="firing"}
+            unless on (app) (ALERTS{alertname="DeploymentFailed", alertstate="firing"} or max_over_time(provision:database_problem[2m]))
           or group by (app) (provision:problem{kind=~"app-failing|app-down|app-exited|app-starting|deployment-failed"}
             and on (app) ALERTS{alertname="AppFailing", alertstate="firing"})
         for: 45s
@@ -272,6 +279,14 @@ groups:
           or group by (app) (provision:problem{app!=""} and on (app) ALERTS{alertname="AppDegraded", alertstate="firing"})
         for: 10m
         keep_firing_for: 1m
+        labels: *risk
+        annotations: *problem
+
+      - alert: AutoscaleLimit
+        expr: group by (app) (provision:problem{kind="autoscale-limit"}) unless on (app) provision:host_effect
+        for: 5m
+        # A deployment or a new Marathon leader interrupts the measurements.
+        keep_firing_for: 5m
         labels: *risk
         annotations: *problem
 
@@ -309,6 +324,105 @@ groups:
         keep_firing_for: 1m
         labels: *warning
         annotations: *problem
+
+      - alert: DatabaseNoPrimary
+        expr: group(provision:database_problem{kind="database-no-primary"})
+        for: 1m
+        keep_firing_for: 1m
+        labels: *outage
+        annotations:
+          summary: '{{ range query "provision:database_problem{kind=`database-no-primary`}" }}{{ .Labels.what }}{{ end }}'
+          description: '{{ range query "provision:database_problem{kind=`database-no-primary`}" }}{{ .Labels.why }}{{ end }}'
+          fix: '{{ range query "provision:database_problem{kind=`database-no-primary`}" }}{{ .Labels.fix }}{{ end }}'
+
+      # Marathon reports one of these for each host.
+      - record: provision:database_member_problem
+        expr: provision:database_problem{kind=~"database-(unreplicated|replica-.*|member-unreachable|failover)"}
+      - record: provision:database_member_fault
+        expr: >-
+          group by (host, kind) (provision:database_member_problem) unless on (host) provision:host_recently_down
+          or group by (host, kind) (provision:database_member_problem)
+            and on (host) ALERTS{alertname=~"Database(Unreplicated|Replica.*|MemberUnreachable)", alertstate="firing"}
+      # The alert about a lost primary mentions the failover, which therefore needs none after that host has rejoined.
+      - record: provision:database_failover_reported
+        expr: >-
+          group by (host) (provision:database_member_problem{host!=""}) and on (host) (
+            ALERTS{alertname=~"HostDown|DatabaseUnreplicated|DatabaseReplicaMissing", alertstate="firing"}
+            or max_over_time(provision:database_failover_reported[2m]))
+
+      - alert: DatabaseUnreplicated
+        expr: group by (host) (provision:database_member_fault{kind="database-unreplicated"})
+        for: 1m
+        keep_firing_for: 1m
+        labels: *outage
+        annotations: &database_member
+          summary: '{{ range printf "provision:database_member_problem{host=%q}" $labels.host | query }}{{ .Labels.what }}{{ end }}'
+          description: '{{ range printf "provision:database_member_problem{host=%q}" $labels.host | query }}{{ .Labels.why }}{{ end }}'
+          fix: '{{ range printf "provision:database_member_problem{host=%q}" $labels.host | query }}{{ .Labels.fix }}{{ end }}'
+
+      - alert: DatabaseReplicaMissing
+        expr: group by (host) (provision:database_member_fault{kind="database-replica-missing"})
+        for: 1m
+        keep_firing_for: 1m
+        labels: *risk
+        annotations: *database_member
+
+      - alert: DatabaseReplicaLagging
+        expr: group by (host) (provision:database_member_fault{kind="database-replica-lagging"})
+        for: 5m
+        keep_firing_for: 1m
+        labels: *risk
+        annotations: *database_member
+
+      - alert: DatabaseMemberUnreachable
+        expr: group by (host) (provision:database_member_fault{kind="database-member-unreachable"})
+        for: 2m
+        keep_firing_for: 1m
+        labels: *risk
+        annotations: *database_member
+
+      - alert: DatabaseFailover
+        expr: >-
+          group by (host) (provision:database_member_fault{kind="database-failover"})
+          unless on (host) provision:database_failover_reported
+        for: 45s
+        keep_firing_for: 1m
+        labels: *warning
+        annotations: *database_member
+
+      - alert: DatabaseDiskFilling
+        # DiskFilling covers the hosts that have a node exporter.
+        expr: group by (host) (provision:database_problem{kind="database-disk-full"}) unless on (host) up{job="node"}
+        for: 45s
+        keep_firing_for: 1m
+        labels: *warning
+        annotations:
+          summary: '{{ range printf "provision:database_problem{kind=`database-disk-full`, host=%q}" $labels.host | query }}{{ .Labels.what }}{{ end }}'
+          description: '{{ range printf "provision:database_problem{kind=`database-disk-full`, host=%q}" $labels.host | query }}{{ .Labels.why }}{{ end }}'
+          fix: '{{ range printf "provision:database_problem{kind=`database-disk-full`, host=%q}" $labels.host | query }}{{ .Labels.fix }}{{ end }}'
+
+      # One alert covers all three, because a fault of the repository fails them one after another.
+      - record: provision:database_backup_problem
+        expr: provision:database_problem{kind=~"database-(archiving|backup|verification)-failed"}
+      - alert: DatabaseBackupFailing
+        expr: group(provision:database_backup_problem)
+        for: 2m
+        keep_firing_for: 1m
+        labels: *warning
+        annotations:
+          summary: '{{ range query "provision:database_backup_problem" }}{{ .Labels.what }}{{ end }}'
+          description: '{{ range query "provision:database_backup_problem" }}{{ .Labels.why }}{{ end }}'
+          fix: '{{ range query "provision:database_backup_problem" }}{{ .Labels.fix }}{{ end }}'
+
+      - alert: DatabaseMissing
+        expr: group by (app) (provision:database_problem{kind="database-missing"})
+        for: 45s
+        keep_firing_for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ range printf "provision:database_problem{app=%q}" $labels.app | query }}{{ .Labels.what }}{{ end }}'
+          description: '{{ range printf "provision:database_problem{app=%q}" $labels.app | query }}{{ .Labels.why }}{{ end }}'
+          fix: '{{ range printf "provision:database_problem{app=%q}" $labels.app | query }}{{ .Labels.fix }}{{ end }}'
 
       - alert: MasterBackupFailed
         expr: >-

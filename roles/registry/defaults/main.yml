@@ -6,3 +6,4 @@ registry_dir: /var/lib/provision-registry
 registry_kept_images: 10
 registry_max_size_gb: 20
 registry_min_free_gb: 2
+registry_api_uploads: false

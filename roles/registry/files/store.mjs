@@ -7,7 +7,17 @@
  *   with the token to the registry until stdin closes.
  * - `sync [--from=ADDRESS]… [TAG…]` copies missing images from the other hosts, and prints {copied}.
  * - `status [LEASE]` releases the lease, and prints {now, tags, isPruneDue}.
- * - `prune SINCE TAG…` removes the images that are not listed and had no lease at any time after SINCE.
+ * - `prune SINCE TAG…` removes the images that are not listed and had no lease at any time after SINCE. It prints
+ *   {removed}, and `isBusy` if a write prevented it.
+ * - `lease LEASE TAG…` protects the tags from pruning, and prints {tags}.
+ * - `missing SCOPE DIGEST…` prints {missing}, the blobs that have to be uploaded.
+ * - `append SCOPE UPLOAD [DIGEST]` adds stdin to an upload, or to a new one if UPLOAD is "-", and prints {upload}. With
+ *   DIGEST, it completes the blob.
+ * - `publish SCOPE TAG CONFIG LAYER…` makes an image of blobs, each given as DIGEST:SIZE. It never replaces an image.
+ * - `serve` runs one command that arrives as an HTTP request on stdin. The body is a JSON array of words, a line break
+ *   and the command's input.
+ *
+ * SCOPE "-" has all blobs. Any other scope has only those that were uploaded to it, so knowing a digest gives no access.
  *
  * A failure prints {error, isFull}. Writers share a lock that `prune` needs for itself, because Docker's garbage
  * collector would delete the layers of an unfinished push.
@@ -16,9 +26,9 @@ import { spawnSync } from "node:child_process";
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import * as fs from "node:fs";
 import http from "node:http";
-import { connect, createServer } from "node:net";
+import { connect, createServer, Socket } from "node:net";
 import { join } from "node:path";
-import { pipeline, Transform } from "node:stream";
+import { pipeline, Readable, Transform } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { parseArgs } from "node:util";
 
@@ -37,36 +47,62 @@ import { parseArgs } from "node:util";
 /** @typedef {{ method?: string, headers?: Record<string, string | number>, body?: Buffer | NodeJS.ReadableStream }} Request */
 /** @typedef {(path: string, request?: Request) => Promise<http.IncomingMessage>} Registry */
 
-const [settingsFile = "", command = "", ...words] = process.argv.slice(2);
+const [settingsFile = "", ...argv] = process.argv.slice(2);
 /** @type {Settings} */
 const settings = JSON.parse(fs.readFileSync(settingsFile, "utf8"));
 const storage = join(settings.directory, "storage");
 const leases = join(settings.directory, "leases");
 const lastPrune = join(settings.directory, "last-prune");
+/** Touched by uploads through `serve`, which hold no lock between their requests. */
+const uploading = join(settings.directory, "uploading");
 const repository = "provision/build";
 const api = `/v2/${repository}`;
+const scopes = "provision/scopes";
 
 /** How long the images of a deploy that never finished are protected. */
 const leaseMs = 6 * 3_600_000;
 const silenceMs = 60_000;
+const uploadGapMs = 300_000;
 const lockWaitSeconds = 600;
 /** Finding the needed images takes many requests to Marathon, so it waits for this many new images or for a day. */
 const imagesPerPrune = 5;
 const pruneIntervalMs = 24 * 3_600_000;
 /** The disk is measured again after this many bytes, because others write to it too. */
 const measureEveryBytes = 64 * 2 ** 20;
+const manifestType = "application/vnd.docker.distribution.manifest.v2+json";
 const manifestTypes = [
-  "application/vnd.docker.distribution.manifest.v2+json",
+  manifestType,
   "application/vnd.docker.distribution.manifest.list.v2+json",
   "application/vnd.oci.image.manifest.v1+json",
   "application/vnd.oci.image.index.v1+json",
 ].join(", ");
 
-/** @type {(value: object) => void} */
-const print = (value) => void fs.writeSync(1, `${JSON.stringify(value)}\n`);
+const isServing = argv[0] === "serve";
+const [[command = "", ...words], input] = isServing ? await readRequest() : [argv, undefined];
+
+/** Reads the one request of a connection that systemd has accepted. @returns {Promise<[string[], Readable]>} */
+async function readRequest() {
+  setTimeout(() => process.exit(1), 60 * silenceMs);
+  const socket = new Socket({ fd: 0 }).on("close", () => process.exit(1));
+  /** @type {Buffer} */
+  const body = await new Promise((resolve) =>
+    http.createServer((request) => resolve(buffer(request))).emit("connection", socket),
+  );
+  const end = body.indexOf("\n");
+  return [JSON.parse(String(body.subarray(0, end))), Readable.from([body.subarray(end + 1)])];
+}
+
+/** Synchronous, because the process may exit next. @type {(value: object) => void} */
+function print(value) {
+  const line = `${JSON.stringify(value)}\n`;
+  const head = `HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: ${Buffer.byteLength(line)}\r\n\r\n`;
+  if (isServing) fs.writeSync(0, head + line);
+  else fs.writeSync(1, line);
+}
 
 /** @type {(error: string, isFull?: boolean) => never} */
 const fail = (error, isFull = false) => {
+  if (isFull) fs.rmSync(uploading, { force: true });
   print({ error, isFull });
   process.exit(1);
 };
@@ -192,13 +228,66 @@ async function sync() {
 /** A lease is a file that lists tags. Its modification time is when it ends. @type {(name: string, atMs: number) => void} */
 const endLeaseAt = (name, atMs) => fs.utimesSync(join(leases, name), new Date(), new Date(atMs));
 
-async function accept() {
-  const [lease = "", ...wanted] = words;
+/** Returns the tags that the host has. */
+function takeLease() {
+  const [name = "", ...wanted] = words;
   lockShared();
   fs.mkdirSync(leases, { recursive: true, mode: 0o700 });
-  fs.writeFileSync(join(leases, lease), wanted.join("\n"));
-  endLeaseAt(lease, Date.now() + leaseMs);
-  const tags = await tagsOf(local);
+  fs.writeFileSync(join(leases, name), wanted.join("\n"));
+  endLeaseAt(name, Date.now() + leaseMs);
+  return tagsOf(local);
+}
+
+const lease = async () => print({ tags: await takeLease() });
+
+/** @type {(scope: string) => string} */
+const repositoryOf = (scope) => (scope === "-" ? repository : `${scopes}/${scope}`);
+
+async function missing() {
+  const [scope = "", ...digests] = words;
+  const found = await Promise.all(
+    digests.map((digest) => local(`/v2/${repositoryOf(scope)}/blobs/${digest}`, { method: "HEAD" })),
+  );
+  print({ missing: digests.filter((_, index) => found[index]?.statusCode === 404) });
+}
+
+async function append() {
+  const [scope = "", upload = "", digest] = words;
+  lockShared();
+  if (isServing) fs.writeFileSync(uploading, "");
+  const uploads = `/v2/${repositoryOf(scope)}/blobs/uploads/`;
+  const path =
+    upload === "-" ? (await local(uploads, { method: "POST" })).headers.location : uploads + upload;
+  const body = input ?? process.stdin;
+  const headers = { "Content-Type": "application/octet-stream" };
+  const response = await (digest === undefined
+    ? local(`${path}`, { method: "PATCH", headers, body })
+    : local(`${path}&digest=${digest}`, { method: "PUT", headers, body }));
+  print({ upload: digest === undefined ? response.headers.location?.slice(uploads.length) : "-" });
+}
+
+async function publish() {
+  const [scope = "", tag = "", ...given] = words;
+  lockShared();
+  fs.rmSync(uploading, { force: true });
+  if ((await tagsOf(local)).includes(tag)) return print({});
+  const [config, ...layers] = given.map((word, index) => ({
+    mediaType: `application/vnd.docker.${index === 0 ? "container.image.v1+json" : "image.rootfs.diff.tar.gzip"}`,
+    digest: word.slice(0, word.lastIndexOf(":")),
+    size: Number(word.split(":").at(-1)),
+  }));
+  for (const { digest } of config === undefined ? [] : [config, ...layers]) {
+    const mount = `${api}/blobs/uploads/?mount=${digest}&from=${repositoryOf(scope)}`;
+    if ((await local(mount, { method: "POST" })).resume().statusCode !== 201)
+      fail(`the layer ${digest} was not uploaded, or was removed meanwhile`);
+  }
+  const body = Buffer.from(JSON.stringify({ schemaVersion: 2, mediaType: manifestType, config, layers }));
+  await local(`${api}/manifests/${tag}`, { method: "PUT", headers: { "Content-Type": manifestType }, body });
+  print({});
+}
+
+async function accept() {
+  const tags = await takeLease();
   // Other users and tasks on this host can connect to the port too.
   const token = Buffer.from(randomBytes(16).toString("hex"));
   const server = createServer((client) => {
@@ -255,7 +344,9 @@ function runAsOwner(program = "", ...args) {
 
 async function prune() {
   const [since, ...needed] = words;
-  if (!lock("-x", "-w", "1")) return print({ removed: [] });
+  const isUploading =
+    Date.now() - (fs.statSync(uploading, { throwIfNoEntry: false })?.mtimeMs ?? 0) < uploadGapMs;
+  if (isUploading || !lock("-x", "-w", "1")) return print({ removed: [], isBusy: true });
   const kept = new Set([...needed, ...leasedTags(Number(since))]);
   const tags = await tagsOf(local);
   const [keptDigests, otherDigests] = [new Set(), new Set()];
@@ -266,17 +357,20 @@ async function prune() {
   }
   for (const digest of otherDigests)
     if (!keptDigests.has(digest)) (await local(`${api}/manifests/${digest}`, { method: "DELETE" })).resume();
-  const directory = join(storage, "docker/registry/v2/repositories", repository);
-  runAsOwner("rm", "-rf", join(directory, "_uploads"));
-  if (fs.existsSync(join(directory, "_layers")))
-    runAsOwner(settings.program, "garbage-collect", settings.config);
+  const cwd = join(storage, "docker/registry/v2/repositories");
+  /** @type {(name: string) => string[]} */
+  const findAll = (name) => fs.globSync(`{${repository},${scopes}/*}/${name}`, { cwd });
+  runAsOwner("rm", "-rf", ...findAll("_uploads").map((path) => join(cwd, path)));
+  if (findAll("_layers").length > 0) runAsOwner(settings.program, "garbage-collect", settings.config);
   const left = await tagsOf(local);
   fs.writeFileSync(lastPrune, String(left.length));
   print({ removed: tags.filter((tag) => !left.includes(tag)) });
 }
 
-const run = new Map(Object.entries({ accept, sync, status, prune })).get(command);
-if (run === undefined) fail(`unknown command "${command}"; the commands are accept, sync, status and prune`);
+const commands = new Map(Object.entries({ accept, sync, status, prune, lease, missing, append, publish }));
+const run = commands.get(command);
+if (run === undefined)
+  fail(`unknown command "${command}"; the commands are ${[...commands.keys()].join(", ")}`);
 await run().catch((error) =>
   fail(error.syscall === "connect" ? "provision-registry.service is not running" : error.message),
 );

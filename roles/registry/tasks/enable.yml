@@ -12,6 +12,13 @@
       agent in the inventory. Correct the list
     quiet: true
 
+- name: Check that uploads through the API have cluster TLS
+  assert:
+    that: registry_own.hasTls
+    fail_msg: registry_api_uploads needs cluster TLS, which this host does not use. Enable TLS, or remove the setting
+    quiet: true
+  when: registry_api_uploads | bool and registry_own.isMember and not ansible_check_mode
+
 - import_tasks: ../../base/tasks/load-addresses.yml
 
 - name: Choose the registry hosts
@@ -66,6 +73,13 @@
     content: "{{ registry_record | combine({'agents': registry_connected | items2dict}) | to_nice_json }}\n"
     dest: "{{ registry_etc }}/registry.json"
     mode: "0644"
+
+- name: Tell Marathon where the registry is
+  copy:
+    content: "{{ registry_marathon_settings | to_nice_json }}\n"
+    dest: "{{ registry_marathon_file }}"
+    mode: "0644"
+  when: inventory_hostname in registry_masters
 
 - when: registry_former | length > 0
   block:

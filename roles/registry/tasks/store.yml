@@ -62,6 +62,21 @@
     dest: /usr/local/sbin/provision-registry
     mode: "0755"
 
+- name: Install the socket for Marathon's commands
+  template:
+    src: "{{ item }}.j2"
+    dest: /etc/systemd/system/{{ item }}
+    mode: "0644"
+  loop: [provision-registry-command.socket, provision-registry-command@.service]
+  register: registry_command_units
+
+- name: Restart the socket for Marathon's commands
+  systemd:
+    name: provision-registry-command.socket
+    state: restarted
+    daemon_reload: true
+  when: not ansible_check_mode and registry_command_units is changed
+
 - name: Install the timer that copies missed images
   template:
     src: "{{ item }}.j2"
@@ -86,3 +101,10 @@
     enabled: true
   loop: [provision-registry.service, provision-registry-sync.timer]
   when: registry_own.hasStore or not ansible_check_mode
+
+- name: Start the socket for Marathon's commands
+  systemd:
+    name: provision-registry-command.socket
+    state: started
+    enabled: true
+  when: not ansible_check_mode or registry_command_units is not changed

@@ -1,6 +1,7 @@
 registry_etc: /etc/provision/registry
 registry_home: /usr/local/lib/provision-registry
 registry_socket: /run/provision-registry/registry.sock
+registry_command_socket: /run/provision-registry-command.sock
 registry_tls_dir: /etc/provision/tls
 registry_node: "{{ scheduler_runtime_home | default(scheduler_runtime_dir | default('/opt/provision') ~ '/current') }}/bin/node"
 # Part of every image name, so it cannot change.
@@ -73,6 +74,12 @@ registry_store_settings:
   peers: "{{ registry_peers | map(attribute='value') | list }}"
   port: "{{ registry_port | int }}"
   tlsDirectory: "{{ registry_tls_dir if registry_own.hasTls else '' }}"
+
+registry_marathon_file: "{{ (marathon_extra_flags | default({})).registry_settings_file | default(registry_etc ~ '/marathon.json') }}"
+registry_marathon_settings: >-
+  {{ {"format": 1, "port": registry_port | int, "keptImages": registry_kept_images | int,
+  "stores": registry_addresses | dict2items | selectattr("key", "in", registry_record.stores) | items2dict,
+  "machines": registry_record.agents.values() | unique | sort | list, "acceptsUploads": registry_api_uploads | bool} }}
 
 registry_sandbox: |
   NoNewPrivileges=yes

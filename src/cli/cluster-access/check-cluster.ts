@@ -5,6 +5,7 @@ import type { JsonValue } from "../../base/data/json.ts";
 import { ErrorCollector, type ProvisionError } from "../../base/errors/errors.ts";
 import type { Warn } from "../../base/errors/warn.ts";
 import { isBundledRole } from "../../cluster/operations/bundled-role.ts";
+import { checkApiHost } from "../../cluster/operations/inventory/check-api-host.ts";
 import { checkGroup, clusterGroups } from "../../cluster/operations/inventory/check-groups.ts";
 import { checkHostNames } from "../../cluster/operations/inventory/check-host-names.ts";
 import { checkMasters, type FoundVariable } from "../../cluster/operations/inventory/check-masters.ts";
@@ -25,6 +26,7 @@ import { UndecryptableVarsFileError } from "../../provisioning/inventory/vars-fi
 import { keyText, scalarToJson, sourceNodeToPlainData } from "../../provisioning/parsing/to-plain.ts";
 import type { Play, Role } from "../../provisioning/playbook/model.ts";
 import type { Variable } from "../../provisioning/vars/variable.ts";
+import { databaseGroup } from "../../scheduler/databases.ts";
 import { type CliIo, createWarningPrinter } from "../io.ts";
 import { installsDaemons, mayChangeInventory, playsOf, targetedGroups } from "./cluster-plays.ts";
 import { findOwnMonitoringRole } from "./own-monitoring.ts";
@@ -58,6 +60,7 @@ export function checkCluster(request: RunRequest, io: CliIo): ProvisionError[] {
     ...checkMasters(hosts),
     ...checkSettings({ ...given, defaults }),
     ...checkNetworkMode(given, createWarningPrinter(io)),
+    ...checkApiHost(given, createWarningPrinter(io)),
   ];
 }
 
@@ -82,11 +85,13 @@ function givenSettings(
 ): SettingsToCheck & { readonly vars: ReadonlyMap<string, Variables> } {
   const masters = membersOf("mesos_masters", request);
   const slaves = membersOf("mesos_slaves", request);
-  const vars = variablesByHost([...masters, ...slaves], request);
+  const databases = membersOf(databaseGroup, request);
+  const vars = variablesByHost([...masters, ...slaves, ...databases], request);
   const variable = (host: string, name: string) => plainVariable(vars.get(host)?.get(name));
   return {
     masters,
     slaves,
+    databases,
     vars,
     variable,
     defaults: bundledRoleDefaults(request.playbooks, io.packageRoot),

@@ -12,6 +12,7 @@ import { type ReachableHost, reachableHosts } from "../../provisioning/engine/ho
 import type { Inventory } from "../../provisioning/inventory/inventory.ts";
 import { matchPattern } from "../../provisioning/inventory/match-pattern.ts";
 import { dataVariable } from "../../provisioning/vars/variable.ts";
+import { databaseGroup } from "../../scheduler/databases.ts";
 import type { CliIo } from "../io.ts";
 import type { PreparedRun } from "../run/prepare-run.ts";
 import { withConnectDeadline } from "./fast-connect.ts";
@@ -45,6 +46,9 @@ export function existingGroupsPattern(pattern: string, inventory: Inventory): st
   matchPattern(pattern, inventory, { isOurs: true });
   return pattern;
 }
+
+export const databaseHostsIn = (inventory: Inventory): readonly string[] =>
+  inventory.groups.has(databaseGroup) ? matchPattern(databaseGroup, inventory) : [];
 
 /** Removes the source location from a `no-hosts` error. It points into a bundled playbook, which does not help the user. */
 export function withoutSourceLocation(error: unknown, action: string, why: string): unknown {
@@ -80,6 +84,7 @@ export async function gatherCluster(
     masters,
     slaves,
     depth,
+    withDatabases: (depth === "status" || depth === "doctor") && databaseHostsIn(inventory).length > 0,
     now,
     probeMs: deadlines.probeMs,
   });

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { compact } from "../../base/data/compact.ts";
 import { ProvisionError } from "../../base/errors/errors.ts";
+import { postgresVariablesIn } from "../../scheduler/postgres-image-variables.ts";
 import { type MarathonClient, MarathonRejectedError } from "./marathon-client.ts";
 
 export interface ImageHealthcheck {
@@ -21,6 +22,8 @@ export interface ImageConfig {
   readonly cmd: readonly string[];
   /** Absent if the image has no check or disables it with `HEALTHCHECK NONE`. */
   readonly healthcheck?: ImageHealthcheck;
+  /** The variables that describe its PostgreSQL, such as PG_MAJOR. */
+  readonly postgresEnv?: Readonly<Record<string, string>>;
   /** Identifies the build in its registry. Set only if the inspection pulled the image. */
   readonly digest?: string;
 }
@@ -47,6 +50,7 @@ const dockerConfigSchema = z
     Volumes: keys,
     Entrypoint: words,
     Cmd: words,
+    Env: words,
     Healthcheck: z
       .object({ Test: words, Interval: amount, Timeout: amount, StartPeriod: amount, Retries: amount })
       .nullish(),
@@ -68,6 +72,7 @@ export function parseImageConfig(dockerInspectConfig: unknown): ImageConfig {
       fix: "check the image with docker image inspect, and rebuild it",
     });
   const check = config?.Healthcheck;
+  const variables = postgresVariablesIn(config?.Env).map((entry) => entry.split(/=(.*)/s, 2));
   return {
     exposedPorts: Object.keys(config?.ExposedPorts ?? {}).map((port) =>
       port.includes("/") ? port.toLowerCase() : `${port}/tcp`,
@@ -75,6 +80,7 @@ export function parseImageConfig(dockerInspectConfig: unknown): ImageConfig {
     volumes: Object.keys(config?.Volumes ?? {}),
     entrypoint: config?.Entrypoint ?? [],
     cmd: config?.Cmd ?? [],
+    ...(variables.length > 0 && { postgresEnv: Object.fromEntries(variables) }),
     ...(check &&
       check.Test?.[0] !== "NONE" && {
         healthcheck: compact<ImageHealthcheck>({

@@ -1,6 +1,7 @@
 /** The client for Marathon's REST API, as used by `provision app`. Responses are validated here. */
 
 import { z } from "zod";
+import { compact } from "../../base/data/compact.ts";
 import type { JsonValue } from "../../base/data/json.ts";
 import { parseJson } from "../../base/data/parse-json.ts";
 import { ProvisionError } from "../../base/errors/errors.ts";
@@ -146,7 +147,9 @@ export class MarathonRejectedError extends ProvisionError {
     super({
       code: "marathon-refused",
       action,
-      state: isLocked ? `another deployment is in progress for ${namesOf(locked)}` : parts.join(": "),
+      state: isLocked
+        ? `another deployment is in progress for ${namesOf(locked)}`
+        : parts.join(message?.endsWith(".") ? " " : ": "),
       why: isLocked ? "an app can have only one deployment at a time" : undefined,
       fix: isLocked ? unlockFix(canaryApp) : fixOf(status, message),
     });
@@ -161,7 +164,10 @@ const unlockFix = (canaryApp: string | undefined): string =>
     : `finish its canary release with provision app promote ${canaryApp} or provision app abort ${canaryApp}, or use --force to override it`;
 
 function fixOf(status: number, message: string | undefined): string | undefined {
-  if (status === 401) return "add your credentials to PROVISION_MARATHON_URL: …//USER:PASSWORD@HOST:8080";
+  if (status === 401)
+    return "set PROVISION_TOKEN to the user's current token, or add your credentials to PROVISION_MARATHON_URL: …//USER:PASSWORD@HOST:8080";
+  if (status === 429)
+    return "wait ten seconds, and stop any client at your address that has a wrong token or password";
   if (message === noSuchRouteMessage)
     return "check that the URL points to Marathon (port 8080), not Mesos (port 5050)";
   return undefined;
@@ -199,8 +205,11 @@ function parseRejection(body: string): z.infer<typeof rejectionSchema> {
 export interface MarathonRequest {
   /** The attempted action, such as "change /www". Error messages put "Cannot " in front of it. */
   readonly action: string;
-  readonly method?: "GET" | "PUT" | "POST" | "DELETE";
+  readonly method?: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
   readonly body?: unknown;
+  /** A body that is not JSON. */
+  readonly bytes?: Uint8Array | undefined;
+  readonly timeoutMs?: number;
   /** Throws `OutcomeUnknownError` if the request failed but may have been applied. */
   readonly isChange?: boolean;
   /** A late response is normal, and no sign of a leader election. */
@@ -253,6 +262,14 @@ export class MarathonClient {
     const { status, headers, bytes } = await this.#callLeader(path, ask).finally(() => late.stop());
     this.#isSilent = false;
     const body = bytes.toString("utf8");
+    if ([301, 302, 307, 308].includes(status))
+      throw new ProvisionError({
+        code: "connection-failed",
+        action: ask.action,
+        state: `${new URL(this.url).origin} responded with a redirect`,
+        why: "redirects are not followed, because they could pass your credentials to another host",
+        fix: "use the https:// URL of marathon_public_api_host or of a master",
+      });
     if (status >= 400) {
       const blocking = await this.#lockedBy(body, ask);
       const locked = blocking.flatMap(({ affectedApps }) => affectedApps);
@@ -351,7 +368,7 @@ export class MarathonClient {
 
   async #callOnce(
     path: string,
-    { action, method = "GET", body, isChange }: MarathonRequest,
+    { action, method = "GET", body, bytes, timeoutMs, isChange }: MarathonRequest,
     signal = this.#signal,
   ): Promise<BufferedResponse> {
     try {
@@ -361,7 +378,8 @@ export class MarathonClient {
         credentials: this.credentials?.(),
         headers: { Accept: "application/json", "Content-Type": "application/json" },
         signal,
-        body: body === undefined ? undefined : JSON.stringify(body),
+        body: body === undefined ? bytes : JSON.stringify(body),
+        ...compact({ timeoutMs }),
       });
       this.#leader = response.headers["x-marathon-leader"]?.toString() ?? this.#leader;
       return response;

@@ -41,7 +41,10 @@ export async function findCompose(file: string, launch: Launch): Promise<Compose
     action: `read "${file}"`,
     state: "Docker Compose 2 or later is not installed",
     why: "Provision reads Compose files with docker compose config",
-    fix: "install docker-compose-v2 (Ubuntu), docker-compose (Debian 13) or docker-compose-plugin (Docker's repository); see https://docs.docker.com/compose/install/",
+    fix:
+      process.platform === "darwin"
+        ? "install Docker Desktop, or run: brew install docker-compose"
+        : "install docker-compose-v2 (Ubuntu), docker-compose (Debian 13) or docker-compose-plugin (Docker's repository); see https://docs.docker.com/compose/install/",
   });
 }
 

@@ -2,6 +2,9 @@
 import { z } from "zod";
 import { closestMatch } from "../../base/text/closest-match.ts";
 import { parseDurationMs } from "../../base/time/parse-duration.ts";
+import { databaseEngine } from "../../scheduler/databases.ts";
+import { shrinkAfterRange } from "../../scheduler/marathon/model/autoscale.ts";
+import { maxPreviewSeconds } from "../../scheduler/marathon/model/preview.ts";
 import { isAdmittable } from "../../scheduler/service-network.ts";
 
 const duration = "must be a duration, such as 90s or 5m";
@@ -13,15 +16,51 @@ const seconds = z
   .refine((value) => Number.isInteger(value) && value >= 0, duration);
 const scalar = z.union([z.string(), z.number(), z.boolean()], "must be a string").transform(String);
 const listOf = (item: z.ZodString) => z.preprocess((given) => [given].flat(), z.array(item));
-const canary = z.strictObject({
-  instances: scalar
-    .pipe(z.string().regex(/^[1-9]\d*$/, "must be 1 or more"))
-    .transform(Number)
-    .default(1),
-  hold: seconds.optional(),
+const count = z
+  .union([z.string(), z.number(), z.boolean()], "must be 1 or more")
+  .refine((given) => /^[1-9]\d*$/.test(`${given}`), "must be 1 or more")
+  .transform(Number);
+const canary = z.strictObject({ instances: count.default(1), hold: seconds.optional() });
+
+const target = z
+  .union([z.string(), z.number()], "must be a number, such as 0.5")
+  .transform(Number)
+  .refine((value) => Number.isFinite(value) && value >= 0.01, "must be a number, 0.01 or more");
+const autoscale = z.strictObject({
+  min: count.default(1),
+  max: count,
+  cpus: target.optional(),
+  requests: target.optional(),
+  shrinkAfter: seconds
+    .refine((value) => value >= shrinkAfterRange[0] && value <= shrinkAfterRange[1], "must be from 30s to 1h")
+    .optional(),
 });
 
-/** At the top level, these are the defaults of all services. */
+const flag = z.union([z.boolean(), z.stringbool()], "must be true or false");
+const projectPreview = z
+  .strictObject({
+    domain: z
+      .string()
+      .regex(
+        /^[a-z\d]+(?:(?:\.|-+)[a-z\d]+)*$/,
+        "must be a domain in lowercase, such as preview.example.com",
+      ),
+    expires: seconds.refine((value) => value >= 60 && value <= maxPreviewSeconds, "must be from 1m to 90d"),
+    public: flag,
+  })
+  .partial();
+const servicePreview = z
+  .strictObject({
+    skip: flag,
+    clean: z.string("must be a shell command").regex(/\S/, "must be a shell command"),
+  })
+  .partial()
+  .refine(
+    ({ skip, clean }) => !skip || clean === undefined,
+    "a skipped service runs no cleaning command; move clean to another service",
+  );
+
+/** At the top level, these are the defaults of all services, except for `preview`. */
 const projectSettings = z
   .strictObject({
     constraints: z.array(z.array(scalar, "must be a list, such as [hostname, UNIQUE]")),
@@ -29,6 +68,7 @@ const projectSettings = z
     pullSecret: z.string().min(1),
     deadline: seconds,
     drain: seconds,
+    preview: projectPreview,
   })
   .partial();
 
@@ -44,11 +84,16 @@ const serviceSettings = projectSettings
     ),
     admit: listOf(z.string().refine(isAdmittable, 'must be the ID of a project, such as /shop, or "*"')),
     canary,
+    database: z.literal(databaseEngine, `must be ${databaseEngine}`),
+    autoscale,
+    preview: servicePreview,
     labels: z.record(z.string(), scalar),
   })
   .partial();
 
-export type Settings = z.infer<typeof serviceSettings>;
+export type Settings = Omit<z.infer<typeof serviceSettings>, "preview"> & {
+  preview?: (z.infer<typeof projectPreview> & z.infer<typeof servicePreview>) | undefined;
+};
 export const settingNames: readonly string[] = Object.keys(serviceSettings.shape);
 
 export function parseSettings(
@@ -63,13 +108,19 @@ export function parseSettings(
     if (issue.code !== "unrecognized_keys") reject(at, issue.message);
     else
       for (const key of issue.keys) {
-        const known = Object.keys(issue.path.length > 0 ? canary.shape : schema.shape);
-        const isMisplaced = issue.path.length === 0 && settingNames.includes(key);
+        const isOfPreview = issue.path[0] === "preview";
+        const other = issue.path[0] === "autoscale" ? autoscale : canary;
+        const nested = isOfPreview ? (level === "project" ? projectPreview : servicePreview) : other;
+        const known = Object.keys(issue.path.length > 0 ? nested.shape : schema.shape);
+        const isMisplaced = isOfPreview
+          ? Object.hasOwn({ ...projectPreview.shape, ...servicePreview.shape }, key)
+          : issue.path.length === 0 && settingNames.includes(key);
+        const move =
+          level === "project"
+            ? "applies to one service; move it there"
+            : "applies to the whole project; move it to the top-level x-provision";
         const fix = `use ${closestMatch(key, known) ?? `one of ${known.join(", ")}`}`;
-        reject(
-          `${at}.${key}`,
-          isMisplaced ? "applies to one service; move it there" : `unknown setting; ${fix}`,
-        );
+        reject(`${at}.${key}`, isMisplaced ? move : `unknown setting; ${fix}`);
       }
   }
   return data;

@@ -2,6 +2,7 @@
 import { compact } from "../../base/data/compact.ts";
 import type { JsonObject } from "../../base/data/json.ts";
 import { ownEntry } from "../../base/data/own-entry.ts";
+import { isDatabaseApp } from "../../scheduler/databases.ts";
 import { isInside, type PlannedMount } from "./plan-storage.ts";
 import { replicasOf, runsToCompletion } from "./project.ts";
 import type { ServiceContext } from "./translation.ts";
@@ -156,7 +157,8 @@ export function upgradeStrategyOf(context: ServiceContext, exclusive: string | u
     minimumHealthCapacity: isStopFirst ? 0 : 1,
     maximumOverCapacity: isStopFirst ? 0 : 1,
     deadlineSeconds: settings.deadline ?? neededSeconds,
-    maxFailures,
+    // A database's container retries its login itself, and a failed init script must not run again unasked.
+    maxFailures: isDatabaseApp({ labels: settings.labels ?? {} }) ? 1 : maxFailures,
     onFailure: failure_action === "rollback" ? undefined : "hold",
     drainSeconds: settings.drain,
     canary:

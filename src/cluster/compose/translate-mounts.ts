@@ -167,7 +167,8 @@ function grantedFile(
   if (found?.archive !== undefined && found.kind !== "file")
     return { containerPath, secret: context.secret(source, found.archive), unpack: "directory" };
   const text = content ?? (environment === undefined ? undefined : project.variables[environment]);
-  const stored = external ? `${posix.dirname(appId).slice(1)}/${name}` : undefined;
+  // A project's previews share their external secrets, and never get production's.
+  const stored = external ? `${posix.dirname(facts.previewId ?? appId).slice(1)}/${name}` : undefined;
   const value = stored ?? found?.content ?? (text === undefined ? undefined : Buffer.from(text));
   if (value === undefined) {
     const obstacle =

@@ -156,12 +156,13 @@ function publishedPorts({ service, facts, warn, reject }: ServiceContext): reado
   return [...unique.values()].sort((a, b) => Number(a.protocol === "udp") - Number(b.protocol === "udp"));
 }
 
-/** Returns the port if it is free. */
+/** Returns the port if it is free. A preview claims none, because production may need it. */
 function claim(
   { appId, facts, settings, warn }: ServiceContext,
   port: number,
   owners: Map<number, string>,
 ): number | undefined {
+  if (facts.previewId !== undefined) return undefined;
   const isReserved =
     [...clusterPorts, ...(facts.reservedPorts ?? [])].includes(port) ||
     (port >= taskPorts[0] && port <= taskPorts[1]);

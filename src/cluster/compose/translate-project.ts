@@ -7,6 +7,7 @@ import { isSystemPath } from "../../scheduler/marathon/model/host-paths.ts";
 import { idErrors } from "../../scheduler/marathon/model/path-id.ts";
 import { buildSpecOf } from "../images/build-spec.ts";
 import { keyProblems } from "./check-keys.ts";
+import { translateDatabase } from "./database/translate-database.ts";
 import { isInside, type PlannedMount, planStorage } from "./plan-storage.ts";
 import { type Model, type Project, runsToCompletion, type Service } from "./project.ts";
 import { parseSettings, type Settings } from "./settings.ts";
@@ -26,7 +27,7 @@ interface Collected {
 
 export function translateProject(project: Project, facts: Facts): Translation {
   const { model } = project;
-  const id = `/${idSegment(model.name)}`;
+  const id = facts.previewId ?? `/${idSegment(model.name)}`;
   const problems: Problem[] = [
     ...project.warnings.map((text) => ({ severity: "warning", key: "", text }) as const),
     ...keyProblems(model),
@@ -35,10 +36,16 @@ export function translateProject(project: Project, facts: Facts): Translation {
   const defaults = parseSettings(model["x-provision"], "project", (key, text) =>
     problems.push({ severity: "error", key, text }),
   );
-  const contexts = Object.keys(model.services).map((name) =>
+  const written = Object.keys(model.services).map((name) =>
     contextOf({ project, facts, id, defaults }, name, collected),
   );
-  problems.push(...projectProblems(project, contexts));
+  problems.push(...projectProblems(project, written));
+  const databases = new Map(
+    written
+      .filter(({ settings }) => settings.database !== undefined && facts.previewId === undefined)
+      .map((context) => [context.name, translateDatabase(context)]),
+  );
+  const contexts = written.map((context) => databases.get(context.name)?.client ?? context);
   const storage = planStorage(contexts);
   const ports = translatePorts(contexts, storage);
   const apps = contexts.map((context) => {
@@ -67,8 +74,9 @@ export function translateProject(project: Project, facts: Facts): Translation {
     endpoints: [...ports.values()].flatMap(({ endpoints }) => endpoints),
     volatile: contexts
       .filter(({ name, service }) => !service["read_only"] && !runsToCompletion(model, name))
-      .filter(({ name }) => !storage.get(name)?.some(keepsData))
+      .filter(({ name }) => !storage.get(name)?.some(keepsData) && !databases.has(name))
       .map(({ name, appId }) => ({ service: name, appId })),
+    databaseServices: [...databases.values()].map(({ database }) => database),
     problems: [
       ...new Map(
         tidyWarnings(problems, contexts).map((problem) => [JSON.stringify(problem), problem]),
@@ -82,7 +90,7 @@ const keepsData = ({ mount, source }: PlannedMount): boolean =>
   (source.kind === "host" ? !isSystemPath(source.path) : ["volume", "driver"].includes(source.kind));
 
 /** Compose allows capitals and underscores, and names such as `tasks` that Marathon's routes reserve. */
-function idSegment(name: string): string {
+export function idSegment(name: string): string {
   const segment = name
     .toLowerCase()
     .replaceAll(/[^a-z\d]+/g, "-")

@@ -53,6 +53,7 @@ export function translateService(
     {
       id: appId,
       instances: replicasOf(service),
+      autoscale: autoscaleOf(context, endpoints),
       ...resourcesOf(context),
       args: argumentsOf(context),
       env: environmentOf(context),
@@ -90,6 +91,24 @@ export function translateService(
     },
     usesHost ? { portDefinitions: [] } : {},
   );
+}
+
+function autoscaleOf(
+  { service, settings, warn, reject }: ServiceContext,
+  endpoints: ServicePorts["endpoints"],
+): JsonObject | undefined {
+  if (settings.autoscale === undefined) return undefined;
+  const { shrinkAfter, ...rest } = settings.autoscale;
+  const replicas = replicasOf(service);
+  if (replicas > 1 && (replicas < rest.min || replicas > rest.max))
+    warn("deploy.replicas", `ignored: the service autoscales from ${rest.min} to ${rest.max} instances`);
+  if (rest.requests === undefined || endpoints.some(({ protocol }) => protocol !== "udp"))
+    return compact<JsonObject>({ ...rest, shrinkAfterSeconds: shrinkAfter });
+  reject(
+    "x-provision.autoscale.requests",
+    "only HTTP requests to a published port or a host name count, and the service has neither; use cpus",
+  );
+  return undefined;
 }
 
 /** Drops undefined fields, empty lists and empty maps, except those in `kept`. */

@@ -34,6 +34,8 @@ export interface Facts {
   readonly reservedPorts?: readonly number[];
   /** The cluster has `cluster_network: routed`. */
   readonly isRouted?: boolean;
+  /** The group of a preview, in place of the project's own. Only `translatePreview` sets it. */
+  readonly previewId?: string;
 }
 
 export interface Problem {
@@ -67,6 +69,20 @@ export interface Endpoint {
   readonly hosts: readonly string[];
 }
 
+/** A service with `x-provision: {database: postgres}`. */
+export interface DatabaseService {
+  readonly service: string;
+  /** The ID of its app. */
+  readonly id: string;
+  readonly name: string;
+  readonly owner: string;
+  readonly password: string;
+  /** The named volumes that hold its data when it runs as a container. */
+  readonly volumes: readonly string[];
+  /** Of its image, if known. */
+  readonly majorVersion: number | undefined;
+}
+
 export interface Translation {
   readonly id: string;
   readonly group: JsonObject & { readonly apps: readonly JsonObject[] };
@@ -79,6 +95,8 @@ export interface Translation {
   readonly endpoints: readonly Endpoint[];
   /** The long-running services that can write files, but only to their containers. */
   readonly volatile: readonly { readonly service: string; readonly appId: string }[];
+  /** Empty in a preview, which runs them as containers. */
+  readonly databaseServices: readonly DatabaseService[];
   readonly problems: readonly Problem[];
 }
 

@@ -15,6 +15,7 @@ const origins: readonly (readonly [path: string, key: string])[] = [
   ["/env", "environment"],
   ["/args", "command"],
   ["/healthChecks", "healthcheck"],
+  ["/autoscale", "x-provision.autoscale"],
   ["/instances", "deploy.replicas"],
   ["/resourceLimits", "deploy.resources"],
   ["/taskKillGracePeriodSeconds", "stop_grace_period"],

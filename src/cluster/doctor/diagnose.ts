@@ -8,9 +8,11 @@ import type { ClusterReport } from "../probe/cluster-report.ts";
 import { quorumOf } from "../probe/quorum.ts";
 import { isDecommissioned, withoutRetiredServices } from "../probe/service-assignment.ts";
 import { appFindings } from "./apps/apps.ts";
+import { crowdedAppFindings } from "./apps/crowded-apps.ts";
 import { fullVolumeFindings } from "./apps/full-volumes.ts";
 import { jobFindings } from "./apps/jobs.ts";
 import { withMissingInstanceFindings } from "./apps/missing-instances.ts";
+import { withPreviewWarnings } from "./apps/previews.ts";
 import { withRoutedClientFindings } from "./apps/routed-clients.ts";
 import { secretFindings } from "./apps/secrets.ts";
 import { withUnservedNameFindings } from "./apps/unserved-names.ts";
@@ -44,6 +46,7 @@ import { routingFindings } from "./network/routing.ts";
 import { tunnelFindings } from "./network/tunnels.ts";
 import { certificateFindings } from "./services/certificates.ts";
 import { containerFindings } from "./services/containers.ts";
+import { withDatabaseFindings } from "./services/databases.ts";
 import { mesosFindings } from "./services/mesos.ts";
 import { monitoringFindings } from "./services/monitoring.ts";
 import { registryFindings } from "./services/registry.ts";
@@ -92,6 +95,7 @@ export function diagnose(
     ...internalPortFindings(context),
     ...bypassedAclFindings(context),
     ...appFindings(context),
+    ...crowdedAppFindings(context),
     ...jobFindings(context),
     ...routingFindings(context),
     ...registryFindings(context),
@@ -105,7 +109,10 @@ export function diagnose(
   const found = withInvalidConfigFindings(withMissingInstanceFindings(linked, context), context).filter(
     ({ host }) => host === undefined || !left.includes(host),
   );
-  const all = [...decommissionedFindings(context), ...withBootCauses(found, context)];
+  const all = [
+    ...decommissionedFindings(context),
+    ...withBootCauses(withPreviewWarnings(withDatabaseFindings(found, context), context), context),
+  ];
   // Report incomplete checks only if no fault was found. An unhealthy host also makes checks time out or fail, so
   // reporting them would repeat the finding about that host.
   return mergeInventoryDrift(

@@ -1,7 +1,7 @@
 /** Reports checks that did not complete, so that they are not mistaken for a healthy result. */
 
 import { joinTruncated } from "../../base/text/join-truncated.ts";
-import { isRecentlyStarted } from "../probe/cluster-report.ts";
+import { databasesOf, isRecentlyStarted } from "../probe/cluster-report.ts";
 import { type CheckContext, workloadsOf } from "./check-context.ts";
 import type { Finding } from "./finding.ts";
 import type { DriftCheckResult } from "./hosts/drift.ts";
@@ -19,6 +19,7 @@ export const incompleteChecks = (
     ...(isUntold(report, "mesos-master") ? ["Mesos did not return its agents"] : []),
     ...(isUntold(report, "marathon") ? ["Marathon did not return its apps"] : []),
     ...(workloadsOf({ report }).unread ?? []).map((list) => `Marathon did not return its ${list}`),
+    ...(databasesOf(report) === null ? ["Marathon did not return its databases"] : []),
     ...(gap === undefined ? [] : [`${driftCheckIncomplete}: ${gap === "slow" ? "timed out" : gap.failure}`]),
   ];
 };

@@ -1,4 +1,4 @@
-/** Builds an image with the controller's Docker, using BuildKit or the classic builder as `docker build` chooses. */
+/** Builds an image with the Docker that the environment selects, using BuildKit or the classic builder as `docker build` chooses. */
 
 import { createHash } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { isAbsolute, join, resolve } from "node:path";
 import { z } from "zod";
 import { ProvisionError } from "../../base/errors/errors.ts";
-import { hasCode } from "../../base/errors/system-error.ts";
 import { statPath } from "../../base/files/stat-path.ts";
 import { isProcessAffectingEnvVar } from "../../base/process/docker-client-env.ts";
 import { ProgramFailed, type ProgramOptions, runProgram } from "../../base/process/run-program.ts";
@@ -16,8 +15,10 @@ import { newBuildName, removeExpiredBuildNames } from "./build-names.ts";
 import type { BuildSpec } from "./build-spec.ts";
 
 export interface LocalImage {
-  /** The ID in the controller's Docker. */
+  /** The ID in the Docker that built it. */
   readonly id: string;
+  /** The names there that only this build has, including those of the builds that it starts from. */
+  readonly names: readonly string[];
   /** The image's tag in the registry. */
   readonly tag: string;
   readonly config: ImageConfig;
@@ -28,17 +29,19 @@ export interface BuildRequest {
   readonly spec: BuildSpec;
   /** Such as "linux/amd64". */
   readonly platform: string;
+  /** Set on a builder. Its Docker also runs tasks, so the image gets no name that one of them could use. */
+  readonly remote?: { readonly options: readonly string[]; readonly memoryMib: number } | undefined;
 }
 
 export type DockerOptions = Pick<ProgramOptions, "env" | "signal" | "onLine">;
 
 const architectures: Readonly<Record<string, string>> = { x86_64: "amd64", aarch64: "arm64" };
 
+export const platformOf = (machine: string): string => `linux/${architectures[machine] ?? machine}`;
+
 /** Chooses the one platform to build for. `machines` holds the output of `uname -m` on each agent. */
 export function platformFor(appId: string, { platforms }: BuildSpec, machines: readonly string[]): string {
-  const offered = [
-    ...new Set(machines.map((machine) => `linux/${architectures[machine] ?? machine}`)),
-  ].sort();
+  const offered = [...new Set(machines.map(platformOf))].sort();
   const isWanted = (platform: string): boolean =>
     !platforms?.length || platforms.some((wanted) => `${wanted}/`.startsWith(`${platform}/`));
   const [only, ...more] = offered.filter(isWanted);
@@ -52,7 +55,7 @@ export function platformFor(appId: string, { platforms }: BuildSpec, machines: r
   );
 }
 
-const buildError = (appId: string, state: string, fix?: string, cause?: unknown): ProvisionError =>
+export const buildError = (appId: string, state: string, fix?: string, cause?: unknown): ProvisionError =>
   new ProvisionError({ code: "bad-app", action: `build the image of ${appId}`, state, fix, cause });
 
 const inspectionSchema = z.tuple([
@@ -68,8 +71,11 @@ const inspectionSchema = z.tuple([
 export async function buildImage(request: BuildRequest, options: DockerOptions): Promise<LocalImage> {
   const { appId, platform } = request;
   try {
-    const inspected = await inspectBuild(appId, await runBuild(request, options), options);
-    await removeExpiredBuildNames(systemClock.now(), options.env);
+    const names = await runBuild(request, options);
+    const [inspected] = await Promise.all([
+      inspectBuild(appId, names[0], options),
+      removeExpiredBuildNames(systemClock.now(), options.env),
+    ]);
     const [{ Id, Os, Architecture, RootFS, Config }] = inspectionSchema.parse(JSON.parse(inspected));
     if (`${Os}/${Architecture}` !== platform)
       throw buildError(
@@ -80,7 +86,7 @@ export async function buildImage(request: BuildRequest, options: DockerOptions):
     // Not the ID: it also covers timestamps and, in Docker's containerd store, attestations that differ on every build.
     const content = JSON.stringify([platform, RootFS.Layers, { ...Config, Image: undefined }]);
     const tag = createHash("sha256").update(content).digest("hex").slice(0, 20);
-    return { id: Id, tag, config: parseImageConfig(Config) };
+    return { id: Id, names, tag, config: parseImageConfig(Config) };
   } catch (error) {
     throw explained(error, request);
   }
@@ -108,16 +114,17 @@ const localNameOf = (appId: string): string =>
     .slice(-100)
     .replace(/^[_.-]+/, "")}`;
 
-/** Returns a name that only this build has. */
-async function runBuild(request: BuildRequest, options: DockerOptions): Promise<string> {
-  const { appId, spec, platform } = request;
+/** Returns a name that only this build has, and then those of its named contexts. */
+async function runBuild(request: BuildRequest, options: DockerOptions): Promise<[string, ...string[]]> {
+  const { appId, spec, platform, remote } = request;
   checkInputs(request, options.env ?? process.env);
-  const contexts: string[] = [];
+  const [contexts, bases]: [string[], string[]] = [[], []];
   for (const [name, source] of Object.entries(spec.contexts ?? {})) {
     if (typeof source === "string") contexts.push(`${name}=${source}`);
     else {
-      const base = await runBuild({ appId: `${appId}/${name}`, spec: source, platform }, options);
-      contexts.push(`${name}=docker-image://${base}`);
+      const names = await runBuild({ ...request, appId: `${appId}/${name}`, spec: source }, options);
+      contexts.push(`${name}=docker-image://${names[0]}`);
+      bases.push(...names);
     }
   }
   const directory = await mkdtemp(join(tmpdir(), "provision-build-"));
@@ -133,12 +140,12 @@ async function runBuild(request: BuildRequest, options: DockerOptions): Promise<
     );
     const argv = [
       ...["build", `--platform=${platform}`],
-      ...[ownName, ...(spec.tags ?? [])].map((tag) => `--tag=${tag}`),
+      ...[ownName, ...((remote === undefined && spec.tags) || [])].map((tag) => `--tag=${tag}`),
       ...(file === undefined ? [] : [`--file=${file}`]),
       ...(spec.target === undefined ? [] : [`--target=${spec.target}`]),
       ...args.map((arg) => `--build-arg=${hidden.includes(arg) ? arg[0] : arg.join("=")}`),
       ...contexts.map((context) => `--build-context=${context}`),
-      ...[...(spec.options ?? []), "--", spec.context],
+      ...[...(spec.options ?? []), ...(remote?.options ?? []), "--", spec.context],
     ];
     const env = {
       // Before Docker 23, the default is the classic builder, which ignores these options.
@@ -149,10 +156,11 @@ async function runBuild(request: BuildRequest, options: DockerOptions): Promise<
     };
     await runProgram("docker", argv, { ...options, env });
     // In the containerd store, setting a name fails while another build sets it. That build's cache is then kept.
-    await runProgram("docker", ["tag", ownName, localNameOf(appId)], { env: options.env }).catch(
-      () => undefined,
-    );
-    return ownName;
+    if (remote === undefined)
+      await runProgram("docker", ["tag", ownName, localNameOf(appId)], { env: options.env }).catch(
+        () => undefined,
+      );
+    return [ownName, ...bases];
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
@@ -184,31 +192,23 @@ function checkInputs({ appId, spec }: BuildRequest, env: NonNullable<DockerOptio
     );
 }
 
-function explained(error: unknown, { appId, platform }: BuildRequest): unknown {
-  const noDocker = (state: string, fix: string): ProvisionError =>
-    new ProvisionError({
-      code: "no-docker",
-      action: `build the image of ${appId}`,
-      state,
-      fix,
-      cause: error,
-    });
-  if (hasCode(error, "ENOENT") && !(error instanceof ProvisionError))
-    return noDocker("Docker is not installed on this machine", "sudo apt-get install docker.io");
+function explained(error: unknown, { appId, platform, remote }: BuildRequest): unknown {
   if (!(error instanceof ProgramFailed)) return error;
   const { output } = error;
-  if (/permission denied while trying to connect/i.test(output))
-    return noDocker(
-      "this user has no permission to use Docker",
-      "sudo usermod -aG docker $USER   (then log in again)",
-    );
-  if (/cannot connect to the docker daemon|failed to connect to the docker api/i.test(output))
-    return noDocker("Docker is not running on this machine", "sudo systemctl start docker");
+  const isMac = process.platform === "darwin";
   const hints = [
-    [/exec format error/, `to build for ${platform} on this machine, install qemu-user-static`],
+    [
+      /exec format error/,
+      `${isMac ? "" : `install qemu-user-static to build for ${platform} on this machine, or `}build on an agent with --builder HOST`,
+    ],
     [
       /requires BuildKit|unknown flag: --|buildx component is missing/,
-      "this build needs BuildKit: install Docker's buildx plugin (the package docker-buildx); before Docker 23, export DOCKER_BUILDKIT=1 instead",
+      `this build needs BuildKit: install Docker's buildx plugin (${isMac ? "brew install" : "the package"} docker-buildx); before Docker 23, export DOCKER_BUILDKIT=1 instead`,
+    ],
+    [
+      /exit code: 137|cannot allocate memory/,
+      remote &&
+        `a step ran out of the ${remote.memoryMib} MiB that the builder can spare: choose a host with more free memory`,
     ],
     [/unsupported frontend capability/, "this build needs Docker Engine 23 or later"],
   ] as const;

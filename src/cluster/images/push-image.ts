@@ -4,17 +4,21 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { ProvisionError } from "../../base/errors/errors.ts";
 import { ProgramFailed, runProgram } from "../../base/process/run-program.ts";
+import { startTimer } from "../../base/time/timers.ts";
 import { hostHeaderGuard } from "../operations/access/tunnel-hostnames.ts";
 import { repository } from "../services/registry.ts";
 import type { DockerOptions, LocalImage } from "./build-image.ts";
 import type { Upload } from "./registry-store.ts";
 
-/** Returns the number of bytes sent. */
+/** A daemon on this machine connects at once. */
+const connectMs = 3_000;
+
+/** Returns the number of bytes sent, or undefined if the daemon cannot reach the port, as in a VM or when rootless. */
 export async function pushImage(
   { id, tag }: LocalImage,
   upload: Upload,
   { env, signal }: DockerOptions,
-): Promise<number> {
+): Promise<number | undefined> {
   const sockets: Socket[] = [];
   const unreachable = new AbortController();
   const server = createServer({ noDelay: true }, (socket) => {
@@ -34,25 +38,24 @@ export async function pushImage(
   const name = `127.0.0.1:${(server.address() as AddressInfo).port}/${repository}:${tag}`;
   // Docker would retry for a minute after the host has gone.
   const stopped = AbortSignal.any([upload.ended, unreachable.signal, ...(signal ? [signal] : [])]);
+  const silent = new AbortController();
+  const timer = startTimer(connectMs, () => sockets.length === 0 && silent.abort());
   try {
     await runProgram("docker", ["tag", id, name], { env });
-    await runProgram("docker", ["push", "--quiet", name], { env, signal: stopped });
+    await runProgram("docker", ["push", "--quiet", name], {
+      env,
+      signal: AbortSignal.any([stopped, silent.signal]),
+    });
     return sockets.reduce((sum, { bytesRead }) => sum + bytesRead, 0);
   } catch (error) {
     if (upload.ended.aborted) throw upload.ended.reason;
     if (stopped.aborted) throw stopped.reason;
+    if (silent.signal.aborted || sockets.length === 0) return undefined;
     if (!(error instanceof ProgramFailed)) throw error;
-    const isElsewhere = sockets.length === 0 && /connection refused/.test(error.output);
-    throw new ProvisionError({
-      code: "transfer-failed",
-      action: "push the image",
-      state: error.output.split("\n").at(-1) ?? "docker push failed",
-      why: isElsewhere ? "the Docker daemon must be able to connect to this machine's 127.0.0.1" : undefined,
-      fix: isElsewhere
-        ? "use Docker Engine on this machine, not a remote or rootless daemon or Docker Desktop"
-        : undefined,
-    });
+    const state = error.output.split("\n").at(-1) ?? "docker push failed";
+    throw new ProvisionError({ code: "transfer-failed", action: "push the image", state });
   } finally {
+    timer.stop();
     server.close();
     for (const socket of sockets) socket.destroy();
     await runProgram("docker", ["rmi", "--no-prune", name], { env }).catch(() => undefined);

@@ -4,32 +4,17 @@ import { createInterface } from "node:readline";
 import type { Duplex } from "node:stream";
 import { Readable } from "node:stream";
 import { z } from "zod";
-import { ProvisionError } from "../../base/errors/errors.ts";
 import { shellQuoteArgv } from "../../base/text/shell-quote.ts";
-import { stripControls } from "../../base/text/strip-controls.ts";
 import { startInterval } from "../../base/time/timers.ts";
 import type { ReachableHost } from "../../provisioning/engine/hosts-for-commands.ts";
 import type { Program, Session } from "../../provisioning/transport/session.ts";
+import { storeReplies } from "../../scheduler/image-store.ts";
+import { type Blob, blobWords, type ImageStore, StoreError } from "./image-store.ts";
 
 export type RegistryHost = Pick<ReachableHost, "name" | "become" | "connect">;
 
-/** The host was reached, but its registry did not do what was asked. */
-export class StoreError extends ProvisionError {
-  readonly isFull: boolean;
-
-  constructor(host: string, state: string, isFull = false) {
-    const fix = isFull
-      ? "free disk space on the host, or change registry_max_size_gb, registry_kept_images or registry_hosts and run provision INVENTORY --tags registry"
-      : "provision doctor";
-    super({ code: "transfer-failed", action: `store images on ${host}`, state: stripControls(state), fix });
-    this.isFull = isFull;
-  }
-}
-
 /** An open path for writing to the registry. Nothing is pruned while it is open. */
 export interface Upload {
-  /** The images that the host had when the path was opened. */
-  readonly tags: readonly string[];
   dial(): Promise<Duplex>;
   /** Aborts with a StoreError when the host stops accepting data. */
   readonly ended: AbortSignal;
@@ -39,10 +24,8 @@ export interface Upload {
 export const storeCommand = "/usr/local/sbin/provision-registry";
 const heartbeatMs = 10_000;
 const dialTimeoutMs = 30_000;
-const tags = z.array(z.string());
-const failureSchema = z.object({ error: z.string(), isFull: z.boolean() });
 
-export class RegistryStore {
+export class RegistryStore implements ImageStore {
   readonly #host: RegistryHost;
   readonly #session: Session;
   readonly #signal: AbortSignal;
@@ -59,7 +42,7 @@ export class RegistryStore {
 
   async accept(lease: string, wanted: readonly string[]): Promise<Upload> {
     const { program, next } = await this.#start(["accept", lease, ...wanted]);
-    const greeting = await next(z.object({ port: z.number(), token: z.string(), tags }));
+    const greeting = await next(z.object({ port: z.number(), token: z.string() }));
     const beat = startInterval(
       heartbeatMs,
       () => void program.write(Buffer.from(".")).catch(() => undefined),
@@ -70,7 +53,6 @@ export class RegistryStore {
       ended.abort(error);
     });
     return {
-      tags: greeting.tags,
       ended: ended.signal,
       dial: async () => {
         const socket = await this.#session.dial(
@@ -88,19 +70,42 @@ export class RegistryStore {
     };
   }
 
-  /** Has the host copy images from the other registry hosts. Returns those that it added. */
-  async sync(wanted: readonly string[]): Promise<readonly string[]> {
-    return (await this.#run(["sync", ...wanted], z.object({ copied: tags }))).copied;
+  async lease(lease: string, tags: readonly string[]): Promise<readonly string[]> {
+    return (await this.#run(["lease", lease, ...tags], storeReplies.lease)).tags;
   }
 
-  status(releasedLease?: string): Promise<{ now: number; tags: readonly string[]; isPruneDue: boolean }> {
-    const schema = z.object({ now: z.number(), tags, isPruneDue: z.boolean() });
-    return this.#run(releasedLease === undefined ? ["status"] : ["status", releasedLease], schema);
+  async missing(digests: readonly string[]): Promise<readonly string[]> {
+    return (await this.#run(["missing", "-", ...digests], storeReplies.missing)).missing;
+  }
+
+  async upload(digest: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+    const { program, next } = await this.#start(["append", "-", "-", digest]);
+    const send = async (): Promise<void> => {
+      // If the host stops reading, its reply has the reason.
+      for await (const chunk of content) if (await program.write(chunk).catch(() => true)) return;
+      program.end();
+    };
+    await Promise.all([next(storeReplies.append), send()]).finally(() => program.close());
+  }
+
+  async publish(tag: string, blobs: readonly Blob[]): Promise<void> {
+    await this.#run(["publish", "-", tag, ...blobWords(blobs)], storeReplies.publish);
+  }
+
+  async sync(wanted: readonly string[]): Promise<readonly string[]> {
+    return (await this.#run(["sync", ...wanted], storeReplies.sync)).copied;
+  }
+
+  status(releasedLease?: string): Promise<z.infer<typeof storeReplies.status>> {
+    return this.#run(
+      releasedLease === undefined ? ["status"] : ["status", releasedLease],
+      storeReplies.status,
+    );
   }
 
   /** `since` is the host's time from `status`, taken before `needed` was read from Marathon. */
   async prune(since: number, needed: Iterable<string>): Promise<readonly string[]> {
-    return (await this.#run(["prune", String(since), ...needed], z.object({ removed: tags }))).removed;
+    return (await this.#run(["prune", String(since), ...needed], storeReplies.prune)).removed;
   }
 
   close(): Promise<void> {
@@ -129,10 +134,30 @@ export class RegistryStore {
         throw new StoreError(this.name, said.split("\n").at(-1) || "the connection was closed");
       }
       const json: unknown = JSON.parse(value);
-      const failure = failureSchema.safeParse(json).data;
+      const failure = storeReplies.failure.safeParse(json).data;
       if (failure !== undefined) throw new StoreError(this.name, failure.error, failure.isFull);
       return schema.parse(json);
     };
     return { program, next };
   }
+}
+
+/**
+ * Releases the leases, and prunes if a host says that it is time. Marathon is asked after the hosts' clocks are read: a
+ * concurrent deploy is then either in Marathon's answer, or still had its lease at that time.
+ */
+export async function pruneStores(
+  stores: readonly RegistryStore[],
+  [lease, ...others]: readonly string[],
+  needed: () => Promise<ReadonlySet<string>>,
+): Promise<number> {
+  const release = async (store: RegistryStore) => {
+    for (const other of others) await store.status(other);
+    return { store, ...(await store.status(lease)) };
+  };
+  const states = await Promise.all(stores.map(release));
+  if (!states.some(({ isPruneDue }) => isPruneDue)) return 0;
+  const tags = await needed();
+  const removed = await Promise.all(states.map(({ store, now }) => store.prune(now, tags)));
+  return new Set(removed.flat()).size;
 }

@@ -1,91 +1,86 @@
-/** Gets images onto every registry host, and removes those that are no longer needed. */
+/** Gets images onto every registry host. */
 
 import { ProvisionError } from "../../base/errors/errors.ts";
-import type { DockerOptions, LocalImage } from "./build-image.ts";
-import { pushImage } from "./push-image.ts";
-import { type RegistryStore, StoreError } from "./registry-store.ts";
+import type { LocalImage } from "./build-image.ts";
+import { type ImageStore, StoreError } from "./image-store.ts";
 
-export interface StoreRequest {
+export interface StoreRequest<Store extends ImageStore> {
   readonly images: readonly LocalImage[];
-  /** A name for this deploy. Its images are not pruned until `pruneStores` releases it, or for six hours. */
-  readonly lease: string;
-  readonly docker: DockerOptions;
-  readonly needed: () => Promise<ReadonlySet<string>>;
-  readonly onPushed: (image: LocalImage, host: string, bytes: number) => void;
+  readonly signal: AbortSignal;
+  send(image: LocalImage, store: Store): Promise<void>;
+  /** Removes the images that nothing needs from a host that is full. */
+  makeRoom(store: Store): Promise<void>;
 }
 
 /**
- * Uploads each image to one host, from which the others copy it. `present` has the tags on each host. Returns the errors
- * of the hosts that lack an image, and throws if no host has it.
+ * Uploads each image to one host, and throws if none takes it. `present` has the tags on each host. Returns a function
+ * that has the other hosts copy the images, and that returns the errors of those which then lack one.
  */
-export async function storeImages(
-  present: ReadonlyMap<RegistryStore, readonly string[]>,
-  request: StoreRequest,
-): Promise<readonly ProvisionError[]> {
+export async function storeImages<Store extends ImageStore>(
+  present: ReadonlyMap<Store, readonly string[]>,
+  request: StoreRequest<Store>,
+): Promise<() => Promise<readonly ProvisionError[]>> {
   const stored = new Set([...present.values()].flat());
   const failures: ProvisionError[] = [];
-  for (const [store, tags] of present) {
-    const missing = request.images.filter(({ tag }) => !tags.includes(tag));
-    const fill = (): Promise<void> => fillStore(store, missing, { ...request, stored });
-    try {
-      await fill().catch(async (error: unknown) => {
-        if (!(error instanceof StoreError && error.isFull)) throw error;
-        const prune = async (): Promise<readonly string[]> =>
-          await store.prune((await store.status()).now, await request.needed());
-        await prune();
-        // The second prune removes what was uploaded in vain.
-        await fill().catch((again: unknown) => prune().then(() => Promise.reject(again)));
+  const waiting = [...present];
+  const fillUntil = async (isEnough: () => boolean): Promise<void> => {
+    while (!isEnough()) {
+      const [store, tags] = waiting.shift() ?? [];
+      if (store === undefined) return;
+      await fillStore(store, new Set(tags), { ...request, stored }).catch((error: unknown) => {
+        if (!(error instanceof ProvisionError) || request.signal.aborted) throw error;
+        failures.push(error);
       });
-    } catch (error) {
-      if (!(error instanceof ProvisionError) || request.docker.signal?.aborted) throw error;
-      failures.push(error);
     }
-  }
-  if (request.images.some(({ tag }) => !stored.has(tag))) throw failures[0];
-  return failures;
+  };
+  const hasAll = (): boolean => request.images.every(({ tag }) => stored.has(tag));
+  await fillUntil(hasAll);
+  if (!hasAll()) throw failures[0];
+  return () => fillUntil(() => false).then(() => failures);
 }
 
-async function fillStore(
-  store: RegistryStore,
-  missing: readonly LocalImage[],
-  { stored, lease, images, docker, onPushed }: StoreRequest & { readonly stored: Set<string> },
+/** `own` has the tags on this host, and `stored` those on any. */
+async function fillStore<Store extends ImageStore>(
+  store: Store,
+  own: Set<string>,
+  { images, stored, send, makeRoom }: StoreRequest<Store> & { readonly stored: Set<string> },
 ): Promise<void> {
-  const elsewhere = missing.map(({ tag }) => tag).filter((tag) => stored.has(tag));
-  // If the hosts cannot reach each other, the upload below still can.
-  const copied =
-    elsewhere.length === 0
-      ? []
-      : await store.sync(elsewhere).catch((error: unknown): readonly string[] => {
-          if (error instanceof StoreError && !error.isFull) return [];
-          throw error;
-        });
-  if (missing.every(({ tag }) => copied.includes(tag))) return;
-  const upload = await store.accept(
-    lease,
-    images.map(({ tag }) => tag),
-  );
-  try {
-    for (const image of missing) {
-      if (!upload.tags.includes(image.tag))
-        onPushed(image, store.name, await pushImage(image, upload, docker));
-      stored.add(image.tag);
+  const fill = async (): Promise<void> => {
+    const elsewhere = images.map(({ tag }) => tag).filter((tag) => !own.has(tag) && stored.has(tag));
+    // If the hosts cannot reach each other, the upload below still can.
+    const copied =
+      elsewhere.length === 0
+        ? []
+        : await store.sync(elsewhere).catch((error: unknown): readonly string[] => {
+            if (error instanceof StoreError && !error.isFull) return [];
+            throw error;
+          });
+    for (const tag of copied) own.add(tag);
+    for (const image of images.filter(({ tag }) => !own.has(tag))) {
+      await send(image, store);
+      for (const tags of [own, stored]) tags.add(image.tag);
     }
-  } finally {
-    await upload.close();
-  }
+  };
+  await fill().catch(async (error: unknown) => {
+    if (!(error instanceof StoreError && error.isFull)) throw error;
+    await makeRoom(store);
+    // The second prune removes what was uploaded in vain.
+    await fill().catch((again: unknown) => makeRoom(store).then(() => Promise.reject(again)));
+  });
 }
 
-/**
- * Releases the lease, and prunes if a host says that it is time. Marathon is asked after the hosts' clocks are read: a
- * concurrent deploy is then either in Marathon's answer, or still had its lease at that time.
- */
-export async function pruneStores(
-  stores: readonly RegistryStore[],
-  { lease, needed }: Pick<StoreRequest, "lease" | "needed">,
-): Promise<number> {
-  const states = await Promise.all(stores.map(async (store) => ({ store, ...(await store.status(lease)) })));
-  if (!states.some(({ isPruneDue }) => isPruneDue)) return 0;
-  const tags = await needed();
-  const removed = await Promise.all(states.map(({ store, now }) => store.prune(now, tags)));
-  return new Set(removed.flat()).size;
+/** Takes the lease on each host. Returns the tags of the hosts that answer, and the errors of the others. */
+export async function leaseImages<Store extends ImageStore>(
+  stores: readonly Store[],
+  lease: string,
+  images: readonly LocalImage[],
+): Promise<{ present: ReadonlyMap<Store, readonly string[]>; failures: readonly unknown[] }> {
+  const tags = images.map(({ tag }) => tag);
+  const results = await Promise.allSettled(
+    stores.map(async (one) => [one, await one.lease(lease, tags)] as const),
+  );
+  return {
+    present: new Map(results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []))),
+    failures: results.flatMap((result) => (result.status === "rejected" ? [result.reason] : [])),
+  };
 }

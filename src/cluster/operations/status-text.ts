@@ -8,10 +8,11 @@ import { canaryProgress } from "../../console/shared/canary.ts";
 import { type Palette, palette } from "../../provisioning/reporting/colour.ts";
 import { truncateMiddle, visibleWidth, wrapToWidth } from "../../provisioning/reporting/fit-text.ts";
 import type { ClusterReport, HostReport } from "../probe/cluster-report.ts";
-import { daemonVersionOf } from "../probe/cluster-report.ts";
+import { daemonVersionOf, databasesOf } from "../probe/cluster-report.ts";
 import type { AppView } from "../probe/daemons/marathon-view.ts";
 import type { AgentView } from "../probe/daemons/mesos-view.ts";
 import type { Service } from "../services/services.ts";
+import { areDatabasesHealthy, databaseSummary } from "./database-status.ts";
 
 export interface StatusView {
   readonly services: readonly Service[];
@@ -31,7 +32,10 @@ export function statusText(report: ClusterReport, view: StatusView): string {
   const blocks = [
     hostTable(report, view, paint),
     ...(view.isWhole
-      ? [...[agentTable(report, paint), appTable(report, paint)].map(fit), versionsOf(report, view)]
+      ? [
+          ...[databaseLine(report, paint), agentTable(report, paint), appTable(report, paint)].map(fit),
+          versionsOf(report, view),
+        ]
       : []),
   ];
   const lines = blocks
@@ -161,6 +165,13 @@ export function alignColumns(cells: readonly (readonly string[])[]): readonly st
   const pad = (text: string, column: number): string =>
     text + " ".repeat((widths[column] ?? 0) - visibleWidth(text));
   return rows.map((row) => row.map(pad).join("  ").trimEnd());
+}
+
+function databaseLine(report: ClusterReport, paint: Palette): string {
+  const databases = databasesOf(report);
+  if (databases === undefined) return "";
+  const line = stripControls(databaseSummary(databases));
+  return areDatabasesHealthy(databases) ? line : paint.red(line);
 }
 
 function agentTable({ hosts }: ClusterReport, paint: Palette): string {

@@ -3,6 +3,7 @@
  * planning. Times are milliseconds since the epoch on the controller's clock, regardless of the hosts' clocks.
  */
 
+import type { Databases } from "../../scheduler/databases.ts";
 import type { Problem } from "../../scheduler/haproxy-bridge/problem.ts";
 import type { MarathonView } from "./daemons/marathon-view.ts";
 import type { MesosView } from "./daemons/mesos-view.ts";
@@ -371,3 +372,7 @@ export const isRecentlyStarted = ({ startedAt }: Pick<ServiceReport, "startedAt"
 /** Extracts the version, a content hash, from "/opt/provision/4f2c…/bin/node". */
 export const daemonVersionOf = ({ program = "" }: ServiceReport): string | undefined =>
   /\/([0-9a-f]{16})\/bin\/node/.exec(program)?.[1];
+
+/** Undefined without database hosts or a leading Marathon, and null if the leader did not report on them. */
+export const databasesOf = ({ hosts }: ClusterReport): Databases | null | undefined =>
+  hosts.find(({ marathon }) => marathon?.led !== undefined)?.marathon?.led?.databases;

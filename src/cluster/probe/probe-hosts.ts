@@ -42,6 +42,8 @@ export interface ProbeOptions {
   readonly masters: readonly string[];
   readonly slaves?: readonly string[];
   readonly depth: ProbeDepth;
+  /** Also asks the leading Marathon about the database hosts. */
+  readonly withDatabases?: boolean;
   /** The timeout for each host, including connecting. */
   readonly probeMs: number;
   readonly now: () => number;
@@ -161,6 +163,7 @@ async function queryUnreachableMasters(
           host,
           timeoutMs: responseTimeoutOf(options),
           depth: options.depth,
+          withDatabases: options.withDatabases,
         }),
       ),
     );
@@ -219,6 +222,7 @@ async function probeSession(
     depth,
     masters,
     isMaster,
+    withDatabases: options.withDatabases,
     now,
     answerMs: responseTimeoutOf(options),
     isOneOfMany: options.hosts.length > manyHosts,

@@ -10,5 +10,6 @@ export const commandEnvironment = (env: Environment, inventories: readonly strin
   ...env,
   PROVISION_INVENTORY: undefined,
   PROVISION_MARATHON_URL: undefined,
+  PROVISION_TOKEN: undefined,
   ANSIBLE_INVENTORY: inventories.join(),
 });

@@ -2,18 +2,7 @@
 
 import { z } from "zod";
 
-export const repository = "provision/build";
-/** Every agent's proxy listens here. Docker needs no TLS on loopback, and only root can bind a port below 1024. */
-const pullAddress = "127.0.0.1:505";
-
-export const referenceOf = (tag: string): string => `${pullAddress}/${repository}:${tag}`;
-
-/** Returns the tags of the built images that any part of a definition names. */
-export const builtTagsIn = (definition: unknown): readonly string[] =>
-  (JSON.stringify(definition) ?? "")
-    .split(referenceOf(""))
-    .slice(1)
-    .flatMap((rest) => /^[0-9a-f]+/.exec(rest) ?? []);
+export { builtTagsIn, referenceOf, repository } from "../../scheduler/image-store.ts";
 
 export const registryRecordFile = "/etc/provision/registry/registry.json";
 

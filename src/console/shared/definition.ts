@@ -17,6 +17,7 @@ const responseOnlyFields = new Set([
   "deployments",
   "lastTaskFailure",
   "exitedTasks",
+  "autoscaleStatus",
   "waitsFor",
   "uris",
   "ports",

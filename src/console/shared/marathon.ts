@@ -3,6 +3,14 @@
 export interface App {
   readonly id: string;
   readonly instances: number;
+  readonly autoscale?: { readonly min: number; readonly max: number };
+  /** Sent with `tasks`. */
+  readonly autoscaleStatus?: {
+    readonly status: string;
+    readonly limit?: { readonly cause: string; readonly what: string; readonly fix: string };
+    /** Newest first. */
+    readonly decisions: readonly ScalingDecision[];
+  };
   readonly cpus: number;
   readonly mem: number;
   readonly resourceLimits?: { readonly cpus?: number | "unlimited"; readonly mem?: number | "unlimited" };
@@ -41,6 +49,13 @@ export interface App {
   readonly preDeploy?: { readonly cmd?: string; readonly args?: readonly string[] };
   readonly portDefinitions?: readonly Port[];
   readonly container?: Container | null;
+}
+
+export interface ScalingDecision {
+  readonly at: string;
+  readonly from: number;
+  readonly to: number;
+  readonly reason: string;
 }
 
 interface Port {

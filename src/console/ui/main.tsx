@@ -9,7 +9,9 @@ import { ClusterPage } from "./cluster/cluster-page.tsx";
 import { HostPage } from "./cluster/host-page.tsx";
 import { EditAppPage, NewAppPage } from "./editor/editor.tsx";
 import { FilesPage } from "./logs/files-page.tsx";
+import { PreviewsPage } from "./projects/previews-page.tsx";
 import { ProjectPage } from "./projects/project-page.tsx";
+import { DatabasesPage, useDatabases } from "./resources/databases-page.tsx";
 import { JobPage } from "./resources/job-page.tsx";
 import { JobsPage } from "./resources/jobs-page.tsx";
 import { SecretsPage } from "./resources/secrets-page.tsx";
@@ -36,21 +38,24 @@ interface NavSection {
 }
 
 const apps: NavSection = { name: "Apps", page: "apps", pages: ["apps", "app", "project", "new", "edit"] };
+const previews: NavSection = { name: "Previews", page: "previews", pages: ["previews"] };
 const jobs: NavSection = { name: "Jobs", page: "jobs", pages: ["jobs", "job"] };
 const volumes: NavSection = { name: "Volumes", page: "volumes", pages: ["volumes", "volume"] };
+const databases: NavSection = { name: "Databases", page: "databases", pages: ["databases"] };
 const secrets: NavSection = { name: "Secrets", page: "secrets", pages: ["secrets"] };
 const cluster: NavSection = { name: "Cluster", page: "cluster", pages: ["cluster", "agent", "host"] };
 const thisAgent: NavSection = { name: "This agent", page: "self", pages: ["self"] };
 /** The navigation sections for each kind of daemon. The first is the start page. */
 const parts: Readonly<Record<string, readonly NavSection[]>> = {
-  marathon: [apps, jobs, volumes, secrets, cluster],
-  master: [cluster, apps, jobs, volumes, secrets],
+  marathon: [apps, jobs, volumes, databases, secrets, previews, cluster],
+  master: [cluster, apps, jobs, volumes, databases, secrets, previews],
   agent: [thisAgent, cluster],
 };
 
 function Console() {
   const route = useRoute();
-  const known = parts[server] ?? [apps];
+  const hasDatabases = Boolean(useDatabases(reachableMarathon, 60_000).value?.hosts.length);
+  const known = (parts[server] ?? [apps]).filter((part) => part !== databases || hasDatabases);
   const page = route.parts[0] ?? known[0]?.page ?? "";
   const where = route.parts.slice(1).join("/");
   useScrollRestoration(`${page}/${where}`);
@@ -92,6 +97,8 @@ function Page({ page, route }: { page: string; route: Route }) {
       return <AppPage key={where} route={route} marathon={marathon} />;
     case "project":
       return <ProjectPage key={where} route={route} marathon={marathon} />;
+    case "previews":
+      return <PreviewsPage route={route} marathon={marathon} />;
     case "new":
       return <NewAppPage marathon={marathon} />;
     case "edit":
@@ -104,6 +111,8 @@ function Page({ page, route }: { page: string; route: Route }) {
       return <VolumesPage route={route} marathon={marathon} />;
     case "volume":
       return <VolumeSetPage key={where} target={route.parts[1] ?? ""} marathon={marathon} />;
+    case "databases":
+      return <DatabasesPage route={route} marathon={marathon} />;
     case "secrets":
       return <SecretsPage route={route} marathon={marathon} />;
     case "files":

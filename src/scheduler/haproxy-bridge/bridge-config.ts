@@ -1,4 +1,5 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { z } from "zod";
 import { parseJson } from "../../base/data/parse-json.ts";
 import { ProvisionError } from "../../base/errors/errors.ts";
@@ -45,6 +46,10 @@ const configSchema = z.strictObject({
         .nullish(),
     })
     .nullish(),
+  apiHost: z
+    .string()
+    .refine((name) => normalizeHostName(name) === name && !name.startsWith("*"), "expected a host name")
+    .optional(),
   statsPort: port.nullish(),
   statsPasswordFile: z.string().nullish(),
   credentialsFile: z.string().nullish(),
@@ -69,12 +74,14 @@ export function readBridgeConfig(path: string): Omit<BridgeDaemonOptions, "log">
   if (!parsed.success) throw badConfig(path, z.prettifyError(parsed.error).replaceAll("\n", "; "));
   const { data } = parsed;
   checkOwnPorts(path, data);
+  checkApiHost(data);
   const read = (file: string | null | undefined): string | undefined =>
     file === null || file === undefined ? undefined : readRequired(file);
   return {
     marathons: data.marathons,
     credentials: read(data.credentialsFile)?.trim(),
     tls: HostTls.in(data.tlsDir ?? undefined),
+    apiHost: data.apiHost,
     config: data.config,
     status: data.status ?? undefined,
     numbers: data.numbers ?? undefined,
@@ -131,6 +138,30 @@ function checkOwnPorts(path: string, data: z.infer<typeof configSchema>): void {
         state: `port ${port} is configured for ${same.map(([purpose]) => purpose).join(" and for ")}`,
         fix: `set another haproxy_front_port or haproxy_stats_port, then ${fix}`,
       });
+}
+
+function checkApiHost({
+  apiHost,
+  tlsDir,
+  marathons,
+  certificates,
+  acme,
+}: z.infer<typeof configSchema>): void {
+  if (apiHost === undefined) return;
+  const unmet = (state: string, remedy: string): ProvisionError =>
+    new ProvisionError({
+      code: "bad-setting",
+      action: `serve Marathon's API at ${apiHost}`,
+      state,
+      fix: `${remedy}, or remove marathon_public_api_host`,
+    });
+  if (!tlsDir) throw unmet("logins need cluster TLS, which is off", "set cluster_tls: true");
+  if (!existsSync(join(tlsDir, "masters.pem")))
+    throw unmet(`${tlsDir} has no masters.pem`, "run provision INVENTORY --tags certificates,haproxy");
+  if (marathons.some((url) => new URL(url).protocol !== "https:"))
+    throw unmet("haproxy_marathons has an http:// URL", "use https://");
+  if (!certificates?.length && !acme)
+    throw unmet("the ingress has no certificates", "set haproxy_acme or haproxy_certificate_files");
 }
 
 function readJson(path: string): unknown {

@@ -7,6 +7,7 @@ import { rename } from "node:fs/promises";
 import { systemClock } from "../../base/time/clock.ts";
 import { hostAddresses } from "../host-addresses.ts";
 import type { HostTls } from "../host-tls.ts";
+import { ingressProof } from "../http/access/ingress-header.ts";
 import { reserveSpace } from "../reserved-space.ts";
 import { bisectRejected } from "./bisect.ts";
 import { AcmeCertificates, type AcmeOptions, type AcmeOutcome } from "./certificates/acme-certificates.ts";
@@ -14,6 +15,7 @@ import { withCertificateState } from "./certificates/certificate-files.ts";
 import type { AppHost } from "./certificates/certificate-orders.ts";
 import { IngressCertificates } from "./certificates/ingress-certificates.ts";
 import { checkPrerequisites } from "./check-prerequisites.ts";
+import { apiRoute, mastersAsInstances } from "./config/api-backend.ts";
 import {
   adminSocketPathOf,
   assignedRoutesAndServersIn,
@@ -25,7 +27,7 @@ import {
   withoutBinds,
 } from "./config/config-text.ts";
 import { maxConnectionsPerApp } from "./config/connection-limits.ts";
-import type { HaproxyOptions } from "./config/haproxy-view.ts";
+import type { ApiOptions, HaproxyOptions } from "./config/haproxy-view.ts";
 import { type RenderedHaproxy, renderHaproxy } from "./config/render-haproxy.ts";
 import { withRouteMaps } from "./config/route-maps.ts";
 import { findServerAddresses } from "./config/server-addresses.ts";
@@ -59,13 +61,22 @@ export interface BridgeOptions extends ProblemReportOptions {
   readonly credentials?: string | undefined;
   readonly tls?: HostTls | undefined;
   readonly proxy?: string | undefined;
+  /** The host name under which the ingress serves Marathon's API. It needs `tls`. */
+  readonly apiHost?: string | undefined;
   /** The path of haproxy.cfg. */
   readonly config: string;
   /** The text of a Handlebars template that replaces the built-in one. */
   readonly template?: string | undefined;
   readonly haproxy: Omit<
     HaproxyOptions,
-    "vips" | "unbindable" | "before" | "addresses" | "certificates" | "certifiedHosts" | "acmeThumbprint"
+    | "api"
+    | "vips"
+    | "unbindable"
+    | "before"
+    | "addresses"
+    | "certificates"
+    | "certifiedHosts"
+    | "acmeThumbprint"
   >;
   /** Certificate files and directories for the ingress on port 443. */
   readonly certificates?: readonly string[] | undefined;
@@ -129,6 +140,8 @@ export class Bridge {
   readonly #certificates: IngressCertificates;
   readonly #acme: AcmeCertificates | undefined;
   /** The full host names that route to apps, as of the last sync. */
+  /** The host names that previews have or had. Their certificates raise no alert. */
+  readonly previewHosts = new Set<string>();
   #hostsServed: readonly AppHost[] | undefined;
   readonly #report: ProblemReport;
   readonly #network: HostNetwork;
@@ -234,6 +247,12 @@ export class Bridge {
     const state = await this.#probe();
     const errorWith = async (served: readonly ServedApp[]): Promise<string | undefined> =>
       await checkConfig((await this.#render(served, state)).text, this.#install);
+    const { apiHost } = this.#options;
+    if (
+      apiHost !== undefined &&
+      !(await this.#render([], state)).text.includes(`use_backend ${apiRoute(apiHost).backend} `)
+    )
+      return "marathon_public_api_host needs a template that renders front.routes";
     return (await errorWith(apps)) && (await errorWith([]));
   }
 
@@ -314,21 +333,28 @@ export class Bridge {
     if (outcome.outcome !== "refused") await this.#network.reopenPortsExcept(internalPorts);
     if (outcome.outcome !== "refused" || this.#refused?.follows)
       await this.#former.disconnect(apps, { admin: state.adminSocket, master: this.#masterSocket });
-    this.#hostsServed = hosts;
+    const previews = new Set(apps.flatMap(({ id, isPreview }) => (isPreview ? id : [])));
+    this.#hostsServed = hosts.map((one) => (previews.has(one.app) ? { ...one, isPreview: true } : one));
+    for (const { host, app } of hosts)
+      if (previews.has(app)) this.previewHosts.add(host);
+      else this.previewHosts.delete(host);
     if (outcome.outcome === "replaced") {
       this.#flapping.reloaded(performance.now());
       this.#options.log(`updated "${this.#options.config}" and reloaded HAProxy`);
     }
     const followsNothing = this.#refused?.follows === false || undefined;
     const refusal = outcome.outcome === "refused" ? [{ ...problemOf(outcome), followsNothing }] : [];
-    await this.#report.tell([
-      ...refusal,
-      ...this.#network.problems,
-      ...this.#certificates.problems,
-      ...(this.#acme?.problems ?? []),
-      ...this.#excluded.problems,
-      ...problems,
-    ]);
+    await this.#report.tell(
+      [
+        ...refusal,
+        ...this.#network.problems,
+        ...this.#certificates.problems,
+        ...(this.#acme?.problems ?? []),
+        ...this.#excluded.problems,
+        ...problems,
+      ],
+      ({ app = "", isOfPreview = false }) => isOfPreview || previews.has(app),
+    );
     return outcome;
   }
 
@@ -356,7 +382,15 @@ export class Bridge {
         ingress:
           frontPort === undefined
             ? undefined
-            : { port: frontPort, serviceAddress, reservedPorts, certifiedHosts, acme },
+            : {
+                port: frontPort,
+                serviceAddress,
+                reservedPorts,
+                certifiedHosts,
+                acme,
+                isolatesProjects: this.#network.routed.isolates || undefined,
+                exposesInternalPorts: this.#network.problems.some(({ isExposed }) => isExposed) || undefined,
+              },
       },
     );
   }
@@ -410,8 +444,11 @@ export class Bridge {
     const addresses = this.#network.routed.throughTunnels(
       await findServerAddresses(apps, hostAddresses, current),
     );
+    const api = this.#apiOptions(current);
+    const masters = await findServerAddresses([{ instances: api?.masters ?? [] }], hostAddresses, current);
     const options: HaproxyOptions = {
       ...haproxy,
+      api: api && { ...api, addresses: masters },
       haproxyVersion: this.#version,
       before,
       addresses,
@@ -423,6 +460,13 @@ export class Bridge {
     const { text, ...more } =
       unbindable.size === 0 ? first : renderHaproxy(apps, { ...options, unbindable }, template);
     return { text: await withCertificateState(withRouteMaps(text, this.#install.config)), ...more };
+  }
+
+  #apiOptions(current: string): Omit<ApiOptions, "addresses"> | undefined {
+    const { apiHost: host, tls, marathons } = this.#options;
+    if (host === undefined || tls === undefined) return undefined;
+    const masters = mastersAsInstances(marathons);
+    return { host, masters, mastersCaFile: tls.mastersCaFile, proof: ingressProof(tls.files, current) };
   }
 
   /** Installs the configuration, leaving out any apps that HAProxy rejects. */

@@ -79,7 +79,7 @@ export function runBridge(options: BridgeDaemonOptions): RunningBridge {
   const detecting = detectHttp(bridge, trigger, stop.signal);
   const reportTrigger = new DebouncedTrigger(reportAfterSyncMs);
   const reporting = reportTraffic(bridge, reportTrigger, stop.signal);
-  const monitoring = writeMonitoringFile(options, stop.signal, bridge.tunnels);
+  const monitoring = writeMonitoringFile(options, stop.signal, bridge.tunnels, bridge.previewHosts);
   const probing = probeTunnels(bridge, stop.signal);
   const syncing = (async () => {
     let failures = 0;

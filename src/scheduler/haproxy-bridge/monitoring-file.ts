@@ -4,7 +4,7 @@
  */
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { z } from "zod";
 import { pause } from "../../base/time/timers.ts";
 import { type LabeledMetric, labeledMetricsText } from "../http/prometheus-text.ts";
@@ -34,6 +34,7 @@ export async function writeMonitoringFile(
   options: BridgeOptions,
   signal: AbortSignal,
   tunnels?: Pick<TunnelProbes, "states">,
+  previewHosts: ReadonlySet<string> = new Set(),
 ): Promise<void> {
   const { config, certificates = [], log } = options;
   const settingsFile = join(dirname(config), "bridge.d", "monitoring.json");
@@ -53,7 +54,7 @@ export async function writeMonitoringFile(
       if (performance.now() - dates.at >= certificateIntervalMs)
         dates = {
           at: performance.now(),
-          metrics: await certificateMetrics([...certificates, ...settings.certificates]),
+          metrics: await certificateMetrics([...certificates, ...settings.certificates], previewHosts),
         };
       await replaceMetricsFile(
         settings.file,
@@ -72,10 +73,15 @@ function tunnelMetrics(states: TunnelProbes["states"]): readonly LabeledMetric[]
   return samples.length === 0 ? [] : [{ name: "haproxy_bridge_tunnel_up", help, samples }];
 }
 
-async function certificateMetrics(paths: readonly string[]): Promise<readonly LabeledMetric[]> {
+async function certificateMetrics(
+  paths: readonly string[],
+  ignoredHosts: ReadonlySet<string>,
+): Promise<readonly LabeledMetric[]> {
   const files = new Set((await Promise.all(paths.map(certificateFilesOf))).flat());
   const found: (readonly [string, X509Certificate])[] = [];
-  for (const file of [...files].filter((each) => !isCompanionFile(each)))
+  for (const file of [...files].filter(
+    (each) => !isCompanionFile(each) && !ignoredHosts.has(basename(each, ".pem")),
+  ))
     try {
       found.push([file, new X509Certificate(await readFile(file))]);
     } catch {

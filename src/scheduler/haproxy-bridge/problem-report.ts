@@ -17,6 +17,7 @@ const maxWritten = 1_000;
 export class ProblemReport {
   readonly #options: ProblemReportOptions;
   #lines: readonly string[] | undefined;
+  #count = 0;
   #written: string | undefined;
   #since: ReadonlyMap<string, number> = new Map();
 
@@ -26,13 +27,16 @@ export class ProblemReport {
 
   /** The number of current problems. */
   get count(): number {
-    return this.#lines?.length ?? 0;
+    return this.#count;
   }
 
-  async tell(problems: readonly Problem[]): Promise<void> {
+  /** Problems that `isQuiet` selects are only logged, so that they reach neither an alert nor `doctor`. */
+  async tell(all: readonly Problem[], isQuiet: (problem: Problem) => boolean = () => false): Promise<void> {
     const { log, status } = this.#options;
     const before = this.#lines;
-    const lines = [...new Set(problems.map(problemLine))];
+    const lines = [...new Set(all.map(problemLine))];
+    const problems = all.filter((problem) => !isQuiet(problem));
+    this.#count = new Set(problems.map(problemLine)).size;
     const text = `${JSON.stringify({ problems: this.#dated(problems.slice(0, maxWritten)) })}\n`;
     this.#lines = lines;
     const logged = new Set(before);

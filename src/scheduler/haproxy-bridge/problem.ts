@@ -8,6 +8,8 @@ export interface Problem {
    * cluster-wide problem only if all nodes report it.
    */
   readonly isOfThisNode?: boolean;
+  /** The problem concerns the certificate of a preview. */
+  readonly isOfPreview?: boolean;
   /** The prefix of `what` that is the same on every node, if node-specific details follow. */
   readonly matter?: string;
   /**

@@ -18,6 +18,7 @@ export interface ServedApp {
   /** Its ports are closed to clients outside the cluster. */
   readonly isInternal?: boolean | undefined;
   readonly isComposeService?: boolean | undefined;
+  readonly isPreview?: boolean | undefined;
   /** The VIP names of a new version whose ports are not routed yet. */
   readonly upcomingVips?: readonly string[] | undefined;
   /** A deployment of the app is in progress. */
@@ -34,6 +35,8 @@ export interface ServedApp {
   /** The groups that may reach the app although projects are isolated. */
   readonly admittedGroups?: readonly string[] | undefined;
   readonly service?: ServedService | undefined;
+  /** Set for a managed database. Its VIPs lead to the primary among these hosts, and nothing leads to its instance. */
+  readonly database?: ReportedApp["database"];
 }
 
 /** An app's names on the routed network. */
@@ -186,6 +189,7 @@ function servedAppOf(app: ReportedApp): ServedApp {
     hasHealthChecks,
     isInternal: app.internal || undefined,
     isComposeService: app.compose || undefined,
+    isPreview: app.preview || undefined,
     upcomingVips: app.upcomingVips,
     isChanging: app.deployments.length > 0,
     successors: app.instances === 0 ? app.dependencies : undefined,
@@ -211,6 +215,7 @@ function servedAppOf(app: ReportedApp): ServedApp {
     hasGroupNetwork: app.groupNetwork || undefined,
     admittedGroups: app.admittedGroups,
     service: app.service,
+    database: app.database,
   };
 }
 

@@ -2,8 +2,14 @@ import { createServer as createNodeServer, type IncomingMessage, type ServerResp
 import type { AddressInfo, Socket } from "node:net";
 import { startInterval } from "../../base/time/timers.ts";
 import { AuditLog } from "./access/audit.ts";
-import { type AuthOptions, authenticateCaller, mayReadAllApps } from "./access/authenticate-caller.ts";
+import {
+  type AuthOptions,
+  authenticateCaller,
+  authenticateIngressCaller,
+  mayReadAllApps,
+} from "./access/authenticate-caller.ts";
 import { corsHeaders } from "./access/cors-headers.ts";
+import { ingressClientIn, ingressHeader } from "./access/ingress-header.ts";
 import { asJsonp, jsonpCallbackOf } from "./access/jsonp.ts";
 import {
   isNonBrowserRequest,
@@ -250,8 +256,11 @@ async function serve(
   // A request with a buffered body and a piped response has more than the ten listeners at which Node warns of a leak.
   response.setMaxListeners(20);
   const request = new HttpRequest(incoming, limits.maxBodyBytes, (bytes) => held.add(response, bytes));
+  const fromIngress = options.ingressHost && request.header(ingressHeader);
+  if (fromIngress && options.tls)
+    request.ingressClient = ingressClientIn(fromIngress, options.tls.host.files);
   const path = serving.paths.has(request.path) ? request.path : "";
-  const turn = (): Promise<void> => serving.turns.take(request.remoteAddress, path);
+  const turn = (): Promise<void> => serving.turns.take(request.clientAddress, path);
   await turn();
   if (incoming.socket.destroyed) return;
   try {
@@ -321,6 +330,7 @@ async function handleRequest(serving: ServerContext, request: HttpRequest): Prom
 
 async function route(serving: ServerContext, request: HttpRequest): Promise<HttpResponse> {
   const { options, routes, paths, selfAuthenticating } = serving;
+  const ingressUser = await authenticateIngressCaller(request, options);
   const requestedSegments = splitPath(request.path);
   if (requestedSegments === undefined) throw new HttpError({ status: 400, message: "The path is not valid" });
   const mayBeLonger = options.takesLongerPaths === true && !paths.has(request.path);
@@ -333,7 +343,7 @@ async function route(serving: ServerContext, request: HttpRequest): Promise<Http
   }
   const own = selfAuthenticating.get(request.path);
   if (own !== undefined && [request.method, "*"].includes(own.method)) return await own.handle(request);
-  request.user = await authenticateCaller(request, options);
+  request.user = ingressUser ?? (await authenticateCaller(request, options));
   request.mayReadAllApps = () => mayReadAllApps(request, options);
   if (request.user?.rights === "framework" && options.admitsFrameworks !== true) {
     const message = `${request.user.name} has the "framework" right, which gives access only to the Mesos masters`;

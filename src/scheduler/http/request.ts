@@ -46,6 +46,8 @@ export class HttpRequest {
   user: User | undefined;
   /** Checks the credentials on demand, which a public path otherwise ignores. The server sets it before routing. */
   mayReadAllApps: () => Promise<boolean> = async () => false;
+  /** The client that the ingress named for this request. The server sets it before routing. */
+  ingressClient: string | undefined;
   readonly noted: AuditDetails = {};
   readonly incoming: IncomingMessage;
   /** The socket is kept separately, because `incoming` loses its reference to it if a body is not read to its end. */
@@ -78,6 +80,7 @@ export class HttpRequest {
     return Object.assign(copy, {
       params,
       user: this.user,
+      ingressClient: this.ingressClient,
       mayReadAllApps: this.mayReadAllApps,
       noted: this.noted,
     });
@@ -91,6 +94,11 @@ export class HttpRequest {
 
   get remoteAddress(): string {
     return this.socket.remoteAddress?.replace(/^::ffff:/, "") ?? "";
+  }
+
+  /** The address that limits apply to. Behind the ingress, `remoteAddress` is the same for all clients. */
+  get clientAddress(): string {
+    return this.ingressClient ?? this.remoteAddress;
   }
 
   get remotePort(): number {

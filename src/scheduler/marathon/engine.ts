@@ -26,6 +26,7 @@ import { CommitInDoubt, FencedStore, NothingStored } from "./storage/fenced-stor
 import { requiredFormat } from "./storage/required-format.ts";
 import { loadState, oversizedNodeError, storeOperationsOf } from "./storage/state-store.ts";
 import { StoreCapacity } from "./storage/store-capacity.ts";
+import { UptimeTimers } from "./uptime-timers.ts";
 
 export interface LoadingOptions {
   readonly store: Store;
@@ -105,6 +106,7 @@ export class Engine {
   readonly #store: FencedStore;
   readonly #capacity: StoreCapacity;
   readonly #waiting: QueuedEvent[] = [];
+  readonly #uptimes = new UptimeTimers((appId) => this.post({ type: "uptime", appId }));
   #state: MarathonState;
   #isRunning = false;
   #gatherUntil = Number.NEGATIVE_INFINITY;
@@ -165,6 +167,7 @@ export class Engine {
   end(cause?: unknown): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    this.#uptimes.stop();
     for (const { reject } of this.#waiting.splice(0)) reject?.(new NothingChanged());
     this.#options.onEnd(cause);
   }
@@ -253,6 +256,7 @@ export class Engine {
     if (calls.some(({ type }) => type === "ACCEPT"))
       this.#pauseUntil = now + Math.min(maxGatherMs, launchPauseFactor * (now - began));
     const events = decisions.flatMap((decision) => decision.events);
+    for (const event of events) this.#uptimes.observe(event, this.#state);
     if (events.length > 0) this.#options.onEvents(events);
     // Yield to the event loop. Without a commit to await, back-to-back decisions would block all requests.
     if (operations.length === 0 && this.#waiting.length > 0) await new Promise(setImmediate);

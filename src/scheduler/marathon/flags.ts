@@ -4,6 +4,8 @@ import type { DaemonSpec } from "../daemon-spec.ts";
 import { defaultPorts } from "../default-ports.ts";
 import { defaultBackupSettingsFile } from "../restic/backup-settings.ts";
 import { defaultSettings as settings } from "./core/state.ts";
+import { defaultDatabaseSettingsFile } from "./databases/database-client.ts";
+import { defaultRegistrySettingsFile } from "./images/registry-client.ts";
 import { defaultMonitoringSettingsFile } from "./monitoring/monitoring-client.ts";
 import { defaultKeyFile } from "./secrets/keyring.ts";
 
@@ -28,6 +30,10 @@ export const marathonFlags = {
     kind: "list",
     summary: "Additional names to accept in the Host header; .example.com allows subdomains, * any name.",
   },
+  ingress_api_host: {
+    kind: "text",
+    summary: "Host name under which the ingress serves the API. Apps cannot use it. Needs tls_dir.",
+  },
   access_control_allow_origin: {
     kind: "list",
     summary: "Origins that may read the API (CORS): http://ui.example.com, or *.",
@@ -51,6 +57,17 @@ export const marathonFlags = {
     default: defaultMonitoringSettingsFile,
     summary:
       "File with the addresses of Prometheus and Alertmanager. Without it, there are no alerts or graphs.",
+  },
+  registry_settings_file: {
+    kind: "text",
+    default: defaultRegistrySettingsFile,
+    summary:
+      "File with the addresses of the image registry. Without it, images cannot be uploaded through the API.",
+  },
+  database_settings_file: {
+    kind: "text",
+    default: defaultDatabaseSettingsFile,
+    summary: "File with the addresses of the database hosts. Without it, there are no managed databases.",
   },
   http_credentials: { kind: "text", isSecret: true, summary: "user:password for HTTP basic authentication." },
   http_realm: { kind: "text", default: "Mesosphere", summary: "Realm for HTTP basic authentication." },
@@ -105,6 +122,16 @@ export const marathonFlags = {
     default: String(settings.drainTimeoutSeconds),
     summary:
       "Maximum seconds to wait for an instance's open requests before killing it. An app's upgradeStrategy.drainSeconds overrides it.",
+  },
+  rebalance: {
+    kind: "boolean",
+    default: "false",
+    summary: "Spread the instances of replicated apps when an agent is added or returns.",
+  },
+  rebalance_delay: {
+    kind: "integer",
+    default: String(settings.rebalanceDelayMs / 1000),
+    summary: "Seconds that an agent must be healthy before instances move to it automatically.",
   },
   local_port_min: {
     kind: "port",

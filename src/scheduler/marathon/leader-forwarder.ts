@@ -11,7 +11,9 @@ import type { Route } from "../http/http-server.ts";
 import type { HttpRequest } from "../http/request.ts";
 import type { HttpResponse } from "../http/response.ts";
 import { isUpgrade } from "../http/streams/upgrade.ts";
+import { registryApi } from "../image-store.ts";
 import { leaderWaitTimings } from "../leader-wait.ts";
+import { commandTimeoutMs, databasesPath } from "./databases/database-client.ts";
 import { NothingChanged } from "./model/api-error.ts";
 
 export interface LeaderForwarderContext {
@@ -123,6 +125,8 @@ export class LeaderForwarder {
       self: this.#context.self(),
       isReplaced: () => this.#context.other() !== leader,
       upgrades: isUpgrade(request),
+      ...(request.path.startsWith(registryApi.path) && { answerTimeoutMs: registryApi.timeoutMs }),
+      ...(request.path.startsWith(`${databasesPath}/`) && { answerTimeoutMs: 2 * commandTimeoutMs }),
       body: await request.bytes(),
     });
   }

@@ -8,9 +8,11 @@ import { quotaRoleLabel } from "../mesos/protocol/quota.ts";
 import { isFrameworkRemovedMessage } from "../mesos/protocol/rejection-messages.ts";
 import type { Store } from "../store.ts";
 import { vipOwnerOf } from "../vip-labels.ts";
+import { agentListPoller } from "./agent-list-poller.ts";
 import { BridgeTracker } from "./api/bridge-tracker.ts";
 import type { EventHub } from "./api/event-hub.ts";
 import { History } from "./api/history.ts";
+import { LoadWatch } from "./autoscale/load-watch.ts";
 import { coreEventsOf } from "./core/decide.ts";
 import { pendingPreDeploys } from "./core/deployments/pre-deploy.ts";
 import type { MarathonEvent } from "./core/draft.ts";
@@ -20,6 +22,8 @@ import { routingEvent } from "./core/instances/routing-event.ts";
 import { waitingLaunches } from "./core/placement/waiting-launches.ts";
 import { instanceById, type MarathonSettings, type MarathonState } from "./core/state.ts";
 import { reservationRoleFor } from "./core/volumes/reserved-resources.ts";
+import { DatabaseMonitor } from "./databases/database-monitor.ts";
+import { PasswordKeeper } from "./databases/password-keeper.ts";
 import { QuotaWatch } from "./driver/quota-watch.ts";
 import { type MasterDetector, SchedulerDriver } from "./driver/scheduler-driver.ts";
 import { fetchStderrTail } from "./driver/stderr-tail.ts";
@@ -27,10 +31,14 @@ import { Engine, type PreloadedState } from "./engine.ts";
 import { FailureRecorder } from "./failures/failure-recorder.ts";
 import { AgentWatch } from "./health/agent-watch.ts";
 import { Prober } from "./health/prober.ts";
+import { ImageSweeper } from "./images/image-sweeper.ts";
+import { ImagePrefetcher } from "./images/prefetch-images.ts";
+import { RegistryClient } from "./images/registry-client.ts";
 import { JobScheduler, type MesosConnection, type MesosListener } from "./jobs/job-scheduler.ts";
 import { secretsOfJobs } from "./jobs/job-secrets.ts";
 import { ApiError } from "./model/api-error.ts";
 import { appOfInstance, isMeantToRun } from "./model/instance.ts";
+import { PreviewKeeper } from "./previews/preview-keeper.ts";
 import { neededSecrets } from "./secrets/secret-retention.ts";
 import { SecretStore } from "./secrets/secret-store.ts";
 import { AgentClient } from "./volumes/agent-client.ts";
@@ -48,6 +56,8 @@ export interface TermOptions {
   readonly hostname: string;
   readonly mesosCredentials?: string | undefined;
   readonly secretsKeyFile?: string | undefined;
+  readonly registrySettingsFile?: string | undefined;
+  readonly databaseSettingsFile?: string | undefined;
   readonly backupSettingsFile?: string | undefined;
   readonly tls?: HostTls | undefined;
   readonly log: (line: string) => void;
@@ -59,9 +69,12 @@ export interface TermOptions {
 const secretCleanupIntervalMs = 60_000;
 const bridgeProgressDelayMs = 20;
 
-/** True if the previous leader left a deployment running or an instance being stopped. */
+/** True if the previous leader left a deployment running or an instance being stopped or moved. */
 const hasWorkInProgress = ({ deployments, instances }: MarathonState): boolean =>
-  deployments.size > 0 || [...instances.values()].some((ofApp) => ![...ofApp.values()].every(isMeantToRun));
+  deployments.size > 0 ||
+  [...instances.values()].some((ofApp) =>
+    [...ofApp.values()].some((one) => !isMeantToRun(one) || one.replaces !== undefined),
+  );
 
 export class LeaderTerm {
   readonly history = new History();
@@ -70,10 +83,16 @@ export class LeaderTerm {
   jobs: JobScheduler | undefined;
   volumes: VolumeService | undefined;
   failures: FailureRecorder | undefined;
+  readonly databases: DatabaseMonitor;
+  readonly #passwords: PasswordKeeper;
   readonly #options: TermOptions;
   #engine: Engine | undefined;
   #driver: SchedulerDriver | undefined;
   #prober: Prober | undefined;
+  #images: ImageSweeper | undefined;
+  #previews: PreviewKeeper | undefined;
+  #prefetcher: ImagePrefetcher | undefined;
+  #loads: LoadWatch | undefined;
   #ticks: Timer | undefined;
   #bridgeProgress: Timer | undefined;
   #secretCleanup: Timer | undefined;
@@ -81,6 +100,18 @@ export class LeaderTerm {
 
   constructor(options: TermOptions) {
     this.#options = options;
+    this.databases = new DatabaseMonitor({
+      settingsFile: options.databaseSettingsFile,
+      log: options.log,
+      onSettingsChange: () => this.#announceRouting(),
+      onPoll: () => void this.#passwords.sync(),
+    });
+    this.#passwords = new PasswordKeeper({
+      monitor: this.databases,
+      app: (id) => this.engine?.state.apps.get(id),
+      readSecret: (name) => this.secrets?.read(name),
+      log: options.log,
+    });
   }
 
   /** Undefined until the state is loaded, and after the term ends. */
@@ -93,7 +124,8 @@ export class LeaderTerm {
     try {
       const startedAt = clock.monotonic();
       const holder = `${self} ${clock.now()} ${Math.floor(random() * 1e9)}`;
-      const engine = await Engine.start({
+      let storedApps: MarathonState["apps"] | undefined;
+      const engine: Engine = await Engine.start({
         store,
         holder,
         settings,
@@ -105,10 +137,13 @@ export class LeaderTerm {
         onStored: (state) => {
           this.jobs?.setPreDeploys(pendingPreDeploys(state));
           this.failures?.observe(state);
+          if (state.apps !== storedApps) void this.#passwords.sync();
+          storedApps = state.apps;
         },
         onEvents: (events) => {
           for (const event of events) {
             this.history.note(event, this.#engine?.state);
+            void this.#prefetcher?.observe(event, engine.state);
             if (event.eventType === "deployment_failed") void this.#publishFailure(event);
             else if (event.eventType !== replacementEvent) hub.publish(event);
           }
@@ -122,6 +157,7 @@ export class LeaderTerm {
         clock,
         log,
         onEnd: (cause) => engine.end(cause),
+        onSet: () => void this.#passwords.sync(),
       });
       if (this.#hasEnded) {
         engine.end();
@@ -131,7 +167,12 @@ export class LeaderTerm {
       const tasks = [...instances.values()].reduce((sum, each) => sum + each.size, 0);
       log(`loaded ${apps.size} apps, ${tasks} instances in ${Math.round(clock.monotonic() - startedAt)} ms`);
       this.#engine = engine;
-      this.#startJobs(engine, holder);
+      this.databases.start();
+      this.#startPreviews(engine, this.#startJobs(engine, holder), this.secrets);
+      const { detector, tls } = this.#options;
+      this.#prefetcher = new ImagePrefetcher(new AgentClient(() => detector.current, tls), log);
+      const agents = new AgentClient(() => detector.current, tls);
+      this.#loads = new LoadWatch({ engine, agents, proxies: this.proxies, clock, log });
       this.#startVolumeService(engine, holder);
       this.failures = new FailureRecorder({
         ...this.#options,
@@ -143,6 +184,11 @@ export class LeaderTerm {
     } catch (cause) {
       this.#onEngineEnd(cause);
     }
+  }
+
+  #announceRouting(): void {
+    const { hub, clock } = this.#options;
+    hub.publish({ eventType: routingEvent, timestamp: new Date(clock.now()).toISOString() });
   }
 
   async #cleanUpSecrets(engine: Engine): Promise<void> {
@@ -160,8 +206,8 @@ export class LeaderTerm {
   }
 
   /** Starts the job scheduler in the background, so that apps do not wait for the jobs to load. */
-  #startJobs(engine: Engine, holder: string): void {
-    const { store, clock, random, settings, hub } = this.#options;
+  #startJobs(engine: Engine, holder: string): JobScheduler {
+    const { store, clock, random, settings } = this.#options;
     const log = (line: string): void => this.#options.log(`job scheduler: ${line}`);
     this.jobs = new JobScheduler({
       store,
@@ -180,14 +226,31 @@ export class LeaderTerm {
               )
             : [],
       },
-      onAddress: () =>
-        hub.publish({ eventType: routingEvent, timestamp: new Date(clock.now()).toISOString() }),
+      onAddress: () => this.#announceRouting(),
       connect: (listener) => this.#connectJobs(listener, log),
       onPreDeployResult: (result) => engine.post(result),
       onFailure: (cause) => engine.end(cause),
     });
     this.jobs.setPreDeploys(pendingPreDeploys(engine.state));
     void this.jobs.start();
+    return this.jobs;
+  }
+
+  #startPreviews(engine: Engine, jobs: JobScheduler, secrets: SecretStore): void {
+    const { detector, tls, clock, log, registrySettingsFile } = this.#options;
+    this.#images = new ImageSweeper({
+      registry: () => RegistryClient.from(registrySettingsFile, tls),
+      state: () => {
+        // The next leader may have deployed images that this state lacks.
+        if (this.#hasEnded) throw new Error("this Marathon no longer leads");
+        return engine.state;
+      },
+      jobs: () => jobs.state,
+      log,
+    });
+    const agents = new AgentClient(() => detector.current, tls);
+    const onRemoved = (): void => this.#images?.request();
+    this.#previews = new PreviewKeeper({ engine, jobs, secrets, agents, clock, log, onRemoved });
   }
 
   #startVolumeService(engine: Engine, holder: string): void {
@@ -282,7 +345,9 @@ export class LeaderTerm {
     });
     const quotaWatch = new QuotaWatch(this.#options);
     const agentWatch = new AgentWatch(clock);
+    const pollAgentList = agentListPoller(engine, new AgentClient(() => detector.current, tls), clock);
     const tick = (): void => {
+      pollAgentList();
       const [proxies, now] = [this.proxies, clock.monotonic()];
       proxies.awaitedBy(engine.state.unserved.values(), now);
       proxies.reports.prune((id) => instanceById(engine.state, appOfInstance(id), id) !== undefined);
@@ -369,9 +434,14 @@ export class LeaderTerm {
     this.#bridgeProgress?.stop();
     this.#secretCleanup?.stop();
     this.#prober?.stop();
+    this.#prefetcher?.stop();
+    this.#previews?.stop();
+    this.#images?.stop();
+    this.#loads?.stop();
     this.jobs?.stop();
     this.volumes?.stop();
     this.failures?.stop();
+    this.databases.stop();
     this.#driver?.stop();
   }
 }

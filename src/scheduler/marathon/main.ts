@@ -8,6 +8,7 @@ import { systemErrorDescription } from "../../base/errors/system-error.ts";
 import type { FlagValues } from "../daemon-spec.ts";
 import { defaultPorts } from "../default-ports.ts";
 import { HostTls } from "../host-tls.ts";
+import { normalizeHostName } from "../ingress-host-names.ts";
 import { isRole } from "../mesos/protocol/framework.ts";
 import { checkHostFlag } from "../mesos/protocol/host-name.ts";
 import { schedulerEventSchema } from "../mesos/protocol/scheduler-event.ts";
@@ -117,12 +118,14 @@ export function optionsFromFlags(flags: Flags, shown: JsonObject): FlagOptions {
       `"${role}" is not a valid role name`,
       "use a name without spaces, such as --mesos_role=web",
     );
+  const apiHost = apiHostOf(flags);
   return {
+    apiHost,
     bindIp: flags.http_address,
     port: flags.http_port,
     hostname,
     pages: {
-      hosts: [hostname, osHostname(), ...(flags.allowed_hosts ?? [])],
+      hosts: [hostname, osHostname(), ...(flags.allowed_hosts ?? []), ...(apiHost ? [apiHost] : [])],
       readers: flags.access_control_allow_origin,
     },
     framework: {
@@ -137,6 +140,8 @@ export function optionsFromFlags(flags: Flags, shown: JsonObject): FlagOptions {
     },
     secretsKeyFile: flags.secrets_key_file,
     backupSettingsFile: flags.backup_settings_file,
+    registrySettingsFile: flags.registry_settings_file,
+    databaseSettingsFile: flags.database_settings_file,
     monitoringSettingsFile: flags.monitoring_settings_file,
     mesosCredentials: mesosCredentialsOf(flags),
     httpCredentials: httpCredentialsOf(flags),
@@ -158,6 +163,8 @@ export function optionsFromFlags(flags: Flags, shown: JsonObject): FlagOptions {
       omitsDefaultRoles: flags.omit_default_roles,
       isUpstreamMesos: flags.upstream_mesos,
       hasRoutedNetwork: flags.routed_network,
+      rebalancesAutomatically: flags.rebalance,
+      rebalanceDelayMs: flags.rebalance_delay * 1000,
     },
     info: {
       marathonConfig: shown,
@@ -167,6 +174,18 @@ export function optionsFromFlags(flags: Flags, shown: JsonObject): FlagOptions {
       callbackUrls: flags.event_subscriber === "http_callback" ? callbackUrlsOf(flags) : [],
     },
   };
+}
+
+function apiHostOf({ ingress_api_host: host, tls_dir: tlsDirectory }: Flags): string | undefined {
+  if (!host) return undefined;
+  if (normalizeHostName(host) !== host || host.startsWith("*"))
+    throw badFlag(
+      "ingress_api_host",
+      `"${host}" is not a lower-case host name`,
+      "--ingress_api_host=deploy.example.com",
+    );
+  if (!tlsDirectory) throw badFlag("ingress_api_host", "logins need TLS", "set tls_dir, or remove this flag");
+  return host;
 }
 
 function acceptedRolesOf({ default_accepted_resource_roles: roles, mesos_role: own }: Flags) {

@@ -18,6 +18,7 @@ import type { FrameworkInfo } from "../mesos/protocol/framework.ts";
 import type { Store } from "../store.ts";
 import { trafficPath } from "../traffic-report.ts";
 import type { ApiContext, MarathonInfo } from "./api/api-context.ts";
+import { rejectApiHost, withApiHostWarnings } from "./api/api-host.ts";
 import { appsRoutes } from "./api/apps-routes.ts";
 import { deploymentsRoutes } from "./api/deployments-routes.ts";
 import { rejectUnsupportedDryRuns } from "./api/dry-runs.ts";
@@ -28,6 +29,7 @@ import { groupsRoutes } from "./api/groups-routes.ts";
 import { imagesRoute } from "./api/images-route.ts";
 import { miscRoutes } from "./api/misc-routes.ts";
 import { projectRoute } from "./api/project-route.ts";
+import { rebalanceReport, rebalanceRoutes } from "./api/rebalance-routes.ts";
 import { releasesRoutes } from "./api/releases-routes.ts";
 import { ingressRoute, trafficRoute } from "./api/traffic-route.ts";
 import { rejectIfUnsupportedByUpstreamMesos } from "./api/upstream-route.ts";
@@ -36,9 +38,14 @@ import { v1Routes } from "./api/v1-routes.ts";
 import { inventoryFromMaster } from "./api/warnings/agent-inventory.ts";
 import { defaultSettings, type MarathonSettings } from "./core/state.ts";
 import { appResourceUsage } from "./core/wait-reasons/capacity-holders.ts";
+import type { DatabaseMonitor } from "./databases/database-monitor.ts";
+import { databasesRoutes } from "./databases/databases-routes.ts";
 import type { MasterDetector } from "./driver/scheduler-driver.ts";
 import { volumesOnAgent } from "./driver/volumes-on-agent.ts";
 import { type Engine, preloadState } from "./engine.ts";
+import { checkImageRights, type ImageRightsCheck } from "./images/image-rights.ts";
+import { RegistryClient } from "./images/registry-client.ts";
+import { type RegistryContext, registryRoutes } from "./images/registry-routes.ts";
 import { chronosRoutes } from "./jobs/api/chronos-routes.ts";
 import type { JobsContext } from "./jobs/api/job-service.ts";
 import { metronomeRoutes } from "./jobs/api/metronome-routes.ts";
@@ -52,10 +59,12 @@ import { alertsPath, alertsRoutes } from "./monitoring/alerts-routes.ts";
 import { graphsRoutes } from "./monitoring/graphs-routes.ts";
 import { MonitoringClient } from "./monitoring/monitoring-client.ts";
 import { scrapeRoutes } from "./monitoring/scrape-routes.ts";
+import { previewsRoutes } from "./previews/previews-routes.ts";
 import { checkCommandSecrets } from "./secrets/references.ts";
 import type { SecretStore } from "./secrets/secret-store.ts";
 import { secretsRoutes } from "./secrets/secrets-routes.ts";
 import { StatePreloader } from "./state-preloader.ts";
+import { AgentClient } from "./volumes/agent-client.ts";
 import { operationsRoutes } from "./volumes/operations-routes.ts";
 import type { VolumeService } from "./volumes/volume-service.ts";
 
@@ -66,6 +75,8 @@ export interface MarathonOptions {
   /** The advertised host name, which others connect to and see as the leader's. */
   readonly hostname: string;
   readonly pages?: OriginPolicy;
+  /** The host name under which the ingress serves the API. */
+  readonly apiHost?: string | undefined;
   readonly detector: MasterDetector;
   /** Called once the listening address is known, because the election needs it. */
   readonly leadership: (self: string) => Leadership;
@@ -75,6 +86,8 @@ export interface MarathonOptions {
   readonly mesosCredentials?: string | undefined;
   readonly secretsKeyFile?: string | undefined;
   readonly backupSettingsFile?: string | undefined;
+  readonly registrySettingsFile?: string | undefined;
+  readonly databaseSettingsFile?: string | undefined;
   readonly monitoringSettingsFile?: string | undefined;
   readonly tls?: HostTls | undefined;
   readonly settings?: Partial<MarathonSettings>;
@@ -169,6 +182,7 @@ class Marathon {
     const { isUpstreamMesos } = this.#settings;
     const jobs: JobsContext = {
       isUpstreamMesos,
+      checkImages: this.#checkImages,
       scheduler: () => this.#jobs(),
       secrets: () => this.#secrets(),
       leader: () => this.#leadership?.leader(),
@@ -179,6 +193,7 @@ class Marathon {
       state: () => this.#engine().state,
       jobs: () => this.#jobs().state,
       volumes: () => this.#volumes(),
+      databases: () => this.#term?.databases.latest,
       clock: this.#clock,
     };
     const server = createServer({
@@ -193,14 +208,29 @@ class Marathon {
         ...operationsRoutes({ state: () => this.#engine().state, volumes: () => this.#volumes() }).map(
           this.#forwarder.withLeaderRetry,
         ),
+        ...databasesRoutes({ state: () => this.#engine().state, databases: () => this.#databases() }).map(
+          this.#forwarder.withLeaderRetry,
+        ),
+        ...previewsRoutes({
+          ...this.#context(),
+          jobs: () => this.#jobs().state,
+          secrets: () => this.#secrets(),
+        }).map(this.#forwarder.withLeaderRetry),
         ...[alertsRoutes, graphsRoutes, scrapeRoutes].flatMap((routes) => routes(monitoring)),
         execRoute({ state: () => this.#engine().state, mesos }),
-        imagesRoute({ state: () => this.#engine().state, secrets: () => this.#secrets(), mesos }),
+        imagesRoute({
+          state: () => this.#engine().state,
+          secrets: () => this.#secrets(),
+          checkImages: this.#checkImages,
+          mesos,
+        }),
+        ...registryRoutes(this.#registryContext).map(this.#forwarder.withLeaderRetry),
         ...consoleRoutes("marathon", "/ui"),
         ...withMesosAuthorization([...mesosRoutes(mesos), ...agentActionRoutes(mesos)]),
       ].map((route) => (isUpstreamMesos ? rejectIfUnsupportedByUpstreamMesos(route) : route)),
       pages: this.#options.pages ?? { hosts: [this.#options.hostname] },
       tls: tls && { host: tls, slavesMay: bridgeRequests },
+      ingressHost: this.#options.apiHost,
       before: (request) => this.#before(request),
       headers: () => this.#headers(),
       onError: apiErrorResponse,
@@ -238,6 +268,17 @@ class Marathon {
       },
     };
   }
+
+  readonly #registryContext: RegistryContext = {
+    registry: () => RegistryClient.from(this.#options.registrySettingsFile, this.#options.tls),
+    state: () => this.#engine().state,
+    jobs: () => this.#jobs().state,
+  };
+
+  readonly #checkImages: ImageRightsCheck = (request) => {
+    const hasUploads = (): boolean => this.#registryContext.registry()?.settings.acceptsUploads === true;
+    checkImageRights(request, this.#engine().state, hasUploads);
+  };
 
   get #scheme(): string {
     return this.#options.tls === undefined ? "http" : "https";
@@ -312,13 +353,14 @@ class Marathon {
   }
 
   #context(): ApiContext {
-    const { info } = this.#options;
+    const { info, apiHost } = this.#options;
     return {
       state: () => (this.#justEndedEngine ?? this.#engine()).state,
       run: async (command) => {
         if (!this.#isServing()) throw new NothingChanged();
         const engine = this.#engine();
         checkCommandSecrets(command, engine.state, this.#secrets());
+        rejectApiHost(apiHost, command, engine.state);
         const result = await engine.run(command);
         if (!this.#isServing()) {
           this.#justEndedEngine = engine;
@@ -326,8 +368,9 @@ class Marathon {
             this.#justEndedEngine = undefined;
           });
         }
-        return result;
+        return withApiHostWarnings(apiHost, { command, result, state: engine.state });
       },
+      checkImages: this.#checkImages,
       hub: this.#hub,
       proxies: () => this.#term?.proxies,
       proxiesBehind: () => this.#term?.proxies.behind() ?? [],
@@ -348,7 +391,12 @@ class Marathon {
       agents: inventoryFromMaster(this.#options, this.#clock),
       holdings: () => [...appResourceUsage(this.#engine().state), ...(this.#term?.jobs?.holdings() ?? [])],
       jobAddresses: () => this.#term?.jobs?.addresses() ?? [],
+      databaseSettings: () => this.#term?.databases.settings,
       isSecretUsable: (name) => this.#secrets().describe([name])[0]?.readable === true,
+      rebalanceReport: async (scope) => {
+        const agents = await new AgentClient(() => this.#options.detector.current, this.#options.tls).list();
+        return rebalanceReport(this.#engine().state, scope, { agents, now: this.#clock.monotonic() });
+      },
       abdicate: () => this.#abdicate(),
       self: this.#self,
       info: { ...defaultInfo, ...info },
@@ -377,6 +425,12 @@ class Marathon {
     const volumes = this.#isServing() ? this.#term?.volumes : undefined;
     if (volumes === undefined) throw new NothingChanged();
     return volumes;
+  }
+
+  #databases(): DatabaseMonitor {
+    const databases = this.#isServing() ? this.#term?.databases : undefined;
+    if (databases === undefined) throw new NothingChanged();
+    return databases;
   }
 
   #abdicate(): void {
@@ -428,6 +482,7 @@ const apiRoutes = (context: ApiContext): readonly Route[] =>
     ...groupsRoutes(context),
     ...releasesRoutes(context),
     projectRoute(context),
+    ...rebalanceRoutes(context),
     ...deploymentsRoutes(context),
     ...eventsRoutes(context),
     ...miscRoutes(context),

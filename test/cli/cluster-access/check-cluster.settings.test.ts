@@ -55,9 +55,9 @@ test("every role variable has a validator, which accepts its default", () => {
 test("every setting is validated in a run of site.yml", async () => {
   const names = Object.keys(settings).filter((name) => !name.startsWith("registry_"));
   const switchesOn =
-    "s1.invalid backup_repository=/srv/b monitoring_enabled=1 cluster_close_task_ports=1 cluster_network=routed";
+    "s1.invalid backup_repository=/srv/b monitoring_enabled=1 cluster_close_task_ports=1 cluster_network=routed marathon_rebalance=1";
   const found = await validationErrors(
-    `[on]\n${switchesOn}\n[all:vars]\n${names.map((name) => `${name}=None`).join("\n")}`,
+    `[on]\n${switchesOn}\n[cluster_databases]\nm1.invalid\n[all:vars]\n${names.map((name) => `${name}=None`).join("\n")}`,
   );
   expect(found).toEqual(names.map((name) => `Cannot use ${name} for "m1.invalid": the value is empty`));
 });

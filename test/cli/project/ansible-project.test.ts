@@ -72,7 +72,7 @@ test("show_custom_stats prints the values from set_stats", async () => {
 
 test.each([
   ["site -l a", "fix: provision site.yml -l a"],
-  ["db", "fix: provision playbooks/db.yml"],
+  ["backend", "fix: provision playbooks/backend.yml"],
   ["install -r r.yml", "fix: provision galaxy install -r r.yml"],
   ["ansible-galaxy list", "fix: provision galaxy list"],
   ["encrypt x", "fix: provision vault encrypt x"],
@@ -85,7 +85,7 @@ test.each([
 ])(
   "a mistaken command gets an error with the intended command or an explanation (command: %s, error contains: %s)",
   async (words, said) => {
-    const files = { "site.yml": "[]", "playbooks/db.yml": "[]", "r.yml": "[]", "library/stamp.py": "" };
+    const files = { "site.yml": "[]", "playbooks/backend.yml": "[]", "r.yml": "[]", "library/stamp.py": "" };
     expect(await provision(words, files)).toMatchObject({ code: 1, errors: expect.stringContaining(said) });
   },
 );

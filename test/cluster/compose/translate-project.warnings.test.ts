@@ -122,3 +122,43 @@ test("create_host_path: false rejects a missing path even if Compose does not pr
     expect.stringContaining("./x does not exist; create it"),
   ]);
 });
+
+describe("x-provision.autoscale", () => {
+  const scaled = (settings: string, keys = "") =>
+    translate(`x-provision: {autoscale: {${settings}}}, ${keys}`);
+  const data = "volumes: [{type: volume, source: files, target: /files}]";
+
+  test("becomes the app's field, also from interpolated strings", () => {
+    const { app, texts } = scaled(
+      'min: "2", max: 10, cpus: "0.5", requests: 20, shrinkAfter: 2m',
+      "ports: [{target: 80}]",
+    );
+    expect([app.autoscale, texts]).toEqual([
+      { min: 2, max: 10, cpus: 0.5, requests: 20, shrinkAfterSeconds: 120 },
+      [],
+    ]);
+    expect(scaled("max: 3, cpus: 1", `${data}, deploy: {replicas: 2}`).texts).toEqual([]);
+  });
+
+  test.each([
+    ["cpus: 1", "", /autoscale.max: must be 1 or more/],
+    ["min: 0, max: 2, cpus: 1", "", /autoscale.min: must be 1 or more/],
+    ["min: 3, max: 2, cpus: 1", "", /x-provision.autoscale: .*got 2, expected 3 or more/],
+    ["max: 2, cpu: 1", "", /autoscale.cpu: unknown setting; use cpus/],
+    ["max: 2, cpus: 50%", "", /autoscale.cpus: must be a number/],
+    ["max: 2, cpus: 1, shrinkAfter: 1s", "", /must be from 30s to 1h/],
+    ["max: 2, requests: 5", "", /only HTTP requests to a published port or a host name count/],
+    [
+      "max: 2, cpus: 1",
+      data,
+      /only writer of its volume at \/files; if several instances can share it, set deploy.replicas/,
+    ],
+    [
+      "max: 2, cpus: 1",
+      "deploy: {replicas: 5}",
+      /deploy.replicas: ignored: the service autoscales from 1 to 2/,
+    ],
+  ])("{%s} with {%s} is reported", (settings, keys, text) => {
+    expect(scaled(settings, keys).texts).toEqual([expect.stringMatching(text)]);
+  });
+});

@@ -140,3 +140,14 @@ test("a service that waits for its group volume is an effect of that agent's boo
   const hosts = { s1: { details: { upSince: ago(10) } } };
   expect(causes({ apps, hosts, workloads: { volumes } })).toEqual(["host-booting > app-waiting"]);
 });
+
+test("a fault of a preview is only a warning", async () => {
+  const weights = async (labels: object) => {
+    const db = service("db", { ...two("s1", "s1"), labels: { PROVISION_COMPOSE_SERVICE: "db", ...labels } }, [
+      pgdata,
+    ]);
+    return (await findings({ ...db, id: "/previews/shop/pr-1/db" })).map(({ weight }) => weight);
+  };
+  expect(await weights({})).toEqual(["risk"]);
+  expect(await weights({ PROVISION_PREVIEW: "/previews/shop/pr-1" })).toEqual(["warning"]);
+});

@@ -1098,6 +1098,19 @@ describe("findings about HAProxy:", () => {
       ["haproxy-invalid s1 haproxy"],
     ],
     [
+      "an ingress that reaches no Marathon for the API",
+      {
+        hosts: {
+          s1: {
+            details: {
+              haproxy: { ...well, backends: [{ name: "marathon:api", isUp: false, since: ago(60) }] },
+            },
+          },
+        },
+      },
+      ["app-unserved s1 marathon_public_api_host"],
+    ],
+    [
       "an edited HAProxy config",
       { hosts: { s1: { details: { haproxy: { ...well, isEdited: true } } } } },
       ["haproxy-edited s1 haproxy"],

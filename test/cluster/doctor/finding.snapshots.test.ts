@@ -233,6 +233,7 @@ const clusters: Readonly<Record<string, DoctorCase>> = {
   },
   "an app has waited for seconds": www({ running: 1, waiting: { ...waiting, since: ago(30) } }),
   "an app waits": www({ running: 1, waiting }),
+  "an autoscaled app waits": www({ running: 1, waiting, autoscaleMin: 1 }),
   "an app fits nowhere": www({
     running: 0,
     waiting: {

@@ -137,12 +137,11 @@ test("Docker's own error is shown if it cannot find the image that it built", as
   });
 });
 
-test("a missing context, secret or Docker is reported", async () => {
+test("a missing context or secret is reported", async () => {
   const build = (spec: BuildSpec) =>
     buildImage({ appId, platform: "linux/amd64", spec }, { env: { PATH: folder } });
   await expect(build({ context: join(folder, "none") })).rejects.toThrow("is not a directory");
   await expect(build({ context: folder, options: ["--secret=id=a,env=TOKEN"] })).rejects.toThrow("TOKEN");
-  await expect(build({ context: folder })).rejects.toThrow("Docker is not installed");
 });
 
 test("an image is built for the agents' platform, which must be given explicitly if their architectures differ", () => {

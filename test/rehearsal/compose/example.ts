@@ -14,11 +14,7 @@ export let example: ComposeExample;
 export let url: string;
 
 /** Runs a command, which must succeed and print no secret. */
-export async function succeed(...args: string[]): Promise<string> {
-  const output = await example.succeed(...args);
-  for (const secret of secrets) expect(output).not.toContain(secret);
-  return output;
-}
+export const succeed = (...args: string[]): Promise<string> => example.succeed(...args);
 
 export const inProject = (file: string) => join(example.project, file);
 export const deploy = (...more: string[]) => succeed("app", "deploy", inProject("compose.yml"), ...more);
@@ -68,9 +64,10 @@ export function useExample(variables: object = {}): void {
   beforeAll(async () => {
     if (whyNoCompose !== undefined) return;
     example = new ComposeExample("compose");
+    example.secrets = secrets;
     const [certificates, pem] = ["certificates", "site.pem"].map((name) => join(example.directory, name));
     mkdirSync(certificates);
-    const subject = "-subj /CN=words.test -addext subjectAltName=DNS:words.test";
+    const subject = "-subj /CN=words.test -addext subjectAltName=DNS:words.test,DNS:*.ci.test";
     const create = `openssl req -x509 -newkey rsa:2048 -nodes -days 90 ${subject} -keyout "$1" -out "$0" && cat "$0" >>"$1"`;
     await runProgram("sh", ["-c", create, pem, join(certificates, "site.pem")]);
     await example.startCluster({ haproxy_certificate_files: certificates, ...variables });

@@ -6,6 +6,9 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { serviceImpacts } from "../../../src/cluster/doctor/services/service-impact.ts";
+import { databaseProblems } from "../../../src/scheduler/marathon/monitoring/problems/database-problems.ts";
+import { plainHints } from "../../../src/scheduler/marathon/monitoring/problems/problem.ts";
+import { type DatabaseFaults, databaseView, replica } from "../../support/database-views.ts";
 import { whyNoPrometheus } from "../../support/monitoring.ts";
 import { packageRoot } from "../../support/provision.ts";
 import { because } from "../../support/skip-reasons.ts";
@@ -382,6 +385,22 @@ const cases: readonly (readonly [string, number, (minute: number) => Faults, rea
     [{ name: "AppDegraded", labels: web, by: 16, texts: textsOf("app-degraded") }],
   ],
   [
+    "an autoscaling limit raises one alert after 5 minutes, even if a new leader interrupts it",
+    30,
+    timeline(
+      [1, 3, { problems: [problem("autoscale-limit")] }],
+      [5, 14, { problems: [problem("autoscale-limit")] }],
+      [15, 20, { problems: [problem("autoscale-limit")] }],
+    ),
+    [{ name: "AutoscaleLimit", labels: web, by: 11, texts: textsOf("autoscale-limit") }],
+  ],
+  [
+    "a short autoscaling limit raises no alert",
+    10,
+    timeline([1, 5, { problems: [problem("autoscale-limit")] }]),
+    [],
+  ],
+  [
     "a high 5xx rate raises an alert within 3 minutes",
     12,
     timeline([2, 8, { errorsPerStep: 20 }]),
@@ -524,8 +543,121 @@ const cases: readonly (readonly [string, number, (minute: number) => Faults, rea
   ],
 ];
 
+function databaseAlert(name: string, by: number, faults: DatabaseFaults): Expected {
+  const [{ what, why, fix, host, app }] = databaseProblems(databaseView(faults), ["/shop/db"], {
+    ...plainHints,
+    now: 0,
+  });
+  return { name, by, labels: { host, app }, texts: [what, why, fix] };
+}
+/** The databases are healthy outside the spans. */
+const withDatabases = (...spans: Parameters<typeof timeline>) =>
+  timeline([0, 99, { databases: {} }], ...spans);
+const lostPrimary = (from: string, names: readonly string[]) => {
+  const primary = { change: { from, at: 0, isPlanned: false } };
+  return {
+    electing: { names, dead: [from], primary: null },
+    missing: { names, dead: [from], primary },
+    rejoined: { names, primary },
+  };
+};
+const ofThree = lostPrimary("d2", ["d1", "d2", "d3"]);
+const ofTwo = lostPrimary("d2", ["d1", "d2"]);
+const ofMaster = lostPrimary("m3", ["d1", "m3"]);
+const archiving = { primary: { backups: { archiveFailure: { since: 0, message: "no space" } } } };
+const fullDisk = { disk: { totalBytes: 100, freeBytes: 5 } };
+
+const databaseCases: typeof cases = [
+  ...(
+    [
+      ["DatabaseReplicaMissing", ofThree],
+      ["DatabaseUnreplicated", ofTwo],
+    ] as const
+  ).map(([name, { electing, missing, rejoined }]) => [
+    `a dead database primary raises only ${name}`,
+    14,
+    withDatabases(
+      [1, 1.5, { databases: electing }],
+      [1.5, 5, { databases: missing }],
+      [5, 99, { databases: rejoined }],
+    ),
+    [databaseAlert(name, 3, missing)],
+  ]),
+  [
+    "a dead master that was the database primary raises only HostDown",
+    14,
+    withDatabases(
+      [1, 5, { dead: ["m3"] }],
+      [1, 1.5, { databases: ofMaster.electing }],
+      [1.5, 6, { databases: ofMaster.missing }],
+      [6, 99, { databases: ofMaster.rejoined }],
+    ),
+    [
+      {
+        ...hostDown("m3", 3),
+        texts: hostDown("m3", 3).texts.with(
+          1,
+          "a master is missing from the ZooKeeper quorum; the databases failed over from m3 to d1, and m3 has not rejoined: no replica is left: there is no failover, and new rows may exist only on d1",
+        ),
+      },
+    ],
+  ],
+  [
+    "a database failover that heals at once raises one alert, which survives a change of Marathon's leader",
+    14,
+    withDatabases(
+      [1, 1.5, { databases: ofThree.electing }],
+      [1.5, 2, { databases: ofThree.missing }],
+      [2, 10, { databases: ofThree.rejoined }],
+      [5, 6.5, { databases: undefined }],
+    ),
+    [{ ...databaseAlert("DatabaseFailover", 3, ofThree.rejoined), until: 9 }],
+  ],
+  [
+    "a lasting loss of the database primary hides the errors of apps",
+    14,
+    withDatabases([1, 7, { databases: ofThree.electing, errorsPerStep: 100 }]),
+    [databaseAlert("DatabaseNoPrimary", 3, ofThree.electing)],
+  ],
+  [
+    "a missing database hides its app's failure",
+    10,
+    withDatabases([
+      1,
+      5,
+      { databases: { primary: { databases: [] } }, problems: [problem("app-down", { app: "/shop/db" })] },
+    ]),
+    [databaseAlert("DatabaseMissing", 3, { primary: { databases: [] } })],
+  ],
+  [
+    "a lost repository raises one alert for the databases",
+    12,
+    withDatabases(
+      [1, 5, { databases: archiving }],
+      [5, 9, { databases: { primary: { backups: { backupFailure: "x" } } } }],
+    ),
+    [{ ...databaseAlert("DatabaseBackupFailing", 4, archiving), until: 8 }],
+  ],
+  [
+    "a full database disk on a cluster host raises only DiskFilling",
+    8,
+    withDatabases([1, 5, { usedGb: 95, databases: { names: ["d1", "a1"], statuses: { a1: fullDisk } } }]),
+    [diskFilling("/ on a1 is 95% full", 3)],
+  ],
+  ...Object.entries({
+    DatabaseDiskFilling: { statuses: { d2: fullDisk } },
+    DatabaseMemberUnreachable: { names: ["d1", "d2"], dead: ["m2"] },
+    DatabaseReplicaLagging: { primary: { replicas: [replica("d2"), replica("d3", { lagBytes: 2 ** 30 })] } },
+  }).map(([name, databases]) => [
+    `${name} fires once, and not for a moment`,
+    14,
+    withDatabases([1, 1.5, { databases }], [4, 11, { databases }]),
+    [databaseAlert(name, 10, databases)],
+  ]),
+];
+
 describe.skipIf(because(whyNoPrometheus))("the alert rules", () => {
-  test.each(cases)("%s", async (_, minutes, faultsAt, expected) => {
+  test.each([...cases, ...databaseCases])("%s", async (_, minutes, faultsAt, expected) => {
     expect(await check(minutes, faultsAt, expected)).toBe("");
   });
 });

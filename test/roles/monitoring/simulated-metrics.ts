@@ -1,4 +1,6 @@
 /** The series that Prometheus would scrape from three masters and two agents, for `promtool test rules`. */
+import { databaseMetrics } from "../../../src/scheduler/marathon/monitoring/database-metrics.ts";
+import { type DatabaseFaults, databaseView } from "../../support/database-views.ts";
 
 export const stepSeconds = 15;
 const masters = ["m1", "m2", "m3"];
@@ -30,7 +32,11 @@ export interface Faults {
   readonly volumes?: readonly (readonly [host: string, key: string, seconds: number])[];
   /** The apps that host paths tie to a1. */
   readonly hostPathApps?: readonly string[];
+  /** Gives the cluster database hosts, and the database app /shop/db. */
+  readonly databases?: DatabaseFaults;
 }
+
+const databaseApp = { id: "/shop/db", instances: 1, labels: { PROVISION_DATABASE: "postgres" } };
 
 type Sample = readonly [name: string, labels: Record<string, string>, value: number];
 
@@ -127,6 +133,13 @@ function samplesOf(host: string, faults: Faults, seconds: number): readonly Samp
   const workloads: Sample[] = [
     ["marathon_problems", {}, problems.length],
     ["marathon_app_instances_available", { app: "/web" }, faults.available ?? 2],
+    ...databaseMetrics(
+      faults.databases && databaseView(faults.databases),
+      [databaseApp],
+      seconds * 1000,
+    ).flatMap(({ name, samples }) =>
+      samples.map(([labels, value]): Sample => [name, JSON.parse(JSON.stringify(labels)), value]),
+    ),
     ...(faults.volumes ?? []).map(
       ([data_host, volumes, at]): Sample => [
         "marathon_host_volumes_backup_seconds",

@@ -27,6 +27,21 @@ describe("bridge.json", () => {
     return path;
   };
 
+  test("apiHost needs cluster TLS, the masters' CA, https:// masters and a certificate", async () => {
+    const read = async (more: object) =>
+      readBridgeConfig(await write({ ...least, apiHost: "a.example.com", ...more }));
+    await expect(read({ apiHost: "a b" })).rejects.toThrow("expected a host name");
+    await expect(read({})).rejects.toThrow("logins need cluster TLS");
+    await expect(read({ tlsDir: folder })).rejects.toThrow("has no masters.pem");
+    const ca = new TestCa();
+    onTestFinished(() => ca.remove());
+    const tlsDir = ca.certify({ role: "slave" });
+    await expect(read({ tlsDir })).rejects.toThrow("has an http:// URL");
+    const marathons = ["https://m1:8080"];
+    await expect(read({ tlsDir, marathons })).rejects.toThrow("has no certificates");
+    expect(await read({ tlsDir, marathons, acme })).toMatchObject({ apiHost: "a.example.com" });
+  });
+
   test("the role's configuration is read, with the password and the template from their files", async () => {
     const file = async (name: string, text: string): Promise<string> => {
       await writeFile(join(folder, name), text);

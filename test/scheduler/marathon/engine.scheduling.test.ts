@@ -24,6 +24,7 @@ import { StoreCapacity } from "../../../src/scheduler/marathon/storage/store-cap
 import { StoreConflict } from "../../../src/scheduler/store.ts";
 import { MemoryStore } from "../../support/memory-store.ts";
 import { advanceTime, outcomeOf, settle, useFakeClock } from "./support/fake-time.ts";
+import { World } from "./support/world.ts";
 
 vi.mock("../../../src/scheduler/marathon/core/decide.ts", { spy: true });
 
@@ -364,4 +365,27 @@ describe("rejecting commands", () => {
     await settle();
     expect(answer?.is).toMatchObject(refused("has no room"));
   });
+});
+
+test("an unchecked instance of a deploying app causes a decision at its minimum uptime, for ten instances at once", async () => {
+  vi.mocked(decide).mockReset();
+  const world = new World({ deadlineSeconds: 60 });
+  world.create({ id: "a", cmd: "x" });
+  world.create({ id: "checked", cmd: "x", healthChecks: [{ protocol: "TCP" }] });
+  const running = (appId: string) => ({
+    eventType: "status_update_event",
+    timestamp: "",
+    taskStatus: "TASK_RUNNING",
+    appId,
+  });
+  const events = ["/checked", "/gone", ...Array(11).fill("/a")].map(running);
+  const { engine, core } = await engineWithFakeCore({ state: world.state, events });
+  engine.post(tick);
+  await settle();
+  core.gives = {};
+  const post = vi.spyOn(engine, "post");
+  await advanceTime(5_000);
+  expect(post).not.toHaveBeenCalled();
+  await advanceTime(2);
+  expect(post.mock.calls).toEqual(Array(10).fill([{ type: "uptime", appId: "/a" }]));
 });

@@ -12,6 +12,8 @@ import { hasRoutedNetwork } from "../../../cluster/client/routed-network.ts";
 import { storeSecretValues } from "../../../cluster/client/secret-values.ts";
 import { fetchVolumes } from "../../../cluster/client/volume-client.ts";
 import { mountedVolumes } from "../../../cluster/compose/plan-storage.ts";
+import { cleanerSuffix } from "../../../cluster/compose/preview/preparation-apps.ts";
+import { translatePreview } from "../../../cluster/compose/preview/translate-preview.ts";
 import type { Project } from "../../../cluster/compose/project.ts";
 import { readPaths } from "../../../cluster/compose/read-paths.ts";
 import { projectMask } from "../../../cluster/compose/substitutions.ts";
@@ -22,13 +24,17 @@ import { appUrls } from "../../../scheduler/app-urls.ts";
 import { composeServiceLabel } from "../../../scheduler/compose-service-label.ts";
 import { redactValue } from "../../../scheduler/marathon/core/changes/redact-plan.ts";
 import { parentOf } from "../../../scheduler/marathon/model/path-id.ts";
+import { isPreviewApp } from "../../../scheduler/preview-label.ts";
 import type { Ingress } from "../../../scheduler/traffic-report.ts";
+import { type DatabasePlan, planDatabases } from "../databases/deploy-databases.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { deployApps, fetchCurrentApps } from "./app-deploy.ts";
 import { defaultDeploymentTimeoutSeconds, exitCodeOf, type FollowResult } from "./app-follow.ts";
 import { type BuiltImages, buildImages } from "./app-images.ts";
 import { withTasks } from "./app-stale.ts";
 import { readNamedProject, reportProblems } from "./compose-project.ts";
+import { PreparationStopped } from "./preview-data.ts";
+import { openPreview, planPreview, reportPreview } from "./preview-plan.ts";
 import { commitOf, localUser } from "./release-origin.ts";
 
 export async function deployProject(call: AppCommandContext): Promise<number> {
@@ -44,7 +50,8 @@ export async function deployProject(call: AppCommandContext): Promise<number> {
   ]);
   // Before the builds, during which the files may change.
   const [paths, commit] = await Promise.all([readPaths(project), commitOf(project.directory, call.io)]);
-  const { id } = translateProject(project, { paths });
+  const preview = await planPreview(call, project, ingress);
+  const id = preview?.id ?? translateProject(project, { paths }).id;
   const facts: Facts = {
     paths,
     apps,
@@ -53,15 +60,32 @@ export async function deployProject(call: AppCommandContext): Promise<number> {
     reservedPorts: ingress === undefined ? [] : [ingress.port, ...(ingress.reservedPorts ?? [])],
   };
   const printed = new Set<string>();
-  const draft = translateProject(project, facts);
+  const draft = preview ? translatePreview(project, facts, preview) : translateProject(project, facts);
   reportProblems(call, project, draft, printed);
-  const [pulled, built] = await allOrErrors([inspectImages(call, draft), buildProject(call, project, draft)]);
-  const translation = translateProject(project, { ...facts, images: new Map([...pulled, ...built.images]) });
+  await using resources = new AsyncDisposableStack();
+  const building = buildProject(call, project, draft).then((built) => resources.use(built));
+  const [pulled, built] = await allOrErrors([inspectImages(call, draft), building]);
+  const allFacts = { ...facts, images: new Map([...pulled, ...built.images]) };
+  const copy = preview && translatePreview(project, allFacts, preview);
+  const translation = copy ?? translateProject(project, allFacts);
   reportProblems(call, project, translation, printed);
-  const result = await deployTranslation(call, { project, translation, built, apps, startedAt, commit });
-  if (exitCodeOf(result) === exitCodes.fine && !call.options.has("dry-run"))
-    await printUrls(call, translation, ingress);
-  return exitCodeOf(result);
+  const around: Release["around"] = copy && ((inner, store) => openPreview(inner, preview, copy, store));
+  const databases = await planDatabases(call, translation, facts);
+  const release = {
+    project: copy?.project ?? project,
+    translation,
+    built,
+    apps,
+    startedAt,
+    commit,
+    around,
+    databases,
+  };
+  const code = exitCodeOf(await deployTranslation(call, release));
+  if (code !== exitCodes.fine || call.options.has("dry-run")) return code;
+  await printUrls(call, translation, ingress);
+  if (preview !== undefined) await reportPreview(call, preview);
+  return code;
 }
 
 /** Like `Promise.all`, but waits for all the work, and throws the errors together. */
@@ -111,10 +135,13 @@ interface Release {
   readonly project: Project;
   readonly translation: Translation;
   readonly built: BuiltImages;
+  readonly databases: DatabasePlan;
   /** All apps of the cluster, before the deployment. */
   readonly apps: readonly App[];
   readonly startedAt: number;
   readonly commit: Readonly<Record<string, string>>;
+  /** For a preview, runs its own steps before and after `store`, which sends the images and the secrets. */
+  readonly around: ((call: AppCommandContext, store: () => Promise<void>) => Promise<void>) | undefined;
 }
 
 /** Nothing is sent to the cluster until Marathon has accepted the group in a dry run. */
@@ -129,7 +156,11 @@ async function deployTranslation(call: AppCommandContext, release: Release): Pro
   const node = { kind: "map", entries: [], span: { file: project.file, line: 1, column: 1 } } as const;
   const hide = projectMask(project);
   const shown = (text: string): string => hide(withAppIds(text, release));
-  const warnings = [replacementWarning(release) ?? [], unusedVolumesWarning(release) ?? []].flat();
+  const warnings = [
+    replacementWarning(release) ?? [],
+    unusedVolumesWarning(release) ?? [],
+    release.databases.warnings,
+  ].flat();
   for (const warning of warnings) io.stderr(`warning: ${stripControls(warning)}\n`);
   const note = unsavedFilesNote(release);
   if (note !== undefined) io.stderr(`note: ${stripControls(note)}\n`);
@@ -140,23 +171,32 @@ async function deployTranslation(call: AppCommandContext, release: Release): Pro
     ...(built.keptImages && { keptImages: `${built.keptImages}` }),
   };
   let isPushed = false;
-  const prepare = async (): Promise<void> => {
+  const store = async (): Promise<void> => {
     await built.push();
     isPushed = true;
     await storeSecretValues(marathon, { group: id, values });
+    await release.databases.apply();
   };
+  const inner: AppCommandContext = {
+    ...call,
+    io: { ...io, stderr: (text) => io.stderr(shown(text)) },
+    defaultSeconds: timeoutOf(translation),
+    project: id,
+  };
+  const prepare = (): Promise<void> => release.around?.(inner, store) ?? store();
   try {
-    return await deployApps(
-      {
-        ...call,
-        io: { ...io, stderr: (text) => io.stderr(shown(text)) },
-        defaultSeconds: timeoutOf(translation),
-        project: id,
-      },
-      [{ kind: "group", id, json, node }],
-      { startedAt, release: query, prepare, hide, isWarned: warnings.length > 0 },
-    );
+    return await deployApps(inner, [{ kind: "group", id, json, node }], {
+      startedAt,
+      release: query,
+      prepare,
+      hide,
+      isWarned: warnings.length > 0,
+    });
   } catch (error) {
+    if (error instanceof PreparationStopped) {
+      io.stderr(`${error.message}\n`);
+      return error.exitCode;
+    }
     throw error instanceof ProvisionError && !(error instanceof OutcomeUnknownError)
       ? reworded(error, shown)
       : error;
@@ -181,7 +221,10 @@ const reworded = (error: ProvisionError, shown: (text: string) => string): Provi
 function replacementWarning({ translation: { id, group }, apps }: Release): string | undefined {
   const listed = new Set(group.apps.map((app) => app["id"]));
   const members = apps.filter((app) => parentOf(app.id) === id);
-  const destroyed = members.filter((app) => !listed.has(app.id));
+  // An interrupted deploy of a preview may have left its one-shot apps.
+  const destroyed = members.filter(
+    (app) => !listed.has(app.id) && !(isPreviewApp(app) && app.id.endsWith(cleanerSuffix)),
+  );
   const overwritten = members.filter((app) => listed.has(app.id) && !(composeServiceLabel in app.labels));
   const names = (some: readonly App[]): string =>
     joinTruncated(
@@ -200,8 +243,11 @@ function replacementWarning({ translation: { id, group }, apps }: Release): stri
 }
 
 /** After a volume, its path or the service of an anonymous volume is renamed, the service no longer sees its data. */
-function unusedVolumesWarning({ translation: { id, group }, apps }: Release): string | undefined {
-  const before = mountedVolumes(apps.filter((app) => parentOf(app.id) === id));
+function unusedVolumesWarning({ translation, apps }: Release): string | undefined {
+  const { id, group, databaseServices } = translation;
+  // The data of a container that becomes a database has been imported.
+  const isMoved = (app: App): boolean => databaseServices.some((one) => one.id === app.id);
+  const before = mountedVolumes(apps.filter((app) => parentOf(app.id) === id && !isMoved(app)));
   const after = mountedVolumes(group.apps);
   const unused = [...before].filter((name) => !after.has(name));
   if (unused.length === 0) return undefined;

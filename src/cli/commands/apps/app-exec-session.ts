@@ -33,15 +33,31 @@ const execFailed = 255;
 const readerClosed = 141;
 const maxMissedHeartbeats = 30;
 
-export async function execInApp(call: AppCommandContext): Promise<number> {
+export async function execInApp(
+  call: AppCommandContext,
+  argv: readonly string[] = call.options.afterDashes ?? [],
+): Promise<number> {
   const { marathon, options, words, io } = call;
-  const [program = "", ...args] = options.afterDashes ?? [];
   try {
     const app = await fetchExistingApp(marathon, words[0]);
-    const action = `run ${program} in ${app.id}`;
+    const action = `run ${argv[0]} in ${app.id}`;
     const task = chooseInstance(app, options.value("instance"), action);
-    const socket = await connect(call, { task, program, user: options.value("as") }, action);
-    const result = await runSession(addAbortSignal(io.signal, socket), args, call).catch((cause: unknown) => {
+    return await runInInstance(call, { task, argv, action });
+  } catch (error) {
+    if (io.signal.aborted) throw error;
+    io.stderr(`${formatAnyError(error, io)}\n`);
+    return execFailed;
+  }
+}
+
+/** Connects the streams of `call.io` to a command, and returns its exit code. */
+export async function runInInstance(
+  call: AppCommandContext,
+  { task, argv: [program = "", ...args], action }: { task: string; argv: readonly string[]; action: string },
+): Promise<number> {
+  const socket = await connect(call, { task, program, user: call.options.value("as") }, action);
+  const result = await runSession(addAbortSignal(call.io.signal, socket), args, call).catch(
+    (cause: unknown) => {
       throw new ProvisionError({
         code: "connection-failed",
         action,
@@ -49,14 +65,10 @@ export async function execInApp(call: AppCommandContext): Promise<number> {
         why: "the output may be incomplete, and the agent stops the command after a disconnect",
         fix: "check what the command changed before you run it again",
       });
-    });
-    if ("exitCode" in result) return result.exitCode;
-    throw new ProvisionError({ code: "marathon-refused", action, state: stripControls(result.error) });
-  } catch (error) {
-    if (io.signal.aborted) throw error;
-    io.stderr(`${formatAnyError(error, io)}\n`);
-    return execFailed;
-  }
+    },
+  );
+  if ("exitCode" in result) return result.exitCode;
+  throw new ProvisionError({ code: "marathon-refused", action, state: stripControls(result.error) });
 }
 
 /**

@@ -2,19 +2,21 @@ import { z } from "zod";
 import { ProvisionError } from "../../../base/errors/errors.ts";
 import { shellQuoteArgv } from "../../../base/text/shell-quote.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
+import { fetchDatabases } from "../../../cluster/client/database-client.ts";
 import { MarathonRejectedError } from "../../../cluster/client/marathon-client.ts";
 import { fetchVolumes, type Volume, volumeSelector } from "../../../cluster/client/volume-client.ts";
 import { volumeTable } from "../../../cluster/operations/volume-text.ts";
-import { parentOf } from "../../../scheduler/marathon/model/path-id.ts";
+import { isWithin, parentOf } from "../../../scheduler/marathon/model/path-id.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 
 /**
- * Reports the volumes and jobs that `app destroy` did not delete. `id` is the destroyed app or, with --group, the
+ * Reports the volumes, databases and jobs that `app destroy` did not delete. `id` is the destroyed app or, with --group, the
  * group. A failure here does not change the command's result.
  */
 export async function reportLeftovers(call: AppCommandContext, id: string): Promise<void> {
   try {
     await reportVolumes(call, id);
+    await reportDatabases(call, id);
     if (call.options.has("group")) await reportJobs(call, id);
   } catch (error) {
     if (!(error instanceof ProvisionError)) throw error;
@@ -43,6 +45,16 @@ async function reportVolumes({ marathon, options, io }: AppCommandContext, id: s
   io.stdout(
     `These volumes were kept. Deploying the same app id again reuses them.\n${volumeTable(kept)}\nTo delete their data: provision volume rm ${selection}\n`,
   );
+}
+
+async function reportDatabases({ marathon, io }: AppCommandContext, destroyed: string): Promise<void> {
+  for (const { id, name } of (await fetchDatabases(marathon)).primary?.databases ?? [])
+    if (isWithin(id, destroyed))
+      io.stdout(
+        stripControls(
+          `The database ${name} was kept. Deploying ${id} again reuses it. To delete its data: provision db delete ${id}\n`,
+        ),
+      );
 }
 
 const jobsSchema = z.array(z.object({ id: z.string(), preDeployOf: z.string().optional() }));

@@ -1,11 +1,12 @@
 /** `provision app …`: manages a cluster's apps, either over SSH using the inventory or through Marathon's URL. */
 
 import type { Command } from "../../io.ts";
-import type { OptionSpec } from "../../options/parse-options.ts";
+import { badUsage, type OptionSpec } from "../../options/parse-options.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { type LocalSubcommand, marathonCommand, type Subcommand } from "../marathon/marathon-command.ts";
 import { execSubcommand } from "./app-exec.ts";
 import { composeOptions } from "./compose-options.ts";
+import { checkPreviewAction, checkPreviewName } from "./preview-name.ts";
 
 const json: OptionSpec = { long: "json", help: "print Marathon's response as JSON" };
 const force: OptionSpec = { long: "force", help: "override a deployment that is in progress" };
@@ -35,7 +36,14 @@ const inspect = async () => await import("./app-inspect.ts");
 
 async function deploy(call: AppCommandContext): Promise<number> {
   const { namesComposeProject } = await import("./compose-files.ts");
-  return (await namesComposeProject(call))
+  const isProject = await namesComposeProject(call);
+  if (!isProject && call.options.has("preview"))
+    throw badUsage(
+      "--preview needs a Docker Compose file",
+      undefined,
+      "name an existing Compose file, or omit the option",
+    );
+  return isProject
     ? await (await import("./app-deploy-compose.ts")).deployProject(call)
     : await (await import("./app-deploy.ts")).deployFiles(call);
 }
@@ -62,8 +70,42 @@ const subcommands: Readonly<Record<string, Subcommand | LocalSubcommand>> = {
       ...deploymentOptions,
       yes,
       ...composeOptions,
+      {
+        long: "builder",
+        takes: "HOST",
+        yieldsPrefix: true,
+        help: "build the images on this agent's Docker instead of this machine's",
+      },
+      {
+        long: "preview",
+        takes: "NAME",
+        yieldsPrefix: true,
+        help: "deploy a disposable copy of the Compose project, as /previews/PROJECT/NAME",
+      },
+      {
+        long: "data-from",
+        takes: "PROJECT",
+        yieldsPrefix: true,
+        help: "fill a new preview from the newest backup of PROJECT, such as /shop",
+      },
     ],
+    check: (_words, options) => {
+      const name = options.value("preview");
+      if (name !== undefined) checkPreviewName(name);
+      else if (options.has("data-from"))
+        throw badUsage("--data-from applies only to a preview", undefined, "add --preview NAME");
+    },
     load: async () => deploy,
+  },
+  preview: {
+    takes: "ACTION [PROJECT/NAME]",
+    summary: "Manage previews: list them, rm one with its data, or print its password",
+    specs: [
+      { ...json, help: "print the list as JSON" },
+      { ...timeout, help: "how long rm waits for the preview to stop (default: 60)" },
+    ],
+    check: checkPreviewAction,
+    load: async () => (await import("./app-preview.ts")).runPreviewAction,
   },
   convert: {
     takes: "FILE…",
@@ -110,6 +152,15 @@ const subcommands: Readonly<Record<string, Subcommand | LocalSubcommand>> = {
     summary: "Replace all instances of an app",
     specs: [pull, ...deploymentOptions, yes],
     load: async () => (await change()).restartApp,
+  },
+  rebalance: {
+    takes: "[ID]",
+    summary: "Spread the instances of an app, a group or all apps over the agents, without downtime",
+    specs: [
+      { long: "dry-run", help: "show what would move, without moving it" },
+      { ...timeout, help: "how long to wait for the moves (default: 600)" },
+    ],
+    load: async () => (await import("./app-rebalance.ts")).rebalanceCommand,
   },
   releases: {
     takes: "PROJECT",
@@ -188,6 +239,7 @@ const synonyms: Readonly<Record<string, string>> = {
   crashes: "failures",
   revert: "rollback",
   history: "releases",
+  previews: "preview",
   cancel: "abort",
   approve: "promote",
 };

@@ -7,10 +7,17 @@ import {
   withDrainedAgents,
 } from "../../../cluster/operations/maintenance/agent-maintenance.ts";
 import { planStopOrRestart } from "../../../cluster/operations/maintenance/restart-order.ts";
+import { refuseIfDatabasesNeed } from "../../../cluster/operations/reboot/database-plan.ts";
 import type { HostReport } from "../../../cluster/probe/cluster-report.ts";
 import { keptOnDecommission, services } from "../../../cluster/services/services.ts";
 import { matchPattern } from "../../../provisioning/inventory/match-pattern.ts";
-import { clusterPlaybook, gatherCluster, withExtraVars } from "../../cluster-access/gather-cluster.ts";
+import { databaseAccess } from "../../cluster-access/database-access.ts";
+import {
+  clusterPlaybook,
+  databaseHostsIn,
+  gatherCluster,
+  withExtraVars,
+} from "../../cluster-access/gather-cluster.ts";
 import { hostDeadlinesOf } from "../../cluster-access/host-deadlines.ts";
 import { withClusterLock } from "../../cluster-access/with-cluster-lock.ts";
 import type { CliIo } from "../../io.ts";
@@ -93,6 +100,12 @@ async function decommissionHosts(
   { options, io }: { readonly options: ParsedOptions; readonly io: CliIo },
 ): Promise<number> {
   await rejectIfStillNeeded(prepared, hosts, { options, io });
+  // A shutdown leaves the databases running, because their last copy cannot switch over.
+  const databases = removesAllMasters(prepared, hosts)
+    ? undefined
+    : databaseAccess(prepared.inventory, createAgentMaintenance(prepared, options, io));
+  if (databases !== undefined)
+    refuseIfDatabasesNeed(hosts, await databases.members(), commandHintFormatter(options), "decommission");
   // Probe all services: a host may still run daemons from a group that it used to be in.
   const probeRequest = {
     hosts: hosts.join(","),
@@ -102,10 +115,15 @@ async function decommissionHosts(
     io,
   } as const;
   const found = (await gatherCluster(prepared, probeRequest)).hosts;
-  const request = withExtraVars(prepared.request, {
-    leaving: hosts.join(","),
-    leaving_units: Object.fromEntries(found.map((each) => [each.host, unitsOn(prepared, each)])),
-  });
+  const first = databases === undefined ? [] : [prepared.load(clusterPlaybook(io, "decommission-databases"))];
+  const playbooks = [...first, ...prepared.request.playbooks];
+  const request = withExtraVars(
+    { ...prepared.request, playbooks },
+    {
+      leaving: hosts.join(","),
+      leaving_units: Object.fromEntries(found.map((each) => [each.host, unitsOn(prepared, each)])),
+    },
+  );
   const stop = (): Promise<number> => reportRun({ ...prepared, request }, options, io);
   const running = found
     .filter((each) =>
@@ -179,17 +197,20 @@ async function rejectIfStillNeeded(
 }
 
 function nextStep(prepared: PreparedRun, hosts: readonly string[]): string {
+  const copies = databaseHostsIn(prepared.inventory);
   if (removesAllMasters(prepared, hosts))
-    return "The cluster is shut down. Its data remains on the masters' disks; provision them again to restart it.";
+    return `The cluster is shut down. Its data remains on the masters' disks; provision them again to restart it.${copies.length > 0 ? " The replicated databases keep running." : ""}`;
   const masters = hosts.filter((host) => membersOf(prepared, "mesos_masters").includes(host));
   const slaves = hosts.filter((host) => !masters.includes(host));
   const staying = membersOf(prepared, "mesos_masters").length - masters.length;
+  const needsCopy = copies.length > 0 && copies.filter((host) => !hosts.includes(host)).length < 2;
   const edits = [
     ...masters.map(
       (host) =>
         `replace ${host} in the inventory with a host that has the same zoo_id${staying >= 3 ? " (or remove it)" : ""}`,
     ),
     ...(slaves.length === 0 ? [] : [`remove ${slaves.join(", ")} from the inventory`]),
+    ...(needsCopy ? ["add a new host to [cluster_databases]"] : []),
   ];
   return `Next, ${edits.join(", ")}, then run provision on all hosts to revoke the removed hosts' access.`;
 }

@@ -6,6 +6,8 @@ import { type ClusterAccess, PlayFailed } from "../../../cluster/operations/rebo
 import { leadersOf } from "../../../cluster/operations/reboot/leaders.ts";
 import { identifyMachine } from "../../../cluster/operations/reboot/machine.ts";
 import { services } from "../../../cluster/services/services.ts";
+import { databaseGroup } from "../../../scheduler/databases.ts";
+import { databaseAccess } from "../../cluster-access/database-access.ts";
 import { clusterPlaybook, gatherCluster, withExtraVars } from "../../cluster-access/gather-cluster.ts";
 import { hostDeadlinesOf } from "../../cluster-access/host-deadlines.ts";
 import type { CliIo } from "../../io.ts";
@@ -14,7 +16,7 @@ import type { PreparedRun } from "../../run/prepare-run.ts";
 import { reportRun } from "../../run/report-run.ts";
 import { createAgentMaintenance } from "./maintenance.ts";
 
-export const clusterHostsPattern = "mesos_masters:mesos_slaves";
+export const clusterHostsPattern = `mesos_masters:mesos_slaves:${databaseGroup}`;
 /** A host that has just booted is busy, so probes get more time than those of `status`. */
 const probeTimeFactor = 10;
 
@@ -34,6 +36,7 @@ export function clusterAccess(
   const report = (line: string): void => io.stderr(`${stripControls(line)}\n`);
   const deadlines = hostDeadlinesOf(options, probeTimeFactor);
   return {
+    databases: databaseAccess(prepared.inventory, { reachAsRoot, signal }),
     leaders: leadersOf({ openLeaders, report, signal }, hostSeconds * 1000),
     howToType,
     signal,

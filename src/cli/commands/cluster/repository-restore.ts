@@ -23,6 +23,7 @@ import { mastersAsRoot } from "../../cluster-access/gather-cluster.ts";
 import type { CliIo } from "../../io.ts";
 import type { ParsedOptions } from "../../options/parse-options.ts";
 import type { PreparedRun } from "../../run/prepare-run.ts";
+import { restoreMissingDatabases } from "../databases/restore-missing.ts";
 import type { VolumeCall } from "../marathon/follow-volume-operations.ts";
 import { restoreAsPlanned } from "../marathon/volume-data.ts";
 import { createAgentMaintenance } from "./maintenance.ts";
@@ -75,12 +76,13 @@ export async function restoreWorkloads(
   }
 }
 
-/** Restores the volumes that no registered agent has, and names the projects to deploy again. Returns the exit code. */
+/** Restores the missing databases and the volumes that no registered agent has, and names the projects to deploy again. Returns the exit code. */
 export async function restoreLostVolumes(call: VolumeCall, registered: readonly string[]): Promise<number> {
   const { marathon, io } = call;
   const { apps: all } = await marathon.ask("/v2/apps?embed=apps.hostPathAgents", marathonSchemas.apps, {
     action: "list the apps",
   });
+  const databasesCode = await restoreMissingDatabases(call, all);
   const built = projectsWithBuiltImages(all);
   const volumes = (await fetchVolumes(marathon)) ?? [];
   const homes = new Set(volumes.map(({ agentId }) => String(agentId)));
@@ -108,7 +110,7 @@ export async function restoreLostVolumes(call: VolumeCall, registered: readonly 
         `warning: host paths are not in the backup. On new hosts, these services lack their files: ${tied.join(", ")}\n`,
       ),
     );
-  return code === exitCodes.fine ? code : exitCodes.hostFailed;
+  return code === exitCodes.fine && databasesCode === exitCodes.fine ? code : exitCodes.hostFailed;
 }
 
 async function writeOff(marathon: MarathonClient, agentIds: readonly string[]): Promise<void> {

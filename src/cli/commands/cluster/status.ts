@@ -2,8 +2,9 @@
 
 import { exitCodes } from "../../../base/errors/exit-codes.ts";
 import { pause } from "../../../base/time/timers.ts";
+import { areDatabasesHealthy } from "../../../cluster/operations/database-status.ts";
 import { statusText } from "../../../cluster/operations/status-text.ts";
-import type { ClusterReport } from "../../../cluster/probe/cluster-report.ts";
+import { type ClusterReport, databasesOf } from "../../../cluster/probe/cluster-report.ts";
 import { withoutRetiredServices } from "../../../cluster/probe/service-assignment.ts";
 import { services as allServices, type Service } from "../../../cluster/services/services.ts";
 import { jsonLine } from "../../../provisioning/reporting/mask-secrets.ts";
@@ -53,13 +54,15 @@ export async function statusCommand({ services, options, io }: StatusRequest): P
       const head = io.isTTY ? clearScreen : `\n${new Date(report.at).toISOString()}\n`;
       io.stdout(isWatching ? head + text : text);
     }
-    if (!isWatching) return exitCodeOf(report);
+    if (!isWatching) return exitCodeOf(report, isWhole);
     await pause(watchMs, io.signal);
     if (io.signal.aborted) return exitCodes.fine;
   }
 }
 
-function exitCodeOf({ hosts }: ClusterReport): number {
+function exitCodeOf(report: ClusterReport, isWhole: boolean): number {
+  const { hosts } = report;
+  const databases = isWhole ? databasesOf(report) : undefined;
   if (hosts.some(({ trouble }) => trouble?.kind === "unreachable")) return exitCodes.hostUnreachable;
   const isHealthy = hosts.every(
     ({ trouble, services, zooKeeper }) =>
@@ -67,7 +70,9 @@ function exitCodeOf({ hosts }: ClusterReport): number {
       zooKeeper !== "none" &&
       services.every(({ state }) => state === "active" || state === "reloading"),
   );
-  return isHealthy ? exitCodes.fine : exitCodes.hostFailed;
+  return isHealthy && (databases === undefined || areDatabasesHealthy(databases))
+    ? exitCodes.fine
+    : exitCodes.hostFailed;
 }
 
 /** The stable JSON format. It lists its fields explicitly, so that new probe data does not change it. */

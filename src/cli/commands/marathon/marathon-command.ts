@@ -11,12 +11,13 @@ import { badUsage, type OptionSpec, type ParsedOptions, parseOptions } from "../
 import { connectionOptions, inventoryOptions, variableOptions } from "../../options/run-options.ts";
 import { showHelp } from "../../options/show-help.ts";
 import { suggestCommand } from "../../options/suggest-command.ts";
+import { isLoopback, tokenCredentials, tokenIn, withoutToken } from "./api-token.ts";
 import type { AppCommandContext } from "./app-command-context.ts";
 
 export interface Subcommand {
   /**
    * The positional arguments in usage syntax: `[X]` is optional, `X…` repeats, and ` -- X…` requires arguments after
-   * `--`.
+   * `--`, which ` [-- X…]` allows.
    */
   readonly takes: string;
   readonly summary: string;
@@ -45,7 +46,7 @@ const help: OptionSpec = { long: "help", short: "h", help: "show this help" };
 const url: OptionSpec = {
   long: "url",
   takes: "URL",
-  help: "connect to this Marathon URL instead of using an inventory (default: $PROVISION_MARATHON_URL)",
+  help: "connect to this Marathon URL instead of using an inventory (default: $PROVISION_MARATHON_URL); log in with $PROVISION_TOKEN",
 };
 /**
  * The options that select and reach the cluster. The connection --timeout is left out, because subcommands give that
@@ -59,7 +60,9 @@ const clusterOptions: readonly OptionSpec[] = [
 
 export const marathonCommand =
   (table: CommandTable): Command =>
-  async (argv, io) => {
+  async (argv, callerIo) => {
+    const token = tokenIn(callerIo);
+    const io = withoutToken(callerIo);
     // Options may come before the subcommand.
     const allSpecs = [...Object.values(table.subcommands).flatMap(({ specs }) => specs), ...clusterOptions];
     const all = parseOptions(allSpecs, argv);
@@ -79,7 +82,7 @@ export const marathonCommand =
     // Parse --timeout before making any change, because a usage error exits with the code that means "nothing changed".
     const seconds = options.number("timeout", 1);
     const run = await subcommand.load();
-    const reached = await connectToMarathon(options, io, (reason) =>
+    const reached = await connectToMarathon(options, { io, token }, (reason) =>
       io.stderr(ignoredUserWarning(subcommand, reason)),
     );
     const { masterAddress, cluster } = reached;
@@ -149,7 +152,7 @@ function checkArguments(
 ): void {
   const words = options.rest.slice(1);
   const usage = usageOf(command, subcommand);
-  const [takes = "", afterDashes] = subcommand.takes.split(" -- ");
+  const [takes = "", afterDashes] = subcommand.takes.replace(/ \[-- .*/, "").split(" -- ");
   const wanted = takes.split(" ").filter(Boolean);
   const minArguments = wanted.filter((word) => !word.startsWith("[")).length;
   const surplus = /…\]?$/.test(takes) ? undefined : words[wanted.length];
@@ -173,11 +176,13 @@ interface MarathonConnection {
 
 async function connectToMarathon(
   options: ParsedOptions,
-  io: CliIo,
+  { io, token }: { readonly io: CliIo; readonly token: string },
   onIgnoredUser: (reason: string) => void,
 ): Promise<MarathonConnection> {
   const given = marathonUrl(io, { url: options.value("url"), inventory: options.value("inventory") });
   if (given === undefined) {
+    if (token !== "")
+      io.stderr("warning: PROVISION_TOKEN is not used without --url or PROVISION_MARATHON_URL\n");
     const { openMarathon } = await import("../cluster/open.ts");
     return await openMarathon(options.without("timeout"), io, onIgnoredUser);
   }
@@ -195,8 +200,9 @@ async function connectToMarathon(
       "--url http://127.0.0.1:8080",
     );
   if (options.has("user")) onIgnoredUser("a Marathon URL needs no SSH");
-  const host = new URL(given).hostname.replaceAll(/[[\]]/g, "");
+  const parsed = new URL(given);
+  const credentials = tokenCredentials(token, parsed, io);
   // A loopback URL is usually a tunnel, which forwards no other port.
-  const masterAddress = () => (/^(?:localhost|127\.[\d.]+|::1)$/.test(host) ? undefined : host);
-  return { url: given, masterAddress, close: () => Promise.resolve() };
+  const masterAddress = () => (isLoopback(parsed) ? undefined : parsed.hostname.replaceAll(/[[\]]/g, ""));
+  return { url: given, credentials: () => credentials, masterAddress, close: () => Promise.resolve() };
 }

@@ -108,6 +108,7 @@ const nameKinds: ReadonlyMap<string, NameKind> = new Map([
   ["job", "jobs"],
   ["secret", "secrets"],
   ["volume", "volumes"],
+  ["db", "databases"],
 ]);
 
 /** Returns the completions for the current word. If there are none, the shell completes file names. */
@@ -138,9 +139,14 @@ async function candidates(
       ...(args[0] === "rollback" ? apps : []),
     ];
   }
-  const kind = nameKinds.get(verb);
+  const kind = verb === "db" && args[0] === "import" ? "apps" : nameKinds.get(verb);
   const takesName = args.length === 1 || (verb === "volume" && args.length > 1);
-  if (kind !== undefined && takesName && !["list", "deploy"].includes(args[0] ?? ""))
+  if (
+    kind !== undefined &&
+    takesName &&
+    !["list", "deploy"].includes(args[0] ?? "") &&
+    !/^db (?:switchover|backup|verify)$/.test(`${verb} ${args[0]}`)
+  )
     return await cachedNames(line, io, kind);
   if (takesServices.has(verb)) return await services();
   if (verb === "docs") return await modules();

@@ -44,7 +44,7 @@ export async function completionCommand(
 
 const help = `provision completion bash|zsh|fish
 
-Print a tab completion script. It completes commands, options, hosts, groups, services, tags and inventories, and the apps, jobs, secrets and volumes that you last listed.
+Print a tab completion script. It completes commands, options, hosts, groups, services, tags and inventories, and the apps, jobs, secrets, volumes and databases that you last listed.
 
 In ~/.bashrc:
   eval "$(provision completion bash)"

@@ -127,6 +127,9 @@ cluster_network: routed
 # Let a project reach only itself and what other projects have published.
 cluster_isolate_projects: true
 
+# Spread replicated apps again once a new or returned agent has been healthy for two minutes.
+marathon_rebalance: true
+
 # Networks outside the cluster that may connect to ZooKeeper, Mesos, Marathon and task ports.
 # cluster_allow: [10.8.0.0/16]
 
@@ -145,6 +148,10 @@ cluster_isolate_projects: true
 # haproxy_certificate_files: certificates
 # Or obtain certificates automatically. Setting this accepts the Let's Encrypt terms of service.
 # haproxy_acme: letsencrypt
+
+# Let CI deploy with a URL and a token, builds included. The name needs a certificate; see docs/apps/ci.md.
+# marathon_public_api_host: deploy.example.com
+# registry_api_uploads: true
 `;
 
 const examplePlay = `

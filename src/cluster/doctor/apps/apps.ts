@@ -387,10 +387,7 @@ function findingOf(app: AppView, ends: readonly number[], context: CheckContext)
       weight: "failure",
       since: waiting.since,
       what: `${appText.waiting(id)}: ${whyNoOffer(waiting)}`,
-      fix:
-        running === 0
-          ? redeployFix(app, context, placementEdit(app, waiting))
-          : `${type(`app scale ${quoteUntrustedName(id)} ${running}${forceFlag(app)}`)}  # ${alternativeFixes(app, waiting)}`,
+      fix: shortageFix(app, waiting, context),
     };
   const stuck = app.instances.filter(
     ({ state, stagedAt }) => /STAGING|STARTING/.test(state) && age(stagedAt) > longStartMs,
@@ -479,6 +476,16 @@ function placementEdit({ composeService }: AppView, { rejections }: NonNullable<
     ? "add docker to mesos_slave_containerizers in the inventory"
     : "add a suitable agent to the inventory";
   return `${edits.join(" or ") || "relax the requirements"} in the ${file} file; or ${capacity} and run provision`;
+}
+
+function shortageFix(app: AppView, waiting: NonNullable<AppView["waiting"]>, context: CheckContext): string {
+  const { id, running, autoscaleMin, composeService } = app;
+  if (running === 0) return redeployFix(app, context, placementEdit(app, waiting));
+  if (autoscaleMin === undefined)
+    return `${context.type(`app scale ${quoteUntrustedName(id)} ${running}${forceFlag(app)}`)}  # ${alternativeFixes(app, waiting)}`;
+  // The autoscaler would undo `app scale`.
+  const keys = `${composeService === undefined ? "" : "x-provision."}autoscale.max${autoscaleMin > running ? " and min" : ""}`;
+  return redeployFix(app, context, `lower ${keys} to ${running}; or add an agent that can run the app`);
 }
 
 function alternativeFixes(

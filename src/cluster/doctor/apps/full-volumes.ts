@@ -55,11 +55,12 @@ function findingsOf(host: string, volume: VolumeUsage, { type }: CheckContext): 
   return findings;
 }
 
-/** Removes the cleanup candidates that are in an app's volume, or contain one. */
+/** Removes the cleanup candidates that are in the replicated databases or an app's volume, or contain a volume. */
 export function withoutVolumeData(fileSystem: FileSystem, volumes: readonly VolumeUsage[] = []): FileSystem {
   const { largestFile, fullDirectories, fullTrees } = fileSystem;
   const isWithin = (path: string, directory: string): boolean => `${path}/`.startsWith(`${directory}/`);
   const isUnrelated = ({ path }: { readonly path: string }): boolean =>
+    !isWithin(path, "/var/lib/provision-database") &&
     !volumes.some((volume) => isWithin(path, volume.path) || isWithin(volume.path, path));
   return {
     ...fileSystem,

@@ -86,7 +86,7 @@ function blockedFinding(
   place: Place,
   { type }: CheckContext,
 ): ClientFinding | undefined {
-  const server = serverOf(connection, place);
+  const [server, { apps }] = [serverOf(connection, place), place];
   if (server === undefined) return undefined;
   const client = runningClientOf(connection, place) ?? crashedClientOf(connection, place);
   // Only "*" admits a container that is on no group's network.
@@ -107,7 +107,9 @@ function blockedFinding(
     subject,
     what: `project isolation has blocked connections from ${name} to ${server.id} within the last hour`,
     why: "these connections time out",
-    fix: `${type("app deploy")}  # if they are intended, first add ${change}`,
+    fix: apps.some(({ preview }) => preview === group)
+      ? `${type("app deploy")}  # for the preview, after you remove its reference to ${server.id}`
+      : `${type("app deploy")}  # if they are intended, first add ${change}`,
   };
 }
 

@@ -22,6 +22,7 @@ export const haproxyFindings = (context: CheckContext): readonly Finding[] => [
     ...fileFindings(host, context),
     ...disabledFrontendFindings(host, context),
     ...unservedOnHost(host, context),
+    ...unservedApi(host, context),
   ]),
   ...unservedApps(context),
 ];
@@ -227,6 +228,26 @@ function unservedOnHost({ host, details }: DetailedHost, context: CheckContext):
           ]),
         ...apps.flatMap((subject) => ["app-failing", "app-unhealthy"].map((kind) => ({ kind, subject }))),
       ],
+    },
+  ];
+}
+
+function unservedApi({ host, details }: DetailedHost, { report, type }: CheckContext): readonly Finding[] {
+  const backend = details.haproxy?.backends.find(({ name }) => name === "marathon:api");
+  if (backend === undefined || backend.isUp || report.at - backend.since < minDowntimeMs) return [];
+  return [
+    {
+      kind: "app-unserved",
+      weight: "failure",
+      host,
+      subject: "marathon_public_api_host",
+      what: `HAProxy on ${hostsPlaceholder} reaches no Marathon that has a leader and serves marathon_public_api_host`,
+      since: backend.since,
+      why: "API requests through this host get HTTP 503",
+      fix: type("run --tags certificates,marathon,haproxy"),
+      after: ["service-down", "service-hung", "service-crashing", "host-cut", "no-leader"].map((kind) => ({
+        kind,
+      })),
     },
   ];
 }

@@ -8,6 +8,7 @@ import {
   type StatusTone,
   waitReasonText,
 } from "../../../console/shared/app-state.ts";
+import { autoscaleLines, decisionText } from "../../../console/shared/autoscale.ts";
 import { canaryText, isCanaryReadyAndHolding } from "../../../console/shared/canary.ts";
 import { instanceSizeText } from "../../../console/shared/instance-size.ts";
 import type { App, Canary, QueueEntry } from "../../../console/shared/marathon.ts";
@@ -120,6 +121,10 @@ export function formatApp(app: App, view: AppsView, stderr: readonly string[] = 
     `version ${app.version}`,
     ...imageLines(app),
     ...detailLines(app),
+    ...autoscaleLines(app).map((line) => `autoscale: ${line}`),
+    ...(app.autoscaleStatus?.decisions ?? []).map(
+      (one) => `autoscaled ${duration(view.now - Date.parse(one.at))} ago ${decisionText(one)}`,
+    ),
     ...[mixedBuildsWarning(app), staleSecretsNotice(app, view.secrets ?? [])].flatMap((line) =>
       line ? `outdated: ${line}` : [],
     ),

@@ -147,19 +147,22 @@ export function describeUnmetGoal(
       if (app !== undefined) return `${id} still exists: its removal was canceled`;
       continue;
     }
-    // Apps that the file leaves unchanged are not locked, so an autoscaler or another user may change them meanwhile.
+    // Apps that the file leaves unchanged are not locked, so another user may change them meanwhile.
     if (!affected.includes(id) && (app === undefined || app.version > started.version)) continue;
     if (app === undefined) return `${id} was destroyed during the deployment`;
     if (app.version > started.version)
       return `${id} was changed by another deployment, which replaced this one`;
-    if (lacksInstances(app)) {
+    // Outside a deployment, the autoscaler may ask for more instances at any time.
+    const least = affected.includes(id) ? undefined : app.autoscale?.min;
+    const goal = { ...app, instances: Math.min(app.instances, least ?? app.instances) };
+    if (lacksInstances(goal)) {
       const failure = failureOf(app);
       const reason = failure === undefined ? "" : `; last failure: ${failure}`;
       return `${id}: ${app.tasksRunning} of ${plural(app.instances, "instance")} running${reason}`;
     }
     // The healthy count alone is not enough, because a new leader counts no task as healthy until it has checked it.
     const { tasksHealthy, tasksUnhealthy, instances, waitsFor = [] } = app;
-    if (tasksUnhealthy > 0 && tasksHealthy < expectedInstances(app)) {
+    if (tasksUnhealthy > 0 && tasksHealthy < expectedInstances(goal)) {
       const count = `${tasksUnhealthy} of ${plural(instances, "instance")}`;
       return [`${id}: ${count} ${tasksUnhealthy === 1 ? "is" : "are"} unhealthy`, ...waitsFor].join("; ");
     }

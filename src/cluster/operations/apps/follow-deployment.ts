@@ -149,15 +149,28 @@ export async function trackDeployment(
       // database. Instances that start during this wait do not extend it, or it might never end.
       provenAt ??= lastBeganAt + minUptimeMs;
       const isChecked = snapshot.apps.every(({ healthChecks }) => healthChecks.length > 0);
-      if (isChecked || (isSettled && performance.now() >= provenAt)) return done(snapshot);
+      const leftMs = provenAt - performance.now();
+      if (isChecked || ((isSettled || seenRunning.size > 0) && leftMs <= 0)) return done(snapshot);
       isSettled = true;
+      await pause(leftMs > 0 ? Math.min(pollMs, Math.ceil(leftMs)) : pollMs, how.signal);
     } else if (performance.now() >= until) {
       const lacking = firstLackingApp(snapshot.apps);
       const why = (lacking && snapshot.lines.find(({ app }) => app === lacking.id)?.text) ?? lastProgress;
       return { kind: "gaveUp", why, apps: snapshot.apps };
-    }
-    await pause(pollMs, how.signal);
+    } else if (snapshot.deployment === undefined) await pause(pollMs, how.signal);
+    else await pauseUnlessEnded(marathon, snapshot.deployment.id, how.signal);
   }
+}
+
+const endPath = (id: string): string => `/v2/deployments/${encodeURIComponent(id)}/end`;
+
+/** Waits one poll interval, or until the deployment ends. An older Marathon responds at once. The next poll reports errors. */
+async function pauseUnlessEnded(marathon: MarathonClient, id: string, signal: AbortSignal): Promise<void> {
+  const until = performance.now() + pollMs;
+  const end = await marathon
+    .ask(`${endPath(id)}?waitMs=${pollMs}`, marathonSchemas.end, { action: "follow the deployment" })
+    .catch(() => undefined);
+  if (end?.hasSucceeded === undefined) await pause(until - performance.now(), signal);
 }
 
 const isInTimedHold = (canary: Canary): boolean =>
@@ -283,7 +296,7 @@ async function snapshotOf(marathon: MarathonClient, { started, ids }: FollowedDe
   if (deployment === undefined) {
     const failed = await findFailedDeployment(marathon, started.deploymentId);
     const failureActionId = deployments.find(({ reverts }) => reverts === started.deploymentId)?.id;
-    const path = `/v2/deployments/${encodeURIComponent(started.deploymentId)}/end`;
+    const path = endPath(started.deploymentId);
     const end = await marathon.ask(path, marathonSchemas.end, { action }).catch(ignoreUnsupported);
     return { apps, lines: undefined, failed, failureActionId, ...end };
   }

@@ -12,6 +12,8 @@ import { isUnresolvedValue, type Setting, settings, switchedSettings } from "./s
 export interface SettingsToCheck {
   readonly masters: readonly string[];
   readonly slaves: readonly string[];
+  /** The only hosts on which the `cluster_database_*` settings are checked. */
+  readonly databases?: readonly string[];
   /**
    * Defaults of the bundled roles in this run. Other settings are not checked, because another role may use their names
    * differently.
@@ -29,11 +31,13 @@ interface Given extends FoundVariable {
 
 /**
  * Whether any host turns the switch on. A template counts as on, except in `cluster_network`, which may be the
- * project's own variable.
+ * project's own variable. So may a list or a map in `marathon_rebalance`.
  */
 export const isSwitchedOn = (name: string, { masters, slaves, variable }: SettingsToCheck): boolean =>
   [...masters, ...slaves].some((host) => {
-    const value = normalizeBoolean(variable(host, name)?.value ?? "");
+    const given = variable(host, name)?.value ?? "";
+    if (name === "marathon_rebalance" && typeof given === "object") return false;
+    const value = normalizeBoolean(given);
     return name === "cluster_network" ? value === "routed" : !["", "false"].includes(value);
   });
 
@@ -45,11 +49,15 @@ export function defaultsInEffect(check: SettingsToCheck): ReadonlyMap<string, Js
 
 /** Returns at most one error per variable, because a bad group value would be repeated for every host. */
 export function checkSettings(check: SettingsToCheck): ProvisionError[] {
-  const { masters, slaves, defaults, variable } = check;
+  const { masters, slaves, databases = [], defaults, variable } = check;
   const all = [...new Set([...masters, ...slaves])];
   const wrong = Object.entries(settings).flatMap(([name, setting]) => {
     if (!defaults.has(name) && !settingsWithoutDefault.has(name)) return [];
-    const hosts = setting.sharedBy === "masters" ? masters : all;
+    const hosts = name.startsWith("cluster_database_")
+      ? databases
+      : setting.sharedBy === "masters"
+        ? masters
+        : all;
     const given = hosts.flatMap((host) => {
       const found = variable(host, name);
       return found === undefined ? [] : [{ ...found, host }];

@@ -158,27 +158,26 @@ const email = matching("an email address", /^[^\s@]+@[^\s@]+$/);
 /** Any master may be the one that sends a notification. */
 const receiverUrl: Setting = { ...orEmpty(url), ...secret("it is not a URL"), sharedBy: "masters" };
 const alertmanagerSettings = mapOf("Alertmanager settings", /^\w+$/, anything);
+const backupEnvironment: Setting = {
+  ...mapOf("variable names and their values", /^[A-Za-z_]\w*$/, line),
+  ...secret("it is not a map of names to lines of text"),
+};
+const backupLocation = orEmpty(
+  either(
+    serviceDirectory,
+    matching(
+      "a restic location, like sftp:USER@HOST:/PATH or s3:HOST/BUCKET",
+      /^(?:sftp|s3|rest|b2|azure|gs|swift|rclone):\S+$/,
+    ),
+  ),
+);
 
 export const settings: Readonly<Record<string, Setting>> = {
   backup_dir: serviceDirectory,
-  backup_environment: {
-    ...mapOf("variable names and their values", /^[A-Za-z_]\w*$/, line),
-    ...secret("it is not a map of names to lines of text"),
-  },
+  backup_environment: backupEnvironment,
   backup_kept: integer(1),
   backup_password: { ...orEmpty(line), ...secret("it is not one line of text") },
-  backup_repository: {
-    ...orEmpty(
-      either(
-        serviceDirectory,
-        matching(
-          "a restic location, like sftp:USER@HOST:/PATH or s3:HOST/BUCKET",
-          /^(?:sftp|s3|rest|b2|azure|gs|swift|rclone):\S+$/,
-        ),
-      ),
-    ),
-    sharedBy: "all",
-  },
+  backup_repository: { ...backupLocation, sharedBy: "all" },
   backup_retention: mapOf(
     "restic's keep periods and their counts",
     /^(?:last|hourly|daily|weekly|monthly|yearly)$/,
@@ -204,6 +203,20 @@ export const settings: Readonly<Record<string, Setting>> = {
   cluster_allow: either(line, listOf(line)),
   cluster_check_network: booleanSetting,
   cluster_close_task_ports: booleanSetting,
+  cluster_database_address: orEmpty(address),
+  cluster_database_dir: plainDirectory,
+  cluster_database_environment: backupEnvironment,
+  cluster_database_extensions: { ...listOf(matching("an extension's name", /^\w[\w-]*$/)), sharedBy: "all" },
+  cluster_database_max_wal_mb: { ...integer(64), sharedBy: "all" },
+  cluster_database_packages: { ...listOf(line), sharedBy: "all" },
+  cluster_database_parameters: {
+    ...mapOf("PostgreSQL settings and their values", /^[A-Za-z_][\w.]*$/, orEmpty(line)),
+    sharedBy: "all",
+  },
+  cluster_database_recovery_days: { ...integer(1), sharedBy: "all" },
+  cluster_database_replication: { ...oneOf("synchronous", "strict", "asynchronous"), sharedBy: "all" },
+  cluster_database_repository: { ...backupLocation, sharedBy: "all" },
+  cluster_database_reset_etcd: { ...booleanSetting, sharedBy: "all" },
   cluster_isolate_projects: { ...booleanSetting, sharedBy: "all" },
   cluster_manage_hosts_file: booleanSetting,
   cluster_network: { ...oneOf("routed", "proxied"), sharedBy: "all" },
@@ -258,6 +271,7 @@ export const settings: Readonly<Record<string, Setting>> = {
   marathon_health_retries: integer(0),
   marathon_http_port: { ...port, sharedBy: "all" },
   marathon_package: line,
+  marathon_rebalance: { ...booleanSetting, sharedBy: "masters" },
   marathon_source: { ...oneOf("builtin", "package"), sharedBy: "masters" },
   marathon_zk: { ...zkUrl, sharedBy: "masters" },
   marathon_zk_session_timeout_ms: integer(1),
@@ -358,6 +372,7 @@ export const settings: Readonly<Record<string, Setting>> = {
   monitoring_webhook_url: receiverUrl,
 
   registry_address: orEmpty(host),
+  registry_api_uploads: { ...booleanSetting, sharedBy: "all" },
   registry_dir: plainDirectory,
   registry_hosts: { ...asText(listOf(line)), sharedBy: "all" },
   registry_kept_images: { ...integer(2), sharedBy: "all" },
@@ -419,6 +434,7 @@ export const switchedSettings: Readonly<Record<string, RegExp>> = {
   backup_repository: /^backup_(?:environment|password|retention|ssh_key|verify_schedule|volume_schedule)$/,
   cluster_close_task_ports: /^firewall_task_ports$/,
   cluster_network: /^cluster_(?:network|isolate_projects)/,
+  marathon_rebalance: /^marathon_rebalance$/,
   monitoring_enabled: /^monitoring_(?!enabled$)/,
 };
 

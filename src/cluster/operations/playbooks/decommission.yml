@@ -86,7 +86,7 @@
     - name: Find the upload timer and the units of monitoring and the image registry
       find:
         paths: /etc/systemd/system
-        patterns: [provision-backup-upload.timer, provision-registry.service, provision-registry-proxy.service, provision-registry-*.timer, provision-registry-*.path, provision-prometheus.service, provision-alertmanager.service, provision-node-exporter.service]
+        patterns: [provision-backup-upload.timer, provision-registry.service, provision-registry-proxy.service, provision-registry-*.timer, provision-registry-*.path, provision-registry-*.socket, provision-prometheus.service, provision-alertmanager.service, provision-node-exporter.service]
       register: optional_units
 
     - name: Disable those units

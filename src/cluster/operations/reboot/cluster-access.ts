@@ -4,11 +4,14 @@ import type { CommandFormatter } from "../../../base/errors/command-formatter.ts
 import { ProvisionError } from "../../../base/errors/errors.ts";
 import { formatDuration } from "../../../base/time/format-time.ts";
 import type { ClusterReport } from "../../probe/cluster-report.ts";
+import type { DatabaseHosts } from "./database-hosts.ts";
 import type { LeaderOperations } from "./leaders.ts";
 import type { Machine } from "./machine.ts";
 
 export interface ClusterAccess {
   readonly leaders: LeaderOperations;
+  /** Undefined if the inventory has no database hosts. */
+  readonly databases?: DatabaseHosts | undefined;
   readonly howToType: CommandFormatter;
   readonly signal: AbortSignal;
   /** The limit for each wait. */

@@ -78,7 +78,7 @@ export function servingCounts(tasks: Workload["tasks"]): Record<string, number> 
 
 /**
  * Lists the agents and app instances that are missing compared with `before`. Empty once the cluster has recovered.
- * Allows for apps that were scaled down or removed meanwhile.
+ * Allows for apps that were scaled down or removed meanwhile. Previews do not count, because they give way to other apps.
  */
 export function workloadProblems(
   before: Pick<HostReboot, "activeAgents" | "serving">,
@@ -92,9 +92,9 @@ export function workloadProblems(
           !now.agents.some(({ host, isActive, isDrained }) => host === name && (isActive || isDrained)),
       )
       .map((name) => `agent ${name} is not connected`),
-    ...now.apps.flatMap(({ id, instances }) => {
+    ...now.apps.flatMap(({ id, instances, isPreview }) => {
       const [found, wanted] = [serving[id] ?? 0, Math.min(instances, before.serving[id] ?? 0)];
-      return found < wanted ? [`${id} has ${found} of ${wanted} healthy instances`] : [];
+      return found < wanted && !isPreview ? [`${id} has ${found} of ${wanted} healthy instances`] : [];
     }),
   ];
 }

@@ -2,6 +2,7 @@
 import { ProvisionError } from "../../../base/errors/errors.ts";
 import { silenceAlerts } from "../../client/alert-client.ts";
 import { MarathonClient, MarathonRejectedError } from "../../client/marathon-client.ts";
+import { outcomeOf, rebalanceApps } from "../apps/rebalance-apps.ts";
 import type { MaintenanceContext } from "../maintenance/agent-maintenance.ts";
 import {
   cancelReplacements,
@@ -17,6 +18,8 @@ export interface LeaderOperations {
   setDrained(agentId: string, isDrained: boolean): Promise<void>;
   /** Moves or stops the tasks that `eviction` selects. `hosts` is used only in messages. */
   evict(hosts: readonly string[], eviction: Eviction): Promise<void>;
+  /** Has Marathon move instances onto the hosts. Returns false if it is too old for that. */
+  rebalance(hosts: readonly string[]): Promise<boolean>;
   /** Tells Mesos to kill every task on the agent. Does not wait. */
   killTasks(agentId: string): Promise<void>;
   /** Cancels pending replacements. Works after Ctrl-C. */
@@ -50,6 +53,20 @@ export function leadersOf(
     evict: async (hosts, eviction) => await evictTasks(await connect(hosts), eviction),
     killTasks: async (id) => await sendAgentCall(await connect(), "DRAIN_AGENT", id),
     keep: async (ids) => await cancelReplacements(await connect(), ids),
+    async rebalance(hosts) {
+      const { marathon } = await connect();
+      try {
+        const apps = await rebalanceApps(
+          { marathon, id: "/", hosts },
+          { timeoutMs: waitTimeoutMs, signal, report, skipsBlocked: true },
+        );
+        for (const line of apps.flatMap((app) => outcomeOf(app, false) ?? [])) report(line);
+        return true;
+      } catch (error) {
+        if (error instanceof MarathonRejectedError && [404, 405].includes(error.status)) return false;
+        throw error;
+      }
+    },
     async silence(ms) {
       if (hasNoMonitoring) return;
       const timeout = AbortSignal.timeout(silenceTimeoutMs);

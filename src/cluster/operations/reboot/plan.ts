@@ -5,6 +5,13 @@ import { majorityOf } from "../../probe/quorum.ts";
 import { services } from "../../services/services.ts";
 import { describeTasks, type FrameworkTasks } from "../maintenance/other-frameworks.ts";
 import { isServiceLeader, isServing } from "../maintenance/restart-order.ts";
+import {
+  type DatabaseMember,
+  type DatabasePlan,
+  databaseEffectsOf,
+  databasePlanOf,
+  inDatabaseOrder,
+} from "./database-plan.ts";
 import { forecastDrains, type Outage, outageReasons } from "./forecast.ts";
 import type { Workload } from "./workload.ts";
 
@@ -19,6 +26,7 @@ export interface HostPlan {
   readonly uncheckedApps: readonly string[];
   readonly jobs: readonly string[];
   readonly otherFrameworks: readonly FrameworkTasks[];
+  readonly database?: DatabasePlan | undefined;
 }
 
 export interface RebootPlanInput {
@@ -28,6 +36,7 @@ export interface RebootPlanInput {
   readonly hosts: ReadonlyMap<string, string>;
   /** The host that an interrupted run was working on. */
   readonly first?: string | undefined;
+  readonly members?: readonly DatabaseMember[];
 }
 
 const masterServices = services.filter(({ carriedBy }) => carriedBy !== undefined);
@@ -39,9 +48,15 @@ const isIngress = ({ details, services }: HostReport): boolean =>
 
 /**
  * Returns a plan for each host, in reboot order: agents first, then masters with a failed service, then followers, then
- * leaders.
+ * leaders. The database primary comes after its replicas.
  */
-export function planReboot({ report, workload, hosts, first }: RebootPlanInput): readonly HostPlan[] {
+export function planReboot({
+  report,
+  workload,
+  hosts,
+  first,
+  members = [],
+}: RebootPlanInput): readonly HostPlan[] {
   const { ensemble } = report;
   const rankOf = (host: HostReport): number => {
     if (host.host === first) return 0;
@@ -49,7 +64,8 @@ export function planReboot({ report, workload, hosts, first }: RebootPlanInput):
     return masterServices.every((service) => isServing(service, host)) ? 3 + ledBy(host).length : 2;
   };
   const nameOf = ({ host }: HostReport): string => hosts.get(host) ?? host;
-  const ordered = report.hosts.filter(({ host }) => hosts.has(host)).sort((a, b) => rankOf(a) - rankOf(b));
+  const ranked = report.hosts.filter(({ host }) => hosts.has(host)).sort((a, b) => rankOf(a) - rankOf(b));
+  const ordered = inDatabaseOrder(ranked, members, first);
   const forecast = forecastDrains(workload, ordered.map(nameOf), true);
   return ordered.map((each) => {
     const name = nameOf(each);
@@ -69,6 +85,7 @@ export function planReboot({ report, workload, hosts, first }: RebootPlanInput):
       uncheckedApps: [...new Set(unchecked)].filter((id) => !outages.some(({ app }) => app === id)),
       jobs: [...new Set(workload.jobs.filter(isHere).map(({ id }) => id))],
       otherFrameworks: workload.otherFrameworks.filter(({ agentId }) => agentId === agent?.id),
+      database: databasePlanOf(each.host, members),
     };
   });
 }
@@ -76,6 +93,7 @@ export function planReboot({ report, workload, hosts, first }: RebootPlanInput):
 export const effectsOf = (plan: HostPlan): readonly string[] => [
   ...(plan.isOnlyIngress ? ["all apps will be unreachable by host name: this is the only ingress host"] : []),
   ...(plan.losesQuorum ? ["deployments and task replacement will pause: no quorum without this master"] : []),
+  ...databaseEffectsOf(plan.database),
   ...plan.outages.map(
     ({ app, isDown, tasks, reason }) =>
       `${app} will be ${isDown ? "down" : `short of ${plural(tasks.length, "instance")}`}: ${outageReasons[reason]}`,
@@ -92,7 +110,10 @@ export const effectsOf = (plan: HostPlan): readonly string[] => [
 
 export function planLines(plans: readonly HostPlan[], upgrade: boolean): readonly string[] {
   if (plans.length === 0) return ["All hosts are rebooted. Only rebalancing remains."];
-  const hasDowntime = plans.some((plan) => plan.isOnlyIngress || plan.outages.some(({ isDown }) => isDown));
+  const hasDowntime = plans.some(
+    (plan) =>
+      plan.isOnlyIngress || plan.database?.writes === "paused" || plan.outages.some(({ isDown }) => isDown),
+  );
   return [
     `${upgrade ? "Patch and reboot" : "Reboot"} ${plural(plans.length, "host")}:`,
     ...plans.flatMap((plan, index) => [

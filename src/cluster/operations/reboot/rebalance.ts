@@ -1,4 +1,7 @@
-/** Moves instances back to rebooted agents. Each instance serves until its replacement is healthy. */
+/**
+ * Moves instances back to rebooted agents. Marathon does that itself. The fallback here serves the upstream package and
+ * earlier releases, which lack `/v2/rebalance`.
+ */
 import { plural } from "../../../console/shared/text.ts";
 import { type ClusterAccess, waitUntilNoProblems } from "./cluster-access.ts";
 import { PlacementForecast } from "./forecast.ts";
@@ -21,6 +24,11 @@ function reasonToStay(app: App, serving = 0): string | undefined {
 
 /** Moves instances back to `agents`, the rebooted agents, given by their names in Mesos. */
 export async function rebalance(cluster: ClusterAccess, agents: readonly string[]): Promise<void> {
+  if (agents.length > 0 && !(await cluster.leaders.rebalance(agents)))
+    await rebalanceByEviction(cluster, agents);
+}
+
+async function rebalanceByEviction(cluster: ClusterAccess, agents: readonly string[]): Promise<void> {
   const { leaders } = cluster;
   for (let round = 0; ; round += 1) {
     const workload = await leaders.workload();

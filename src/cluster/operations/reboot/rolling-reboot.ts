@@ -3,10 +3,12 @@ import pLimit from "p-limit";
 import { ProvisionError } from "../../../base/errors/errors.ts";
 import { isDecommissioned } from "../../probe/service-assignment.ts";
 import { type ClusterAccess, waitUntilNoProblems } from "./cluster-access.ts";
+import { refuseIfDatabasesNeed } from "./database-plan.ts";
 import { refuseIfDeploying, refuseIfUnsafe } from "./health.ts";
 import { effectsOf, type HostPlan, planReboot } from "./plan.ts";
 import { clearProgress, type HostReboot, type RebootProgress, saveProgress } from "./progress.ts";
 import { rebalance } from "./rebalance.ts";
+import { awaitDatabases, releaseDatabases } from "./reboot-databases.ts";
 import { awaitRecovery, beginHostReboot, cancelDrain, prepareHost } from "./reboot-host.ts";
 import type { Workload } from "./workload.ts";
 
@@ -111,7 +113,14 @@ export class RollingReboot {
     const workload = withoutOwnDrain(await cluster.leaders.workload(), current);
     const hosts = new Map(chosen.map((host) => [host, this.#names.get(host) ?? host]));
     refuseIfDeploying([...hosts.values()], workload);
-    return { plans: planReboot({ report, workload, hosts, first: current?.host }), workload };
+    const members = (await cluster.databases?.members()) ?? [];
+    const plans = planReboot({ report, workload, hosts, first: current?.host, members });
+    refuseIfDatabasesNeed(
+      plans.map(({ host }) => host),
+      members,
+      cluster.howToType,
+    );
+    return { plans, workload };
   }
 
   async #reboot({ host, outages, isOnlyIngress }: HostPlan, workload: Workload): Promise<void> {
@@ -122,7 +131,9 @@ export class RollingReboot {
     this.#save({ current: hostReboot });
     try {
       await cluster.leaders.silence(cluster.hostTimeoutMs + settleMs);
+      if (upgrade) await releaseDatabases(cluster, host);
       await prepareHost(cluster, hostReboot, { outages, upgrade });
+      await releaseDatabases(cluster, host);
       await cluster.leaders.silence(cluster.hostTimeoutMs + settleMs);
       const { boot } = await this.#identify(host);
       cluster.signal.throwIfAborted();
@@ -151,6 +162,7 @@ export class RollingReboot {
 
   async #finish(hostReboot: HostReboot): Promise<void> {
     await awaitRecovery(this.#cluster, hostReboot);
+    await awaitDatabases(this.#cluster, hostReboot.host);
     this.#save({ current: undefined, done: [...this.#progress.done, hostReboot.host] });
     this.#cluster.report(`${hostReboot.host} is back and healthy`);
   }
@@ -163,6 +175,7 @@ export class RollingReboot {
 
 const addsDowntime = (plan: HostPlan, announced: HostPlan): boolean =>
   (plan.isOnlyIngress && !announced.isOnlyIngress) ||
+  (plan.database?.writes === "paused" && announced.database?.writes !== "paused") ||
   plan.outages.some(
     ({ app, isDown }) => isDown && !announced.outages.some((each) => each.isDown && each.app === app),
   );

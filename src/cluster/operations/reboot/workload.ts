@@ -1,10 +1,13 @@
 /** Reads the agents, apps and job runs that a reboot affects. */
+
 import { z } from "zod";
 import { compact } from "../../../base/data/compact.ts";
 import { isErrorOf } from "../../../base/errors/errors.ts";
 import { hasManagedVolume, type ReportedApp } from "../../../scheduler/app-response.ts";
+import { isDatabaseApp } from "../../../scheduler/databases.ts";
 import { needsCurrentAgent, needsDocker } from "../../../scheduler/marathon/core/placement/constraints.ts";
 import { type Constraint, constraintOperators } from "../../../scheduler/marathon/model/app.ts";
+import { isPreviewApp } from "../../../scheduler/preview-label.ts";
 import { listJobs } from "../../client/job-client.ts";
 import { MarathonRejectedError, marathonSchemas } from "../../client/marathon-client.ts";
 import { type DrainContext, queryMesos } from "../maintenance/drain-agents.ts";
@@ -40,6 +43,7 @@ export interface App {
   /** The app has ports but no checks, so an instance gets requests as soon as it runs. */
   readonly isUnchecked: boolean;
   readonly isDeploying: boolean;
+  readonly isPreview?: boolean;
 }
 
 export interface Task {
@@ -142,11 +146,13 @@ function appOf(json: ReportedApp): App {
     hasHostData:
       volumes.some(({ mode }) => mode === "RW") ||
       (docker?.parameters ?? []).some(({ key }) => key === "volume" || key === "mount"),
-    stopsFirst: json.upgradeStrategy.minimumHealthCapacity === 0,
+    // A database keeps serving while its client container moves.
+    stopsFirst: json.upgradeStrategy.minimumHealthCapacity === 0 && !isDatabaseApp(json),
     isUnchecked:
       json.healthChecks.length + (json.readinessChecks?.length ?? 0) === 0 &&
       json.tasks.some(({ ports }) => ports.length > 0),
     isDeploying: json.deployments.length > 0,
+    isPreview: isPreviewApp(json),
   };
 }
 

@@ -1,11 +1,14 @@
 /** Extracts the parts of an app's definition that explain its failures. */
 import type { ReportedApp } from "../../../scheduler/app-response.ts";
 import { composeServiceOf } from "../../../scheduler/marathon/model/compose-keys.ts";
+import { previewLabel } from "../../../scheduler/preview-label.ts";
 import { builtTagsIn } from "../../services/registry.ts";
 
 export interface AppSettings {
   /** The name of the Compose service that the app was translated from. */
   readonly composeService?: string | undefined;
+  /** The ID of the preview that the app belongs to. */
+  readonly preview?: string | undefined;
   readonly memMb?: number | undefined;
   /** `resourceLimits.mem`. */
   readonly memLimitMb?: number | "unlimited" | undefined;
@@ -22,6 +25,7 @@ export function appSettingsOf(app: ReportedApp): AppSettings {
   const { mem, resourceLimits, networks, secrets, container } = app;
   return {
     composeService: composeServiceOf(app),
+    preview: app.labels[previewLabel],
     memMb: mem || undefined,
     memLimitMb: resourceLimits.mem,
     usesHostNetwork: networks?.every(({ mode }) => mode === "host"),

@@ -10,6 +10,7 @@ import {
   type ReportedTask,
   readAppList,
 } from "../../../scheduler/app-response.ts";
+import { type Databases, databasesSchema, isDatabaseApp } from "../../../scheduler/databases.ts";
 import { hasInternalLabel } from "../../../scheduler/internal-port-label.ts";
 import type { WriterConflict } from "../../../scheduler/marathon/model/writer-conflicts.ts";
 import { admittedGroupsOf, serviceVipNamesOf } from "../../../scheduler/service-network.ts";
@@ -37,6 +38,8 @@ export interface MarathonView {
         readonly workloads?: Workloads | undefined;
         /** New deployments join the routed network. */
         readonly isRouted?: boolean | undefined;
+        /** Set if the inventory has database hosts. Null if Marathon did not report on them. */
+        readonly databases?: Databases | null | undefined;
       }
     | undefined;
 }
@@ -51,6 +54,7 @@ export interface AppView extends AppSettings {
     | readonly { readonly at: number; readonly isCompleted: boolean; readonly message: string }[]
     | undefined;
   readonly runsToCompletion?: boolean | undefined;
+  readonly isDatabase?: true | undefined;
   readonly running: number;
   readonly unhealthy: number;
   readonly instances: readonly InstanceView[];
@@ -80,6 +84,8 @@ export interface AppView extends AppSettings {
         readonly reasons?: readonly string[] | undefined;
       }
     | undefined;
+  /** Set if the app autoscales. */
+  readonly autoscaleMin?: number | undefined;
   /** When the app was created, or last changed other than by scaling. */
   readonly changedAt?: number | undefined;
   /** Whether the app has an earlier configuration. Set only for unhealthy apps. */
@@ -178,12 +184,13 @@ export interface MarathonQueryOptions {
   readonly hostname: string | undefined;
   /** Also reads volumes, secrets and jobs. */
   readonly withWorkloads?: boolean;
+  readonly withDatabases?: boolean | undefined;
 }
 
 /** Returns undefined if Marathon does not respond. */
 export async function queryMarathonView(
   ask: Ask,
-  { toHere, hostname, withWorkloads }: MarathonQueryOptions,
+  { toHere, hostname, withWorkloads, withDatabases }: MarathonQueryOptions,
 ): Promise<MarathonView | undefined> {
   const info = parseJsonResponse(
     infoSchema,
@@ -192,11 +199,12 @@ export async function queryMarathonView(
   if (info === undefined) return undefined;
   const view = { leader: info.leader ?? undefined, version: info.version };
   if (info.elected !== true || view.leader?.replace(/:\d+$/, "") !== hostname) return view;
-  const [apps, queue, deployments, workloads] = await Promise.all([
+  const [apps, queue, deployments, workloads, databases] = await Promise.all([
     ask("/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure&embed=unreadable"),
     ask("/v2/queue?embed=waitsFor"),
     ask("/v2/deployments"),
     withWorkloads ? queryWorkloads(ask, toHere) : undefined,
+    withDatabases ? ask("/v2/databases") : undefined,
   ]);
   const known = readAppList(parseJsonResponse(z.unknown(), apps));
   if (known === undefined) return { ...view, isUntold: true };
@@ -219,6 +227,7 @@ export async function queryMarathonView(
       unreadable: known.unreadable,
       workloads,
       isRouted: info.marathon_config?.routed_network,
+      databases: databases && (parseJsonResponse(databasesSchema, databases) ?? null),
     },
   };
 }
@@ -368,12 +377,14 @@ function viewOf(
   return {
     id: app.id,
     wanted: wantedOf(app),
+    autoscaleMin: app.autoscale?.min,
     exits: app.exitedTasks?.map(({ state, message, exitedAt }) => ({
       at: toHere(timeOf(exitedAt)),
       isCompleted: state === "TASK_FINISHED",
       message,
     })),
     runsToCompletion: app.runToCompletion,
+    isDatabase: isDatabaseApp(app) || undefined,
     running: app.tasksRunning,
     unhealthy: app.tasksUnhealthy + successors.length,
     instances: app.tasks.map((task) => ({

@@ -35,6 +35,7 @@ export interface DaemonQueryContext {
   /** The names by which this host reaches the masters. */
   readonly masters: readonly string[];
   readonly isMaster: boolean;
+  readonly withDatabases?: boolean | undefined;
   /** Returns the inventory's value for a port variable. */
   readonly portSetBy?: (variable: string) => number | undefined;
   readonly now: () => number;
@@ -96,6 +97,7 @@ export async function queryDaemons(
           toHere: hostSnapshot.toHere,
           hostname: hostSnapshot.addresses.get("marathon-hostname"),
           withWorkloads: around.depth === "doctor",
+          withDatabases: around.withDatabases,
         })
       : undefined,
     checkPathsTo(masters.filter(({ address }) => address !== undefined)),
@@ -146,7 +148,10 @@ export async function queryOtherMaster(
     host: name,
     timeoutMs,
     depth,
-  }: { readonly host: string; readonly timeoutMs: number; readonly depth?: ProbeDepth },
+    withDatabases,
+  }: { readonly host: string; readonly timeoutMs: number } & Partial<
+    Pick<DaemonQueryContext, "depth" | "withDatabases">
+  >,
 ): Promise<Pick<HostReport, "zooKeeper" | "mesos" | "marathon">> {
   const host = snapshot.details.nodeNames?.get(name) ?? name;
   const addresses = new Map([...snapshot.addresses, ["mesos-master-ip", host]]);
@@ -168,6 +173,7 @@ export async function queryOtherMaster(
       toHere: snapshot.toHere,
       hostname: host,
       withWorkloads: depth === "doctor",
+      withDatabases,
     }),
   ]);
   return { zooKeeper: mode === "none" ? undefined : mode, mesos, marathon };

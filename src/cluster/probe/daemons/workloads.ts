@@ -2,6 +2,7 @@
 
 import { z } from "zod";
 import type { HttpResponse } from "../../../provisioning/host-scripts/query.ts";
+import { type AppRebalanceReport, rebalanceReportSchema } from "../../../scheduler/rebalance-report.ts";
 import { type Alerts, alertsSchema } from "../../client/alert-client.ts";
 import { backupStatusSchema, volumeBackupFields } from "../../client/volume-client.ts";
 import { parseJsonBytes, parseJsonResponse } from "./parse-json-response.ts";
@@ -89,6 +90,8 @@ export interface Workloads {
   readonly secrets?: z.infer<typeof secretsSchema> | undefined;
   readonly jobs?: readonly JobView[] | undefined;
   readonly alerts?: Alerts["alerts"] | undefined;
+  /** Where each app runs, and the moves that would spread it. */
+  readonly spread?: readonly AppRebalanceReport[] | undefined;
   /** Why Marathon cannot read the alerts, although monitoring is enabled. */
   readonly monitoringError?: string | undefined;
   /** The workload listings, such as jobs or volumes, that this Marathon supports but failed to return. */
@@ -106,11 +109,13 @@ export async function queryWorkloads(
     if (list === undefined && response.status !== 404) unread.push(name);
     return list;
   };
-  const [volumes, secrets, jobs, alerts] = await Promise.all([
+  const [volumes, secrets, jobs, alerts, spread] = await Promise.all([
     read("volumes", "/v2/volumes", volumesSchema),
     read("secrets", "/v2/secrets", secretsSchema),
     read("jobs", "/v1/jobs?embed=activeRuns&embed=schedules&embed=historySummary", jobsSchema(toHere)),
     ask("/v2/alerts"),
+    // This fails without a Mesos leader, which has its own finding.
+    ask("/v2/rebalance"),
   ]);
   return {
     volumes: volumes?.volumes,
@@ -119,6 +124,7 @@ export async function queryWorkloads(
     jobs,
     alerts: parseJsonResponse(alertsSchema, alerts)?.alerts,
     monitoringError: alerts.status === 502 ? parseJsonBytes(errorSchema, alerts.body)?.message : undefined,
+    spread: parseJsonResponse(rebalanceReportSchema, spread)?.apps,
     unread: unread.sort(),
   };
 }

@@ -2,7 +2,9 @@
  * Shows an app's service names, secrets, pre-deploy command and volumes. Fetches data only for the features that the
  * app uses.
  */
+
 import type { ComponentChildren } from "preact";
+import { autoscaleLines } from "../../shared/autoscale.ts";
 import type { App } from "../../shared/marathon.ts";
 import { usePolledApi } from "../api/live.ts";
 import { RunStatus } from "../resources/job-page.tsx";
@@ -22,7 +24,8 @@ interface AppProps {
 export function AppDetails({ app, marathon }: AppProps) {
   const names = serviceNamesOf(app);
   const hasSecrets = secretReferencesOf(app).length > 0;
-  if (names.length === 0 && !hasSecrets && app.preDeploy === undefined) return null;
+  const scaling = autoscaleLines(app);
+  if (names.length + scaling.length === 0 && !hasSecrets && app.preDeploy === undefined) return null;
   return (
     <dl class="details">
       {names.length === 0 ? null : (
@@ -33,6 +36,13 @@ export function AppDetails({ app, marathon }: AppProps) {
             ))}
             <span class="quiet">for tasks on hosts with cluster DNS</span>
           </div>
+        </Detail>
+      )}
+      {scaling.length === 0 ? null : (
+        <Detail name="Autoscale">
+          {scaling.map((line) => (
+            <div key={line}>{line}</div>
+          ))}
         </Detail>
       )}
       {hasSecrets ? <Secrets app={app} marathon={marathon} /> : null}

@@ -11,6 +11,7 @@ import { usePolledApi } from "../api/live.ts";
 import { AppLogs, streams } from "../logs/app-logs.tsx";
 import { AppGraphPanel } from "../monitoring/graphs.tsx";
 import { linkToProject, projectOf } from "../projects/project.ts";
+import { DatabaseNote } from "../resources/databases-page.tsx";
 import { encodeIdForPath, linkTo, linkToApp, type Route } from "../route.ts";
 import { useShell } from "../shell.tsx";
 import { replaceRoute } from "../use-route.ts";
@@ -22,6 +23,7 @@ import { Deployments, LastFailedDeployment } from "./deployments.tsx";
 import { Failures } from "./failures.tsx";
 import { History } from "./history.tsx";
 import { Instances } from "./instances.tsx";
+import { ScalingDecisions } from "./scaling-decisions.tsx";
 import { Versions } from "./versions.tsx";
 
 const tabs = ["instances", "graphs", "logs", "failures", "history", "configuration", "versions"] as const;
@@ -59,6 +61,7 @@ export function AppPage({ route, marathon }: { route: Route; marathon: string })
   const tab = tabs.find((name) => name === route.query.get("tab")) ?? "instances";
   const ofApp = (deployments.value ?? []).filter(({ affectedApps }) => affectedApps.includes(id));
   const project = projectOf(app);
+  const decisions = app.autoscaleStatus?.decisions ?? [];
   const framework = info.value?.frameworkId ?? undefined;
   return (
     <main>
@@ -82,6 +85,7 @@ export function AppPage({ route, marathon }: { route: Route; marathon: string })
         </span>
         {project && <a href={linkToProject(project)}>Project {project}</a>}
       </div>
+      <DatabaseNote app={app} />
       <Actions app={app} path={path} marathon={marathon} />
       <AppDetails app={app} marathon={marathon} />
       <Deployments all={ofApp} marathon={marathon} />
@@ -102,7 +106,10 @@ export function AppPage({ route, marathon }: { route: Route; marathon: string })
         <Instances app={app} path={path} marathon={marathon} framework={framework} />
       ) : null}
       {tab === "instances" && hasPersistentVolumes(app) ? <AppVolumes app={app} marathon={marathon} /> : null}
-      {tab === "graphs" ? <AppGraphPanel id={id} route={route} marathon={marathon} /> : null}
+      {tab === "graphs" ? (
+        <AppGraphPanel id={id} route={route} marathon={marathon} scalings={decisions} />
+      ) : null}
+      {tab === "graphs" ? <ScalingDecisions decisions={decisions} /> : null}
       {tab === "logs" ? (
         <AppLogs
           app={app}

@@ -86,6 +86,7 @@ export const appFieldSamples: JsonObject = {
   unreachableStrategy: { inactiveAfterSeconds: 0, expungeAfterSeconds: 0 },
   restartPolicy: "always|on-failure|never",
   runToCompletion: true,
+  autoscale: { min: 2, max: 10, cpus: 0.5, requests: 100, shrinkAfterSeconds: 300 },
   killSelection: "YOUNGEST_FIRST|OLDEST_FIRST",
   constraints: [["hostname", "UNIQUE"]],
   dependencies: ["/db"],

@@ -1,5 +1,7 @@
 /** The graphs of an app or a host, with their range selector. */
 import { useState } from "preact/hooks";
+import { decisionText } from "../../shared/autoscale.ts";
+import type { ScalingDecision } from "../../shared/marathon.ts";
 import type { GraphData, Graphs } from "../../shared/monitoring.ts";
 import { plural } from "../../shared/text.ts";
 import { usePolledApi } from "../api/live.ts";
@@ -21,8 +23,17 @@ import { Plot } from "./plot.tsx";
 
 const everyMs = 30_000;
 
-export const AppGraphPanel = ({ id, route, marathon }: { id: string; route: Route; marathon: string }) => (
-  <GraphPanel path={`${marathon}/v2/graphs/apps${encodeIdForPath(id)}`} specs={appGraphs} route={route} />
+interface Scalings {
+  /** Marked in each graph. */
+  readonly scalings?: readonly ScalingDecision[] | undefined;
+}
+
+export const AppGraphPanel = ({
+  id,
+  marathon,
+  ...rest
+}: { id: string; route: Route; marathon: string } & Scalings) => (
+  <GraphPanel path={`${marathon}/v2/graphs/apps${encodeIdForPath(id)}`} specs={appGraphs} {...rest} />
 );
 
 export const HostGraphPanel = ({
@@ -41,13 +52,13 @@ export const HostGraphPanel = ({
   />
 );
 
-interface GraphPanelProps<Name extends string> {
+interface GraphPanelProps<Name extends string> extends Scalings {
   readonly path: string;
   readonly specs: readonly GraphSpec<Name>[];
   readonly route: Route;
 }
 
-function GraphPanel<Name extends string>({ path, specs, route }: GraphPanelProps<Name>) {
+function GraphPanel<Name extends string>({ path, specs, route, scalings }: GraphPanelProps<Name>) {
   const range = ranges.find(({ id }) => id === route.query.get("range")) ?? ranges[0];
   const live = usePolledApi<Graphs<Name>>(`${path}?seconds=${range.seconds}`, everyMs);
   const { value, error } = live;
@@ -72,7 +83,7 @@ function GraphPanel<Name extends string>({ path, specs, route }: GraphPanelProps
       {value === undefined ? null : (
         <div class="graphs">
           {specs.map((spec) => (
-            <Graph key={spec.title} spec={spec} measured={value} period={range.name} />
+            <Graph key={spec.title} spec={spec} measured={value} period={range.name} scalings={scalings} />
           ))}
         </div>
       )}
@@ -88,24 +99,30 @@ const DeploymentKey = ({ times }: { times: readonly number[] }) =>
     </span>
   );
 
-interface GraphProps<Name extends string> {
+interface GraphProps<Name extends string> extends Scalings {
   readonly spec: GraphSpec<Name>;
   readonly measured: GraphData<Name>;
   readonly period: string;
 }
 
 /** The caption shows the values under the pointer, or else the latest ones. */
-function Graph<Name extends string>({ spec, measured, period }: GraphProps<Name>) {
+function Graph<Name extends string>({ spec, measured, period, scalings = [] }: GraphProps<Name>) {
   const [pointed, setPointed] = useState<number>();
   const { title, unit, emptyText } = spec;
   const { times, deployments } = measured;
   const lines = linesOf(spec, measured);
   const pointedTime = pointed === undefined ? undefined : times[pointed];
+  const secondsOf = ({ at }: ScalingDecision): number => Date.parse(at) / 1000;
+  const step = (times[1] ?? 0) - (times[0] ?? 0);
+  const scaling = scalings.find((one) => Math.abs(secondsOf(one) - (pointedTime ?? 0)) <= step);
   return (
     <figure class="graph" aria-label={title}>
       <figcaption>
         <b>{title}</b>
-        <span class="quiet">{pointedTime === undefined ? "" : momentText(pointedTime)}</span>
+        <span class="quiet">
+          {pointedTime === undefined ? "" : momentText(pointedTime)}
+          {scaling === undefined ? "" : `, autoscaled ${decisionText(scaling)}`}
+        </span>
         <span class="links">
           {lines.map(({ label, variant, values }) => {
             const value = values.at(pointed ?? -1) ?? null;
@@ -126,6 +143,7 @@ function Graph<Name extends string>({ spec, measured, period }: GraphProps<Name>
           times={times}
           lines={lines}
           marks={deployments}
+          minorMarks={scalings.map(secondsOf)}
           onPoint={setPointed}
         />
       )}

@@ -11,6 +11,8 @@ interface PlotProps {
   readonly lines: readonly LineWithValues[];
   /** The times to mark with a vertical line. */
   readonly marks: readonly number[];
+  /** Like `marks`, in gray. */
+  readonly minorMarks?: readonly number[];
   /** Called with the index of the time under the pointer, or with undefined when the pointer leaves. */
   readonly onPoint: (index: number | undefined) => void;
 }
@@ -112,7 +114,10 @@ function optionsOf(
       ),
     ],
     hooks: {
-      drawAxes: [(plot) => drawMarks(plot, latest.current.marks, resolveColor(element, "wait"))],
+      drawAxes: [
+        (plot) => drawMarks(plot, latest.current.minorMarks ?? [], resolveColor(element, "quiet")),
+        (plot) => drawMarks(plot, latest.current.marks, resolveColor(element, "wait")),
+      ],
       setCursor: [({ cursor }) => latest.current.onPoint(cursor.idx ?? undefined)],
     },
   };

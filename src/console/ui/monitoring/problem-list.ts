@@ -39,6 +39,8 @@ const jobLink = (id: string) => ({ text: `job ${id}`, href: linkTo(["job", id]) 
 
 function alertProblem(alert: Alert): Problem {
   const { name, severity, summary, description, fix, since, app, job, host, silencedUntil } = alert;
+  // A database host may be neither a master nor an agent, and then has no page.
+  const isOfDatabases = name.startsWith("Database");
   return {
     key: JSON.stringify([name, app, job, host, summary]),
     status: silencedUntil === undefined ? severity : "silenced",
@@ -50,7 +52,8 @@ function alertProblem(alert: Alert): Problem {
     links: [
       ...(app ? [{ text: `app ${app}`, href: linkToApp(app) }] : []),
       ...(job ? [jobLink(job)] : []),
-      ...(host ? [{ text: `host ${host}`, href: linkTo(["host", host]) }] : []),
+      ...(isOfDatabases ? [{ text: "databases", href: linkTo(["databases"]) }] : []),
+      ...(host && !isOfDatabases ? [{ text: `host ${host}`, href: linkTo(["host", host]) }] : []),
     ],
   };
 }

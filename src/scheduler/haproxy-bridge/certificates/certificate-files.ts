@@ -38,10 +38,12 @@ export async function certificateFilesState(paths: readonly string[]): Promise<s
 
 /**
  * Appends a hash of the referenced certificates' state to the configuration. HAProxy reads certificates only on reload,
- * so a renewal must change the file.
+ * so a renewal or a rotation of the masters' CA must change the file.
  */
 export async function withCertificateState(config: string): Promise<string> {
-  const paths = [...config.matchAll(/ crt (\S+)/g)].map(([, path = ""]) => path);
+  const paths = [...config.matchAll(/ (?:crt|ca-file(?= \S+\/masters[.]pem$)) (\S+)/gm)].map(
+    ([, path = ""]) => path,
+  );
   if (paths.length === 0) return config;
   const hash = createHash("sha256").update(await certificateFilesState([...new Set(paths)]));
   return `${config.trimEnd()}\n\n# Certificates: ${hash.digest("hex").slice(0, 16)}\n`;

@@ -7,7 +7,9 @@ import { nodeProblem, type Problem } from "../problem.ts";
 /** A host name that routes to an app. */
 export interface AppHost {
   readonly host: string;
+  /** An app ID, or the name of the setting that requests the host name. */
   readonly app: string;
+  readonly isPreview?: boolean;
 }
 
 /** The result of the last order for a host. Without `askedAtMs`, no order has reached the CA. */
@@ -63,7 +65,7 @@ export function planCertificateOrders({ wanted, held, attempts, nowMs }: OrderPl
   const recentByApp = Map.groupBy(recent, ({ app }) => app);
   const ready: AppHost[] = [];
   const problems: Problem[] = [];
-  for (const { host, app } of wanted.filter((each) => isDue(each.host))) {
+  for (const { host, app, isPreview } of wanted.filter((each) => isDue(each.host))) {
     const isHeld = held.has(host);
     const attempt = tried.get(host);
     const why =
@@ -74,7 +76,10 @@ export function planCertificateOrders({ wanted, held, attempts, nowMs }: OrderPl
     if (why === undefined) ready.push({ host, app });
     const state = isHeld ? "has a certificate that is due for renewal" : "has no certificate yet";
     // Not reported as a problem of the app, because the app needs no change.
-    problems.push(nodeProblem(`${host} (app "${app}") ${state}`, why));
+    problems.push({
+      ...nodeProblem(`${host} (${app.startsWith("/") ? `app "${app}"` : app}) ${state}`, why),
+      ...(isPreview && { isOfPreview: true }),
+    });
   }
   const names = new Set(wanted.map(({ host }) => host));
   const over = [...held.keys()].filter((host) => !names.has(host) && isDue(host));

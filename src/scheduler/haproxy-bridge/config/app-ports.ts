@@ -69,6 +69,7 @@ const byDepthThenId = (a: ServedApp, b: ServedApp): number =>
 type ReportProblem = (what: string, more?: Pick<Problem, "unknownHost">) => void;
 
 function portsOf(app: ServedApp, options: HaproxyOptions, reportProblem: ReportProblem): AppPort[] {
+  if (app.database !== undefined) return [];
   reportIgnoredLabels(app, reportProblem);
   if (app.ports.length > maxPortsOfApp)
     reportProblem(`HAProxy serves only the app's first ${maxPortsOfApp} ports`);

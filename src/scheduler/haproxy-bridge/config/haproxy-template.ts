@@ -1,5 +1,6 @@
 import { healthBackends, healthRoute } from "../runtime/ingress-health.ts";
 import { maxReloadsDirective } from "../runtime/old-workers.ts";
+import { databaseBackend } from "./plan-databases.ts";
 
 const rulesTemplate = `{{#each this.rules}}
     {{this}}
@@ -236,6 +237,44 @@ ${poolTemplate}{{/with}}
 `;
 
 /**
+ * The backend of the managed databases.
+ *
+ * - A new HAProxy counts a server as up until its first check. So a connection waits unless exactly one server is up.
+ *   HAProxy looks again only when the delay ends, which is therefore short.
+ * - `inter` also limits a check's TLS handshake. A failed connection only speeds up the checks, because marking the
+ *   server down closes every session.
+ * - An old worker runs no checks. Keepalives and `tcp-ut` end its connections to a dead host.
+ * - The comment makes a change of the hosts a reload instead of a runtime update.
+ * - Agents lack the databases' CA, so checks do not verify the certificate.
+ */
+const databasesTemplate = `{{#with vips.databases}}
+
+backend ${databaseBackend}
+    # hosts:{{#each servers}} {{this.name}}{{/each}}
+    mode tcp
+    option srvtcpka
+{{#if tunesKeepalive}}
+    srvtcpka-idle 5s
+    srvtcpka-intvl 2s
+    srvtcpka-cnt 5
+{{/if}}
+    timeout server 24h
+    timeout tunnel 24h
+    timeout check 3s
+    option httpchk GET /primary
+    http-check expect status 200
+    tcp-request inspect-delay 2s
+    tcp-request content reject if !{ nbsrv eq 1 } WAIT_END
+{{#if healthPort}}
+    default-server check port {{healthPort}} check-ssl verify none inter 2s fastinter 300ms downinter 1s fall 3 rise 1 on-error fastinter on-marked-down shutdown-sessions tcp-ut 15s
+{{/if}}
+{{#each servers}}
+    server {{this.name}} {{this.address}}
+{{/each}}
+{{/with}}
+`;
+
+/**
  * The VIP frontend and backends, appended to every template, including a custom one. `dst` and `dst_port` are the
  * destination before nftables redirected the connection.
  *
@@ -249,6 +288,11 @@ frontend vips
     option clitcpka
     timeout client 24h
     timeout client-fin 1m
+{{#if vips.databases}}
+{{#each vips.databases.routes}}
+    use_backend ${databaseBackend} if { dst {{this.address}} } { dst_port {{this.port}} }
+{{/each}}
+{{/if}}
 {{#each vips.backends}}
     use_backend {{this.name}} if { dst {{this.address}} } { dst_port {{this.port}} }
 {{/each}}
@@ -266,4 +310,4 @@ backend {{this.name}}
     tcp-request inspect-delay 5s
     tcp-request content reject if { nbsrv eq 0 } WAIT_END
 ${poolTemplate}{{/each}}
-`;
+${databasesTemplate}`;

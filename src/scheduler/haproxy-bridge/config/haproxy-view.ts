@@ -7,7 +7,24 @@ export interface VipOptions {
   readonly assigned: readonly AssignedVip[];
 }
 
+export interface ApiOptions {
+  readonly host: string;
+  readonly masters: readonly {
+    readonly id: string;
+    readonly host: string;
+    readonly ports: readonly number[];
+  }[];
+  /** The masters' IP addresses, by host. */
+  readonly addresses: ReadonlyMap<string, string>;
+  /** The CAs that sign masters' certificates. */
+  readonly mastersCaFile: string;
+  /** See ingress-header.ts. */
+  readonly proof: string;
+}
+
 export interface HaproxyOptions {
+  /** Set if the ingress serves Marathon's API. */
+  readonly api?: ApiOptions | undefined;
   /** Undefined on a host without the dns role. */
   readonly vips?: VipOptions | undefined;
   /** The ingress port, on which `www.anything` routes to the app `www`. Undefined on a node without an ingress (agents). */
@@ -121,6 +138,15 @@ export interface HaproxyView {
 export interface VipsView {
   readonly bind: string;
   readonly backends: readonly (PoolView & { readonly address: string; readonly port: number })[];
+  readonly databases: DatabasesView | null;
+}
+
+export interface DatabasesView {
+  readonly routes: readonly { readonly address: string; readonly port: number }[];
+  readonly servers: readonly Pick<ServerView, "name" | "address">[];
+  readonly healthPort: number | null;
+  /** True if this HAProxy version can set the timing of TCP keepalives. */
+  readonly tunesKeepalive: boolean;
 }
 
 export interface UserView {
@@ -135,7 +161,7 @@ export interface IngressView {
   /** Conditions that match requests for a host with a certificate. */
   readonly certified: readonly string[];
   readonly acmeThumbprint: string | null;
-  /** In order: the apps' virtual hosts, default names (by first DNS label), then wildcard hosts. */
+  /** In order: the API's host name, the apps' virtual hosts, default names (by first DNS label), then wildcard hosts. */
   readonly routes: readonly Route[];
 }
 

@@ -2,6 +2,7 @@ import { isIP } from "node:net";
 import { appDnsLabel } from "../../ingress-host-names.ts";
 import type { AppHost } from "../certificates/certificate-orders.ts";
 import type { Problem } from "../problem.ts";
+import { apiOwner, apiRoute } from "./api-backend.ts";
 import { type AppPort, backendName, isRoutedById } from "./app-ports.ts";
 import type { HaproxyOptions, IngressView, Route } from "./haproxy-view.ts";
 import { certificateHostCondition, hostCondition } from "./label-rules.ts";
@@ -32,7 +33,7 @@ interface HostRoute extends Route {
 
 export function planIngress(request: IngressRequest, problems: Problem[]): IngressPlan {
   const { port, certificates, certifiedHosts, ports, options } = request;
-  const { before, acmeThumbprint, acmeDomain } = options;
+  const { before, acmeThumbprint, acmeDomain, api } = options;
   // When two apps request the same route, the app that already had it keeps it. The order of the output must not depend
   // on which routes existed before, or haproxy.cfg would change again in the next sync.
   const existedBefore = ({ backend, condition }: Route): boolean =>
@@ -40,7 +41,15 @@ export function planIngress(request: IngressRequest, problems: Problem[]): Ingre
   const incumbentsFirst = <T extends Route>(routes: readonly T[]): readonly T[] => [
     ...new Set([...routes.filter(existedBefore), ...routes]),
   ];
-  const requested = withoutIdle(ports.flatMap(hostRoutes), existedBefore).sort(byPrecedence);
+  const { reserved = [], free = [] } = Object.groupBy(ports.flatMap(hostRoutes), ({ host }) =>
+    host === api?.host ? "reserved" : "free",
+  );
+  for (const { app, host } of reserved)
+    problems.push({
+      app,
+      what: `${host} is reserved for Marathon's API (${apiOwner}); choose another host name`,
+    });
+  const requested = withoutIdle(free, existedBefore).sort(byPrecedence);
   const shadowed = shadowedRoutes(incumbentsFirst(requested).toSorted(byPrecedence), existedBefore, problems);
   const labelled = ports.filter(isRoutedById).map(labelRoute);
   const labels = labelHolders(incumbentsFirst(labelled), problems);
@@ -49,6 +58,7 @@ export function planIngress(request: IngressRequest, problems: Problem[]): Ingre
   );
   const isWildcard = ({ host }: HostRoute): boolean => host.startsWith("*.");
   const routes: readonly Route[] = [
+    ...(api === undefined ? [] : [apiRoute(api.host)]),
     ...hosts.filter((route) => !isWildcard(route)),
     // Apps' default host names precede wildcards, so a wildcard matches only names that no other app has.
     ...labelled.filter((route) => labels.get(route.condition) === route),
@@ -60,6 +70,7 @@ export function planIngress(request: IngressRequest, problems: Problem[]): Ingre
       ? []
       : [{ host: `${appDnsLabel(port.app.id)}.${acmeDomain}`, app: port.app.id }];
   const named = [
+    ...(api === undefined ? [] : [{ host: api.host, app: apiOwner }]),
     ...hosts.map(({ host, app }) => ({ host, app })),
     ...ports.filter(isRoutedById).flatMap(below),
   ];

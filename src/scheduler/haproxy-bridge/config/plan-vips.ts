@@ -9,6 +9,7 @@ import { type AppPort, backendSettingsOf, serversOf } from "./app-ports.ts";
 import { vipRules } from "./connection-rules.ts";
 import type { HaproxyOptions, VipsView } from "./haproxy-view.ts";
 import { tcpRules } from "./label-rules.ts";
+import { planDatabases } from "./plan-databases.ts";
 
 export function planVips(
   apps: readonly ServedApp[],
@@ -30,16 +31,27 @@ export function planVips(
       vipsOf(definition).flatMap(({ name, port }) => {
         const vip = byName.get(name);
         if (vip?.group !== vipOwnerOf(app.id)) return [];
-        const appPort = withServers({ app, index, definition }, options);
-        return [{ backend: `vip:${name}:${port}`, address: addressAt(network, vip.offset), port, appPort }];
+        return [
+          {
+            backend: `vip:${name}:${port}`,
+            address: addressAt(network, vip.offset),
+            port,
+            app,
+            index,
+            definition,
+          },
+        ];
       }),
     ),
   );
-  const backends = [...Map.groupBy(targets, ({ backend }) => backend).values()].flatMap((sharing) => {
+  const { managed = [], ordinary = [] } = Object.groupBy(targets, ({ app }) =>
+    app.database ? "managed" : "ordinary",
+  );
+  const backends = [...Map.groupBy(ordinary, ({ backend }) => backend).values()].flatMap((sharing) => {
     const [first] = sharing;
-    if (first === undefined) return [];
-    const ports = sharing.map(({ appPort }) => appPort);
-    const pool = backendSettingsOf(first.appPort, first.backend, [
+    const ports = sharing.map((target) => withServers(target, options));
+    if (first === undefined || ports[0] === undefined) return [];
+    const pool = backendSettingsOf(ports[0], first.backend, [
       ...vipRules(ports.map(({ settings }) => settings)),
       ...new Set(ports.flatMap(tcpRules)),
     ]);
@@ -56,7 +68,7 @@ export function planVips(
       servers: [...servers.values()],
     };
   });
-  return { bind, backends };
+  return { bind, backends, databases: planDatabases(managed, options, problems) };
 }
 
 /**

@@ -11,6 +11,7 @@ import Handlebars from "handlebars";
 import type { AppHost } from "../certificates/certificate-orders.ts";
 import type { Problem } from "../problem.ts";
 import type { ServedApp } from "../served-app.ts";
+import { renderApiBackend } from "./api-backend.ts";
 import { haproxyTemplate, vipsTemplate } from "./haproxy-template.ts";
 import type { HaproxyOptions } from "./haproxy-view.ts";
 import { planHaproxy } from "./plan-haproxy.ts";
@@ -30,7 +31,10 @@ export function renderHaproxy(
   template: string = haproxyTemplate,
 ): RenderedHaproxy {
   const { view, ...more } = planHaproxy(apps, options);
-  return { text: compiled(template)(view) + (view.vips === null ? "" : renderVips(view)), ...more };
+  const problems = [...more.problems];
+  const api = options.api && view.front ? renderApiBackend(options.api, options, problems) : "";
+  const vips = view.vips === null ? "" : renderVips(view);
+  return { text: compiled(template)(view) + api + vips, ...more, problems };
 }
 
 const renderVips = Handlebars.compile(vipsTemplate, { noEscape: true, strict: true });

@@ -1,13 +1,15 @@
 import type { HostAddresses } from "../../host-addresses.ts";
 import type { ServedApp } from "../served-app.ts";
 
+type Server = Pick<ServedApp["instances"][number], "id" | "host" | "ports">;
+
 /**
  * Resolves each host that runs an instance. HAProxy gets addresses instead of names, because it would resolve every
  * server's name at each start, and not start while DNS is down. A host that no longer resolves keeps the address that
  * the current configuration has for its instances.
  */
 export async function findServerAddresses(
-  apps: readonly ServedApp[],
+  apps: readonly { readonly instances: readonly Server[] }[],
   hosts: Pick<HostAddresses, "find">,
   current: string,
 ): Promise<ReadonlyMap<string, string>> {

@@ -56,7 +56,8 @@ export function planServices(input: ServicesInput): ServicesPlan {
   const [served, kept, pendingGroups]: [string[], KeptAddress[], Set<string>] = [[], [], new Set()];
   const keptBefore = new Map(input.kept.map((one) => [one.app, one]));
   for (const app of input.apps) {
-    if (app.service === undefined) continue;
+    // Only HAProxy knows which database host is the primary.
+    if (app.service === undefined || app.database !== undefined) continue;
     const group = vipOwnerOf(app.id);
     const routed = app.instances.filter((one): one is RoutedInstance =>
       isInNetwork(one.ipAddress, input.pool),

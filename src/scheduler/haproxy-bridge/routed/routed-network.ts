@@ -72,6 +72,10 @@ export class RoutedNetwork {
     return this.#problems;
   }
 
+  get isolates(): boolean {
+    return this.#settings?.isolate === true;
+  }
+
   /** Reads the settings again. If they are invalid, the previous ones stay. Never rejects. */
   async loadSettings(): Promise<void> {
     this.#problems = [];

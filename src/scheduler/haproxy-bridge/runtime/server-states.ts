@@ -4,6 +4,7 @@
  */
 import { rm, writeFile } from "node:fs/promises";
 import { adminSocketPathOf } from "../config/config-text.ts";
+import { databaseBackend } from "../config/plan-databases.ts";
 import { sendHaproxyCommand } from "./running-haproxy.ts";
 
 const maxCharacters = 16 * 1024 * 1024;
@@ -15,14 +16,14 @@ const keptColumns = 20;
 
 /**
  * Keeps only the running, enabled servers from the output of `show servers state`. The rest are dropped, because the
- * new configuration decides which servers drain.
+ * new configuration decides which servers drain. Database hosts are kept in any state, so that a replica stays down.
  */
 function runningServers(dump: string): string {
   const rows = dump.split("\n").flatMap((line) => {
     const columns = line.split(" ");
     const [operational, administrative] = columns.slice(5);
-    const isRunning = operational === "2" && administrative === "0" && columns.length >= keptColumns;
-    return isRunning ? `${columns.slice(0, keptColumns).join(" ")}\n` : [];
+    const isKept = (operational === "2" || columns[1] === databaseBackend) && administrative === "0";
+    return isKept && columns.length >= keptColumns ? `${columns.slice(0, keptColumns).join(" ")}\n` : [];
   });
   return `1\n${rows.join("")}`;
 }

@@ -24,6 +24,16 @@ export class RecentResponses {
     this.#history = [...this.#history.filter(({ at }) => now - at <= windowMs), { at: now, byApp }];
   }
 
+  /** The apps' responses per second between the last two copies. Undefined if those are missing or outdated. */
+  ratesOf(apps: readonly string[], now: number): TrafficReport["rates"] {
+    const [first, last] = [this.#history.at(-2), this.#history.at(-1)];
+    if (first === undefined || last === undefined || now - last.at >= 2 * intervalMs) return undefined;
+    return apps.map((app) => {
+      const added = (last.byApp.get(app)?.responses ?? 0) - (first.byApp.get(app)?.responses ?? 0);
+      return { app, perSecond: (Math.max(0, added) * 1000) / (last.at - first.at) };
+    });
+  }
+
   /** Undefined if this host has not served the app. */
   of(app: string): NonNullable<TrafficReport["recent"]>[number] | undefined {
     const [first, last] = [this.#history[0]?.byApp.get(app), this.#totals.byApp.get(app)];

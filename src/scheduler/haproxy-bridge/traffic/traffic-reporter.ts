@@ -87,11 +87,12 @@ export class TrafficReporter {
   }
 
   async #send(round: TrafficReportInput): Promise<void> {
-    const { term, apps } = round.request;
+    const { term, apps, rated = [] } = round.request;
     const isIdle = apps.length === 0;
+    const isRateDue = rated.length > 0 && this.#recent.isDue(performance.now());
     await this.#sampleResponses(round);
     const key = JSON.stringify([term, round.fault, round.isOutdated, round.ingress]);
-    if (isIdle && this.#idleKey === key) return;
+    if (isIdle && !isRateDue && this.#idleKey === key) return;
     this.#idleKey = undefined;
     const servers = isIdle ? [] : await readServers(round.adminSocket);
     const draining = apps.flatMap((app) => app.draining);
@@ -117,13 +118,15 @@ export class TrafficReporter {
       isFaulty,
       instances,
       ...(recent.length > 0 && { recent }),
+      ...(rated.length > 0 && { rates: this.#recent.ratesOf(rated, performance.now()) }),
     });
     if (isIdle) this.#idleKey = key;
   }
 
   /** Runs between deployments too, because a canary is compared with the time before its release. */
   async #sampleResponses({ apps, request, adminSocket }: TrafficReportInput): Promise<void> {
-    if (!apps.some(({ isComposeService, isInternal }) => isComposeService && !isInternal)) return;
+    const isPublished = apps.some(({ isComposeService, isInternal }) => isComposeService && !isInternal);
+    if (!isPublished && request.rated === undefined) return;
     if (request.apps.length === 0 && !this.#recent.isDue(performance.now())) return;
     const backends = await readBackends(adminSocket);
     if (backends !== undefined) this.#recent.add(backends, performance.now());

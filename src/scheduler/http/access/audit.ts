@@ -38,6 +38,7 @@ export class AuditLog {
       user: request.user?.name,
       host: nameInCertificate(request),
       address: request.remoteAddress,
+      client: request.ingressClient,
       // Keep the end of X-Forwarded-For, which the cluster's daemons appended. Everything before it comes from the
       // caller.
       forwardedFor: request.header("x-forwarded-for")?.slice(-maxChars),

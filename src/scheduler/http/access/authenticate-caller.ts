@@ -8,6 +8,7 @@ import {
   nameInCertificate,
   type TlsRights,
 } from "./certificate-permissions.ts";
+import { ingressHeader } from "./ingress-header.ts";
 import type { PasswordAuthenticator } from "./passwords.ts";
 import { canSee, type User } from "./users.ts";
 
@@ -15,6 +16,8 @@ export interface AuthOptions {
   /** Admits the cluster's hosts by their certificates. */
   readonly tls?: TlsRights | undefined;
   readonly passwords?: PasswordAuthenticator | undefined;
+  /** The host name under which the ingress serves this daemon. Without it, requests from the ingress are denied. */
+  readonly ingressHost?: string | undefined;
   /** True for the routine requests between daemons. All other requests that change something are audited (see audit.ts). */
   readonly isRoutine?: (request: HttpRequest) => boolean;
 }
@@ -35,6 +38,19 @@ export async function authenticateCaller(
 ): Promise<User | undefined> {
   if (["GET", "HEAD"].includes(request.method) && publicPaths.includes(request.path)) return undefined;
   return await requireCaller(request, options);
+}
+
+/** Returns the user of a request from the ingress, which needs a login for every path. Throws HttpError 401, 403 or 429. */
+export async function authenticateIngressCaller(
+  request: HttpRequest,
+  { ingressHost, passwords }: AuthOptions,
+): Promise<User | undefined> {
+  if (request.header(ingressHeader) === undefined) return undefined;
+  if (ingressHost === undefined || passwords === undefined)
+    throw new HttpError({ status: 403, message: "This server accepts no requests from the ingress" });
+  const user = await passwords.check(request);
+  if (user === undefined) throw passwords.wanted();
+  return user;
 }
 
 /** For a public path that has a private part. Missing or wrong credentials give false, so the rest is still served. */

@@ -108,7 +108,7 @@ export class PasswordAuthenticator {
     const known = this.#admin?.digest === digest ? this.#admin.user : this.#known.get(digest);
     // Cached users may log in during a backoff. An attacker could use that to test guesses without waiting, so an
     // address that keeps guessing is denied entirely.
-    const tries = this.#tries.get(throttlingKeyOfAddress(request.remoteAddress));
+    const tries = this.#tries.get(throttlingKeyOfAddress(request.clientAddress));
     if (tries !== undefined && performance.now() < tries.until) {
       if (tries.skippedDigests.size >= maxGuessesInBackoff) throw tooManyAttemptsError(tries.until);
       if (known === undefined) tries.skippedDigests.add(digest);
@@ -116,7 +116,7 @@ export class PasswordAuthenticator {
     // Check the cache of wrong passwords only after the backoff. Otherwise it would let an attacker test guesses at
     // other users' mistyped passwords without a limit.
     if (this.#wrong.has(digest)) throw this.wanted();
-    const user = known ?? (await this.#hashOnce(digest, given, request.remoteAddress));
+    const user = known ?? (await this.#hashOnce(digest, given, request.clientAddress));
     if (user === undefined) throw this.wanted();
     return user;
   }

@@ -4,6 +4,7 @@ import { startInterval, startTimer } from "../../../base/time/timers.ts";
 import { hostAddresses } from "../../host-addresses.ts";
 import type { TlsPeers } from "../../host-tls.ts";
 import { forwardedForUserHeader } from "../access/authenticate-caller.ts";
+import { ingressHeader } from "../access/ingress-header.ts";
 import { nonBrowserHeaders } from "../access/origin-policy.ts";
 import { HttpError } from "../http-error.ts";
 import type { HttpRequest } from "../request.ts";
@@ -68,13 +69,13 @@ const hopHeaders = new Set([
   "upgrade",
 ]);
 
-const credentialHeaders = ["authorization", "cookie"];
+const credentialHeaders = ["authorization", "cookie", ingressHeader];
 /**
  * Headers that are forwarded even if the caller lists them in its Connection header. Without Authorization, the target
  * would grant the caller this daemon's rights. Without Content-Length, the target would read the caller's body as a
- * request from this daemon.
+ * request from this daemon. Without the ingress's header, it would not know the client's address.
  */
-const neverHop = new Set(["authorization", "content-length"]);
+const neverHop = new Set(["authorization", "content-length", ingressHeader]);
 
 /**
  * A proxy failure that is safe to retry. Either no connection was made, or the request is a read whose connection was

@@ -66,7 +66,7 @@ const servicePortsOf = ({
  * Returns the definitions that the command would apply. That includes rollbacks, because another team may have taken an
  * old address since.
  */
-function requestedDefinitions(command: Command, state: MarathonState): readonly AppUpdate[] {
+export function requestedDefinitions(command: Command, state: MarathonState): readonly AppUpdate[] {
   switch (command.kind) {
     case "createApp":
       return [command.update];

@@ -2,16 +2,20 @@ import { compact } from "../../../base/data/compact.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/data/json.ts";
 import { parseJson } from "../../../base/data/parse-json.ts";
 import type { Clock } from "../../../base/time/clock.ts";
+import type { DatabaseSettings } from "../../databases.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { type HttpResponse, jsonResponse } from "../../http/response.ts";
 import type { AgentVolume } from "../../mesos/protocol/agent-volumes.ts";
+import type { RebalanceReport } from "../../rebalance-report.ts";
 import type { Ingress } from "../../traffic-report.ts";
 import { planJson } from "../core/changes/plan-text.ts";
 import type { Command, CommandResult } from "../core/command.ts";
 import { stepJson } from "../core/deployments/deployment-json.ts";
+import type { RebalanceScope } from "../core/rebalance/rebalance-state.ts";
 import type { MarathonState } from "../core/state.ts";
 import type { TaskResourceUsage } from "../core/wait-reasons/capacity-holders.ts";
 import type { FailureJson } from "../failures/failure-record.ts";
+import type { ImageRightsCheck } from "../images/image-rights.ts";
 import type { JobAddress } from "../jobs/core/state.ts";
 import { apiError, unparsableJson } from "../model/api-error.ts";
 import type { AppId } from "../model/app.ts";
@@ -24,6 +28,7 @@ import type { HistoryEntry } from "./history.ts";
 import type { AgentInventory } from "./warnings/agent-inventory.ts";
 
 export interface ApiContext {
+  readonly checkImages?: ImageRightsCheck;
   /** Returns the current state. Throws ApiError 503 while this Marathon is not the leader. */
   state(): MarathonState;
   run(command: Command): Promise<CommandResult>;
@@ -63,8 +68,12 @@ export interface ApiContext {
   holdings?(): readonly TaskResourceUsage[];
   /** The addresses of the job runs that have a task. */
   jobAddresses?(): readonly JobAddress[];
+  /** Undefined if the cluster has no database hosts. */
+  databaseSettings?(): DatabaseSettings | undefined;
   /** False if the secret does not exist or cannot be decrypted. */
   isSecretUsable?(name: string): boolean;
+  /** Rejects with ApiError 503 if no Mesos master responds. */
+  rebalanceReport(scope: RebalanceScope): Promise<RebalanceReport>;
   abdicate(): void;
   readonly self: string;
   readonly info: MarathonInfo;

@@ -3,6 +3,7 @@
 import type { JsonObject } from "../../../base/data/json.ts";
 import type { Moment } from "../../../base/time/clock.ts";
 import { JsonList } from "../../http/server/json-text.ts";
+import { autoscaleStatusOf } from "../core/autoscale/status.ts";
 import { readinessJson } from "../core/deployments/deployment-json.ts";
 import { exitsOf } from "../core/instances/exits.ts";
 import { healthOf } from "../core/instances/readiness.ts";
@@ -63,6 +64,7 @@ export function appInfo(state: MarathonState, app: AppDefinition, { embeds, now 
     ...taskCountsOf(state, instancesOf(state, app.id).values()),
     deployments: deploymentsOf(state, app.id),
     ...(restartPolicyOf(app) === "always" ? {} : { exitedTasks: exitsOf(state, app).map(exitJson) }),
+    ...(app.autoscale && embeds.has("tasks") ? { autoscaleStatus: autoscaleStatusOf(state, app, now) } : {}),
     ...(embeds.has("hostPathAgents") ? { hostPathAgents: hostPathAgentsOf(state, app) } : {}),
     ...(embeds.has("readiness") ? { readinessCheckResults: readinessJson(state, app.id) } : {}),
     ...(embeds.has("tasks") ? { tasks: tasksOf(state, app.id, embeds.has("images")) } : {}),

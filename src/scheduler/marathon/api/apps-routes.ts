@@ -110,7 +110,9 @@ function listApps(context: ApiContext, { query }: HttpRequest): HttpResponse {
     ? createWaitReasonLookup(now, momentOf(clock))
     : undefined;
   const infoOf = (app: AppDefinition) =>
-    isForProxy ? routingInfo(now, app) : Object.assign(appInfo(now, app, view), waitsOf?.(app));
+    isForProxy
+      ? routingInfo(now, app, context.databaseSettings?.())
+      : Object.assign(appInfo(now, app, view), waitsOf?.(app));
   const cluster = isForProxy && clusterRoutingInfo(context);
   return jsonResponse(200, { apps: new JsonList(apps, infoOf), ...unreadable, ...receipt, ...cluster });
 }
@@ -154,7 +156,7 @@ function publishPostEvent({ hub, clock }: ApiContext, request: HttpRequest, app:
   hub.publish({
     eventType: "api_post_event",
     timestamp: new Date(clock.now()).toISOString(),
-    clientIp: request.remoteAddress,
+    clientIp: request.clientAddress,
     uri: request.path,
     appDefinition: appJson(app),
   });

@@ -5,6 +5,7 @@
  */
 import type { Ingress, TrafficReport } from "../../traffic-report.ts";
 import type { ReportSummary } from "../core/traffic/traffic.ts";
+import type { Measurement } from "../model/autoscale.ts";
 import { TrafficReports } from "./traffic-reports.ts";
 
 /** A bridge fetches the apps at least twice a minute. One that is silent for this long is assumed to be down. */
@@ -101,6 +102,18 @@ export class BridgeTracker {
   summary(now: number): ReportSummary | undefined {
     if (now < this.#expectedUntil) return { traffic: new Map(), reachability: new Map() };
     return this.reports.summary(now, (name) => this.#known.get(name)?.askedAt);
+  }
+
+  /** Sums an app's requests per second over all hosts. */
+  requestRateOf(id: string, now: number): Measurement {
+    let total = 0;
+    let missing = this.#known.size === 0 ? "no HAProxy reports requests" : undefined;
+    for (const name of this.#known.keys()) {
+      const rate = this.reports.requestRateAt(name, id, now);
+      if (rate === undefined) missing = `HAProxy on ${name} does not report its requests`;
+      else total += rate;
+    }
+    return { total, missing };
   }
 
   /** Returns the time up to which every bridge has applied all changes. Infinity if there are no bridges. */

@@ -1,6 +1,7 @@
 /** Routes for /v2/deployments: running deployments, failed ones, and the outcome of a finished one. */
 
 import { momentOf } from "../../../base/time/clock.ts";
+import { waitAtMost } from "../../../base/time/timers.ts";
 import type { Route } from "../../http/http-server.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { emptyResponse, type HttpResponse, jsonResponse } from "../../http/response.ts";
@@ -69,12 +70,29 @@ const listFailed = ({ state }: ApiContext): HttpResponse =>
   jsonResponse(200, failedDeploymentsOf(state()).toReversed().map(failedDeploymentJson));
 
 /** Reports a deployment's outcome. The response names no app, so any user who knows the ID may read it. */
-function showOutcome({ hasSucceeded, proxiesBehind }: ApiContext, { params }: HttpRequest): HttpResponse {
-  const [found, behind] = [hasSucceeded(params.id ?? ""), proxiesBehind()];
+async function showOutcome(context: ApiContext, { params, query }: HttpRequest): Promise<HttpResponse> {
+  const [id, waitMs] = [params.id ?? "", query.get("waitMs")];
+  if (waitMs !== undefined) {
+    if (!/^\d{1,12}$/.test(waitMs)) throw apiError(400, "waitMs must be a number of milliseconds");
+    await awaitEnd(context, id, Math.min(Number(waitMs), maxWaitMs));
+  }
+  const [found, behind] = [context.hasSucceeded(id), context.proxiesBehind()];
   return jsonResponse(200, {
     hasSucceeded: found,
     proxiesBehind: found && behind.length > 0 ? behind : undefined,
   });
+}
+
+/** Shorter than the time after which the command line reports Marathon as unresponsive. */
+const maxWaitMs = 2_000;
+
+async function awaitEnd({ hub, state, hasSucceeded }: ApiContext, id: string, ms: number): Promise<void> {
+  if (hasSucceeded(id) !== undefined || !state().deployments.has(id)) return;
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const stop = hub.listen((event) => {
+    if (event.id === id && hasSucceeded(id) !== undefined) resolve();
+  }, resolve);
+  await waitAtMost(ms, promise).finally(stop);
 }
 
 async function promote(context: ApiContext, request: HttpRequest): Promise<HttpResponse> {

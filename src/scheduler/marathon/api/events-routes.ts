@@ -77,7 +77,7 @@ function streamEvents(context: ApiContext, limiter: EventStreamLimiter, request:
   const types = new Set(request.query.all("event_type"));
   // A bridge refetches the apps on any event, so it needs only the event type.
   const isForProxy = request.query.get("view") === "routing";
-  const remoteAddress = request.remoteAddress;
+  const remoteAddress = request.clientAddress;
   const streamEvent = (eventType: string): MarathonEvent => ({
     eventType,
     remoteAddress,
@@ -145,7 +145,7 @@ async function updateSubscription(
     throw apiError(400, `'${callbackUrl.slice(0, maxUrlChars)}' is not a valid callbackUrl`);
   await context.run({ kind: "callBack", url: callbackUrl, wanted: eventType === "subscribe_event" });
   const timestamp = new Date(context.clock.now()).toISOString();
-  const event = { eventType, callbackUrl, clientIp: request.remoteAddress, timestamp };
+  const event = { eventType, callbackUrl, clientIp: request.clientAddress, timestamp };
   context.hub.publish({ ...event, callbackUrl: redactCallbackUrl(callbackUrl) });
   return jsonResponse(200, event);
 }

@@ -103,6 +103,7 @@ export class History {
       case "unhealthy_instance_kill_event":
         return `stopping after a failed health check: ${textOf(event["reason"])}`;
       case replacementEvent:
+        if (typeof event["note"] === "string") return event["note"];
         return event["isToBeReplaced"] === true
           ? "marked for replacement by a drain or a user request"
           : "replacement canceled";

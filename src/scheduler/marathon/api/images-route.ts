@@ -11,6 +11,7 @@ import { type HttpResponse, jsonResponse } from "../../http/response.ts";
 import { type InspectionRequest, imageNameSchema } from "../../mesos/protocol/image-inspection.ts";
 import { instancesOf, type MarathonState } from "../core/state.ts";
 import { inspectOnAgents } from "../driver/inspect-on-agents.ts";
+import type { ImageRightsCheck } from "../images/image-rights.ts";
 import { apiError, invalidObject } from "../model/api-error.ts";
 import { absoluteId } from "../model/path-id.ts";
 import { violation } from "../model/validate/violation.ts";
@@ -24,6 +25,7 @@ export interface ImagesContext {
   /** Returns the whole state, including apps that the user may not see. */
   state(): MarathonState;
   secrets(): SecretStore;
+  readonly checkImages?: ImageRightsCheck;
   readonly mesos: MesosRoutesContext;
 }
 
@@ -52,6 +54,7 @@ async function inspect(context: ImagesContext, request: HttpRequest): Promise<Ht
   request.noted.about = [appId];
   if (user !== undefined && (!mayDeploy(user) || !canSee(user, appId)))
     throw apiError(403, `User ${user.name} needs the "deploy" right on ${appId} to inspect its image`);
+  context.checkImages?.({ user, ids: [appId], definition: body.image });
   const config = body.pullConfig && credentialsOf(context, request, { appId, ...body.pullConfig });
   const { agent, inspection } = await inspectOnAgents({
     image: body.image,

@@ -6,6 +6,7 @@ import type { Route } from "../../http/http-server.ts";
 import { hostOrAddressForBrowser } from "../../http/reachable-hosts.ts";
 import { jsonResponse } from "../../http/response.ts";
 import { hasInternalLabel } from "../../internal-port-label.ts";
+import { isPreviewApp } from "../../preview-label.ts";
 import { appsOfProject } from "../core/projects/releases.ts";
 import { unknownProject } from "../core/projects/restore-release.ts";
 import { instancesOf, type MarathonState } from "../core/state.ts";
@@ -36,7 +37,7 @@ interface ServiceUrl extends AppUrl {
 }
 
 function urlsOf(state: MarathonState, app: AppDefinition, entrance: ClusterEntrance): readonly ServiceUrl[] {
-  if (isInternal(app) || app.runToCompletion) return [];
+  if ((isInternal(app) && !isPreviewApp(app)) || app.runToCompletion) return [];
   const ports = portsOf(app);
   // An instance of an older version may have other ports.
   const tasks = [...instancesOf(state, app.id).values()]

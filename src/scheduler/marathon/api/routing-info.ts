@@ -5,8 +5,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { parseBooleanLabel } from "../../boolean-label.ts";
 import { isComposeService } from "../../compose-service-label.ts";
+import { type DatabaseSettings, isDatabaseApp } from "../../databases.ts";
 import { JsonList } from "../../http/server/json-text.ts";
 import { hasInternalLabel } from "../../internal-port-label.ts";
+import { isPreviewApp } from "../../preview-label.ts";
 import { grantedVipNamesOf, withoutIgnoredVips } from "../core/changes/vip-claims.ts";
 import { baseDefinitionOf } from "../core/deployments/preserved-apps.ts";
 import { failsNewReadiness, isCheckUnproven } from "../core/instances/changed-checks.ts";
@@ -32,8 +34,13 @@ import { trafficReportRequestOf } from "./traffic-route.ts";
  * Returns only the fields that the bridges need. Every host's bridge fetches all apps on each change, and fields such
  * as `env` may make up most of 64 MB.
  */
-export function routingInfo(state: MarathonState, wanted: AppDefinition): object {
-  const routed = routingDefinitionOf(state, wanted);
+export function routingInfo(
+  state: MarathonState,
+  wanted: AppDefinition,
+  databases?: DatabaseSettings,
+): object {
+  const isDatabase = isDatabaseApp(wanted);
+  const routed = isDatabase ? wanted : routingDefinitionOf(state, wanted);
   const app = withoutIgnoredVips(routed);
   const instances = [...instancesOf(state, app.id).values()];
   const irreplaceable = instances.filter((one) =>
@@ -48,6 +55,14 @@ export function routingInfo(state: MarathonState, wanted: AppDefinition): object
     requirePorts: app.requirePorts || undefined,
     internal: isInternal(wanted) || undefined,
     compose: isComposeService(wanted) || undefined,
+    preview: isPreviewApp(wanted) || undefined,
+    database: isDatabase
+      ? {
+          addresses: Object.values(databases?.hosts ?? {}),
+          port: databases?.ports.postgres,
+          healthPort: databases?.ports.health,
+        }
+      : undefined,
     // A new version's names must resolve before its ports are routed, because its own instances may look them up.
     upcomingVips: routed === wanted ? undefined : grantedVipNamesOf(wanted),
     container: { portMappings: app.container?.portMappings },

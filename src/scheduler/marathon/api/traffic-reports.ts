@@ -46,6 +46,13 @@ export class TrafficReports {
     return this.#latest.get(proxy)?.isFaulty === true;
   }
 
+  /** Undefined if the bridge has not reported the app's requests per second lately. */
+  requestRateAt(proxy: string, id: string, now: number): number | undefined {
+    const report = this.#latest.get(proxy);
+    if (report === undefined || now - report.at >= staleMs) return undefined;
+    return report.rates?.find(({ app }) => app === id)?.perSecond;
+  }
+
   ingresses(): readonly Ingress[] {
     return [...this.#latest.values()].flatMap(({ proxy, ingress }) =>
       ingress ? { host: proxy, ...ingress } : [],

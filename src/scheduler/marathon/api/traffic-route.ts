@@ -33,8 +33,14 @@ export const ingressRoute = ({ ingresses }: ApiContext): Route => ({
   handle: () => jsonResponse(200, { ingresses: ingresses() }),
 });
 
+function ratedAppsOf({ apps }: MarathonState): Pick<TrafficRequest, "rated"> {
+  const rated = [...apps.values()].filter(({ autoscale }) => autoscale?.requests).map(({ id }) => id);
+  return rated.length === 0 ? {} : { rated };
+}
+
 export const trafficReportRequestOf = (state: MarathonState, leader = ""): TrafficRequest => ({
   term: `${leader} ${state.loadedAt ?? 0}`,
+  ...ratedAppsOf(state),
   apps: [...new Set([...appsNeedingTrafficReports(state), ...entryPointsOfCanaries(state)])].map((id) => ({
     id,
     ...requiredProxyPortsOf(state.apps.get(id)),

@@ -50,6 +50,11 @@ function contextFor(user: User, unrestricted: ApiContext): ApiContext {
     },
     run: async (command) => {
       const given = authorizeCommand(command, user, unrestricted.state());
+      unrestricted.checkImages?.({
+        user,
+        ids: touchedBy(command, unrestricted.state()) ?? [],
+        definition: command,
+      });
       try {
         return await unrestricted.run(given);
       } catch (error) {
@@ -103,6 +108,8 @@ const appKeyedFields = [
   "groups",
   "reservations",
   "unreleased",
+  "scalings",
+  "loads",
   "instances",
   "exits",
   "deploying",
@@ -227,6 +234,8 @@ function touchedBy(command: Command, state: MarathonState): readonly AppId[] | u
       const found = state.deployments.get(command.id);
       return found === undefined ? [] : affectedApps(found);
     }
+    case "rebalance":
+      return command.ids;
     case "callBack":
       return undefined;
     default:

@@ -7,6 +7,7 @@ import type { DeploymentAction } from "../model/deployment.ts";
 import type { GroupUpdate } from "../model/group.ts";
 import type { Instance, InstanceId } from "../model/instance.ts";
 import { absoluteId, parentOf, rootGroupId } from "../model/path-id.ts";
+import type { PreviewClaim, PreviewProgress } from "../model/preview.ts";
 import type { Reservation } from "../model/reservation.ts";
 import type { PlannedApp } from "./changes/plan-text.ts";
 import type { VolumeSet } from "./volumes/volume-sets.ts";
@@ -44,6 +45,20 @@ export type Command =
       readonly next: readonly Reservation[];
       /** Do not wait for the instances to exit, because their host is lost. */
       readonly abandonsTasks: boolean;
+      /** False for a move, which keeps the data as it is. */
+      readonly isRestore?: boolean;
+    }
+  | { readonly kind: "claimPreview"; readonly id: AppId; readonly claim: PreviewClaim }
+  | { readonly kind: "advancePreview"; readonly id: AppId; readonly progress: PreviewProgress }
+  /** With `onlyIfDue`, a preview stays if a deploy has just extended its life. */
+  | { readonly kind: "removePreview"; readonly id: AppId; readonly onlyIfDue?: boolean }
+  | { readonly kind: "forgetPreview"; readonly id: AppId }
+  /** `id` is the root group. */
+  | {
+      readonly kind: "evictPreviews";
+      readonly id: AppId;
+      readonly agentId: string;
+      readonly ids: readonly InstanceId[];
     }
   | {
       readonly kind: "restartApp";
@@ -91,6 +106,12 @@ export type Command =
   | { readonly kind: "enforceRole"; readonly id: AppId; readonly enforceRole: boolean }
   | { readonly kind: "revertDeployment"; readonly id: string; readonly cancelOnly: boolean }
   | { readonly kind: "promoteDeployment"; readonly id: string; readonly app?: AppId }
+  /** Spreads the apps' instances, onto `hosts` or any host. */
+  | {
+      readonly kind: "rebalance";
+      readonly ids: readonly AppId[];
+      readonly hosts?: readonly string[] | undefined;
+    }
   | { readonly kind: "resetDelay"; readonly id: AppId }
   | { readonly kind: "callBack"; readonly url: string; readonly wanted: boolean };
 

@@ -7,7 +7,9 @@ import type { Offer } from "../../mesos/protocol/offer.ts";
 import type { SchedulerEvent } from "../../mesos/protocol/scheduler-event.ts";
 import type { TaskStatus } from "../../mesos/protocol/task.ts";
 import { ApiError } from "../model/api-error.ts";
+import type { Load } from "../model/autoscale.ts";
 import { appOfInstance } from "../model/instance.ts";
+import { handleLoad } from "./autoscale/handle-load.ts";
 import { handleCommand } from "./changes/handle-command.ts";
 import { type Command, type CommandResult, groupChangedBy } from "./command.ts";
 import { checkDeployOrder } from "./deployments/deploy-order.ts";
@@ -32,6 +34,8 @@ import { adjustDemand } from "./placement/demand.ts";
 import { handleOffers, maxLaunchesPerDecision, rememberAgents } from "./placement/match-offers.ts";
 import { recordHostPaths } from "./projects/host-path-agents.ts";
 import { completeReleases } from "./projects/releases.ts";
+import { handleAgentList } from "./rebalance/rebalance.ts";
+import type { ListedAgent } from "./rebalance/rebalance-state.ts";
 import type { MarathonState } from "./state.ts";
 import { recordProxyProgress } from "./traffic/await-proxies.ts";
 import { awaitOpenRequests } from "./traffic/open-requests.ts";
@@ -48,6 +52,7 @@ export type CoreEvent =
   | PreDeployResult
   | { readonly type: "status"; readonly status: TaskStatus }
   | { readonly type: "agentLost"; readonly agentId: string }
+  | { readonly type: "agentList"; readonly agents: readonly ListedAgent[] }
   | { readonly type: "health"; readonly result: HealthResult }
   | { readonly type: "readiness"; readonly result: ReadinessResult }
   /** An internal error that occurred outside the core while working on the app. */
@@ -59,6 +64,10 @@ export type CoreEvent =
       readonly quotas?: MarathonState["quotas"];
       readonly silence?: MarathonState["silence"];
     })
+  /** An instance of the app has reached its minimum uptime between two ticks. */
+  | { readonly type: "uptime"; readonly appId: string }
+  /** The measured load of each autoscaled app. */
+  | { readonly type: "load"; readonly loads: ReadonlyMap<string, Load> }
   /** A bridge has reported between two ticks. */
   | (BridgeProgress & { readonly type: "bridges" })
   /** The daemon is shutting down and stops its tasks. The apps stay defined, and start again on the next run. */
@@ -184,6 +193,10 @@ function handle(draft: Draft, event: NonCommandEvent): void {
       draft.set("agents", event.agentId, undefined);
       reconcileAgent(draft, event.agentId);
       return;
+    case "agentList":
+      settle(draft);
+      handleAgentList(draft, event.agents);
+      return;
     case "health":
       isolateAppErrors(draft, event.result.appId, () => handleHealth(draft, event.result));
       return;
@@ -198,6 +211,12 @@ function handle(draft: Draft, event: NonCommandEvent): void {
       return;
     case "lastWords":
       recordStderrTail(draft, event.deploymentId, event.stderr);
+      return;
+    case "uptime":
+      if (draft.state.deploying.has(event.appId)) draft.dirty.add(event.appId);
+      return;
+    case "load":
+      handleLoad(draft, event.loads);
       return;
     case "bridges":
       handleBridgeProgress(draft, event);

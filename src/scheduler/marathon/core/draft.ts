@@ -7,6 +7,7 @@ import type { JsonObject } from "../../../base/data/json.ts";
 import type { Moment, Random } from "../../../base/time/clock.ts";
 import type { SchedulerCall } from "../../mesos/protocol/scheduler-call.ts";
 import type { AppDefinition, AppId, Version } from "../model/app.ts";
+import type { ScalingDecision } from "../model/autoscale.ts";
 import type { ProjectRecord } from "../model/compose-project.ts";
 import type { Deployment, FailedDeployment } from "../model/deployment.ts";
 import type { Instance, InstanceId } from "../model/instance.ts";
@@ -27,7 +28,7 @@ export type StateWrite =
       readonly value: AppDefinition | undefined;
     }
   | { readonly kind: "group"; readonly id: AppId; readonly value: GroupRecord | undefined }
-  | { readonly kind: "project"; readonly id: AppId; readonly value: ProjectRecord }
+  | { readonly kind: "project"; readonly id: AppId; readonly value: ProjectRecord | undefined }
   | { readonly kind: "instance"; readonly id: InstanceId; readonly value: Instance | undefined }
   | { readonly kind: "exit"; readonly id: InstanceId; readonly value: InstanceExit | undefined }
   | { readonly kind: "deployment"; readonly id: string; readonly value: Deployment | undefined }
@@ -36,6 +37,11 @@ export type StateWrite =
       readonly kind: "unreleased";
       readonly id: AppId;
       readonly value: { readonly versions: readonly Version[] } | undefined;
+    }
+  | {
+      readonly kind: "scalings";
+      readonly id: AppId;
+      readonly value: { readonly decisions: readonly ScalingDecision[] } | undefined;
     }
   | { readonly kind: "reservation"; readonly id: string; readonly value: Reservation | undefined }
   | { readonly kind: "callbacks"; readonly urls: readonly string[] };
@@ -207,7 +213,7 @@ export class Draft {
     this.writes.push({ kind: "group", id, value });
   }
 
-  putProject(id: AppId, value: ProjectRecord): void {
+  putProject(id: AppId, value: ProjectRecord | undefined): void {
     this.set("projects", id, value);
     this.writes.push({ kind: "project", id, value });
   }

@@ -30,6 +30,7 @@ const maxReconciledTasks = 1_000;
 export function handleTick(draft: Draft): void {
   retryKills(draft);
   advanceCanaries(draft);
+  for (const [appId, { move }] of draft.state.rebalances) if (move !== undefined) draft.dirty.add(appId);
   for (const deployment of draft.state.deployments.values())
     isolateAppErrors(draft, deployment.changes[0]?.app ?? rootGroupId, () =>
       tickDeployment(draft, deployment),

@@ -9,6 +9,7 @@ import type { Offer } from "../../mesos/protocol/offer.ts";
 import type { PortStates } from "../../mesos/protocol/port-states.ts";
 import type { TaskImage } from "../../mesos/protocol/task-image.ts";
 import type { AppDefinition, AppId, HealthCheck, Version } from "../model/app.ts";
+import type { ScalingDecision } from "../model/autoscale.ts";
 import type { ProjectRecord } from "../model/compose-project.ts";
 import {
   type Deployment,
@@ -19,8 +20,10 @@ import {
 import type { Instance, InstanceId } from "../model/instance.ts";
 import type { InstanceExit } from "../model/instance-exit.ts";
 import type { Reservation } from "../model/reservation.ts";
+import type { LoadWindow } from "./autoscale/policy.ts";
 import type { AgentTraits } from "./placement/constraints.ts";
 import type { FreeResources } from "./placement/free-resources.ts";
+import type { AppRebalance, HostHealth } from "./rebalance/rebalance-state.ts";
 import type { Routing, Traffic } from "./traffic/traffic.ts";
 import type { QuotaView } from "./wait-reasons/quota-view.ts";
 
@@ -196,6 +199,9 @@ export interface MarathonSettings {
   readonly isUpstreamMesos?: boolean;
   /** The cluster has `cluster_network: routed`. */
   readonly hasRoutedNetwork?: boolean;
+  readonly rebalancesAutomatically?: boolean;
+  /** How long a host must be healthy before instances move to it automatically. */
+  readonly rebalanceDelayMs: number;
 }
 
 export interface MarathonState {
@@ -230,6 +236,9 @@ export interface MarathonState {
    * store.
    */
   readonly unreleased: ReadonlyMap<AppId, readonly Version[]>;
+  /** Each app's latest autoscaling decisions, oldest first. Persisted in the store. */
+  readonly scalings: ReadonlyMap<AppId, readonly ScalingDecision[]>;
+  readonly loads: ReadonlyMap<AppId, LoadWindow>;
   readonly instances: ReadonlyMap<AppId, ReadonlyMap<InstanceId, Instance>>;
   readonly exits: ReadonlyMap<AppId, ReadonlyMap<InstanceId, InstanceExit>>;
   /**
@@ -244,6 +253,8 @@ export interface MarathonState {
   readonly volumeDemand: ReadonlyMap<AppId, number>;
   /** The reservations on which nothing may start during a move or a restore, each with the reason. Not stored. */
   readonly holds: ReadonlyMap<string, string>;
+  /** For each agent that previews had to leave, the monotonic time until which they stay off it. Not stored. */
+  readonly previewBans?: ReadonlyMap<string, number>;
   readonly deployments: ReadonlyMap<string, Deployment>;
   /** Maps an app to the ID of the deployment that locks it. There may be thousands of both. */
   readonly deploying: ReadonlyMap<AppId, string>;
@@ -273,6 +284,10 @@ export interface MarathonState {
   readonly agents: ReadonlyMap<string, KnownAgent>;
   /** The agents whose hosts do not respond. Not stored. */
   readonly silence?: AgentSilence | undefined;
+  /** Not stored. */
+  readonly rebalances: ReadonlyMap<AppId, AppRebalance>;
+  /** By host name. Tracked only for automatic rebalancing. Not stored. */
+  readonly hostHealth: ReadonlyMap<string, HostHealth>;
   readonly link: MasterLink;
 }
 
@@ -293,6 +308,7 @@ export const defaultSettings: MarathonSettings = {
   servicePortMin: 10_000,
   servicePortMax: 20_000,
   role: "*",
+  rebalanceDelayMs: 120_000,
 };
 
 export const emptyState = (settings: MarathonSettings = defaultSettings): MarathonState => ({
@@ -308,6 +324,8 @@ export const emptyState = (settings: MarathonSettings = defaultSettings): Marath
   projects: new Map(),
   deployStarts: new Map(),
   unreleased: new Map(),
+  scalings: new Map(),
+  loads: new Map(),
   instances: new Map(),
   exits: new Map(),
   reservations: new Map(),
@@ -326,6 +344,8 @@ export const emptyState = (settings: MarathonSettings = defaultSettings): Marath
   traffic: new Map(),
   failures: new Map(),
   agents: new Map(),
+  rebalances: new Map(),
+  hostHealth: new Map(),
   link: { connected: false, suppressed: false, revivedAt: 0, reconciledAt: 0, draining: false },
 });
 

@@ -35,6 +35,7 @@ export function specJson(app: AppSpec): JsonObject {
     restartPolicy: app.restartPolicy,
     runToCompletion: app.runToCompletion,
     instances: app.instances,
+    autoscale: app.autoscale,
     cpus: app.cpus,
     mem: app.mem,
     resourceLimits: app.resourceLimits,

@@ -14,10 +14,13 @@ import type {
 } from "./app.ts";
 import { isResident, isSingleInstance, noNetwork, usesHostNetwork } from "./app.ts";
 import { appDefaults } from "./app-defaults.ts";
+import type { Autoscale } from "./autoscale.ts";
 import { usesGroupVolumes, writesGroupVolume } from "./group-volumes.ts";
 import { isStateful, stopFirst } from "./host-volumes.ts";
 
-export interface AppUpdate extends Partial<Omit<AppSpec, "upgradeStrategy" | "preDeploy">> {
+export interface AppUpdate extends Partial<Omit<AppSpec, "upgradeStrategy" | "preDeploy" | "autoscale">> {
+  /** Null turns autoscaling off. Clients write `{}` for that. */
+  readonly autoscale?: Autoscale | null;
   /** Null removes the pre-deploy job. Clients write `{}` for that. */
   readonly preDeploy?: PreDeploy | null;
   /** May omit `minimumHealthCapacity` and `maximumOverCapacity`, whose defaults depend on the resulting app. */
@@ -38,6 +41,7 @@ export function applyUpdate(id: string, base: AppSpec | undefined, update: AppUp
     version: _version,
     upgradeStrategy,
     preDeploy = base?.preDeploy,
+    autoscale = base?.autoscale,
     ...rest
   } = update;
   const provided = compact<Partial<AppSpec>>(rest);
@@ -48,6 +52,7 @@ export function applyUpdate(id: string, base: AppSpec | undefined, update: AppUp
     secrets = {},
     resourceLimits = {},
     preDeploy: _replaced,
+    autoscale: _former,
     restartPolicy,
     runToCompletion,
     groupNetwork,
@@ -58,6 +63,7 @@ export function applyUpdate(id: string, base: AppSpec | undefined, update: AppUp
     ...(Object.keys(secrets).length > 0 && { secrets }),
     ...(Object.keys(resourceLimits).length > 0 && { resourceLimits }),
     ...(preDeploy && { preDeploy }),
+    ...(autoscale && { autoscale }),
     // Defaults are dropped, so that stating one is not a change.
     ...(restartPolicy && (restartPolicy !== "always" || runToCompletion) && { restartPolicy }),
     ...(runToCompletion && { runToCompletion }),

@@ -3,6 +3,7 @@
  * validated by `validate-app.ts` and formatted by `app-json.ts`.
  */
 import { isDeepStrictEqual } from "node:util";
+import type { Autoscale } from "./autoscale.ts";
 
 /** An absolute, canonical path such as "/group/app". The root group is "/". */
 export type AppId = string;
@@ -247,6 +248,8 @@ export interface AppSpec {
   /** True if a deployment waits until the instance has exited with code 0. Absent when false. */
   readonly runToCompletion?: boolean;
   readonly instances: number;
+  /** If set, Marathon changes `instances` in the current version as the load changes. */
+  readonly autoscale?: Autoscale;
   readonly cpus: number;
   readonly mem: number;
   /** Absent when empty. */
@@ -371,6 +374,7 @@ export const isDefinitionUnchanged = (from: AppDefinition, to: AppDefinition): b
 /** Fields that do not affect running instances. */
 const scalingFields: ReadonlySet<string> = new Set([
   "instances",
+  "autoscale",
   ...metadataFields,
   "backoffSeconds",
   "backoffFactor",

@@ -4,6 +4,3 @@ const failedPull = /Failed to run 'docker pull 127\.0\.0\.1:\d+\/provision\/buil
 /** True if a task failed because its agent could not pull an image that `provision app deploy` built. */
 export const isBuiltImageFailure = (failure: { readonly message: string } | undefined): boolean =>
   failedPull.test(failure?.message ?? "");
-
-/** True for an image in the cluster's own registry, which removes old builds. */
-export const isBuiltImage = (image: string): boolean => image.startsWith("127.0.0.1:505/provision/build:");

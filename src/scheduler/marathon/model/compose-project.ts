@@ -1,5 +1,6 @@
 /** What Marathon knows about Compose projects, beyond their apps' definitions. */
 import type { AppId, Version } from "./app.ts";
+import type { PreviewRecord } from "./preview.ts";
 
 /** The agent on which a service has used host paths. */
 export interface HostPathUse {
@@ -49,6 +50,8 @@ export interface ProjectRecord {
   readonly releases?: readonly Release[] | undefined;
   /** How many builds of each service the cluster's registry keeps, as the last deploy reported it. */
   readonly keptImages?: number | undefined;
+  /** Set if the group is a preview. The whole record is then deleted with it. */
+  readonly preview?: PreviewRecord | undefined;
 }
 
 export const emptyProjectRecord: ProjectRecord = { format: 1, hostPaths: [] };

@@ -3,19 +3,25 @@
 import { type Clock, momentOf } from "../../../base/time/clock.ts";
 import { isComposeService } from "../../compose-service-label.ts";
 import { requireAdmin } from "../../console-routes/mesos-for-users.ts";
+import type { Databases } from "../../databases.ts";
 import type { Route } from "../../http/http-server.ts";
 import { labeledMetricsText } from "../../http/prometheus-text.ts";
 import { jsonResponse, textResponse } from "../../http/response.ts";
+import { isPreviewApp } from "../../preview-label.ts";
+import { previewAround } from "../core/previews/find-previews.ts";
 import type { MarathonState } from "../core/state.ts";
 import type { JobsState } from "../jobs/core/state.ts";
+import { jobPath } from "../jobs/model/job.ts";
 import { isSuccess } from "../jobs/model/run.ts";
 import { ApiError } from "../model/api-error.ts";
 import { parentOf } from "../model/path-id.ts";
 import type { VolumeService } from "../volumes/volume-service.ts";
+import { databaseMetrics } from "./database-metrics.ts";
 import { hostDataMetrics } from "./host-data-metrics.ts";
 import { appProblems, appStatusOf } from "./problems/app-problems.ts";
 import { backupProblems } from "./problems/backup-problems.ts";
 import { jobProblems } from "./problems/job-problems.ts";
+import type { Problem } from "./problems/problem.ts";
 import { ScrapeTargets } from "./scrape-targets.ts";
 
 /** The functions throw ApiError unless this Marathon leads and has loaded that state. */
@@ -23,6 +29,8 @@ export interface ScrapeContext {
   state(): MarathonState;
   jobs(): JobsState;
   volumes(): VolumeService;
+  /** Undefined before the first poll. */
+  databases(): Databases | undefined;
   readonly clock: Clock;
 }
 
@@ -53,12 +61,20 @@ function metricsIfLeading(context: ScrapeContext): string {
 
 function workloadMetrics(context: ScrapeContext): string {
   const [state, jobs, now] = [context.state(), context.jobs(), momentOf(context.clock)];
-  const apps = [...state.apps.values()].map((app) => appStatusOf(state, app));
+  // Every alert about an app, including the one for HTTP errors, needs these metrics. So previews raise none.
+  const apps = [...state.apps.values()]
+    .filter((app) => !isPreviewApp(app))
+    .map((app) => appStatusOf(state, app));
+  const isOfPreview = ({ subject }: Problem): boolean =>
+    previewAround(
+      state,
+      "job_id" in subject ? jobPath({ id: subject.job_id }) : "app" in subject ? subject.app : "/",
+    ) !== undefined;
   const problems = [
     ...appProblems(state, apps, now),
     ...jobProblems(jobs, now.date),
     ...backupProblems(state, context.volumes()),
-  ];
+  ].filter((problem) => !isOfPreview(problem));
   return labeledMetricsText([
     {
       name: "marathon_problems",
@@ -81,6 +97,11 @@ function workloadMetrics(context: ScrapeContext): string {
       samples: apps.map(({ app, available }) => [{ app: app.id }, available]),
     },
     ...hostDataMetrics(state, context.volumes()),
+    ...databaseMetrics(
+      context.databases(),
+      apps.map(({ app }) => app),
+      now.date,
+    ),
     {
       name: "marathon_app_project",
       help: "1 for each service of a Compose project",

@@ -44,6 +44,8 @@ export interface SecretStoreOptions {
   readonly log: (line: string) => void;
   /** Called when a write fails. Memory may then differ from the store, so the leader must end its term. */
   readonly onEnd: (cause: unknown) => void;
+  /** Called after a named secret has got a new value. */
+  readonly onSet?: () => void;
 }
 
 export interface SecretStatus {
@@ -100,6 +102,10 @@ export class SecretStore {
     return this.#secrets.has(name);
   }
 
+  get names(): readonly string[] {
+    return [...this.#secrets.keys()];
+  }
+
   /** Returns a secret's value. Undefined if it does not exist or cannot be decrypted. */
   read(name: string): Buffer | undefined {
     const stored = this.#secrets.get(name);
@@ -146,6 +152,7 @@ export class SecretStore {
       const added = new Map([[name, secret]]);
       this.#checkCapacity(added);
       await this.#put(added);
+      this.#options.onSet?.();
       return before === undefined ? "created" : "updated";
     });
   }
@@ -227,6 +234,15 @@ export class SecretStore {
       checkUnused();
       if (!this.#forget(name)) throw apiError(404, `Secret '${name}' does not exist`);
       await this.#commit([{ op: "delete", key: keyOfSecret(name) }]);
+    });
+  }
+
+  /** Removes the secrets that `select` returns once the earlier writes are done. */
+  removeAll(select: () => readonly string[]): Promise<void> {
+    return this.#oneAtATime(async () => {
+      const names = select().filter((name) => this.#forget(name));
+      if (names.length > 0)
+        await this.#commit(names.map((name) => ({ op: "delete", key: keyOfSecret(name) })));
     });
   }
 

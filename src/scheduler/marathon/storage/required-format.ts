@@ -1,5 +1,6 @@
 /** Decides which format a commit needs, so that an older Marathon refuses only state that it would misread. */
 
+import { isDatabaseApp } from "../../databases.ts";
 import { hasInternalLabel } from "../../internal-port-label.ts";
 import { storedFormat } from "../../stored-format.ts";
 import type { StateWrite } from "../core/draft.ts";
@@ -53,6 +54,9 @@ const needsFormat5 = (write: StateWrite): boolean =>
   write.value?.volumes.some(({ status }) => status === "arriving" || status === "replaced") === true;
 
 const needsFormat6 = (write: StateWrite): boolean =>
+  (write.kind === "version" && write.value !== undefined && isDatabaseApp(write.value)) ||
+  (write.kind === "version" && write.value?.autoscale !== undefined) ||
+  (write.kind === "project" && write.value?.preview !== undefined) ||
   (write.kind === "reservation" && write.value?.goneAgentId !== undefined) ||
   (write.kind === "deployment" && write.value?.servedPorts !== undefined);
 

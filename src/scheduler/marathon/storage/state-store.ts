@@ -9,6 +9,7 @@
  *   /forgotten/<app>           the newest version that was dropped
  *   /versions/<app>/<version>  a definition
  *   /unreleased/<app>          configurations whose pre-deploy job has not succeeded
+ *   /scalings/<app>            the latest autoscaling decisions
  *   /groups/<group>            dependencies
  *   /projects/<group>          a Compose project's name and releases, and the agents that have its host paths
  *   /instances/<app>/<uuid>    an instance
@@ -27,6 +28,7 @@ import type { StateWrite } from "../core/draft.ts";
 import { appErrorAsFailure } from "../core/isolate-app-errors.ts";
 import { emptyState, type GroupRecord, type MarathonSettings, type MarathonState } from "../core/state.ts";
 import type { AppDefinition, AppId } from "../model/app.ts";
+import type { ScalingDecision } from "../model/autoscale.ts";
 import type { ProjectRecord } from "../model/compose-project.ts";
 import type { Deployment, FailedDeployment } from "../model/deployment.ts";
 import { usesGroupVolumes, volumeOwnerOf } from "../model/group-volumes.ts";
@@ -40,6 +42,7 @@ import {
   callbacksSchema,
   failedDeploymentSchema,
   readStored,
+  scalingsSchema,
   storedDeploymentSchema,
   storedExitSchema,
   storedFrameworkSchema,
@@ -66,6 +69,7 @@ function keyOf(write: StateWrite): string {
     case "removed":
     case "forgotten":
     case "unreleased":
+    case "scalings":
       return `/${write.kind}/${nodeOf(write.id)}`;
     case "version":
       return `/versions/${nodeOf(write.id)}/${write.version}`;
@@ -166,24 +170,27 @@ export async function loadState(store: Store, options: LoadOptions): Promise<Mar
       keyOf: ({ id }) => keyOf({ kind: "deployment", id, value: undefined }),
     }),
   ]);
-  const [removed, forgotten, unreleased, reservations, failed, exits, projects] = await Promise.all([
-    readVersions(source, "/removed"),
-    readVersions(source, "/forgotten"),
-    readAll<{ versions: string[] }>(source, "/unreleased", { shape: unreleasedSchema }),
-    readAll<Reservation>(source, "/reservations", {
-      shape: storedReservationSchema,
-      keyOf: ({ id }) => keyOf({ kind: "reservation", id, value: undefined }),
-    }),
-    readAll<FailedDeployment>(source, "/failed", {
-      shape: failedDeploymentSchema,
-      keyOf: ({ id }) => keyOf({ kind: "failed", id, value: undefined }),
-    }),
-    readNested<InstanceExit>(source, "/exits", {
-      shape: storedExitSchema,
-      keyOf: ({ id }) => keyOf({ kind: "exit", id, value: undefined }),
-    }),
-    readAll<ProjectRecord>(source, "/projects", { shape: storedProjectSchema }),
-  ]);
+  const [removed, forgotten, unreleased, reservations, failed, exits, projects, scalings] = await Promise.all(
+    [
+      readVersions(source, "/removed"),
+      readVersions(source, "/forgotten"),
+      readAll<{ versions: string[] }>(source, "/unreleased", { shape: unreleasedSchema }),
+      readAll<Reservation>(source, "/reservations", {
+        shape: storedReservationSchema,
+        keyOf: ({ id }) => keyOf({ kind: "reservation", id, value: undefined }),
+      }),
+      readAll<FailedDeployment>(source, "/failed", {
+        shape: failedDeploymentSchema,
+        keyOf: ({ id }) => keyOf({ kind: "failed", id, value: undefined }),
+      }),
+      readNested<InstanceExit>(source, "/exits", {
+        shape: storedExitSchema,
+        keyOf: ({ id }) => keyOf({ kind: "exit", id, value: undefined }),
+      }),
+      readAll<ProjectRecord>(source, "/projects", { shape: storedProjectSchema }),
+      readAll<{ decisions: ScalingDecision[] }>(source, "/scalings", { shape: scalingsSchema }),
+    ],
+  );
   const byApp = new Map<AppId, readonly AppDefinition[]>();
   for (const [node, stored] of versions) {
     const id = idOfNode(node);
@@ -216,6 +223,7 @@ export async function loadState(store: Store, options: LoadOptions): Promise<Mar
       ({ appId }) => appId,
     ),
     unreleased: new Map([...readable(unreleased)].map(([node, one]) => [idOfNode(node), one.versions])),
+    scalings: new Map([...readable(scalings)].map(([node, one]) => [idOfNode(node), one.decisions])),
     groups: new Map([...readable(groups)].map(([node, group]) => [idOfNode(node), group])),
     projects: new Map([...readable(projects)].map(([node, project]) => [idOfNode(node), project])),
     instances: new Map(

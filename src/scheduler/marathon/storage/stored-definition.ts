@@ -142,6 +142,15 @@ const wholeShape = z.looseObject({
   restartPolicy: z.enum(restartPolicies).optional(),
   runToCompletion: z.boolean().optional(),
   instances: z.int().min(0),
+  autoscale: z
+    .looseObject({
+      min: number,
+      max: number,
+      cpus: number.optional(),
+      requests: number.optional(),
+      shrinkAfterSeconds: number,
+    })
+    .optional(),
   cpus: number,
   mem: number,
   resourceLimits: resourceLimitsShape,

@@ -9,6 +9,7 @@ import { accessDeniedMessage, type StoredValue } from "../../store.ts";
 import { failureActions } from "../model/app.ts";
 import { canaryPhases } from "../model/canary.ts";
 import { appOfInstance } from "../model/instance.ts";
+import { previewRecordSchema } from "../model/preview.ts";
 import { amountNames, volumeStatuses } from "../model/reservation.ts";
 import { versionSchema } from "./stored-definition.ts";
 
@@ -19,6 +20,9 @@ const date = z.number().min(0).max(8.64e15);
 export const storedFrameworkSchema = z.looseObject({ id: text });
 export const versionPointerSchema = z.looseObject({ version: versionSchema });
 export const unreleasedSchema = z.looseObject({ versions: z.array(versionSchema) });
+export const scalingsSchema = z.looseObject({
+  decisions: z.array(z.looseObject({ at: text, from: z.number(), to: z.number(), reason: text })),
+});
 export const callbacksSchema = z.looseObject({ urls: z.array(z.url({ protocol: /^https?$/ })) });
 export const storedGroupSchema = z.looseObject({
   id: text,
@@ -38,6 +42,7 @@ export const storedProjectSchema = z.looseObject({
   hostPaths: z.array(z.looseObject({ app: text, host: text, paths: z.array(text), isWriter: z.boolean() })),
   releases: z.array(storedReleaseSchema).optional(),
   keptImages: z.number().optional(),
+  preview: previewRecordSchema.optional(),
 });
 export const storedInstanceSchema = z
   .looseObject({
@@ -56,6 +61,7 @@ export const storedInstanceSchema = z
     condition: z.enum(["launching", "staging", "starting", "running", "killing", "unreachable"]),
     goal: z.enum(["running", "stopped"]),
     isToBeReplaced: z.boolean().optional(),
+    replaces: text.optional(),
     checkMark: z.string().optional(),
     stagedAt: date,
     startedAt: date.optional(),

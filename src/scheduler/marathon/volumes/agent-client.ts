@@ -33,6 +33,7 @@ export interface Agent extends AgentTraits {
   readonly acceptsTasks: boolean;
   /** The resources that are neither reserved nor used. */
   readonly free: Resources;
+  readonly registeredAt?: number | undefined;
 }
 
 export interface StepOptions {
@@ -58,6 +59,7 @@ const slavesSchema = z.object({
       hostname: z.string(),
       pid: z.string(),
       active: z.boolean(),
+      reregistered_time: z.number().optional(),
       attributes: z.record(z.string(), z.coerce.string()),
       unreserved_resources_full: z.array(resourceSchema),
       used_resources_full: z.array(resourceSchema),
@@ -90,7 +92,15 @@ export class AgentClient {
       const address = addressInPid(pid);
       const used = Resources.fromWire(resources.used_resources_full);
       const free = Resources.fromWire(resources.unreserved_resources_full).minus(used);
-      return address === undefined ? [] : { id, host, attributes, address, acceptsTasks: active, free };
+      const agent = {
+        id,
+        host,
+        attributes,
+        acceptsTasks: active,
+        free,
+        registeredAt: resources.reregistered_time,
+      };
+      return address === undefined ? [] : { ...agent, address };
     });
   }
 

@@ -1,4 +1,6 @@
 /** Combines the cluster's backup settings with the labels of a volume set's apps. Pure. */
+
+import { isPreviewApp } from "../../preview-label.ts";
 import type { BackupSettings } from "../../restic/backup-settings.ts";
 import type { VolumeSet } from "../core/volumes/volume-sets.ts";
 import type { AppDefinition } from "../model/app.ts";
@@ -21,7 +23,7 @@ export function schedulesOf(
   action: ScheduledAction,
   { volumeSchedule, verifySchedule }: BackupSettings,
 ): readonly string[] {
-  if (set.apps.length === 0) return [];
+  if (set.apps.length === 0 || set.apps.some(isPreviewApp)) return [];
   const own = valuesOf(set, action === "backup" ? backupLabels.schedule : backupLabels.verifySchedule);
   const given = own.length > 0 ? own : [action === "backup" ? volumeSchedule : verifySchedule];
   return [...new Set(given)].filter((one) => one !== off);

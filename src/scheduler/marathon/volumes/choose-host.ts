@@ -1,6 +1,8 @@
 /** Finds an agent with room for a volume set and its apps. */
 
+import { isPreviewApp } from "../../preview-label.ts";
 import { Placement } from "../core/placement/constraints.ts";
+import { previewInstancesOf } from "../core/previews/evict-previews.ts";
 import { dataPathsOf, hostPathAgentsOf } from "../core/projects/host-path-agents.ts";
 import type { MarathonState } from "../core/state.ts";
 import { activeReservations, amountsToReserve } from "../core/volumes/reservations.ts";
@@ -92,8 +94,14 @@ export class HostChooser {
     );
     if (tied !== undefined && !isHome(set, agent))
       return `${tied.id} also has files in ${dataPathsOf(this.#state, tied).join(", ")}, which do not move; stop it, copy them, and name the host in x-provision.constraints`;
+    // Previews are stopped once the apps wait for their resources. A volume's own reservation cannot wait for that.
+    const yielding =
+      set.instance === undefined && !set.apps.some(isPreviewApp)
+        ? previewInstancesOf(this.#state).filter(({ instance }) => instance.agentId === agent.id)
+        : [];
     const lacks = amountNames.flatMap((name) => {
-      const missing = Math.round((need[name] - this.#free(agent, name)) * 1000) / 1000;
+      const room = yielding.reduce((sum, { holds }) => sum + holds[name], this.#free(agent, name));
+      const missing = Math.round((need[name] - room) * 1000) / 1000;
       return need[name] > 0 && missing > 0 ? `${missing} ${units[name]}` : [];
     });
     return lacks.length === 0 ? undefined : `needs another ${lacks.join(" and ")}`;

@@ -1,4 +1,7 @@
 /** Checks a request for volume operations, and chooses their snapshots and hosts. Changes nothing. */
+
+import { checkPreviewRestore } from "../core/previews/check-previews.ts";
+import { previewAround } from "../core/previews/find-previews.ts";
 import { type VolumeSet, volumesInSet } from "../core/volumes/volume-sets.ts";
 import { apiError } from "../model/api-error.ts";
 import type { Agent, AgentClient } from "./agent-client.ts";
@@ -12,13 +15,28 @@ export async function planOperations(request: OperationRequest, context: Plannin
   const { action, target } = request;
   const replaced = visibleReplacedSet(target, context);
   if (replaced !== undefined && action !== "backup") throw replacedVolumeError(replaced);
-  const sets = replaced ? [replaced] : requireSets(context.state, target, context.isVisible);
+  const named = replaced ? [replaced] : requireSets(context.state, target, context.isVisible);
+  const sets = action === "move" ? named : withoutPreviews(request, named, context);
   if (request.action === "restore") return await planRestores(request, sets, context);
   const existing = sets.filter(hasData);
   if (existing.length === 0) throw apiError(409, `The volumes of '${target}' have not been created yet`);
   if (request.action === "move") return { plans: [await planMove(request, existing, context)] };
   context.requireRepository();
   return { plans: existing.map((set) => ({ action, set })) };
+}
+
+/** A target such as `/` leaves previews out. Throws ApiError 409 if it names only previews and cannot apply to them. */
+function withoutPreviews(
+  { action, target }: OperationRequest,
+  sets: readonly VolumeSet[],
+  { state }: PlanningContext,
+): readonly VolumeSet[] {
+  const others = sets.filter(({ owner }) => previewAround(state, owner) === undefined);
+  if (others.length > 0) return others;
+  if (action !== "restore")
+    throw apiError(409, `'${target}' has only volumes of previews, which are never backed up`);
+  for (const { owner } of sets) checkPreviewRestore(state, owner);
+  return sets;
 }
 
 export const hasData = (set: VolumeSet): boolean =>

@@ -68,8 +68,9 @@ export async function runReplacement(plan: Plan, context: OperationContext): Pro
     await finishMove?.().then(seal);
     signal.throwIfAborted();
     const next = nextReservations({ ...plan, agent, copies }, engine.state);
+    const isRestore = action === "restore";
     mayBeStored = true;
-    await engine.run({ kind: "replaceVolumes", id: set.owner, set, next, abandonsTasks });
+    await engine.run({ kind: "replaceVolumes", id: set.owner, set, next, abandonsTasks, isRestore });
   } catch (error) {
     // After a store failure, the next leader may find the commit, and would need the copy.
     if (mayBeStored && !(error instanceof ApiError && error.status < 500)) throw error;

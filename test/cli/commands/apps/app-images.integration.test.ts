@@ -1,136 +1,26 @@
 /** `app deploy` with a build: real Docker, sshd, docker-registry, HAProxy and Marathon, and the real registry role. */
-import { execFile, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { runCommandLine } from "../../../../src/cli/main.ts";
-import type { RunningMarathon } from "../../../../src/scheduler/marathon/marathon.ts";
-import { makeKey } from "../../../provisioning/transport/sshd.ts";
-import { whyNoBusyboxImage } from "../../../support/busybox-image.ts";
-import { capturedIo } from "../../../support/captured-io.ts";
-import { TestCa } from "../../../support/certificates.ts";
-import { marathonWithoutMesos } from "../../../support/marathon-without-mesos.ts";
-import { canCreateNamespacedMachines } from "../../../support/namespaced-machines.ts";
 import { packageRoot } from "../../../support/provision.ts";
-import { type RegistryTestHost, startRegistryHost } from "../../../support/registry-hosts.ts";
+import { RegistryCluster, whyNoRegistryCluster } from "../../../support/registry-cluster.ts";
 import { because } from "../../../support/skip-reasons.ts";
-import { freePorts } from "../../../support/zookeeper.ts";
 
-const whyNot =
-  whyNoBusyboxImage ??
-  (!canCreateNamespacedMachines() || !["/usr/bin/docker-registry", "/usr/sbin/haproxy"].every(existsSync)
-    ? "they need root, docker-registry and haproxy"
-    : undefined);
-
-describe.skipIf(because(whyNot))("deploying an app with a build", { timeout: 300_000 }, () => {
-  const folder = mkdtempSync(join(tmpdir(), "provision-images-"));
-  const [key, inventory, source] = [join(folder, "key"), join(folder, "hosts.ini"), join(folder, "web")];
-  const id = `/web-${randomBytes(4).toString("hex")}`;
-  const hosts = new Map<string, RegistryTestHost>();
-  const host = (name: string): RegistryTestHost => hosts.get(name) as RegistryTestHost;
-  let ca: TestCa;
-  let marathon: RunningMarathon;
-  let registryPort = 0;
+describe.skipIf(because(whyNoRegistryCluster))("deploying an app with a build", { timeout: 300_000 }, () => {
+  const cluster = new RegistryCluster(["a1", "a2", "a3"]);
+  const { folder, source, id, hosts, host, provision, succeed, writeInventory } = cluster;
+  const { runRole, edit, tagsOn, deployedTag, pull } = cluster;
   let first = "";
 
-  function writeInventory(agents = ["a1", "a2", "a3"], ...vars: string[]): void {
-    const line = (name: string) =>
-      `${name} ansible_port=${host(name).ssh.port} registry_address=${host(name).address}`;
-    const common = [
-      ...["ansible_host=127.0.0.1", "ansible_user=root", `ansible_ssh_private_key_file=${key}`],
-      "ansible_ssh_common_args='-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null'",
-      ...[`marathon_http_port=${new URL(marathon.url).port}`, `scheduler_runtime_home=${folder}`],
-      ...[`registry_port=${registryPort}`, "registry_kept_images=2", "registry_min_free_gb=0"],
-    ];
-    const lines = [
-      "[mesos_masters]",
-      line("m1"),
-      "[mesos_slaves]",
-      ...agents.map(line),
-      "[all:vars]",
-      ...common,
-      ...vars,
-    ];
-    writeFileSync(inventory, lines.join("\n"));
-  }
-
-  async function provision(argv: readonly string[], signal = new AbortController().signal) {
-    const io = capturedIo({
-      cwd: folder,
-      packageRoot,
-      env: { ...process.env, XDG_STATE_HOME: folder },
-      signal,
-    });
-    const code = await runCommandLine([...argv, "-i", inventory], io);
-    return { code, text: io.output() + io.errors() };
-  }
-
-  async function succeed(...argv: string[]): Promise<string> {
-    const { code, text } = await provision(argv);
-    expect(code, text).toBe(0);
-    return text;
-  }
-
   const deployArgv = ["app", "deploy", "web.yml"];
-  const runRole = (...more: string[]) =>
-    succeed("run", join(packageRoot, "src/cluster/operations/playbooks/registry.yml"), ...more);
-  const edit = (content: string | Buffer): void => writeFileSync(join(source, "code"), content);
-  const tagsOn = (name: string): string[] =>
-    JSON.parse(host(name).sh("provision-registry status")).tags.sort();
   const storesOn = (name: string): string[] =>
     JSON.parse(host(name).sh("cat /etc/provision/registry/registry.json")).stores;
   const manifestUrl = (name: string, tag: string) =>
     `http://127.0.0.1:${host(name).pullPort}/v2/provision/build/manifests/${tag}`;
 
-  async function deployedTag(): Promise<string> {
-    const { app } = await (await fetch(`${marathon.url}/v2/apps${id}`)).json();
-    return app?.container.docker.image.replace("127.0.0.1:505/provision/build:", "");
-  }
-
-  async function pull(name: string, tag: string): Promise<void> {
-    const image = `127.0.0.1:${host(name).pullPort}/provision/build:${tag}`;
-    await promisify(execFile)("docker", ["pull", image]);
-    spawnSync("docker", ["rmi", "--no-prune", image]);
-  }
-
-  beforeAll(async () => {
-    ca = new TestCa();
-    const publicKey = makeKey(key);
-    marathon = await marathonWithoutMesos();
-    [registryPort = 0] = await freePorts(1);
-    for (const [index, name] of ["m1", "a1", "a2", "a3"].entries()) {
-      const role = name === "m1" ? "master" : "slave";
-      const plan = {
-        name,
-        address: `127.0.5.${index + 1}`,
-        unit: `mesos-${role}`,
-        publicKey,
-        tlsDirectory: ca.certify({ role }),
-      } as const;
-      hosts.set(name, await startRegistryHost(folder, plan));
-    }
-    for (const directory of [source, join(folder, "bin")]) mkdirSync(directory);
-    symlinkSync(process.execPath, join(folder, "bin/node"));
-    writeFileSync(
-      join(source, "Dockerfile"),
-      `FROM scratch\nLABEL test=${id}\nCOPY library /\nCOPY code /\n`,
-    );
-    writeFileSync(join(source, "library"), randomBytes(3e6));
-    writeFileSync(join(folder, "web.yml"), `{id: ${id}, instances: 0, container: {docker: {build: web}}}`);
-    edit("1");
-    writeInventory();
-  }, 120_000);
-
-  afterAll(async () => {
-    await Promise.all([...hosts.values()].map((each) => each.remove()));
-    await marathon?.stop();
-    ca?.remove();
-    spawnSync("sh", ["-c", `docker rmi -f $(docker images -q --filter label=test=${id})`]);
-    rmSync(folder, { recursive: true, force: true });
-  });
+  beforeAll(() => cluster.start(), 120_000);
+  afterAll(() => cluster.remove());
 
   test("neither the role nor a dry run installs anything before the first push", async () => {
     await runRole();
@@ -154,10 +44,11 @@ describe.skipIf(because(whyNot))("deploying an app with a build", { timeout: 300
     expect((await fetch(new URL("../tags/list", manifestUrl("a3", first)))).status).toBe(403);
     const curl = (options: string) =>
       host("a3").sh(
-        `curl -sk --noproxy '*' -o /dev/null -w '%{http_code}' ${options} https://${host("a1").address}:${registryPort}/v2/provision/build/tags/list || :`,
+        `curl -sk --noproxy '*' -o /dev/null -w '%{http_code}' ${options} https://${host("a1").address}:${cluster.registryPort}/v2/provision/build/tags/list || :`,
       );
     const certificate = "--cert /etc/provision/tls/host.pem";
     expect(["", certificate, `${certificate} -X POST`].map(curl)).toEqual(["000", "200", "403"]);
+    expect(curl(`${certificate} --data '["status"]' --request-target /command`)).toBe("403");
   });
 
   test("an unchanged source sends nothing, and a changed file sends only its layer", async () => {
@@ -199,7 +90,7 @@ describe.skipIf(because(whyNot))("deploying an app with a build", { timeout: 300
     expect(prune(now)).toEqual([]);
     expect(prune("$(date +%s%3N)")).toEqual([first]);
     for (const tag of recent) await pull("a3", tag);
-    const { versions } = await (await fetch(`${marathon.url}/v2/apps${id}/versions`)).json();
+    const { versions } = await (await fetch(`${cluster.marathon.url}/v2/apps${id}/versions`)).json();
     expect((await provision(["app", "rollback", id, versions.at(-1)])).text).toContain(
       "no longer has the image",
     );

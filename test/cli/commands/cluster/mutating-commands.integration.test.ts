@@ -19,6 +19,7 @@ import type { PortOwner } from "../../../../src/cluster/probe/cluster-report.ts"
 import type { UserFile } from "../../../../src/scheduler/http/access/users.ts";
 import { encodeBackup } from "../../../../src/scheduler/marathon/backup/backup-file.ts";
 import { capturedIo } from "../../../support/captured-io.ts";
+import { type DatabaseFaults, databaseView } from "../../../support/database-views.ts";
 import { packageRoot } from "../../../support/provision.ts";
 
 const newWorld = () => ({
@@ -176,6 +177,10 @@ vi.mock("../../../../src/base/time/timers.ts", async (real) => ({
 
 const dir = mkdtempSync(join(tmpdir(), "provision-changing-"));
 writeFileSync(join(dir, "hosts.ini"), "[mesos_masters]\nm1\nm2\nm3\n[mesos_slaves]\ns1\ns2\n");
+writeFileSync(
+  join(dir, "databases.ini"),
+  "[mesos_masters]\nm1\n[mesos_slaves]\ns1\n[cluster_databases]\nd1\nd2\n",
+);
 writeFileSync(join(dir, "four.ini"), "[mesos_masters]\nm[1:4]\n");
 writeFileSync(join(dir, "slaves.ini"), "[mesos_slaves]\ns1\n");
 writeFileSync(join(dir, "small.ini"), "[mesos_masters]\nm1\n");
@@ -376,6 +381,48 @@ describe("commands on agents:", () => {
     const { errors } = await provision("decommission s2");
     expect(world.told).toMatchObject({ leaving: "s2", limit: ["s2"] });
     expect(errors).toContain("remove s2 from the inventory");
+  });
+});
+
+describe("with database hosts,", () => {
+  const playbooks = () => world.playbooks.map(({ file }) => file.split("/").at(-1));
+  const respond = (faults: DatabaseFaults) => {
+    const { hosts, primary } = databaseView({ names: ["d1", "d2"], ...faults });
+    const d1 = `member copy\nstatus ${JSON.stringify({ ...hosts[0].status, primary })}`;
+    world.ownNames = { d1, d2: "member copy", m1: "member witness" };
+  };
+
+  test("decommission leaves the databases first, and asks for a replacement", async () => {
+    respond({});
+    const { errors } = await provision("decommission d1 -i databases.ini");
+    expect(playbooks()).toEqual(["decommission-databases.yml", "decommission.yml"]);
+    expect(errors).toContain("remove d1 from the inventory, add a new host to [cluster_databases]");
+  });
+
+  test("decommission refuses the only running copy before it changes anything", async () => {
+    respond({ dead: ["d2"] });
+    expect((await provision("decommission d1 -i databases.ini")).errors).toContain("no other host is known");
+    expect(playbooks()).toEqual([]);
+  });
+
+  test("a shutdown leaves the databases running", async () => {
+    expect((await provision("decommission m1 --all-masters -i databases.ini")).errors).toContain(
+      "databases keep running",
+    );
+    expect(playbooks()).toEqual(["decommission.yml"]);
+  });
+
+  test.each(["status", "doctor", "logs haproxy"])(
+    "%s rejects a limit to database hosts alone",
+    async (words) => {
+      expect((await provision(`${words} -l d1 -i databases.ini`)).errors).toContain("but no master or agent");
+    },
+  );
+
+  test("only then does status ask for the databases", async () => {
+    await provision("status");
+    await provision("status -i databases.ini");
+    expect(world.looks).toMatchObject([{ withDatabases: false }, { withDatabases: true }]);
   });
 });
 

@@ -1,4 +1,4 @@
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -9,6 +9,7 @@ import { PlayFailed } from "../../../../src/cluster/operations/reboot/cluster-ac
 import { FakeCluster, instances } from "../../../cluster/operations/reboot/fake-cluster.ts";
 import type { HostOverrides } from "../../../cluster/operations/support/cluster-reports.ts";
 import { capturedIo } from "../../../support/captured-io.ts";
+import { databaseView } from "../../../support/database-views.ts";
 import { packageRoot } from "../../../support/provision.ts";
 
 let cluster: FakeCluster;
@@ -20,7 +21,7 @@ vi.mock("../../../../src/cli/cluster-access/with-cluster-lock.ts", () => ({
     change({ io }),
 }));
 vi.mock("../../../../src/cli/commands/cluster/reboot-access.ts", () => ({
-  clusterHostsPattern: "mesos_masters:mesos_slaves",
+  clusterHostsPattern: "mesos_masters:mesos_slaves:cluster_databases",
   clusterAccess: (_prepared: unknown, { io }: { io: CliIo }) =>
     cluster.access(io.signal, (line) => io.stderr(`${line}\n`)),
 }));
@@ -234,3 +235,80 @@ test.each<[object, string]>([
     expect(cluster.tasks.map(({ host }) => host)).toEqual(["s2", "s2"]);
   },
 );
+
+/** The first of `names` is the primary. `dead` hosts stay so until their reboot, and `stuck` ones also afterwards. */
+function addDatabases(
+  names: string[],
+  { witness = "", dead = [], stuck = [], replication = "synchronous" } = {},
+) {
+  appendFileSync(join(cwd, "hosts.ini"), `[cluster_databases]\n${names.join("\n")}\n`);
+  for (const name of names) cluster.hosts[name] ??= {};
+  cluster.databases = {
+    async members() {
+      const lost = [
+        ...dead.filter((host) => !cluster.rebooted.includes(host)),
+        ...stuck.filter((host) => cluster.rebooted.includes(host)),
+      ];
+      const { hosts, primary } = databaseView({ names, dead: lost, primary: { replication } });
+      return [
+        ...hosts.map(({ name, status }) => ({
+          host: name,
+          hasCopy: true,
+          status: status && { ...status, primary: name === names[0] ? primary : undefined },
+        })),
+        ...(witness ? [{ host: witness, hasCopy: false }] : []),
+      ];
+    },
+    async switchOver(from) {
+      cluster.steps.push(`switch ${from}`);
+      names.push(names.shift());
+    },
+  };
+}
+const databaseSteps = (): string[] => cluster.steps.filter((step) => /^(?:switch|reboot)/.test(step));
+
+test("reboots the database primary after its replicas, and switches over first", async () => {
+  addDatabases(["s1", "d1", "m2"]);
+  const { code, plan } = await reboot("--yes");
+  expect(code).toBe(0);
+  expect(plan).toContain("4. s1\n       the database primary will move to a replica first");
+  expect(databaseSteps().join()).toBe(
+    "reboot s2,reboot d1,reboot m2,switch s1,reboot s1,reboot m3,reboot m1",
+  );
+});
+
+test("switches over before it upgrades the primary's packages", async () => {
+  addDatabases(["d1", "d2"], { witness: "m1" });
+  await reboot("--yes --upgrade -l d1");
+  expect(databaseSteps()).toEqual(["switch d1", "reboot-upgrade d1", "reboot d1"]);
+});
+
+test("announces that strict replication pauses writes while one of two hosts is down", async () => {
+  addDatabases(["d1", "d2"], { witness: "m1", replication: "strict" });
+  const { plan } = await reboot("--check -l d2");
+  expect(plan).toContain("database writes will pause");
+  expect(plan).not.toContain("No app is expected to be down");
+});
+
+test.each([
+  ["d1", "d2", "no other host is known to have a running copy"],
+  ["d2", "m1", "only 1 of the databases' 3 etcd members"],
+  ["m1", "d2", "only 1 of the databases' 3 etcd members"],
+])("refuses to reboot %s while %s is out of the databases", async (host, dead, state) => {
+  addDatabases(["d1", "d2"], { witness: "m1", dead: [dead] });
+  await expect(reboot(`--yes -l ${host}`)).rejects.toMatchObject({ state: expect.stringContaining(state) });
+  expect(cluster.steps).toEqual([]);
+});
+
+test("reboots a broken database host first, which lets the others follow", async () => {
+  addDatabases(["d1", "d2"], { witness: "m1", dead: ["d2"] });
+  expect((await reboot("--yes")).code).toBe(0);
+  expect(cluster.rebooted[0]).toBe("d2");
+});
+
+test("stops at a database host that does not rejoin", async () => {
+  addDatabases(["d1", "d2"], { witness: "m1", stuck: ["d2"] });
+  const { code, log } = await reboot("--yes -l d1,d2");
+  expect([code, cluster.rebooted]).toEqual([2, ["d2"]]);
+  expect(log).toContain("the etcd member on d2 has not rejoined");
+});

@@ -38,7 +38,7 @@ useTemporaryDirectories((folder) => {
       requests.push(path);
       onDelete(decodeURIComponent(path.split(/[/?]/)[3] ?? ""));
     }
-    return schema.parse(path === "/v1/jobs" ? [] : { volumes });
+    return schema.parse(path === "/v1/jobs" ? [] : { volumes, hosts: [] });
   });
 });
 afterEach(() => vi.restoreAllMocks());

@@ -77,6 +77,7 @@ describe("the project that init writes", () => {
       cluster_close_task_ports: true,
       cluster_isolate_projects: true,
       cluster_network: "routed",
+      marathon_rebalance: true,
       mesos_cluster: "010",
       zoo_id: 1,
     });

@@ -132,3 +132,11 @@ test("a project without service names is reported only on a routed cluster, and 
   ]);
   expect(diagnoseWith({ isRouted: false })).toEqual([]);
 });
+
+test("a preview that is blocked from production is not to be admitted", async () => {
+  const group = "/previews/blog/pr-1";
+  const client = service(`${group}/web`, "s1", "10.211.1.2", { labels: { PROVISION_PREVIEW: group } });
+  expect(await diagnose([db(), client], blocked({ group }))).toMatchObject([
+    { kind: "client-blocked", fix: expect.stringContaining("remove its reference to /shop/db") },
+  ]);
+});

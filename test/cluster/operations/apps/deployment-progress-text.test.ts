@@ -165,6 +165,15 @@ describe("a finished deployment", () => {
     expect(beside()).toBeUndefined();
     expect(beside(appOf({ tasksRunning: 1 }))).toContain("1 of 2");
   });
+  test("an autoscaled app that the deployment did not affect needs only its minimum", () => {
+    const withRunning = (tasksRunning: number, affected: string) => {
+      const apps = [appOf({ instances: 7, tasksRunning, autoscale: { min: 2, max: 10 } })];
+      return describeUnmetGoal(started, { ids: ["/www"], affected: [affected], apps, isRemoval: false });
+    };
+    expect(withRunning(2, "/db")).toBeUndefined();
+    expect(withRunning(1, "/db")).toContain("1 of 7");
+    expect(withRunning(2, "/www")).toContain("2 of 7");
+  });
   test("the deployment failed if it was stopped while old instances remained or new ones had not passed their health check", () => {
     const [fresh, old] = [taskOf(versions.now, true), taskOf("2000-01-01T00:00:00.000Z", true)];
     const undone = (action: string, ...tasks: readonly Task[]) =>

@@ -1,6 +1,7 @@
 /** Tests how a deployment is followed over time. Marathon's responses and the clock are fake. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ProvisionError } from "../../../../src/base/errors/errors.ts";
+import { pause } from "../../../../src/base/time/timers.ts";
 import {
   type App,
   type MarathonClient,
@@ -23,6 +24,8 @@ interface Moment {
   readonly throws?: Error;
   /** Marathon's record of how the deployment ended. Upstream Marathon rejects this request. */
   readonly end?: object;
+  /** The deployment ends this long after the poll, and Marathon answers the request that waits for that. */
+  readonly endsAfterMs?: number;
 }
 
 /** Creates a fake Marathon that answers each poll with the next of `moments`. The last one repeats. */
@@ -37,10 +40,13 @@ function marathonOf(moments: readonly Moment[]) {
       failed = [],
       throws,
       end,
+      endsAfterMs,
     } = moments[seen.looks - 1] ?? moments.at(-1) ?? {};
     seen.paths.push(path);
     if (throws !== undefined) throw throws;
-    if (path.endsWith("/end")) return end ?? Promise.reject(errorResponse(404));
+    if (path.endsWith("/end?waitMs=500") && endsAfterMs !== undefined)
+      return await pause(endsAfterMs).then(() => ({ hasSucceeded: true }));
+    if (path.includes("/end")) return end ?? Promise.reject(errorResponse(404));
     return isLook ? deployments : path.endsWith("/failed") ? failed : { apps, queue: [] };
   };
   return { marathon: { ask } as unknown as MarathonClient, seen };
@@ -118,6 +124,20 @@ test.each<[string, Moment[], boolean, number, string]>([
     expect(await followed(moments, { isRemoval })).toMatchObject({ looks, outcome: { kind } });
   },
 );
+
+const ended: Moment = { apps: [checked], end: { hasSucceeded: true } };
+const running: Moment = { ...waitsFor("x"), ...released(versions.now) };
+
+test.each<[string, Moment[], number]>([
+  ["as soon as Marathon reports the end", [{ ...waitsFor("x"), endsAfterMs: 70 }, ended], 70],
+  ["at the next poll if Marathon does not wait", [{ ...waitsFor("x"), end: {} }, ended], 500],
+  ["at the next poll if Marathon lacks the route", [waitsFor("x"), ended], 500],
+  ["exactly at the minimum uptime", [{ ...running, endsAfterMs: 70 }, released(versions.now)], 5_000],
+  ["at once if the minimum uptime has passed", [...Array(12).fill(running), released(versions.now)], 6_000],
+])("on a fake clock, following ends %s", async (_, moments, ms) => {
+  const startedAt = Date.now();
+  expect([(await followed(moments)).outcome.kind, Date.now() - startedAt]).toEqual(["done", ms]);
+});
 
 test("an app with instances is not reported as scaled to zero", async () => {
   expect((await followed([{}])).outcome).toEqual({ kind: "done" });

@@ -55,6 +55,7 @@ export class FakeCluster {
   jobs: Workload["jobs"] = [];
   otherFrameworks: Workload["otherFrameworks"] = [];
   controller = "";
+  databases: ClusterAccess["databases"];
   #now = 0;
 
   access(signal: AbortSignal, report: ClusterAccess["report"]): ClusterAccess {
@@ -66,6 +67,7 @@ export class FakeCluster {
         registeredAt: boots(host),
       });
     return {
+      databases: this.databases,
       signal,
       report,
       howToType: formatCommand,
@@ -95,6 +97,7 @@ export class FakeCluster {
           this.drained[isDrained ? "add" : "delete"](id);
           this.#step(`${isDrained ? "drain" : "reactivate"} ${id}`);
         },
+        rebalance: async () => false,
         evict: async (_hosts, { isChosen, stops }) => {
           this.tasks = this.tasks.map((task) => {
             if (!isChosen({ id: task.id, slaveId: task.host })) return task;

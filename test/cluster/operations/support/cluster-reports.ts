@@ -12,6 +12,7 @@ import type {
 import type { AppView } from "../../../../src/cluster/probe/daemons/marathon-view.ts";
 import type { AgentView, MesosLeaderView } from "../../../../src/cluster/probe/daemons/mesos-view.ts";
 import type { Workloads } from "../../../../src/cluster/probe/daemons/workloads.ts";
+import type { Databases } from "../../../../src/scheduler/databases.ts";
 
 export const now: number = Date.parse("2026-01-02T03:04:05Z");
 export const ago = (seconds: number): number => now - seconds * 1000;
@@ -56,12 +57,12 @@ export interface HostOverrides extends Partial<Omit<HostReport, "services" | "de
 const masterServices = ["zookeeper", "mesos-master", "marathon", "haproxy", "haproxy-bridge", "firewall"];
 const slaveServices = ["mesos-slave", "docker", "haproxy", "haproxy-bridge", "firewall"];
 
-/** Hosts whose names start with "m" are masters. m1 is the leader of every service. */
+/** Hosts whose names start with "m" are masters, and d1 to d9 are only database hosts. m1 is the leader of every service. */
 function hostOf(host: string, { services = {}, details: more, ...changes }: HostOverrides): HostReport {
   const isMaster = host.startsWith("m");
   return {
     host,
-    services: servicesOf(isMaster ? masterServices : slaveServices, services),
+    services: servicesOf(isMaster ? masterServices : /^d\d$/.test(host) ? [] : slaveServices, services),
     details: details(more),
     ...(isMaster
       ? {
@@ -101,6 +102,7 @@ export interface ClusterOverrides {
   readonly mesos?: Partial<MesosLeaderView>;
   readonly apps?: readonly AppView[];
   readonly workloads?: Workloads;
+  readonly databases?: Databases | null;
 }
 
 const off: HostReport["trouble"] = { kind: "unreachable", said: "there was no answer within 6 s" };
@@ -108,7 +110,7 @@ const off: HostReport["trouble"] = { kind: "unreachable", said: "there was no an
 const defaultHosts = { m1: {}, m2: {}, m3: {}, s1: {}, s2: {} };
 
 export function reportOf(
-  { hosts = {}, ensemble, mesos, apps = [], workloads }: ClusterOverrides,
+  { hosts = {}, ensemble, mesos, apps = [], workloads, databases }: ClusterOverrides,
   asked = defaultHosts,
 ): ClusterReport {
   const all = Object.entries({ ...asked, ...hosts });
@@ -136,7 +138,7 @@ export function reportOf(
             marathon:
               "marathon" in changes
                 ? host.marathon
-                : { leader: "m1:8080", version: "1.11", led: { apps, workloads } },
+                : { leader: "m1:8080", version: "1.11", led: { apps, workloads, databases } },
           }
         : host;
     }),

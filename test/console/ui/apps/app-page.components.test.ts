@@ -549,6 +549,20 @@ describe("the page of an app in a cluster with other apps", () => {
       ...more,
     });
 
+  test("shows its autoscaling, and lists the decisions on the graphs tab even without monitoring", async () => {
+    const autoscaleStatus = {
+      status: "7 CPUs in use",
+      limit: { cause: "max", what: "it needs 14", fix: "raise max" },
+      decisions: [{ at: ago(30), from: 2, to: 10, reason: "6 CPUs in use" }],
+    };
+    await show(h(AppPage, { route: routeOf("#/app/scaled?tab=graphs"), marathon: "" }), {
+      "/v2/apps/scaled": { app: app("/scaled", { autoscale: { min: 2, max: 10 }, autoscaleStatus }) },
+      "/v2/graphs/apps/scaled": { enabled: false },
+    });
+    expect(texts(".details dd div")).toEqual(["2 to 10 instances; 7 CPUs in use", "it needs 14: raise max"]);
+    expect(texts('[aria-label="Autoscaling decisions"] td')).toEqual(["30 s", "from 2 to 10: 6 CPUs in use"]);
+  });
+
   test("shows only its own deployments and its newest failed one", async () => {
     await open();
     expect(texts(".bar .quiet, .what, .why")).toEqual([

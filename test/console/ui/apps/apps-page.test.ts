@@ -202,13 +202,13 @@ describe("every page", () => {
   test.each([
     [
       "marathon",
-      "Apps Jobs Volumes Secrets Cluster",
+      "Apps Jobs Volumes Secrets Previews Cluster",
       "",
       { "app/a": "Apps", "edit/b": "Apps", new: "Apps", "agent/S1": "Cluster" },
     ],
     [
       "master",
-      "Cluster Apps Jobs Volumes Secrets",
+      "Cluster Apps Jobs Volumes Secrets Previews",
       "/ui/marathon",
       { apps: "Apps", "app/a": "Apps", "edit/b": "Apps", cluster: "Cluster" },
     ],

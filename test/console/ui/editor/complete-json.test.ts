@@ -150,7 +150,7 @@ test("completion offers every app field, each with its value type", () => {
       "gracePeriodSeconds intervalSeconds timeoutSeconds maxConsecutiveFailures delaySeconds ignoreHttp1xx?}]",
       "readinessChecks[{name' protocol=HTTP|HTTPS path' portName' intervalSeconds timeoutSeconds httpStatusCodesForReady[] preserveLastResponse?}]",
       "upgradeStrategy{minimumHealthCapacity maximumOverCapacity deadlineSeconds maxFailures onFailure=rollback|hold|suspend drainSeconds canary{instances holdSeconds}}",
-      "unreachableStrategy{inactiveAfterSeconds expungeAfterSeconds} restartPolicy=always|on-failure|never runToCompletion? killSelection=YOUNGEST_FIRST|OLDEST_FIRST",
+      "unreachableStrategy{inactiveAfterSeconds expungeAfterSeconds} restartPolicy=always|on-failure|never runToCompletion? autoscale{min max cpus requests shrinkAfterSeconds} killSelection=YOUNGEST_FIRST|OLDEST_FIRST",
       "constraints[[']] dependencies['] fetch[{uri' extract? executable? cache? destPath'}] labels{} acceptedResourceRoles[']",
       "backoffSeconds backoffFactor maxLaunchDelaySeconds taskKillGracePeriodSeconds role'",
       "secrets{} internal? groupNetwork? preDeploy{cmd' args['] timeoutSeconds cpus mem resourceLimits{cpus mem}}}",

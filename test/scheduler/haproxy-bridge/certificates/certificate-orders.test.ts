@@ -172,3 +172,8 @@ test("an order that conflicts with a concurrent one is retried after five second
   });
   expect(waitsMs).toEqual([...Array(10).fill(5_000), day / 12]);
 });
+
+test("a missing certificate of a preview is marked, so that it raises no alert", () => {
+  const { problems } = plan({ wanted: [host("a"), { ...host("b"), isPreview: true }] });
+  expect(problems.map(({ isOfPreview }) => isOfPreview)).toEqual([undefined, true]);
+});

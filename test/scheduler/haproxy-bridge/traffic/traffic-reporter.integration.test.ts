@@ -150,6 +150,23 @@ describe.skipIf(because(whyNoHaproxy))("traffic reports", { concurrent: true, ti
       }),
     ));
 
+  test.each([
+    ["requests", 1, /requests\/s through HAProxy/],
+    ["cpus", 0.01, /CPUs in use/],
+  ])("an app grows with its %s", async (kind, target, reason) => {
+    const port = await ingress.deploy(kind, {
+      labels: { HAPROXY_0_MODE: "http" },
+      autoscale: { max: 2, [kind]: target },
+    });
+    await until(async () => {
+      await Promise.all(Array.from({ length: 30 }, async () => (await post(port)).text()));
+      expect(JSON.parse(await ingress.api(`GET /v2/apps/${kind}`)).app).toMatchObject({
+        tasksHealthy: 2,
+        autoscaleStatus: { decisions: [{ from: 1, to: 2, reason: expect.stringMatching(reason) }] },
+      });
+    });
+  });
+
   // Deleting an app reloads HAProxy, so only an old worker has the request.
   test.each([
     ["rollout", "POST /v2/apps/rollout/restart"],

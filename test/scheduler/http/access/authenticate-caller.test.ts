@@ -18,7 +18,7 @@ const plain = (authorization?: string): HttpRequest =>
     method: "POST",
     path: "/x",
     socket: {},
-    remoteAddress: "::1",
+    clientAddress: "::1",
     header: (name: string) => (name === "authorization" ? authorization : undefined),
   }) as unknown as HttpRequest;
 

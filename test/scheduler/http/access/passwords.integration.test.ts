@@ -36,8 +36,8 @@ const write = (users: UserFile | string): void =>
   writeFileSync(file, typeof users === "string" ? users : formatUsers(users));
 
 const basic = (text: string): string => `Basic ${Buffer.from(text).toString("base64")}`;
-const requestFrom = (authorization: string | undefined, remoteAddress = "10.0.0.1"): HttpRequest =>
-  ({ header: () => authorization, remoteAddress }) as unknown as HttpRequest;
+const requestFrom = (authorization: string | undefined, clientAddress = "10.0.0.1"): HttpRequest =>
+  ({ header: () => authorization, clientAddress }) as unknown as HttpRequest;
 const statusOf = async (passwords: PasswordAuthenticator, authorization?: string, address?: string) => {
   try {
     return (await passwords.check(requestFrom(authorization, address)))?.name;

@@ -200,6 +200,30 @@ describe("deployments", () => {
       expect((await ask("GET /v2/deployments/d/end")).body).toEqual(told);
     },
   );
+
+  test("with waitMs, a request for the outcome is held until that deployment ends, for two seconds at most", async () => {
+    useFakeClock();
+    const world = new World();
+    world.create({ id: "a", cmd: "x" });
+    const [id] = world.state.deployments.keys();
+    let outcome: boolean | undefined;
+    const { ask, hub } = apiOf(world, { hasSucceeded: () => outcome });
+    const answers: unknown[] = [];
+    const wait = (of: string) =>
+      void ask(`GET /v2/deployments/${of}/end?waitMs=60000`).then(({ body }) => answers.push(body));
+    const answersAfter = (ms: number) => vi.advanceTimersByTimeAsync(ms).then(() => answers.splice(0));
+    wait("unknown");
+    expect(await answersAfter(0)).toEqual([{}]);
+    wait(id);
+    hub.publish({ eventType: "deployment_success", timestamp: "", id: "another" });
+    expect([await answersAfter(1_999), await answersAfter(1)]).toEqual([[], [{}]]);
+    wait(id);
+    expect(await answersAfter(1)).toEqual([]);
+    outcome = true;
+    hub.publish({ eventType: "deployment_success", timestamp: "", id });
+    expect(await answersAfter(0)).toEqual([{ hasSucceeded: true }]);
+    expect((await ask(`GET /v2/deployments/${id}/end?waitMs=-1`)).status).toBe(400);
+  });
 });
 
 describe("the queue", () => {

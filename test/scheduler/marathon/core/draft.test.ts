@@ -7,6 +7,7 @@ test("the default settings have the expected timeouts, limits and ports, and no 
   expect(defaultSettings).toEqual({
     declineMs: 120_000,
     launchTimeoutMs: 300_000,
+    rebalanceDelayMs: 120_000,
     reconcileIntervalMs: 600_000,
     drainMs: 2_000,
     drainTimeoutSeconds: 60,

@@ -133,9 +133,20 @@ export class SimulatedWorld extends World {
 
   /** Simulates a new leader, which knows only the stored state. */
   changeLeader(): void {
-    const { checks, kills, queue, backoffs, agents, link } = emptyState();
+    const { checks, kills, queue, backoffs, agents, link, rebalances, hostHealth } = emptyState();
     const loadedAt = this.monotonic;
-    this.state = { ...this.state, checks, kills, queue, backoffs, agents, link, loadedAt };
+    this.state = {
+      ...this.state,
+      checks,
+      kills,
+      queue,
+      backoffs,
+      agents,
+      link,
+      rebalances,
+      hostHealth,
+      loadedAt,
+    };
     this.send({ type: "subscribed", frameworkId: "fw", master: "m:5050" });
   }
 

@@ -1,4 +1,6 @@
 /** Names the volumes of a deployed app that have no backup. */
+
+import { isPreviewApp } from "../../../preview-label.ts";
 import type { MarathonState } from "../../core/state.ts";
 import { volumeSetsOf } from "../../core/volumes/volume-sets.ts";
 import { type AppId, persistentVolumesOf } from "../../model/app.ts";
@@ -30,7 +32,7 @@ export function backupCheck(state: MarathonState, backups: Backups): BackupCheck
   const named = new Set<string>();
   const projects = new Map<AppId, Unsaved>();
   const unsavedOf = ({ app, update }: RequestedApp): Unsaved | undefined => {
-    if (!backups?.access.isConfigurable) return undefined;
+    if (!backups?.access.isConfigurable || isPreviewApp(app)) return undefined;
     if (update.container === undefined || app.labels[backupLabels.schedule] === off) return undefined;
     const sets = volumeSetsOf(state).filter(({ apps }) => apps.some(({ id }) => id === app.id));
     const [first] = sets;

@@ -22,6 +22,8 @@ import {
 import { isMeantToRun } from "../../model/instance.ts";
 import { ancestorsOf, commonIdPrefix, isWithin } from "../../model/path-id.ts";
 import { cyclicDependenciesMessage, violation } from "../../model/validate/violation.ts";
+import { resetAutoscaling } from "../autoscale/handle-load.ts";
+import { withAutoscaledCounts, withPlacedCounts } from "../autoscale/keep-counts.ts";
 import type { CommandResult } from "../command.ts";
 import { recordCancellation, staysBlocked } from "../deployments/blocked-dependents.ts";
 import { unpromotedCanary } from "../deployments/canary.ts";
@@ -54,9 +56,11 @@ import { launchableAt, neverWorked, resetBackoff } from "../instances/backoff.ts
 import { remapCheckResults } from "../instances/changed-checks.ts";
 import { awaitsCompletion } from "../instances/exits.ts";
 import { deploymentOf } from "../instances/target.ts";
+import { checkPreviewApps } from "../previews/check-previews.ts";
 import { type GroupSpec, instancesOf, isAppUnreadable, type MarathonState } from "../state.ts";
 import { checkGroupVolumeHosts, checkVolumeChange } from "../volumes/change-volumes.ts";
 import { collidingGroups, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
+import { checkDatabaseApps } from "./check-databases.ts";
 import { checkWriters } from "./check-writers.ts";
 import { prematureVhostSwitchError } from "./early-handover.ts";
 import { planApps } from "./plan-text.ts";
@@ -76,8 +80,11 @@ export interface DeploymentRef {
   readonly version: Version;
 }
 
-export function applyAppsAndGroupsChange(draft: Draft, requested: AppsAndGroupsChange): DeploymentRef {
-  const { force, allowsWriters = force, reverts } = requested;
+export function applyAppsAndGroupsChange(draft: Draft, given: AppsAndGroupsChange): DeploymentRef {
+  const { force, allowsWriters = force, reverts } = given;
+  const requested = reverts === undefined ? { ...given, apps: withPlacedCounts(draft, given.apps) } : given;
+  if (reverts === undefined) checkPreviewApps(draft.state, requested.apps, false);
+  checkDatabaseApps(draft, requested.apps, reverts !== undefined);
   checkWriters(draft, requested.apps, allowsWriters || reverts !== undefined);
   const rest = new Map(requested.apps);
   let scaled: DeploymentRef | undefined;
@@ -187,8 +194,11 @@ function membersOf(
 /** Returns the steps of a change and a description for each app, without applying it. */
 export function planDryRun(
   draft: Draft,
-  change: Pick<AppsAndGroupsChange, "apps" | "groups" | "force">,
+  given: Pick<AppsAndGroupsChange, "apps" | "groups" | "force">,
 ): Pick<CommandResult, "steps" | "plan"> {
+  const change = { ...given, apps: withAutoscaledCounts(draft, given.apps) };
+  checkPreviewApps(draft.state, change.apps, true);
+  checkDatabaseApps(draft, change.apps, false);
   checkWriters(draft, change.apps, change.force);
   const groups = new Map<AppId, GroupSpec>(draft.state.groups);
   for (const [id, group] of change.groups ?? []) {
@@ -476,6 +486,7 @@ function applyChange(
     draft.patch({ unreadable: new Set([...draft.state.unreadable].filter((other) => other !== id)) });
   else if (from === to) return;
   if (from !== undefined && to !== undefined) remapCheckResults(draft, to);
+  resetAutoscaling(draft, id, to);
   draft.set("apps", id, to);
   draft.writes.push({ kind: "app", id, version: to?.version });
   if (to === undefined) {

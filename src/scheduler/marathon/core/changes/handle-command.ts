@@ -24,7 +24,10 @@ import {
   replaceInstance,
   stopInstance,
 } from "../instances/kill.ts";
+import { advancePreview, claimPreview, forgetPreview, removePreview } from "../previews/change-previews.ts";
+import { evictPreviews } from "../previews/evict-previews.ts";
 import { restoreRelease } from "../projects/restore-release.ts";
+import { requestRebalance } from "../rebalance/rebalance.ts";
 import { definitionOf, instanceById, isAppUnreadable } from "../state.ts";
 import {
   deleteVolume,
@@ -67,6 +70,21 @@ export function handleCommand(draft: Draft, command: Command): CommandResult {
     case "replaceVolumes":
       replaceVolumes(draft, command);
       return {};
+    case "claimPreview":
+      claimPreview(draft, command);
+      return {};
+    case "advancePreview":
+      advancePreview(draft, command);
+      return {};
+    case "removePreview":
+      removePreview(draft, command);
+      return {};
+    case "forgetPreview":
+      forgetPreview(draft, command);
+      return {};
+    case "evictPreviews":
+      evictPreviews(draft, command);
+      return {};
     case "restartApp": {
       const wanted = {
         spec: requireApp(draft, command.id),
@@ -94,6 +112,9 @@ export function handleCommand(draft: Draft, command: Command): CommandResult {
       return revertDeployment(draft, command);
     case "promoteDeployment":
       return promoteDeployment(draft, command.id, command.app);
+    case "rebalance":
+      requestRebalance(draft, command.ids, command.hosts);
+      return {};
     case "resetDelay":
       resetBackoff(draft, requireApp(draft, command.id).id);
       draft.dirty.add(command.id);

@@ -132,6 +132,15 @@ export function forgetRemovedApps(draft: Draft, isGone: (app: AppId) => boolean)
     putForgotten(draft, app, undefined);
 }
 
+/** Drops all that is stored about a deleted app, so that no rollback can restore it. */
+export function eraseVersionHistory(draft: Draft, app: AppId): void {
+  forget(draft, app, draft.state.versions.get(app) ?? []);
+  draft.set("versions", app, undefined);
+  prunePendingPreDeploys(draft, app);
+  setAppDeletionVersion(draft, app, undefined);
+  putForgotten(draft, app, undefined);
+}
+
 const oldestFirst = (apps: ReadonlyMap<AppId, Version>): readonly AppId[] =>
   [...apps].sort(([, a], [, b]) => (a < b ? -1 : 1)).map(([app]) => app);
 

@@ -76,6 +76,8 @@ export function recordExit(draft: Draft, instance: Instance, status: TaskStatus)
   const app = effectiveDefinitionOf(draft.state, instance);
   if (app === undefined || restartPolicyOf(app) === "always" || isCanary(draft.state, instance))
     return undefined;
+  // The extra instance of a move holds none of the app's slots.
+  if (instance.replaces !== undefined) return undefined;
   const isFinished = status.state === "TASK_FINISHED";
   const isFinalFailure =
     restartPolicyOf(app) === "never" &&

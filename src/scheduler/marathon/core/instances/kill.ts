@@ -169,6 +169,8 @@ interface Candidate {
   readonly instance: Instance;
   readonly usefulness: number;
   readonly group: string;
+  /** Set if the instances should stay spread over hosts. */
+  readonly host?: string;
 }
 
 /**
@@ -182,9 +184,39 @@ export function chooseInstancesToStop(
   count: number,
 ): readonly Instance[] {
   if (count === 0) return [];
-  const field = definition?.constraints.find(({ operator }) => operator === "GROUP_BY")?.field;
+  const inOrder = leastUsefulFirst({ state, monotonic }, definition, candidates);
+  const victims =
+    groupFieldOf(definition) === undefined ? inOrder.slice(0, count) : fromFullest(inOrder, count);
+  return victims.map(({ instance }) => instance);
+}
+
+/** Like `chooseInstancesToStop`, but takes equally useful instances from the fullest host, so that the rest stay spread. */
+export function chooseSurplusInstances(
+  now: Pick<Draft, "state" | "monotonic">,
+  definition: AppDefinition | undefined,
+  candidates: readonly Instance[],
+  count: number,
+): readonly Instance[] {
+  if (count >= candidates.length || uniqueViolationsOf(now.state, definition).size > 0)
+    return chooseInstancesToStop(now, definition, candidates, count);
+  // Without check results, age is the only hint at which instances serve.
+  const inOrder = leastUsefulFirst(now, definition, candidates).map((one) =>
+    one.usefulness === uncheckedUsefulness ? one : { ...one, host: one.instance.agentId },
+  );
+  return fromFullest(inOrder, count).map(({ instance }) => instance);
+}
+
+const groupFieldOf = (definition: AppDefinition | undefined): string | undefined =>
+  definition?.constraints.find(({ operator }) => operator === "GROUP_BY")?.field;
+
+function leastUsefulFirst(
+  { state, monotonic }: Pick<Draft, "state" | "monotonic">,
+  definition: AppDefinition | undefined,
+  candidates: readonly Instance[],
+): readonly Candidate[] {
+  const field = groupFieldOf(definition);
   const doubled = uniqueViolationsOf(state, definition);
-  const inOrder = candidates
+  return candidates
     .map((instance): Candidate => {
       const group = field === undefined ? "" : (constraintValueOf(instance, field) ?? "");
       return { instance, usefulness: usefulness(state, instance, monotonic), group };
@@ -197,8 +229,6 @@ export function chooseInstancesToStop(
         byAge(definition, a.instance, b.instance) ||
         (a.instance.id < b.instance.id ? -1 : 1),
     );
-  const victims = field === undefined ? inOrder.slice(0, count) : fromFullest(inOrder, count);
-  return victims.map(({ instance }) => instance);
 }
 
 /** Returns the instances that share a UNIQUE value with a newer one, which happens if a deployment stops halfway. */
@@ -215,21 +245,29 @@ function uniqueViolationsOf(
   return new Set([...places.values()].flatMap((there) => there.slice(1).map(({ id }) => id)));
 }
 
-/** Among equally useful instances, takes each victim from the GROUP_BY group that has the most left. */
+/** Among equally useful instances, takes each victim from the GROUP_BY group, and then the host, that has the most left. */
 function fromFullest(inOrder: readonly Candidate[], count: number): readonly Candidate[] {
-  const left = new Map<string, number>();
-  for (const { group } of inOrder) left.set(group, (left.get(group) ?? 0) + 1);
+  const [inGroup, onHost] = [new Map<string, number>(), new Map<string | undefined, number>()];
+  const add = ({ group, host }: Candidate, amount: number): void => {
+    inGroup.set(group, (inGroup.get(group) ?? 0) + amount);
+    onHost.set(host, (onHost.get(host) ?? 0) + amount);
+  };
+  for (const candidate of inOrder) add(candidate, 1);
   const victims: Candidate[] = [];
   for (const alike of Map.groupBy(inOrder, (one) => one.usefulness).values()) {
     const order = new Map(alike.map((candidate, index) => [candidate, index]));
-    const queues = [...Map.groupBy(alike, ({ group }) => group).values()].map((queue) => queue.toReversed());
+    const queues = [...Map.groupBy(alike, ({ group, host }) => `${group} ${host}`).values()].map((queue) =>
+      queue.toReversed(),
+    );
     const isBefore = (a: Candidate, b: Candidate): boolean =>
-      ((left.get(b.group) ?? 0) - (left.get(a.group) ?? 0) || (order.get(a) ?? 0) - (order.get(b) ?? 0)) < 0;
+      ((inGroup.get(b.group) ?? 0) - (inGroup.get(a.group) ?? 0) ||
+        (onHost.get(b.host) ?? 0) - (onHost.get(a.host) ?? 0) ||
+        (order.get(a) ?? 0) - (order.get(b) ?? 0)) < 0;
     for (let taken = 0; taken < alike.length && victims.length < count; taken += 1) {
       const heads = queues.flatMap((queue) => queue.at(-1) ?? []);
       const victim = heads.reduce((best, head) => (isBefore(head, best) ? head : best));
       queues.find((queue) => queue.at(-1) === victim)?.pop();
-      left.set(victim.group, (left.get(victim.group) ?? 0) - 1);
+      add(victim, -1);
       victims.push(victim);
     }
   }

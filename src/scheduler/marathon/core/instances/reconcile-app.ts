@@ -8,6 +8,7 @@ import { stopFirst } from "../../model/host-volumes.ts";
 import { type Instance, isMeantToRun } from "../../model/instance.ts";
 import type { Draft } from "../draft.ts";
 import { isKillOverdue } from "../placement/unresponsive-agents.ts";
+import { advanceMove } from "../rebalance/advance-move.ts";
 import { instancesOf, isAppUnreadable, type MarathonState } from "../state.ts";
 import { recordServedPorts } from "../traffic/port-reports.ts";
 import {
@@ -19,7 +20,7 @@ import { holdsVolume, orphansOf } from "../volumes/volume-holders.ts";
 import { launchableAt } from "./backoff.ts";
 import { failsOwnReadiness } from "./changed-checks.ts";
 import { pruneExits, unreachableStrategyOf, withoutExited } from "./exits.ts";
-import { chooseInstancesToStop, drainAndStopInstance, stopInstance } from "./kill.ts";
+import { chooseInstancesToStop, chooseSurplusInstances, drainAndStopInstance, stopInstance } from "./kill.ts";
 import { effectiveDefinitionOf, isHealthy, isReady, isUncheckedSinceFailover } from "./readiness.ts";
 import { nextRollingUpgradeStep } from "./rolling-counts.ts";
 import { isAbandoned } from "./silent-agents.ts";
@@ -40,6 +41,11 @@ export function reconcileApp(draft: Draft, appId: AppId): void {
   recordServedPorts(draft, appId);
   for (const instance of surplusInstancesWithVolumes(draft.state, appId))
     drainAndStopInstance(draft, instance);
+  const launches = advanceMove(draft, appId);
+  if (launches !== undefined) {
+    queue(draft, appId, targetOf(draft.state, appId).definition, launches);
+    return;
+  }
   const target = runningTarget(draft, appId);
   const strategy = target.definition?.unreachableStrategy ?? { inactiveAfterSeconds: 0 };
   // Stop waiting for an instance that ignores its kill after `inactiveAfterSeconds`, as for an unreachable one. An app
@@ -159,7 +165,7 @@ function mayHaveSuccessor(state: MarathonState, instance: Instance): boolean {
 function scaleToTarget(draft: Draft, target: AppTarget, { living, leaving }: CurrentInstances): number {
   const surplus = living.length - target.instances;
   if (surplus > 0) {
-    for (const victim of chooseInstancesToStop(draft, target.definition, living, surplus)) {
+    for (const victim of chooseSurplusInstances(draft, target.definition, living, surplus)) {
       if (target.instances > 0 || mayHaveSuccessor(draft.state, victim)) drainAndStopInstance(draft, victim);
       else stopInstance(draft, victim);
     }

@@ -7,6 +7,7 @@
 import type { Offer } from "../../../mesos/protocol/offer.ts";
 import { type TaskInfo, taskInfoSchema } from "../../../mesos/protocol/task.ts";
 import { parseWire } from "../../../mesos/protocol/wire.ts";
+import { isPreviewApp } from "../../../preview-label.ts";
 import { type AppDefinition, type AppId, isResident } from "../../model/app.ts";
 import { usesGroupVolumes } from "../../model/group-volumes.ts";
 import { type Instance, instanceIdOf } from "../../model/instance.ts";
@@ -19,6 +20,7 @@ import { isAgentSilent } from "../instances/silent-agents.ts";
 import { targetOf } from "../instances/target.ts";
 import { isolateAppErrors } from "../isolate-app-errors.ts";
 import { dataPathsOf, recordHostPaths, withHostPathPin } from "../projects/host-path-agents.ts";
+import { updateRebalance } from "../rebalance/advance-move.ts";
 import { definitionOf, type KnownAgent, type MarathonState, type QueueEntry } from "../state.ts";
 import { placeOnGroupVolumes, planGroupLaunch, withGroupMounts } from "../volumes/group-launch.ts";
 import { createArrivingVolumes } from "../volumes/replace-volumes.ts";
@@ -92,7 +94,15 @@ export function handleOffers(draft: Draft, offers: readonly Offer[]): void {
   if (demands.length > 0) {
     const unresponsive = unresponsiveAgents(draft.state, draft.monotonic);
     const round = { pools, known: known.length, isWhole: pools.length >= known.length, unresponsive };
-    isDone = placeRoundRobin(draft, demands, round);
+    const { previews = [], others = [] } = Object.groupBy(demands, ({ definition }) =>
+      isPreviewApp(definition) ? "previews" : "others",
+    );
+    const isOpen = ({ agentId }: AgentPool): boolean =>
+      (draft.state.previewBans?.get(agentId) ?? 0) <= draft.monotonic;
+    // Previews get only what the other apps leave.
+    isDone =
+      placeRoundRobin(draft, others, round) &&
+      (previews.length === 0 || placeRoundRobin(draft, previews, { ...round, pools: pools.filter(isOpen) }));
   }
   const unused = pools.filter(({ isUsed }) => !isUsed);
   const waiting = demands.filter(({ left }) => left > 0);
@@ -180,8 +190,9 @@ export function placedInstancesOf(
 ): readonly (Instance | Reservation)[] {
   if (isResident(definition)) return activeReservations(state, definition.id);
   const target = { ...targetOf(state, definition.id), definition };
-  return liveInstancesOf(state, definition.id, definition, now).filter((instance) =>
-    countsTowardTarget(instance, target),
+  const moving = state.rebalances.get(definition.id)?.move?.instanceId;
+  return liveInstancesOf(state, definition.id, definition, now).filter(
+    (instance) => countsTowardTarget(instance, target) && instance.id !== moving,
   );
 }
 
@@ -220,6 +231,11 @@ function placeRoundRobin(draft: Draft, demands: readonly LaunchDemand[], round: 
 
 function placeAny(draft: Draft, demand: LaunchDemand, round: OfferRound): PlacementChoice | undefined {
   const { definition, entry } = demand;
+  const move = draft.state.rebalances.get(definition.id)?.move;
+  if (move !== undefined) {
+    const pools = round.pools.filter(({ agentId }) => agentId === move.agentId);
+    return place(draft, demand, { ...round, pools, isWhole: true });
+  }
   // An earlier launch of this decision may have chosen the agent for the host paths.
   if (dataPathsOf(draft.state, definition).length > 0)
     demand.placement = new Placement({
@@ -347,6 +363,7 @@ function launch(draft: Draft, demand: LaunchDemand, placed: PlacementChoice): vo
   const { pool, taken } = placed;
   const resident = isResident(definition) ? planResidentLaunch(draft, definition, placed) : undefined;
   const shared = usesGroupVolumes(definition) ? planGroupLaunch(draft, definition, pool) : undefined;
+  const move = draft.state.rebalances.get(definition.id)?.move;
   const instance: Instance = {
     id: instanceIdOf(definition.id, draft.uuid()),
     appId: definition.id,
@@ -360,6 +377,7 @@ function launch(draft: Draft, demand: LaunchDemand, placed: PlacementChoice): vo
     frameworkId: draft.state.frameworkId,
     ...(resident && { reservationId: resident.reservation.id }),
     ...(shared && { volumeIds: shared.volumeIds }),
+    ...(move && { replaces: move.instanceId }),
     condition: "launching",
     goal: "running",
     since: draft.monotonic,
@@ -384,6 +402,7 @@ function launch(draft: Draft, demand: LaunchDemand, placed: PlacementChoice): vo
   for (const { reservation } of shared?.created ?? []) draft.putReservation(reservation);
   pool.operations.push(...(shared?.operations ?? []));
   draft.putInstance(instance);
+  if (move !== undefined) updateRebalance(draft, definition.id, { move: { ...move, hasLaunched: true } });
   recordHostPaths(draft, definition.id);
   draft.tell("instance_changed_event", {
     instanceId: instance.id,

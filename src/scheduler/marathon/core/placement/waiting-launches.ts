@@ -1,6 +1,7 @@
 /** Lists the instances that wait for resources, so that the job scheduler can give them priority. */
 
 import type { Moment } from "../../../../base/time/clock.ts";
+import { isPreviewApp } from "../../../preview-label.ts";
 import { type AppDefinition, isResident } from "../../model/app.ts";
 import { usesGroupVolumes } from "../../model/group-volumes.ts";
 import { withHostPathPin } from "../projects/host-path-agents.ts";
@@ -23,7 +24,7 @@ export interface WaitingLaunch {
 
 /**
  * Lists the queued instances that wait for resources. An instance that returns to its volume is left out, because its
- * resources are reserved.
+ * resources are reserved. So is one of a preview or a rebalancing move, which have no priority.
  */
 export function waitingLaunches(
   state: MarathonState,
@@ -32,7 +33,7 @@ export function waitingLaunches(
   const agents = knownAgents(state, now);
   return [...state.queue].flatMap(([appId, entry]) => {
     const app = definitionOf(state, appId, entry.version);
-    if (app === undefined) return [];
+    if (app === undefined || isPreviewApp(app) || state.rebalances.get(appId)?.move !== undefined) return [];
     const anchors = usesGroupVolumes(app) ? groupSiteOf(state, app).anchors : [];
     const constraints = withHostPathPin(state, app).constraints.concat(
       anchors.map(({ reservation }) => ({ field: "hostname", operator: "IS", value: reservation.host })),

@@ -91,7 +91,8 @@ export function recordRelease(draft: Draft, group: AppId, release: NewRelease): 
     };
     const isSame = isSameService(definitionOf(initial, appId, change.before), state.apps.get(appId));
     const [had, has] = [counts?.[appId]?.instances, apps[appId]?.instances];
-    return isSame && (had === undefined || has === undefined || had === has) ? [] : [change];
+    const isAutoscaled = state.apps.get(appId)?.autoscale !== undefined && had !== 0 && has !== 0;
+    return isSame && (had === undefined || has === undefined || had === has || isAutoscaled) ? [] : [change];
   });
   if (changes.length === 0 && release.undoes === undefined) return;
   const record = state.projects.get(group) ?? emptyProjectRecord;

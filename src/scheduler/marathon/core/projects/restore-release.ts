@@ -1,8 +1,8 @@
 /** Rolls a Compose project back, in one deployment. */
 import { isComposeService } from "../../../compose-service-label.ts";
+import { isBuiltImage } from "../../../image-store.ts";
 import { apiError } from "../../model/api-error.ts";
 import type { AppDefinition, AppId, Version } from "../../model/app.ts";
-import { isBuiltImage } from "../../model/built-images.ts";
 import type { Release } from "../../model/compose-project.ts";
 import { parentOf } from "../../model/path-id.ts";
 import { applyAppsAndGroupsChange, planDryRun } from "../changes/apply-root-change.ts";

@@ -4,6 +4,7 @@
  * listen on every port that it publishes. An internal port may change, so a service that served one must open any port.
  */
 import { isComposeService } from "../../../compose-service-label.ts";
+import { isDatabaseApp } from "../../../databases.ts";
 import { hasInternalLabel } from "../../../internal-port-label.ts";
 import { type AppDefinition, isInternal, portsOf } from "../../model/app.ts";
 import type { Deployment } from "../../model/deployment.ts";
@@ -20,9 +21,9 @@ export interface ServicePort {
   readonly isPublished: boolean;
 }
 
-/** Returns the TCP ports of a long-running Compose service. */
+/** Returns the TCP ports of a long-running Compose service. Nothing listens in a managed database's instance. */
 export function servicePortsOf(app: AppDefinition | undefined): readonly ServicePort[] {
-  if (app === undefined || !isComposeService(app) || app.runToCompletion) return [];
+  if (app === undefined || !isComposeService(app) || app.runToCompletion || isDatabaseApp(app)) return [];
   return portsOf(app).flatMap((port) => {
     const { protocol, servicePort, containerPort } = port;
     const isPublished = !isInternal(app) && !hasInternalLabel(port);

@@ -32,7 +32,7 @@ export function appsNeedingTrafficReports(state: MarathonState): readonly AppId[
   for (const [id, instances] of state.instances) {
     const isDeploying = state.deploying.has(id);
     const isChanging = (one: Instance): boolean =>
-      isDeploying || !isMeantToRun(one) || one.isToBeReplaced === true;
+      isDeploying || !isMeantToRun(one) || one.isToBeReplaced === true || one.replaces !== undefined;
     if ([...instances.values()].some((one) => isChanging(one) && isRoutable(one))) watched.push(id);
   }
   return watched;

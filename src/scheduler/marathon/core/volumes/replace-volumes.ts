@@ -11,6 +11,7 @@ import type { Draft } from "../draft.ts";
 import { resetBackoff } from "../instances/backoff.ts";
 import { stopInstance } from "../instances/kill.ts";
 import type { AgentPool } from "../placement/offer-pool.ts";
+import { checkPreviewRestore } from "../previews/check-previews.ts";
 import { reservationsOf, usersOf } from "./reservations.ts";
 import { reservedScalars, volumeResource } from "./reserved-resources.ts";
 import { type VolumeSet, volumeIdsOf, volumeSetsOf } from "./volume-sets.ts";
@@ -26,6 +27,7 @@ export function holdVolumes(draft: Draft, { set, reason }: Extract<Command, { ki
 
 export function replaceVolumes(draft: Draft, command: Extract<Command, { kind: "replaceVolumes" }>): void {
   const set = unchangedSet(draft, command.set);
+  if (command.isRestore) checkPreviewRestore(draft.state, set.owner);
   const known = reservationsOf(draft.state, set.owner);
   for (const { id, volumes } of command.next)
     if (volumes.some(({ status }) => status !== "arriving") && !known.some(isWhole(id)))

@@ -8,6 +8,7 @@ import type { Route } from "../../../http/http-server.ts";
 import type { HttpRequest } from "../../../http/request.ts";
 import type { HttpResponse } from "../../../http/response.ts";
 import { jsonBodyOf, warningHeaders } from "../../api/api-context.ts";
+import type { ImageRightsCheck } from "../../images/image-rights.ts";
 import { ApiError, apiError, invalidObject } from "../../model/api-error.ts";
 import { rejectUnavailableFeatures } from "../../model/validate/unavailable-features.ts";
 import { violation, withPathPrefix } from "../../model/validate/violation.ts";
@@ -32,6 +33,7 @@ export interface JobsContext {
   /** The leader's `host:port`. */
   leader(): string | undefined;
   readonly clock: Clock;
+  readonly checkImages?: ImageRightsCheck;
   readonly isUpstreamMesos?: boolean | undefined;
 }
 
@@ -136,6 +138,10 @@ export class JobService implements ParseContext {
       ),
     );
     checkSecretRights(references, this.#user);
+    for (const job of batch) {
+      const current = this.find(job.id)?.job.run;
+      this.#context.checkImages?.({ user: this.#user, ids: [jobPath(job)], definition: job.run, current });
+    }
     checkSecretsExist(references, this.#context.secrets());
     if (this.#context.isUpstreamMesos)
       for (const [index, { run }] of batch.entries())

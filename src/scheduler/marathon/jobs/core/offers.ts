@@ -22,7 +22,10 @@ const maxLaunchesPerDecision = 1_000;
 /** A run that has waited this long counts as queued for resources. A run that fits somewhere gets an offer sooner. */
 const backlogAfterMs = 1_000;
 
-function launchableRuns({ state, monotonic }: Pick<JobDecisionContext, "state" | "monotonic">): ActiveRun[] {
+export function launchableRuns({
+  state,
+  monotonic,
+}: Pick<JobDecisionContext, "state" | "monotonic">): ActiveRun[] {
   if (state.isDraining) return [];
   return [...state.runs.values()].filter(
     ({ task, deadlines }) =>

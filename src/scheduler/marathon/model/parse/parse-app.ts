@@ -12,6 +12,7 @@ import {
   type UpgradeStrategy,
 } from "../app.ts";
 import type { AppUpdate } from "../app-update.ts";
+import { type Autoscale, defaultShrinkAfterSeconds } from "../autoscale.ts";
 import { readResourceLimits } from "../resource-limits.ts";
 import { JsonReader, type Read } from "./json-reader.ts";
 import { normalizeVersion } from "./normalize-version.ts";
@@ -47,6 +48,7 @@ const statusFields = [
   "tasks",
   "lastTaskFailure",
   "exitedTasks",
+  "autoscaleStatus",
   "readinessCheckResults",
   "taskStats",
   "waitsFor",
@@ -98,6 +100,22 @@ const readPreDeploy =
     });
   };
 
+const readAutoscale =
+  (reader: JsonReader): Read<Autoscale | null> =>
+  (value, path) => {
+    const object = reader.object(value, path);
+    if (object === undefined) return undefined;
+    if (Object.keys(object).length === 0) return null;
+    return compact<Autoscale>({
+      min: reader.optional(object, "min", path, reader.integer) ?? 1,
+      max: reader.required(object, "max", path, reader.integer),
+      cpus: reader.optional(object, "cpus", path, reader.number),
+      requests: reader.optional(object, "requests", path, reader.number),
+      shrinkAfterSeconds:
+        reader.optional(object, "shrinkAfterSeconds", path, reader.integer) ?? defaultShrinkAfterSeconds,
+    });
+  };
+
 function readBasics(reader: JsonReader, object: JsonObject, path: string) {
   const text = (key: string) => reader.optional(object, key, path, reader.string);
   const number = (key: string) => reader.optional(object, key, path, reader.number);
@@ -107,6 +125,7 @@ function readBasics(reader: JsonReader, object: JsonObject, path: string) {
     user: text("user") || undefined,
     role: text("role"),
     instances: reader.optional(object, "instances", path, reader.integer),
+    autoscale: reader.optional(object, "autoscale", path, readAutoscale(reader)),
     cpus: number("cpus"),
     mem: number("mem"),
     resourceLimits: reader.optional(object, "resourceLimits", path, readResourceLimits(reader)),

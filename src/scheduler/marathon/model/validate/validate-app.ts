@@ -7,6 +7,7 @@ import { backupLabelViolations } from "../backup-labels.ts";
 import { idErrors, invalidIdMessage, isValidSegment, segmentsOf } from "../path-id.ts";
 import { resourceLimitViolations } from "../resource-limits.ts";
 import { max32Bits, maxAmount, maxArgumentBytes, maxPort, maxWaitSeconds, rangeErrors } from "./bounds.ts";
+import { autoscaleViolations } from "./validate-autoscale.ts";
 import { canaryViolations } from "./validate-canary.ts";
 import { checkAndConstraintViolations } from "./validate-checks.ts";
 import { containerViolations } from "./validate-container.ts";
@@ -52,6 +53,7 @@ export function appViolations(app: AppSpec): readonly Violation[] {
     ...checkAndConstraintViolations(app),
     ...strategyViolations(app),
     ...canaryViolations(app),
+    ...autoscaleViolations(app),
     ...restartPolicyViolations(app),
     ...backupLabelViolations(app),
     ...otherViolations(app),

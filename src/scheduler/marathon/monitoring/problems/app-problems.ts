@@ -5,6 +5,7 @@
 
 import { quoteUntrustedName } from "../../../../base/text/shell-quote.ts";
 import type { Moment } from "../../../../base/time/clock.ts";
+import { autoscaleLimitOf } from "../../core/autoscale/status.ts";
 import { launchableAt } from "../../core/instances/backoff.ts";
 import { exitsOf } from "../../core/instances/exits.ts";
 import {
@@ -88,9 +89,27 @@ function problemOf(
   const failed = failedDeploymentText(state, app, now);
   if (failed !== undefined)
     return { kind: "deployment-failed", why: app.runToCompletion ? appText.failedRun : why, ...failed };
-  if (!isShort) return undefined;
+  const limited = autoscaleProblemOf(state, status, now);
+  if (limited !== undefined || !isShort) return limited;
   // "app-starting" raises no alert, but keeps one firing until the deployment that should fix the app has done so.
   return shortage(isPlanned ? "app-starting" : "app-degraded");
+}
+
+/** An app that has fewer healthy instances than its minimum, or than it could place, is degraded instead. */
+function autoscaleProblemOf(
+  state: MarathonState,
+  { app, wanted, available }: AppStatus,
+  { date }: Moment,
+): Omit<Problem, "subject"> | undefined {
+  const limit = autoscaleLimitOf(state, app, date);
+  const placed = wanted - (limit?.cause === "capacity" ? (state.queue.get(app.id)?.count ?? 0) : 0);
+  if (limit === undefined || available < Math.max(placed, app.autoscale?.min ?? 0)) return undefined;
+  return {
+    kind: "autoscale-limit",
+    what: limit.what,
+    why: "its instances carry more load than their target",
+    fix: `${plainHints.type(`app show ${quoteUntrustedName(app.id)}`)}  # ${limit.fix}`,
+  };
 }
 
 /** True during a move or a restore of the app's volumes. */

@@ -19,3 +19,17 @@ export const maxWaitMs = 10 * 60_000;
  * normal under the FORBID concurrency policy.
  */
 export const longRunMs = 60 * 60_000;
+
+const hourMs = 60 * 60_000;
+export const databaseThresholds = {
+  /** An unplanned failover is reported for this long. */
+  failoverMs: hourMs,
+  lagBytes: 256 * 2 ** 20,
+  lagSeconds: 60,
+  /** The same as for any other disk. */
+  diskFreeRatio: 0.1,
+  diskFreeBytes: 20 * 2 ** 30,
+  /** The nightly backup and the weekly verification are overdue after six more hours, like those of volumes. */
+  backupMs: (24 + 6) * hourMs,
+  verificationMs: (7 * 24 + 6) * hourMs,
+} as const;

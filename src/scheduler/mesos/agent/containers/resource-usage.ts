@@ -27,28 +27,42 @@ export function cgroupV2Usage(path: string): ResourceUsage | undefined {
   };
 }
 
-/** Reads a container's usage from cgroup v1, where memory and CPU have separate directories. */
-export function cgroupV1Usage(memoryPath: string, cpuPath: string): ResourceUsage | undefined {
+/**
+ * Reads a container's usage from cgroup v1, where memory and CPU have separate directories. So does the CPU time on
+ * some hosts. It is omitted if it is unknown, because zero would make the container look idle.
+ */
+export function cgroupV1Usage(
+  memoryPath: string,
+  cpuPath: string,
+  cpuTimePath: string = cpuPath,
+): ResourceUsage | undefined {
   const memory = readProc(join(memoryPath, "memory.stat"));
   if (memory === undefined) return undefined;
-  const [used = "", cpu = ""] = ["cpuacct.stat", "cpu.stat"].map((name) => readProc(join(cpuPath, name)));
+  const cpu = readProc(join(cpuPath, "cpu.stat")) ?? "";
   return {
     mem_rss_bytes: statField(memory, "rss"),
     mem_file_bytes: statField(memory, "cache"),
     mem_total_bytes: Number(readProc(join(memoryPath, "memory.usage_in_bytes")) ?? 0),
-    cpus_user_time_secs: statField(used, "user") / ticksPerSecond,
-    cpus_system_time_secs: statField(used, "system") / ticksPerSecond,
+    ...cpuTimeIn(readProc(join(cpuTimePath, "cpuacct.stat"))),
     cpus_nr_periods: statField(cpu, "nr_periods"),
     cpus_nr_throttled: statField(cpu, "nr_throttled"),
     cpus_throttled_time_secs: statField(cpu, "throttled_time") / 1e9,
   };
 }
 
+function cpuTimeIn(stat: string | undefined): ResourceUsage {
+  if (stat === undefined) return {};
+  return {
+    cpus_user_time_secs: statField(stat, "user") / ticksPerSecond,
+    cpus_system_time_secs: statField(stat, "system") / ticksPerSecond,
+  };
+}
+
 /** Reads the usage of a process's cgroup, including one that Docker created. */
 export function usageOfProcess(pid: number, hierarchy = "/sys/fs/cgroup"): ResourceUsage | undefined {
-  const { memory, cpu } = cgroupsOf(pid, hierarchy);
+  const { memory, cpu, cpuTime } = cgroupsOf(pid, hierarchy);
   if (memory === undefined) return undefined;
-  return cpu === undefined ? cgroupV2Usage(memory) : cgroupV1Usage(memory, cpu);
+  return cpu === undefined ? cgroupV2Usage(memory) : cgroupV1Usage(memory, cpu, cpuTime);
 }
 
 /** Returns the OOM kill count of a v2 or v1 cgroup. */
@@ -63,14 +77,16 @@ export function oomKillsOfProcess(pid: number, hierarchy = "/sys/fs/cgroup"): nu
   return memory === undefined ? 0 : oomKillsOfCgroup(memory);
 }
 
-/** A process's cgroup directories. Only v1 has a separate one for `cpu`. */
-function cgroupsOf(pid: number, hierarchy: string): { readonly memory?: string; readonly cpu?: string } {
+/** A process's cgroup directories. Only v1 has separate ones for `cpu` and `cpuTime`. */
+function cgroupsOf(pid: number, hierarchy: string): Partial<Record<"memory" | "cpu" | "cpuTime", string>> {
   const groups = readProc(`/proc/${pid}/cgroup`) ?? "";
   const pathOf = (controller: string): string | undefined =>
     new RegExp(`^\\d+:(?:[^:]*,)?${controller}(?:,[^:]*)?:(.*)$`, "m").exec(groups)?.[1];
   const [memory, cpu] = [pathOf("memory"), pathOf("cpu")];
+  const ownCpuacct = /^\d+:cpuacct:(.*)$/m.exec(groups)?.[1];
+  const cpuTime = ownCpuacct && join(hierarchy, "cpuacct", ownCpuacct);
   if (memory !== undefined && cpu !== undefined)
-    return { memory: join(hierarchy, "memory", memory), cpu: join(hierarchy, "cpu", cpu) };
+    return { memory: join(hierarchy, "memory", memory), cpu: join(hierarchy, "cpu", cpu), cpuTime };
   const unified = /^0::(.*)$/m.exec(groups)?.[1];
   if (unified === undefined || !existsSync(join(hierarchy, "cgroup.controllers"))) return {};
   return { memory: join(hierarchy, unified) };

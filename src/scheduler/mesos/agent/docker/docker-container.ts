@@ -113,7 +113,7 @@ export function dockerDriver(around: ContainerContext, options: DockerOptions): 
         : outcomeOfContainer(found);
     },
     explain: (task, exit, signal) => explain(task, exit, engine, signal),
-    hasExitedByItself: (task, signal) => hasExitedByItself(docker, task.containerId, signal),
+    hasExitedByItself: (task, signal) => hasExitedByItself(engine, task.containerId, signal),
     stop(task, hard, graceMs) {
       const stop = async (): Promise<void> => {
         const problem = await stopContainer(task, { docker, findSocket, hard, graceMs });
@@ -184,7 +184,14 @@ async function prepare(
   }
   const dockerInfo = info.container?.docker ?? { image: "" };
   const inspected = await inspectImage(client, dockerInfo.image, { signal });
-  const attach = await attachCommand(client, containerId, info.container);
+  const defaults = info.container?.mesos === undefined ? undefined : mesosImageDefaults(inspected, account);
+  const source = { docker, owner, containerId, info: dockerInfo, user: defaults?.user, signal };
+  const [image, groupNetwork, driver, attach] = await Promise.all([
+    openImageFiles(inspected, source),
+    groupNetworks?.join(info, signal, routed),
+    logDriver(signal),
+    attachCommand(client, containerId, info.container),
+  ]);
   const run = {
     docker,
     createsOnly: attach !== undefined,
@@ -204,21 +211,13 @@ async function prepare(
     }),
     maxProcesses: taskPidLimit(around.instancesBeside(task)),
     ...(await containerNetwork(info, around.ip)),
-    ...(await groupNetworks?.join(info, signal, routed)),
+    ...groupNetwork,
     extraPorts: exposedPorts(info, inspected.exposedPorts),
-    ...(info.container?.mesos === undefined ? {} : mesosImageDefaults(inspected, account)),
+    ...defaults,
     logBytes: around.logLimits.stdout.maxBytes,
-    logDriver: await logDriver(signal),
+    logDriver: driver,
     openFiles: setsOpenFiles(dockerInfo.parameters) ? undefined : await openFiles?.(signal),
   };
-  const image = await openImageFiles(inspected, {
-    docker,
-    owner,
-    containerId,
-    info: dockerInfo,
-    user: run.user,
-    signal,
-  });
   await shareSandbox(directory, account === undefined ? image.user : undefined);
   return {
     image,

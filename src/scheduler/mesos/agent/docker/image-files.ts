@@ -99,7 +99,7 @@ async function readAccountFile(image: Image, path: string): Promise<string> {
   const key = `${image.id}:${path}`;
   const cached = accountFiles.get(key);
   if (cached !== undefined) return cached;
-  const { exitCode, stdout, stderr } = await withContainer(image, [], (name) =>
+  const { exitCode, stdout, stderr } = await withContainer(image, undefined, (name) =>
     runToolThrottled("/bin/bash", ["--norc", "-pc", printFile, image.docker, `${name}:${path}`], {
       signal: image.signal,
     }),
@@ -118,16 +118,16 @@ async function readAccountFile(image: Image, path: string): Promise<string> {
 function copyDirectory(image: Image, path: string, target: string): Promise<void> {
   const options = ["type=none", "o=bind", `device=${target}`].map((option) => `volume-opt=${option}`);
   const mount = csvLine(["type=volume", `target=${path}`, "volume-driver=local", ...options]);
-  return withContainer(image, ["--mount", mount], () => Promise.resolve());
+  return withContainer(image, mount, () => Promise.resolve());
 }
 
 /**
- * Creates a container from the image without starting it, and calls `use` with its name. Resolves only after Docker has
- * removed the container and its volumes.
+ * Creates a container from the image without starting it, and calls `use` with its name. With a mount, resolves only
+ * after Docker has removed the container and its volumes.
  */
 async function withContainer<T>(
   { docker, owner, containerId, info, id, signal }: Image,
-  options: readonly string[],
+  mount: string | undefined,
   use: (name: string) => Promise<T>,
 ): Promise<T> {
   const name = helperContainerName(containerId, randomUUID());
@@ -135,7 +135,8 @@ async function withContainer<T>(
   const create = [
     ...["create", "--name", name, "--label", `${ownerLabel}=${owner}`, "--network", "none"],
     ...(platform === undefined ? [] : [`--platform=${platform}`]),
-    ...[...options, "--entrypoint", "/never-started", id],
+    ...(mount === undefined ? [] : ["--mount", mount]),
+    ...["--entrypoint", "/never-started", id],
   ];
   const run = async (args: readonly string[], timeoutMs?: number): Promise<void> => {
     const { exitCode, stderr } = await runTool(docker, args, { signal, ...(timeoutMs && { timeoutMs }) });
@@ -145,7 +146,8 @@ async function withContainer<T>(
   try {
     await run(create, copyTimeoutMs);
     const result = await use(name);
-    await run(remove);
+    if (mount === undefined) void runToolThrottled(docker, remove);
+    else await run(remove);
     return result;
   } catch (error) {
     void runToolThrottled(docker, remove);

@@ -9,6 +9,7 @@ import { callerIdentityOf } from "../../../http/access/certificate-permissions.t
 import { HttpError } from "../../../http/http-error.ts";
 import type { Route } from "../../../http/http-server.ts";
 import { jsonResponse } from "../../../http/response.ts";
+import { postgresVariablesIn } from "../../../postgres-image-variables.ts";
 import {
   type Inspection,
   type InspectionRequest,
@@ -22,7 +23,9 @@ import { lastLine, runToolThrottled } from "../process/run-tool.ts";
 import { inspect } from "./docker-client.ts";
 import { clientEnvironment, type DockerOptions } from "./docker-container.ts";
 import { pullImage, writeDockerConfig } from "./docker-image.ts";
+import { openImageFiles } from "./image-files.ts";
 import { isForOtherPlatform } from "./image-platform.ts";
+import { inspectImage } from "./inspect-image.ts";
 
 /** How long a request waits for a pull. The command line reports Marathon as unresponsive after four seconds. */
 const holdMs = 2_000;
@@ -30,7 +33,7 @@ const holdMs = 2_000;
 const keepMs = 60_000;
 const maxPulls = 32;
 
-/** Omits the image's variables and labels, which may hold secrets. */
+/** Omits the image's labels and most of its variables, which may hold secrets. */
 const shownConfigSchema = z
   .object({
     ExposedPorts: z.unknown(),
@@ -38,8 +41,10 @@ const shownConfigSchema = z
     Entrypoint: z.unknown(),
     Cmd: z.unknown(),
     Healthcheck: z.unknown(),
+    Env: z.array(z.string()).nullable().transform(postgresVariablesIn),
   })
   .partial()
+  .transform(({ Env = [], ...rest }) => (Env.length > 0 ? { ...rest, Env } : rest))
   .nullable();
 
 const inspectedSchema = z.tuple([shownConfigSchema, z.array(z.string()).nullable()]);
@@ -114,7 +119,16 @@ export class ImageInspector {
     } finally {
       this.#secrets.remove(id);
     }
+    // If this fails, a launch tries again and reports the error.
+    this.#cacheUser(image, id).catch(() => undefined);
     return await this.#read(image);
+  }
+
+  /** Looks up the image's user ahead of its first launch, because that takes a helper container. */
+  async #cacheUser(image: string, containerId: string): Promise<void> {
+    const [{ docker, owner }, { signal }] = [this.#options, this.#closing];
+    const inspected = await inspectImage(this.#options, image, { signal });
+    await openImageFiles(inspected, { docker, owner, containerId, info: { image }, user: undefined, signal });
   }
 
   async #read(image: string): Promise<Inspection> {

@@ -1,5 +1,6 @@
 /** Chooses the name, subnet and addresses of a task's group network. Pure. */
 import { hash } from "node:crypto";
+import { isDatabaseApp } from "../../../databases.ts";
 import { groupFileName, routedFileName } from "../../../group-network.ts";
 import { serviceNamesOf, usesRealAddresses } from "../../../service-network.ts";
 import { bareNameOf, isVipName, vipsOf } from "../../../vip-labels.ts";
@@ -43,8 +44,10 @@ const serviceLabelsOf = ({ labels, discovery }: NetworkTask): Record<string, str
   discovery === undefined ? {} : labelRecordOf(labels);
 
 /** Returns the name under which the task's service keeps its addresses. Undefined if it keeps none. */
-export const leaseHolderOf = (task: NetworkTask): string | undefined =>
-  usesRealAddresses(serviceLabelsOf(task)) ? task.name : undefined;
+export function leaseHolderOf(task: NetworkTask): string | undefined {
+  const labels = serviceLabelsOf(task);
+  return usesRealAddresses(labels) && !isDatabaseApp({ labels }) ? task.name : undefined;
+}
 
 /**
  * Returns the names that lead straight to the task's container. Replicas with real addresses have none, because they

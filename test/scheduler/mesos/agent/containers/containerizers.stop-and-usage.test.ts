@@ -281,6 +281,17 @@ describe("a task's resource usage", () => {
     expect(usageOfProcess(7, "/h")).toMatchObject({ mem_rss_bytes: 100, cpus_user_time_secs: 3 });
   });
 
+  test("is read from a separately mounted cpuacct controller, and has no CPU time without one", () => {
+    host.files = {
+      "/proc/7/cgroup": "4:memory:/m\n2:cpuacct:/a\n1:cpu:/c\n",
+      "/proc/8/cgroup": "4:memory:/m\n1:cpu:/c\n",
+      "/h/memory/m/memory.stat": "rss 100\n",
+      "/h/cpuacct/a/cpuacct.stat": "user 300\n",
+    };
+    expect(usageOfProcess(7, "/h")).toMatchObject({ mem_rss_bytes: 100, cpus_user_time_secs: 3 });
+    expect(usageOfProcess(8, "/h")).not.toHaveProperty("cpus_user_time_secs");
+  });
+
   test("is read from the cgroups of its process", () => {
     host.files = {
       "/proc/7/cgroup": "5:cpuset:/no\n4:cpu,cpuacct:/docker/c\n3:memory:/docker/m\n0::/\n",

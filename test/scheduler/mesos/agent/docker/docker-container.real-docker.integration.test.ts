@@ -1,11 +1,15 @@
 import { execFileSync, spawnSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { hostname, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import type { AgentOptions } from "../../../../../src/scheduler/mesos/agent/agent-options.ts";
+import { socketQuery } from "../../../../../src/scheduler/mesos/agent/docker/docker-client.ts";
+import { containerName } from "../../../../../src/scheduler/mesos/agent/docker/docker-command.ts";
+import { hasExitedByItself } from "../../../../../src/scheduler/mesos/agent/docker/own-exit.ts";
 import { agentMain } from "../../../../../src/scheduler/mesos/agent/main.ts";
 import {
   exposedPortsLabel,
@@ -446,4 +450,23 @@ until test -e $MESOS_SANDBOX/go; do busybox sleep 0.1; done; busybox seq 50001 1
       expect.objectContaining({ state: "TASK_STARTING", message: "Pulling its image" }),
     );
   });
+});
+
+test.skipIf(because(problem)).each([
+  ["socket", socketQuery("docker")],
+  ["command line", undefined],
+])("Docker's %s tells an exit from a stop with an unusual signal", async (_, findSocket) => {
+  const docker = (...args: string[]) => execFileSync("docker", args, { encoding: "utf8" });
+  const isOwnExit = async (script: string, end: string): Promise<boolean> => {
+    const id = randomUUID();
+    const name = containerName(id);
+    onTestFinished(() => void docker("rm", "-f", name));
+    const command = `trap exit USR1; echo ready; ${script}`;
+    docker("run", "-d", "--network=none", "--stop-signal=USR1", `--name=${name}`, image, "sh", "-c", command);
+    await expect.poll(() => docker("logs", name)).toContain("ready");
+    docker(end, name);
+    return await hasExitedByItself({ docker: "docker", findSocket }, id, new AbortController().signal);
+  };
+  expect(await isOwnExit("exit", "wait")).toBe(true);
+  expect(await isOwnExit("busybox sleep 600 & wait", "stop")).toBe(false);
 });
