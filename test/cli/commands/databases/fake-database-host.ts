@@ -76,8 +76,9 @@ export async function startDatabaseHost() {
     const reply = commands[request.url?.slice(1) ?? ""]?.((await json(request)) as Body);
     response.writeHead(200, { "Content-Type": "application/json" }).end(JSON.stringify(reply));
   });
-  const format = "{{(index .IPAM.Config 0).Gateway}}";
-  const gateway = execFileSync("docker", ["network", "inspect", "-f", format, "bridge"]).toString().trim();
+  // Until its first restart, Docker reports no gateway for its default network (moby/moby#26799).
+  const [bridge] = JSON.parse(execFileSync("ip", ["-json", "-4", "address", "show", "docker0"]).toString());
+  const gateway: string = bridge.addr_info[0].local;
   const proxy = createTcpServer((client) => {
     const server = connect(join(directory, ".s.PGSQL.5432"));
     client
