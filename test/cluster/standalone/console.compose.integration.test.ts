@@ -58,7 +58,7 @@ describe.skipIf(because(whyNoChromium ?? whyNoBusyboxImage))("the project page",
     const workDir = await mkdtemp(join(tmpdir(), "provision-console-"));
     cleanups.push(
       () => rm(workDir, { recursive: true, force: true }),
-      () => removeImageAndContainers(image, workDir),
+      () => removeImageAndContainers(image, join(workDir, "agent")),
     );
     const ports = { master: 0, agent: 0, marathon: 0 };
     cluster = await runStandalone({

@@ -33,8 +33,7 @@ test.skipIf(because(whyNot))("apps share a group volume, and its data outlives t
       .filter(Boolean);
   onTestFinished(async () => {
     await cluster.stop({ keepTasks: false });
-    for (const id of containers("-a")) docker("rm", "-fv", id);
-    removeImageAndContainers(image, workDir);
+    removeImageAndContainers(image, join(workDir, "agent"));
     rmSync(workDir, { recursive: true, force: true });
   });
   const api = async <T>(method: string, path: string, json?: object): Promise<T> => {

@@ -29,7 +29,7 @@ test.skipIf(because(whyNot))(
     });
     onTestFinished(async () => {
       await Promise.all([cluster.stop({ keepTasks: false }), registry.stop()]);
-      for (const name of [image, first, second]) removeImageAndContainers(name, workDir);
+      for (const name of [image, first, second]) removeImageAndContainers(name, join(workDir, "agent"));
       rmSync(workDir, { recursive: true, force: true });
     });
     const definition = {

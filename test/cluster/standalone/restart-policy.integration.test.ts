@@ -38,7 +38,7 @@ describe.skipIf(because(whyNoBusyboxImage))("apps that may exit", () => {
   });
   afterAll(async () => {
     await cluster.stop({ keepTasks: false });
-    removeImageAndContainers(image, workDir);
+    removeImageAndContainers(image, join(workDir, "agent"));
     rmSync(workDir, { recursive: true, force: true });
   });
 

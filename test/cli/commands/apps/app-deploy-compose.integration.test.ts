@@ -6,10 +6,13 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { CliIo } from "../../../../src/cli/io.ts";
 import { runCommandLine } from "../../../../src/cli/main.ts";
 import { type RunningStandalone, runStandalone } from "../../../../src/cluster/standalone/standalone.ts";
-import { importBusybox, whyNoBusyboxImage } from "../../../support/busybox-image.ts";
+import {
+  importBusybox,
+  removeImageAndContainers,
+  whyNoBusyboxImage,
+} from "../../../support/busybox-image.ts";
 import { capturedIo } from "../../../support/captured-io.ts";
 import { composeEnv, whyNoCompose } from "../../../support/compose.ts";
-import { docker } from "../../../support/containers.ts";
 import { because } from "../../../support/skip-reasons.ts";
 
 const whyNot = whyNoCompose ?? whyNoBusyboxImage;
@@ -43,7 +46,7 @@ describe.skipIf(because(whyNot))("app deploy with a Compose file", () => {
   });
   afterAll(async () => {
     await cluster?.stop({ keepTasks: false });
-    docker("rmi", "-f", image);
+    removeImageAndContainers(image, join(directory, "state/agent"));
     rmSync(directory, { recursive: true, force: true });
   });
 

@@ -5,10 +5,13 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { runCommandLine } from "../../../../src/cli/main.ts";
 import { type RunningStandalone, runStandalone } from "../../../../src/cluster/standalone/standalone.ts";
-import { importBusybox, whyNoBusyboxImage } from "../../../support/busybox-image.ts";
+import {
+  importBusybox,
+  removeImageAndContainers,
+  whyNoBusyboxImage,
+} from "../../../support/busybox-image.ts";
 import { capturedIo } from "../../../support/captured-io.ts";
 import { composeEnv, whyNoCompose } from "../../../support/compose.ts";
-import { docker } from "../../../support/containers.ts";
 import { because } from "../../../support/skip-reasons.ts";
 
 const image = `provision-test.invalid/deploy-verdict:${process.pid}`;
@@ -58,7 +61,7 @@ describe
     });
     afterAll(async () => {
       await cluster?.stop({ keepTasks: false });
-      docker("rmi", "-f", image);
+      removeImageAndContainers(image, join(directory, "state/agent"));
       rmSync(directory, { recursive: true, force: true });
     });
 
