@@ -139,9 +139,9 @@ export class Bridge {
   readonly #httpDetector = new HttpDetector();
   readonly #certificates: IngressCertificates;
   readonly #acme: AcmeCertificates | undefined;
-  /** The full host names that route to apps, as of the last sync. */
   /** The host names that previews have or had. Their certificates raise no alert. */
   readonly previewHosts = new Set<string>();
+  /** The full host names that route to apps, as of the last sync. */
   #hostsServed: readonly AppHost[] | undefined;
   readonly #report: ProblemReport;
   readonly #network: HostNetwork;
