@@ -19,8 +19,7 @@ interface FlagWithoutDefault<Kind extends FlagKind> extends FlagBase<Kind> {
   readonly default?: undefined;
 }
 export type Flag =
-  | { [K in FlagKind]: FlagWithDefault<K> }[FlagKind]
-  | { [K in FlagKind]: FlagWithoutDefault<K> }[FlagKind];
+  { [K in FlagKind]: FlagWithDefault<K> }[FlagKind] | { [K in FlagKind]: FlagWithoutDefault<K> }[FlagKind];
 export type FlagSet = Readonly<Record<string, Flag>>;
 
 export type FlagValues<Flags extends FlagSet> = {

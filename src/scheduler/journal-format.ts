@@ -89,7 +89,7 @@ function recordEnd(bytes: Buffer, at: number): number | undefined {
 
 function decodeEntries(body: Buffer): JournalEntry[] {
   const entries: JournalEntry[] = [];
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const op = body.readUInt8(at);
     const keyEnd = at + 13 + body.readUInt32BE(at + 1);
     const key = body.toString("utf8", at + 13, keyEnd);

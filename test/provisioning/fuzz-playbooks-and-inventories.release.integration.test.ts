@@ -55,7 +55,7 @@ const insertions = [
 
 /** Deterministic for a given seed, so that a failure can be reproduced. */
 function* numbers(seed: number): Generator<number, never> {
-  for (let state = seed >>> 0; ; ) {
+  for (let state = seed >>> 0; ;) {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
     yield state / 2 ** 32;
   }

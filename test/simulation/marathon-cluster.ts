@@ -147,7 +147,7 @@ export class MarathonCluster extends Cluster {
     if (this.#uncertain.size > 0) await this.run(lateMs);
     for (const app of this.#uncertain) void this.wish(app, this.time.between(0, 4));
     this.#uncertain.clear();
-    for (const end = this.time.now + 2_400_000; this.time.now < end; ) {
+    for (const end = this.time.now + 2_400_000; this.time.now < end;) {
       await this.run(20_000);
       problems = await this.#problems();
       if (problems.length === 0) break;

@@ -24,7 +24,7 @@ class FrameworkCluster extends Cluster {
   async settle(): Promise<readonly string[]> {
     let problems: readonly string[] = [];
     if (this.framework !== undefined) this.framework.wants = 0;
-    for (const end = this.time.now + 1_200_000; this.time.now < end; ) {
+    for (const end = this.time.now + 1_200_000; this.time.now < end;) {
       await this.run(20_000);
       const [believed, running] = [this.framework?.running.toSorted(), this.running.toSorted()];
       problems = [

@@ -25,7 +25,7 @@ function readToEnd(path: string, firstBytes: number, maxBytes: number): Buffer {
   const fd = openSync(path, "r");
   try {
     let target = Buffer.allocUnsafe(Math.max(firstBytes, 4096));
-    for (let length = 0; length <= maxBytes; ) {
+    for (let length = 0; length <= maxBytes;) {
       if (length === target.length) target = Buffer.concat([target], Math.min(2 * length, maxBytes + 4096));
       const count = readSync(fd, target, length, target.length - length, null);
       if (count === 0) return target.subarray(0, length);

@@ -44,7 +44,7 @@ function decodeEscaped(bytes: Uint8Array): string {
     units[end++] = unit & 0xff;
     units[end++] = unit >> 8;
   };
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const code = characterAt(bytes, at);
     if (code === undefined) put(0xdc00 + (bytes[at] ?? 0));
     else if (code < 0x10000) put(code);

@@ -5,8 +5,7 @@
 import { type Context, createContext, Script } from "node:vm";
 
 export type TimeLimitResult<T> =
-  | { readonly made: T; readonly cpuMs: number }
-  | { readonly tookTooLong: true };
+  { readonly made: T; readonly cpuMs: number } | { readonly tookTooLong: true };
 
 interface VmRunner {
   readonly context: Context & { work: () => void };

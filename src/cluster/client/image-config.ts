@@ -111,7 +111,7 @@ export async function inspectImage(
   const action = `inspect the image ${request.image}`;
   // In the query, because Marathon before 0.4.0 rejects an unknown field in the body.
   const path = `/v2/images/inspect${platform ? `?${new URLSearchParams({ platform })}` : ""}`;
-  for (let agentId: string | undefined; ; ) {
+  for (let agentId: string | undefined; ;) {
     const answer = await marathon
       .ask(path, inspectionSchema, { action, method: "POST", body: { ...request, agentId } })
       .catch((error: unknown) => {

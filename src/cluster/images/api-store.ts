@@ -70,7 +70,7 @@ export class ApiStore implements ImageStore {
     const chunk = Buffer.allocUnsafe(chunkBytes);
     let [upload, size] = ["-", 0];
     for await (const piece of content)
-      for (let rest = piece; rest.length > 0; ) {
+      for (let rest = piece; rest.length > 0;) {
         if (size === chunkBytes) {
           ({ upload } = await this.#run("append", { upload }, storeReplies.append, chunk));
           size = 0;

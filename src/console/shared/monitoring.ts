@@ -43,13 +43,7 @@ export type AppSeriesName = "cpu" | "cpuReserved" | "memory" | "memoryLimit" | T
 
 /** In cores and bytes. `disk` and `diskTotal` describe the fullest file system. */
 export type HostSeriesName =
-  | "cpu"
-  | "cpuTotal"
-  | "memory"
-  | "memoryTotal"
-  | "disk"
-  | "diskTotal"
-  | TrafficSeriesName;
+  "cpu" | "cpuTotal" | "memory" | "memoryTotal" | "disk" | "diskTotal" | TrafficSeriesName;
 
 export interface GraphData<Name extends string> {
   readonly enabled: true;

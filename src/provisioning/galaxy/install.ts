@@ -179,7 +179,7 @@ async function installChosen(
     });
   // Repeat until nothing is added. A server may omit a collection's dependencies, which are then known only after its
   // download.
-  for (let before = -1; settled.size > before; ) {
+  for (let before = -1; settled.size > before;) {
     checkRequirementCount(settled.size);
     before = settled.size;
     await attempt(options, async () => {

@@ -53,7 +53,7 @@ export class SourceText {
   }
 
   #indexThrough(offset: number): void {
-    for (let start = this.#starts.at(-1) ?? 0; start <= offset; ) {
+    for (let start = this.#starts.at(-1) ?? 0; start <= offset;) {
       start = this.text.indexOf("\n", start) + 1;
       if (start === 0) return;
       this.#starts.push(start);

@@ -12,8 +12,7 @@ export interface KeyValue {
   readonly end: number;
 }
 export type KeyValueSplit =
-  | KeyValues
-  | { readonly problem: "open-quote" | "open-braces"; readonly at: number };
+  KeyValues | { readonly problem: "open-quote" | "open-braces"; readonly at: number };
 
 /**
  * Matches a key, which may contain expressions. Each expression ends at its first `}}`; otherwise a series of them
@@ -129,7 +128,7 @@ function skipGroup(text: string, at: number, tokenStart: number, isStrict: boole
   const opensQuote =
     char === '"' || (char === "'" && (isStrict || at === tokenStart || !/\w/.test(text[at - 1] ?? "")));
   if (!opensQuote) return at + 1;
-  for (let end = at + 1; end < text.length; ) {
+  for (let end = at + 1; end < text.length;) {
     if (text[end] === char) return end + 1;
     // An expression may contain the same kind of quotes: msg="{{ x["y"] }}".
     end = text[end] === "\\" ? end + 2 : (skipJinja(text, end) ?? end + 1);

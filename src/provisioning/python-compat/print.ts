@@ -23,11 +23,7 @@ export function pythonJson(value: PrintValue, indent = ""): string {
 
 /** A printable value: a plain string, number, list or map, or a parsed source node. */
 export type PrintValue =
-  | string
-  | number
-  | readonly PrintValue[]
-  | ReadonlyMap<string, PrintValue>
-  | SourceNode;
+  string | number | readonly PrintValue[] | ReadonlyMap<string, PrintValue> | SourceNode;
 
 const isNode = (value: PrintValue): value is SourceNode =>
   typeof value === "object" && !Array.isArray(value) && !(value instanceof Map) && "kind" in value;

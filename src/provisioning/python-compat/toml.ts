@@ -20,7 +20,7 @@ type Tables = ReadonlyMap<string, PrintValue>;
 export function formatInventoryToml(value: PrintValue): string {
   const top = tableOf(value, "");
   let text = top.own;
-  for (let tables = top.inner; tables.size > 0; ) {
+  for (let tables = top.inner; tables.size > 0;) {
     const deeper = new Map<string, PrintValue>();
     for (const [path, table] of tables) {
       const { own, inner } = tableOf(table, path);
@@ -67,7 +67,7 @@ function arrayOfTables(items: readonly PrintValue[], path: string): string {
     if (!isTable(item)) throw unwritable(path, "a list of maps and of other values");
     const { own, inner } = tableOf(item, path);
     text += `[[${path}]]\n${own}\n`;
-    for (let tables = inner; tables.size > 0; ) {
+    for (let tables = inner; tables.size > 0;) {
       const deeper = new Map<string, PrintValue>();
       for (const [key, table] of tables) {
         const { own: lines, inner: further } = tableOf(table, `${path}.${key}`);

@@ -181,8 +181,7 @@ export interface SshProgram {
 
 /** The inline key from `ansible_private_key`, or the reason why the variable is unusable. */
 export type InlinePrivateKey =
-  | { readonly text: string; readonly passphrase?: string | undefined }
-  | { readonly problem: string };
+  { readonly text: string; readonly passphrase?: string | undefined } | { readonly problem: string };
 
 /** How to reach a host, read from ansible_* variables and options by engine/scope/connection-plan.ts. */
 export interface ConnectionPlan {

@@ -356,7 +356,7 @@ export class ShellConnection {
   #advance(pending: PendingMessage): void {
     if (this.#killing instanceof Promise) return;
     const before = pending.results.length;
-    for (let state = pending.states[before]; state?.stdout.clean && state.stderr.clean; ) {
+    for (let state = pending.states[before]; state?.stdout.clean && state.stderr.clean;) {
       finishFrame(pending);
       state = pending.states[pending.results.length];
     }

@@ -16,7 +16,7 @@ export async function readBody(chunks: AsyncIterable<Buffer>, wanted: Wanted): P
   const source = chunks[Symbol.asyncIterator]();
   const head: Buffer[] = [];
   const limit = wanted.spool?.aboveBytes ?? wanted.maxBodyBytes;
-  for (let bytes = 0; bytes <= limit; ) {
+  for (let bytes = 0; bytes <= limit;) {
     const { done, value } = await source.next();
     if (done === true) return { body: Buffer.concat(head) };
     bytes += value.length;

@@ -119,7 +119,7 @@ async function unlessSilent(work: Promise<void>, reading: Reading): Promise<void
   const { signal, follow, silentMs } = reading.request;
   const isOver = new AbortController();
   const silence = async (): Promise<void> => {
-    for (let received = -1; !isOver.signal.aborted; ) {
+    for (let received = -1; !isOver.signal.aborted;) {
       if (signal.aborted) throw new Error("reading the logs was interrupted");
       if (!follow && received === reading.received)
         throw new Error(`no response for ${Math.round(silentMs / 1000)} s`);

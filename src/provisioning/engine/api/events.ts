@@ -7,15 +7,7 @@ import type { JsonObject } from "../../../base/data/json.ts";
 import type { ProvisionError } from "../../../base/errors/errors.ts";
 
 export type TaskStatus =
-  | "ok"
-  | "changed"
-  | "would-change"
-  | "unsure"
-  | "skipped"
-  | "failed"
-  | "ignored"
-  | "unreachable"
-  | "rescued";
+  "ok" | "changed" | "would-change" | "unsure" | "skipped" | "failed" | "ignored" | "unreachable" | "rescued";
 
 export interface ShownDiff {
   readonly path: string;

@@ -16,7 +16,7 @@ export const isArmored = (bytes: Uint8Array): boolean => textOf(bytes).includes(
 function keysFromKeybox(bytes: Buffer): Buffer | undefined {
   if (bytes.toString("latin1", 8, 12) !== "KBXf" || bytes[4] !== 1) return undefined;
   const keys: Buffer[] = [];
-  for (let rest = bytes; rest.length > 0; ) {
+  for (let rest = bytes; rest.length > 0;) {
     const length = rest.length < 16 ? 0 : rest.readUInt32BE();
     if (length < 16 || length > rest.length || rest.readUInt8(4) > 2) return undefined;
     if (rest[4] === 2)
@@ -62,7 +62,7 @@ const newSize = (first: number): number => (first < 192 ? 1 : first < 224 ? 2 : 
 
 /** Yields the packets up to the first incomplete one (4.2). */
 function* packetsIn(bytes: Buffer): Generator<Packet> {
-  for (let at = 0; at + 1 < bytes.length; ) {
+  for (let at = 0; at + 1 < bytes.length;) {
     const [head = 0, first = 0] = bytes.subarray(at, at + 2);
     const isNew = (head & 0x40) !== 0;
     const size = isNew ? newSize(first) : (oldSizes[head & 3] ?? 0);

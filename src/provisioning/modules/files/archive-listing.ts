@@ -77,7 +77,7 @@ export function listZip(bytes: Uint8Array): readonly ArchiveEntry[] | undefined 
   try {
     const end = zip.lastIndexOf("PK\x05\x06");
     if (end === -1 || zip.readUInt16LE(end + 10) === 0xffff) return undefined;
-    for (let at = zip.readUInt32LE(end + 16); entries.length < zip.readUInt16LE(end + 10); ) {
+    for (let at = zip.readUInt32LE(end + 16); entries.length < zip.readUInt16LE(end + 10);) {
       const short = (offset: number) => zip.readUInt16LE(at + offset);
       const [method, head] = [short(10), zip.readUInt32LE(at + 42)];
       if (zip.readUInt32LE(at) !== 0x02014b50 || short(8) & 1 || ![0, 8].includes(method)) return undefined;

@@ -25,7 +25,7 @@ function tokensOf(text: string): readonly string[] | undefined {
 export function parseLabelSelector(text: string): Selector {
   const tokens = tokensOf(text);
   const selectors: Selector[] = [];
-  for (let at = 0; tokens !== undefined && at < tokens.length; ) {
+  for (let at = 0; tokens !== undefined && at < tokens.length;) {
     const read = readSelector(tokens, at);
     if (read === undefined) break;
     selectors.push(read.selector);

@@ -219,8 +219,7 @@ export interface CanaryStrategy {
 }
 
 export type UnreachableStrategy =
-  | "disabled"
-  | { readonly inactiveAfterSeconds: number; readonly expungeAfterSeconds: number };
+  "disabled" | { readonly inactiveAfterSeconds: number; readonly expungeAfterSeconds: number };
 
 /** Which exits of an instance's own accord cause a replacement: all, those with a non-zero code, or none. */
 export const restartPolicies = ["always", "on-failure", "never"] as const;

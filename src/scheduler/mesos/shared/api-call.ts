@@ -15,8 +15,7 @@ export type Api = "scheduler" | "executor" | "master" | "agent";
 export type { Reply };
 
 export type ReceivedCall<T> =
-  | { readonly call: T; readonly reply: Reply }
-  | { readonly refusal: HttpResponse };
+  { readonly call: T; readonly reply: Reply } | { readonly refusal: HttpResponse };
 
 type Codec = typeof import("../protobuf/codec.ts");
 let loading: Promise<Codec> | undefined;

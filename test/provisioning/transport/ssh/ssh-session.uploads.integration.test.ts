@@ -102,7 +102,7 @@ async function halfDuplexProxy() {
     async onlyWeSpeak(least: number): Promise<void> {
       const first = heard;
       sides?.upstream.pause();
-      for (let before = -1; before !== heard || heard - first < least; ) {
+      for (let before = -1; before !== heard || heard - first < least;) {
         before = heard;
         await new Promise((resolve) => setTimeout(resolve, 1_000));
       }

@@ -7,7 +7,7 @@ test("a client with many requests delays only itself, and the event loop runs be
   const serve = (address: string, path = "/state"): Promise<void> =>
     turns.take(address, path).then(() => {
       served.push(`${address}${path}`);
-      for (const end = performance.now() + 3; performance.now() < end; );
+      for (const end = performance.now() + 3; performance.now() < end;);
     });
   const all = [
     ...Array.from({ length: 50 }, () => serve("greedy")),

@@ -37,7 +37,7 @@ class ProbedWorld extends World {
   }
 
   async pass(ms: number, until = () => false): Promise<void> {
-    for (const end = this.monotonic + ms; this.monotonic < end && !until(); ) {
+    for (const end = this.monotonic + ms; this.monotonic < end && !until();) {
       this.date += turnMs;
       this.monotonic += turnMs;
       this.#prober.turn();

@@ -169,7 +169,7 @@ class ModuleRun {
   }
 
   async #rounds(): Promise<ModuleOutcome> {
-    for (let rounds = 0; rounds < limits.planRounds; ) {
+    for (let rounds = 0; rounds < limits.planRounds;) {
       const context = this.#context();
       const plan = await this.#decide(context);
       this.#recordPlan(plan);

@@ -61,10 +61,7 @@ export function hostCertificateProblem(
   if (certificate.criticalOptions.length > 0)
     return "has critical options, which host certificates do not support";
   const names: string[] = [];
-  for (
-    const reader = new SshStringReader(certificate.principals);
-    reader.at < certificate.principals.length;
-  )
+  for (const reader = new SshStringReader(certificate.principals); reader.at < certificate.principals.length;)
     names.push(reader.next().toString());
   // A certificate without principals is valid for every host that its CA is trusted for.
   if (names.length === 0 || names.includes(principal)) return undefined;

@@ -56,8 +56,7 @@ const matches = (pattern: string, name: string): boolean =>
   /[*?]/.test(pattern) ? sshPatternRegExp(pattern).test(name) : pattern === name;
 
 export type HostKeyVerdict =
-  | { readonly is: "known" | "unknown" }
-  | { readonly is: "changed" | "revoked"; readonly line: KnownHostLine };
+  { readonly is: "known" | "unknown" } | { readonly is: "changed" | "revoked"; readonly line: KnownHostLine };
 
 /**
  * Compares a presented key with known_hosts. If the host is listed only with other keys, even of other types, the

@@ -25,7 +25,7 @@ export class LazyPriorityQueue<T> {
 
   #sink(from: number): void {
     const heap = this.#heap;
-    for (let at = from; ; ) {
+    for (let at = from; ;) {
       let least = at;
       for (const below of [2 * at + 1, 2 * at + 2]) {
         const [one, other] = [heap[below], heap[least]];

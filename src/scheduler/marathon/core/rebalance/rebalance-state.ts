@@ -40,8 +40,7 @@ export interface RunningMove extends Move {
 
 /** Automatic rebalancing uses only steady hosts. A user's request uses `hosts`, or all, and expires at the monotonic `until`. */
 export type RebalanceRequest =
-  | "automatic"
-  | { readonly until: number; readonly hosts?: readonly string[] | undefined };
+  "automatic" | { readonly until: number; readonly hosts?: readonly string[] | undefined };
 
 export interface AppRebalance {
   /** Set while further moves are wanted. */

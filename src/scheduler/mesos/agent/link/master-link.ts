@@ -73,7 +73,7 @@ function countBacklog({ backlog }: Link, message: AgentMessage, sign: 1 | -1): v
 
 function nextBatch(link: Link, maxCount: number): AgentMessage[] {
   const batch: AgentMessage[] = [];
-  for (let chars = 0; batch.length < maxCount && chars < maxPayloadChars; ) {
+  for (let chars = 0; batch.length < maxCount && chars < maxPayloadChars;) {
     const message = link.messages.shift();
     if (message === undefined) break;
     batch.push(message);

@@ -61,7 +61,7 @@ export class Termination {
     // ignore SIGTERM.
     while (!signal.aborted && isAlive(supervisor) && !hasStartedCommand(supervisor.pid))
       await pause(batchMs, signal);
-    for (let idleRounds = 0; !signal.aborted; ) {
+    for (let idleRounds = 0; !signal.aborted;) {
       const table = await nextTable();
       if (signal.aborted) return;
       const roots = this.#findRoots(table);
