@@ -1,13 +1,12 @@
 /** fast-check with the seed from soak.ts. A failure prints its seed: set PROVISION_TEST_SEED to repeat it. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { firstSeed } from "./soak.ts";
 
 fc.configureGlobal({ seed: firstSeed });
 
 /**
  * Returns a function for a property to call at the start of each sample; it ends the search once the time is up. The
- * interruptAfterTimeLimit option would abort a sample midway, and fails the test if a busy machine has not finished the
- * first.
+ * interruptAfterTimeLimit plugin would abandon a sample midway, even the first on a busy machine.
  */
 export function sampleTimeLimit(limitMs: number): () => void {
   let endsAt: number | undefined;

@@ -69,7 +69,7 @@ export function testStoreContract(open: () => Promise<Store>, numRuns: number): 
 
   test("any sequence of commits leaves the same contents as in a plain map", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(commit, { maxLength: 8 }), async (commits) => {
+      fc.property(fc.array(commit, { maxLength: 8 }), async (commits) => {
         const store = await open();
         const model = new Map<string, string>();
         for (const operations of commits) {

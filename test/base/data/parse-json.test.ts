@@ -5,8 +5,8 @@ import fc from "../../support/property.ts";
 const nested = (depth: number): string => `${"[".repeat(depth)}${"]".repeat(depth)}`;
 
 describe("untrusted JSON", () => {
-  test("is parsed as by JSON.parse, even with brackets in its strings", () => {
-    fc.assert(
+  test("is parsed as by JSON.parse, even with brackets in its strings", async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => {
         const text = JSON.stringify(value);
         expect(parseJson(text)).toEqual(JSON.parse(text));

@@ -71,8 +71,8 @@ describe("the time limit for regular expressions", () => {
     expect(withRegexpTimeLimit(["(a+)+"], 16, () => 7)).toEqual({ made: 7, cpuMs: 0.001 });
   });
 
-  test("matches are the same with and without the limit", () => {
-    fc.assert(
+  test("matches are the same with and without the limit", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom("a", "a+b*", "(a|b)+", "a?b{2}"), fc.string(), (source, text) => {
         const work = () => [...text.matchAll(new RegExp(source, "gv"))].map(([found]) => found);
         expect(withRegexpTimeLimit([source], text.length, work)).toMatchObject({ made: work() });

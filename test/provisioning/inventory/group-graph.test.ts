@@ -17,9 +17,9 @@ const contains = (outer: LinkedGroup, inner: LinkedGroup): boolean =>
   outer === inner || [...outer.children].some((child) => contains(child, inner));
 const depth = ({ parents }: LinkedGroup): number => 1 + Math.max(-1, ...[...parents].map(depth));
 
-test("containsGroup and groupDepths agree with simple recursive implementations on random group graphs", () => {
+test("containsGroup and groupDepths agree with simple recursive implementations on random group graphs", async () => {
   const links = fc.array(fc.tuple(fc.nat(7), fc.nat(7)), { minLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(links, (pairs) => {
       const root = group("all");
       const groups = [..."abcdefgh"].map(group);

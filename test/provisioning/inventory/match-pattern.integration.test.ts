@@ -68,7 +68,7 @@ const pattern = fc
 /** Where Ansible warns or fails, Provision rejects the pattern. Otherwise it returns the same hosts in the same order. */
 test.skipIf(because(whyNoAnsible))("random patterns select the same hosts as in Ansible", async () => {
   const source = join(casesDir, "diamond/hosts.ini");
-  const patterns = fc.sample(pattern, { numRuns: 2000, seed: 11 });
+  const patterns = await fc.sample(pattern, { numRuns: 2000, seed: 11 });
   const theirs = evaluatePython(oracle, { source, patterns, limits: false }) as (string[] | null)[];
   const inventory = await loadInventory([source]);
   const ours = patterns.map((each) => {

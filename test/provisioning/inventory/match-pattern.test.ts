@@ -95,9 +95,9 @@ describe("a host pattern", () => {
     expect(() => matchPattern(pattern, inventory)).toThrow(expect.objectContaining({ fix }));
   });
 
-  test("never crashes the matcher", () => {
+  test("never crashes the matcher", async () => {
     const unit = fc.constantFrom(..."wd12*?[]!&,:~()|^$\\.-@ ".split(""), "web", "all");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit, maxLength: 12 }), (pattern) => {
         try {
           matchPattern(pattern, inventory, { cwd: folder });

@@ -82,8 +82,8 @@ const stricter = [
 
 test.skipIf(because(whyNoAnsible))(
   "randomly generated INI inventories are parsed as in Ansible, or rejected where Ansible fails",
-  () => {
-    const texts = fc.sample(iniLines, { numRuns: 1000, seed: 77 });
+  async () => {
+    const texts = await fc.sample(iniLines, { numRuns: 1000, seed: 77 });
     const theirs = evaluatePython(oracle, texts) as unknown[];
     const different = texts.flatMap((text, index) => {
       const expected = theirs[index] ?? null;

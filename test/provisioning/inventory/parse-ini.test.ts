@@ -80,8 +80,8 @@ describe("an INI inventory", () => {
     expect(told).toBe(readFileSync(file, "utf8"));
   });
 
-  test("never crashes the parser, and every error has a location and its source line", () => {
-    fc.assert(
+  test("never crashes the parser, and every error has a location and its source line", async () => {
+    await fc.assert(
       fc.property(iniText, (text) => {
         let thrown: unknown;
         try {

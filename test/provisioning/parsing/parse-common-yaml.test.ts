@@ -81,7 +81,7 @@ function bundledExcerpt(random: () => number): string {
 test.each([
   ["generated documents", randomYaml, 1500],
   ["excerpts of the bundled site", bundledExcerpt, 200],
-])("the fast and the full YAML parser agree on mutated %s", (_, generate, runs) => {
+])("the fast and the full YAML parser agree on mutated %s", async (_, generate, runs) => {
   const numRuns = isSoak ? runs * 10 : runs;
   const documents = fc.noBias(fc.noShrink(fc.integer())).map((seed) => {
     const random = seeded(seed);
@@ -91,6 +91,6 @@ test.each([
   const agrees = fc.property(documents, fc.boolean(), (text, keysAreText) => {
     if (compare(text, keysAreText)) accepted++;
   });
-  fc.assert(agrees, { numRuns });
+  await fc.assert(agrees, { numRuns });
   expect(accepted).toBeGreaterThan(numRuns / 10);
 });

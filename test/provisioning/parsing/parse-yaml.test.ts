@@ -157,9 +157,9 @@ describe("the YAML parser", () => {
   });
 });
 
-test("each of 1,000 mutated files yields an inventory or an error with a source position", () => {
+test("each of 1,000 mutated files yields an inventory or an error with a source position", async () => {
   const before = process.memoryUsage().heapUsed;
-  fc.assert(
+  await fc.assert(
     fc.property(mutatedYaml, (text) => {
       try {
         parseYamlInventory(parseYaml(text, "x.yml"), "x.yml", new InventoryBuilder());

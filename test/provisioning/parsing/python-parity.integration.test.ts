@@ -12,7 +12,7 @@ import { because, whyNoAnsible } from "../../support/skip-reasons.ts";
 
 const span = { file: "x", line: 1, column: 1 };
 const samples = 3000;
-const sampleOf = (unit: fc.Arbitrary<string>, maxLength: number): string[] =>
+const sampleOf = (unit: fc.Arbitrary<string>, maxLength: number): Promise<string[]> =>
   fc.sample(fc.string({ unit, maxLength }), { numRuns: samples, seed: 7 });
 
 /** Intended differences: integers too large for a double, complex numbers and bytes stay strings; sets become lists. */
@@ -37,8 +37,11 @@ for text in data:
 `;
 
 describe.skipIf(because(whyNoAnsible))("compared with real Python", () => {
-  test("literals parse as with ast.literal_eval", () => {
-    const texts = sampleOf(fc.constantFrom(..."0123456789.eE-+xXobB_ ,[](){}:'\"\\#nTrueFalsN".split("")), 9);
+  test("literals parse as with ast.literal_eval", async () => {
+    const texts = await sampleOf(
+      fc.constantFrom(..."0123456789.eE-+xXobB_ ,[](){}:'\"\\#nTrueFalsN".split("")),
+      9,
+    );
     const theirs = evaluatePython(literalOracle, texts) as string[];
     const different = texts.flatMap((text, index) => {
       const mine = pythonRepr(parseLiteralOrString(text, span));
@@ -100,8 +103,8 @@ result = [[sent(v) for v in values], [sent(v, True) for v in values[:4]], [repr(
     ]);
   });
 
-  test("shell words split as with shlex, except for a # inside a word", () => {
-    const texts = sampleOf(fc.constantFrom(..."ab='\"\\# \t".split("")), 10);
+  test("shell words split as with shlex, except for a # inside a word", async () => {
+    const texts = await sampleOf(fc.constantFrom(..."ab='\"\\# \t".split("")), 10);
     const oracle = `
 import shlex
 result = []
@@ -121,8 +124,8 @@ for text in data:
     expect(different).toEqual([]);
   });
 
-  test("plain YAML scalars parse as with PyYAML", () => {
-    const texts = sampleOf(fc.constantFrom(..."0123456789.eE-+xob_:~nulyesNOftrainf".split("")), 7);
+  test("plain YAML scalars parse as with PyYAML", async () => {
+    const texts = await sampleOf(fc.constantFrom(..."0123456789.eE-+xob_:~nulyesNOftrainf".split("")), 7);
     const yamls = texts
       .filter((text) => !/^[-?:]|:$|^[.]+$/.test(text) || text === "")
       .map((text) => `k: ${text}`);

@@ -172,8 +172,8 @@ describe("a randomly mutated playbook", () => {
     fc.constantFrom(...words),
   );
 
-  test("either loads or gives an error with a location, and never crashes", () => {
-    fc.assert(
+  test("either loads or gives an error with a location, and never crashes", async () => {
+    await fc.assert(
       fc.property(fc.array(edit, { minLength: 1, maxLength: 5 }), (edits) => {
         const text = edits.reduce((kept, [where, cut, word]) => {
           const at = Math.floor(where * kept.length);

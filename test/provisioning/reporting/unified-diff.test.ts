@@ -14,9 +14,9 @@ test.each([
   expect(shown.filter((line) => /^[-+ ][a-z\d]+$/.test(line))).toEqual(lines);
 });
 
-test("a diff removes as few lines as possible", () => {
+test("a diff removes as few lines as possible", async () => {
   const lines = fc.array(fc.constantFrom("a", "b", "c"), { maxLength: 7 });
-  fc.assert(
+  await fc.assert(
     fc.property(lines, lines, (before, after) => {
       const textOf = (all: readonly string[]): string => all.map((line) => `${line}\n`).join("");
       const gone = unifiedDiff("f", textOf(before), textOf(after)).filter((line) => /^-[abc]$/.test(line));

@@ -80,14 +80,14 @@ test.each([
 });
 
 describe("control lines in a shell's output", () => {
-  test("data and control lines are parsed identically however the stream is chunked", () => {
+  test("data and control lines are parsed identically however the stream is chunked", async () => {
     const body = fc.oneof(
       fc.uint8Array({ maxLength: 50 }).map((bytes) => Buffer.from(bytes)),
       fc
         .constantFrom("\n", `\n${nonce}`, `\n${nonce.slice(0, 9)}`, `${nonce} end`, "\n\n")
         .map((text) => Buffer.from(text)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(body, { maxLength: 8 }),
         fc.array(fc.nat(600), { maxLength: 12 }),
@@ -103,8 +103,8 @@ describe("control lines in a shell's output", () => {
     );
   });
 
-  test("a printf format contains no NUL and no unescaped quote", () => {
-    fc.assert(
+  test("a printf format contains no NUL and no unescaped quote", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         const format = printfFormat(bytes).toString("latin1");
         expect(format).not.toContain("\0");

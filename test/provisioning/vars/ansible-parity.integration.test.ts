@@ -126,8 +126,8 @@ const values: fc.Arbitrary<JsonValue> = fc.letrec<{ value: JsonValue }>((tie) =>
   ),
 })).value as fc.Arbitrary<JsonValue>;
 
-test.skipIf(because(whyNoAnsible))("JSON and YAML output matches Ansible's", () => {
-  const samples = fc.sample(values, { numRuns: 400, seed: 7 });
+test.skipIf(because(whyNoAnsible))("JSON and YAML output matches Ansible's", async () => {
+  const samples = await fc.sample(values, { numRuns: 400, seed: 7 });
   const variables = Object.fromEntries(samples.map((value, index) => [`v${index}`, value]));
   const forms = ["to_json", "to_nice_json", "to_yaml", "to_nice_yaml"];
   const templates = samples.flatMap((_value, index) => forms.map((form) => `<{{ v${index} | ${form} }}>`));

@@ -93,13 +93,13 @@ const seed = givenSeed ?? 20261121;
 const runs = isSoak ? 40_000 : 4_000;
 
 describe.skipIf(because(whyNoAnsible))("Python's jinja2 and ours", () => {
-  test("agree on random expressions", () => {
-    const samples = fc.sample(randomExpression, { numRuns: runs, seed }).filter(hasNoAddress);
+  test("agree on random expressions", async () => {
+    const samples = (await fc.sample(randomExpression, { numRuns: runs, seed })).filter(hasNoAddress);
     expect(differences(samples.map((text) => `{{ ${text} }}`)).slice(0, 20)).toEqual([]);
   });
 
-  test("agree on random templates", () => {
-    const samples = fc.sample(randomTemplate, { numRuns: runs, seed }).filter(hasNoAddress);
+  test("agree on random templates", async () => {
+    const samples = (await fc.sample(randomTemplate, { numRuns: runs, seed })).filter(hasNoAddress);
     expect(differences(samples).slice(0, 20)).toEqual([]);
   });
 });

@@ -40,8 +40,8 @@ const tree = fc.record(
 );
 
 describe("a layered scope", () => {
-  test("resolves random layers as if they were overlaid in Ansible's precedence order", () => {
-    fc.assert(
+  test("resolves random layers as if they were overlaid in Ansible's precedence order", async () => {
+    await fc.assert(
       fc.property(tree, (generated) => {
         const oracle = new Map<string, string[]>();
         const parts: Record<string, Layer | Layer[] | undefined> = {};

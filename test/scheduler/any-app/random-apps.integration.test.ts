@@ -96,7 +96,7 @@ describe.skipIf(because(whyNoZooKeeper ?? whyNoHaproxy))("a random app definitio
   test(`none of ${apps} random definitions disrupts another running app`, {
     timeout: 3_600_000,
   }, async () => {
-    const definitions = fc.sample(arbitraryApp(cluster), apps);
+    const definitions = await fc.sample(arbitraryApp(cluster), apps);
     for (let start = 0; start < definitions.length; start += appsAtOnce) {
       const some = definitions.slice(start, start + appsAtOnce);
       try {

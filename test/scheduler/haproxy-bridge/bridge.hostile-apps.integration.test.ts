@@ -224,7 +224,7 @@ describe.skipIf(because(whyNoHaproxy))("hostile apps", () => {
       await bridge.sync();
     }
     let taken = 0;
-    for (const apps of fc.sample(
+    for (const apps of await fc.sample(
       fc.array(appOf(own), { minLength: appsAtOnce, maxLength: appsAtOnce }),
       turns,
     )) {

@@ -15,9 +15,9 @@ describe("in an election", () => {
     expect(decideElection(names, undefined, prefix)).toEqual({ role: "absent" });
   });
 
-  test("exactly one candidate leads, and each of the others watches a different predecessor", () => {
+  test("exactly one candidate leads, and each of the others watches a different predecessor", async () => {
     const sequences = fc.uniqueArray(fc.nat(), { minLength: 1, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(sequences, (found) => {
         const names = found.map(node);
         const roles = names.map((name) => decideElection(names, name, prefix));

@@ -5,7 +5,7 @@ import { encodeConnect, frameRequest, requests } from "../../../src/scheduler/zo
 import fc from "../../support/property.ts";
 
 describe("Jute encoding", () => {
-  test("reads back every value that was written", () => {
+  test("reads back every value that was written", async () => {
     const value = fc.tuple(
       fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }),
       fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
@@ -14,7 +14,7 @@ describe("Jute encoding", () => {
       fc.string({ unit: "grapheme" }),
       fc.array(fc.string()),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(value, ([int, long, bool, bytes, text, texts]) => {
         const writer = new JuteWriter();
         writer.int(int).long(long).bool(bool).buffer(bytes).string(text);

@@ -35,11 +35,11 @@ describe("reconnecting", () => {
     expect(() => new ReconnectPlan([], Math.random, 30_000)).toThrow("No ZooKeeper server is given");
   });
 
-  test("each pass over the servers tries every server once, in a random order", () => {
-    fc.assert(
+  test("each pass over the servers tries every server once, in a random order", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 7 }),
-        fc.infiniteStream(fc.double({ min: 0, max: 0.999, noNaN: true })),
+        fc.iterator(fc.double({ min: 0, max: 0.999, noNaN: true }), { minLength: Number.POSITIVE_INFINITY }),
         (size, randoms) => {
           const servers = Array.from({ length: size }, (_, index) => index);
           const plan = new ReconnectPlan(servers, () => randoms.next().value as number, 10_000);

@@ -7,8 +7,8 @@ import {
 import { changesBetween } from "../../../src/scheduler/zookeeper/tree.ts";
 import fc from "../../support/property.ts";
 
-test("any value survives a round trip through a node", () => {
-  fc.assert(
+test("any value survives a round trip through a node", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), fc.constantFrom(1, 2_000), (bytes, times) => {
       const value = Buffer.concat(Array.from({ length: times }, () => Buffer.from(bytes)));
       const node = decodeNode(Buffer.from(encodeUnsplitValue(compressIfWorthwhile(value))));

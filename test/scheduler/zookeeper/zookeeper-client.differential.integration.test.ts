@@ -23,7 +23,7 @@ describe.skipIf(because(whyNoZooKeeper))("our client on a real ZooKeeper", () =>
     const oracle = await connectOracle(ensemble.connectString);
     let runs = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(action, { minLength: 1, maxLength: 12 }), async (actions) => {
+      fc.property(fc.array(action, { minLength: 1, maxLength: 12 }), async (actions) => {
         runs += 1;
         const [ours, theirs] = [`/ours-${runs}`, `/theirs-${runs}`];
         await client.create(ours);

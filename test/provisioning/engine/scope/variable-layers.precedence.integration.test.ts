@@ -14,14 +14,14 @@ const run = promisify(execFile);
  * Chooses the precedence levels at which each test variable is set. For each level, one variable is set there and at
  * all weaker levels. Another 200 variables get random sets of levels.
  */
-function chosenLevels(): ReadonlyMap<string, ReadonlySet<number>> {
+async function chosenLevels(): Promise<ReadonlyMap<string, ReadonlySet<number>>> {
   const chosen = new Map<string, ReadonlySet<number>>();
   const upTo = (last: number, but: number): ReadonlySet<number> =>
     new Set([...levels.keys()].filter((level) => level <= last && level !== but));
   for (const last of levels.keys()) {
     if (last !== factsLevel) chosen.set(`up_to_${last}`, upTo(last, factsLevel));
   }
-  const subsets = fc.sample(fc.subarray([...levels.keys()], { minLength: 1, maxLength: 8 }), {
+  const subsets = await fc.sample(fc.subarray([...levels.keys()], { minLength: 1, maxLength: 8 }), {
     numRuns: 200,
     seed: 22,
   });
@@ -36,7 +36,7 @@ function chosenLevels(): ReadonlyMap<string, ReadonlySet<number>> {
   return chosen;
 }
 
-const chosen = chosenLevels();
+const chosen = await chosenLevels();
 
 /** Each variable's strongest level, which wins in Ansible's order. */
 const expected = Object.fromEntries(

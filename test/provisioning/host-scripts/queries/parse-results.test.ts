@@ -301,8 +301,8 @@ describe("the ls fallback for stat", () => {
   });
 });
 
-test("bytes that are not UTF-8 survive decoding and encoding", () => {
-  fc.assert(
+test("bytes that are not UTF-8 survive decoding and encoding", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       expect(encodeHostText(decodeHostText(bytes)).equals(Buffer.from(bytes))).toBe(true);
     }),
@@ -357,9 +357,9 @@ describe("corrupted output", () => {
         ),
       );
 
-  test("corrupted query output yields results or a bad-answer error, never a crash", () => {
+  test("corrupted query output yields results or a bad-answer error, never a crash", async () => {
     expect(parseQueryResults(good, questions)).toHaveLength(questions.length);
-    fc.assert(
+    await fc.assert(
       fc.property(mutated(good.stdout), (stdout) =>
         survives(() => parseQueryResults({ stdout, stderr: good.stderr }, questions)),
       ),
@@ -367,8 +367,8 @@ describe("corrupted output", () => {
     );
   });
 
-  test("corrupted fact output yields facts or a bad-answer error, never a crash", () => {
-    fc.assert(
+  test("corrupted fact output yields facts or a bad-answer error, never a crash", async () => {
+    await fc.assert(
       fc.property(mutated(facts.stdout), (stdout) =>
         survives(() => readGatheredFacts({ stdout, stderr: facts.stderr })),
       ),
@@ -376,8 +376,8 @@ describe("corrupted output", () => {
     );
   });
 
-  test("query output that is truncated at any point is a bad-answer error", () => {
-    fc.assert(
+  test("query output that is truncated at any point is a bad-answer error", async () => {
+    await fc.assert(
       fc.property(fc.nat(good.stdout.length - 6), (length) => {
         expect(() =>
           parseQueryResults({ stdout: good.stdout.subarray(0, length), stderr: good.stderr }, questions),

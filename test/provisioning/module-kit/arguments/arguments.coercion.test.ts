@@ -114,9 +114,9 @@ describe("arguments", () => {
     expect(secretsOf(args, given)).toEqual(["p%40ss", "p@ss", "abc", "key1"]);
   });
 
-  test("parsing never throws, whatever the input", () => {
-    fc.assert(fc.property(fc.jsonValue(), (given) => void read(given)));
-    fc.assert(
+  test("parsing never throws, whatever the input", async () => {
+    await fc.assert(fc.property(fc.jsonValue(), (given) => void read(given)));
+    await fc.assert(
       fc.property(
         fc.dictionary(
           fc.constantFrom("name", "on", "count", "items", "pairs", "mode", "upgrade"),
@@ -129,9 +129,9 @@ describe("arguments", () => {
 });
 
 describe("splitting a command into words", () => {
-  test("quoting each word and splitting gives the words back", () => {
+  test("quoting each word and splitting gives the words back", async () => {
     const quoted = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.string()), (words) => {
         const split = splitWords(words.map(quoted).join(" "));
         expect("words" in split && split.words).toEqual(words);

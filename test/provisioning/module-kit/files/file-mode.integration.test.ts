@@ -14,12 +14,12 @@ const rights = fc.constantFrom("", "r", "w", "x", "X", "rw", "rx", "rwx", "rwX",
 const clause = fc.tuple(who, fc.constantFrom("+", "-", "="), rights).map((parts) => parts.join(""));
 const clauses = fc.array(clause, { minLength: 1, maxLength: 3 }).map((list) => list.join(","));
 
-test("random symbolic modes resolve to the same bits as with the real chmod", () => {
+test("random symbolic modes resolve to the same bits as with the real chmod", async () => {
   const file = join(root, "file");
   const folder = join(root, "folder");
   writeFileSync(file, "");
   mkdirSync(folder);
-  fc.assert(
+  await fc.assert(
     fc.property(clauses, fc.integer({ min: 0, max: 0o777 }), fc.boolean(), (letters, bits, isDirectory) => {
       // On directories, chmod keeps the s bits despite `=`. Ansible clears them, and so does Provision.
       fc.pre(!isDirectory || !(letters.includes("s") && letters.includes("=")));

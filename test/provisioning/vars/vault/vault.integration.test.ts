@@ -204,8 +204,8 @@ describe.skipIf(because(whyNoAnsible))("compatibility with ansible-vault", () =>
   });
 });
 
-test("arbitrary bytes survive encryption and decryption, and one changed digit is detected", () => {
-  fc.assert(
+test("arbitrary bytes survive encryption and decryption, and one changed digit is detected", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(), (bytes, at) => {
       const secret = { id: "default", password: () => Buffer.from("p") };
       const sealed = encryptVault(bytes, secret);

@@ -146,7 +146,7 @@ describe("haproxy.cfg", () => {
     );
   });
 
-  test("contains only lines from the template and binds no port twice, whatever Marathon returns", () => {
+  test("contains only lines from the template and binds no port twice, whatever Marathon returns", async () => {
     const nasty = fc.oneof(
       fc.string(),
       fc.constantFrom(
@@ -196,7 +196,7 @@ describe("haproxy.cfg", () => {
     });
     const known =
       /^($|# |(global|defaults|listen [\w.-]+|frontend [\w-]+|backend (app|health):[\w.:-]+)$| {4}(log|stats|chroot|user|group|daemon|max-spread-checks|load-server-state-from-file|mworker-max-reloads|no strict-limits|noreuseport|httpclient.ssl.verify|#|mode|retry-on|option|balance|retries|timeout|default-server|bind|http-check|http-request|use_backend|stick-table|cookie|server) ?)/;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(app, { maxLength: 5 }), (apps) => {
         const { text } = renderHaproxy(apps, { frontPort: 80 });
         for (const line of text.split("\n")) expect(line).toMatch(known);

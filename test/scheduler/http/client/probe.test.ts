@@ -35,7 +35,7 @@ describe("a probe", () => {
       port: fc.constantFrom(target.port, 99_999, -1, 1.5, Number.NaN),
     });
     await fc.assert(
-      fc.asyncProperty(odd, async (fields) => {
+      fc.property(odd, async (fields) => {
         expect(await probe({ ...target, ...fields })).toEqual(expect.any(Object));
       }),
       { numRuns: 200, examples: [[{ protocol: "HTTP", path: "\ud800", port: target.port }]] },

@@ -37,8 +37,8 @@ function inPieces(bytes: Buffer, sizes: readonly number[]): Buffer[] {
 const pieceSizes = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 5 });
 
 describe("RecordIO", () => {
-  test("records are decoded correctly however the bytes are split into chunks", () => {
-    fc.assert(
+  test("records are decoded correctly however the bytes are split into chunks", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 40 })), pieceSizes, (records, sizes) => {
         const decoder = new RecordDecoder();
         const wire = Buffer.concat(records.map(encodeRecord));
@@ -71,12 +71,12 @@ describe("server-sent events", () => {
     );
   });
 
-  test("events are decoded correctly however the bytes are split into chunks", () => {
+  test("events are decoded correctly however the bytes are split into chunks", async () => {
     const event = fc.record({
       event: fc.stringMatching(/^[a-z_]{1,10}$/),
       data: fc.string().map((text) => text.replace(/\r\n?/g, "\n")),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event), pieceSizes, (events, sizes) => {
         const decoder = new EventDecoder();
         const wire = events

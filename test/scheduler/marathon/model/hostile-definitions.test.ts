@@ -102,7 +102,7 @@ const agent = { cpus: 100, mem: 1_000_000, ports: "1-65535", attributes: { rack_
 test("a definition with one hostile value is either rejected, or can be stored, launched and checked", async () => {
   let launched = 0;
   await fc.assert(
-    fc.asyncProperty(mutated, async (app) => {
+    fc.property(mutated, async (app) => {
       const world = new World();
       if (!create(world, app)) return;
       world.offer({ a1: agent });

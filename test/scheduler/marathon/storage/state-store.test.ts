@@ -66,7 +66,7 @@ describe("storage", () => {
 
   test("after any sequence of events, the store loads the same apps, versions, instances and deployments", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(act, { maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(act, { maxLength: 60 }), async (steps) => {
         const world = new World({ maxVersions: 3 });
         for (const step of steps) perform(world, step);
         // Every new leader starts disconnected.
@@ -258,7 +258,7 @@ describe("storage", () => {
     );
     const change = fc.record({ key: fc.constantFrom(...keys), field, value: fc.jsonValue() });
     await fc.assert(
-      fc.asyncProperty(change, async ({ key, field, value }) => {
+      fc.property(change, async ({ key, field, value }) => {
         const store = await storeWith("/none", "{}");
         const name = [...store.values.keys()].find((found) => found.startsWith(key)) ?? key;
         const before = JSON.parse(Buffer.from(store.values.get(name)?.value ?? "{}").toString()) as object;

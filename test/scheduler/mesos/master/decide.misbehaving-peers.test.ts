@@ -81,7 +81,7 @@ describe("an agent with invalid registration data", () => {
     expect(offersIn(stage.tape, "f1")).toHaveLength(2);
   });
 
-  test("never keeps other agents from being offered and used", () => {
+  test("never keeps other agents from being offered and used", async () => {
     const quantity = fc.record({
       name: fc.constantFrom("cpus", "mem", "ports", ""),
       type: fc.constantFrom("SCALAR", "RANGES", "SET", "TEXT"),
@@ -96,7 +96,7 @@ describe("an agent with invalid registration data", () => {
       resources: fc.array(quantity),
       attributes: fc.array(quantity),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(info, info, (first, second) => {
         const stage = new MasterHarness();
         for (const [session, said] of Object.entries({ first, second })) {

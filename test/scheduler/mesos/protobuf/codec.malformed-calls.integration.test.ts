@@ -96,7 +96,7 @@ test.each<Api>(["scheduler", "master", "executor", "agent"])(
     await bystander.state(api, "TASK_RUNNING");
     const numRuns = isSoak ? 500 : 30;
     await fc.assert(
-      fc.asyncProperty(malformed(api), (body) => expectUnreadable(api, body)),
+      fc.property(malformed(api), (body) => expectUnreadable(api, body)),
       { numRuns },
     );
     const records = fc.oneof(
@@ -106,7 +106,7 @@ test.each<Api>(["scheduler", "master", "executor", "agent"])(
         .map((length) => Buffer.concat([Buffer.from(`${length}\n`), validCall(api)])),
     );
     await fc.assert(
-      fc.asyncProperty(records, fc.integer({ min: 2 ** 26 + 1 }), async (record, bytes) => {
+      fc.property(records, fc.integer({ min: 2 ** 26 + 1 }), async (record, bytes) => {
         const response = await post(api, record, "application/recordio");
         expect([response.status, await response.text()]).toEqual([
           415,

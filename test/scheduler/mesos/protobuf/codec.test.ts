@@ -56,9 +56,9 @@ describe("encoding", () => {
     },
   );
 
-  test("no JSON value in a task makes the message unreadable", () => {
+  test("no JSON value in a task makes the message unreadable", async () => {
     const names = fc.constantFrom(...Object.keys(messageType("TaskInfo").fields));
-    fc.assert(
+    await fc.assert(
       fc.property(names, fc.jsonValue({ maxDepth: 2 }), (name, value) => {
         expect(roundTrip("TaskInfo", { ...task, [name]: value })).toHaveProperty("task_id.value");
       }),
@@ -108,10 +108,10 @@ describe("decoding", () => {
     expect(() => decode("HealthCheck.HTTPCheckInfo", packed)).toThrow("limit of 1000000 fields");
   });
 
-  test("fails only with WireError on a corrupted message", () => {
+  test("fails only with WireError on a corrupted message", async () => {
     const valid = encode("TaskInfo", task);
     const changes = fc.array(fc.tuple(fc.nat(valid.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(changes, (changed) => {
         const bytes = Buffer.from(valid);
         for (const [at, byte] of changed) bytes[at] = byte;

@@ -32,11 +32,11 @@ describe("resources", () => {
     expect(() => parseResources(text)).toThrow();
   });
 
-  test("add and subtract ranges like sets of integers", () => {
+  test("add and subtract ranges like sets of integers", async () => {
     const ports = fc.uniqueArray(fc.integer({ min: 1, max: 40 }), { maxLength: 30 });
     const of = (list: readonly number[]): Resources =>
       parseResources(`ports:[${list.map((port) => `${port}-${port}`).join(",")}]`);
-    fc.assert(
+    await fc.assert(
       fc.property(ports, ports, (mine, others) => {
         const [one, other] = [of(mine), of(others)];
         expect(one.minus(other).equals(of(mine.filter((port) => !others.includes(port))))).toBe(true);
@@ -117,8 +117,8 @@ describe("resources", () => {
     .tuple(fc.nat(9000), fc.array(range, { maxLength: 5 }), fc.subarray(["a", "b", "c"]))
     .map(([cpus, list, items]) => parseResources(`cpus:${cpus / 1000};ports:[${list}];disks:{${items}}`));
 
-  test("are restored exactly by adding back a subtracted part", () => {
-    fc.assert(
+  test("are restored exactly by adding back a subtracted part", async () => {
+    await fc.assert(
       fc.property(resources, resources, (whole, part) => {
         const rest = whole.minus(part);
         expect(whole.contains(rest)).toBe(true);
@@ -127,8 +127,8 @@ describe("resources", () => {
     );
   });
 
-  test("survive a round trip through the wire and string formats", () => {
-    fc.assert(
+  test("survive a round trip through the wire and string formats", async () => {
+    await fc.assert(
       fc.property(
         resources,
         (some) =>

@@ -166,10 +166,10 @@ describe("in scheduler events", () => {
       expect(parseWireLeniently(schedulerEventSchema, update({ timestamp })).value).toEqual(update({}));
   });
 
-  test("arbitrary field values are either parsed or rejected, and the input is never modified", () => {
+  test("arbitrary field values are either parsed or rejected, and the input is never modified", async () => {
     const odd = fc.jsonValue();
     const field = fc.constantFrom("task_id", "agent_id", "timestamp", "container_status", "labels", "uuid");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(field, odd), (fields) => {
         const event = update(fields);
         const before = structuredClone(event);

@@ -148,7 +148,7 @@ test("a batched loop gives the same result as running its items one by one", {
   let runs = 0;
   const endIfLate = sampleTimeLimit(timeLimitMs);
   await fc.assert(
-    fc.asyncProperty(cases, async (each) => {
+    fc.property(cases, async (each) => {
       endIfLate();
       runs++;
       expect(await outcomeOf(each, true)).toEqual(await outcomeOf(each, false));

@@ -24,7 +24,7 @@ describe.skipIf(because(!canCreateNamespacedMachines() && "they need namespaces 
     }, async () => {
       const endIfLate = sampleTimeLimit(timeLimitMs);
       await fc.assert(
-        fc.asyncProperty(randomPlaybook(most), async (each) => {
+        fc.property(randomPlaybook(most), async (each) => {
           endIfLate();
           expect(await runRandomPlaybook(each, true)).toEqual(await runRandomPlaybook(each, false));
         }),
@@ -37,7 +37,7 @@ describe.skipIf(because(!canCreateNamespacedMachines() && "they need namespaces 
     }, async () => {
       const endIfLate = sampleTimeLimit(timeLimitMs);
       await fc.assert(
-        fc.asyncProperty(randomPlaybook(most), randomLosses, async (each, losses) => {
+        fc.property(randomPlaybook(most), randomLosses, async (each, losses) => {
           endIfLate();
           const lost = await runRandomPlaybook(each, true, losses);
           if (isUnnoticed(lost)) expect(lost).toEqual(await runRandomPlaybook(each, false));

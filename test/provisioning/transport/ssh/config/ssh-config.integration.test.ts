@@ -114,7 +114,7 @@ const block = fc.oneof(
 test("random blocks and options are interpreted as by ssh -G", async () => {
   const texts = fc.array(fc.tuple(block, fc.array(option, { maxLength: 3 })), { maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(texts, (blocks) =>
+    fc.property(texts, (blocks) =>
       expectAlike(
         blocks.map(([head, lines]) => [head, ...lines.map((line) => `  ${line}`)].join("\n")).join("\n"),
       ),

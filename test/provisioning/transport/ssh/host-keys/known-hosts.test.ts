@@ -73,8 +73,8 @@ describe("known_hosts", () => {
     expect(fingerprint(key)).toMatch(/^SHA256:[A-Za-z0-9+/]{43}$/);
   });
 
-  test("random text never crashes the parser and never makes a host known", () => {
-    fc.assert(
+  test("random text never crashes the parser and never makes a host known", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary" }), (text) => {
         const lines = parseKnownHosts(text);
         expect(checkHostKey(lines, "web1", key).is).not.toBe("known");

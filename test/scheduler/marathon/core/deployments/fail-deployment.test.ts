@@ -340,9 +340,9 @@ test("a rollback too large for the store is not started, since writing it would 
   expect(world.state.apps.size).toBe(1);
 });
 
-test("a rollback never kills an old instance, and restores the previous instance count", () => {
+test("a rollback never kills an old instance, and restores the previous instance count", async () => {
   const share = fc.constantFrom(0, 0.3, 0.5, 1);
-  fc.assert(
+  await fc.assert(
     fc.property(share, share, fc.integer({ min: 1, max: 5 }), fc.nat(6), (least, over, instances, steps) => {
       const world = new World();
       const said = { minimumHealthCapacity: least, maximumOverCapacity: over, deadlineSeconds: 600 };

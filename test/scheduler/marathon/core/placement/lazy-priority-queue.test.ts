@@ -19,10 +19,10 @@ test("ranks are compared by their first differing number, and the lower wins", (
   expect(others.map((other) => Math.sign(compareRanks([1, 1, 1], other)))).toEqual([-1, -1, -1, 0, 1, 1, 1]);
 });
 
-test("the queue returns the same best item as a full sort, even after ranks get worse", () => {
+test("the queue returns the same best item as a full sort, even after ranks get worse", async () => {
   const rank = fc.tuple(fc.nat(3), fc.nat(3), fc.nat(3));
   const change = fc.tuple(fc.nat(), rank);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(rank, { minLength: 1 }), fc.array(change), (ranks, changes) => {
       const items = ranks.map((now) => ({ now: now as Rank }));
       const order = new LazyPriorityQueue(items, ({ now }) => now);

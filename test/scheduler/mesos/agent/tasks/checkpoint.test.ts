@@ -99,12 +99,12 @@ test("recovery removes a run directory that belongs to no known task", () => {
   expect(readdirSync(inMeta("runs"))).toEqual(["c"]);
 });
 
-test("ids with any characters get their own files inside the checkpoint directory", () => {
+test("ids with any characters get their own files inside the checkpoint directory", async () => {
   const ids = fc.oneof(
     fc.string({ minLength: 1, maxLength: 255, unit: "grapheme" }),
     fc.constantFrom("..", ".", "../x", "a/b", "a.json"),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(ids, { minLength: 1, maxLength: 4 }), (names) => {
       const checkpoint = new Checkpoint(workDir);
       for (const name of names) checkpoint.keepTask(taskOf(name, name));

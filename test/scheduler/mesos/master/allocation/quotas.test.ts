@@ -257,7 +257,7 @@ describe("in any order of events", () => {
     expect(cluster.core.state.faults.size).toBe(0);
   }
 
-  test("offers never exceed an agent's resources or a quota limit, and never include resources that a guarantee needs", () => {
+  test("offers never exceed an agent's resources or a quota limit, and never include resources that a guarantee needs", async () => {
     const scenario = fc.record({
       agents: fc.array(amounts(8), { minLength: 1, maxLength: 6 }),
       marathon: amounts(10),
@@ -288,10 +288,10 @@ describe("in any order of events", () => {
         }
       }
     });
-    fc.assert(property, { numRuns });
+    await fc.assert(property, { numRuns });
   });
 
-  test("Marathon can launch its whole guarantee at once", () => {
+  test("Marathon can launch its whole guarantee at once", async () => {
     const scenario = fc.record({
       agents: fc.array(amounts(8), { maxLength: 5 }),
       size: amounts(8),
@@ -309,6 +309,6 @@ describe("in any order of events", () => {
       cluster.fill("other", small);
       expect(cluster.fill("marathon", text(size), 1)).toBe(1);
     });
-    fc.assert(property, { numRuns });
+    await fc.assert(property, { numRuns });
   });
 });
