@@ -70,8 +70,6 @@ export const limits = {
   closeTimeoutMs: 1000,
   /** The smallest maximum packet size that a host may announce for a channel. OpenSSH announces 32 KiB. */
   leastPacketBytes: 512,
-  /** How many bytes a host may send beyond an SSH channel's flow-control window. */
-  beyondWindowBytes: 2 * 1024 * 1024,
   /**
    * The requested and the maximum prime size of a Diffie-Hellman group exchange. Testing 3072 bits takes 2 s, and the
    * time grows cubically.

@@ -42,7 +42,6 @@ import { onRemainingAuthMethods, preferSha512 } from "./ssh2/auth-messages.ts";
 import { callbackGuardFor } from "./ssh2/callback-errors.ts";
 import { hardenClient } from "./ssh2/harden-client.ts";
 import { connectWithCertificates } from "./ssh2/host-certificate-patch.ts";
-import { importSessionKeys } from "./ssh2/import-session-keys.ts";
 import { loadSsh2 } from "./ssh2/load-ssh2.ts";
 import {
   coalesceWrites,
@@ -178,6 +177,7 @@ async function commandStream(command: string): Promise<Duplex> {
     stdio: ["pipe", "pipe", "inherit"],
   });
   await waitForSpawn(child);
+  // @ts-expect-error Node accepts a pair of its own streams, but its types list only a pair of web streams.
   const stream = Duplex.from({ writable: child.stdin, readable: child.stdout });
   stream.once("close", () => child.kill());
   return stream;
@@ -293,7 +293,6 @@ function handshake({ client, settings, sock, abort, deadline, ...planned }: Hand
     });
     client.on("handshake", () => {
       isKeyExchanged = true;
-      importSessionKeys(client);
     });
     client.on("error", (error: Error & { level?: string }) => {
       // If the agent fails to sign, ssh2 continues with the next key.

@@ -57,10 +57,11 @@ function boundChannels({ _handlers: handlers }: Protocol, channels: Channels): v
   }
   for (const name of ["CHANNEL_DATA", "CHANNEL_EXTENDED_DATA"] as const) {
     const handle = handlers[name];
-    handlers[name] = (protocol, id, ...rest) => {
-      if ((channels.get(id)?.incoming?.window ?? 0) < -limits.beyondWindowBytes)
+    handlers[name] = (protocol, id, data, ...rest) => {
+      // ssh2 would drop the packet silently, which leaves a gap in the stream.
+      if ((data as Buffer).length > (channels.get(id)?.incoming?.window ?? Number.POSITIVE_INFINITY))
         throw new Error("the SSH server sent more data than the channel window allows");
-      handle(protocol, id, ...rest);
+      handle(protocol, id, data, ...rest);
     };
   }
 }
