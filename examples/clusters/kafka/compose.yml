@@ -2,7 +2,7 @@
 name: kafka
 
 x-node: &node
-  image: ${REGISTRY:-docker.io/apache}/kafka:4.1.1
+  image: ${REGISTRY:-docker.io/apache}/kafka:4.4.0
   restart: unless-stopped
 
 x-settings: &settings

@@ -1,5 +1,5 @@
 /** The Java scheduler driver against a real master and agent on loopback. */
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
@@ -21,7 +21,9 @@ import { freePorts } from "../../support/zookeeper.ts";
 const shadedJar = join(sparkHome, "jars/mesos-1.4.3-shaded-protobuf.jar");
 const protobufJar = "/usr/share/java/protobuf.jar";
 const jarjar = "/usr/share/java/jarjar.jar";
-const missing = ["/usr/bin/javac", protobufJar, jarjar].find((file) => !existsSync(file));
+const missing = spawnSync("javac", ["--version"]).error
+  ? "javac"
+  : [protobufJar, jarjar].find((file) => !existsSync(file));
 const classPaths = { shaded: "shaded.jar:shaded", plain: `plain.jar:plain:${protobufJar}` };
 let cwd = "";
 
