@@ -1,7 +1,7 @@
 /** Entry point of `import … from "provision"`. It loads on an old Node too, so that it can report the required version. */
 import { existsSync } from "node:fs";
 
-const minimumNode = 24;
+const minimumNode = 26;
 
 /** @type {typeof import("./cluster/rehearsal/library-types.d.ts").rehearse} */
 export const rehearse = async (options) => (await loadLibrary()).rehearse(options);

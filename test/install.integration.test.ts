@@ -80,13 +80,13 @@ const callLibrary = (setup = ""): string[] => [
   `${setup}; const { rehearse } = await import("provision"); await rehearse({ name: "Not Valid" });`,
 ];
 
-test("the library loads on Node 24, and reports that it requires Node 24 on an older version", async () => {
+test("the library loads on Node 26, and reports that it requires Node 26 on an older version", async () => {
   await expect(run(callLibrary(), at("global/lib"))).rejects.toThrow('start the rehearsal "Not Valid"');
-  const old = callLibrary('Object.defineProperty(process.versions, "node", { value: "20.1.0" })');
-  await expect(run(old, at("global/lib"))).rejects.toThrow(/requires Node 24 or later.*Node 20\.1\.0/);
+  const old = callLibrary('Object.defineProperty(process.versions, "node", { value: "24.1.0" })');
+  await expect(run(old, at("global/lib"))).rejects.toThrow(/requires Node 26 or later.*Node 24\.1\.0/);
 });
 
-test("with Node 24 on PATH, the command needs no cache", async () => {
+test("with Node 26 on PATH, the command needs no cache", async () => {
   const path = `PATH=${join(packageRoot, "node_modules/.bin")}:${env.PATH}`;
   expect(await run(["env", path, "XDG_CACHE_HOME=/dev/null", provision, "--version"])).toBe(versionLine);
 });

@@ -8,6 +8,12 @@
     quiet: true
   when: scheduler_node | length > 0 or scheduler_runtime.node is defined
 
+- name: Install the library that Node needs
+  apt:
+    name: libatomic1
+    install_recommends: false
+    cache_valid_time: "{{ base_package_lists_max_age_s | default(604800) }}"
+
 # The archive holds one folder, .VERSION.part; it gets its name only when it is whole and starts.
 - name: Create the runtime directory
   file:

@@ -6,7 +6,12 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type { JsonObject, JsonValue } from "../../base/data/json.ts";
-import { isOlderThanPinned, nodeOverrides, pinnedNodeVersion } from "../../cluster/runtime/node-override.ts";
+import {
+  isOlderThanPinned,
+  isSuperseded,
+  nodeOverrides,
+  pinnedNodeVersion,
+} from "../../cluster/runtime/node-override.ts";
 import type { PinnedPackage } from "../../cluster/runtime/node-packages.ts";
 import { type Cpu, prepareRuntime, type Runtime } from "../../cluster/runtime/prepare-runtime.ts";
 import type { RunRequest } from "../../provisioning/engine/api/run-request.ts";
@@ -29,9 +34,11 @@ export async function runtimeVars(
   const overrides = readNodeOverrides(request, io);
   for (const [machine, cpu] of Object.entries(cpuByMachine)) {
     const node = overrides.get(machine);
-    if (node !== undefined)
-      runtimes[machine] = { ...(await buildRuntime(cpu, io, node)), node: node.version };
-    else if (overrides.size === 0 && shouldPrepareRuntime(cpu, io))
+    if (node !== undefined) {
+      const runtime = await buildRuntime(cpu, io, isSuperseded(node.version) ? undefined : node);
+      // The role compares `node` with each host's `scheduler_node`.
+      runtimes[machine] = { ...runtime, node: node.version };
+    } else if (overrides.size === 0 && shouldPrepareRuntime(cpu, io))
       runtimes[machine] = { ...(await buildRuntime(cpu, io)) };
   }
   return { scheduler_runtimes: runtimes, ...sharedNameVars(request, io) };
@@ -52,7 +59,9 @@ function readNodeOverrides(request: RunRequest, io: CliIo): ReadonlyMap<string, 
   const [node] = overrides.values();
   if (node !== undefined && isOlderThanPinned(node.version))
     createWarningPrinter(io)(
-      `scheduler_node selects Node ${node.version}, which is older than the bundled ${pinnedNodeVersion}: remove it to get the security updates`,
+      isSuperseded(node.version)
+        ? `scheduler_node selects Node ${node.version}, which is too old for the daemons, so the hosts get the bundled ${pinnedNodeVersion}: remove the variable`
+        : `scheduler_node selects Node ${node.version}, which is older than the bundled ${pinnedNodeVersion}: remove it to get the security updates`,
       variable?.span,
     );
   return overrides;

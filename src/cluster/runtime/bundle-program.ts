@@ -73,7 +73,7 @@ const common = {
   bundle: true,
   write: false,
   platform: "node",
-  target: "node24",
+  target: "node26",
   format: "esm",
   legalComments: "none",
   // Source paths in the output are relative to this directory, so that every clone produces the same bytes.

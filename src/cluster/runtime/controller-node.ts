@@ -17,7 +17,7 @@ export async function installControllerNode(link: string): Promise<number> {
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     const retry = error instanceof ProvisionError && error.fix !== undefined ? `${error.fix}; or ` : "";
-    process.stderr.write(`error[not-ready]\n${reason}\n  fix: ${retry}install Node 24 or later\n`);
+    process.stderr.write(`error[not-ready]\n${reason}\n  fix: ${retry}install Node 26 or later\n`);
     return 1;
   }
 }
@@ -31,7 +31,7 @@ async function fetchControllerNode(cacheDir: string): Promise<string> {
     cacheDir,
     onProgress: (text) => process.stderr.write(`provision: ${text}\n`),
   });
-  // Check that the binary runs. It does not with musl, an old glibc or a noexec mount.
+  // Check that the binary runs. It does not with musl, an old glibc or a noexec mount, or without libatomic.
   await runProgram(file, ["--version"]).catch((cause: unknown) => {
     throw new Error(`Cannot run the downloaded Node on this machine: ${String(cause)}`, { cause });
   });

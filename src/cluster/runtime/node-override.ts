@@ -8,6 +8,9 @@ const packageNames = { x86_64: nodePackages["linux-x64"].name, aarch64: nodePack
 
 export const nodeOverrideFormat = `a mapping like {version: ${pinnedNodeVersion}, x86_64: sha512-…}, without templates, with a checksum for each CPU of the hosts (x86_64, aarch64)`;
 
+/** Inventories of release 0.3.0 may select Node 24. They stay valid, and their hosts get the pinned Node. */
+export const isSuperseded = (version: string): boolean => version.startsWith("24.");
+
 /**
  * Describes what is wrong with a `scheduler_node` value, or returns undefined if it is valid. An empty mapping selects
  * the pinned Node.
@@ -18,7 +21,7 @@ export function nodeOverrideProblem(value: JsonValue): string | undefined {
   const { version, ...checksums } = value;
   if (typeof version !== "string" || !/^\d+\.\d+\.\d+$/.test(version))
     return `version must be a full version number, such as ${pinnedNodeVersion}`;
-  if (!version.startsWith(`${major}.`))
+  if (!version.startsWith(`${major}.`) && !isSuperseded(version))
     return `Node ${version} is unsupported: the daemons need Node ${major}`;
   const unknown = Object.keys(checksums).find((key) => !Object.hasOwn(packageNames, key));
   if (unknown !== undefined) return `unknown key ${JSON.stringify(unknown)}`;

@@ -38,10 +38,8 @@ export const isWebSocket = (incoming: IncomingMessage): boolean =>
 
 /** Emits upgrade requests as "request" events. */
 export function acceptUpgrades(server: Server): void {
-  // Before Node 24.9, an "upgrade" listener would receive every request that has an Upgrade header, so upgrades are not
-  // supported there.
-  if (!("shouldUpgradeCallback" in server)) return;
-  server.shouldUpgradeCallback = wantsUpgrade;
+  // The types of Node declare this property only as a constructor option.
+  Object.assign(server, { shouldUpgradeCallback: wantsUpgrade });
   server.on("upgrade", (incoming: IncomingMessage, _: unknown, head: Buffer) => {
     const { socket } = incoming;
     socket.on("error", () => socket.destroy()).once("end", () => socket.destroy());
@@ -69,8 +67,7 @@ export function requireUpgrade(request: HttpRequest): void {
   throw new HttpError({
     status: 426,
     message: `This endpoint needs the header "Upgrade: ${execProtocol}"`,
-    details:
-      "Use provision app exec. A reverse proxy must pass the Upgrade and Connection headers, and a standalone cluster needs Node 24.9 or later",
+    details: "Use provision app exec. A reverse proxy must pass the Upgrade and Connection headers",
   });
 }
 
