@@ -12,8 +12,7 @@ export class FairQueue<T> {
   }
 
   push(owner: string, name: string, item: T): void {
-    const names = this.#waiting.get(owner) ?? new Map<string, T[]>();
-    this.#waiting.set(owner, names);
+    const names = this.#waiting.getOrInsertComputed(owner, () => new Map<string, T[]>());
     const row = names.get(name);
     if (row === undefined) names.set(name, [item]);
     else row.push(item);

@@ -38,3 +38,7 @@ test("each file that scales up in a soak is in exactly one soak job", () => {
 test("property tests get fast-check from support/property.ts, which fixes the seed", () => {
   expect(testsMatching(/^import (?!type).* from "fast-check";$/m)).toEqual([]);
 });
+
+test("property tests await their assertion, which would otherwise never fail the test", () => {
+  expect(testsMatching(/(?<!await )fc\.assert\(/)).toEqual([]);
+});

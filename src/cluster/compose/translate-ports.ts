@@ -229,8 +229,7 @@ function addressTextOf({ service, facts, project }: ServiceContext, mounts: read
   return [...variables, ...(command ?? []), ...(entrypoint ?? []), ...files, ...granted].join("\n");
 }
 
-const anyOf = (names: readonly string[]): string =>
-  `(?:${names.map((name) => name.replaceAll(/\W/g, "\\$&")).join("|")})`;
+const anyOf = (names: readonly string[]): string => `(?:${names.map(RegExp.escape).join("|")})`;
 
 function mentionedPorts(names: readonly string[], text: string): readonly number[] {
   // In postgres://db:1234@host, the number is a password.

@@ -27,7 +27,7 @@ export class WatchRegistry {
 
   add(kind: WatchKind, path: string, watcher: Watcher): void {
     const byPath = this.#watchers[kind];
-    byPath.set(path, (byPath.get(path) ?? new Set()).add(watcher));
+    byPath.getOrInsert(path, new Set()).add(watcher);
   }
 
   /** Removes and returns the watchers of an event. */

@@ -469,7 +469,7 @@ test("check mode warns about an unknown module even if its task is skipped", asy
   ]);
 });
 
-describe("--syntax-check", () => {
+describe("--syntax-check of templates", () => {
   const bad = "'{{ 1 + }}'";
   const task = `{debug: {}, name: ${bad}}`;
   async function told(rest: string, files: Record<string, string> = {}, plugins?: Partial<Plugins>) {

@@ -222,8 +222,7 @@ function serversOf(
         state: "the server has no URL starting with https:// or http://",
         fix: "pass its URL, or define it in ansible.cfg: [galaxy] server_list = NAME, and [galaxy_server.NAME] url = https://…",
       });
-    const server = made.get(source) ?? new GalaxyServer(settings, network);
-    made.set(source, server);
+    const server = made.getOrInsertComputed(source, () => new GalaxyServer(settings, network));
     return server;
   };
   return (source = only) => (source === undefined ? listed.map(([name]) => named(name)) : [named(source)]);

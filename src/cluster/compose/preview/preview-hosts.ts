@@ -43,14 +43,12 @@ function dnsLabel(appId: string): string {
   return label.length <= 63 ? label : `${label.slice(0, 54)}-${hash("sha256", appId).slice(0, 8)}`;
 }
 
-export const escapeRegExp = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, "\\$&");
-
 /** Replaces production's host names where `text` uses them as an address, as in a URL or a list of names. */
 export const withPreviewHosts = (text: string, routes: readonly PreviewRoute[]): string =>
   routes
     .flatMap(({ hosts, host }) => hosts.filter((one) => one.includes(".")).map((one) => [one, host] as const))
     .reduce(
       (result, [from, to]) =>
-        result.replaceAll(new RegExp(`(?<=^|//|[\\s,])${escapeRegExp(from)}(?![\\w.@-])`, "gi"), to),
+        result.replaceAll(new RegExp(`(?<=^|//|[\\s,])${RegExp.escape(from)}(?![\\w.@-])`, "gi"), to),
       text,
     );

@@ -6,7 +6,6 @@ import type { FileSource, Project } from "../project.ts";
 import type { Facts, Problem } from "../translation.ts";
 import { type Database, passwordVariables } from "./databases.ts";
 import { mapServices } from "./detach-services.ts";
-import { escapeRegExp } from "./preview-hosts.ts";
 
 interface PasswordChange {
   readonly databases: ReadonlyMap<string, Database>;
@@ -125,7 +124,7 @@ export function passwordReplacer(
   const patterns = old
     .toSorted((a, b) => b.length - a.length)
     .map((value) => {
-      const any = `(?:${[...new Set([value, encodeURIComponent(value)])].map(escapeRegExp).join("|")})`;
+      const any = `(?:${[...new Set([value, encodeURIComponent(value)])].map(RegExp.escape).join("|")})`;
       if (value.length >= 12 && !/^[a-z_-]+$/i.test(value)) return any;
       const assigned = `(?<=(?:${anyCase(passwordName)}["']?\\s{0,9}(?:=>|[=:,])\\s{0,9}|(?:^|\\s)-p)["']?)${any}(?=$|[\\s"'&;,])`;
       return `(?<=[^\\s:@]:|//:)${any}(?=@)|${assigned}`;

@@ -9,7 +9,7 @@ export function* parseCsv(
 ): Generator<string[]> {
   let rows = 0;
   let row: string[] = [];
-  const mark = delimiter.replace(/[\\^$.*+?()[\]{}|/-]/, "\\$&");
+  const mark = RegExp.escape(delimiter);
   const cell = new RegExp(
     `${skipsBlanks ? " *" : ""}(?:"((?:[^"]|"")*)")?([^${mark}\\r\\n]*)(${mark}|\\r?\\n|$)`,
     "g",

@@ -13,7 +13,7 @@ export async function encodeWithoutBlocking(type: Type, json: unknown): Promise<
     if (!(inner instanceof protobuf.Type) || field.required || field.map || !holdsList(value)) continue;
     rest[name] = undefined;
     if (value instanceof JsonList)
-      for await (const item of inTimeSlices(value, () => new Promise(setImmediate)))
+      for await (const item of inTimeSlices(value, () => new Promise((resolve) => setImmediate(resolve))))
         parts.push(asField(field, inner.encode(fromJson(inner, item)).finish()));
     else parts.push(asField(field, await encodeWithoutBlocking(inner, value)));
   }

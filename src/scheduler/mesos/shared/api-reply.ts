@@ -31,7 +31,7 @@ const json: Encoder = {
   type: jsonType,
   encode: JSON.stringify,
   async encodeLarge(message) {
-    const rest = (): Promise<void> => new Promise(setImmediate);
+    const rest = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
     return Buffer.concat(
       await collectTextAsBuffers(jsonPieces(message, listDepth), { rest, onBytes: () => undefined }),
     );

@@ -113,7 +113,7 @@ describe("provision inventory", () => {
   });
 });
 
-describe("provision inventory", () => {
+describe("the output of provision inventory", () => {
   const shown = async (argv: readonly string[]): Promise<string> => {
     const io = capturedIo({ cwd: join(casesDir, "basics") });
     expect(await inventoryCommand(["hosts.ini", ...argv], io)).toBe(0);

@@ -77,7 +77,7 @@ export function withCopiedVariables(
     if (copy !== undefined) return copy;
     const value = copyOf(evaluation.name(name, at, frame), name);
     const holder = holderOf(name, frame) ?? evaluation;
-    if (!(value instanceof Undefined)) copies.set(holder, (copies.get(holder) ?? new Map()).set(name, value));
+    if (!(value instanceof Undefined)) copies.getOrInsert(holder, new Map()).set(name, value);
     return value;
   };
   const isWhole = (node: Expression, frame: Frame): boolean =>

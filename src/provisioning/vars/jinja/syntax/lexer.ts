@@ -121,7 +121,7 @@ class Lexer {
     if (!lineStatement && !lineComment) return undefined;
     const find = (tag: Tag, before: string, mark: string | undefined): Opening[] => {
       if (!mark) return [];
-      const pattern = new RegExp(`${before}[ \\t]*${escapePattern(mark)}`, "gm");
+      const pattern = new RegExp(`${before}[ \\t]*${RegExp.escape(mark)}`, "gm");
       pattern.lastIndex = from;
       const at = pattern.exec(this.#text)?.index;
       return at === undefined ? [] : [{ tag, at, sign: "", inside: pattern.lastIndex, isLine: true }];
@@ -139,7 +139,7 @@ class Lexer {
     if (tag === "comment") return inside + (this.#match(/.*/y, inside) ?? "").length;
     this.#tokens.push({ type: "open", tag: "block", at: start, end: inside });
     const brackets: string[] = [];
-    for (let at = inside; ; ) {
+    for (let at = inside; ;) {
       const isOpen = brackets.length > 0 && at < this.#text.length;
       const ending = isOpen ? undefined : this.#match(/\s*(?:\n|$)/y, at);
       if (ending !== undefined)
@@ -198,7 +198,7 @@ class Lexer {
 
   #rawBlock(opening: Opening): { at: number; stripNext: boolean } | undefined {
     if (opening.tag !== "block") return undefined;
-    const [open, close] = this.#syntax.block.map(escapePattern);
+    const [open, close] = this.#syntax.block.map(RegExp.escape);
     const start = new RegExp(`\\s*raw\\s*([-+]?)${close}`, "y");
     start.lastIndex = opening.inside;
     const begin = start.exec(this.#text);
@@ -295,8 +295,6 @@ class Lexer {
     return pattern.exec(this.#text)?.[0];
   }
 }
-
-const escapePattern = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|/-]/g, "\\$&");
 const closing: Readonly<Record<string, string>> = { "(": ")", "[": "]", "{": "}" };
 
 function trackBrackets(operator: string, brackets: string[], at: number): void {

@@ -27,8 +27,7 @@ export function findTemplate(
   searchPath: readonly string[],
 ): TemplateFile | undefined {
   if (from === undefined) return search(names, from, searchPath);
-  const known = searchCache.get(from) ?? new Map<string, TemplateFile | undefined>();
-  searchCache.set(from, known);
+  const known = searchCache.getOrInsertComputed(from, () => new Map<string, TemplateFile | undefined>());
   const key = names.join("\0");
   const found = known.has(key) ? known.get(key) : search(names, from, searchPath);
   if (known.size < maxCachedSearches) known.set(key, found);

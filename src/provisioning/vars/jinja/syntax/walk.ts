@@ -27,8 +27,7 @@ const namesByBody = new WeakMap<readonly Statement[], ReadonlySet<string>>();
 
 /** Returns the names used in these statements, excluding nested scopes. An `if` does not open a scope. */
 export function namesOfScope(body: readonly Statement[]): ReadonlySet<string> {
-  const names = namesByBody.get(body) ?? new Set(body.flatMap(ownNames));
-  namesByBody.set(body, names);
+  const names = namesByBody.getOrInsertComputed(body, () => new Set(body.flatMap(ownNames)));
   return names;
 }
 

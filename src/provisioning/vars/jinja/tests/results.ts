@@ -38,7 +38,7 @@ const skipped: Test = (input) => flag(input, "skipped", "skipped");
 
 function statusOf(path: Value, call: Invocation, follow = true): Stats | undefined {
   call.runtime.markImpure();
-  const [name, options] = [asText(path), { throwIfNoEntry: false }];
+  const [name, options] = [asText(path), { throwIfNoEntry: false } as const];
   try {
     return follow ? statSync(name, options) : lstatSync(name, options);
   } catch {

@@ -80,7 +80,7 @@ class TrustedValues {
         fingerprint(name, this.#known);
     }
     const isKnown = (text: string): boolean => this.#known.has(fingerprint(text));
-    for (let before = -1; before < this.#known.size && !texts.every(isKnown); ) {
+    for (let before = -1; before < this.#known.size && !texts.every(isKnown);) {
       before = this.#known.size;
       this.#learn(site, runtime);
     }
@@ -128,7 +128,6 @@ function sourcesIn(source: ValueSource, scope: Scope): Iterable<ValueSource> {
 const byScope = new WeakMap<Scope, TrustedValues>();
 
 export function trustedValuesFor({ context: { scope } }: Runtime): TrustedValues {
-  const values = byScope.get(scope) ?? new TrustedValues();
-  byScope.set(scope, values);
+  const values = byScope.getOrInsertComputed(scope, () => new TrustedValues());
   return values;
 }

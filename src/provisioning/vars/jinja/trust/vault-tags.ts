@@ -46,7 +46,7 @@ export function setVaultTag(holder: object, key: Value, open: Value, ciphertext:
     if (mayBeVaultValue(open)) vaultTags.get(holder)?.delete(key);
     return;
   }
-  vaultTags.set(holder, (vaultTags.get(holder) ?? new Map()).set(key, { open, ciphertext }));
+  vaultTags.getOrInsert(holder, new Map()).set(key, { open, ciphertext });
 }
 
 /** Returns the ciphertext of a member. Undefined if it is untagged, or a template has replaced it. */

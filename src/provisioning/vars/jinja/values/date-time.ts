@@ -348,8 +348,7 @@ export function parseDateTime(text: string, pattern: string): DateTime {
     .replaceAll("%F", "%Y-%m-%d")
     .replaceAll("%D", "%m/%d/%y");
   const source = full.replace(/%([\s\S])|\s+|[\s\S]/g, (part: string, letter?: string) => {
-    if (letter === undefined)
-      return part.trim() === "" ? "\\s+" : part.replace(/[\\^$.*+?()[\]{}|/]/, "\\$&");
+    if (letter === undefined) return part.trim() === "" ? "\\s+" : RegExp.escape(part);
     if (letter === "%") return "%";
     const found = patterns[letter];
     if (found === undefined) throw new Fault(`to_datetime does not support "%${letter}"`);

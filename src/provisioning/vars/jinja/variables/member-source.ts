@@ -76,8 +76,10 @@ const longTableEntries = 64;
 const indexByMap = new WeakMap<MapNode, ReadonlyMap<Value, number>>();
 
 function keyIndexOf(table: MapNode): ReadonlyMap<Value, number> {
-  const keyIndex = indexByMap.get(table) ?? new Map(table.entries.map(({ key }, at) => [key.value, at]));
-  indexByMap.set(table, keyIndex);
+  const keyIndex = indexByMap.getOrInsertComputed(
+    table,
+    () => new Map(table.entries.map(({ key }, at) => [key.value, at])),
+  );
   return keyIndex;
 }
 

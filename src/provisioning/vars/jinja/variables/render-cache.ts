@@ -23,10 +23,8 @@ let fileCachesByScope = new WeakMap<Scope, Map<string, RenderCache>>();
  * native.
  */
 export function sharedFileCache(scope: Scope, key: string): RenderCache {
-  const byKey = fileCachesByScope.get(scope) ?? new Map<string, RenderCache>();
-  fileCachesByScope.set(scope, byKey);
-  const cache = byKey.get(key) ?? new Map<SourceNode, Value>();
-  byKey.set(key, cache);
+  const byKey = fileCachesByScope.getOrInsertComputed(scope, () => new Map<string, RenderCache>());
+  const cache = byKey.getOrInsertComputed(key, () => new Map<SourceNode, Value>());
   return cache;
 }
 

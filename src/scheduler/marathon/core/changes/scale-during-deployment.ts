@@ -30,7 +30,7 @@ export function deploymentsContinuedByScale(
     // Do not continue a deployment whose app is scaled to zero: the app's step would complete at once, and its
     // dependents would proceed.
     if (wanted.spec.instances === 0 && hasPendingAction(deployment, id)) return new Map();
-    found.set(deployment, (found.get(deployment) ?? new Map()).set(id, wanted.spec.instances));
+    found.getOrInsert(deployment, new Map()).set(id, wanted.spec.instances);
   }
   const continues = (one: Deployment): boolean => hasCanaries(one) || isReleaseThatCanFail(state, one);
   return [...found.keys()].every(continues) ? found : new Map();

@@ -59,7 +59,7 @@ function holdersOf(
     for (const name of vipNamesOf(app)) {
       const isKept = !changed.has(app.id) || vipNamesOf(changed.get(app.id)?.spec).includes(name);
       if (isKept && !app.ignoredVips?.includes(name))
-        holders.set(name, (holders.get(name) ?? new Set<string>()).add(vipOwnerOf(app.id)));
+        holders.getOrInsert(name, new Set<string>()).add(vipOwnerOf(app.id));
     }
   return holders;
 }

@@ -134,7 +134,10 @@ async function receiveMessages(daemon: MasterDaemon, request: HttpRequest): Prom
   if ("problem" in messages) return textResponse(400, `Invalid agent message: ${messages.problem}`);
   const session = request.header(streamIdHeader);
   if (session === undefined) return textResponse(400, `Expecting '${streamIdHeader}' to be present`);
-  for await (const message of inTimeSlices(messages.value, () => new Promise(setImmediate))) {
+  for await (const message of inTimeSlices(
+    messages.value,
+    () => new Promise((resolve) => setImmediate(resolve)),
+  )) {
     const result = daemon.ask({ is: "agent-message", session, message });
     if (result.status !== 202) return toResponse(result);
   }

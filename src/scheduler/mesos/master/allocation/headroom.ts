@@ -164,7 +164,7 @@ export class Headroom {
       hasReleased = true;
     }
     for (const [agent, slice] of placement.slices) {
-      this.#byAgent.set(agent, (this.#byAgent.get(agent) ?? new Map()).set(role, slice));
+      this.#byAgent.getOrInsert(agent, new Map()).set(role, slice);
       for (const offer of [...agent.offers])
         if (this.#quotaRoleOf(offer) !== role && !covers(this.#availableFor(role, agent), slice))
           turn.rescind(offer);

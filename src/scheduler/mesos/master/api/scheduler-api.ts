@@ -54,7 +54,7 @@ type CallHandler = (call: NonSubscribeCall) => RequestResult;
 /** Handles each call as if it had been sent alone. Returns the individual results only if one was rejected. */
 async function handleBatch(handleCall: CallHandler, calls: readonly unknown[]): Promise<HttpResponse> {
   const results: RequestResult[] = [];
-  for await (const json of inTimeSlices(calls, () => new Promise(setImmediate)))
+  for await (const json of inTimeSlices(calls, () => new Promise((resolve) => setImmediate(resolve))))
     results.push(handleBatchItem(handleCall, json));
   return results.every(({ status }) => status === 202) ? emptyResponse(202) : jsonResponse(200, results);
 }

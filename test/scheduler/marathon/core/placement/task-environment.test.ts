@@ -79,7 +79,7 @@ describe("a task's environment", () => {
   });
 });
 
-describe("a task's environment", () => {
+describe("a task's label and port variables", () => {
   const environment = (json: JsonObject, hostPorts: number[] = []) =>
     taskEnvironmentOf(validatedApp({ cmd: "x", ...json }), {
       id: "i",
