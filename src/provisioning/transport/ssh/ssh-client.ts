@@ -48,6 +48,7 @@ import {
   skipHostKeyProofs,
   skipPublicKeyAcceptanceQuery,
 } from "./ssh2/round-trip-patches.ts";
+import { sendEnvironment } from "./ssh2/send-environment.ts";
 
 /** A way to reach a host. `address` identifies the sshd whose limit on concurrent connections applies. */
 interface Route {
@@ -403,6 +404,7 @@ function handshake({ client, settings, sock, abort, deadline, ...planned }: Hand
       offeredMethods = left;
     });
     skipHostKeyProofs(client);
+    sendEnvironment(client, settings.environment);
   });
 }
 

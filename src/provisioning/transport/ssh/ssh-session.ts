@@ -18,7 +18,6 @@ import { disconnectClient, EarlyInput } from "./ssh2/round-trip-patches.ts";
 export async function openSshSession(plan: ConnectionPlan, signal?: AbortSignal): Promise<Session> {
   const settings = await sshSettings(plan);
   const client = await withSshRetries(plan, () => connectSsh(settings, plan, signal), signal);
-  const { environment: env } = settings;
   for (const forwarding of settings.remoteForwards) {
     // Skip the forwarding if the host may be an impostor, which would gain access to services that only the controller
     // can reach.
@@ -58,12 +57,12 @@ export async function openSshSession(plan: ConnectionPlan, signal?: AbortSignal)
     const channel = new SshChannel();
     channels.add(channel);
     if (fresh !== undefined) {
-      await runOnSeparateConnection(async () => fresh, { channel, command, env, further });
+      await runOnSeparateConnection(async () => fresh, { channel, command, further });
       return channel;
     }
-    execute({ client, early, channel, command, env }, (error) => {
+    execute({ client, early, channel, command }, (error) => {
       if (!isRefused(error) || ended !== undefined) return channel.lost(error.message);
-      runOnSeparateConnection(connect, { channel, command, env, further }).catch((cause: unknown) =>
+      runOnSeparateConnection(connect, { channel, command, further }).catch((cause: unknown) =>
         channel.lost(`${error.message}; a separate connection also failed: ${String(cause)}`),
       );
     });
@@ -103,13 +102,11 @@ interface Execution {
   /** The channel accepts input immediately, even before the program runs. */
   readonly channel: SshChannel;
   readonly command: string;
-  /** From SetEnv and SendEnv. The host's sshd decides which it accepts. */
-  readonly env: Readonly<Record<string, string>>;
 }
 
-function execute({ client, early, channel, command, env }: Execution, onError: (error: Error) => void): void {
+function execute({ client, early, channel, command }: Execution, onError: (error: Error) => void): void {
   const open = (): void =>
-    void client.exec(command, { env: { ...env } }, (error, stream) => {
+    void client.exec(command, {}, (error, stream) => {
       if (error) onError(error);
       else {
         early.started(stream);
@@ -130,7 +127,7 @@ function execute({ client, early, channel, command, env }: Execution, onError: (
  */
 const isRefused = (error: Error): boolean => "reason" in error;
 
-interface OverflowChannel extends Pick<Execution, "channel" | "command" | "env"> {
+interface OverflowChannel extends Pick<Execution, "channel" | "command"> {
   /** Connections in addition to the session's main one. */
   readonly further: Set<Client>;
 }
@@ -138,7 +135,7 @@ interface OverflowChannel extends Pick<Execution, "channel" | "command" | "env">
 /** Runs a channel on its own connection, for when the main one allows no more channels (such as MaxSessions 1). */
 async function runOnSeparateConnection(
   connect: () => Promise<Client>,
-  { channel, command, env, further }: OverflowChannel,
+  { channel, command, further }: OverflowChannel,
 ) {
   const client = await connect();
   further.add(client);
@@ -150,7 +147,7 @@ async function runOnSeparateConnection(
   client.on("error", (error) => end(error.message));
   client.on("close", () => end("the host closed the connection"));
   channel.onClosed(() => client.end());
-  execute({ client, early: new EarlyInput(client), channel, command, env }, (error) => end(error.message));
+  execute({ client, early: new EarlyInput(client), channel, command }, (error) => end(error.message));
 }
 
 const lost = (plan: ConnectionPlan, why: string): ProvisionError =>

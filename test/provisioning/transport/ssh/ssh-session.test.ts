@@ -32,7 +32,7 @@ class FakeClient extends EventEmitter {
   isUnsafe = false;
   /** The error with which sshd rejects a channel request. */
   refusal: Error | undefined;
-  readonly ran: { command: string; env: unknown; stream: FakeStream }[] = [];
+  readonly ran: { command: string; stream: FakeStream }[] = [];
   readonly end = vi.fn();
   readonly forwardOut = vi.fn();
   readonly forwardIn = vi.fn((_address: string, _port: number, done: () => void) => done());
@@ -40,13 +40,9 @@ class FakeClient extends EventEmitter {
     super();
     Object.assign(this, more);
   }
-  exec(
-    command: string,
-    { env }: { env: unknown },
-    done: (error: Error | undefined, stream: unknown) => void,
-  ): void {
+  exec(command: string, _options: unknown, done: (error: Error | undefined, stream: unknown) => void): void {
     const stream = new FakeStream();
-    if (this.refusal === undefined) this.ran.push({ command, env, stream });
+    if (this.refusal === undefined) this.ran.push({ command, stream });
     queueMicrotask(() => done(this.refusal, stream));
   }
 }
@@ -73,11 +69,11 @@ const endings = [
   ["close", "the host closed the connection"],
 ] as const;
 
-test("a program runs on the session's connection, with SetEnv and RemoteForward applied", async () => {
+test("a program runs on the session's connection, with RemoteForward applied", async () => {
   const client = new FakeClient();
-  const { session, run } = await opened([client], "SetEnv A=b\nRemoteForward 80 here:81\nProxyJump j");
+  const { session, run } = await opened([client], "RemoteForward 80 here:81\nProxyJump j");
   const program = await run();
-  expect(client.ran).toMatchObject([{ command: "exec /bin/sh", env: { A: "b" } }]);
+  expect(client.ran).toMatchObject([{ command: "exec /bin/sh" }]);
   expect(client.forwardIn.mock.calls).toEqual([["localhost", 80, expect.any(Function)]]);
   client.ran[0]?.stream.exits(3);
   expect([await program.code(), session.key]).toEqual([3, "ssh:ann@localhost:22>j"]);
@@ -161,12 +157,6 @@ describe("a channel that exceeds sshd's session limit", () => {
       expect([await program.code(), own.end.mock.calls.length]).toEqual([0, 1]);
     },
   );
-
-  test("gets the same SetEnv variables on its separate connection", async () => {
-    const own = new FakeClient();
-    await (await opened([new FakeClient({ refusal: refusal(2) }), own], "SetEnv A=b")).run();
-    expect(own.ran).toMatchObject([{ command: "exec /bin/sh", env: { A: "b" } }]);
-  });
 
   test("has its separate connection closed when the session closes", async () => {
     const own = new FakeClient();

@@ -49,7 +49,7 @@ function boundChannels({ _handlers: handlers }: Protocol, channels: Channels): v
   for (const name of ["CHANNEL_OPEN", "CHANNEL_OPEN_CONFIRMATION"] as const) {
     const handle = handlers[name];
     handlers[name] = (protocol, payload) => {
-      // ssh2 splits a write into packets in one loop, which never ends if the packet size is 0.
+      // ssh2 splits a write into packets in one loop, which blocks the process if they are tiny.
       if (payload.packetSize < limits.leastPacketBytes)
         throw new Error(`the SSH server's maximum packet size of ${payload.packetSize} bytes is too small`);
       handle(protocol, payload);

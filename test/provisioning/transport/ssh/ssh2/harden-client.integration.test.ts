@@ -79,12 +79,14 @@ test.each([
   ["tunnel", 0],
 ] as const)("a %s with a maximum packet size of %i bytes closes the connection", async (kind, size) => {
   const client = await hostile((protocol, id) => protocol.channelOpenConfirm(id, 0, 1 << 20, size));
-  expect(await errorOf(client, kind)).toContain(`packet size of ${size} bytes`);
+  expect(await errorOf(client, kind)).toContain(
+    size === 0 ? "Invalid channel packet size" : `packet size of ${size} bytes`,
+  );
 });
 
-test("a server-opened channel with a packet size of zero closes the connection", async () => {
-  const client = await hostile((protocol) => protocol.openssh_authAgent(0, 1 << 20, 0));
-  expect(await errorOf(client, "session")).toContain("packet size of 0 bytes");
+test("a server-opened channel with a tiny packet size closes the connection", async () => {
+  const client = await hostile((protocol) => protocol.openssh_authAgent(0, 1 << 20, 1));
+  expect(await errorOf(client, "session")).toContain("packet size of 1 bytes");
 });
 
 test("a host that exceeds the channel window loses its connection", async () => {
