@@ -18,7 +18,6 @@ const allowedPackages = [
   "asn1",
   "bcrypt-pbkdf",
   "bcryptjs",
-  "entities",
   "handlebars",
   "p-limit",
   "safer-buffer",

@@ -19,8 +19,11 @@ export async function main() {
 }
 export const library = () => import("./src/cluster/rehearsal/library.ts");`;
 
-/** These packages are native or read their own files, so they stay in node_modules. */
-const external = ["testcontainers", "esbuild", "cpu-features"];
+/**
+ * These packages stay in node_modules. `entities` is an ES module that is loaded with `require`. The others are native
+ * or read their own files.
+ */
+const external = ["entities", "testcontainers", "esbuild", "cpu-features"];
 
 /** esbuild drops unused exports, such as zod's locales, only from a namespace import. */
 export const withZodNamespace = (source: string): string =>
