@@ -4,7 +4,7 @@
  */
 import { existsSync, lstatSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { ProvisionError } from "../../base/errors/errors.ts";
 import { statPath } from "../../base/files/stat-path.ts";
 import { withDefaultSignalHandling } from "../../base/process/termination-signals.ts";
@@ -429,14 +429,23 @@ const versionSuffix = (version: string | undefined): string =>
   version === undefined || version === "" ? "" : ` ${version}`;
 
 /**
+ * Yields the relative path of each file and symlink. A recursive `readdir` follows symlinks, and never finishes if two
+ * lead back to the role, as some roles have for their tests.
+ */
+async function* filesBelow(tree: string, directory = ""): AsyncGenerator<string> {
+  for (const entry of await readdir(join(tree, directory), { withFileTypes: true })) {
+    const path = join(directory, entry.name);
+    if (entry.isDirectory()) yield* filesBelow(tree, path);
+    else yield path;
+  }
+}
+
+/**
  * Finds the role in a fetched tree. Repository archives wrap it in a directory, and some contain nested roles. As in
  * Ansible, meta/ takes precedence.
  */
 async function roleRoot(tree: string, name: string): Promise<string> {
-  // Use `withFileTypes`, or readdir follows symlinks. With two symlinks back to the role, as some roles have for their
-  // tests, the listing would never finish.
-  const entries = await readdir(tree, { recursive: true, withFileTypes: true });
-  const files = entries.map((entry) => relative(tree, join(entry.parentPath, entry.name)));
+  const files = await Array.fromAsync(filesBelow(tree));
   const [root] = [/(?:^|\/)meta\/main\.ya?ml$/, /(?:^|\/)tasks\/main\.ya?ml$/].flatMap((mark) =>
     files
       .filter((file) => mark.test(file))
