@@ -3,7 +3,7 @@
 name: storm
 
 x-storm: &storm
-  image: ${REGISTRY:-docker.io/library}/storm:2.8.9
+  image: ${REGISTRY:-docker.io/library}/storm:2.8.3
   restart: unless-stopped
 
 # Each port is a slot for one worker.

@@ -19,7 +19,7 @@ build() {
   [ -z "$(docker image ls --quiet "$image")" ] || return 0
   cp -R "$2" "$work/$1"
   if [ -f "$2/pom.xml" ]; then
-    mvn --batch-mode --quiet --file "$work/$1/pom.xml" dependency:copy-dependencies \
+    mvn --batch-mode --quiet --ignore-transitive-repositories --file "$work/$1/pom.xml" dependency:copy-dependencies \
       -DincludeScope=runtime -DoutputDirectory="$work/$1/jars"
   fi
   docker build --force-rm --build-arg "BASE=$3" --tag "$image" "$work/$1"

@@ -7,7 +7,7 @@
     <dependency>
       <groupId>org.apache.storm</groupId>
       <artifactId>storm-server</artifactId>
-      <version>2.8.9</version>
+      <version>2.8.3</version>
     </dependency>
   </dependencies>
 </project>
