@@ -13,6 +13,7 @@ import {
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { bundleDaemons } from "../src/cluster/runtime/bundle-program.ts";
+import { pinnedNodeVersion } from "../src/cluster/runtime/node-override.ts";
 import { makeKey, startSshd } from "./provisioning/transport/sshd.ts";
 import {
   at,
@@ -89,6 +90,16 @@ test("the library loads on Node 26, and reports that it requires Node 26 on an o
 test("with Node 26 on PATH, the command needs no cache", async () => {
   const path = `PATH=${join(packageRoot, "node_modules/.bin")}:${env.PATH}`;
   expect(await run(["env", path, "XDG_CACHE_HOME=/dev/null", provision, "--version"])).toBe(versionLine);
+});
+
+test("with an older Node on PATH, the command downloads the pinned one", async () => {
+  mkdirSync(at("old"));
+  const script = `#!/bin/sh\n[ "$1" != --version ] || exec echo v24.1.0\nexec '${process.execPath}' "$@"\n`;
+  writeFileSync(at("old/node"), script, { mode: 0o755 });
+  const settings = [`PATH=${at("old")}:${env.PATH}`, `XDG_CACHE_HOME=${at("old")}`];
+  expect(await run(["env", ...settings, provision, "--version"])).toBe(versionLine);
+  const downloaded = readdirSync(at("old/provision")).find((name) => name.startsWith("controller-node-"));
+  expect(await run([at(`old/provision/${downloaded}`), "--version"])).toBe(`v${pinnedNodeVersion}\n`);
 });
 
 const whyNoNamespace =
