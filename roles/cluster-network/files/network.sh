@@ -50,6 +50,18 @@ configure_link() {
   ip route replace "$pool" dev $device src "$address"
 }
 
+# wg deletes a control socket that refuses its connection, and wireguard-go then exits. So wg must not run before the
+# socket has the listening flag.
+await_daemon() {
+  until grep -q " 00010000 .*/wireguard/$device.sock$" /proc/net/unix && wg show $device >/dev/null 2>&1; do
+    if [ -n "${MAINPID-}" ] && [ ! -d "/proc/$MAINPID" ]; then
+      echo "wireguard-go exited before it opened its control socket" >&2
+      return 1
+    fi
+    sleep 0.02
+  done
+}
+
 start_link() {
   ip link show $device >/dev/null 2>&1 || ip link add $device type wireguard 2>/dev/null || systemctl start provision-wireguard
   configure_link
@@ -110,7 +122,7 @@ case $1 in
     start_link
     ;;
   link)
-    until wg show $device >/dev/null 2>&1; do sleep 0.02; done
+    await_daemon
     configure_link
     ;;
   repair)
