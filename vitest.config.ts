@@ -6,7 +6,7 @@ import { filesWithout, needsOwnWorker } from "./test/support/select-files.ts";
 
 /** By default, Vitest reserves a core for its main process, which hardly uses it. */
 const cores = Math.max(2, availableParallelism());
-/** Real programs and hosts spend much of their time waiting: for a session to end, for a task to be drained. */
+/** Real programs spend much of their time waiting: for a session to end, for a task to be drained. */
 const waitingWorkers = Math.max(4, cores);
 
 /** Release files run only if an argument contains `.release.`, so that a filter such as `compose` leaves them out. */
@@ -58,28 +58,21 @@ const project = (name: string, testTimeout: number, options: object) => ({
 /** Groups run one after another. Numbering starts at 1, because Vitest runs a single-worker group 0 last. */
 const group = (groupOrder: number, maxWorkers: number) => ({ sequence: { groupOrder }, maxWorkers });
 
-/**
- * Two cores carry one busy cluster beside the integration tests, or beside a cluster that mostly waits. With more, a master
- * can lose its ZooKeeper session. So the longest cluster test starts first, the databases' when that one is about to end,
- * and the others once all integration files have started.
- */
-class StaggeredClusters extends BaseSequencer {
+/** These clusters fail on slow responses. They run last, as the tests that CI runs beside the clusters end. */
+const isBusy = ({ moduleId }: TestSpecification): boolean =>
+  /\/rehearsal\/(compose|upgrade-failover-backup)\.test\.ts$/.test(moduleId);
+
+class BusyClustersLast extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
-    const integration = sorted.filter(({ project }) => project.name === "integration");
-    const positionOf = (file: TestSpecification): number => {
-      if (file.project.name !== "cluster") return integration.indexOf(file);
-      if (file.moduleId.endsWith("/upgrade-failover-backup.test.ts")) return -1;
-      return integration.length * (file.moduleId.endsWith("/databases.test.ts") ? 0.3 : 1);
-    };
-    return sorted.toSorted((one, other) => positionOf(one) - positionOf(other));
+    return sorted.toSorted((one, other) => Number(isBusy(one)) - Number(isBusy(other)));
   }
 }
 
 export default defineConfig({
   test: {
     reporters: ["default", "./test/support/closing-line-reporter.ts"],
-    sequence: { sequencer: StaggeredClusters },
+    sequence: { sequencer: BusyClustersLast },
     projects: [
       project("unit", 60_000, {
         ...group(1, cores),
@@ -102,8 +95,8 @@ export default defineConfig({
       }),
       project("cluster-smoke", 1_200_000, { ...group(1, cores), include: [smokeTest] }),
       project("cluster", 1_200_000, {
-        // Release files have larger clusters and heavier traffic, so they run alone.
-        ...(isRelease ? group(3, 1) : group(2, waitingWorkers)),
+        // Two cores carry one cluster. Beside a second one or the whole integration tier, containers starve.
+        ...group(3, 1),
         include: [clusterFiles],
         exclude: [smokeTest, ...releaseFiles],
       }),
