@@ -34,19 +34,20 @@ const after = (name: string, condition = "service_completed_successfully") => ({
 
 /** Reads and writes the volume through a service that does nothing else. */
 function observe(platform: Platform) {
-  const lines = async (file: string) =>
-    (await platform.exec("observer", `touch /data/${file}; sed 's/^/:/' /data/${file}`))
+  /** Waits up to a minute for `count` lines. It polls in the container, because each `exec` costs much CPU time. */
+  const started = async (file: string, count: number) => {
+    const script = `touch /data/${file}
+      for attempt in $(seq 120); do
+        [ $(wc -l </data/${file}) -lt ${count} ] || exec sed 's/^/:/' /data/${file}
+        sleep 0.5
+      done
+      echo "/data/${file} has fewer than ${count} lines" >&2; exit 1`;
+    return (await platform.exec("observer", script))
       .split("\n")
       .filter(Boolean)
       .map((line) => line.slice(1));
-  const started = (name: string, count: number) =>
-    vi.waitUntil(
-      async () => {
-        const found = await lines(name);
-        return found.length >= count && found;
-      },
-      { timeout: 60_000, interval: 500 },
-    );
+  };
+  const lines = (file: string) => started(file, 0);
   const exit = (name: string, code: number) => platform.exec("observer", `echo ${code} >/data/${name}.exit`);
   return { lines, started, exit };
 }
