@@ -55,7 +55,8 @@ describe.skipIf(because(whyNoPostgresql))("a database's client container", () =>
     const result = finished(child);
     await expect.poll(() => existsSync(ready) || child.exitCode !== null, waitOptions).toBe(true);
     const isReady = existsSync(ready);
-    if (isReady) process.kill(-Number(child.pid), "SIGTERM");
+    // As when a container exits. A `sleep` that is just starting can miss SIGTERM and keep the pipes open.
+    if (isReady) process.kill(-Number(child.pid), "SIGKILL");
     return { isReady, ...(await result) };
   }
 
