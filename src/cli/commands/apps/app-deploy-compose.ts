@@ -11,8 +11,6 @@ import { type App, OutcomeUnknownError } from "../../../cluster/client/marathon-
 import { hasRoutedNetwork } from "../../../cluster/client/routed-network.ts";
 import { storeSecretValues } from "../../../cluster/client/secret-values.ts";
 import { fetchVolumes } from "../../../cluster/client/volume-client.ts";
-import { mountedVolumes } from "../../../cluster/compose/plan-storage.ts";
-import { cleanerSuffix } from "../../../cluster/compose/preview/preparation-apps.ts";
 import { translatePreview } from "../../../cluster/compose/preview/translate-preview.ts";
 import type { Project } from "../../../cluster/compose/project.ts";
 import { readPaths } from "../../../cluster/compose/read-paths.ts";
@@ -21,10 +19,7 @@ import { translateProject } from "../../../cluster/compose/translate-project.ts"
 import { type Facts, type Translation, withSecretNames } from "../../../cluster/compose/translation.ts";
 import { alignColumns } from "../../../cluster/operations/status-text.ts";
 import { appUrls } from "../../../scheduler/app-urls.ts";
-import { composeServiceLabel } from "../../../scheduler/compose-service-label.ts";
 import { redactValue } from "../../../scheduler/marathon/core/changes/redact-plan.ts";
-import { parentOf } from "../../../scheduler/marathon/model/path-id.ts";
-import { isPreviewApp } from "../../../scheduler/preview-label.ts";
 import type { Ingress } from "../../../scheduler/traffic-report.ts";
 import { type DatabasePlan, planDatabases } from "../databases/deploy-databases.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
@@ -35,6 +30,7 @@ import { withTasks } from "./app-stale.ts";
 import { readNamedProject, reportProblems } from "./compose-project.ts";
 import { PreparationStopped } from "./preview-data.ts";
 import { openPreview, planPreview, reportPreview } from "./preview-plan.ts";
+import { warnOfProjectRisks } from "./project-risks.ts";
 import { commitOf, localUser } from "./release-origin.ts";
 
 export async function deployProject(call: AppCommandContext): Promise<number> {
@@ -156,12 +152,7 @@ async function deployTranslation(call: AppCommandContext, release: Release): Pro
   const node = { kind: "map", entries: [], span: { file: project.file, line: 1, column: 1 } } as const;
   const hide = projectMask(project);
   const shown = (text: string): string => hide(withAppIds(text, release));
-  const warnings = [
-    replacementWarning(release) ?? [],
-    unusedVolumesWarning(release) ?? [],
-    release.databases.warnings,
-  ].flat();
-  for (const warning of warnings) io.stderr(`warning: ${stripControls(warning)}\n`);
+  const risks = warnOfProjectRisks(call, release);
   const note = unsavedFilesNote(release);
   if (note !== undefined) io.stderr(`note: ${stripControls(note)}\n`);
   const query = {
@@ -190,7 +181,7 @@ async function deployTranslation(call: AppCommandContext, release: Release): Pro
       release: query,
       prepare,
       hide,
-      isWarned: warnings.length > 0,
+      risks,
     });
   } catch (error) {
     if (error instanceof PreparationStopped) {
@@ -216,45 +207,6 @@ const reworded = (error: ProvisionError, shown: (text: string) => string): Provi
     { ...error, state: shown(error.state), span: undefined },
     error.also.map((one) => reworded(one, shown)),
   );
-
-/** The group may hold a removed service, a disabled profile, or unrelated apps that happen to have the project's name. */
-function replacementWarning({ translation: { id, group }, apps }: Release): string | undefined {
-  const listed = new Set(group.apps.map((app) => app["id"]));
-  const members = apps.filter((app) => parentOf(app.id) === id);
-  // An interrupted deploy of a preview may have left its one-shot apps.
-  const destroyed = members.filter(
-    (app) => !listed.has(app.id) && !(isPreviewApp(app) && app.id.endsWith(cleanerSuffix)),
-  );
-  const overwritten = members.filter((app) => listed.has(app.id) && !(composeServiceLabel in app.labels));
-  const names = (some: readonly App[]): string =>
-    joinTruncated(
-      some.map((app) => app.id),
-      10,
-    );
-  const effects = [
-    ...(destroyed.length > 0 ? [`destroys ${names(destroyed)}, which the project does not list`] : []),
-    ...(overwritten.length > 0
-      ? [`replaces ${names(overwritten)}, which did not come from a Compose file`]
-      : []),
-  ];
-  return effects.length === 0
-    ? undefined
-    : `this deployment ${effects.join(", and ")}. Volumes are kept. To deploy beside ${id}, use --project-name.`;
-}
-
-/** After a volume, its path or the service of an anonymous volume is renamed, the service no longer sees its data. */
-function unusedVolumesWarning({ translation, apps }: Release): string | undefined {
-  const { id, group, databaseServices } = translation;
-  // The data of a container that becomes a database has been imported.
-  const isMoved = (app: App): boolean => databaseServices.some((one) => one.id === app.id);
-  const before = mountedVolumes(apps.filter((app) => parentOf(app.id) === id && !isMoved(app)));
-  const after = mountedVolumes(group.apps);
-  const unused = [...before].filter((name) => !after.has(name));
-  if (unused.length === 0) return undefined;
-  const added = [...after].filter((name) => !before.has(name));
-  const notCopied = added.length === 0 ? "" : `, but not copied to ${joinTruncated(added, 10)}`;
-  return `no service will mount these volumes any more: ${joinTruncated(unused, 10)}. Their data is kept${notCopied}. To use it again, mount it under its old name.`;
-}
 
 /** Docker restarts a crashed container with its files, so a service may rely on them unnoticed. Said once per service. */
 function unsavedFilesNote({ translation, apps }: Release): string | undefined {

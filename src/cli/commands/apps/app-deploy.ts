@@ -104,14 +104,14 @@ export interface DeploySteps {
   readonly prepare?: (() => Promise<void>) | undefined;
   /** Masks secrets that the definitions contain. */
   readonly hide?: (text: string) => string;
-  /** The caller printed a warning that needs confirmation. */
-  readonly isWarned?: boolean;
+  /** The risks that the caller has warned of. They need confirmation. */
+  readonly risks?: readonly string[];
 }
 
 export async function deployApps(
   call: AppCommandContext,
   declared: readonly FileDefinition[],
-  { startedAt, release, prepare, hide, isWarned = false }: DeploySteps,
+  { startedAt, release, prepare, hide, risks = [] }: DeploySteps,
 ): Promise<FollowResult> {
   const { options, io } = call;
   const ids = declared.flatMap(appIdsIn);
@@ -140,7 +140,7 @@ export async function deployApps(
   // Validate the changes before anything is stored. Their warnings are printed when they are sent.
   for (const change of changes.slice(prepare === undefined ? 1 : 0))
     await planOf(withoutWarnings(call), change);
-  if ((isWarned || warned.length > 0) && !(await confirmAfterWarning(call))) return exitCodes.nothingRun;
+  if (risks.length + warned.length > 0 && !(await confirmAfterWarning(call))) return exitCodes.nothingRun;
   await prepare?.();
   for (const [index, change] of changes.entries()) {
     const code = await deployChange(call, change, currentApps);
