@@ -1,5 +1,14 @@
 import { execFileSync } from "node:child_process";
-import { cpSync, existsSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { prepareRuntime } from "../../src/cluster/runtime/prepare-runtime.ts";
@@ -43,7 +52,10 @@ let directory = "";
 useTemporaryDirectories((made) => {
   directory = made;
 });
-afterEach(() => vi.unstubAllEnvs());
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.useRealTimers();
+});
 
 function copyWorkDir(release: string): string {
   const workDir = join(directory, "standalone");
@@ -196,6 +208,9 @@ test.each(releases.filter((release) => existsSync(fixture(release, "workloads.js
   "secrets, volumes and jobs written by %s keep working",
   async (release) => {
     execFileSync("tar", ["-xzf", fixture(release, "workloads.tar.gz"), "--no-same-owner", "-C", directory]);
+    // Failure records expire, so the cluster starts at the time of the recording.
+    const now = statSync(join(directory, "marathon/journal")).mtimeMs + 60_000;
+    vi.useFakeTimers({ toFake: ["Date"], now, shouldAdvanceTime: true });
     const cluster = await runStandalone({ ...sampleOptions, workDir: directory });
     try {
       const [starts] = globSync(`${directory}/agent/volumes/**/starts`);

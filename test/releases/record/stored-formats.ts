@@ -44,9 +44,8 @@ async function populate(cluster: ClusterUrls, snapshotFile: string): Promise<voi
     mem: 16,
     constraints: [["hostname", "LIKE", "(?!db).*"]],
   };
-  // 5250277c rejects look-ahead.
-  const { ok } = await fetch(apps, { method: "POST", body: JSON.stringify(like) });
-  if (ok) await waitForText(`${apps}/like`, /"deployments":\[\]/);
+  await requestJson(apps, "POST", like);
+  await waitForText(`${apps}/like`, /"deployments":\[\]/);
   save(snapshotFile, `${JSON.stringify(await snapshotOf(cluster))}\n`);
 }
 
@@ -71,10 +70,8 @@ async function recordWorkloads(): Promise<void> {
   const cluster = await startCluster(tree, workDir);
   try {
     await deployWorkloads(cluster);
-    if (tree.hasCommand("alert")) {
-      await deployProject(cluster);
-      save("project.json", `${JSON.stringify(await projectOf(cluster))}\n`);
-    }
+    await deployProject(cluster);
+    save("project.json", `${JSON.stringify(await projectOf(cluster))}\n`);
     save("workloads.json", `${JSON.stringify(await workloadsOf(cluster))}\n`);
   } finally {
     await cluster.stop({ keepTasks: false });
@@ -177,12 +174,11 @@ async function recordPendingHandler(): Promise<void> {
 mkdirSync(tree.scratch);
 try {
   await recordStandalone();
-  if (tree.hasCommand("volume")) await recordWorkloads();
+  await recordWorkloads();
   await recordVaults();
   const bin = await recordRuntime();
-  // e135310 had no backups and no users.
-  if (tree.hasCommand("backup")) await recordBackup(bin);
-  if (tree.hasCommand("user")) await recordUsers();
+  await recordBackup(bin);
+  await recordUsers();
   await recordPendingHandler();
 } finally {
   killTasksIn(tree.scratch);
