@@ -1,6 +1,5 @@
-/** A project that had a name before a later release added it keeps doing what it did. */
+/** A project's own role or variable keeps working if an optional bundled role has the same name. */
 import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
@@ -13,34 +12,13 @@ import { capturedIo } from "../support/captured-io.ts";
 import { packageRoot } from "../support/provision.ts";
 import { runInProcess } from "../support/run-in-process.ts";
 import { useTemporaryDirectories } from "../support/run-playbook.ts";
-import { recordRoles } from "./record/declarations.ts";
-import { type Manifest, missingNames } from "./record/manifest.ts";
-import { SourceTree } from "./record/source-tree.ts";
+import type { Manifest } from "./record/manifest.ts";
 
-/**
- * Variables that 699422ce4 already reads on every cluster. Where releases conflict the newest wins, and
- * docs/reference/compatibility.md lists them. Never extend this list: a new variable needs a switch, and a new switch
- * needs a name that no project has.
- */
-const conflicts = [
-  "backup_repository",
-  "cluster_close_task_ports",
-  "dns_group_pool",
-  "haproxy_health_grace_s",
-  "haproxy_keep_alive_s",
-  "monitoring_enabled",
-  "scheduler_node",
-  "zookeeper_java_options",
-];
-
-const released: Manifest = JSON.parse(
-  readFileSync(join(import.meta.dirname, "manifests/879c5d9ec.json"), "utf8"),
+const released: Manifest = JSON.parse(readFileSync(join(import.meta.dirname, "manifest.json"), "utf8"));
+const roles = ["cluster-database", "cluster-network", "monitoring", "registry"];
+const variables = released["role variables"].filter((name) =>
+  /^(cluster_database|cluster_network|registry|monitoring)_(?!enabled$)/.test(name),
 );
-const current = recordRoles(new SourceTree(packageRoot, tmpdir()));
-const added = (section: string): string[] =>
-  missingNames({ [section]: current[section] }, released).map((line) => line.slice(section.length + 2));
-const roles = added("roles");
-const variables = added("role variables").filter((name) => !conflicts.includes(name));
 /** No setting accepts this value. */
 const ownValue = [{ mine: [] }];
 
@@ -95,11 +73,6 @@ async function checkLocally(site: string, play: object, ...args: string[]) {
     ...args,
   );
 }
-
-test("the added names include those of 699422ce4", () => {
-  expect(roles).toEqual(expect.arrayContaining(["monitoring", "registry"]));
-  expect(variables).toEqual(expect.arrayContaining(["backup_retention", "monitoring_dir", "registry_port"]));
-});
 
 describe.each(["879c5d9ec's", "the bundled"])("with %s site.yml", (which) => {
   test.each(["--list-tasks", "--list-hosts", "--syntax-check"])(

@@ -49,8 +49,7 @@ export async function recordCommandOutput(tree: SourceTree): Promise<Manifest> {
   manifest["output logs --json"] = logs
     .filter(({ type, text }) => type === "task-host" || text !== undefined)
     .flatMap((record) => fieldPaths(record));
-  // In e135310 these two commands printed no JSON.
-  for (const command of tree.has(sampleReports) ? ["status", "doctor"] : [])
+  for (const command of ["status", "doctor"])
     manifest[`output ${command} --json`] = fieldPaths(JSON.parse(await tree.output([command, "--json"], 4)));
   return { ...manifest, ...(await recordPlaybookRun(tree)) };
 }

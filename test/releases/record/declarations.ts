@@ -25,9 +25,7 @@ export async function recordCommands(tree: SourceTree): Promise<Manifest> {
     const onHelp = (help: { readonly words?: readonly string[] }): void => {
       subcommands = help.words ?? [];
     };
-    // Releases up to 0.3.0 name this callback `hearHelp`.
-    const callbacks = { onHelp, hearHelp: onHelp };
-    await tree.run([...words, "--help"], callbacks);
+    await tree.run([...words, "--help"], { onHelp });
     manifest[`command ${words.join(" ")}`] = lastSpecs.flatMap(spellingsOf);
     return subcommands;
   };
@@ -66,8 +64,7 @@ export async function recordDaemonFlags(tree: SourceTree): Promise<Manifest> {
     manifest[`daemon ${spec.name}`] = [
       ...Object.keys(spec.flags),
       ...(spec.withoutEffect ?? []),
-      // Releases up to 0.3.0 name this list `unheeded`.
-      ...(spec.ignoredFlags ?? Reflect.get(spec, "unheeded") ?? []),
+      ...(spec.ignoredFlags ?? []),
     ];
   }
   return manifest;
@@ -93,13 +90,11 @@ export function recordRoles(tree: SourceTree): Manifest {
 }
 
 export async function recordPlaybookLanguage(tree: SourceTree): Promise<Manifest> {
-  const { allModuleDocs } = await tree.import<typeof import("../../../src/cli/module-docs.ts")>(
-    "src/cli/module-docs.ts",
-    "src/provisioning/modules/module-docs.ts",
-  );
-  const builtins = await tree.import<Record<string, object>>("src/provisioning/vars/jinja/builtins.ts");
-  // Up to 879c5d9ec, the exports had the shorter names.
-  const { builtinFilters: filters = builtins["filters"], builtinTests: tests = builtins["tests"] } = builtins;
+  const { allModuleDocs } =
+    await tree.import<typeof import("../../../src/cli/module-docs.ts")>("src/cli/module-docs.ts");
+  const { builtinFilters: filters, builtinTests: tests } = await tree.import<
+    typeof import("../../../src/provisioning/vars/jinja/builtins.ts")
+  >("src/provisioning/vars/jinja/builtins.ts");
   const manifest: Manifest = { "jinja filters": Object.keys(filters), "jinja tests": Object.keys(tests) };
   for (const { name, args = [] } of await allModuleDocs())
     manifest[`module ${name}`] = [...args].flatMap(([argument, { aliases }]) => [argument, ...aliases]);
@@ -112,7 +107,6 @@ export async function recordPlaybookLanguage(tree: SourceTree): Promise<Manifest
  */
 export async function recordLibrary(tree: SourceTree): Promise<Manifest> {
   const { exports } = JSON.parse(readFileSync(join(tree.root, "package.json"), "utf8"));
-  if (exports === undefined) return {};
   const manifest: Manifest = {
     "library entry points": Object.keys(exports),
     "library exports": Object.keys(await tree.import<object>("src/cluster/rehearsal/library.ts")),

@@ -94,7 +94,7 @@ export async function recordResponses(tree: SourceTree): Promise<Manifest> {
 
 async function recordAppCommands(tree: SourceTree, url: string): Promise<Manifest> {
   const manifest: Manifest = {};
-  for (const command of tree.hasCommand("app") ? ["app list --json", "app show /shop/web --json"] : []) {
+  for (const command of ["app list --json", "app show /shop/web --json"]) {
     const { stdout } = await tree.run([...command.split(" "), "--url", url]);
     manifest[`output ${command}`] = fieldPaths(JSON.parse(stdout));
   }

@@ -1,4 +1,7 @@
-/** `node test/releases/record/interfaces.ts TREE` prints the manifest of a source tree's public interfaces. */
+/**
+ * `node test/releases/record/interfaces.ts TREE [--documented]` prints the manifest of a source tree's interfaces, or of
+ * those that its manual shows.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,6 +13,7 @@ import {
   recordPlaybookLanguage,
   recordRoles,
 } from "./declarations.ts";
+import { documentedNames, readManual } from "./documented-names.ts";
 import { recordResponses, watchRoutes } from "./http-api.ts";
 import { formatManifest } from "./manifest.ts";
 import { SourceTree } from "./source-tree.ts";
@@ -20,8 +24,8 @@ const fakePrograms = {
   journalctl: `echo '{"__REALTIME_TIMESTAMP":"1767323040000000","_SYSTEMD_UNIT":"zookeeper.service","MESSAGE":"started"}'`,
 };
 
-const [root] = process.argv.slice(2);
-if (root === undefined) throw new Error("usage: node test/releases/record/interfaces.ts TREE");
+const [root, option] = process.argv.slice(2);
+if (root === undefined) throw new Error("usage: node test/releases/record/interfaces.ts TREE [--documented]");
 const scratch = mkdtempSync(join(tmpdir(), "provision-interfaces-"));
 try {
   const bin = join(scratch, "bin");
@@ -42,7 +46,9 @@ try {
     ...(await recordResponses(tree)),
     ...routes,
   };
-  process.stdout.write(formatManifest(manifest));
+  process.stdout.write(
+    formatManifest(option === "--documented" ? documentedNames(manifest, readManual(tree.root)) : manifest),
+  );
 } finally {
   rmSync(scratch, { recursive: true, force: true });
 }

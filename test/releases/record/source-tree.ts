@@ -1,5 +1,5 @@
 /** Loads and runs a Provision source tree: this checkout, or an exported release. */
-import { existsSync, globSync, realpathSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { registerHooks } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -15,16 +15,6 @@ export interface CommandResult {
 /** Read by the modules that `intercept` generates. */
 export const interceptors = new Map<string, unknown>();
 
-/** Maps each file's current path to its path in releases up to 879c5d9ec. */
-const formerPaths: Readonly<Record<string, string>> = {
-  "test/cluster/operations/support/cluster-reports.ts": "test/cluster/operations/support/cluster.ts",
-  "src/cli/cluster-access/find-drifts.ts": "src/cli/find-drifts.ts",
-  "src/cli/cluster-access/gather-cluster.ts": "src/cli/gather-cluster.ts",
-  "src/cli/options/parse-options.ts": "src/cli/parse-options.ts",
-  "src/provisioning/vars/jinja/builtins.ts": "src/provisioning/vars/expressions/builtins.ts",
-  "src/scheduler/http/access/users.ts": "src/scheduler/http/users.ts",
-};
-
 export class SourceTree {
   readonly root: string;
   /** Working directory and home directory of every command. */
@@ -36,28 +26,16 @@ export class SourceTree {
   }
 
   has(path: string): boolean {
-    return existsSync(this.#locate(path));
+    return existsSync(join(this.root, path));
   }
 
-  #locate(path: string): string {
-    const current = join(this.root, path);
-    return existsSync(current) ? current : join(this.root, formerPaths[path] ?? path);
-  }
-
-  hasCommand(name: string): boolean {
-    return globSync(`src/cli/{,commands/**/}${name}.ts`, { cwd: this.root }).length > 0;
-  }
-
-  /** Imports the first path that exists, because files move between releases. */
-  async import<Module>(...paths: readonly string[]): Promise<Module> {
-    const path = paths.find((each) => this.has(each));
-    if (path === undefined) throw new Error(`${this.root} has none of ${paths.join(", ")}`);
-    return await import(pathToFileURL(this.#locate(path)).href);
+  async import<Module>(path: string): Promise<Module> {
+    return await import(pathToFileURL(join(this.root, path)).href);
   }
 
   /** Wraps an exported function for all its importers. Must be called before the file is first imported. */
   intercept<Fn>(path: string, name: string, wrap: (original: Fn) => Fn): void {
-    const url = pathToFileURL(this.#locate(path)).href;
+    const url = pathToFileURL(join(this.root, path)).href;
     const original = JSON.stringify(`${url}?original`);
     const source = `
       import { interceptors } from ${JSON.stringify(import.meta.url)};
