@@ -6,8 +6,8 @@ import { runProgram } from "../../src/base/process/run-program.ts";
 
 export const baselineCommit = "5250277c";
 export const baselineVersion = "0.1.0";
-export const lastRelease = "699422ce4";
-export const lastReleaseVersion = "0.3.0";
+export const lastRelease = "5129f037b";
+export const lastReleaseVersion = "0.4.0";
 
 const root = join(import.meta.dirname, "../..");
 
