@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { parse } from "yaml";
 import { errorCodes } from "../../src/base/errors/error-codes.ts";
-import { buildsIn, withBuiltImages } from "../../src/cluster/images/app-file-builds.ts";
+import { buildsIn, withImages } from "../../src/cluster/images/app-file-builds.ts";
 import { appsIn, readAppFile } from "../../src/cluster/operations/apps/app-file.ts";
 import { labelProblems } from "../../src/scheduler/haproxy-bridge/label-problems.ts";
 import { parseJob } from "../../src/scheduler/marathon/jobs/model/parse-job.ts";
@@ -55,7 +55,7 @@ test.each(examples("yaml", /^id:(?!.*^run:)/ms))("the app file at %s is valid", 
     warnings.push(warning),
   ).map((one) => {
     const images = new Map(buildsIn(one, root).map(({ appId }) => [appId, { reference: "built" }]));
-    return { ...one, json: withBuiltImages(one, images) };
+    return { ...one, json: withImages(one, images) };
   });
   for (const { kind, json } of definitions) if (kind === "group") parseGroupUpdate(json, warnings);
   for (const { id, json } of definitions.flatMap(appsIn)) {

@@ -24,7 +24,7 @@ export interface ImageConfig {
   readonly healthcheck?: ImageHealthcheck;
   /** The variables that describe its PostgreSQL, such as PG_MAJOR. */
   readonly postgresEnv?: Readonly<Record<string, string>>;
-  /** Identifies the build in its registry. Set only if the inspection pulled the image. */
+  /** Identifies the build in its registry. Absent for an image that was built or loaded on the agent. */
   readonly digest?: string;
 }
 
@@ -109,7 +109,6 @@ export async function inspectImage(
   onPull?: (host: string) => void,
 ): Promise<ImageConfig> {
   const action = `inspect the image ${request.image}`;
-  // In the query, because Marathon before 0.4.0 rejects an unknown field in the body.
   const path = `/v2/images/inspect${platform ? `?${new URLSearchParams({ platform })}` : ""}`;
   for (let agentId: string | undefined; ;) {
     const answer = await marathon
@@ -118,23 +117,25 @@ export async function inspectImage(
         throw error instanceof MarathonRejectedError ? withFix(error) : error;
       });
     if ("config" in answer)
-      return {
-        ...parseImageConfig(answer.config),
-        ...compact({ digest: request.pull ? answer.digest : undefined }),
-      };
+      return { ...parseImageConfig(answer.config), ...compact({ digest: answer.digest }) };
     if (answer.agentId !== agentId) onPull?.(answer.host);
     agentId = answer.agentId;
   }
 }
 
+/** The cluster runs upstream Marathon or upstream Mesos. */
+export class CannotInspectError extends ProvisionError {}
+
 function withFix(error: MarathonRejectedError): ProvisionError {
   const { code, action, state, status } = error;
   if (status === 404) {
     const fix = "upgrade the cluster with: provision INVENTORY";
-    return new ProvisionError({ code, action, state: "this Marathon cannot inspect images", fix });
+    return new CannotInspectError({ code, action, state: "this Marathon cannot inspect images", fix });
   }
+  if (status === 501) return new CannotInspectError({ code, action, state });
   if (!state.includes("docker pull")) return error;
-  const fix =
-    "check the image's name and tag; a private image needs a secret with the registry's credentials";
+  const fix = action.includes("@")
+    ? "check the registry; if it has deleted this build, release the tag's current one with --pull"
+    : "check the image's name and tag; a private image needs a secret with the registry's credentials";
   return new ProvisionError({ code, action, state, fix });
 }

@@ -18,13 +18,17 @@ const below = (parent: string, keys: string): string =>
 
 export const serviceKeys: readonly KeyRow[] = [
   ["extends profiles env_file label_file", "works", "resolved by Docker Compose"],
-  ["image", "works", "pulled by the agents, unless a service of the project builds it"],
+  [
+    "image",
+    "works",
+    "pulled by the agents and pinned to one build, unless a service of the project builds it",
+  ],
   [
     "pull_policy",
     "limited",
-    "with `always`, each deploy releases the tag's current build by digest, and restarts keep it; `never` and the periodic policies get a warning",
+    "with `always`, each deploy releases the [tag's current build](deployments.md#moved-tags); `never` and the periodic policies get a warning",
   ],
-  ["pull_refresh_after", "warning", "ignored; use pull_policy: always, or provision app restart --pull"],
+  ["pull_refresh_after", "warning", "ignored; use pull_policy: always, or deploy with --pull"],
   ["platform", "limited", "selects the image to pull; ignored with a warning for a build"],
   [
     below(

@@ -60,7 +60,7 @@ export function translateService(
       container: withoutEmpty(
         {
           type: "DOCKER",
-          docker: dockerOf(context, contexts, [...translateOptions(context, mounts), ...network.parameters]),
+          docker: dockerOf(context, [...translateOptions(context, mounts), ...network.parameters]),
           volumes: translateMounts(context, mounts),
         },
         // Without the empty list, Marathon adds a port, and the deployment waits for the service to listen on it.
@@ -122,11 +122,7 @@ const withoutEmpty = (fields: Partial<JsonObject>, kept: JsonObject = {}): JsonO
   ...kept,
 });
 
-function dockerOf(
-  context: ServiceContext,
-  contexts: readonly ServiceContext[],
-  parameters: ServiceNetwork["parameters"],
-): JsonObject {
+function dockerOf(context: ServiceContext, parameters: ServiceNetwork["parameters"]): JsonObject {
   const { project, facts, name, appId, service, settings, isBuilt } = context;
   const { pull_policy: policy = "missing" } = service;
   if (
@@ -136,37 +132,18 @@ function dockerOf(
   )
     context.warn(
       "pull_policy",
-      `${policy} is ignored: ${isBuilt ? "the image is always built" : "an agent pulls the image if it lacks it"}`,
+      `${policy} is ignored: ${isBuilt ? "the image is always built" : policy === "never" ? "an agent pulls the image if it lacks it" : "the service keeps its build until you deploy with --pull"}`,
     );
-  const pinned = pinnedImageOf(context, contexts);
-  const isUnpinned = policy === "always" && !isBuilt && pinned === undefined;
-  if (isUnpinned && context.image !== undefined)
-    context.warn(
-      "pull_policy",
-      "this cluster cannot pin a build, so every new instance pulls the tag, even before its migration; upgrade it with provision INVENTORY",
-    );
+  const reference = facts.images?.get(appId)?.reference;
   return withoutEmpty({
-    image:
-      facts.images?.get(appId)?.reference ??
-      pinned ??
-      service.image ??
-      `${project.model.name}-${name.toLowerCase()}`,
-    forcePullImage: isUnpinned || undefined,
+    image: reference ?? service.image ?? `${project.model.name}-${name.toLowerCase()}`,
+    // A deploy has pulled already.
+    forcePullImage: (policy === "always" && !isBuilt && reference === undefined) || undefined,
     pullConfig:
       settings.pullSecret && !isBuilt ? { secret: context.secret("pull", settings.pullSecret) } : undefined,
     privileged: service.privileged,
     parameters,
   });
-}
-
-/** As in Compose, a pull moves the tag for all services that name it. They must also agree if it moves meanwhile. */
-function pinnedImageOf(
-  { service: { image } }: ServiceContext,
-  contexts: readonly ServiceContext[],
-): string | undefined {
-  if (image?.includes("@")) return image;
-  const digest = contexts.find((one) => one.service.image === image && one.image?.digest)?.image?.digest;
-  return digest && `${image}@${digest}`;
 }
 
 /** `docker run --entrypoint` takes only the program, and discards the image's command. */

@@ -24,7 +24,7 @@ export interface PathFacts {
 export interface Facts {
   /** From `readPaths`. */
   readonly paths: ReadonlyMap<string, PathFacts>;
-  /** By app ID. Only a built image has a `reference`. */
+  /** By app ID. `reference` names the built image, or the pulled one with its digest. */
   readonly images?: ReadonlyMap<string, { readonly config: ImageConfig; readonly reference?: string }>;
   /** All apps of the cluster. */
   readonly apps?: readonly App[];

@@ -90,8 +90,8 @@ function textOf(node: SourceNode, field: string): string {
   throw invalidAppError(node.span, `"${field}" must be a string`, undefined, fix);
 }
 
-/** `images` has the reference for each app that has a build. */
-export function withBuiltImages(
+/** `images` has the reference for each app that has a build or a pinned image. */
+export function withImages(
   { kind, id, json }: Omit<FileDefinition, "node">,
   images: ReadonlyMap<string, { readonly reference: string }>,
 ): JsonObject {
@@ -104,7 +104,7 @@ export function withBuiltImages(
   const members = (["app", "group"] as const).flatMap((kind) => {
     const list = json[`${kind}s`];
     const filled = (one: JsonObject): JsonObject =>
-      withBuiltImages({ kind, id: absoluteId(String(one["id"] ?? ""), id), json: one }, images);
+      withImages({ kind, id: absoluteId(String(one["id"] ?? ""), id), json: one }, images);
     return Array.isArray(list)
       ? [[`${kind}s`, list.map((one) => (isJsonObject(one) ? filled(one) : one))]]
       : [];

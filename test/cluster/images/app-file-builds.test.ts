@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { buildsIn, withBuiltImages } from "../../../src/cluster/images/app-file-builds.ts";
+import { buildsIn, withImages } from "../../../src/cluster/images/app-file-builds.ts";
 import { readAppFile } from "../../../src/cluster/operations/apps/app-file.ts";
 
 const read = (text: string) => readAppFile(text, "apps/shop.yml", {})[0];
@@ -14,9 +14,7 @@ groups: [{id: jobs, apps: [{id: mail, container: {docker: {build: {args: {N: 2},
     { appId: "/shop/web", spec: { context: "/home/ann/web" } },
     { appId: "/shop/jobs/mail", spec: { context: "/home/ann/apps", args: { N: "2" }, target: "mail" } },
   ]);
-  expect(
-    withBuiltImages(group, new Map(builds.map(({ appId }) => [appId, { reference: `r${appId}` }]))),
-  ).toEqual({
+  expect(withImages(group, new Map(builds.map(({ appId }) => [appId, { reference: `r${appId}` }])))).toEqual({
     id: "/shop",
     apps: [
       { id: "web", container: { docker: { image: "r/shop/web", privileged: true } } },

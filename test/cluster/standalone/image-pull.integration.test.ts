@@ -1,5 +1,5 @@
 /** A tag that moves in a real registry on loopback. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -7,19 +7,20 @@ import { runCommandLine } from "../../../src/cli/main.ts";
 import { runStandalone } from "../../../src/cluster/standalone/standalone.ts";
 import { importBusybox, removeImageAndContainers, whyNoBusyboxImage } from "../../support/busybox-image.ts";
 import { capturedIo } from "../../support/captured-io.ts";
+import { composeEnv, whyNoCompose } from "../../support/compose.ts";
 import { docker } from "../../support/containers.ts";
 import { startRegistry, whyNoRegistry } from "../../support/loopback-registry.ts";
 import { because } from "../../support/skip-reasons.ts";
 
-const whyNot = whyNoRegistry ?? whyNoBusyboxImage;
+const whyNot = whyNoCompose ?? whyNoRegistry ?? whyNoBusyboxImage;
 
 test.skipIf(because(whyNot))(
-  "only restart --pull picks up a new image pushed to the same tag, and a failed pull leaves the app running",
+  "a deploy pins a tag's build, the tag moves only on request, and a failed pull leaves the app running",
   async () => {
     const workDir = mkdtempSync(join(tmpdir(), "provision-pull-"));
     const registry = await startRegistry(workDir);
     const image = `${registry.address}/web:latest`;
-    const [first, second] = [`${registry.address}/web:first`, `${registry.address}/web:second`];
+    const made: string[] = [];
     const cluster = await runStandalone({
       workDir,
       ports: { master: 0, agent: 0, marathon: 0 },
@@ -29,10 +30,10 @@ test.skipIf(because(whyNot))(
     });
     onTestFinished(async () => {
       await Promise.all([cluster.stop({ keepTasks: false }), registry.stop()]);
-      for (const name of [image, first, second]) removeImageAndContainers(name, join(workDir, "agent"));
+      for (const name of made) removeImageAndContainers(name, join(workDir, "agent"));
       rmSync(workDir, { recursive: true, force: true });
     });
-    const definition = {
+    const definition: Record<string, unknown> = {
       id: "web",
       cmd: "exec sleep 600",
       cpus: 0.1,
@@ -44,54 +45,87 @@ test.skipIf(because(whyNot))(
       ],
     };
     async function app(line: string, code = 0): Promise<string> {
-      const env = { HOME: workDir, PROVISION_MARATHON_URL: cluster.marathon.url };
+      const env = { ...composeEnv, HOME: workDir, PROVISION_MARATHON_URL: cluster.marathon.url };
       const io = capturedIo({ env, readStdin: async () => Buffer.from(JSON.stringify(definition)) });
       expect(await runCommandLine(["app", ...line.split(" ")], io), io.errors()).toBe(code);
       return io.output() + io.errors();
     }
-    const tasks = async (): Promise<{ id: string; image: { id: string } }[]> =>
-      JSON.parse(await app("show web --json")).tasks;
-    const builds = async (): Promise<string[]> => (await tasks()).map((task) => task.image.id);
-    const push = (): string => {
+    const show = async (id: string) => JSON.parse(await app(`show ${id} --json`));
+    const tasks = async (id = "web"): Promise<{ id: string; image: { id: string } }[]> =>
+      (await show(id)).tasks;
+    const builds = async (id = "web"): Promise<string[]> => (await tasks(id)).map((task) => task.image.id);
+    const imageOf = async (id: string): Promise<string> => (await show(id)).container.docker.image;
+    const api = (path: string, body?: object) =>
+      fetch(`${cluster.marathon.url}/v2/apps/${path}`, {
+        method: body === undefined ? "POST" : "PUT",
+        headers: { "Content-Type": "application/json" },
+        body: JSON.stringify(body ?? {}),
+      });
+    const settled = (id: string) =>
+      expect.poll(async () => (await show(id)).deployments, { timeout: 60_000 }).toEqual([]);
+    /** The agent shares this Docker engine, so its tag moves too. */
+    const push = (): { id: string; pinned: string } => {
       importBusybox(image);
-      docker("push", image);
-      return docker("inspect", "-f", "{{.Id}}", image).trim();
+      const digest = /sha256:\w{64}/.exec(docker("push", image))?.[0];
+      const id = docker("inspect", "-f", "{{.Id}}", image).trim();
+      made.push(id);
+      return { id, pinned: `${image}@${digest}` };
     };
 
-    const oldBuild = push();
-    docker("tag", image, first);
-    expect(await app("deploy -")).toMatch(/^warning: .*the tag latest/m);
-    const newBuild = push();
-    expect(newBuild).not.toBe(oldBuild);
-    // The agent shares this Docker engine. It must not have the new build before it pulls.
-    docker("rmi", image);
-    docker("tag", first, image);
+    // An app without a pin, as the API and release 0.4.0 deploy it, gets the build that it runs.
+    const first = push();
+    expect((await api("web", definition)).status).toBe(201);
+    await settled("web");
+    const second = push();
+    expect(await app("deploy - --dry-run")).toContain(`image: ${image} → ${first.pinned.slice(0, -52)}\n`);
+    await app("deploy -");
+    expect([await imageOf("web"), await builds()]).toEqual([first.pinned, [first.id]]);
     expect(await app("deploy -")).toMatch(
       /^No changes to \/web.*\n.*provision app restart \/web --pull\nDone/,
     );
-    expect(await builds()).toEqual([oldBuild]);
 
-    definition.upgradeStrategy = { canary: { instances: 1 } };
+    definition["upgradeStrategy"] = { canary: { instances: 1 } };
     await app("deploy -");
-    expect(await app("restart web --pull")).toContain("keep the new build");
-    expect(await app("abort web")).toMatch(/^warning: agents that have pulled keep the new build/m);
-    expect(await builds()).toEqual([oldBuild]);
-    delete definition.upgradeStrategy;
+    expect(await app("restart web --pull")).not.toContain("warning");
+    expect(await imageOf("web")).toBe(second.pinned);
+    expect(await app("abort web")).not.toContain("warning");
+    expect([await imageOf("web"), await builds()]).toEqual([first.pinned, [first.id]]);
+    delete definition["upgradeStrategy"];
     await app("deploy -");
-
     expect(await app("restart web --pull")).toMatch(/now on build sha256:\w{12} \(was sha256:\w{12}\)/);
-    const running = await tasks();
-    expect(await builds()).toEqual([newBuild]);
+    expect(await builds()).toEqual([second.id]);
+    await app("rollback web");
+    expect(await builds()).toEqual([first.id]);
+
+    const file = join(workDir, "compose.yml");
+    const service = { image, command: "sleep 600", network_mode: "none", stop_grace_period: "1s" };
+    const deployProject = (services: object, options = ""): Promise<string> => {
+      writeFileSync(file, JSON.stringify({ name: "shop", services }));
+      return app(`deploy ${file}${options}`);
+    };
+    await deployProject({ a: service });
+    const third = push();
+    expect(await deployProject({ a: service, b: service }, " --dry-run")).toContain("/shop/a: unchanged");
+    expect(await builds("shop/a")).toEqual([second.id]);
+    expect(await deployProject({ a: service }, " --pull")).not.toContain("not pulled again");
+    expect(await builds("shop/a")).toEqual([third.id]);
+
+    definition["container"] = { docker: { image, forcePullImage: true } };
+    await app("deploy -");
+    expect(await imageOf("web")).toBe(third.pinned);
+    definition["container"] = { docker: { image } };
+    await app("deploy -");
 
     await registry.stop();
-    expect(await app("restart web --pull", 2)).toContain("docker pull");
+    const running = await tasks();
+    expect(await app("restart web --pull", 1)).toContain("docker pull");
+    expect(await app("deploy - --pull", 1)).toContain("docker pull");
+    expect(await app("deploy -")).toMatch(/^No changes/);
+    expect(await deployProject({ a: service })).toMatch(/^No changes/);
+    // The API's pull cannot wait for a digest, so it releases the bare tag.
+    expect((await api("web/pull")).status).toBe(200);
+    await settled("web");
+    expect(await imageOf("web")).toBe(third.pinned);
     expect(await tasks()).toMatchObject(running.map(({ id, image }) => ({ id, image })));
-
-    docker("tag", image, second);
-    docker("tag", first, image);
-    await app("scale web 2");
-    expect(await app("show web")).toMatch(
-      /^image: .*web:latest .*\noutdated: instances run different builds/m,
-    );
   },
 );

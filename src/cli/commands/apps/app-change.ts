@@ -3,9 +3,7 @@
 import { ProvisionError } from "../../../base/errors/errors.ts";
 import { exitCodes } from "../../../base/errors/exit-codes.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
-import { type App, MarathonRejectedError, marathonSchemas } from "../../../cluster/client/marathon-client.ts";
-import { parseAppDetails } from "../../../cluster/operations/apps/app-details.ts";
-import { keptBuildWarning } from "../../../cluster/operations/apps/builds.ts";
+import { type App, marathonSchemas } from "../../../cluster/client/marathon-client.ts";
 import { failedDeployments } from "../../../cluster/operations/apps/follow-deployment.ts";
 import {
   changedLines,
@@ -18,15 +16,10 @@ import { parentOf } from "../../../scheduler/marathon/model/path-id.ts";
 import { badUsage } from "../../options/parse-options.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { fetchCurrentApps, instanceCountsBeforeFailure } from "./app-deploy.ts";
-import {
-  defaultDeploymentTimeoutSeconds,
-  exitCodeOf,
-  followDeployment,
-  followDeploymentToExitCode,
-} from "./app-follow.ts";
+import { followDeploymentToExitCode } from "./app-follow.ts";
 import { fetchExistingApp, notFoundError, parseMarathonId } from "./app-inspect.ts";
 import { reportLeftovers } from "./app-leftovers.ts";
-import { reportImagePullResult } from "./app-stale.ts";
+import { restartWithPull } from "./app-pull.ts";
 import { confirmAfterWarning, warnOfRollback, warnOfWriters } from "./app-warnings.ts";
 
 const forceParameter = ({ options }: AppCommandContext): string => `force=${options.has("force")}`;
@@ -93,7 +86,7 @@ export async function restartApp(call: AppCommandContext): Promise<number> {
   const app = await fetchExistingApp(call.marathon, call.words[0]);
   const change = { action: `restart ${app.id}`, app, next: app, restarts: true };
   if (warnOfWriters(call, change) && !(await confirmAfterWarning(call))) return exitCodes.nothingRun;
-  if (call.options.has("pull")) return await pullApp(call, app);
+  if (call.options.has("pull")) return await restartWithPull(call, app);
   const started = await call.marathon.ask(
     `${pathOf(app)}/restart?${forceParameter(call)}`,
     marathonSchemas.started,
@@ -104,32 +97,6 @@ export async function restartApp(call: AppCommandContext): Promise<number> {
     },
   );
   return await followDeploymentToExitCode(call, { started, ids: [app.id] });
-}
-
-async function pullApp(call: AppCommandContext, app: App): Promise<number> {
-  const action = `pull the image of ${app.id}`;
-  const started = await call.marathon
-    .ask(`${pathOf(app)}/pull?${forceParameter(call)}`, marathonSchemas.started, {
-      action,
-      method: "POST",
-      isChange: true,
-    })
-    .catch((error: unknown) => {
-      if (!(error instanceof MarathonRejectedError && [404, 405].includes(error.status))) throw error;
-      const fix = "upgrade the cluster with provision INVENTORY, or deploy the app with forcePullImage: true";
-      throw new ProvisionError({
-        code: "marathon-refused",
-        action,
-        state: "this Marathon version does not support --pull",
-        fix,
-      });
-    });
-  const defaultSeconds =
-    defaultDeploymentTimeoutSeconds + (parseAppDetails(app)?.preDeploy?.timeoutSeconds ?? 0);
-  const result = await followDeployment({ ...call, defaultSeconds }, { started, ids: [app.id] });
-  if (result === exitCodes.fine) await reportImagePullResult(call, app);
-  else call.io.stderr(stripControls(`warning: ${keptBuildWarning(app.id)}\n`));
-  return exitCodeOf(result);
 }
 
 export async function destroyApp(call: AppCommandContext): Promise<number> {

@@ -5,7 +5,6 @@ import { exitCodes } from "../../../base/errors/exit-codes.ts";
 import { SecretMask } from "../../../base/secrets/secret-mask.ts";
 import { joinTruncated } from "../../../base/text/join-truncated.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
-import { type ImageConfig, inspectImage } from "../../../cluster/client/image-config.ts";
 import { fetchIngress } from "../../../cluster/client/ingress-client.ts";
 import { type App, OutcomeUnknownError } from "../../../cluster/client/marathon-client.ts";
 import { hasRoutedNetwork } from "../../../cluster/client/routed-network.ts";
@@ -28,6 +27,7 @@ import { defaultDeploymentTimeoutSeconds, exitCodeOf, type FollowResult } from "
 import { type BuiltImages, buildImages } from "./app-images.ts";
 import { withTasks } from "./app-stale.ts";
 import { readNamedProject, reportProblems } from "./compose-project.ts";
+import { pinServiceImages } from "./pin-images.ts";
 import { PreparationStopped } from "./preview-data.ts";
 import { openPreview, planPreview, reportPreview } from "./preview-plan.ts";
 import { warnOfProjectRisks } from "./project-risks.ts";
@@ -60,8 +60,8 @@ export async function deployProject(call: AppCommandContext): Promise<number> {
   reportProblems(call, project, draft, printed);
   await using resources = new AsyncDisposableStack();
   const building = buildProject(call, project, draft).then((built) => resources.use(built));
-  const [pulled, built] = await allOrErrors([inspectImages(call, draft), building]);
-  const allFacts = { ...facts, images: new Map([...pulled, ...built.images]) };
+  const [pulled, built] = await allOrErrors([pinServiceImages(call, draft.pulls, apps), building]);
+  const allFacts = { ...facts, images: new Map([...pulled.images, ...built.images]) };
   const copy = preview && translatePreview(project, allFacts, preview);
   const translation = copy ?? translateProject(project, allFacts);
   reportProblems(call, project, translation, printed);
@@ -77,7 +77,7 @@ export async function deployProject(call: AppCommandContext): Promise<number> {
     around,
     databases,
   };
-  const code = exitCodeOf(await deployTranslation(call, release));
+  const code = exitCodeOf(await deployTranslation({ ...call, keptBuilds: pulled.keptBuilds }, release));
   if (code !== exitCodes.fine || call.options.has("dry-run")) return code;
   await printUrls(call, translation, ingress);
   if (preview !== undefined) await reportPreview(call, preview);
@@ -94,18 +94,6 @@ async function allOrErrors<const T extends readonly Promise<unknown>[]>(work: T)
     }
   errors.throwIfAny();
   return await Promise.all(work);
-}
-
-function inspectImages(
-  { marathon, io }: AppCommandContext,
-  { pulls }: Translation,
-): Promise<readonly (readonly [string, { config: ImageConfig }])[]> {
-  return allOrErrors(
-    pulls.map(async (pull) => {
-      const onPull = (host: string) => io.stdout(`${stripControls(`Pulling ${pull.image} on ${host}`)}\n`);
-      return [pull.appId, { config: await inspectImage(marathon, pull, onPull) }] as const;
-    }),
-  );
 }
 
 /** Build secrets may name variables from .env, and BuildKit prints build arguments. */

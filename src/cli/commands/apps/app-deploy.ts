@@ -49,6 +49,7 @@ import {
 import { withBuilds } from "./app-images.ts";
 import { reportOutdatedApps, reportUnchangedApps } from "./app-stale.ts";
 import { confirmAfterWarning, warnOfAccessChange, warnOfDataRisks } from "./app-warnings.ts";
+import { pinAppImages } from "./pin-images.ts";
 
 export async function deployFiles(call: AppCommandContext): Promise<number> {
   const { options, words, io } = call;
@@ -63,7 +64,10 @@ export async function deployFiles(call: AppCommandContext): Promise<number> {
   const code =
     declared.length === 0
       ? exitCodes.fine
-      : await withBuilds(call, declared, (built, prepare) => deployApps(call, built, { startedAt, prepare }));
+      : await withBuilds(call, declared, async (built, prepare) => {
+          const { definitions, keptBuilds } = await pinAppImages(call, built);
+          return await deployApps({ ...call, keptBuilds }, definitions, { startedAt, prepare });
+        });
   if (declared.length + jobs.length === 0) io.stdout("Nothing to deploy.\n");
   if (jobs.length === 0) return exitCodeOf(code);
   if (code === "held") {

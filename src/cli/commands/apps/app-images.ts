@@ -2,7 +2,7 @@
 
 import { stripControls } from "../../../base/text/strip-controls.ts";
 import type { ImageConfig } from "../../../cluster/client/image-config.ts";
-import { type AppBuild, buildsIn, withBuiltImages } from "../../../cluster/images/app-file-builds.ts";
+import { type AppBuild, buildsIn, withImages } from "../../../cluster/images/app-file-builds.ts";
 import { type LocalImage, platformFor } from "../../../cluster/images/build-image.ts";
 import type { RegistryHost } from "../../../cluster/images/registry-store.ts";
 import type { FileDefinition } from "../../../cluster/operations/apps/app-file.ts";
@@ -156,7 +156,7 @@ export async function withBuilds<T>(
   await using built = await buildImages(call, builds, (appId) => owners.get(appId) ?? appId);
   if (builds.length === 0) return await deploy(declared);
   const result = await deploy(
-    declared.map((one) => ({ ...one, json: withBuiltImages(one, built.images) })),
+    declared.map((one) => ({ ...one, json: withImages(one, built.images) })),
     built.push,
   );
   // Not after an error: Marathon may yet accept a request that was not answered.

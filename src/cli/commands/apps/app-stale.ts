@@ -98,7 +98,7 @@ export const reportAbortedPull = (call: AppCommandContext, before: App): Promise
 
 async function printStale(call: AppCommandContext, apps: readonly App[], isNoOp: boolean): Promise<void> {
   const secrets = await secretAges(call, apps);
-  for (const line of apps.flatMap((app) => outdatedAppNotices(app, secrets, isNoOp)))
+  for (const line of apps.flatMap((app) => outdatedAppNotices(app, secrets, isNoOp, call.keptBuilds)))
     call.io.stdout(`${stripControls(line)}\n`);
 }
 

@@ -69,6 +69,7 @@ const subcommands: Readonly<Record<string, Subcommand | LocalSubcommand>> = {
       { long: "dry-run", help: "show what would change and restart, without deploying" },
       ...deploymentOptions,
       yes,
+      { ...pull, help: "pull the images again, and release the builds that their tags now name" },
       ...composeOptions,
       {
         long: "builder",
@@ -89,7 +90,10 @@ const subcommands: Readonly<Record<string, Subcommand | LocalSubcommand>> = {
         help: "fill a new preview from the newest backup of PROJECT, such as /shop",
       },
     ],
-    check: (_words, options) => {
+    check: (words, options) => {
+      // As in docker compose up --pull always.
+      if (options.has("pull") && words.includes("always"))
+        throw badUsage("--pull takes no value", undefined, 'omit "always"');
       const name = options.value("preview");
       if (name !== undefined) checkPreviewName(name);
       else if (options.has("data-from"))

@@ -19,5 +19,7 @@ export interface AppCommandContext {
   readonly defaultSeconds?: number;
   /** The group of the Compose project that the command releases as a whole. */
   readonly project?: string | undefined;
+  /** The apps that a deploy leaves on their pinned build without asking the registry. */
+  readonly keptBuilds?: ReadonlySet<string>;
   readonly io: CliIo;
 }

@@ -89,7 +89,9 @@ function imageLines(app: App): readonly string[] {
   const image = parseAppDetails(app)?.container?.docker?.image;
   if (image === undefined) return [];
   const builds = buildsOf(app).map(({ name }) => name);
-  return [`image: ${image}${builds.length === 0 ? "" : ` (${builds.join(", ")})`}`];
+  return [
+    `image: ${image}${builds.every((name) => image.includes(`@${name}`)) ? "" : ` (${builds.join(", ")})`}`,
+  ];
 }
 
 /** Formats one app with its instances. `stderr` holds the last log lines of the instance that failed last. */

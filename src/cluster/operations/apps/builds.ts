@@ -3,6 +3,7 @@
 import { joinTruncated } from "../../../base/text/join-truncated.ts";
 import { hasCurrentConfig } from "../../../console/shared/app-state.ts";
 import type { App } from "../../../console/shared/marathon.ts";
+import { pinnedTagOf } from "../../../scheduler/pinned-image.ts";
 import { parseAppDetails } from "./app-details.ts";
 
 export interface Build {
@@ -48,7 +49,8 @@ export function describeBuildChange(before: App, after: App): string | undefined
       .join(", "),
   );
   if (!now) return undefined;
-  if (parseAppDetails(after)?.container?.docker?.image?.includes("@"))
+  const image = parseAppDetails(after)?.container?.docker?.image ?? "";
+  if (image.includes("@") && pinnedTagOf(image) === undefined)
     return `a digest pins the image to build ${now}; to release another, deploy again`;
   if (was === now) return `the tag has not moved: still on build ${now}`;
   return `now on build ${now}${was ? ` (was ${was})` : ""}`;

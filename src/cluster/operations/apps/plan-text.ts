@@ -1,6 +1,7 @@
 /** Formats the changes that Marathon plans for a deployment. Pure. */
 import type { JsonValue } from "../../../base/data/json.ts";
 import { redactValue } from "../../../scheduler/marathon/core/changes/redact-plan.ts";
+import { withShortDigest } from "../../../scheduler/pinned-image.ts";
 import type { PlannedApp } from "../../client/marathon-client.ts";
 import { detailLines } from "./app-details.ts";
 import type { DesiredApp } from "./local-diff.ts";
@@ -35,7 +36,8 @@ const maxValueLength = 120;
 /** Formats a value on one line. Hides passwords, because older Marathon releases do not redact them. */
 function valueText(field: string, original: JsonValue | undefined): string {
   if (original === undefined) return "(none)";
-  const value = redactValue(field, original);
+  const shown = field.endsWith("docker.image") ? withShortDigest(String(original)) : original;
+  const value = redactValue(field, shown);
   const text = typeof value === "string" && /^\S(?:[^\n]*\S)?$/.test(value) ? value : JSON.stringify(value);
   return text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text;
 }

@@ -1,6 +1,7 @@
 /** Describes what is out of date in the apps that a deployment left unchanged. Pure. */
 import type { App } from "../../../console/shared/marathon.ts";
 import { tagOf } from "../../../scheduler/marathon/model/image-tag.ts";
+import { withoutDigest } from "../../../scheduler/pinned-image.ts";
 import { builtTagsIn } from "../../services/registry.ts";
 import { parseAppDetails, writesPersistentData } from "./app-details.ts";
 import { mixedBuildsWarning, pullCommand } from "./builds.ts";
@@ -22,21 +23,25 @@ export function staleSecretsNotice(app: App, secrets: readonly SecretStaleness[]
 
 /**
  * Returns a line for each thing that is out of date in the app. `isNoOp` means that the whole deployment changed
- * nothing, so the user may have expected a new image build even if the tag is not `latest`.
+ * nothing, so the user may have expected a new image build even if the tag is not `latest`. `keptBuilds` has the pinned
+ * apps whose tag the deploy did not look up.
  */
 export function outdatedAppNotices(
   app: App,
   secrets: readonly SecretStaleness[],
   isNoOp: boolean,
+  keptBuilds?: ReadonlySet<string>,
 ): readonly string[] {
   if (app.instances === 0) return [];
-  return [staleSecretsNotice(app, secrets), mixedBuildsWarning(app) ?? unpulledTag(app, isNoOp)].flatMap(
-    (line) => (line === undefined ? [] : `${app.id}: ${line}`),
-  );
+  return [
+    staleSecretsNotice(app, secrets),
+    mixedBuildsWarning(app) ?? unpulledTag(app, isNoOp, keptBuilds?.has(app.id) === true),
+  ].flatMap((line) => (line === undefined ? [] : `${app.id}: ${line}`));
 }
 
-function unpulledTag(app: App, isNoOp: boolean): string | undefined {
-  const image = parseAppDetails(app)?.container?.docker?.image;
+function unpulledTag(app: App, isNoOp: boolean, isKept: boolean): string | undefined {
+  const stored = parseAppDetails(app)?.container?.docker?.image;
+  const image = stored && isKept ? withoutDigest(stored) : stored;
   const tag = image && tagOf(image);
   if (tag === undefined || (tag !== "latest" && !isNoOp)) return undefined;
   // The tag of a built image is a hash of its content.

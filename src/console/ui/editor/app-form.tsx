@@ -107,7 +107,10 @@ export function AppForm({ draft, isNew }: AppFormProps) {
 
 function ContainerFields({ draft }: { draft: Draft }) {
   const hasContainer = valueAt(draft.definition, "/container") !== undefined;
-  const typed: Draft = { ...draft, change: (next) => draft.change(withType(next)) };
+  const typed: Draft = {
+    ...draft,
+    change: (next) => draft.change(withType(withoutStaleDigest(draft.definition, next))),
+  };
   // Remember the port mappings, so that they can be restored. Selecting "host" networking removes them, and arrow keys
   // select it in passing on the way to another mode.
   const mapped = useRef<Json | undefined>(undefined);
@@ -180,6 +183,13 @@ function VolumeFields({ volume }: { volume: Draft }) {
       )}
     </>
   );
+}
+
+/** Docker ignores the tag of `NAME:TAG@DIGEST`, so editing the tag drops the digest. */
+function withoutStaleDigest(before: JsonObject, after: JsonObject): JsonObject {
+  const path = "/container/docker/image";
+  const [was = [], now = []] = [before, after].map((one) => String(valueAt(one, path) ?? "").split("@"));
+  return now[1] && now[1] === was[1] && now[0] !== was[0] ? withValue(after, path, now[0]) : after;
 }
 
 /** Sets the container type to DOCKER if there is an image and no type. Removes the type if there is no image. */

@@ -109,6 +109,13 @@ describe("a new app", () => {
     expect(await json()).not.toHaveProperty("container");
   });
 
+  test("loses the image's digest when the tag is edited, because Docker would ignore the tag", async () => {
+    await visit({ at: "#/new", answers });
+    await fill("Docker image", "nginx:1@sha256:abc");
+    await fill("Docker image", "nginx:2@sha256:abc");
+    expect(await json()).toHaveProperty("container.docker.image", "nginx:2");
+  });
+
   test("has either port definitions or port mappings, never both", async () => {
     await visit({ at: "#/new", answers });
     await addTo("Ports");

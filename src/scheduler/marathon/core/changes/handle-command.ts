@@ -13,7 +13,7 @@ import { promoteDeployment } from "../deployments/advance-canaries.ts";
 import { recordCancellation } from "../deployments/blocked-dependents.ts";
 import { cancelDeployment } from "../deployments/deployments.ts";
 import { rollbackTargetOf } from "../deployments/fail-deployment.ts";
-import { checkPullable } from "../deployments/image-pull.ts";
+import { checkPullable, withUnpinnedTag } from "../deployments/image-pull.ts";
 import { baseDefinitionOf, preservedApps } from "../deployments/preserved-apps.ts";
 import type { Draft } from "../draft.ts";
 import { resetBackoff } from "../instances/backoff.ts";
@@ -86,8 +86,9 @@ export function handleCommand(draft: Draft, command: Command): CommandResult {
       evictPreviews(draft, command);
       return {};
     case "restartApp": {
+      const app = requireApp(draft, command.id);
       const wanted = {
-        spec: requireApp(draft, command.id),
+        spec: command.pullsImage ? withUnpinnedTag(app) : app,
         restart: "always" as const,
         pullsImage: command.pullsImage,
       };

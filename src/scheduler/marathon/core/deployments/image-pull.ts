@@ -2,6 +2,8 @@
  * A restart that pulls the app's image again. Only that deployment's launches pull, so neither its rollback nor a later
  * replacement of a crashed instance needs the registry.
  */
+
+import { pinnedTagOf } from "../../../pinned-image.ts";
 import { apiError } from "../../model/api-error.ts";
 import type { AppDefinition } from "../../model/app.ts";
 import { appStepsOf } from "../../model/deployment.ts";
@@ -12,6 +14,14 @@ import { definitionOf, type MarathonState } from "../state.ts";
 export function checkPullable({ id, container, instances }: AppDefinition): void {
   if (container?.docker === undefined) throw apiError(422, `App '${id}' has no image to pull`);
   if (instances === 0) throw apiError(422, `App '${id}' is stopped, so no agent would pull: start it first`);
+}
+
+/** Returns the app without the digest that a deploy has added to its tag, so that a pull can move it. */
+export function withUnpinnedTag(app: AppDefinition): AppDefinition {
+  const { container } = app;
+  const image = pinnedTagOf(container?.docker?.image ?? "");
+  if (container?.docker === undefined || image === undefined) return app;
+  return { ...app, container: { ...container, docker: { ...container.docker, image } } };
 }
 
 /** Whether a deployment in progress pulls the image for this configuration. */

@@ -1,6 +1,7 @@
 import { systemErrorDescription } from "../../../../base/errors/system-error.ts";
 import type { Clock } from "../../../../base/time/clock.ts";
 import { waitAtMost } from "../../../../base/time/timers.ts";
+import { pinnedTagOf } from "../../../pinned-image.ts";
 import { maxRollbackImages } from "../../protocol/rollback-images.ts";
 import type { TaskInfo } from "../../protocol/task.ts";
 import type { Log } from "../../shared/coordination.ts";
@@ -103,6 +104,10 @@ export class ImageCollector {
     }
   }
 
+  hasPulled(id: string): boolean {
+    return this.#record.images.has(id);
+  }
+
   /** Removes unused images, or waits for the sweep that is already running. Never rejects. */
   sweep(): Promise<void> {
     this.#sweep ??= this.#attempt("remove unused images", () => this.#collect()).finally(() => {
@@ -120,7 +125,9 @@ export class ImageCollector {
     if (image === undefined || image.id === before?.id) return;
     const pulled = this.#record.images.get(image.id);
     if (pulled === undefined && idsBefore.has(image.id)) return;
-    const names = [...new Set([...(pulled?.names ?? []), normalizeImageName(name)])];
+    // A pull by digest sets no tag, but an exclusion names the tag.
+    const own = [name, pinnedTagOf(name) ?? name].map(normalizeImageName);
+    const names = [...new Set([...(pulled?.names ?? []), ...own])];
     this.#record.images.set(image.id, { names, usedAt: this.#options.clock.now() });
     this.#save();
   }

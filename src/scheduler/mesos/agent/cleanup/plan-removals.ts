@@ -60,12 +60,14 @@ export function planRemovals(images: readonly LocalImage[], use: ImageUse): read
     ...settings.excluded,
   ]);
   const isOfRecentApp = imageNameMatcher(ofAppsWithin(settings.delayMs));
-  const excluded = new Set(settings.excluded.filter((name) => !imageVersionOf(name)).map(repositoryOf));
+  const excluded = new Set(
+    settings.excluded.map((name) => (imageVersionOf(name) ? normalizeImageName(name) : repositoryOf(name))),
+  );
   const reasonFor = (image: LocalImage): RemovalReason | undefined => {
     const pulled = record.images.get(image.id);
     if (pulled === undefined || isManual(image, pulled.names) || isNeeded(image)) return undefined;
     if (!imageNameMatcher(pulled.names)(image) && !isOfRecentApp(image)) return "superseded";
-    if (pulled.names.some((name) => excluded.has(repositoryOf(name)))) return undefined;
+    if (pulled.names.some((name) => excluded.has(name) || excluded.has(repositoryOf(name)))) return undefined;
     if (isOfRecentApp(image)) return "disk-nearly-full";
     return now - pulled.usedAt >= settings.delayMs ? "expired" : "disk-pressure";
   };

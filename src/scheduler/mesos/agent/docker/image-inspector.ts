@@ -47,7 +47,7 @@ const shownConfigSchema = z
   .transform(({ Env = [], ...rest }) => (Env.length > 0 ? { ...rest, Env } : rest))
   .nullable();
 
-const inspectedSchema = z.tuple([shownConfigSchema, z.array(z.string()).nullable()]);
+const inspectedSchema = z.tuple([shownConfigSchema, z.array(z.string()).nullable(), z.string()]);
 
 interface Pull {
   readonly done: Promise<void>;
@@ -121,7 +121,7 @@ export class ImageInspector {
     }
     // If this fails, a launch tries again and reports the error.
     this.#cacheUser(image, id).catch(() => undefined);
-    return await this.#read(image);
+    return await this.#read(image, true);
   }
 
   /** Looks up the image's user ahead of its first launch, because that takes a helper container. */
@@ -131,14 +131,17 @@ export class ImageInspector {
     await openImageFiles(inspected, { docker, owner, containerId, info: { image }, user: undefined, signal });
   }
 
-  async #read(image: string): Promise<Inspection> {
-    const args = ["image", "inspect", "-f", "[{{json .Config}},{{json .RepoDigests}}]", image];
+  async #read(image: string, isPulled = false): Promise<Inspection> {
+    const args = ["image", "inspect", "-f", "[{{json .Config}},{{json .RepoDigests}},{{json .Id}}]", image];
     const { exitCode, stdout, stderr } = await runToolThrottled(this.#options.docker, args, {
       signal: this.#closing.signal,
     });
     if (exitCode === 0) {
-      const [config, digests] = inspectedSchema.parse(parseJson(stdout));
-      return { state: "found", config: config ?? {}, digest: digestOf(image, digests ?? []) };
+      const [config, digests, id] = inspectedSchema.parse(parseJson(stdout));
+      const digest = digestOf(image, digests ?? []);
+      // The containerd image store lists an image's ID as its digest, even if it was built or loaded here.
+      const isInRegistry = isPulled || id !== digest || this.#options.images?.hasPulled(id);
+      return { state: "found", config: config ?? {}, digest: isInRegistry ? digest : undefined };
     }
     return /no such image/i.test(stderr)
       ? { state: "missing" }

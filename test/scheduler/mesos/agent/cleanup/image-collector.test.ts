@@ -149,6 +149,13 @@ test.each([
   },
 );
 
+test("an excluded tag is kept even if it was pulled by digest", async () => {
+  const agent = fakeAgent({ excluded: ["web:v1"] });
+  await agent.release("v1@sha256:a", "v2@sha256:b");
+  agent.tasks.clear();
+  expect(await agent.sweepAfter(2 * weekMs)).toBe("v1@sha256:a");
+});
+
 test("an image or tag that existed before the agent pulled it is never removed", async () => {
   const agent = fakeAgent();
   agent.store.tags.set("loaded", []);
