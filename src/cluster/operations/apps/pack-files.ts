@@ -1,4 +1,7 @@
-/** Packs a project's file or directory into a secret archive. Only names, contents and the executable bit affect the result. */
+/**
+ * Packs a project's file or directory into a secret archive. Only names, contents and the executable bit affect the result,
+ * and the mode and owner of a file that other users cannot read.
+ */
 import type { Stats } from "node:fs";
 import { lstat, readdir, readFile, readlink, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -11,6 +14,7 @@ import {
   maxArchiveBytes,
   maxArchiveEntries,
   maxUnpackedBytes,
+  privateFileHeader,
   type UnpackKind,
 } from "../../../scheduler/mesos/protocol/secret-archive.ts";
 
@@ -81,6 +85,9 @@ async function withinLimits(root: string, found: AsyncIterable<Entry> | Iterable
   return entries;
 }
 
+const privateFieldsOf = ({ mode, uid, gid }: Stats): object =>
+  mode & 0o004 ? {} : { mode: mode & 0o777, uid, gid, pax: { [privateFileHeader]: "true" } };
+
 async function archiveOf(entries: readonly Entry[]): Promise<Buffer> {
   const tar = pack();
   for (const { name, path, stats } of entries) {
@@ -89,7 +96,7 @@ async function archiveOf(entries: readonly Entry[]): Promise<Buffer> {
       mtime: new Date(0),
       mode: stats.isFile() && !(stats.mode & 0o100) ? 0o644 : 0o755,
     };
-    if (stats.isFile()) tar.entry(header, await readFile(path));
+    if (stats.isFile()) tar.entry({ ...header, ...privateFieldsOf(stats) }, await readFile(path));
     else if (stats.isDirectory()) tar.entry({ ...header, type: "directory" });
     else tar.entry({ ...header, type: "symlink", linkname: await readlink(path) });
   }

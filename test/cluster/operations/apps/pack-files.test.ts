@@ -4,7 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { packEmptyDirectory, packFiles } from "../../../../src/cluster/operations/apps/pack-files.ts";
-import { unpackArchive } from "../../../../src/scheduler/mesos/agent/containers/unpack-archive.ts";
+import {
+  restrictFile,
+  unpackArchive,
+} from "../../../../src/scheduler/mesos/agent/containers/unpack-archive.ts";
 
 const top = fs.mkdtempSync(join(tmpdir(), "provision-pack-"));
 afterAll(() => fs.rmSync(top, { recursive: true }));
@@ -18,11 +21,11 @@ function tree(files: Record<string, string | Buffer>, mode = 0o644): string {
   return root;
 }
 
-test("an archive depends on the executable bit, but not on times, the umask or the order of creation", async () => {
-  const [first, second] = [tree({ a: "1", "d/b": "2" }), tree({ "d/b": "2", a: "1" }, 0o600)];
+test("an archive depends on the executable bit, but not on times, the write bits or the order of creation", async () => {
+  const [first, second] = [tree({ a: "1", "d/b": "2" }), tree({ "d/b": "2", a: "1" }, 0o444)];
   fs.utimesSync(join(second, "a"), 1, 1);
   expect(await packFiles(second)).toEqual(await packFiles(first));
-  fs.chmodSync(join(second, "a"), 0o700);
+  fs.chmodSync(join(second, "a"), 0o755);
   expect(await packFiles(second)).not.toEqual(await packFiles(first));
 });
 
@@ -38,6 +41,16 @@ test("an agent unpacks the same tree, with long names, empty directories and sym
   );
   expect(fs.readFileSync(join(copy, name), "utf8")).toBe("text");
   expect(fs.readlinkSync(join(copy, "link"))).toBe(`/absent/${name}`);
+});
+
+test("a file that other users cannot read keeps its mode", async () => {
+  const [root, copy] = [tree({ "ssh/key": "1", config: "2" }), join(top, "private")];
+  fs.chmodSync(join(root, "ssh/key"), 0o640);
+  const { archive, unpack } = await packFiles(root);
+  for (const file of await unpackArchive(archive, unpack, copy)) restrictFile(file, 0);
+  expect(["ssh/key", "config"].map((name) => fs.statSync(join(copy, name)).mode & 0o777)).toEqual([
+    0o640, 0o644,
+  ]);
 });
 
 test("a path that is a symlink is followed", async () => {

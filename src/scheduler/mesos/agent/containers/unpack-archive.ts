@@ -1,13 +1,18 @@
 /** Unpacks a secret archive. The archive is untrusted: it cannot write outside its directory, or beyond the limits. */
-import { chmodSync, lstatSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, lstatSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { gunzipSync } from "node:zlib";
 import { extract, type Header } from "tar-stream";
 import { hasCode } from "../../../../base/errors/system-error.ts";
-import { maxArchiveEntries, maxUnpackedBytes, type UnpackKind } from "../../protocol/secret-archive.ts";
+import {
+  maxArchiveEntries,
+  maxUnpackedBytes,
+  privateFileHeader,
+  type UnpackKind,
+} from "../../protocol/secret-archive.ts";
 
-interface Entry extends Pick<Header, "name" | "type" | "mode" | "linkname"> {
+interface Entry extends Pick<Header, "name" | "type" | "mode" | "linkname" | "uid" | "gid" | "pax"> {
   readonly content: Buffer;
 }
 
@@ -15,13 +20,47 @@ interface Entry extends Pick<Header, "name" | "type" | "mode" | "linkname"> {
 const maxTarBytes = maxUnpackedBytes + maxArchiveEntries * 4_096;
 const tooLarge = `it has more than ${maxUnpackedBytes / 2 ** 20} MiB or ${maxArchiveEntries} entries`;
 
-/** Creates `target` as a file or a directory that every user can read. Its parent must be private. */
-export async function unpackArchive(archive: Buffer, kind: UnpackKind, target: string): Promise<void> {
+export interface PrivateFile extends Pick<Header, "mode" | "uid" | "gid"> {
+  readonly path: string;
+}
+
+/**
+ * Creates `target` as a file or a directory that every user can read. Its parent must be private. Returns the files for
+ * `restrictFile`.
+ */
+export async function unpackArchive(
+  archive: Buffer,
+  kind: UnpackKind,
+  target: string,
+): Promise<readonly PrivateFile[]> {
   const entries = await entriesIn(archive);
-  if (kind === "directory") return writeTree(entries, target);
   const [only] = entries;
-  if (only?.type !== "file" || entries.length > 1) throw new Error("it must contain exactly one file");
-  writeFile(target, only);
+  if (kind === "directory") writeTree(entries, target);
+  else if (only?.type === "file" && entries.length === 1) writeFile(target, only);
+  else throw new Error("it must contain exactly one file");
+  return entries
+    .filter(({ type, pax }) => type === "file" && Object.hasOwn(pax ?? {}, privateFileHeader))
+    .map(({ name, mode, uid, gid }) => ({
+      path: kind === "file" ? target : join(target, name),
+      mode,
+      uid,
+      gid,
+    }));
+}
+
+/**
+ * Gives a file its mode, and to the container's user. Root can read it anyway, so in a container that starts as root it
+ * keeps its owner, as in a bind mount: the image may switch to that user.
+ */
+export function restrictFile({ path, mode, uid, gid }: PrivateFile, containerUid: number): void {
+  try {
+    chownSync(path, containerUid || uid, gid);
+  } catch (error) {
+    if (!hasCode(error, "EPERM")) throw error;
+    // An agent without root cannot give the file away, so another user needs the public mode to read it.
+    if (containerUid !== 0 && containerUid !== process.getuid?.()) return;
+  }
+  chmodSync(path, mode & 0o777);
 }
 
 async function entriesIn(archive: Buffer): Promise<readonly Entry[]> {

@@ -11,7 +11,7 @@ import { hostPathOf } from "../docker/docker-command.ts";
 import type { SecretDirectories } from "./secret-directories.ts";
 import type { ContainerDriver } from "./supervised-containerizer.ts";
 import { sandboxInContainer } from "./task-environment.ts";
-import { addMountPoint, unpackArchive } from "./unpack-archive.ts";
+import { addMountPoint, type PrivateFile, restrictFile, unpackArchive } from "./unpack-archive.ts";
 
 const volumesOf = ({ container }: TaskInfo): readonly Volume[] => container?.volumes ?? [];
 const hasArchives = ({ info }: AgentTask): boolean => volumesOf(info).some(({ source }) => source?.unpack);
@@ -25,11 +25,14 @@ export const withArchives = (driver: ContainerDriver, directories: SecretDirecto
     const directory = directories.create(task.containerId);
     const pathOf = (index: number): string => join(directory, String(index));
     const given = task.infoWithSecrets ?? task.info;
-    for (const [index, volume] of volumesOf(given).entries()) await unpack(volume, pathOf(index));
+    const privateFiles: PrivateFile[] = [];
+    for (const [index, volume] of volumesOf(given).entries())
+      privateFiles.push(...(await unpack(volume, pathOf(index))));
     const command = await driver.prepare({
       ...preparation,
       task: { ...task, info: unpacked(task.info, pathOf), infoWithSecrets: unpacked(given, pathOf) },
     });
+    for (const file of privateFiles) restrictFile(file, command.image?.user?.uid ?? 0);
     // Only now is it known whether a path in the sandbox is a fetched file.
     const mounts = mountsOf(task);
     for (const [index, { container_path, source }] of volumesOf(task.info).entries()) {
@@ -50,10 +53,10 @@ export const withArchives = (driver: ContainerDriver, directories: SecretDirecto
   },
 });
 
-async function unpack({ container_path, source }: Volume, target: string): Promise<void> {
-  if (source?.unpack === undefined || source.secret === undefined) return;
+async function unpack({ container_path, source }: Volume, target: string): Promise<readonly PrivateFile[]> {
+  if (source?.unpack === undefined || source.secret === undefined) return [];
   try {
-    await unpackArchive(bytesOf(source.secret), source.unpack, target);
+    return await unpackArchive(bytesOf(source.secret), source.unpack, target);
   } catch (cause) {
     throw new Error(
       `${describeSecret(source.secret)} cannot be unpacked for ${container_path}: ${systemErrorDescription(cause)}`,
