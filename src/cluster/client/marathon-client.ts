@@ -65,6 +65,7 @@ const deploymentSchema = z.object({
         gist: text.optional(),
         tellsFailure: z.boolean().optional(),
         preDeploy: z.boolean().optional(),
+        isInitializing: z.boolean().optional(),
         outdated: z.array(text).optional(),
       }),
     )

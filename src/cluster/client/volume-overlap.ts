@@ -4,6 +4,7 @@ import { ApiError } from "../../scheduler/marathon/model/api-error.ts";
 import type { AppSpec } from "../../scheduler/marathon/model/app.ts";
 import { applyUpdate } from "../../scheduler/marathon/model/app-update.ts";
 import { composeServiceOf } from "../../scheduler/marathon/model/compose-keys.ts";
+import { isSidecar } from "../../scheduler/marathon/model/database-volumes.ts";
 import {
   allowsOverlap,
   dataMountsOf,
@@ -12,18 +13,20 @@ import {
 } from "../../scheduler/marathon/model/host-volumes.ts";
 import { parseAppUpdate } from "../../scheduler/marathon/model/parse/parse-app.ts";
 import {
-  isSidecar,
   sharingHint,
   type WriterConflict,
   writerConflictOf,
 } from "../../scheduler/marathon/model/writer-conflicts.ts";
 
 const fields = [
+  "args",
+  "cmd",
   "container",
   "constraints",
   "env",
   "instances",
   "labels",
+  "networks",
   "runToCompletion",
   "secrets",
   "upgradeStrategy",

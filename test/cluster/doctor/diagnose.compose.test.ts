@@ -98,9 +98,8 @@ test.each([
 test("doctor accepts replicas with shared uploads, and a backup service on a database's volume", async () => {
   const web = service("web", { ...two("s1", "s1"), ...capacities(1) }, [inGroup("/uploads")]);
   expect(await findings(web)).toEqual([]);
-  expect(
-    await findings(service("db", capacities(0), [pgdata]), service("backup", capacities(1), [pgdata])),
-  ).toEqual([]);
+  const backup = service("backup", capacities(1), [pgdata]);
+  expect(await findings(service("postgres", capacities(0), [pgdata]), backup)).toEqual([]);
 });
 
 test("doctor reports an unpinned database only if two instances run on one host", async () => {

@@ -40,8 +40,8 @@ export interface FollowedDeployment {
 export interface FollowOptions {
   readonly timeoutMs: number;
   /**
-   * Receives the time spent waiting for canaries' automatic promotion. If given, that time does not count toward the
-   * timeout.
+   * Receives the time spent waiting for canaries' automatic promotion or for a database's initialization. If given, that
+   * time does not count toward the timeout.
    */
   readonly onHold?: ((ms: number) => void) | undefined;
   readonly say: (line: string) => void;
@@ -125,7 +125,8 @@ export async function trackDeployment(
       return { kind: "held", canaries };
     const elapsedMs = performance.now() - polledAt;
     polledAt += elapsedMs;
-    if (how.onHold !== undefined && canaries.some(isInTimedHold)) {
+    const awaitsInit = snapshot.deployment?.waitsFor?.some(({ isInitializing }) => isInitializing);
+    if (how.onHold !== undefined && (awaitsInit || canaries.some(isInTimedHold))) {
       until += elapsedMs;
       how.onHold(elapsedMs);
     }

@@ -237,7 +237,8 @@ function overlapOf(
   conflict: WriterConflict | undefined,
 ): Pick<AppView, "overlappingVolumes" | "overlappingDatabase"> {
   const areApart = new Set(tasks.map(({ host }) => host)).size === tasks.length;
-  if (conflict === undefined || (conflict.dependsOnPlacement && areApart)) return {};
+  if (conflict === undefined || ((conflict.dependsOnPlacement || conflict.isOnHostPaths) && areApart))
+    return {};
   return { overlappingVolumes: conflict.volumes, overlappingDatabase: conflict.database };
 }
 

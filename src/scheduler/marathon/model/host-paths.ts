@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { type AppSpec, driverOf, type Volume } from "./app.ts";
 
-/** "false" declares that a Compose service's host paths are the same on every agent, as on NFS. */
+/** "false" declares that an app's host paths are the same on every agent, as on NFS. */
 export const pinLabel = "PROVISION_PIN_HOST_PATHS";
 
 export interface HostPathMount {

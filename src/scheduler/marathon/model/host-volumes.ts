@@ -2,7 +2,7 @@
 
 import { posix } from "node:path";
 import { isComposeService } from "../../compose-service-label.ts";
-import { type AppSpec, type Constraint, externalVolumesOf, persistentVolumesOf } from "./app.ts";
+import { type AppSpec, type Constraint, externalVolumesOf, isResident, persistentVolumesOf } from "./app.ts";
 import { writesGroupVolume } from "./group-volumes.ts";
 import { isSystemPath, pathsOverlap, pinLabel } from "./host-paths.ts";
 
@@ -26,6 +26,7 @@ export interface DataMount {
   readonly kind: "host" | "group" | "external" | "persistent";
   /** A host path or a volume's name. */
   readonly source: string;
+  readonly subPath?: string | undefined;
   readonly containerPath: string;
 }
 
@@ -57,7 +58,10 @@ export function dataMountsOf(app: Pick<AppSpec, "container">): readonly DataMoun
   const volumes = (app.container?.volumes ?? []).flatMap((volume): DataMount[] => {
     if ("secret" in volume || "persistent" in volume || volume.mode !== "RW") return [];
     const { containerPath } = volume;
-    if ("groupVolume" in volume) return [{ kind: "group", source: volume.groupVolume.name, containerPath }];
+    if ("groupVolume" in volume) {
+      const { name, subPath } = volume.groupVolume;
+      return [{ kind: "group", source: name, subPath, containerPath }];
+    }
     if ("external" in volume) return [{ kind: "external", source: volume.external.name, containerPath }];
     const isPersistent = persistent.some((path) => `${volume.hostPath}/`.startsWith(path));
     return isPersistent ? [{ kind: "persistent", source: volume.hostPath, containerPath }] : [];
@@ -112,20 +116,42 @@ export const isOnePerHost = ({ constraints }: Pick<AppSpec, "constraints">): boo
       (operator === "UNIQUE" || (operator === "MAX_PER" && value === "1")),
   );
 
+/** True for replicas that are meant to use each agent's own paths, such as log shippers. */
+function isSpread(app: VolumeSpec & Partial<Pick<AppSpec, "requirePorts">>): boolean {
+  const isLimit = ({ operator }: Constraint): boolean => operator === "UNIQUE" || operator === "MAX_PER";
+  if (app.instances <= 1) return false;
+  if (isComposeService(app))
+    return app.constraints.some((one) => isLimit(one) && /^@?hostname$/.test(one.field));
+  const hasFixedPort =
+    app.requirePorts === true || app.container?.portMappings?.some(({ hostPort }) => hostPort) === true;
+  return hasFixedPort || app.constraints.some((one) => isLimit(one) || one.operator === "GROUP_BY");
+}
+
+/** True if placement keeps the app on the agent that has its host paths. Persistent volumes place an app themselves. */
+export const followsHostPaths = (app: VolumeSpec): boolean =>
+  app.labels[pinLabel] !== "false" && !isSpread(app) && !isResident(app);
+
+/** Returns the absolute paths on the agent in which the app keeps data. */
+export const hostDataPathsOf = (app: Pick<AppSpec, "container">): readonly string[] =>
+  dataMountsOf(app).flatMap(({ kind, source }) => (kind === "host" && source.startsWith("/") ? source : []));
+
 /**
- * True for a Compose service whose instances all write to the same host path: placement keeps them on one agent, or a
- * label declares the path to be the same on every agent.
+ * True if all instances write to the same host path: placement keeps them on one agent, or a label declares the path to
+ * be the same on every agent.
  */
 const staysWithHostData = (app: VolumeSpec): boolean =>
-  isComposeService(app) &&
-  (app.instances <= 1 || !isOnePerHost(app) || app.labels[pinLabel] === "false") &&
-  dataMountsOf(app).some(({ kind }) => kind === "host");
+  hostDataPathsOf(app).length > 0 &&
+  (followsHostPaths(app) ||
+    app.labels[pinLabel] === "false" ||
+    (isComposeService(app) && !isOnePerHost(app)));
 
 export const isPinned = (app: VolumeSpec): boolean => isPinnedByConstraint(app) || staysWithHostData(app);
 
 /** True if the app gets the stop-first strategy by default. A Compose service always sets its strategy. */
 export const isStateful = (app: VolumeSpec): boolean =>
-  unsharedVolumes(app).length > 0 || (isPinnedByConstraint(app) && writableVolumes(app).length > 0);
+  unsharedVolumes(app).length > 0 ||
+  (isPinnedByConstraint(app) && writableVolumes(app).length > 0) ||
+  (app.instances <= 1 && !isComposeService(app) && !declaresSharing(app) && staysWithHostData(app));
 
 export const allowsOverlap = ({ upgradeStrategy, instances }: VolumeSpec): boolean =>
   upgradeStrategy.minimumHealthCapacity > 0 ||

@@ -39,6 +39,8 @@ export interface Instance {
   readonly isToBeReplaced?: boolean;
   /** Set on the extra instance of a rebalancing move: the instance that stops once this one serves. */
   readonly replaces?: InstanceId;
+  /** True while the agent reports that the instance initializes a database. */
+  readonly isInitializing?: boolean;
   /** The hash of the health check that the agent runs. Set once it differs from the check at launch. */
   readonly checkMark?: string;
   /** The monotonic time when the instance entered its condition. Not stored; the next leader recomputes it. */

@@ -7,11 +7,11 @@ import {
   type DataMount,
   dataMountsOf,
   declaresSharing,
+  followsHostPaths,
   isOnePerHost,
   isPinned,
   sharedLabel,
 } from "./host-volumes.ts";
-import { parentOf } from "./path-id.ts";
 
 export interface WriterConflict {
   /** `instances` applies all the time, and `strategy` while an instance is replaced. */
@@ -22,6 +22,8 @@ export interface WriterConflict {
   readonly database?: string | undefined;
   /** The app is not pinned, so the instances share a directory only if they land on one host. */
   readonly dependsOnPlacement?: boolean;
+  /** The instances share only paths of their agent. An app that was spread before it was tied to them stays spread. */
+  readonly isOnHostPaths?: boolean;
   /** The image is no known database, so `isSidecar` decides. */
   readonly mayBeSidecar?: boolean;
 }
@@ -42,12 +44,23 @@ const sourcesOf = (mounts: readonly DataMount[]): readonly string[] => [
 export function writerConflictOf(app: AppSpec): WriterConflict | undefined {
   const cause = app.instances > 1 ? "instances" : "strategy";
   if (declaresSharing(app) || (cause === "strategy" && !allowsOverlap(app))) return undefined;
+  const isOnHostPaths =
+    cause === "instances" &&
+    composeServiceOf(app) === undefined &&
+    followsHostPaths(app) &&
+    dataMountsOf(app).every(({ kind }) => kind === "host");
   // A run to completion, such as one that sets a volume's owner, is no database server.
   const databases = app.runToCompletion === true ? [] : databaseMountsOf(app);
   const certain = databases.filter((mount) => isCommon(app, mount));
   if (certain.length > 0) {
     const mayBeSidecar = cause === "strategy" && !certain.some(({ isEngineImage }) => isEngineImage);
-    return { cause, volumes: sourcesOf(certain), database: certain[0]?.engine.name, mayBeSidecar };
+    return {
+      cause,
+      volumes: sourcesOf(certain),
+      database: certain[0]?.engine.name,
+      mayBeSidecar,
+      isOnHostPaths,
+    };
   }
   const possible = databases.filter(({ kind }) => kind === "host");
   if (cause === "instances" && possible.length > 0 && !isOnePerHost(app))
@@ -62,18 +75,7 @@ export function writerConflictOf(app: AppSpec): WriterConflict | undefined {
   const isDeliberate = ({ kind }: DataMount): boolean =>
     allowsOverlap(app) && (kind !== "host" || composeServiceOf(app) !== undefined);
   const others = dataMountsOf(app).filter((mount) => isCommon(app, mount) && !isDeliberate(mount));
-  return others.length === 0 ? undefined : { cause, volumes: sourcesOf(others) };
-}
-
-/** True if the app's database directories belong to another app of its group, as for a backup service. */
-export function isSidecar(app: AppSpec, all: readonly AppSpec[]): boolean {
-  const others = all
-    .filter(
-      ({ id, runToCompletion }) => id !== app.id && parentOf(id) === parentOf(app.id) && !runToCompletion,
-    )
-    .filter((other) => !allowsOverlap(other))
-    .flatMap((other) => sourcesOf(dataMountsOf(other)));
-  return databaseMountsOf(app).every(({ source }) => others.includes(source));
+  return others.length === 0 ? undefined : { cause, volumes: sourcesOf(others), isOnHostPaths };
 }
 
 /** Returns the conflict if the change adds instances to an app that had its volumes to itself. */
@@ -127,5 +129,8 @@ export function conflictText(app: AppSpec, conflict: WriterConflict, isRefused =
     return `${app.id} ${starts} a new instance while the old one still writes to ${where}, which ${harm}: ${stopFirstEdit(isCompose)}; ${hint}`;
   if (dependsOnPlacement)
     return `${app.id} ${runs} ${app.instances} instances, and those on one host all write to ${where}, which ${harm}: add constraints: [[hostname, UNIQUE]]; ${hint}`;
-  return `${app.id} ${runs} ${app.instances} instances on one host, and all write to ${where}, which ${harm}: run one instance${isCompose ? " (deploy.replicas: 1)" : ""}; ${hint}`;
+  const spread = conflict.isOnHostPaths
+    ? ", or give each its own host with constraints: [[hostname, UNIQUE]]"
+    : "";
+  return `${app.id} ${runs} ${app.instances} instances on one host, and all write to ${where}, which ${harm}: run one instance${isCompose ? " (deploy.replicas: 1)" : spread}; ${hint}`;
 }

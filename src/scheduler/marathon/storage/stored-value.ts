@@ -62,6 +62,7 @@ export const storedInstanceSchema = z
     goal: z.enum(["running", "stopped"]),
     isToBeReplaced: z.boolean().optional(),
     replaces: text.optional(),
+    isInitializing: z.boolean().optional(),
     checkMark: z.string().optional(),
     stagedAt: date,
     startedAt: date.optional(),

@@ -8,6 +8,7 @@ import { FairQueue } from "../../fair-queue.ts";
 import type { HostTls } from "../../host-tls.ts";
 import { probe } from "../../http/client/probe.ts";
 import type { AgentInfo } from "../protocol/agent-link.ts";
+import { halfMadeText } from "../protocol/database-init.ts";
 import type { FrameworkInfo } from "../protocol/framework.ts";
 import type { MasterInfo } from "../protocol/master-info.ts";
 import { labelledPortStates } from "../protocol/port-states.ts";
@@ -39,6 +40,8 @@ import { registrationOf } from "./link/registration.ts";
 import { sandboxPath } from "./sandbox/sandbox.ts";
 import type { AgentIdentity, Checkpoint, RecoveredState } from "./tasks/checkpoint.ts";
 import { PendingWrites } from "./tasks/pending-writes.ts";
+import { InitWatch } from "./volumes/init-watch.ts";
+import { VolumeStore } from "./volumes/volume-store.ts";
 
 export interface AgentDaemonOptions {
   readonly info: AgentInfo;
@@ -75,6 +78,8 @@ export class AgentDaemon {
   readonly #pending: AgentEvent[] = [];
   readonly #checks = new Map<string, AbortController>();
   readonly #portWatches = new Map<string, AbortController>();
+  readonly #inits = new Map<AgentTask, InitWatch>();
+  readonly #volumes: VolumeStore;
   readonly #pendingWrites: PendingWrites;
   readonly #startQueue = new FairQueue<TaskStartEvent>();
   readonly #executorStreams = new Map<string, BufferedStream>();
@@ -86,6 +91,7 @@ export class AgentDaemon {
   constructor(options: AgentDaemonOptions) {
     this.#options = options;
     this.#pendingWrites = new PendingWrites(options.log);
+    this.#volumes = new VolumeStore(options.workDir);
     this.startedAt = options.clock.now();
     this.state = newAgentState(options.settings);
     this.#link = new MasterLink({
@@ -113,6 +119,8 @@ export class AgentDaemon {
       if (isExecutor(task)) state.executors.set(recordKeyOf(task), task);
       else state.tasks.set(recordKeyOf(task), task);
       if (isTerminal(task.state) || task.assignment !== undefined) continue;
+      const init = InitWatch.afterRestart(task, this.#volumes, this.#options.log);
+      if (init !== undefined) this.#inits.set(task, init);
       this.#containerizerOf(task).recover(task, this.#observe(task));
       if (task.state !== "TASK_RUNNING") continue;
       this.#startHealthCheck(task, task.statuses.at(-1)?.container_status);
@@ -123,6 +131,7 @@ export class AgentDaemon {
     this.#options.log(`recovered ${state.tasks.size} tasks`);
     this.#timer = startInterval(tickMs, () => {
       this.#pendingWrites.retry();
+      for (const task of this.#inits.keys()) if (task.state === "TASK_RUNNING") this.#pollInit(task);
       this.tell({ is: "tick" });
     });
     this.#link.start();
@@ -306,6 +315,8 @@ export class AgentDaemon {
     try {
       this.#assertCheckpointed(frameworkName(framework.id?.value));
       this.#assertCheckpointed(describeTask(task));
+      const init = InitWatch.beforeStart(task, this.#volumes, this.#options.log);
+      if (init !== undefined) this.#inits.set(task, init);
       this.#containerizerOf(task).start(task, framework, observer);
     } catch (error) {
       observer.ended({ problem: systemErrorDescription(error), reason: "REASON_CONTAINER_LAUNCH_FAILED" });
@@ -339,6 +350,7 @@ export class AgentDaemon {
         this.#assertCheckpointed(describeTask(task));
       },
       started: (containerStatus, image) => {
+        this.#pollInit(task, containerStatus);
         this.tell({ is: "started", ...about, containerStatus, image });
         this.#startHealthCheck(task, containerStatus);
         this.#startPortWatch(task, containerStatus);
@@ -347,9 +359,21 @@ export class AgentDaemon {
         this.#stopHealthCheck(task);
         this.#portWatches.get(task.containerId)?.abort();
         this.#portWatches.delete(task.containerId);
-        this.tell({ is: "ended", ...about, ending });
+        const isHalfMade = this.#inits.get(task)?.end() === true;
+        this.#inits.delete(task);
+        const remark = [ending.remark ?? [], halfMadeText].flat().join("; ");
+        this.tell({ is: "ended", ...about, ending: isHalfMade ? { ...ending, remark } : ending });
       },
     };
+  }
+
+  /** Reports and returns whether the task is initializing a database. */
+  #pollInit(task: AgentTask, containerStatus = task.statuses.at(-1)?.container_status): boolean {
+    const init = this.#inits.get(task);
+    if (init === undefined) return false;
+    const isUnderWay = init.poll(containerStatus?.executor_pid);
+    this.tell({ is: "init", key: recordKeyOf(task), containerId: task.containerId, isUnderWay });
+    return isUnderWay;
   }
 
   #countTasksOfApp(name: string): number {
@@ -387,6 +411,7 @@ export class AgentDaemon {
       check,
       containerStatus,
       signal: checking.signal,
+      isHeld: () => this.#pollInit(task),
       leastPauseMs: () =>
         check.command === undefined ? 0 : checkIntervalMsPerTask * this.#countTasksOfApp(task.info.name),
       run: (command, limits) => this.#containerizerOf(task).check(task, framework, command, limits),

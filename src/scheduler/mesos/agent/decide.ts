@@ -10,6 +10,7 @@ import { isDeepStrictEqual } from "node:util";
 import { compact } from "../../../base/data/compact.ts";
 import type { AgentCommand } from "../protocol/agent-link.ts";
 import { decodeCheckChange } from "../protocol/check-change.ts";
+import { initializingLabels, reportsInitializing } from "../protocol/database-init.ts";
 import { exitStatusMessage } from "../protocol/exit-messages.ts";
 import { hasCapability } from "../protocol/framework.ts";
 import { oomKillsLabels, oomKillsMessage } from "../protocol/oom-kills.ts";
@@ -140,6 +141,7 @@ function handleTaskEvent(
       source: "SOURCE_EXECUTOR",
     });
   } else if (event.is === "health") applyHealthVerdict(turn, task, event);
+  else if (event.is === "init") reportInitializing(turn, task, event.isUnderWay);
   else if (event.is === "ports") reportPortStates(turn, task, event.states);
   else if (event.is === "evict") evict(turn, task, event.why);
   else if (event.is === "out-of-space") killNow(turn, task);
@@ -172,6 +174,17 @@ function reportPortStates(turn: AgentDecisionStep, task: AgentTask, states: Port
     state: "TASK_RUNNING",
     labels: portStatesLabels(states),
     container_status: last.container_status,
+    source: "SOURCE_EXECUTOR",
+  });
+}
+
+function reportInitializing(turn: AgentDecisionStep, task: AgentTask, isUnderWay: boolean): void {
+  const last = task.statuses.at(-1);
+  if (reportsInitializing(last) === isUnderWay) return;
+  reportStatus(turn, task, {
+    state: task.state,
+    labels: initializingLabels(isUnderWay),
+    container_status: last?.container_status,
     source: "SOURCE_EXECUTOR",
   });
 }

@@ -64,6 +64,7 @@ export type AgentEvent =
   /** The disk is about to fill up, so an evicted task must be killed before its grace period ends. */
   | { readonly is: "out-of-space"; readonly key: string; readonly containerId: string }
   | { readonly is: "oom"; readonly key: string; readonly containerId: string; readonly count: number }
+  | { readonly is: "init"; readonly key: string; readonly containerId: string; readonly isUnderWay: boolean }
   | { readonly is: "ports"; readonly key: string; readonly containerId: string; readonly states: PortStates }
   | {
       readonly is: "health";

@@ -133,7 +133,7 @@ test.each(["scale /wiki/db 2", "deploy -"])(
 
 test.each([
   ["/etc/localtime", {}, /^$/],
-  ["/srv/wiki", {}, /is not pinned/],
+  ["/srv/wiki", {}, /^$/],
   ["/srv/wiki", { PROVISION_COMPOSE_SERVICE: "wiki" }, /^$/],
 ])("the host path %s with the labels %j gets the warning %s", async (hostPath, labels, warning) => {
   const container = { docker: { image: "wiki:1" }, volumes: [{ hostPath, containerPath: "/a", mode: "RW" }] };

@@ -183,7 +183,13 @@ const withVolume = (volume: JsonObject) => ({
 });
 
 test.each<[string, JsonObject]>([
-  ["a writable host path", withVolume({ containerPath: "/d", hostPath: "/srv", mode: "RW" })],
+  [
+    "a writable host path",
+    {
+      ...withVolume({ containerPath: "/d", hostPath: "/srv", mode: "RW" }),
+      labels: { PROVISION_PIN_HOST_PATHS: "false" },
+    },
+  ],
   [
     "a Docker volume",
     {

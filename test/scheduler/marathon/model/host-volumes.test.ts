@@ -27,6 +27,7 @@ describe("the default upgrade strategy of an app with a host volume", () => {
 
   test.each<JsonObject>([
     {},
+    { constraints: [] },
     where("hostname", "CLUSTER"),
     where("@hostname", "IS", "a1"),
     where("hostname", "LIKE", "db1.*"),
@@ -44,7 +45,8 @@ describe("the default upgrade strategy of an app with a host volume", () => {
   );
 
   test.each<JsonObject>([
-    { constraints: [] },
+    { constraints: [], ...parameter("volume", "pgdata:/data") },
+    { constraints: [], labels: { PROVISION_SHARED_VOLUMES: "true" } },
     { ...where("rack", "CLUSTER", "r1"), instances: 3 },
     { ...where("hostname", "LIKE", "a1|a2"), instances: 2 },
     volume("/srv/db", "RO"),
@@ -164,7 +166,7 @@ describe("with a host volume, the old instance exits before the new one launches
         world.run({ kind: "killTasks", ids: [id], scale: false, wipe: true, force: false, replace: false }),
     ],
   ])("the old instance exits first even when %s", (_name, forget) => {
-    const world = running();
+    const world = running(parameter("volume", "pgdata:/data"));
     const old = only(world);
     forget(world, old);
     world.offer(agents);
@@ -182,7 +184,7 @@ describe("with a host volume, the old instance exits before the new one launches
   });
 
   test("the old instance exits first after a partial update pins the app to a host", () => {
-    const world = running({ constraints: [] });
+    const world = running({ constraints: [], ...parameter("volume", "pgdata:/data") });
     world.update("/db", pin);
     restart(world);
     expectStopFirst(world);

@@ -1,15 +1,16 @@
 /** Keeps a second instance off a database directory, and warns about other new writers. Every change passes here. */
 import { ApiError } from "../../model/api-error.ts";
 import { type AppSpec, needsRestart } from "../../model/app.ts";
+import { isSidecar } from "../../model/database-volumes.ts";
 import {
   conflictText,
-  isSidecar,
   secondWriterOf,
   writerConflictOf,
   writerRefusal,
 } from "../../model/writer-conflicts.ts";
 import type { Draft } from "../draft.ts";
 import type { AppsAndGroupsChange } from "./root-change.ts";
+import { secondServerRefusal } from "./second-server.ts";
 import { ServicePorts } from "./service-ports.ts";
 
 /**
@@ -20,6 +21,9 @@ export function checkWriters(draft: Draft, apps: AppsAndGroupsChange["apps"], is
   for (const [id, wanted] of apps) {
     if (wanted === undefined || wanted.spec.instances === 0) continue;
     const [from, to] = [draft.state.apps.get(id), wanted.spec];
+    const shared = secondServerRefusal(draft.state, to, () => appsAfter(draft, apps));
+    if (shared !== undefined && !isAllowed) throw new ApiError(422, { message: shared, details: [] });
+    if (shared !== undefined) draft.warnings.push(shared);
     const conflict = writerConflictOf(to);
     if (conflict?.database === undefined) {
       const added = secondWriterOf(from, to);

@@ -27,6 +27,7 @@ import { applyAppsAndGroupsChange } from "../changes/apply-root-change.ts";
 import { groupsBeforeDeployment } from "../changes/change-groups.ts";
 import type { AppsAndGroupsChange, WantedApp } from "../changes/root-change.ts";
 import { Draft } from "../draft.ts";
+import { awaitsDatabaseInit, isHalfMadeMessage } from "../instances/database-init.ts";
 import { awaitsCompletion, releasingDeployment } from "../instances/exits.ts";
 import { deploymentLimitsOf, isReady } from "../instances/readiness.ts";
 import { hasConfigOf } from "../instances/reconcile-app.ts";
@@ -125,7 +126,7 @@ export function overdueApp(state: MarathonState, deployment: Deployment, now: nu
     const deadlineMs = deadlineOf(state, deployment, action.app) * 1000;
     return deadlineMs > 0 && workedMs >= deadlineMs && isLate(state, deployment, action, now);
   });
-  return late?.app;
+  return late === undefined || awaitsDatabaseInit(state, deployment) ? undefined : late.app;
 }
 
 /** Returns the shortest deadline of the current step in milliseconds, or Infinity if it has none. */
@@ -241,7 +242,7 @@ export function failDeploymentIfNeeded(draft: Draft, id: string): void {
   const deployment = draft.state.deployments.get(id);
   const failure = deployment && (deployment.failure ?? deadlineFailure(draft, deployment));
   if (deployment === undefined || failure === undefined) return;
-  const { remedy: requestedAction, apps: actionApps } = failureActionFor(draft, deployment, failure.app);
+  const { remedy: requestedAction, apps: actionApps } = planFailure(draft, deployment, failure);
   const apps = new Map<AppId, WantedApp | undefined>([
     ...preservedApps(draft.state, deployment),
     ...actionApps,
@@ -292,6 +293,19 @@ interface FailureActionPlan {
 }
 
 const holdPlan: FailureActionPlan = { remedy: "hold", apps: new Map() };
+
+/** A half-made database that is not rolled back is stopped, so that its volume can be deleted. */
+function planFailure(
+  draft: Draft,
+  deployment: Deployment,
+  { app, reason }: DeploymentFailure,
+): FailureActionPlan {
+  const plan = failureActionFor(draft, deployment, app);
+  const definition = targetDefinitionIn(draft.state, deployment, app);
+  return plan === holdPlan && definition !== undefined && isHalfMadeMessage(reason)
+    ? { remedy: "suspend", apps: new Map([[app, { spec: { ...definition, instances: 0 } }]]) }
+    : plan;
+}
 
 function failureActionFor(draft: Draft, deployment: Deployment, app: AppId): FailureActionPlan {
   const { state, monotonic } = draft;

@@ -92,6 +92,7 @@ function isInGrace(
   before: CheckResult | undefined,
   now: number,
 ): boolean {
+  if (instance.isInitializing) return true;
   if (before?.firstSuccess !== undefined) return false;
   return before?.alive === true || now < instance.since + check.gracePeriodSeconds * 1000;
 }

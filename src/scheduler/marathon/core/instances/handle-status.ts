@@ -3,6 +3,7 @@
 import { compact } from "../../../../base/data/compact.ts";
 import type { JsonObject } from "../../../../base/data/json.ts";
 import { healthCheckIdOf } from "../../../mesos/protocol/check-change.ts";
+import { reportsInitializing } from "../../../mesos/protocol/database-init.ts";
 import { labelledOomKills, type OomKills, parseOomKillCount } from "../../../mesos/protocol/oom-kills.ts";
 import type { TaskStatus } from "../../../mesos/protocol/task.ts";
 import { agentRestartedReason, isTerminal, pullMessages } from "../../../mesos/protocol/task.ts";
@@ -16,6 +17,12 @@ import { recordPortStates } from "../traffic/port-reports.ts";
 import { confirmVolumes } from "../volumes/reservations.ts";
 import { releaseOrphan, trackOrphan } from "../volumes/volume-holders.ts";
 import { increaseBackoff, recordHealthKill } from "./backoff.ts";
+import {
+  failForHalfMade,
+  isHalfMadeMessage,
+  restartDeadlines,
+  withStartOverAdvice,
+} from "./database-init.ts";
 import { recordExit, unreachableStrategyOf } from "./exits.ts";
 import { agentCheckFailureCause, handleAgentHealth } from "./handle-checks.ts";
 import { conditionText, emitInstanceChange } from "./instance-events.ts";
@@ -93,23 +100,28 @@ function handleActive(
   condition: InstanceCondition,
   status: TaskStatus,
 ): void {
-  const { unreachableSince: _back, ...rest } = before;
+  const { unreachableSince: _back, isInitializing: _reported, ...rest } = before;
   const ips = addressesOf(status);
   const checkMark = healthCheckIdOf(status);
   const next = laterOf(before.condition, condition);
   // The master reports TASK_STAGING while the agent has reported nothing, so it is not progress.
   const isStillWaiting =
     next === before.condition || (before.condition === "launching" && next === "staging");
+  // A status that the master makes up has no labels.
+  const isInitializing = status.labels === undefined ? before.isInitializing : reportsInitializing(status);
+  const hasInitialized = before.isInitializing === true && !isInitializing;
   const after: Instance = {
     ...rest,
     condition: next,
-    since: isStillWaiting ? before.since : draft.monotonic,
+    since: isStillWaiting && !hasInitialized ? before.since : draft.monotonic,
     ...(condition === "running" && before.startedAt === undefined
       ? { startedAt: timeOf(draft, status) }
       : {}),
     ...(ips.length === 0 ? {} : { ipAddresses: ips }),
     ...compact({ checkMark }),
+    ...(isInitializing && { isInitializing }),
   };
+  if (hasInitialized) restartDeadlines(draft, after);
   if (after.condition !== before.condition || JSON.stringify(after) !== JSON.stringify(before)) {
     draft.putInstance(after);
     if (after.condition !== before.condition) emitInstanceChange(draft, after, after.condition);
@@ -205,7 +217,12 @@ export function expungeIfDue(draft: Draft, instance: Instance): void {
   draft.removeInstance(instance);
 }
 
-function handleTerminal(draft: Draft, instance: Instance, status: TaskStatus): void {
+function handleTerminal(draft: Draft, instance: Instance, reported: TaskStatus): void {
+  const isHalfMade = isHalfMadeMessage(reported.message);
+  const advise = (): string =>
+    withStartOverAdvice(effectiveDefinitionOf(draft.state, instance), instance, reported.message ?? "");
+  const status = isHalfMade ? { ...reported, message: advise() } : reported;
+  if (isHalfMade && isMeantToRun(instance)) failForHalfMade(draft, instance, advise());
   const cause = agentCheckFailureCause(draft.state, instance);
   // The exit depends on the instance's port states, which are removed with it.
   const exit = recordExit(draft, instance, status);

@@ -68,7 +68,7 @@ export function needsMinUptime(state: MarathonState, definition: AppDefinition |
 
 /** True if the instance has passed every current health check and, if the app has one, its readiness check. */
 export function isReady(state: MarathonState, instance: Instance, now: number): boolean {
-  if (!isHealthy(state, instance) || awaitsRoute(state, instance)) return false;
+  if (!isHealthy(state, instance) || instance.isInitializing || awaitsRoute(state, instance)) return false;
   const rules = effectiveDefinitionOf(state, instance);
   // Such an instance counts only once it has exited.
   if (rules?.runToCompletion) return false;

@@ -4,6 +4,7 @@
  * agent gets one ACCEPT for all its launches.
  */
 
+import { withDatabaseInit } from "../../../mesos/protocol/database-init.ts";
 import type { Offer } from "../../../mesos/protocol/offer.ts";
 import { type TaskInfo, taskInfoSchema } from "../../../mesos/protocol/task.ts";
 import { parseWire } from "../../../mesos/protocol/wire.ts";
@@ -15,6 +16,7 @@ import type { Reservation } from "../../model/reservation.ts";
 import { withImagePull } from "../deployments/image-pull.ts";
 import type { Draft } from "../draft.ts";
 import { failureCountOnAgent, launchableAt } from "../instances/backoff.ts";
+import { databaseInitFor } from "../instances/database-init.ts";
 import { countsTowardTarget, liveInstancesOf } from "../instances/reconcile-app.ts";
 import { isAgentSilent } from "../instances/silent-agents.ts";
 import { targetOf } from "../instances/target.ts";
@@ -384,12 +386,14 @@ function launch(draft: Draft, demand: LaunchDemand, placed: PlacementChoice): vo
     stagedAt: draft.date,
   };
   // Do everything that can throw first, because a stored instance must be launched.
+  const plain = taskInfoOf(
+    withImagePull(draft.state, definition),
+    instance,
+    resident?.resources ?? taken.resources,
+  );
   const task = withRollbackImages(
     withGroupNames(
-      withGroupMounts(
-        taskInfoOf(withImagePull(draft.state, definition), instance, resident?.resources ?? taken.resources),
-        shared,
-      ),
+      withGroupMounts(withDatabaseInit(plain, databaseInitFor(draft.state, definition)), shared),
       draft.state.apps.values(),
     ),
     draft.state.versions.get(definition.id),

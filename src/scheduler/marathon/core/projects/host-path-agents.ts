@@ -1,47 +1,43 @@
-/** Keeps the services of a Compose project on the agent whose paths hold their data. */
+/** Keeps an app on the agent whose paths hold its data. The services of a Compose project share their paths. */
 import { isComposeService } from "../../../compose-service-label.ts";
 import type { AppDefinition, AppId, AppSpec, Constraint } from "../../model/app.ts";
 import { emptyProjectRecord, type HostPathUse } from "../../model/compose-project.ts";
-import { hostPathMountsOf, pathsOverlap, pinLabel } from "../../model/host-paths.ts";
-import { namesOneHost } from "../../model/host-volumes.ts";
+import { hostPathMountsOf, pathsOverlap } from "../../model/host-paths.ts";
+import { followsHostPaths, hostDataPathsOf, namesOneHost } from "../../model/host-volumes.ts";
 import { parentOf } from "../../model/path-id.ts";
 import type { Draft } from "../draft.ts";
 import { definitionOf, instancesOf, type MarathonState } from "../state.ts";
 
-const writtenPathsOf = (app: AppSpec): readonly string[] =>
-  hostPathMountsOf(app).flatMap(({ path, isWritable }) => (isWritable ? path : []));
-
-const isPerHostLimit = ({ field, operator }: Constraint): boolean =>
-  /^@?hostname$/.test(field) && (operator === "UNIQUE" || operator === "MAX_PER");
-
-/** Replicas with a limit per host, such as log shippers, are meant to use each agent's own paths. */
-const isPinnable = (app: AppSpec): boolean =>
-  isComposeService(app) &&
-  app.labels[pinLabel] !== "false" &&
-  !(app.instances > 1 && app.constraints.some(isPerHostLimit));
+const writtenPathsOf = (app: AppSpec): readonly string[] => [
+  ...new Set([
+    ...hostPathMountsOf(app).flatMap(({ path, isWritable }) => (isWritable ? path : [])),
+    ...hostDataPathsOf(app),
+  ]),
+];
 
 /** Returns the host paths that the app writes, or reads while another service of its project writes them. */
 export function dataPathsOf({ apps }: Pick<MarathonState, "apps">, app: AppSpec): readonly string[] {
-  const mounts = isPinnable(app) ? hostPathMountsOf(app) : [];
+  if (!followsHostPaths(app)) return [];
+  if (!isComposeService(app)) return writtenPathsOf(app);
   const hasWriter = (path: string): boolean =>
     [...apps.values()].some(
       (other) =>
         parentOf(other.id) === parentOf(app.id) &&
-        isPinnable(other) &&
+        followsHostPaths(other) &&
         pathsOverlap([path], writtenPathsOf(other)),
     );
-  return mounts.flatMap(({ path, isWritable }) => (isWritable || hasWriter(path) ? path : []));
+  return hostPathMountsOf(app).flatMap(({ path, isWritable }) => (isWritable || hasWriter(path) ? path : []));
 }
 
 /**
- * Returns the hosts that have the app's data. More than one means that the app cannot start. Empty if the choice is
- * open, or if a constraint names the host.
+ * Returns the hosts that have the app's data. Empty if the choice is open, or if a constraint names the host. With more
+ * than one, a Compose service cannot start, and another app may use any of them.
  */
 export function hostPathAgentsOf(state: MarathonState, app: AppSpec): readonly string[] {
   const paths = dataPathsOf(state, app);
   if (paths.length === 0 || app.constraints.some(namesOneHost)) return [];
-  const uses = (state.projects.get(parentOf(app.id))?.hostPaths ?? []).filter((use) =>
-    pathsOverlap(use.paths, paths),
+  const uses = (state.projects.get(parentOf(app.id))?.hostPaths ?? []).filter(
+    (use) => pathsOverlap(use.paths, paths) && (use.app === app.id || isComposeService(app)),
   );
   const writers = uses.filter(({ isWriter }) => isWriter);
   const own = writers.filter((use) => use.app === app.id);
@@ -51,38 +47,48 @@ export function hostPathAgentsOf(state: MarathonState, app: AppSpec): readonly s
 
 /** Returns the app with the constraints that its host paths imply. */
 export function withHostPathPin(state: MarathonState, app: AppDefinition): AppDefinition {
-  const pins = hostPathAgentsOf(state, app).map(
-    (value): Constraint => ({ field: "hostname", operator: "CLUSTER", value }),
-  );
+  const hosts = hostPathAgentsOf(state, app);
+  const pins: readonly Constraint[] =
+    hosts.length > 1 && !isComposeService(app)
+      ? [{ field: "hostname", operator: "LIKE", value: hosts.join("|").replaceAll(".", "[.]") }]
+      : hosts.map((value) => ({ field: "hostname", operator: "CLUSTER", value }));
   return pins.length === 0 ? app : { ...app, constraints: [...app.constraints, ...pins] };
 }
 
-/** Records where the app's instances use host paths. Instances on several agents have no single place to record. */
+/**
+ * Records where the app's instances use host paths. A Compose service on several agents has no single place to record.
+ * Another app that already runs on several keeps all of them.
+ */
 export function recordHostPaths(draft: Draft, appId: AppId): void {
   const { state } = draft;
   const current = state.apps.get(appId);
   if (current === undefined || dataPathsOf(state, current).length === 0) return;
-  const users = [...instancesOf(state, appId).values()].flatMap(({ host, version }) => {
+  const users = [...instancesOf(state, appId).values()].flatMap(({ host, version }): HostPathUse[] => {
     const app = definitionOf(state, appId, version) ?? current;
     const paths = dataPathsOf(state, app);
-    return paths.length === 0 ? [] : { host, paths, isWriter: writtenPathsOf(app).length > 0 };
+    return paths.length === 0 ? [] : [{ app: appId, host, paths, isWriter: writtenPathsOf(app).length > 0 }];
   });
-  const [first] = users;
-  if (first === undefined || users.some(({ host }) => host !== first.host)) return;
+  const hosts = new Set(users.map(({ host }) => host));
+  if (hosts.size === 0 || (hosts.size > 1 && isComposeService(current))) return;
   const group = parentOf(appId);
   const record = state.projects.get(group) ?? emptyProjectRecord;
-  const before = record.hostPaths.find(({ app }) => app === appId);
+  const before = record.hostPaths.filter(({ app }) => app === appId);
+  const hasMoved =
+    current.constraints.some(namesOneHost) ||
+    [...hosts].some((one) => !before.some(({ host }) => host === one));
   // A path that the app no longer mounts keeps its data, and a rollback mounts it again.
-  const all = before?.host === first.host ? [before, ...users] : users;
-  const use: HostPathUse = {
-    app: appId,
-    host: first.host,
-    paths: [...new Set(all.flatMap(({ paths }) => paths))],
-    isWriter: all.some(({ isWriter }) => isWriter),
-  };
-  if (JSON.stringify(use) === JSON.stringify(before)) return;
+  const kept = before.filter(({ host }) => !hasMoved || hosts.has(host));
+  const uses = [...Map.groupBy([...kept, ...users], ({ host }) => host)].map(
+    ([host, all]): HostPathUse => ({
+      app: appId,
+      host,
+      paths: [...new Set(all.flatMap(({ paths }) => paths))],
+      isWriter: all.some(({ isWriter }) => isWriter),
+    }),
+  );
+  if (JSON.stringify(uses) === JSON.stringify(before)) return;
   draft.putProject(group, {
     ...record,
-    hostPaths: [...record.hostPaths.filter((one) => one !== before), use],
+    hostPaths: [...record.hostPaths.filter(({ app }) => app !== appId), ...uses],
   });
 }

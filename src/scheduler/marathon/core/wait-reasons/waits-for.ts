@@ -21,6 +21,7 @@ import { awaitsPreDeploy } from "../deployments/pending-pre-deploy.ts";
 import { agentHasCurrentCheck } from "../instances/agent-checks.ts";
 import { launchableAt } from "../instances/backoff.ts";
 import { failsNewReadiness } from "../instances/changed-checks.ts";
+import { isInitializing } from "../instances/database-init.ts";
 import { awaitsCompletion } from "../instances/exits.ts";
 import { checksOf, effectiveDefinitionOf, isReady } from "../instances/readiness.ts";
 import { hasConfigOf } from "../instances/reconcile-app.ts";
@@ -184,6 +185,8 @@ export type WaitingApp = {
   readonly reasons: readonly string[];
   /** True if one of the reasons is the app's last failure. */
   readonly tellsFailure?: true;
+  /** True while an instance initializes a database, which has no time limit. */
+  readonly isInitializing?: true;
 };
 
 /** Returns the apps of a deployment's current step, each with its wait reasons. */
@@ -202,7 +205,12 @@ export function waitingApps(
     )
       continue;
     const tellsFailure = reasonsIncludeFailure(state, app, now);
-    found.push({ app, reasons: waitsFor(state, app, now), ...(tellsFailure && { tellsFailure }) });
+    found.push({
+      app,
+      reasons: waitsFor(state, app, now),
+      ...(tellsFailure && { tellsFailure }),
+      ...([...instancesOf(state, app).values()].some(isInitializing) && { isInitializing: true }),
+    });
   }
   return found;
 }
@@ -263,6 +271,7 @@ function unreadiness(state: MarathonState, instance: Instance, now: number): Unr
     const fetches = condition === "starting" ? fetchesText(effectiveDefinitionOf(state, instance)) : "";
     return reasonWith((since) => `an instance has been starting ${since}${fetches}`);
   }
+  if (isInitializing(instance)) return reasonWith((since) => `the database has been initializing ${since}`);
   if (effectiveDefinitionOf(state, instance)?.runToCompletion)
     return reasonWith((since) => `waiting for the run to complete; it has been running ${since}`);
   const route = reachabilityWaitReason(state, instance, now);

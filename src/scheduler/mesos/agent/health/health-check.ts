@@ -112,6 +112,8 @@ export interface HealthCheckOptions {
   readonly containerStatus: TaskStatus["container_status"];
   readonly signal: AbortSignal;
   readonly onVerdict: (verdict: HealthVerdict) => void;
+  /** True while the task initializes a database. No result counts then, and the grace period starts afterwards. */
+  readonly isHeld?: () => boolean;
   /** The minimum pause between checks, whatever the configured interval. */
   readonly leastPauseMs: () => number;
   /** Runs a command in the task's context. An exception counts as a failure, unless the host is out of resources. */
@@ -119,19 +121,27 @@ export interface HealthCheckOptions {
   readonly onFault: (error: unknown) => void;
 }
 
+const heldPauseMs = 250;
+
 /** Repeats the check until the signal aborts. */
 export async function checkHealth(options: HealthCheckOptions): Promise<void> {
   const { check, task, signal } = options;
   const times = checkTimesOf(check);
-  const startedAt = performance.now();
+  let startedAt = performance.now();
   let progress: CheckProgress = { failures: 0, hasBeenHealthy: task.healthy === true };
   const mode = { isInside: false };
   let reportedCauses: readonly string[] = [];
   await pause(times.delayMs, signal);
   while (!signal.aborted) {
+    if (options.isHeld?.()) {
+      await pause(heldPauseMs, signal);
+      startedAt = performance.now();
+      continue;
+    }
     const checkedAt = performance.now();
     const passed = await runOneCheck(options, { timeoutMs: times.timeoutMs, signal }, mode);
     if (signal.aborted) return;
+    if (options.isHeld?.()) continue;
     const ageMs = performance.now() - startedAt;
     const wasFrozen = (task.frozenUntil ?? Number.NEGATIVE_INFINITY) >= checkedAt;
     if (passed !== undefined && !wasFrozen) {

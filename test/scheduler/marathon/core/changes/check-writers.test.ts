@@ -70,7 +70,16 @@ test.each<[string, object]>([
   ["PostgreSQL", { ...mounting("/pg"), env: { PGDATA: "/pg/17" } }],
   ["PostgreSQL", { ...mounting(pgdata, onHost), ...compose }],
   ["PostgreSQL", { ...mounting(pgdata, onHost), ...pinned }],
+  ["PostgreSQL", mounting(pgdata, onHost)],
   ["PostgreSQL", mounting(pgdata, { external: nfs })],
+  [
+    "Redis",
+    {
+      ...mounting("/data"),
+      networks: [{ mode: "container/bridge" }],
+      container: { ...mounting("/data").container, portMappings: [{ containerPort: 6379 }] },
+    },
+  ],
   ["MySQL", parameter("volume", "/srv/data:/var/lib/mysql")],
   ["MySQL", parameter("mount", "type=bind,src=/srv/data,dst=/var/lib/mysql")],
   ["MongoDB", mounting("/data/db", inGroup, "mongo")],
@@ -91,7 +100,12 @@ test.each<[string, object, RegExp]>([
     { ...mounting("/a", onHost), ...compose, ...stopFirst },
     /all write to \/srv/,
   ],
-  ["an unpinned database", mounting(pgdata, onHost), /those on one host.*UNIQUE/],
+  [
+    "a spread database",
+    { ...mounting(pgdata, onHost), constraints: [["rack", "GROUP_BY"]] },
+    /those on one host.*UNIQUE/,
+  ],
+  ["an app with a host path", mounting("/logs", onHost), /on one host.*its own host with constraints/],
   [
     "a database per host",
     { ...mounting(pgdata, onHost), ...compose, constraints: [["hostname", "MAX_PER", "1"]] },
@@ -162,4 +176,57 @@ test("a backup service may mount a database's volume and start first", async () 
   const created = await ask("POST /v2/apps", backup);
   expect([created.status, warningsOf(created)]).toEqual([201, ""]);
   expect((await ask("POST /v2/apps", { ...backup, id: "/alone/db" })).status).toBe(422);
+});
+
+test("a custom database image must stop first, even if a stop-first backup service mounts its volume", async () => {
+  const { ask } = await clusterWith({ ...mounting(pgdata), ...stopFirst });
+  await ask("POST /v2/apps", { ...mounting("/source"), ...stopFirst, id: "/shop/backup" });
+  expect((await ask("PUT /v2/apps/shop/db", { ...rolling, mem: 99 })).status).toBe(422);
+});
+
+const on = (host: string) => ({ constraints: [["hostname", "IS", host]] });
+const production = { ...mounting(pgdata, onHost, "postgres:17"), ...compose, ...stopFirst, ...on("h1") };
+const sqlite = { ...production, container: mounting("/files", onHost).container };
+const onNfs = { ...production, labels: { PROVISION_PIN_HOST_PATHS: "false" } };
+
+test.each<[string, number, object, object]>([
+  ["the same host", 422, production, {}],
+  ["no host", 422, production, { constraints: [] }],
+  ["the directory of a stopped database", 422, { ...production, instances: 0 }, { instances: 1 }],
+  [
+    "a directory below",
+    422,
+    production,
+    { container: mounting(pgdata, { hostPath: "/srv/data/x" }).container },
+  ],
+  ["the same service with an unknown database", 422, sqlite, {}],
+  ["another host and a path that all agents share", 422, onNfs, on("h2")],
+  ["another host", 201, production, on("h2")],
+  ["another path", 201, production, { container: mounting(pgdata, { hostPath: "/srv/data2" }).container }],
+  ["a backup service", 201, production, { labels: {}, container: mounting("/source", onHost).container }],
+  ["another service that shares files", 201, sqlite, { labels: { PROVISION_COMPOSE_SERVICE: "media" } }],
+  ["a volume of its own", 201, db, {}],
+])("a second project with %s gets %i", async (_what, status, first, changes) => {
+  const { ask } = await clusterWith(first);
+  const response = await ask("POST /v2/apps", { ...first, ...changes, id: "/staging/db" });
+  expect(response.status, JSON.stringify(response.body)).toBe(status);
+  if (status === 422) expect(response.body["message"]).toMatch(/\/srv\/data.*data of \/shop\/db/);
+});
+
+test("two projects that already share a directory can be changed and stopped, but the second cannot start again", async () => {
+  const { ask } = await clusterWith(production);
+  await ask("POST /v2/apps?force=true", { ...production, id: "/staging/db" });
+  const plan = async (change: object) =>
+    (await ask("PUT /v2/plan", [{ id: "/staging/db", ...change }])).status;
+  expect([await plan({ mem: 99 }), await plan({ instances: 0 })]).toEqual([200, 200]);
+  await ask("PUT /v2/apps/staging/db?force=true", { instances: 0 });
+  expect(await plan({ instances: 1 })).toBe(422);
+});
+
+test.each<[string, number, object]>([
+  ["a second server", 422, {}],
+  ["a client in the server's image", 201, { args: ["pg_dump"] }],
+])("%s on a database's volume gets %i", async (_what, status, more) => {
+  const { ask } = await clusterWith(db);
+  expect((await ask("POST /v2/apps", { ...db, ...more, id: "/shop/other" })).status).toBe(status);
 });

@@ -87,6 +87,41 @@ test("replicas, other writers and readers of one path start on the same agent", 
   expect(agents).toEqual(Array(4).fill(agents[0]));
 });
 
+describe("an app from an app file", () => {
+  const app = (name: string, volumes: JsonObject[], more: JsonObject = {}) =>
+    service(name, volumes, { labels: {}, ...more });
+
+  test("waits for its agent after a crash, and names the way to move", async () => {
+    const world = await startedOnA1(app("wiki", [data]));
+    world.exit(world.instances("/shop/wiki")[0], "TASK_FAILED");
+    world.settle(8);
+    expect(world.agentsOf("wiki")).toEqual([]);
+    expect(waitsFor(world.state, "/shop/wiki", world).join()).toMatch(
+      /a1.local: the app's files.*deploy with constraints/,
+    );
+  });
+
+  test("is not tied to the agent of an unrelated app with the same path", async () => {
+    const world = await startedOnA1(app("wiki", [data]));
+    await world.deploy([app("wiki", [data]), app("blog", [data])]);
+    expect(world.agentsOf("blog")).toEqual(["a2"]);
+  });
+
+  test("keeps all agents over which an earlier release spread it", async () => {
+    const world = new ProjectWorld();
+    const replicas = { instances: 2, constraints: [["hostname", "UNIQUE"]] };
+    await world.deploy([app("web", [data], replicas)]);
+    // Without the constraint in any version, this is the state that 0.4.0 stored.
+    await world.failOver(
+      JSON.parse(JSON.stringify(world.writes, (key, value) => (key === "constraints" ? [] : value))),
+    );
+    await world.deploy([app("web", [data], { instances: 2, ...release })]);
+    expect(world.agentsOf("web").toSorted()).toEqual(["a1", "a2"]);
+    const { body } = await world.ask("GET /v2/apps/shop/web?embed=app.hostPathAgents");
+    expect(body.app).toMatchObject({ hostPathAgents: expect.arrayContaining(["a1.local", "a2.local"]) });
+  });
+});
+
 const bind = { "dvdi/driver": "local", "dvdi/o": "bind", "dvdi/device": "/srv/data" };
 const external = { name: "data", provider: "dvdi", options: bind, shared: true };
 
@@ -97,7 +132,13 @@ test.each<[string, JsonObject[], JsonObject, string[]]>([
   ["a read-only path", [hostPath("/etc/ssl", "RO")], {}, ["a2"]],
   ["/etc/localtime", [hostPath("/etc/localtime")], {}, ["a2"]],
   ["a socket", [hostPath("/var/run/docker.sock")], {}, ["a2"]],
-  ["no Compose label", [data], { labels: {} }, ["a2"]],
+  ["an app file", [data], { labels: {} }, []],
+  [
+    "an app file and spread replicas",
+    [data],
+    { labels: {}, instances: 2, constraints: [["hostname", "UNIQUE"]] },
+    ["a2"],
+  ],
   [
     "PROVISION_PIN_HOST_PATHS: false",
     [data],
