@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { basename, dirname, posix, relative, resolve } from "node:path";
 import { isJsonObject, type JsonObject } from "../../base/data/json.ts";
+import { engineAt } from "../../scheduler/marathon/model/database-volumes.ts";
 import { parentOf } from "../../scheduler/marathon/model/path-id.ts";
 import { type Mount, type Project, replicasOf, type VolumeDefinition, type WrittenMount } from "./project.ts";
 import type { Facts, ServiceContext } from "./translation.ts";
@@ -35,6 +36,18 @@ export function deployedVolumeOf(
   const app: object = facts.apps?.find(({ id }) => id === appId) ?? {};
   const { container } = app as { container?: { volumes?: readonly JsonObject[] } };
   return container?.volumes?.find(({ containerPath }) => containerPath === posix.resolve("/", target));
+}
+
+/** Returns the name of the database whose data the service keeps at this path, if any. */
+export function databaseAt({ service, image }: ServiceContext, target: string): string | undefined {
+  const declared = [...(service.expose ?? []), ...(image?.exposedPorts ?? [])].map((text) =>
+    Number.parseInt(text, 10),
+  );
+  return engineAt(target, {
+    image: service.image ?? "",
+    ports: [...declared, ...(service.ports ?? []).map((port) => port.target)],
+    env: { ...image?.postgresEnv, ...service.environment },
+  })?.name;
 }
 
 export const isProjectMount = (project: Project, service: string, mount: Mount): boolean =>
@@ -120,25 +133,41 @@ function sourceOf(context: ServiceContext, mount: Mount, data: readonly string[]
   );
 }
 
-function namedVolume({ project: { model } }: ServiceContext, key: string, mount: Mount): Source {
+function namedVolume(context: ServiceContext, key: string, mount: Mount): Source {
+  const {
+    project: { model },
+    facts,
+    appId,
+  } = context;
   const definition = model.volumes?.[key] ?? {};
   const { name = key, driver = "local", driver_opts = {} } = definition;
   if (driver !== "local" || Object.keys(driver_opts).length > 0) return { kind: "driver", name, definition };
   const own = name === `${model.name}_${key}` ? key : name;
-  return {
-    kind: "volume",
-    name: /^\w[\w.-]{0,99}$/.test(own) ? own : volumeName("volume", own),
-    subPath: mount.volume?.subpath,
-  };
+  const valid = /^\w[\w.-]{0,99}$/.test(own) ? own : volumeName("volume", own);
+  // A preview has only volumes of its own.
+  const mustExist = definition.external && facts.volumes !== undefined && facts.previewId === undefined;
+  if (mustExist && !existingVolumes(facts, parentOf(appId)).has(valid))
+    context.reject(
+      "volumes",
+      `the external volume ${valid} does not exist in ${parentOf(appId)}, which cannot use Docker's volumes or another project's; remove "external" to create it empty, or mount the data's absolute path on its agent`,
+    );
+  return { kind: "volume", name: valid, subPath: mount.volume?.subpath };
 }
 
 function anonymousVolume(context: ServiceContext, target: string): Source {
   const name = volumeName("anonymous", posix.join(basename(context.appId), target, "."));
   if (replicasOf(context.service) <= 1) return { kind: "volume", name };
-  context.warn(
-    "volumes",
-    `each replica gets its own empty ${target}, which is lost when the replica is replaced; to keep and share it, use a named volume`,
-  );
+  const database = databaseAt(context, target);
+  if (database !== undefined)
+    context.reject(
+      "deploy.replicas",
+      `each replica would be a separate ${database} database in ${target}, which is lost when the replica is replaced; run one replica, or list ${target} under tmpfs if the data is disposable`,
+    );
+  else
+    context.warn(
+      "volumes",
+      `each replica gets its own empty ${target}, which is lost when the replica is replaced; to keep and share it, use a named volume`,
+    );
   return { kind: "scratch" };
 }
 

@@ -3,7 +3,7 @@ import { compact } from "../../base/data/compact.ts";
 import type { JsonObject } from "../../base/data/json.ts";
 import { ownEntry } from "../../base/data/own-entry.ts";
 import { isDatabaseApp } from "../../scheduler/databases.ts";
-import { isInside, type PlannedMount } from "./plan-storage.ts";
+import { databaseAt, isInside, type PlannedMount } from "./plan-storage.ts";
 import { replicasOf, runsToCompletion } from "./project.ts";
 import type { ServiceContext } from "./translation.ts";
 
@@ -123,13 +123,12 @@ export function ownsData(
     .filter(([other]) => replicasOf(project.model.services[other] ?? {}) > 0)
     .flatMap(([, mounts]) => mounts.map(writtenBy));
   // A backup service that mounts a database's volume without :ro does not make a second database safe.
-  const isImageData = ({ mount }: PlannedMount): boolean =>
-    !isBuilt &&
-    image?.volumes.some((path) => isInside(path, mount.target) || isInside(mount.target, path)) === true;
+  const isOwn = ({ mount }: PlannedMount): boolean =>
+    databaseAt(context, mount.target) !== undefined ||
+    (!isBuilt &&
+      image?.volumes.some((path) => isInside(path, mount.target) || isInside(mount.target, path)) === true);
   const written = (storage.get(name) ?? []).filter((one) => writtenBy(one) !== undefined);
-  return (
-    replicasOf(service) <= 1 && written.some((one) => isImageData(one) || !shared.includes(writtenBy(one)))
-  );
+  return replicasOf(service) <= 1 && written.some((one) => isOwn(one) || !shared.includes(writtenBy(one)));
 }
 
 /** `exclusive` names what keeps two instances from running side by side by default. */

@@ -31,6 +31,13 @@ function volumeOf(context: ServiceContext, { mount, source }: PlannedMount): Jso
         `${shownPath(context.project, mount.source ?? "")} does not exist; create it`,
       );
   }
+  // A file that Git ignores is missing in another checkout, such as CI's.
+  const isMissing = context.facts.paths.get(mount.source ?? "")?.kind === "missing";
+  if (isMissing && deployedVolumeOf(context, mount)?.["unpack"] !== undefined)
+    context.reject(
+      "volumes",
+      `${shownPath(context.project, mount.source ?? "")} does not exist, and an empty directory would replace the deployed files at ${place.containerPath}; restore it, or remove the mount`,
+    );
   switch (source.kind) {
     case "volume": {
       if (mount.type === "bind") warnOfLocalData(context, mount.source ?? "");
@@ -96,10 +103,7 @@ function warnOfHostPath(context: ServiceContext, path: string, { read_only }: Mo
       `${path} is read from the agent, not from this machine; to upload it, use a relative path`,
     );
   else
-    warn(
-      "volumes",
-      `the service stays on the agent where it first runs, because it writes to ${path} there; unlike a named volume, the path is not backed up or moved`,
-    );
+    warn("volumes", `the service stays on the agent where it first runs, because it writes to ${path} there`);
 }
 
 function warnOfLocalData({ project, facts, warn }: ServiceContext, path: string): void {

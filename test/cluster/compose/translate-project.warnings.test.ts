@@ -58,7 +58,7 @@ describe("a path on the agent", () => {
 
   test("that is written to gets one warning that the service stays there", () => {
     expect(translate(bind("/srv/data")).texts).toEqual([
-      expect.stringMatching(/stays on the agent.*not backed up/),
+      expect.stringMatching(/stays on the agent.*data there$/),
     ]);
   });
 });
