@@ -14,6 +14,7 @@ import { limits } from "../../src/provisioning/engine/api/run-limits.ts";
 import { listMarkersScript } from "../../src/provisioning/engine/handlers/marker-files.ts";
 import { Machine } from "../../src/provisioning/engine/machine/machine.ts";
 import type { Message, QueryWithUser, Reply } from "../../src/provisioning/engine/machine/message-types.ts";
+import { networkMountsScript } from "../../src/provisioning/engine/machine/network-mounts.ts";
 import { queryCacheKey } from "../../src/provisioning/engine/machine/query-cache.ts";
 import { RunState } from "../../src/provisioning/engine/state/run-state.ts";
 import { baseFactsScript } from "../../src/provisioning/host-scripts/facts/base-facts.ts";
@@ -105,6 +106,8 @@ export interface TableHostsOptions
   extends Pick<PlaybookText, "inventory" | "files" | "request" | "signal" | "onEvent"> {
   /** The paths on all hosts: a file's text, or the stat fields of anything else. */
   readonly paths?: Readonly<Record<string, string | Partial<PathStat>>>;
+  /** The hosts that have an NFS mount. */
+  readonly nfsClients?: readonly string[];
   /** User and group ids by name. */
   readonly accounts?: Readonly<Record<string, number>>;
   /** "ansibles.NAME" stands for Ansible's own module of that name. */
@@ -181,6 +184,8 @@ class Hosts {
     this.scripts.push(`${user}: ${frame.script}`);
     if (frame.script === baseFactsScript().script)
       return `id=1000\nuser=me\nhome=/home/me\nmachine_id=${host}\nend=\n`;
+    if (frame.script.endsWith(networkMountsScript) && this.#world.nfsClients?.includes(host))
+      return "mount nfs /nfs\n";
     if (frame.script === listMarkersScript) return this.notes;
     const [, nonce, kinds] = /N=(\w+);.*\nm kinds; printf \S+ '(.*)'/.exec(frame.script) ?? [];
     if (kinds === undefined) return "";

@@ -12,10 +12,11 @@ import { actingAsLogin, actingUserOf } from "../../../src/provisioning/engine/ma
 import { compileLoopItemBatch } from "../../../src/provisioning/engine/machine/bulk-steps.ts";
 import { HostHttpClient } from "../../../src/provisioning/engine/machine/http-from-host.ts";
 import type { Machine } from "../../../src/provisioning/engine/machine/machine.ts";
-import { networkMountsScript } from "../../../src/provisioning/engine/machine/network-mounts.ts";
+import { networkMountsScript, readMounts } from "../../../src/provisioning/engine/machine/network-mounts.ts";
 import type { Handler } from "../../../src/provisioning/engine/state/handler-types.ts";
 import type { HostAtStatement } from "../../../src/provisioning/engine/state/play-position.ts";
 import type { HttpRequest } from "../../../src/provisioning/host-scripts/query.ts";
+import { namedLines } from "../../../src/provisioning/module-kit/query-output.ts";
 import type { Frame, Session } from "../../../src/provisioning/transport/session.ts";
 import { createFakeHost, type FakeHost, type Texts } from "../../support/fake-host.ts";
 import { runPlaybookText } from "../../support/run-playbook.ts";
@@ -113,6 +114,8 @@ test.each([
   },
 );
 
+const mounts = () => readMounts(namedLines({ stdout: Buffer.from(sh(networkMountsScript).stdout) }));
+
 test("network mounts are detected by file system type, including mount points with spaces", () => {
   const far = "nfs nfs4 cifs smb3 ceph glusterfs fuse.sshfs 9p lustre afs gfs2 ocfs2 virtiofs beegfs".split(
     " ",
@@ -122,7 +125,16 @@ test("network mounts are detected by file system type, including mount points wi
       .map((kind) => `dev /my\\040${kind} ${kind} rw 0 0\n`)
       .join(""),
   });
-  expect(sh(networkMountsScript).stdout).toBe(far.map((kind) => `mount /my ${kind}\n`).join(""));
+  expect(mounts()).toEqual({ networkMounts: far.map((kind) => `/my ${kind}`), volumes: [] });
+});
+
+test("a disk counts as a volume only in a container, and the runtime's own mounts never do", () => {
+  const own = ["/ overlay", "/boot ext4", "/boot/efi autofs"];
+  const lines = [...own, "/data zfs", "/shared tmpfs", "/vagrant vboxsf"];
+  put({ "proc/mounts": lines.map((line) => `dev ${line} rw 0 0\n`).join("") });
+  expect(mounts().volumes).toEqual(["/vagrant"]);
+  put({ ".dockerenv": "" });
+  expect(mounts().volumes).toEqual(["/data", "/shared", "/vagrant"]);
 });
 
 test("a machine with an empty machine-id is identified by its boot id and mount namespace", async () => {

@@ -24,7 +24,7 @@ import {
   scriptQueriesOf,
   type Timing,
 } from "./message-types.ts";
-import { mayHaveMounted, networkMountsScript, readNetworkMounts } from "./network-mounts.ts";
+import { mayHaveMounted, networkMountsScript, readMounts } from "./network-mounts.ts";
 import { runNetworkQuery } from "./network-queries.ts";
 import { PrefetchLimits } from "./prefetch-limits.ts";
 import { type MachineState, QueryCache, queryCacheKey } from "./query-cache.ts";
@@ -256,7 +256,7 @@ export class Machine {
 
   async #refreshNetworkMounts(): Promise<void> {
     const output = namedLines({ stdout: await this.#runQueryScript(networkMountsScript) });
-    this.answers.machine.networkMounts = readNetworkMounts(output);
+    Object.assign(this.answers.machine, readMounts(output));
   }
 
   async #runQueryScript(script: string, actingUser = actingAsLogin): Promise<Uint8Array> {

@@ -10,6 +10,7 @@ import type { ConnectionPlan, OpenSession, Session } from "../../transport/sessi
 import type { EngineEvent } from "../api/events.ts";
 import { limits } from "../api/run-limits.ts";
 import { Machine } from "./machine.ts";
+import type { Mounts } from "./network-mounts.ts";
 import { MachineState } from "./query-cache.ts";
 
 export interface MachinesOptions {
@@ -21,11 +22,10 @@ export interface MachinesOptions {
   readonly firstContact: (machine: Machine, host: string) => Promise<FirstContactResult>;
   readonly connectsAtOnce?: number;
 }
-export interface FirstContactResult {
+export interface FirstContactResult extends Mounts {
   readonly base: HostFacts["base"];
   /** Identifies the machine, whichever host name it is reached by. */
   readonly machineId: string;
-  readonly networkMounts: readonly string[];
 }
 
 type ConnectReason = "play" | "ahead" | "task";
@@ -136,12 +136,12 @@ export class Machines {
       this.#emit(host, { state, elapsedMs: clock.monotonic() - startedAt, ...errorFields });
     emit("connecting");
     try {
-      const { base, machineId, networkMounts } = await this.#options.firstContact(machine, host);
+      const { base, machineId, ...mounts } = await this.#options.firstContact(machine, host);
       // Keep the results cached so far, unless the machine is already known under another name.
       const own = machine.isContacted ? new MachineState() : machine.answers.machine;
       const state = this.#states.get(machineId) ?? own;
       this.#states.set(machineId, state);
-      state.networkMounts = networkMounts;
+      Object.assign(state, mounts);
       machine.noteContact({ base, state });
       emit("connected");
     } catch (error) {
@@ -187,9 +187,15 @@ export class Machines {
     for (const { machine } of this.#entries.values()) machine.answers.expire(now);
   }
 
-  /** Expires all machines' results from before `atMs`. */
-  expireBefore(atMs: number): void {
-    for (const { machine } of this.#entries.values()) machine.answers.expire(atMs);
+  /** Expires the results from before `atMs`, on all machines or on those that `isAffected` selects. */
+  expireBefore(atMs: number, isAffected: (state: MachineState) => boolean = () => true): void {
+    for (const { machine } of this.#entries.values())
+      if (isAffected(machine.answers.machine)) machine.answers.expire(atMs);
+  }
+
+  /** Returns the machines on which a step has run since `atMs`. */
+  changedSince(atMs: number): MachineState[] {
+    return [...this.#states.values()].filter(({ changedAtMs }) => changedAtMs >= atMs);
   }
 
   /**

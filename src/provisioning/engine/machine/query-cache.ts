@@ -43,6 +43,8 @@ export class MachineState {
   readonly startedUnits = new Set<string>();
   /** Mount points of network file systems. */
   networkMounts: readonly string[] = [];
+  /** Other mount points that another machine may have too, such as a container's volumes. */
+  volumes: readonly string[] = [];
 }
 
 export interface ResultLifetimes {

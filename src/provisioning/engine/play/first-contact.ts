@@ -25,7 +25,7 @@ import { recordReachedMachine } from "../handlers/pending-handlers.ts";
 import { actingAsLogin } from "../machine/acting-user.ts";
 import type { Machine } from "../machine/machine.ts";
 import { connectErrorFields, type FirstContactResult } from "../machine/machines.ts";
-import { networkMountsScript, readNetworkMounts } from "../machine/network-mounts.ts";
+import { networkMountsScript, readMounts } from "../machine/network-mounts.ts";
 import { becomeOf } from "../scope/become.ts";
 import { connectionOf } from "../scope/connection-plan.ts";
 import { evaluateBooleanKeyword } from "../scope/keyword-values.ts";
@@ -100,7 +100,7 @@ export async function makeFirstContact(
   return {
     base: facts,
     machineId: id === undefined ? `${host.name} alone` : `${id} ${identity.one("name")}`,
-    networkMounts: readNetworkMounts(identity),
+    ...readMounts(identity),
   };
 }
 

@@ -174,6 +174,7 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
     state.run.request.admission,
   ]);
   const runHosts = byStrategy(state, sections);
+  const startedAtMs = state.run.clock.monotonic();
   const groups = [batch.filter((host) => !late.has(host)), ...[...late].map((host) => [host])];
   await forEachConcurrently(groups.length, groups, async (hosts) => {
     await Promise.all(hosts.map((host) => contacts.get(host)));
@@ -195,6 +196,9 @@ async function runBatch(state: PlayState, batches: number): Promise<string | und
     for (const { host, status } of reached)
       if (!byModules.includes(host) && !state.run.startAtAndStep.isBeforeStart(host)) host.count(status);
   });
+  // Without lockstep, the end of the batch is the first point at which hosts can rely on each other's changes.
+  if (state.strategy !== "linear" && state.run.machines.changedSince(startedAtMs).length > 0)
+    state.run.machines.expireBefore(state.run.clock.monotonic());
   return endOfBatch(state, batches);
 }
 

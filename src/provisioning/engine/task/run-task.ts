@@ -33,7 +33,7 @@ import { emitMetaEvents, isPlayWideMetaAction, type MetaRequest } from "./contro
 import { failedTaskOf } from "./outcomes/failed-task-variable.ts";
 import { censored, hasNoLog, mayHaveNoLog } from "./outcomes/no-log.ts";
 import { fieldsShown, type ItemOutcome, skippedOutcome, type TaskOutcome } from "./outcomes/task-outcome.ts";
-import { didTaskRun, expireResultsAfterTask } from "./prefetch/cross-host-invalidation.ts";
+import { expireResultsAfterTask } from "./prefetch/cross-host-invalidation.ts";
 import { isItemIgnored, runTaskOnHost } from "./run-task-on-host.ts";
 import { type RunOnceMode, runsOnce } from "./runs-once.ts";
 
@@ -76,7 +76,6 @@ class TaskRun {
   /** True for a `meta` action, which is displayed as a task and counted only for hosts on which it fails. */
   readonly #isQuiet: boolean;
   #isShown = false;
-  #hasRun = false;
 
   constructor(play: PlayState, task: Task, point: PlayPosition, title: string) {
     this.#play = play;
@@ -116,11 +115,20 @@ class TaskRun {
             ),
           );
     const throttled = maxHosts > 0 ? this.#throttle(maxHosts) : undefined;
-    const work = (host: HostState): Promise<void> => this.#host(host, once);
+    const where = { play: this.#play, task: this.#task, around };
+    const takesTurns = throttled !== undefined || run.request.forks === 1;
+    const outcomes: TaskOutcome[] = [];
+    const work = async (host: HostState): Promise<void> => {
+      const startedAtMs = run.clock.monotonic();
+      const outcome = await this.#host(host, once);
+      outcomes.push(outcome);
+      // The next host must see this host's change.
+      if (takesTurns) expireResultsAfterTask(where, { startedAtMs, outcomes: [outcome] });
+    };
     await forEachConcurrently(run.request.forks, group, (host) =>
       throttled === undefined ? work(host) : throttled(() => work(host)),
     );
-    if (this.#hasRun) expireResultsAfterTask(this.#play, this.#task, around, startedAt);
+    expireResultsAfterTask(where, { startedAtMs: startedAt, outcomes });
     if (this.#isShown)
       run.emit({ type: "task-end", id: this.#id, elapsedMs: run.clock.monotonic() - startedAt });
     const decided = { hosts, requests: this.#metas, skipping: this.#skipping };
@@ -156,7 +164,7 @@ class TaskRun {
     });
   }
 
-  async #host(host: HostState, once: RunOnceMode | undefined): Promise<void> {
+  async #host(host: HostState, once: RunOnceMode | undefined): Promise<TaskOutcome> {
     const play = this.#play;
     const { run } = play;
     const startedAt = run.clock.monotonic();
@@ -202,7 +210,6 @@ class TaskRun {
       this.#task,
       outcome.skipped && !outcome.wouldAct && !ended.changed,
     );
-    this.#hasRun ||= didTaskRun(this.#task, outcome);
     const elapsedMs = run.clock.monotonic() - startedAt;
     host.elapsedMs += elapsedMs;
     const isIgnored = await this.#ignores(host, outcome, items, noLog);
@@ -230,6 +237,7 @@ class TaskRun {
     )
       haltPlay(play, "a task with run_once could not reach its host", "fatal");
     this.#emitHost({ host, outcome, status, elapsedMs, noLog });
+    return outcome;
   }
 
   /**

@@ -87,6 +87,7 @@ function fakeMachines(
         base: { user: "ann" } as FirstContactResult["base"],
         machineId: host,
         networkMounts: ["/nfs"],
+        volumes: [],
       };
     },
   });
@@ -222,7 +223,7 @@ describe("a task's commands and file writes, sent to a host in one request:", ()
 
   test("after a mount command, the host's network mounts are listed again (rule: world at its turn)", async () => {
     const { send, machine } = fakeMachines(({ script }) =>
-      script === networkMountsScript ? frameResult(0, "mount /new\n") : undefined,
+      script === networkMountsScript ? frameResult(0, "mount nfs /new\n") : undefined,
     );
     const { ahead } = await machine();
     const waiting = () =>

@@ -22,7 +22,12 @@ function machinesOf(ids: Readonly<Record<string, string>>) {
     emit: () => undefined,
     firstContact: async (machine, host) => {
       machine.answers.bump(0);
-      return { base: {} as FirstContactResult["base"], machineId: ids[host] ?? "", networkMounts: [] };
+      return {
+        base: {} as FirstContactResult["base"],
+        machineId: ids[host] ?? "",
+        networkMounts: [],
+        volumes: [],
+      };
     },
   });
   const stateOf = async (host: string) =>
@@ -161,6 +166,7 @@ test("two host names of one machine share the list of network mounts from the mo
     base: {} as FirstContactResult["base"],
     machineId: "one",
     networkMounts: [host],
+    volumes: [],
   });
   const { signal } = new AbortController();
   const machines = new Machines({

@@ -1,5 +1,6 @@
-/** Expires cached results after tasks that can affect machines on which no step ran (rule: reaches further). */
+/** Expires cached results after tasks that can affect other machines (rule: reaches further). */
 import type { Task } from "../../../playbook/model.ts";
+import { mayShareFiles } from "../../machine/network-mounts.ts";
 import type { PlayState } from "../../state/play-state.ts";
 import { innermostKeyword, type StatementContext } from "../../state/statement-context.ts";
 import type { TaskOutcome } from "../outcomes/task-outcome.ts";
@@ -10,24 +11,40 @@ import type { TaskOutcome } from "../outcomes/task-outcome.ts";
  */
 export const contactsServers = ({ module }: Task): boolean => module === "uri" || module === "wait_for";
 
-/** Tests whether a task actually ran. A command skipped by its `creates` did not. */
-export const didTaskRun = (task: Task, { skipped, wouldAct, steps }: TaskOutcome): boolean =>
-  !skipped && !wouldAct && (steps.length > 0 || contactsServers(task));
+/** The result of a task on some or all of its hosts. */
+export interface FinishedWork {
+  readonly startedAtMs: number;
+  readonly outcomes: readonly TaskOutcome[];
+}
 
 export function expireResultsAfterTask(
-  play: PlayState,
-  task: Task,
-  around: StatementContext,
-  startedAtMs: number,
+  { play, task, around }: { play: PlayState; task: Task; around: StatementContext },
+  { startedAtMs, outcomes }: FinishedWork,
 ): void {
-  const { run, inStep } = play;
-  const module = run.moduleIfLoaded(task.module);
-  if (contactsServers(task)) run.machines.expireBefore(run.clock.monotonic());
-  // If hosts do not run in lockstep, a host cannot rely on another host's commands, only on the commands that it
-  // delegates itself.
-  const isInOrder = inStep !== undefined || innermostKeyword(around, task, "delegateTo") !== undefined;
-  // A command may affect other hosts, as scp and ceph-deploy do, so expire results from before the task. Hosts that
-  // also ran the command already have newer results.
-  if (isInOrder && module?.kind === "host" && module.alwaysActs === true)
-    run.machines.expireBefore(startedAtMs);
+  const { machines, clock } = play.run;
+  const ran = outcomes.filter(({ skipped, wouldAct }) => !skipped && !wouldAct);
+  // A background job changes its host after the task that started it.
+  if (ran.length > 0 && (contactsServers(task) || task.module === "async_status"))
+    machines.expireBefore(clock.monotonic());
+  const uses = (keyword: "delegateTo" | "runOnce" | "throttle"): boolean =>
+    innermostKeyword(around, task, keyword) !== undefined;
+  // These keywords suggest shared storage, even of a kind that the mounts do not reveal.
+  const isOrdered = uses("runOnce") || uses("throttle");
+  // Without lockstep, a host can rely on another host's change only if the task orders them.
+  if (play.inStep === undefined && !isOrdered && !uses("delegateTo")) return;
+  const module = play.run.moduleIfLoaded(task.module);
+  const isProgram = module?.kind !== "host" || module.alwaysActs === true;
+  const hasSteps = ran.some(({ steps }) => steps.length > 0);
+  const isChanged = ran.some(({ changed, failed, steps }) => changed || (failed && steps.length > 0));
+  // `changed_when` may hide a change.
+  const mayBeChanged = isChanged || (hasSteps && task.changedWhen !== undefined);
+  if (!mayBeChanged && !(isProgram && hasSteps)) return;
+  const changed = machines.changedSince(startedAtMs);
+  if (changed.length === 0) return;
+  // A program may affect any host, as scp and ceph-deploy do. A built-in module does so only through shared storage.
+  const isShared = changed.some(mayShareFiles);
+  machines.expireBefore(startedAtMs, isProgram || isOrdered || isShared ? undefined : mayShareFiles);
+  // A result that came with a machine's own steps may still be older than the steps of another machine.
+  if (changed.length > 1 && ((isProgram && isChanged) || (mayBeChanged && (isShared || isOrdered))))
+    machines.expireBefore(clock.monotonic());
 }
