@@ -129,6 +129,12 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     yieldsToInventory: true,
     load: async () => (await import("./commands/marathon/job.ts")).jobCommand,
   },
+  env: {
+    usage: "env set | unset | list",
+    summary: "Manage the variables of a Compose project",
+    yieldsToInventory: true,
+    load: async () => (await import("./commands/apps/env.ts")).envCommand,
+  },
   secret: {
     usage: "secret set | list | rm",
     summary: "Manage secrets for apps and jobs",

@@ -12,12 +12,13 @@ export const storedFormat = 1;
  * The newest format of Marathon's state. Format 2 adds volumes, secret references, `internal`, `preDeploy`, canaries
  * and `drainSeconds`. Format 3 adds a secret file's mode and owner, `ignoredVips` and restarts that pull the image.
  * Format 4 adds the app settings that Compose projects need; `required-format.ts` lists them. Format 5 adds moved
- * and restored volumes. Format 6 adds a deployment's `servedPorts`.
+ * and restored volumes. Format 6 adds databases, autoscaling, previews, written-off volumes and a deployment's
+ * `servedPorts`. Format 7 adds a project's variables and origin.
  *
  * None of them needs the two-release rollout. Marathon writes a format number only when one of its features is first
  * used, so clusters that use none can still roll back.
  */
-export const newestMarathonFormat = 6;
+export const newestMarathonFormat = 7;
 
 export function checkStoredFormat(
   what: string,

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { runCommandLine } from "../../src/cli/main.ts";
 import { runStandalone } from "../../src/cluster/standalone/standalone.ts";
 import { JournalStore } from "../../src/scheduler/journal-store.ts";
 import { defaultSettings } from "../../src/scheduler/marathon/core/state.ts";
@@ -12,6 +13,8 @@ import { loadState } from "../../src/scheduler/marathon/storage/state-store.ts";
 import { BackupRecords } from "../../src/scheduler/marathon/volumes/backup-records.ts";
 import { Registrar } from "../../src/scheduler/mesos/master/agents/registrar.ts";
 import { importBusybox, removeImageAndContainers, whyNoBusyboxImage } from "../support/busybox-image.ts";
+import { capturedIo } from "../support/captured-io.ts";
+import { composeEnv, temporaryProject, whyNoCompose } from "../support/compose.ts";
 import { provision } from "../support/provision.ts";
 import { useTemporaryDirectories } from "../support/run-playbook.ts";
 import { because } from "../support/skip-reasons.ts";
@@ -41,6 +44,24 @@ async function openMarathon(format: number) {
   return { store, state: await loadState(store, options) };
 }
 
+/** Deploys from a checkout that has neither `.env` nor the `env_file`. */
+async function expectVariablesRecovered(url: string, file: string): Promise<void> {
+  const cwd = temporaryProject({ "compose.yml": readFileSync(file) });
+  const run = async (line: string): Promise<string> => {
+    const io = capturedIo({ cwd, env: { HOME: cwd, PROVISION_MARATHON_URL: url, ...composeEnv } });
+    expect(await runCommandLine(line.split(" "), io), io.errors()).toBe(0);
+    return io.output();
+  };
+  const secrets = async () =>
+    (await (await fetch(`${url}/v2/groups/shop`)).json()).apps.map(({ env, secrets }) => ({ env, secrets }));
+  const before = await secrets();
+  await run("app deploy compose.yml");
+  expect(await secrets()).toEqual(before);
+  expect((await run("env list /shop")).match(/^\w+/gm).join()).toBe(
+    "NAME,API_TOKEN,DB_PASSWORD,LOG_LEVEL,QUEUE_KEY,SMTP_HOST",
+  );
+}
+
 describe.each(globSync("*/compose.json", { cwd: fixtures }).map(dirname))(
   "in the data written by release %s",
   (release) => {
@@ -60,7 +81,7 @@ describe.each(globSync("*/compose.json", { cwd: fixtures }).map(dirname))(
       });
     });
 
-    test.skipIf(because(whyNoBusyboxImage))(
+    test.skipIf(because(whyNoBusyboxImage ?? whyNoCompose))(
       "Compose projects keep their releases and host paths, and start with their variables and files",
       async () => {
         unpack();
@@ -95,6 +116,7 @@ describe.each(globSync("*/compose.json", { cwd: fixtures }).map(dirname))(
           // This cluster has no backup repository, so it does not report the volumes' backups.
           for (const { id, state } of volumes)
             expect(current["/v2/volumes"].volumes).toContainEqual(expect.objectContaining({ id, state }));
+          await expectVariablesRecovered(cluster.marathon.url, fixture("shop/compose.yml"));
         } finally {
           await cluster.stop({ keepTasks: false });
           removeImageAndContainers(composeImage, join(directory, "agent"));

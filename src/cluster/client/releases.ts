@@ -9,6 +9,7 @@ const releaseSchema = z.looseObject({
   commit: z.string().optional(),
   isDirty: z.boolean().optional(),
   services: z.array(z.looseObject({ appId: z.string(), change: z.string() })),
+  changedVariables: z.array(z.string()).optional(),
   state: z.string(),
   restores: z.number().optional(),
   undoes: z.number().optional(),

@@ -1,7 +1,7 @@
 /** Rewords Compose's errors and warnings so that they show no secret. Pure. */
 import { relative } from "node:path";
+import { variablesIn } from "../../scheduler/project-variables.ts";
 import { type EnvFile, linesUsing } from "./env-files.ts";
-import { variablesIn } from "./find-origins.ts";
 import type { Sources } from "./read-sources.ts";
 import { valueMask } from "./substitutions.ts";
 

@@ -1,6 +1,7 @@
 /** Finds what only the text before interpolation shows: literals, substituted variables and the spelling of mounts. */
 import { posix } from "node:path";
 import { isJsonObject, type JsonValue } from "../../base/data/json.ts";
+import { variablesIn } from "../../scheduler/project-variables.ts";
 import type { Model, Origins, Project, WrittenMount } from "./project.ts";
 import {
   evaluate,
@@ -20,11 +21,6 @@ interface Evaluated {
   /** The interpolated form of each text in a mount. */
   readonly texts: ReadonlyMap<string, string | undefined>;
 }
-
-const reference = /\$\$|\$\{?([a-z_]\w*)/gi;
-
-export const variablesIn = (value: unknown): string[] =>
-  [...JSON.stringify(value ?? "").matchAll(reference)].flatMap(([, name]) => name ?? []);
 
 /** Returns the variables whose values may touch a letter, as in `-p${PASSWORD}`. */
 const joinedVariablesIn = (value: unknown): string[] =>
@@ -86,9 +82,10 @@ function originsOf(layers: readonly Layer[], scopes: ReadonlyMap<Scope, Evaluate
   };
 }
 
-function literalsOf(layers: readonly Layer[]): readonly string[] {
+/** Returns a service's `environment` before interpolation. Null stands for a name without a value. */
+export function writtenEnvironmentOf(layers: readonly Layer[]): Record<string, string | null> {
   // The last assignment of a name wins.
-  const last = new Map<string, string>();
+  const last = new Map<string, string | null>();
   for (const { environment } of layers.map(({ keys }) => keys)) {
     const assignments = Array.isArray(environment)
       ? environment.map(String)
@@ -96,10 +93,16 @@ function literalsOf(layers: readonly Layer[]): readonly string[] {
           typeof value === "object" ? name : `${name}=${value}`,
         );
     if (assignments.includes(replaces)) last.clear();
-    for (const text of assignments) last.set(text.split("=")[0] ?? "", text);
+    for (const [name = "", ...value] of assignments.map((text) => text.split("=")))
+      if (name !== replaces) last.set(name, value.length === 0 ? null : value.join("="));
   }
-  return [...last].flatMap(([name, text]) => (text !== name && variablesIn(text).length === 0 ? [name] : []));
+  return Object.fromEntries(last);
 }
+
+const literalsOf = (layers: readonly Layer[]): readonly string[] =>
+  Object.entries(writtenEnvironmentOf(layers)).flatMap(([name, text]) =>
+    text !== null && variablesIn([name, text]).length === 0 ? [name] : [],
+  );
 
 const textsOf = (mount: JsonValue): string[] =>
   isJsonObject(mount) ? [String(mount["source"] ?? ""), String(mount["target"])] : [String(mount)];

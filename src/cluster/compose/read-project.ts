@@ -11,7 +11,7 @@ import { withMergedSettings } from "./merge-settings.ts";
 import { withOctalModes } from "./octal-modes.ts";
 import type { Model, Project, Service } from "./project.ts";
 import { objectOr, readSources, type Scope, type Sources } from "./read-sources.ts";
-import { type Environment, findCompose, type Output, unescaped } from "./run-compose.ts";
+import { type Compose, type Environment, findCompose, type Output, unescaped } from "./run-compose.ts";
 
 export interface ProjectRequest {
   /** The Compose file and its overrides, in order. */
@@ -24,26 +24,48 @@ export interface ProjectRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-export async function readProject(request: ProjectRequest): Promise<Project> {
-  const { files, envFiles = [], cwd } = request;
-  const [file = ""] = files;
-  const directory = dirname(resolve(cwd, file));
-  if (files.includes("-"))
+export async function composeFor(request: ProjectRequest): Promise<Compose> {
+  if (request.files.includes("-"))
     throw new ProvisionError({
       code: "bad-app",
       action: "read a Compose project from standard input",
       state: "its paths and .env are relative to a file",
       fix: "save it as compose.yml, and name that file",
     });
-  const compose = await findCompose(file, request);
-  const config = (...options: string[]) => compose([...selectionOf(request), "config", ...options]);
+  return await findCompose(request.files[0] ?? "", request);
+}
+
+/** Reads the project's files as they are written. `name` is the project's name, if it is known. */
+export async function readWritten(
+  compose: Compose,
+  request: ProjectRequest,
+  name = "unnamed",
+): Promise<{ scope: Scope; sources: Sources; warnings: readonly string[] }> {
+  const { files, envFiles = [], cwd } = request;
+  const absolute = (paths: readonly string[]) => paths.map((path) => resolve(cwd, path));
+  const directory = dirname(resolve(cwd, files[0] ?? ""));
+  const scope: Scope = { directory, envFiles: absolute(envFiles), inherited: { COMPOSE_PROJECT_NAME: name } };
+  const sources = await readSources(compose, absolute(files), scope);
+  if (sources.unread.length === 0) return { scope, sources, warnings: [] };
+  const printed = await compose([...selectionOf(request), "config", ...uninterpolated]);
+  const { written, warnings } = printedSources(printed, { sources, scope, cwd });
+  return { scope, sources: { ...sources, ...written }, warnings };
+}
+
+/** `override` is the text of one more Compose file. */
+export async function readProject(
+  request: ProjectRequest,
+  given?: Compose,
+  override?: string,
+): Promise<Project> {
+  const { files, cwd } = request;
+  const compose = given ?? (await composeFor(request));
+  const selection = [...selectionOf(request), ...(override === undefined ? [] : ["--file=-"])];
+  const config = (...options: string[]) => compose([...selection, "config", ...options], { input: override });
   // JSON lacks the services' extensions, and fails for an SSH key with a path.
   const [yaml, json] = await Promise.all([config(), config("--format", "json")]);
   const whole: JsonObject = objectOr(parseYaml(unescaped(yaml.stdout)));
-  const inherited = { COMPOSE_PROJECT_NAME: String(whole["name"] ?? "unnamed") };
-  const absolute = (paths: readonly string[]) => paths.map((path) => resolve(cwd, path));
-  const scope = { directory, envFiles: absolute(envFiles), inherited };
-  const sources = await readSources(compose, absolute(files), scope);
+  const { scope, sources, warnings } = await readWritten(compose, request, whole["name"]?.toString());
   const failure = (stderr: string): ProvisionError =>
     new ProvisionError({
       code: "bad-app",
@@ -51,21 +73,17 @@ export async function readProject(request: ProjectRequest): Promise<Project> {
       state: messagesIn(stderr, sources, cwd).join("\n") || "Docker Compose failed without a message",
     });
   if (!yaml.isSuccess) throw failure(yaml.stderr);
-  const { written, warnings } =
-    sources.unread.length === 0
-      ? { written: sources, warnings: [] }
-      : printedSources(await config(...uninterpolated), { sources, scope, cwd });
-  const printed = modelOf(json.isSuccess ? JSON.parse(unescaped(json.stdout)) : whole, whole, written);
-  const model = await withOctalModes(compose, printed, written.layers);
-  const found = await findOrigins(compose, model, written);
+  const printed = modelOf(json.isSuccess ? JSON.parse(unescaped(json.stdout)) : whole, whole, sources);
+  const model = await withOctalModes(compose, printed, sources.layers);
+  const found = await findOrigins(compose, model, sources);
   if ("error" in found) throw failure(found.error);
   return {
-    file,
-    directory,
-    model: await withMergedSettings(compose, model, { ...sources, ...written }),
+    file: files[0] ?? "",
+    directory: scope.directory,
+    model: await withMergedSettings(compose, model, sources),
     ...found,
     warnings: [
-      ...messagesIn(yaml.stderr, { ...sources, ...written }, cwd),
+      ...messagesIn(yaml.stderr, sources, cwd),
       ...warnings,
       ...overrideWarnings(request),
       ...misplacedSettings(whole),

@@ -61,23 +61,34 @@ export const sinceReplaced = (layers: readonly Layer[]): readonly Layer[] =>
     ),
   );
 
+interface Probe {
+  readonly texts?: readonly string[];
+  readonly names?: readonly string[];
+  /** The project's top-level keys. With them, the result has the name that Compose gives it. */
+  readonly root?: JsonObject;
+}
+
 /** Has Compose interpolate `texts` and look up the variables `names`, by giving it a project that has nothing else. */
 export async function evaluate(
   compose: Compose,
   { directory, envFiles, inherited }: Scope,
-  { texts = [], names = [] }: { readonly texts?: readonly string[]; readonly names?: readonly string[] },
-): Promise<{ texts: readonly string[]; variables: Record<string, string> } | { error: string }> {
-  if (names.length === 0 && !texts.some((text) => text.includes("$"))) return { texts, variables: {} };
+  { texts = [], names = [], root }: Probe,
+): Promise<
+  { texts: readonly string[]; variables: Record<string, string>; name?: string } | { error: string }
+> {
+  if (root === undefined && names.length === 0 && !texts.some((text) => text.includes("$")))
+    return { texts, variables: {} };
   const probe = { image: "probe", command: texts, environment: [...new Set(names)] };
   const selection = [`--project-directory=${directory}`, ...envFiles.map((file) => `--env-file=${file}`)];
   const { isSuccess, stdout, stderr } = await compose(["--file=-", ...selection, "config", "--format=json"], {
-    input: JSON.stringify({ name: "probe", services: { probe } }),
+    input: JSON.stringify({ ...(root ?? { name: "probe" }), services: { probe } }),
     env: inherited,
   });
   if (!isSuccess) return { error: stderr };
-  const { command = [], environment = {} } = JSON.parse(unescaped(stdout)).services.probe;
+  const { name, services } = JSON.parse(unescaped(stdout));
+  const { command = [], environment = {} } = services.probe;
   const set = Object.entries<string | null>(environment).filter(([, value]) => value !== null);
-  return { texts: command ?? [], variables: Object.fromEntries(set) as Record<string, string> };
+  return { name, texts: command ?? [], variables: Object.fromEntries(set) as Record<string, string> };
 }
 
 interface Reading {

@@ -15,13 +15,13 @@ interface Launch {
   readonly cwd: string;
   readonly env: Environment;
   readonly signal?: AbortSignal | undefined;
-  readonly input?: string;
+  readonly input?: string | undefined;
 }
 
 /** `extra.env` is added to the environment. */
 export type Compose = (
   args: readonly string[],
-  extra?: { readonly input: string; readonly env: Environment },
+  extra?: { readonly input?: string | undefined; readonly env?: Environment },
 ) => Promise<Output>;
 
 const maxOutputBytes = 64 * 1024 * 1024;

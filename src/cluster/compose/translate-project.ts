@@ -126,6 +126,12 @@ function buildsOf(model: Model, contexts: readonly ServiceContext[]): Translatio
   });
 }
 
+export const secretLabel = (wanted: string): string =>
+  wanted
+    .replaceAll(/[^\w.-]+/g, "_")
+    .replace(/^[\W_]+/, "")
+    .slice(0, 60) || "value";
+
 function contextOf(
   { project, facts, id, defaults }: { project: Project; facts: Facts; id: string; defaults: Settings },
   name: string,
@@ -156,11 +162,7 @@ function contextOf(
     warn: report("warning"),
     reject: report("error"),
     secret(wanted, source) {
-      const label =
-        wanted
-          .replaceAll(/[^\w.-]+/g, "_")
-          .replace(/^[\W_]+/, "")
-          .slice(0, 60) || "value";
+      const label = secretLabel(wanted);
       const key = declared.has(label) ? `${label}#${declared.size}` : label;
       declared.set(key, { source: typeof source === "string" ? source : store(label, source) });
       return key;

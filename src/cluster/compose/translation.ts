@@ -134,7 +134,10 @@ export function throwIfRejected({ file }: Project, { problems }: Translation): v
 }
 
 /** Returns the group to deploy. `names` are the secrets that hold `values`, in the same order. */
-export function withSecretNames({ group, values }: Translation, names: readonly string[]): JsonObject {
+export function withSecretNames(
+  { group, values }: Pick<Translation, "group" | "values">,
+  names: readonly string[],
+): JsonObject {
   const byPlaceholder = new Map(values.map(({ placeholder }, index) => [placeholder, names[index]]));
   return JSON.parse(JSON.stringify(group), (key, value) =>
     key === "source" ? (byPlaceholder.get(value) ?? value) : value,

@@ -23,20 +23,22 @@ import type { Ingress } from "../../../scheduler/traffic-report.ts";
 import { type DatabasePlan, planDatabases } from "../databases/deploy-databases.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { deployApps, fetchCurrentApps } from "./app-deploy.ts";
-import { defaultDeploymentTimeoutSeconds, exitCodeOf, type FollowResult } from "./app-follow.ts";
+import { exitCodeOf, type FollowResult } from "./app-follow.ts";
 import { type BuiltImages, buildImages } from "./app-images.ts";
 import { withTasks } from "./app-stale.ts";
-import { readNamedProject, reportProblems } from "./compose-project.ts";
+import { reportProblems } from "./compose-project.ts";
+import { type DeployedProject, readDeployedProject } from "./deploy-variables.ts";
 import { pinServiceImages } from "./pin-images.ts";
 import { PreparationStopped } from "./preview-data.ts";
 import { openPreview, planPreview, reportPreview } from "./preview-plan.ts";
 import { warnOfProjectRisks } from "./project-risks.ts";
 import { commitOf, localUser } from "./release-origin.ts";
+import { releaseTimeoutOf } from "./release-timeout.ts";
 
 export async function deployProject(call: AppCommandContext): Promise<number> {
   const startedAt = Date.now();
-  const [project, [apps, ingress, volumes = [], isRouted]] = await allOrErrors([
-    readNamedProject(call),
+  const [{ project, ...variables }, [apps, ingress, volumes = [], isRouted]] = await allOrErrors([
+    readDeployedProject(call),
     Promise.all([
       fetchCurrentApps(call, ["/"]),
       fetchIngress(call.marathon),
@@ -74,6 +76,7 @@ export async function deployProject(call: AppCommandContext): Promise<number> {
     apps,
     startedAt,
     commit,
+    variables,
     around,
     databases,
   };
@@ -124,6 +127,7 @@ interface Release {
   readonly apps: readonly App[];
   readonly startedAt: number;
   readonly commit: Readonly<Record<string, string>>;
+  readonly variables: Omit<DeployedProject, "project">;
   /** For a preview, runs its own steps before and after `store`, which sends the images and the secrets. */
   readonly around: ((call: AppCommandContext, store: () => Promise<void>) => Promise<void>) | undefined;
 }
@@ -132,11 +136,10 @@ interface Release {
 async function deployTranslation(call: AppCommandContext, release: Release): Promise<FollowResult> {
   const { marathon, io } = call;
   const { project, translation, built, startedAt } = release;
-  const { id, values } = translation;
-  const json = withSecretNames(
-    translation,
-    await storeSecretValues(marathon, { group: id, values, isDryRun: true }),
-  );
+  const { id } = translation;
+  const values = [...translation.values, ...release.variables.values];
+  const names = await storeSecretValues(marathon, { group: id, values, isDryRun: true });
+  const json = withSecretNames(translation, names);
   const node = { kind: "map", entries: [], span: { file: project.file, line: 1, column: 1 } } as const;
   const hide = projectMask(project);
   const shown = (text: string): string => hide(withAppIds(text, release));
@@ -147,6 +150,7 @@ async function deployTranslation(call: AppCommandContext, release: Release): Pro
     project: project.model.name,
     localUser: localUser(),
     ...release.commit,
+    ...release.variables.query(names[translation.values.length]),
     ...(built.keptImages && { keptImages: `${built.keptImages}` }),
   };
   let isPushed = false;
@@ -159,7 +163,7 @@ async function deployTranslation(call: AppCommandContext, release: Release): Pro
   const inner: AppCommandContext = {
     ...call,
     io: { ...io, stderr: (text) => io.stderr(shown(text)) },
-    defaultSeconds: timeoutOf(translation),
+    defaultSeconds: releaseTimeoutOf(translation),
     project: id,
   };
   const prepare = (): Promise<void> => release.around?.(inner, store) ?? store();
@@ -205,14 +209,6 @@ function unsavedFilesNote({ translation, apps }: Release): string | undefined {
     10,
   );
   return `unlike Docker, the cluster discards a container's files when it restarts. These services have no volume: ${names}`;
-}
-
-/** Waits until Marathon's own deadlines have decided the deployment, even if the apps start one after another. */
-function timeoutOf({ group }: Translation): number {
-  const strategies = group.apps.map(
-    (app) => app["upgradeStrategy"] as { deadlineSeconds?: number } | undefined,
-  );
-  return strategies.reduce((sum, one) => sum + (one?.deadlineSeconds ?? 0), defaultDeploymentTimeoutSeconds);
 }
 
 async function printUrls(

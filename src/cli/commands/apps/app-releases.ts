@@ -60,20 +60,22 @@ export async function listReleases(call: AppCommandContext): Promise<number> {
 }
 
 function releaseLines(project: string, releases: readonly ListedRelease[]): readonly string[] {
-  const rows = releases.map(({ id, time, user = "-", commit, isDirty, services, state, restores }) => {
-    const names = services.map(
-      ({ appId, change }) =>
-        `${appId.slice(project.length + 1)}${change === "changed" ? "" : ` (${change})`}`,
-    );
-    return [
-      `${id}`,
-      `${time.slice(0, 19)}Z`,
-      user,
-      commit === undefined ? "-" : `${commit.slice(0, 8)}${isDirty ? "-dirty" : ""}`,
-      restores === undefined ? state : `${state}, restores ${restores}`,
-      joinTruncated(names, 10) || "-",
-    ];
-  });
+  const rows = releases.map(
+    ({ id, time, user = "-", commit, isDirty, services, state, restores, changedVariables = [] }) => {
+      const names = services.map(
+        ({ appId, change }) =>
+          `${appId.slice(project.length + 1)}${change === "changed" ? "" : ` (${change})`}`,
+      );
+      return [
+        `${id}`,
+        `${time.slice(0, 19)}Z`,
+        user,
+        commit === undefined ? "-" : `${commit.slice(0, 8)}${isDirty ? "-dirty" : ""}`,
+        restores === undefined ? state : `${state}, restores ${restores}`,
+        joinTruncated([...changedVariables.map((name) => `$${name}`), ...names], 10) || "-",
+      ];
+    },
+  );
   const problems = releases.flatMap(({ state, problem }) => (state === "superseded" ? (problem ?? []) : []));
   return [...alignColumns([["RELEASE", "TIME", "USER", "COMMIT", "STATE", "CHANGED"], ...rows]), ...problems];
 }

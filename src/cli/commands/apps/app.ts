@@ -5,7 +5,7 @@ import { badUsage, type OptionSpec } from "../../options/parse-options.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { type LocalSubcommand, marathonCommand, type Subcommand } from "../marathon/marathon-command.ts";
 import { execSubcommand } from "./app-exec.ts";
-import { composeOptions } from "./compose-options.ts";
+import { composeOptions, variableOptions } from "./compose-options.ts";
 import { checkPreviewAction, checkPreviewName } from "./preview-name.ts";
 
 const json: OptionSpec = { long: "json", help: "print Marathon's response as JSON" };
@@ -71,6 +71,7 @@ const subcommands: Readonly<Record<string, Subcommand | LocalSubcommand>> = {
       yes,
       { ...pull, help: "pull the images again, and release the builds that their tags now name" },
       ...composeOptions,
+      ...variableOptions,
       {
         long: "builder",
         takes: "HOST",

@@ -6,7 +6,7 @@ import { decodeYaml } from "../../../base/text/decode-yaml.ts";
 import { yaml } from "../../../provisioning/parsing/load-yaml-package.ts";
 import { badUsage } from "../../options/parse-options.ts";
 import type { LocalContext } from "../marathon/marathon-command.ts";
-import { composeOptions } from "./compose-options.ts";
+import { composeOptions, variableOptions } from "./compose-options.ts";
 
 /** Both lists are in Compose's order of preference. */
 const defaultNames = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
@@ -35,7 +35,7 @@ export async function namesComposeProject(call: LocalContext): Promise<boolean> 
   const project = files.find(
     (file, index) => /compose|services|include/.test(file + texts[index]) && formatAt(index) === "compose",
   );
-  const option = composeOptions.find(({ long }) => call.options.has(long));
+  const option = [...composeOptions, ...variableOptions].find(({ long }) => call.options.has(long));
   if (project === undefined && option !== undefined && texts.every((text) => text !== undefined))
     throw badUsage(`--${option.long} applies only to Docker Compose files`, undefined, "omit the option");
   const other = project && files.find((file, index) => file === "-" || formatAt(index) === "marathon");

@@ -16,3 +16,13 @@ export const composeOptions: readonly OptionSpec[] = [
     help: "read Compose variables from FILE instead of .env; repeatable",
   },
 ];
+
+/** The options of `app deploy` that change the variables that the cluster stores. */
+export const variableOptions: readonly OptionSpec[] = [
+  {
+    long: "set",
+    takes: "NAME[=VALUE]",
+    help: "set a project's variable, as env set does; without VALUE, take it from this machine again; repeatable",
+  },
+  { long: "unset", takes: "NAME", help: "remove a project's variable, as env unset does; repeatable" },
+];

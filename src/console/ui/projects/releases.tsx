@@ -16,6 +16,8 @@ interface Release {
   readonly commit?: string;
   readonly isDirty?: boolean;
   readonly services: readonly { readonly appId: string; readonly change: "added" | "changed" | "removed" }[];
+  /** The names that it set or unset. */
+  readonly changedVariables?: readonly string[];
   readonly state: "deploying" | "current" | "superseded" | "failed";
   /** The release that this one brought back. */
   readonly restores?: number;
@@ -99,11 +101,15 @@ const Origin = ({ release: { id, time, user, commit, isDirty } }: { release: Rel
   </>
 );
 
-function changesText({ services, restores }: Release): string {
+function changesText({ services, restores, changedVariables }: Release): string {
   const changes = [...Map.groupBy(services, ({ change }) => change)].map(
     ([change, own]) => `${change} ${own.map(({ appId }) => shortNameOf(appId)).join(", ")}`,
   );
-  return [...(restores === undefined ? [] : [`restored release ${restores}`]), ...changes].join("; ");
+  return [
+    ...(restores === undefined ? [] : [`restored release ${restores}`]),
+    ...(changedVariables === undefined ? [] : [`variables ${changedVariables.join(", ")}`]),
+    ...changes,
+  ].join("; ");
 }
 
 /** Returns a function that shows the result of a dry run, and restores the release once the user confirms. */

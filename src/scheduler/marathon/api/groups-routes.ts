@@ -7,7 +7,7 @@ import { JsonList } from "../../http/server/json-text.ts";
 import { groupExists, hasGroupToDelete } from "../core/changes/handle-group.ts";
 import type { Command } from "../core/command.ts";
 import { definitionAt, type MarathonState, removalsOf } from "../core/state.ts";
-import { apiError, invalidJson, unknownGroup } from "../model/api-error.ts";
+import { invalidJson, unknownGroup } from "../model/api-error.ts";
 import type { AppId } from "../model/app.ts";
 import { parseGroupUpdate } from "../model/group.ts";
 import { normalizeVersion } from "../model/parse/normalize-version.ts";
@@ -26,7 +26,7 @@ import {
 import { type AppInfoOptions, appInfo, embedsOf } from "./app-info.ts";
 import { publishInPlaceChanges } from "./apps-routes.ts";
 import { type GroupTree, groupTreeOf } from "./group-tree.ts";
-import { positiveIntegerOf, releaseOriginOf } from "./release-query.ts";
+import { positiveIntegerOf, projectClaimOf, releaseOriginOf, variablesChangeOf } from "./release-query.ts";
 import { deployWarnings } from "./warnings/deploy-warnings.ts";
 
 export function groupsRoutes(context: ApiContext): readonly Route[] {
@@ -153,7 +153,8 @@ async function change(context: ApiContext, request: HttpRequest, create: boolean
     dryRun,
     restart: forcesRestart(request),
     ageMs: deployAgeOf(request),
-    project: projectOf(request),
+    project: projectClaimOf(request),
+    variables: variablesChangeOf(request, id),
     origin: releaseOriginOf(request),
     keptImages: positiveIntegerOf(request, "keptImages"),
   };
@@ -162,15 +163,6 @@ async function change(context: ApiContext, request: HttpRequest, create: boolean
   warnings.push(...(await deployWarnings(context, command)));
   if (dryRun) return planResponse(result, warnings);
   return deploymentResponse(result, { ...(create ? { status: 201, location: id } : {}), warnings });
-}
-
-function projectOf({ query }: HttpRequest): string | undefined {
-  const name = query.get("project");
-  if (name === undefined || /^[\w-]{1,255}$/.test(name)) return name;
-  throw apiError(
-    400,
-    "project must be the name of a Compose project: letters, digits, hyphens and underscores",
-  );
 }
 
 /**

@@ -45,7 +45,7 @@ function listReleases(context: ApiContext, request: HttpRequest): HttpResponse {
     return isDeploying(state, release) ? "deploying" : "failed";
   };
   const releases = all.toReversed().map((release) => {
-    const { user, commit, isDirty, restores, undoes } = release;
+    const { user, commit, isDirty, restores, undoes, changedVariables } = release;
     const problem = problemWith(context, id, release);
     const services = release.changes.map(({ appId, before }) => ({
       appId,
@@ -55,6 +55,7 @@ function listReleases(context: ApiContext, request: HttpRequest): HttpResponse {
     return {
       ...origin,
       services,
+      changedVariables,
       state: stateOf(release),
       restores,
       undoes,

@@ -2,7 +2,7 @@
 
 import type { AppId, Version } from "../model/app.ts";
 import type { AppUpdate } from "../model/app-update.ts";
-import type { ReleaseOrigin } from "../model/compose-project.ts";
+import type { ProjectClaim, ReleaseOrigin, VariablesChange } from "../model/compose-project.ts";
 import type { DeploymentAction } from "../model/deployment.ts";
 import type { GroupUpdate } from "../model/group.ts";
 import type { Instance, InstanceId } from "../model/instance.ts";
@@ -87,8 +87,9 @@ export type Command =
       readonly dryRun: boolean;
       readonly restart?: boolean;
       readonly ageMs?: number | undefined;
-      /** The name of the Compose project that the update describes. */
-      readonly project?: string | undefined;
+      /** The Compose project that the update describes. */
+      readonly project?: ProjectClaim | undefined;
+      readonly variables?: VariablesChange | undefined;
       readonly origin?: ReleaseOrigin;
       readonly keptImages?: number | undefined;
     }

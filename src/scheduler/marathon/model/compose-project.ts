@@ -16,6 +16,24 @@ export interface ReleaseOrigin {
   readonly isDirty?: boolean | undefined;
 }
 
+/** Identifies the project that a deploy comes from. */
+export interface ProjectClaim {
+  /** The name in Compose. */
+  readonly name: string;
+  readonly namedBy: "option" | "file" | "directory";
+  /** `KIND:HASH` of its Git remotes, root commits, subdirectory of the repository, and directory. */
+  readonly marks: readonly string[];
+}
+
+export interface VariablesChange {
+  /** The secret that holds the project's variables. Empty if it has none. */
+  readonly secret: string;
+  /** The project's last release when the client read its variables, or 0. */
+  readonly afterRelease: number;
+  /** The names that `env set`, `env unset` or their options of `app deploy` changed. */
+  readonly changed?: readonly string[] | undefined;
+}
+
 export interface ReleasedChange {
   readonly appId: AppId;
   /** The version that the release replaced. Absent if it added the service. */
@@ -35,16 +53,23 @@ export interface Release extends ReleaseOrigin {
   readonly restores?: number | undefined;
   /** The release that this rollback took back. Absent if the request named its target. */
   readonly undoes?: number | undefined;
+  /** As `VariablesChange.secret`. Absent in a release of Provision 0.4.0 or earlier. */
+  readonly variables?: string | undefined;
+  readonly changedVariables?: readonly string[] | undefined;
 }
 
 /**
- * Stored for a project's group, and kept when the group is deleted, as its data is. Earlier releases do not read it,
- * so it has a format of its own instead of raising that of the state.
+ * Stored for a project's group, and kept when the group is deleted, as its data is. Format 2 adds `marks` and the
+ * variables.
  */
 export interface ProjectRecord {
-  readonly format: 1;
+  readonly format: 1 | 2;
   /** The name in Compose. Several names give the same group ID. */
   readonly name?: string;
+  /** Those of all accepted claims. */
+  readonly marks?: readonly string[] | undefined;
+  /** The secret that holds the variables that were changed while the project had no services. */
+  readonly variables?: string | undefined;
   readonly hostPaths: readonly HostPathUse[];
   /** Oldest first. */
   readonly releases?: readonly Release[] | undefined;

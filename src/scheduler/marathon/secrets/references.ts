@@ -107,6 +107,8 @@ export function checkCommandSecrets(command: Command, state: MarathonState, stor
   const references = secretReferencesOf(command, state).filter(
     ({ name }) => !(mayBeUnstored && isContentName(name)),
   );
+  const variables = command.kind === "changeGroup" && !command.dryRun ? command.variables?.secret : undefined;
+  if (variables) references.push({ name: variables, path: "/variables", isGranted: true });
   checkSecretsExist(references, store);
   // The engine applies the command later, and a clean-up may run in between.
   store.postponeDeletion(references.map(({ name }) => name));

@@ -1,4 +1,5 @@
 /** Decides which content-addressed secrets are still needed. Pure. */
+import { variablesSecretsOf } from "../core/projects/variables.ts";
 import type { MarathonState } from "../core/state.ts";
 import type { AppDefinition } from "../model/app.ts";
 import { keptConfigurations } from "./content-name.ts";
@@ -16,7 +17,7 @@ export function neededSecrets(
 ): (name: string) => boolean {
   // An unreadable app may refer to any secret.
   if (state.unreadable.size > 0) return () => true;
-  const needed = new Set(secretUsage(state, jobs).keys());
+  const needed = new Set([...secretUsage(state, jobs).keys(), ...variablesSecretsOf(state)]);
   for (const [id, versions] of state.versions) {
     const deletedAt = state.apps.has(id) ? undefined : state.removed.get(id);
     if (deletedAt !== undefined && now - Date.parse(deletedAt) > keptAfterDeletionMs) continue;

@@ -1,4 +1,4 @@
-/** The `/v2/secrets` routes. No route returns a secret's value, and no error quotes a request body. */
+/** The `/v2/secrets` routes. None returns a value, and no error quotes a request body. */
 import { z } from "zod";
 import type { JsonObject } from "../../../base/data/json.ts";
 import { parseJson } from "../../../base/data/parse-json.ts";
@@ -7,6 +7,7 @@ import type { Route } from "../../http/http-server.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { emptyResponse, type HttpResponse, jsonResponse } from "../../http/response.ts";
 import { rejectUnsupportedDryRuns } from "../api/dry-runs.ts";
+import { variablesSecretsOf } from "../core/projects/variables.ts";
 import type { MarathonState } from "../core/state.ts";
 import { apiError, invalidObject } from "../model/api-error.ts";
 import { violation } from "../model/validate/violation.ts";
@@ -14,6 +15,7 @@ import { isSecretName, maxSecretBytes, mayUseSecret, secretName, secretNameRule 
 import type { SecretStatus, SecretStore } from "./secret-store.ts";
 import { type JobSecrets, type SecretUsage, secretUsage } from "./secret-usage.ts";
 import { secretValuesRoute } from "./secret-values-route.ts";
+import { variablesRoutes } from "./variables-routes.ts";
 
 /**
  * The data that the secrets routes need, not filtered by user. Each method throws ApiError 503 unless this Marathon is
@@ -31,6 +33,7 @@ export function secretsRoutes(context: SecretsContext): readonly Route[] {
     { method: "PUT", path: "/v2/secrets/*name", handle: (request) => setSecret(context, request) },
     { method: "DELETE", path: "/v2/secrets/*name", handle: (request) => removeSecret(context, request) },
     secretValuesRoute(() => context.secrets()),
+    ...variablesRoutes(context),
   ];
   return routes.map(rejectUnsupportedDryRuns);
 }
@@ -60,6 +63,11 @@ async function removeSecret(context: SecretsContext, request: HttpRequest): Prom
   const name = writableName(request);
   const store = context.secrets();
   await store.remove(name, () => {
+    if (variablesSecretsOf(context.state()).includes(name))
+      throw apiError(
+        409,
+        `Secret '${name}' holds a project's variables. Change them with provision env unset`,
+      );
     const usage = secretUsage(context.state(), context.jobs()).get(name);
     if (usage === undefined || !store.has(name)) return;
     const { apps, jobs } = visibleUsage(usage, request.user);

@@ -9,6 +9,7 @@ import { isVolumeOwner, usesGroupVolumes } from "../model/group-volumes.ts";
 import { isContentName } from "../secrets/content-name.ts";
 
 export function requiredFormat(writes: readonly StateWrite[]): number {
+  if (writes.some(needsFormat7)) return 7;
   if (writes.some(needsFormat6)) return 6;
   if (writes.some(needsFormat5)) return 5;
   if (writes.some(needsFormat4)) return 4;
@@ -59,6 +60,8 @@ const needsFormat6 = (write: StateWrite): boolean =>
   (write.kind === "project" && write.value?.preview !== undefined) ||
   (write.kind === "reservation" && write.value?.goneAgentId !== undefined) ||
   (write.kind === "deployment" && write.value?.servedPorts !== undefined);
+
+const needsFormat7 = (write: StateWrite): boolean => write.kind === "project" && write.value?.format === 2;
 
 /**
  * True if any secret volume sets a file mode or an owner. Accepts any value, because a job stores its volumes as the

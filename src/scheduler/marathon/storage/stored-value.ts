@@ -35,10 +35,14 @@ const storedReleaseSchema = z.looseObject({
   version: versionSchema,
   apps: z.record(text, z.looseObject({ version: versionSchema, instances: z.number() })),
   changes: z.array(z.looseObject({ appId: text, before: versionSchema.optional() })),
+  variables: text.optional(),
+  changedVariables: z.array(text).optional(),
 });
 export const storedProjectSchema = z.looseObject({
-  format: z.literal(1),
+  format: z.literal([1, 2]),
   name: text.optional(),
+  marks: z.array(text).optional(),
+  variables: text.optional(),
   hostPaths: z.array(z.looseObject({ app: text, host: text, paths: z.array(text), isWriter: z.boolean() })),
   releases: z.array(storedReleaseSchema).optional(),
   keptImages: z.number().optional(),

@@ -12,8 +12,9 @@ import type { Command, CommandResult } from "../command.ts";
 import { baseDefinitionOf } from "../deployments/preserved-apps.ts";
 import type { Draft } from "../draft.ts";
 import { claimGroup } from "../projects/claim-group.ts";
-import { appsOfProject, recordRelease } from "../projects/releases.ts";
+import { appsOfProject, recordRelease, standingReleaseOf } from "../projects/releases.ts";
 import { rerunExited } from "../projects/rerun-exited.ts";
+import { checkVariablesChange, keepVariables } from "../projects/variables.ts";
 import { definitionAt, type GroupSpec, type MarathonState } from "../state.ts";
 import { applyAppsAndGroupsChange, planDryRun } from "./apply-root-change.ts";
 import { buildAppSpec } from "./build-app-spec.ts";
@@ -58,17 +59,25 @@ export function changeGroup(draft: Draft, command: CommandOf<"changeGroup">): Co
     claimGroup(draft, id, command.project, command.dryRun);
     rerunExited(state, wanted.apps);
   }
+  const { variables } = command;
+  if (variables !== undefined) checkVariablesChange(state, id, variables);
   if (command.restart === true)
     for (const [app, one] of wanted.apps)
       if (one !== undefined) wanted.apps.set(app, { restart: "ifChanged", ...one });
   if (command.dryRun) return planDryRun(draft, { ...wanted, force: command.force });
   const reply = applyAppsAndGroupsChange(draft, { ...wanted, force: command.force });
   if (command.update.apps !== undefined && appsOfProject(draft.state, id).some(isComposeService)) {
-    recordRelease(draft, id, { ...reply, ...command.origin });
+    const standing = standingReleaseOf(state, id);
+    const stored = {
+      variables: variables?.secret ?? standing?.variables,
+      changedVariables: variables?.changed,
+    };
+    const isEnvChange = variables !== undefined && command.project === undefined;
+    recordRelease(draft, id, { ...reply, ...command.origin, ...stored }, isEnvChange ? standing : undefined);
     const [record, { keptImages }] = [draft.state.projects.get(id), command];
     if (record !== undefined && keptImages !== undefined && keptImages !== record.keptImages)
       draft.putProject(id, { ...record, keptImages });
-  }
+  } else if (variables !== undefined) keepVariables(draft, id, variables.secret);
   return { ...reply, created: !existed };
 }
 

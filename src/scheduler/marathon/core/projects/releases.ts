@@ -66,14 +66,26 @@ export function openChangesOf(state: MarathonState, release: Release | undefined
   });
 }
 
+/** Returns the release that the services run or are changing to, or else the failed first one. */
+export function standingReleaseOf(state: MarathonState, group: AppId): Release | undefined {
+  const releases = releasesOf(state, group);
+  const last = releases.at(-1);
+  const isInEffect =
+    last !== undefined && (isDeploying(state, last) || openChangesOf(state, last).length > 0);
+  return isInEffect ? last : (releases.findLast(hasSucceeded) ?? last);
+}
+
 type NewRelease = Omit<Release, "apps" | "changes" | "id">;
 
-/** Records the change that `draft` has just made to the project, unless it changes no service. */
-export function recordRelease(draft: Draft, group: AppId, release: NewRelease): void {
+/**
+ * Records the change that `draft` has just made to the project. If no service changes, it only stores the variables.
+ * `source` is the release whose files it deploys again, and so has the declared instance counts.
+ */
+export function recordRelease(draft: Draft, group: AppId, given: NewRelease, source?: Release): void {
+  const release = source === undefined ? given : { ...given, commit: source.commit, isDirty: source.isDirty };
   const { initial, state } = draft;
   const earlier = releasesOf(initial, group);
-  const declared = earlier.find(({ id }) => id === release.restores)?.apps;
-  const apps = releasedApps(appsOfProject(state, group).filter(isComposeService), declared);
+  const apps = releasedApps(appsOfProject(state, group).filter(isComposeService), source?.apps);
   const last = earlier.at(-1);
   // A deploy takes over what a failed one left, so that its rollback returns to what worked.
   const isTakeover = release.restores === undefined && last?.undoes === undefined;
@@ -94,12 +106,24 @@ export function recordRelease(draft: Draft, group: AppId, release: NewRelease): 
     const isAutoscaled = state.apps.get(appId)?.autoscale !== undefined && had !== 0 && has !== 0;
     return isSame && (had === undefined || has === undefined || had === has || isAutoscaled) ? [] : [change];
   });
-  if (changes.length === 0 && release.undoes === undefined) return;
+  const { variables, changedVariables, restores, undoes } = release;
+  const standing = standingReleaseOf(initial, group);
+  const hasSameVariables = variables === standing?.variables;
+  const isNew =
+    changes.length > 0 || undoes !== undefined || (!hasSameVariables && (changedVariables ?? restores));
+  if (!isNew && hasSameVariables) return;
   const record = state.projects.get(group) ?? emptyProjectRecord;
   const id = ((record.releases ?? earlier).at(-1)?.id ?? 0) + 1;
-  const releases = [...earlier, { ...release, id, apps, changes }].slice(-maxReleases);
+  const releases = isNew
+    ? [...earlier, { ...release, id, apps, changes }].slice(-maxReleases)
+    : earlier.map((one) => (one.id === standing?.id ? { ...one, variables } : one));
   while (JSON.stringify(releases).length > maxReleasesChars) releases.shift();
-  draft.putProject(group, { ...record, releases: releases.length === 0 ? undefined : releases });
+  draft.putProject(group, {
+    ...record,
+    format: 2,
+    variables: undefined,
+    releases: releases.length === 0 ? undefined : releases,
+  });
 }
 
 /** Marks the releases whose deployments have succeeded in this decision. */

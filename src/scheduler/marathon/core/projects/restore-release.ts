@@ -147,8 +147,8 @@ export function restoreRelease(draft: Draft, command: RestoreCommand): CommandRe
   }
   if (command.dryRun) return planDryRun(draft, { apps, force });
   const started = applyAppsAndGroupsChange(draft, { apps, force });
-  const { commit, isDirty } = target;
-  recordRelease(draft, id, { ...started, user, commit, isDirty, restores: target.id, undoes: undone?.id });
+  const { variables } = target;
+  recordRelease(draft, id, { ...started, user, variables, restores: target.id, undoes: undone?.id }, target);
   // A deploy that was already building must not silently bring the bad release back.
   for (const appId of apps.keys()) draft.set("deployStarts", appId, draft.monotonic);
   return started;
