@@ -164,6 +164,8 @@ const shownAppFields = {
   exitedTasks: optional(objects(looseObject(exitFields))),
   hostPathAgents: optional(texts),
   routeWarnings: optional(texts),
+  unconfirmedTasks: optional(texts),
+  isRestarting: flag,
 };
 
 const readAppFields = object({

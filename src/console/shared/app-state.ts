@@ -48,7 +48,7 @@ export function appStateOf(app: App, entry: QueueEntry | undefined): AppState {
     return { tone: "bad", word: "exited", why: `${failedExit.message}; ${rule}` };
   }
   const isShort = lacksInstances(app);
-  const failure = currentFailure(app);
+  const failure = app.isRestarting ? undefined : currentFailure(app);
   const message = failure && (failure.message || failure.state);
   // Marathon's wait reasons include the last failure only during the launch backoff, so add the failure message at
   // other times.

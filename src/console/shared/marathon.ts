@@ -41,6 +41,10 @@ export interface App {
   /** With `embed=apps.hostPathAgents`: the hosts to which host paths tie the app. */
   readonly hostPathAgents?: readonly string[];
   readonly routeWarnings?: readonly string[];
+  /** The tasks whose agents have yet to confirm their minimum uptime. */
+  readonly unconfirmedTasks?: readonly string[];
+  /** True while the app replaces an instance that ended cleanly after its work. */
+  readonly isRestarting?: boolean;
   readonly env?: Readonly<Record<string, string | { readonly secret: string }>>;
   readonly secrets?: Readonly<Record<string, { readonly source: string }>>;
   readonly internal?: boolean;

@@ -155,7 +155,7 @@ export function describeUnmetGoal(
     // Outside a deployment, the autoscaler may ask for more instances at any time.
     const least = affected.includes(id) ? undefined : app.autoscale?.min;
     const goal = { ...app, instances: Math.min(app.instances, least ?? app.instances) };
-    if (lacksInstances(goal)) {
+    if (lacksInstances(goal) && !app.isRestarting) {
       const failure = failureOf(app);
       const reason = failure === undefined ? "" : `; last failure: ${failure}`;
       return `${id}: ${app.tasksRunning} of ${plural(app.instances, "instance")} running${reason}`;

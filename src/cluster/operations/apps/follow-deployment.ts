@@ -77,6 +77,8 @@ interface Held {
 export type DeploymentOutcome = UnfinishedDeployment | Done | Held | { readonly kind: "interrupted" };
 
 const pollMs = 500;
+/** An idle agent's confirmation arrives just after the minimum uptime. */
+const confirmationPollMs = 100;
 /** Minimum interval between progress reports. Shorter-lived states are not worth a line. */
 const quietMs = 3_000;
 
@@ -94,6 +96,7 @@ export async function trackDeployment(
   const seenRunning = new Set<string>();
   let lastBeganAt = Number.NEGATIVE_INFINITY;
   let provenAt: number | undefined;
+  let watched: ReadonlySet<string> | undefined;
   // Report each state only once, because a crash-looping app keeps cycling through the same few states.
   const reported = new Set<string>();
   let quietUntil = 0;
@@ -149,11 +152,22 @@ export async function trackDeployment(
       // The next poll catches an instance that fails immediately, and later polls catch one that cannot reach its
       // database. Instances that start during this wait do not extend it, or it might never end.
       provenAt ??= lastBeganAt + minUptimeMs;
+      watched ??= new Set(seenRunning);
       const isChecked = snapshot.apps.every(({ healthChecks }) => healthChecks.length > 0);
       const leftMs = provenAt - performance.now();
-      if (isChecked || ((isSettled || seenRunning.size > 0) && leftMs <= 0)) return done(snapshot);
+      const isWatchOver = (isSettled || seenRunning.size > 0) && leftMs <= 0;
+      // A slow agent reports an exit late, so the watch ends only with the agents' confirmation.
+      const silent = snapshot.apps.find((app) => app.unconfirmedTasks?.some((id) => watched?.has(id)));
+      if (isChecked || (isWatchOver && silent === undefined)) return done(snapshot);
+      if (isWatchOver && silent !== undefined && performance.now() >= until) {
+        const why = `${silent.id}: its agent has not confirmed that the new instance still runs`;
+        return { kind: "gaveUp", why, apps: snapshot.apps };
+      }
       isSettled = true;
-      await pause(leftMs > 0 ? Math.min(pollMs, Math.ceil(leftMs)) : pollMs, how.signal);
+      await pause(
+        leftMs > 0 ? Math.min(pollMs, Math.ceil(leftMs)) : isWatchOver ? confirmationPollMs : pollMs,
+        how.signal,
+      );
     } else if (performance.now() >= until) {
       const lacking = firstLackingApp(snapshot.apps);
       const why = (lacking && snapshot.lines.find(({ app }) => app === lacking.id)?.text) ?? lastProgress;

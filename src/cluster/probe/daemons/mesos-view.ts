@@ -3,6 +3,7 @@
 import { z } from "zod";
 import type { HttpResponse } from "../../../provisioning/host-scripts/query.ts";
 import { defaultPorts } from "../../../scheduler/default-ports.ts";
+import { minUptimeMs, runningMarkOf } from "../../../scheduler/mesos/protocol/running-mark.ts";
 import { parseJsonResponse } from "./parse-json-response.ts";
 
 export interface MesosView {
@@ -29,7 +30,7 @@ export interface MesosLeaderView {
   }[];
   /** The end time of every known task, by id; infinite for live tasks. Undefined if not requested or incomplete. */
   readonly tasksLivedUntil?: ReadonlyMap<string, number> | undefined;
-  /** Tasks that exited by themselves, among the newest 500, with their Marathon app ids. */
+  /** Tasks that failed or exited at once, among the newest 500, with their Marathon app ids. */
   readonly ended: readonly {
     readonly app: string;
     readonly at: number;
@@ -90,6 +91,11 @@ const summarySchema = z.object({
     }),
   ),
 });
+const statusSchema = z.object({
+  state: z.string().optional(),
+  timestamp: z.number().default(0),
+  labels: z.array(z.object({ key: z.string(), value: z.string().optional() })).default([]),
+});
 const tasksSchema = z.object({
   tasks: z.array(
     z.object({
@@ -97,7 +103,7 @@ const tasksSchema = z.object({
       state: z.string(),
       slave_id: z.string().default(""),
       framework_id: z.string().default(""),
-      statuses: z.array(z.object({ timestamp: z.number().default(0) })).default([]),
+      statuses: z.array(statusSchema).default([]),
     }),
   ),
 });
@@ -183,6 +189,7 @@ export async function queryMesosView(
         .filter(
           ({ state, framework_id }) => endedByItself.has(state) && !jobFrameworks.includes(framework_id),
         )
+        .filter(({ state, statuses }) => state !== "TASK_FINISHED" || !hasWorked(statuses))
         .map(({ id, slave_id, statuses }) => ({
           app: appOf(id),
           host: hosts.get(slave_id),
@@ -206,6 +213,14 @@ function livedUntil(answer: HttpResponse, toHere: ToControllerTime): MesosLeader
 }
 
 const endedByItself: ReadonlySet<string> = new Set(["TASK_FAILED", "TASK_FINISHED", "TASK_ERROR"]);
+
+/** True if a task ran for the minimum uptime. Its exit with 0 is then the end of its work. */
+function hasWorked(statuses: readonly z.infer<typeof statusSchema>[]): boolean {
+  const [running, last] = [statuses.findLast(({ state }) => state === "TASK_RUNNING"), statuses.at(-1)];
+  if (running === undefined || last === undefined) return false;
+  const mark = runningMarkOf({ labels: { labels: last.labels } });
+  return mark === undefined ? (last.timestamp - running.timestamp) * 1000 >= minUptimeMs : mark > 0;
+}
 
 /** Extracts the app id from a Marathon task id: "shop_www.4f2c…" or "shop_www.instance-4f2c…._app.1". */
 const appOf = (taskId: string): string => `/${taskId.replace(/\..*$/s, "").replaceAll("_", "/")}`;

@@ -5,9 +5,11 @@ import type { Moment } from "../../../base/time/clock.ts";
 import { JsonList } from "../../http/server/json-text.ts";
 import { autoscaleStatusOf } from "../core/autoscale/status.ts";
 import { readinessJson } from "../core/deployments/deployment-json.ts";
+import { isRestartingCleanly } from "../core/instances/backoff.ts";
 import { exitsOf } from "../core/instances/exits.ts";
 import { healthOf } from "../core/instances/readiness.ts";
 import { hasConfigOf } from "../core/instances/reconcile-app.ts";
+import { awaitsUptimeConfirmation } from "../core/instances/uptime.ts";
 import { hostPathAgentsOf } from "../core/projects/host-path-agents.ts";
 import type { MarathonState } from "../core/state.ts";
 import { instancesOf } from "../core/state.ts";
@@ -85,7 +87,7 @@ export function createWaitReasonLookup(state: MarathonState, now: Moment): (app:
   const isUnhealthy = ({ id, healthChecks }: AppDefinition): boolean =>
     healthChecks.length > 0 &&
     [...instancesOf(state, id).values()].some((one) => healthOf(state, one) === false);
-  return (app) =>
+  const waitsOf = (app: AppDefinition): object =>
     !state.queue.has(app.id) &&
     (state.deploying.has(app.id) ||
       failed.has(app.version) ||
@@ -93,6 +95,16 @@ export function createWaitReasonLookup(state: MarathonState, now: Moment): (app:
       isUnhealthy(app))
       ? { waitsFor: waitsFor(state, app.id, now) }
       : {};
+  return (app) => ({ ...waitsOf(app), ...uptimeInfo(state, app, now.monotonic) });
+}
+
+/** Lets a client tell a crash from a clean restart, and a running instance from one whose exit is not reported yet. */
+function uptimeInfo(state: MarathonState, app: AppDefinition, now: number): object {
+  const unconfirmed = [...instancesOf(state, app.id).values()].filter(awaitsUptimeConfirmation);
+  return {
+    ...(unconfirmed.length > 0 && { unconfirmedTasks: unconfirmed.map(({ id }) => id) }),
+    ...(isRestartingCleanly(state, app, now) && { isRestarting: true }),
+  };
 }
 
 export const tasksOf = (state: MarathonState, appId: AppId, withImages = false): JsonList<Instance> =>

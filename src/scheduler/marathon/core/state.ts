@@ -50,6 +50,8 @@ export interface Backoff {
   readonly until: number;
   /** The number of failed instances by agent ID. */
   readonly failedOn: ReadonlyMap<string, number>;
+  /** The monotonic time of the last clean exit, unless an instance has failed since. */
+  readonly cleanExitAt?: number | undefined;
 }
 
 /** The outcome of the latest batch of offers. */

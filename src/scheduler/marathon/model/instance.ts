@@ -43,6 +43,8 @@ export interface Instance {
   readonly isInitializing?: boolean;
   /** The hash of the health check that the agent runs. Set once it differs from the check at launch. */
   readonly checkMark?: string;
+  /** The agent's latest confirmation that the task runs; see `running-mark.ts`. Absent if the agent gives none. */
+  readonly runningMark?: number;
   /** The monotonic time when the instance entered its condition. Not stored; the next leader recomputes it. */
   readonly since: number;
   /** Wall-clock times, for display and for the next leader. */
@@ -62,8 +64,7 @@ export function appOfInstance(id: InstanceId): AppId {
 
 export const uuidOfInstance = (id: InstanceId): string => id.slice(id.lastIndexOf(".") + 1);
 
-/** An instance without health checks counts as working after running this long. */
-export const minUptimeMs = 5_000;
+export { minUptimeMs } from "../../mesos/protocol/running-mark.ts";
 
 export const isMeantToRun = (instance: Instance): boolean => instance.goal === "running";
 

@@ -68,6 +68,7 @@ export const storedInstanceSchema = z
     replaces: text.optional(),
     isInitializing: z.boolean().optional(),
     checkMark: z.string().optional(),
+    runningMark: z.number().optional(),
     stagedAt: date,
     startedAt: date.optional(),
     unreachableSince: date.optional(),

@@ -32,6 +32,7 @@ import {
 } from "./containers/containerizer.ts";
 import { decide } from "./decide.ts";
 import type { AgentAction, AgentEvent, SubscribeCall, TaskStartEvent } from "./events.ts";
+import { RunningConfirmer } from "./health/confirm-running.ts";
 import { checkHealth, healthCheckOf } from "./health/health-check.ts";
 import { watchedPortsOf, watchPorts } from "./health/watch-ports.ts";
 import { ioCounters } from "./io-counters.ts";
@@ -83,6 +84,11 @@ export class AgentDaemon {
   readonly #pendingWrites: PendingWrites;
   readonly #startQueue = new FairQueue<TaskStartEvent>();
   readonly #executorStreams = new Map<string, BufferedStream>();
+  readonly #confirmer = new RunningConfirmer({
+    isRunning: async (task, signal) => (await this.#containerizerOf(task).isRunning?.(task, signal)) ?? true,
+    onConfirmed: (task, mark) =>
+      this.tell({ is: "running", key: recordKeyOf(task), containerId: task.containerId, mark }),
+  });
   #isBusy = false;
   #isStartingTasks = false;
   #isStopped = false;
@@ -125,6 +131,7 @@ export class AgentDaemon {
       if (task.state !== "TASK_RUNNING") continue;
       this.#startHealthCheck(task, task.statuses.at(-1)?.container_status);
       this.#startPortWatch(task, task.statuses.at(-1)?.container_status);
+      this.#confirmer.watchStart(task);
     }
     this.tell({ is: "recovered" });
     ioCounters.recoverySeconds = process.uptime();
@@ -141,6 +148,7 @@ export class AgentDaemon {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer?.stop();
+    this.#confirmer.stop();
     for (const checking of [...this.#checks.values(), ...this.#portWatches.values()]) checking.abort();
     for (const events of this.#executorStreams.values()) events.end();
     await this.#link.stop();
@@ -238,6 +246,9 @@ export class AgentDaemon {
       case "check-anew":
         this.#stopHealthCheck(action.task);
         this.#startHealthCheck(action.task, action.task.statuses.at(-1)?.container_status);
+        return;
+      case "confirm-running":
+        void this.#confirmer.confirm(action.task, action.mark);
         return;
       case "stop":
         this.#stop(action);
@@ -354,6 +365,7 @@ export class AgentDaemon {
         this.tell({ is: "started", ...about, containerStatus, image });
         this.#startHealthCheck(task, containerStatus);
         this.#startPortWatch(task, containerStatus);
+        this.#confirmer.watchStart(task);
       },
       ended: (ending) => {
         this.#stopHealthCheck(task);

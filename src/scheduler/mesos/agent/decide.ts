@@ -16,6 +16,7 @@ import { hasCapability } from "../protocol/framework.ts";
 import { oomKillsLabels, oomKillsMessage } from "../protocol/oom-kills.ts";
 import { labelledPortStates, type PortStates, portStatesLabels } from "../protocol/port-states.ts";
 import { Resources } from "../protocol/resources.ts";
+import { confirmsRunning, decodeMarkRequest, runningMarkLabels } from "../protocol/running-mark.ts";
 import { isTerminal, pullMessages, taskKey } from "../protocol/task.ts";
 import { imageLabels } from "../protocol/task-image.ts";
 import { memoryOvercommitOf, taskLimits } from "../protocol/task-limits.ts";
@@ -37,6 +38,7 @@ import {
   shutDownExecutor,
   tickExecutor,
 } from "./executors/lifecycle.ts";
+import { reportRunningMark } from "./health/confirm-running.ts";
 import type { HealthVerdict } from "./health/health-check.ts";
 import { watchedPortsOf } from "./health/watch-ports.ts";
 import {
@@ -123,6 +125,7 @@ function handleTaskEvent(
     setCompletionDeadline(turn, task);
     const ports = watchedPortsOf(task.info, event.containerStatus);
     const labels = [event.image && imageLabels(event.image), ports && portStatesLabels(ports.states)];
+    if (confirmsRunning(task.info)) labels.push(runningMarkLabels(0));
     reportStatus(turn, task, {
       state: "TASK_RUNNING",
       container_status: event.containerStatus,
@@ -143,6 +146,7 @@ function handleTaskEvent(
   } else if (event.is === "health") applyHealthVerdict(turn, task, event);
   else if (event.is === "init") reportInitializing(turn, task, event.isUnderWay);
   else if (event.is === "ports") reportPortStates(turn, task, event.states);
+  else if (event.is === "running") reportRunningMark(turn, task, event.mark);
   else if (event.is === "evict") evict(turn, task, event.why);
   else if (event.is === "out-of-space") killNow(turn, task);
   else if (event.is === "oom") reportOomKills(turn, task, event.count);
@@ -238,10 +242,15 @@ const reportHealth = (turn: AgentDecisionStep, task: AgentTask, cause?: string):
     source: "SOURCE_EXECUTOR",
   });
 
-/** Replaces a running task's health check. The previous check's result is discarded. */
-function changeCheck(turn: AgentDecisionStep, command: Extract<AgentCommand, { type: "MESSAGE" }>): void {
+/** Confirms that a task runs, or replaces its health check. The previous check's result is discarded. */
+function handleMessage(turn: AgentDecisionStep, command: Extract<AgentCommand, { type: "MESSAGE" }>): void {
   const task = turn.state.tasks.get(taskKey(command.framework_id.value, command.task_id.value));
   if (task?.state !== "TASK_RUNNING" || task.kill !== undefined || task.assignment !== undefined) return;
+  const mark = decodeMarkRequest(command.data);
+  if (mark !== undefined) {
+    turn.act({ do: "confirm-running", task, mark });
+    return;
+  }
   const change = decodeCheckChange(command.data);
   if (change === undefined) {
     turn.act({
@@ -318,7 +327,7 @@ function handleCommand(turn: AgentDecisionStep, command: AgentCommand): void {
       return;
     }
     case "MESSAGE":
-      changeCheck(turn, command);
+      handleMessage(turn, command);
       return;
     case "EXECUTOR_MESSAGE":
     case "SHUTDOWN_EXECUTOR":

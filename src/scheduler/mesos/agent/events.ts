@@ -63,6 +63,7 @@ export type AgentEvent =
   | { readonly is: "evict"; readonly key: string; readonly containerId: string; readonly why: string }
   /** The disk is about to fill up, so an evicted task must be killed before its grace period ends. */
   | { readonly is: "out-of-space"; readonly key: string; readonly containerId: string }
+  | { readonly is: "running"; readonly key: string; readonly containerId: string; readonly mark: number }
   | { readonly is: "oom"; readonly key: string; readonly containerId: string; readonly count: number }
   | { readonly is: "init"; readonly key: string; readonly containerId: string; readonly isUnderWay: boolean }
   | { readonly is: "ports"; readonly key: string; readonly containerId: string; readonly states: PortStates }
@@ -110,6 +111,7 @@ export type AgentAction =
   | { readonly do: "start"; readonly task: AgentTask; readonly framework: FrameworkInfo }
   /** Restarts health checking with the task's new check. */
   | { readonly do: "check-anew"; readonly task: AgentTask }
+  | { readonly do: "confirm-running"; readonly task: AgentTask; readonly mark: number }
   | { readonly do: "stop"; readonly task: AgentTask; readonly hard: boolean; readonly graceMs: number }
   | {
       readonly do: "send";

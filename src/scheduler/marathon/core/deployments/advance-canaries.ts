@@ -1,4 +1,5 @@
 /** Moves canary releases through their phases: counts hold time and responses, then promotes or fails them. */
+
 import { apiError } from "../../model/api-error.ts";
 import type { AppDefinition, AppId } from "../../model/app.ts";
 import {
@@ -14,6 +15,7 @@ import type { Draft } from "../draft.ts";
 import { isPendingOnProxies } from "../instances/kill.ts";
 import { checksOf, effectiveDefinitionOf, isReady } from "../instances/readiness.ts";
 import { hasConfigOf } from "../instances/reconcile-app.ts";
+import { confirmRunning } from "../instances/uptime.ts";
 import { isolateAppErrors } from "../isolate-app-errors.ts";
 import { instancesOf, type MarathonState } from "../state.ts";
 import { trafficOf } from "../traffic/traffic.ts";
@@ -50,13 +52,27 @@ function advance(draft: Draft, before: Deployment, active: readonly CanaryReleas
       projectFailure(draft.state, one) ??
       [],
   );
-  const held = releases.filter((one) => (remainingHoldMs(one) ?? Number.POSITIVE_INFINITY) <= 0);
+  const held = releases.filter((one) => hasPassedHold(draft, one));
   if (failure !== undefined) draft.putDeployment({ ...deployment, failure });
   else if (held.length > 0) promote(draft, deployment, held);
   else if (pairs.some(({ last, next }) => hasChanged(last, next))) announce(draft, deployment);
   else if (pairs.some(({ last, next }) => checkpointOf(last) !== checkpointOf(next)))
     draft.putDeployment(deployment);
   else draft.set("deployments", deployment.id, deployment);
+}
+
+/** True if the hold time is over, and the agents have seen the canaries run since then. */
+function hasPassedHold(draft: Draft, release: CanaryRelease): boolean {
+  const { definition, strategy, sample } = release;
+  if ((remainingHoldMs(release) ?? Number.POSITIVE_INFINITY) > 0) return false;
+  const canaries = instancesRunning(draft.state, definition).filter(
+    ({ condition }) => condition === "running",
+  );
+  // Marks 0 and 1 belong to the start.
+  return (
+    sample?.readySince !== undefined &&
+    confirmRunning(draft, canaries, 2 + Math.ceil(strategy.holdSeconds ?? 0))
+  );
 }
 
 const hasChanged = (last: CanaryRelease, next: CanaryRelease): boolean =>

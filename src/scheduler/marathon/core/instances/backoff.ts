@@ -4,9 +4,9 @@
  */
 import { isComposeService } from "../../../compose-service-label.ts";
 import type { AppDefinition, AppId } from "../../model/app.ts";
-import { minUptimeMs } from "../../model/instance.ts";
 import type { Draft } from "../draft.ts";
 import { type Backoff, instancesOf, type MarathonState } from "../state.ts";
+import { hasMinUptime } from "./uptime.ts";
 
 /**
  * Each failure delays the app's launches by at least this much, whatever its backoff settings. Hundreds of instances
@@ -64,13 +64,39 @@ export function recordHealthKill(draft: Draft, definition: AppDefinition, agentI
     until: draft.monotonic,
     ...known,
     failedOn: addHostFailures(agentId, minHostFailures, known),
+    cleanExitAt: undefined,
   });
+}
+
+/** Records that an instance ended after its work. It is replaced without a delay of its own. */
+export function recordCleanExit(draft: Draft, definition: AppDefinition): void {
+  if (draft.state.apps.get(definition.id)?.lastConfigChangeAt !== definition.lastConfigChangeAt) return;
+  draft.set("backoffs", definition.id, {
+    terms: backoffSettingsOf(definition),
+    delayMs: 0,
+    pacedUntil: 0,
+    beganAt: draft.date,
+    until: 0,
+    failedOn: new Map(),
+    ...activeBackoff(draft, definition),
+    cleanExitAt: draft.monotonic,
+  });
+}
+
+/** True if the app lacks an instance only because one has just ended after its work. */
+export function isRestartingCleanly(state: MarathonState, app: AppDefinition, now: number): boolean {
+  const { terms, cleanExitAt, until = 0 } = state.backoffs.get(app.id) ?? {};
+  if (cleanExitAt === undefined || terms !== backoffSettingsOf(app) || until > now) return false;
+  const running = [...instancesOf(state, app.id).values()].filter(({ condition }) => condition === "running");
+  return running.length < app.instances && now - cleanExitAt < state.settings.launchTimeoutMs;
 }
 
 function activeBackoff({ state, monotonic }: Draft, definition: AppDefinition): Backoff | undefined {
   const backoff = state.backoffs.get(definition.id);
   const isCurrent = backoff?.terms === backoffSettingsOf(definition);
-  return isCurrent && !isExpired(backoff, definition, monotonic) ? backoff : undefined;
+  return isCurrent && backoff.failedOn.size > 0 && !isExpired(backoff, definition, monotonic)
+    ? backoff
+    : undefined;
 }
 
 const addHostFailures = (agentId: string, times: number, known: Backoff | undefined): Backoff["failedOn"] =>
@@ -112,8 +138,7 @@ export function neverWorked(draft: Draft, definition: AppDefinition): boolean {
   if (known === undefined || known.beganAt - triedFrom > earlyFailureWindowMs) return false;
   const failures = [...known.failedOn.values()].reduce((sum, count) => sum + count, 0);
   const hasStableInstance = [...instancesOf(draft.state, id).values()].some(
-    ({ configVersion, condition, since }) =>
-      configVersion === release && condition === "running" && draft.monotonic - since >= minUptimeMs,
+    (one) => one.configVersion === release && hasMinUptime(one, draft.monotonic),
   );
   // The failure count includes health check kills and exits with status 0. Such instances may have served, so also
   // require a real task failure.

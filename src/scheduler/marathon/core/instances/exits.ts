@@ -17,8 +17,9 @@ import { isCanary } from "../deployments/canary.ts";
 import type { Draft } from "../draft.ts";
 import { definitionOf, type MarathonState } from "../state.ts";
 import { inheritedPortsOf, publishedPortsOf } from "../traffic/published-ports.ts";
-import { checksOf, effectiveDefinitionOf } from "./readiness.ts";
+import { checksOf, effectiveDefinitionOf, healthOf } from "./readiness.ts";
 import { type AppTarget, deploymentOf } from "./target.ts";
+import { hasMinUptime } from "./uptime.ts";
 
 const allExitsOf = ({ exits }: MarathonState, appId: AppId): readonly InstanceExit[] => [
   ...(exits.get(appId)?.values() ?? []),
@@ -65,6 +66,20 @@ const ownFailureReasons: ReadonlySet<string | undefined> = new Set([
   "REASON_COMMAND_EXECUTOR_FAILED",
   "REASON_CONTAINER_LIMITATION_MEMORY",
 ]);
+
+/**
+ * True if the instance worked and then exited with 0, as a queue worker does after its time limit, and is to be started
+ * again. That is no failure. An exit at once is one, and so is an exit without having served the ports of its release.
+ */
+export function isCleanRestart({ state, monotonic }: Draft, instance: Instance, status: TaskStatus): boolean {
+  if (status.state !== "TASK_FINISHED" || !hasMinUptime(instance, monotonic)) return false;
+  const app = effectiveDefinitionOf(state, instance);
+  if (app === undefined || restartPolicyOf(app) !== "always" || healthOf(state, instance) !== true)
+    return false;
+  return (
+    inheritedPortsOf(state, instance).length === 0 || checksOf(state, instance)?.ports?.open.length !== 0
+  );
+}
 
 const maxMessageChars = 1_000;
 

@@ -5,6 +5,7 @@ import type { JsonObject } from "../../../../base/data/json.ts";
 import { healthCheckIdOf } from "../../../mesos/protocol/check-change.ts";
 import { reportsInitializing } from "../../../mesos/protocol/database-init.ts";
 import { labelledOomKills, type OomKills, parseOomKillCount } from "../../../mesos/protocol/oom-kills.ts";
+import { runningMarkOf } from "../../../mesos/protocol/running-mark.ts";
 import type { TaskStatus } from "../../../mesos/protocol/task.ts";
 import { agentRestartedReason, isTerminal, pullMessages } from "../../../mesos/protocol/task.ts";
 import { imageFromStatusLabels } from "../../../mesos/protocol/task-image.ts";
@@ -16,20 +17,21 @@ import { instanceById, isAppUnreadable } from "../state.ts";
 import { recordPortStates } from "../traffic/port-reports.ts";
 import { confirmVolumes } from "../volumes/reservations.ts";
 import { releaseOrphan, trackOrphan } from "../volumes/volume-holders.ts";
-import { increaseBackoff, recordHealthKill } from "./backoff.ts";
+import { increaseBackoff, recordCleanExit, recordHealthKill } from "./backoff.ts";
 import {
   failForHalfMade,
   isHalfMadeMessage,
   restartDeadlines,
   withStartOverAdvice,
 } from "./database-init.ts";
-import { recordExit, unreachableStrategyOf } from "./exits.ts";
+import { isCleanRestart, recordExit, unreachableStrategyOf } from "./exits.ts";
 import { agentCheckFailureCause, handleAgentHealth } from "./handle-checks.ts";
 import { conditionText, emitInstanceChange } from "./instance-events.ts";
 import { isCutOff } from "./irreplaceable.ts";
 import { killCall } from "./kill.ts";
 import { checksOf, effectiveDefinitionOf } from "./readiness.ts";
 import { routingEvent } from "./routing-event.ts";
+import { hasMinUptime } from "./uptime.ts";
 
 const conditions: Readonly<Partial<Record<TaskStatus["state"], InstanceCondition>>> = {
   TASK_STAGING: "staging",
@@ -103,6 +105,7 @@ function handleActive(
   const { unreachableSince: _back, isInitializing: _reported, ...rest } = before;
   const ips = addressesOf(status);
   const checkMark = healthCheckIdOf(status);
+  const mark = runningMarkOf(status);
   const next = laterOf(before.condition, condition);
   // The master reports TASK_STAGING while the agent has reported nothing, so it is not progress.
   const isStillWaiting =
@@ -118,7 +121,10 @@ function handleActive(
       ? { startedAt: timeOf(draft, status) }
       : {}),
     ...(ips.length === 0 ? {} : { ipAddresses: ips }),
-    ...compact({ checkMark }),
+    ...compact({
+      checkMark,
+      runningMark: mark === undefined ? undefined : Math.max(mark, before.runningMark ?? 0),
+    }),
     ...(isInitializing && { isInitializing }),
   };
   if (hasInitialized) restartDeadlines(draft, after);
@@ -226,13 +232,18 @@ function handleTerminal(draft: Draft, instance: Instance, reported: TaskStatus):
   const cause = agentCheckFailureCause(draft.state, instance);
   // The exit depends on the instance's port states, which are removed with it.
   const exit = recordExit(draft, instance, status);
+  const isClean = isCleanRestart(draft, instance, status);
   draft.removeInstance(instance);
   emitInstanceChange(draft, instance, status.state.slice("TASK_".length));
   if (!isMeantToRun(instance) || exit?.isCompleted) return;
   if (exit !== undefined) failDeploymentForExit(draft, exit);
   const definition = effectiveDefinitionOf(draft.state, instance);
+  if (isClean && definition !== undefined) {
+    recordCleanExit(draft, definition);
+    return;
+  }
   const isAppFailure = failures.has(status.state) && status.reason !== agentRestartedReason;
-  const ranMs = instance.condition === "running" ? draft.monotonic - instance.since : 0;
+  const ranMs = hasMinUptime(instance, draft.monotonic) ? draft.monotonic - instance.since : 0;
   if (isAppFailure && definition !== undefined) increaseBackoff(draft, definition, instance.agentId, ranMs);
   const wasUnhealthy = status.state === "TASK_KILLED" && status.healthy === false;
   if (wasUnhealthy && definition !== undefined) recordHealthKill(draft, definition, instance.agentId);

@@ -1,10 +1,11 @@
 /** Derives an instance's health and readiness from its check results. */
 
 import type { AppDefinition } from "../../model/app.ts";
-import { type Instance, minUptimeMs } from "../../model/instance.ts";
+import type { Instance } from "../../model/instance.ts";
 import type { InstanceChecks, MarathonState } from "../state.ts";
 import { portWaitReason } from "../traffic/published-ports.ts";
 import { awaitsRoute } from "../traffic/traffic.ts";
+import { hasMinUptime } from "./uptime.ts";
 
 export const checksOf = (state: MarathonState, instance: Instance): InstanceChecks | undefined =>
   state.checks.get(instance.appId)?.get(instance.id);
@@ -72,7 +73,7 @@ export function isReady(state: MarathonState, instance: Instance, now: number): 
   const rules = effectiveDefinitionOf(state, instance);
   // Such an instance counts only once it has exited.
   if (rules?.runToCompletion) return false;
-  if (now - instance.since < minUptimeMs && needsMinUptime(state, rules)) return false;
+  if (!hasMinUptime(instance, now) && needsMinUptime(state, rules)) return false;
   if (portWaitReason(state, instance, now) !== undefined) return false;
   const { healthChecks = [], readinessChecks = [] } = rules ?? {};
   const checks = checksOf(state, instance);

@@ -39,6 +39,7 @@ import type { OfferRejection } from "./free-resources.ts";
 import { withGroupNames } from "./group-names.ts";
 import { compareRanks, LazyPriorityQueue, type Rank } from "./lazy-priority-queue.ts";
 import { AgentPool } from "./offer-pool.ts";
+import { withRestartLabels } from "./restart-labels.ts";
 import { withRollbackImages } from "./rollback-images.ts";
 import { taskInfoOf } from "./task-info.ts";
 import { unresponsiveAgents } from "./unresponsive-agents.ts";
@@ -391,13 +392,14 @@ function launch(draft: Draft, demand: LaunchDemand, placed: PlacementChoice): vo
     instance,
     resident?.resources ?? taken.resources,
   );
-  const task = withRollbackImages(
+  const labelled = withRollbackImages(
     withGroupNames(
       withGroupMounts(withDatabaseInit(plain, databaseInitFor(draft.state, definition)), shared),
       draft.state.apps.values(),
     ),
     draft.state.versions.get(definition.id),
   );
+  const task = withRestartLabels(labelled, draft.state, definition);
   const bytes = checkedBytes(definition, task);
   if (resident !== undefined) {
     draft.putReservation(resident.reservation);

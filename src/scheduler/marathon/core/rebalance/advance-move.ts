@@ -2,12 +2,14 @@
  * Carries out an app's move: starts one extra instance on the chosen agent, and drains the old one once it serves. If
  * anything goes wrong, the old instance stays.
  */
+
 import type { AppDefinition, AppId } from "../../model/app.ts";
-import { type Instance, isMeantToRun, minUptimeMs } from "../../model/instance.ts";
+import { type Instance, isMeantToRun } from "../../model/instance.ts";
 import type { Draft } from "../draft.ts";
 import { drainAndStopInstance, replacementEvent } from "../instances/kill.ts";
 import { checksOf, deploymentLimitsOf, isHealthy, isReady } from "../instances/readiness.ts";
 import { isAgentSilent } from "../instances/silent-agents.ts";
+import { hasMinUptime } from "../instances/uptime.ts";
 import { instancesOf, type MarathonState } from "../state.ts";
 import { servicePortsOf } from "../traffic/published-ports.ts";
 import { disturbanceOf } from "./obstacles.ts";
@@ -74,7 +76,7 @@ function canTakeOver(
   { fresh, old }: { readonly fresh: Instance; readonly old: Instance },
 ): boolean {
   if (!state.link.connected || fresh.isToBeReplaced || !isReady(state, fresh, monotonic)) return false;
-  if (app.healthChecks.length === 0 && monotonic - fresh.since < minUptimeMs) return false;
+  if (app.healthChecks.length === 0 && !hasMinUptime(fresh, monotonic)) return false;
   // While another instance is unhealthy, the app needs the old one too.
   const others = [...instancesOf(state, app.id).values()].filter((one) => one !== old && isMeantToRun(one));
   if (!others.every((one) => isHealthy(state, one))) return false;

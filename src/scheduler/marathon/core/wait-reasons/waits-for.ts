@@ -304,6 +304,9 @@ function unreadiness(state: MarathonState, instance: Instance, now: number): Unr
   const why = answer?.cause === undefined ? "" : `: ${answer.cause}`;
   if (readiness !== undefined)
     return reasonWith((since) => `readiness check ${readiness.path} has not passed ${since}${why}`);
+  // An idle agent confirms within a moment, which is not worth a new reason.
+  if (now - instance.since >= minUptimeMs + 1_000)
+    return reasonWith(() => `waiting for ${instance.host} to confirm that the instance still runs`);
   return reasonWith(
     (since) =>
       `an instance has been running ${since}; without a health check, it is ready after ${minUptimeMs / 1000} s`,

@@ -36,6 +36,8 @@ export interface Containerizer {
     command: CommandInfo,
     limits: CheckLimits,
   ): Promise<number | undefined>;
+  /** Checks the task's process now, without waiting for a report of its exit. False in case of doubt. Never rejects. */
+  isRunning?(task: AgentTask, signal: AbortSignal): Promise<boolean>;
   /** Describes how to run a command with the task's user, environment and limits. */
   beside?(task: AgentTask, framework: FrameworkInfo, command: CommandInfo): CheckCommand;
   /** Sets a running container's CPU limits to the task's current CPUs, and its memory limit to `memMb`. */

@@ -149,6 +149,7 @@ function recoveryOnlyContainerizer(kind: AgentTask["kind"], driver: ContainerDri
     recover: left.recover.bind(left),
     stop: left.stop.bind(left),
     check: left.check.bind(left),
+    isRunning: left.isRunning.bind(left),
     beside: left.beside.bind(left),
     resize: left.resize.bind(left),
     close: left.close.bind(left),

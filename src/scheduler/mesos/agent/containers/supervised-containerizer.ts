@@ -15,6 +15,7 @@ import type { ImageFiles } from "../docker/image-files.ts";
 import type { ContainerOutcome } from "../events.ts";
 import { type CheckCommand, type CheckLimits, runCheck } from "../health/run-check.ts";
 import { FairSemaphore } from "../process/fair-semaphore.ts";
+import { isAlive } from "../process/process-table.ts";
 import {
   type Exit,
   readExitStatus,
@@ -50,6 +51,8 @@ export interface ContainerDriver {
   /** Applies the task's limits. Called after the supervisor is spawned and before it starts the command. */
   confine(task: AgentTask, pid: number): void;
   readonly resize?: Containerizer["resize"];
+  /** By default, a task runs as long as its supervisor does. */
+  readonly isRunning?: Containerizer["isRunning"];
   /** Resolves when the container is running. Undefined if it exited first. Never rejects. */
   awaitStart(task: AgentTask, signal: AbortSignal): Promise<StartedContainer | undefined>;
   /** Called if the supervisor is gone and left no exit status. Waits for whatever remains of the task to exit. */
@@ -126,6 +129,12 @@ export class SupervisedContainerizer implements Containerizer {
 
   beside(task: AgentTask, framework: FrameworkInfo, command: CommandInfo): CheckCommand {
     return this.#driver.beside(task, framework, command);
+  }
+
+  async isRunning(task: AgentTask, signal: AbortSignal): Promise<boolean> {
+    return (
+      (await this.#driver.isRunning?.(task, signal)) ?? (task.process !== undefined && isAlive(task.process))
+    );
   }
 
   async resize(task: AgentTask, memMb: number): Promise<void> {

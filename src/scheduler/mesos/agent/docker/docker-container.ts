@@ -59,6 +59,7 @@ import { type OpenFilesQuery, setsOpenFiles } from "./docker-open-files.ts";
 import type { GroupNetworks } from "./group-networks.ts";
 import { openImageFiles } from "./image-files.ts";
 import { inspectImage, type LocalImage } from "./inspect-image.ts";
+import { isContainerRunning } from "./is-container-running.ts";
 import { hasExitedByItself } from "./own-exit.ts";
 
 export interface DockerOptions extends DockerClient {
@@ -106,6 +107,7 @@ export function dockerDriver(around: ContainerContext, options: DockerOptions): 
       settling.set(task.containerId, settled);
       return started;
     },
+    isRunning: (task, signal) => isContainerRunning(engine, task.containerId, signal),
     async salvage(task, signal) {
       const found = await awaitContainerExit(task, engine, signal);
       return found === undefined

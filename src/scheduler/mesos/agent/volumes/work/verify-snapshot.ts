@@ -1,9 +1,11 @@
 /** The `verify` step: restores a snapshot to scratch volumes, and starts a task on them that Mesos does not know. */
+
 import { randomUUID } from "node:crypto";
 import { renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { makeDirectory } from "../../../../../base/files/make-directory.ts";
 import { pause } from "../../../../../base/time/timers.ts";
+import { minUptimeMs } from "../../../protocol/running-mark.ts";
 import { withoutSecretValues } from "../../../protocol/task-secrets.ts";
 import { type RequestOf, scratchRole } from "../../../protocol/volume-work.ts";
 import type { AgentTask } from "../../agent-state.ts";
@@ -18,8 +20,6 @@ import { ErrorWithOutput, maxOutputChars, type WorkContext } from "./work-contex
 
 type Trial = NonNullable<RequestOf<"verify">["trial"]>;
 
-/** A task without a check passes if it runs this long. */
-const minUptimeMs = 5_000;
 const firstRetryMs = 250;
 const maxRetryMs = 5_000;
 
@@ -83,7 +83,13 @@ async function checkTrial(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const check = task.health_check;
-  if (check?.command === undefined) return void (await pause(minUptimeMs, signal));
+  if (check?.command === undefined) {
+    await pause(minUptimeMs, signal);
+    if ((await containerizer.isRunning?.(running, signal)) !== false) return undefined;
+    // The report of the exit says more.
+    await pause(maxRetryMs, signal);
+    return "the app stopped running";
+  }
   const { graceMs, timeoutMs } = checkTimesOf(check);
   const deadline = performance.now() + graceMs;
   for (let waitMs = firstRetryMs; !signal.aborted; waitMs = Math.min(maxRetryMs, 2 * waitMs)) {
