@@ -36,6 +36,7 @@ import { ImagePrefetcher } from "./images/prefetch-images.ts";
 import { RegistryClient } from "./images/registry-client.ts";
 import { JobScheduler, type MesosConnection, type MesosListener } from "./jobs/job-scheduler.ts";
 import { secretsOfJobs } from "./jobs/job-secrets.ts";
+import { KeptFilesReporter } from "./kept-files-reporter.ts";
 import { ApiError } from "./model/api-error.ts";
 import { appOfInstance, isMeantToRun } from "./model/instance.ts";
 import { PreviewKeeper } from "./previews/preview-keeper.ts";
@@ -93,6 +94,7 @@ export class LeaderTerm {
   #previews: PreviewKeeper | undefined;
   #prefetcher: ImagePrefetcher | undefined;
   #loads: LoadWatch | undefined;
+  #keptFiles: KeptFilesReporter | undefined;
   #ticks: Timer | undefined;
   #bridgeProgress: Timer | undefined;
   #secretCleanup: Timer | undefined;
@@ -173,6 +175,7 @@ export class LeaderTerm {
       this.#prefetcher = new ImagePrefetcher(new AgentClient(() => detector.current, tls), log);
       const agents = new AgentClient(() => detector.current, tls);
       this.#loads = new LoadWatch({ engine, agents, proxies: this.proxies, clock, log });
+      this.#keptFiles = new KeptFilesReporter({ state: () => engine.state, agents, clock });
       this.#startVolumeService(engine, holder);
       this.failures = new FailureRecorder({
         ...this.#options,
@@ -436,6 +439,7 @@ export class LeaderTerm {
     this.#prober?.stop();
     this.#prefetcher?.stop();
     this.#previews?.stop();
+    this.#keptFiles?.stop();
     this.#images?.stop();
     this.#loads?.stop();
     this.jobs?.stop();

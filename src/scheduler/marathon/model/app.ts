@@ -284,6 +284,8 @@ export interface AppDefinition extends AppSpec {
   readonly lastScalingAt: Version;
   /** Identifies the configuration. Instances that were launched with the same value need no restart. */
   readonly lastConfigChangeAt: Version;
+  /** Set if only restarts have changed `lastConfigChangeAt`: its value before the first of them. */
+  readonly restartOf?: Version | undefined;
   /**
    * The previous version, if it was rolled back or abandoned before it was fully deployed. It is recorded here because
    * it cannot be inferred from the instances later.
@@ -362,6 +364,7 @@ export const metadataFields: readonly string[] = [
   "version",
   "lastScalingAt",
   "lastConfigChangeAt",
+  "restartOf",
   "givenUp",
   "absentSince",
   "ignoredVips",

@@ -119,6 +119,7 @@ const wholeShape = z.looseObject({
   version: versionSchema,
   lastScalingAt: versionSchema,
   lastConfigChangeAt: versionSchema,
+  restartOf: versionSchema.optional(),
   givenUp: versionSchema.optional(),
   absentSince: versionSchema.optional(),
   ignoredVips: texts.optional(),

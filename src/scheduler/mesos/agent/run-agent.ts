@@ -33,6 +33,7 @@ import { collectSandboxes, defaultSandboxGc } from "./disk/sandbox-gc.ts";
 import { imageInspectionRoute } from "./docker/image-inspector.ts";
 import { execRoute } from "./exec/exec-route.ts";
 import { CaFile } from "./executors/ca-file.ts";
+import { keptFilesRoute } from "./kept-files/kept-containers.ts";
 import { releaseLogs } from "./sandbox/task-logs.ts";
 import { type AgentIdentity, Checkpoint, type RecoveredState } from "./tasks/checkpoint.ts";
 import { graceMsOf } from "./tasks/grace-period.ts";
@@ -87,6 +88,7 @@ export async function runAgent(options: AgentOptions): Promise<RunningAgent> {
         docker: options.docker?.docker ?? "docker",
       }),
       imageInspectionRoute(() => imageInspector),
+      keptFilesRoute(() => kept),
       ...agentRoutes({
         daemon: running,
         own: () => ownAddress(options.bindIp, listening),
@@ -134,7 +136,7 @@ export async function runAgent(options: AgentOptions): Promise<RunningAgent> {
   });
   const caFile = tls && new CaFile(workDir, tls);
   const hostOomKills = watchHostOomKills();
-  const { containerizers, dockerCleanup, imageInspector, removeOrphans } = openContainerizers(options, {
+  const { containerizers, dockerCleanup, imageInspector, kept, removeOrphans } = openContainerizers(options, {
     workDir,
     cgroups,
     tasks: () => [...tasksOf(running()), ...trials],

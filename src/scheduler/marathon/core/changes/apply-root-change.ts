@@ -64,7 +64,7 @@ import { checkDatabaseApps } from "./check-databases.ts";
 import { checkWriters } from "./check-writers.ts";
 import { prematureVhostSwitchError } from "./early-handover.ts";
 import { planApps } from "./plan-text.ts";
-import { reusableConfigVersion } from "./reusable-config.ts";
+import { restartedConfigOf, reusableConfigVersion } from "./reusable-config.ts";
 import type { AppsAndGroupsChange, WantedApp } from "./root-change.ts";
 import {
   deploymentsContinuedByScale,
@@ -435,8 +435,10 @@ function changeOf(
       ? from?.version
       : undefined;
   const absentSince = draft.state.removed.get(id);
+  const stamped = withVersionStamps(spec, from, { ...wanted, configVersion }, version);
   const to = {
-    ...withVersionStamps(spec, from, { ...wanted, configVersion }, version),
+    ...stamped,
+    restartOf: restartedConfigOf(draft.state, stamped, from),
     givenUp,
     absentSince,
     ignoredVips,

@@ -1,3 +1,4 @@
+import { isComposeService } from "../../../compose-service-label.ts";
 import { type AppDefinition, type AppSpec, needsRestart, type Version } from "../../model/app.ts";
 import type { Instance } from "../../model/instance.ts";
 import { effectiveDefinitionOf } from "../instances/readiness.ts";
@@ -38,4 +39,19 @@ function stillRunning(
     const then = effectiveDefinitionOf(state, one);
     return then?.lastConfigChangeAt === one.configVersion && !needsRestart(then, spec, false);
   })?.configVersion;
+}
+
+/** Returns the `restartOf` of a new definition. One that reuses a configuration, as in a rollback, also reuses that. */
+export function restartedConfigOf(
+  state: MarathonState,
+  to: AppDefinition,
+  from: AppDefinition | undefined,
+): Version | undefined {
+  if (!isComposeService(to)) return undefined;
+  if (to.lastConfigChangeAt !== to.version)
+    return state.versions.get(to.id)?.findLast((one) => one.lastConfigChangeAt === to.lastConfigChangeAt)
+      ?.restartOf;
+  return from === undefined || needsRestart(from, to)
+    ? undefined
+    : (from.restartOf ?? from.lastConfigChangeAt);
 }

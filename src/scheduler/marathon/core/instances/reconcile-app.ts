@@ -20,6 +20,7 @@ import { holdsVolume, orphansOf } from "../volumes/volume-holders.ts";
 import { launchableAt } from "./backoff.ts";
 import { failsOwnReadiness } from "./changed-checks.ts";
 import { pruneExits, unreachableStrategyOf, withoutExited } from "./exits.ts";
+import { strategyKeepingFiles } from "./kept-files.ts";
 import { chooseInstancesToStop, chooseSurplusInstances, drainAndStopInstance, stopInstance } from "./kill.ts";
 import { effectiveDefinitionOf, isHealthy, isReady, isUncheckedSinceFailover } from "./readiness.ts";
 import { nextRollingUpgradeStep } from "./rolling-counts.ts";
@@ -187,7 +188,7 @@ function replaceOutdated(draft: Draft, target: AppTarget, current: CurrentInstan
     isHealthy(draft.state, one) && !(isRollback && failsOwnReadiness(draft.state, one));
   const strategy = isResident(definition)
     ? residentStrategy(definition, target.instances)
-    : definition.upgradeStrategy;
+    : strategyKeepingFiles(draft.state, definition, old);
   const move = nextRollingUpgradeStep(
     {
       wanted: target.instances,

@@ -2,6 +2,7 @@
 
 import { exposedPortsLabel, formatExposedPorts } from "../../../mesos/protocol/exposed-ports.ts";
 import { internalLabel } from "../../../mesos/protocol/internal-label.ts";
+import { filesKeyLabel } from "../../../mesos/protocol/kept-files.ts";
 import { ownExitLabel } from "../../../mesos/protocol/own-exit-label.ts";
 import type { Resource } from "../../../mesos/protocol/resource.ts";
 import { secretArchiveType } from "../../../mesos/protocol/secret-archive.ts";
@@ -175,7 +176,10 @@ function mappingsOf(app: AppDefinition, instance: Instance) {
 }
 
 function labelsOf(app: AppDefinition, instance: Instance): { key: string; value: string }[] {
-  const labels = Object.entries(app.labels).map(([key, value]) => ({ key, value }));
+  // An app must not name the files of another.
+  const labels = Object.entries(app.labels)
+    .filter(([key]) => key !== filesKeyLabel)
+    .map(([key, value]) => ({ key, value }));
   if (mayExceedMemory(app)) labels.push({ key: oomOrderLabel, value: "true" });
   if (isInternal(app)) labels.push({ key: internalLabel, value: "true" });
   if (restartPolicyOf(app) !== "always") labels.push({ key: ownExitLabel, value: "true" });

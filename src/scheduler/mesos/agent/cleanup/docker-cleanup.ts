@@ -5,7 +5,7 @@ import { pause } from "../../../../base/time/timers.ts";
 import { isTerminal } from "../../protocol/task.ts";
 import type { Log } from "../../shared/coordination.ts";
 import type { AgentTask } from "../agent-state.ts";
-import { containerName, mainContainerNameOf, ownerLabel } from "../docker/docker-command.ts";
+import { containerName, mainContainerNameOf, nameUnlessKept, ownerLabel } from "../docker/docker-command.ts";
 import type { GroupNetworks } from "../docker/group-networks.ts";
 import { ImageCollector } from "./image-collector.ts";
 import { defaultImageGc, type ImageGcSettings } from "./image-gc-settings.ts";
@@ -74,7 +74,7 @@ function openCollector(options: DockerCleanupOptions, settings: ImageGcSettings)
 }
 
 /**
- * Returns a function that removes leftover stopped containers. The agent normally removes a container after its task
+ * Returns a function that removes leftover stopped containers, except those with kept files. The agent normally removes a container after its task
  * ends, but that single attempt fails if Docker or the agent is restarting.
  */
 function containerSweeper({
@@ -90,7 +90,7 @@ function containerSweeper({
     "--all",
     ...filters.flatMap((filter) => ["--filter", filter]),
     "--format",
-    "{{.Names}}",
+    nameUnlessKept,
   ];
   let firstSeen = new Map<string, number>();
   return async () => {

@@ -17,6 +17,7 @@ import { ImageInspector } from "../docker/image-inspector.ts";
 import type { CaFile } from "../executors/ca-file.ts";
 import { resizeDocker } from "../executors/resize-docker.ts";
 import { withExecutors } from "../executors/with-executors.ts";
+import { KeptContainers } from "../kept-files/kept-containers.ts";
 import { defaultLogLimits } from "../sandbox/task-logs.ts";
 import { VolumeFence } from "../volumes/volume-fence.ts";
 import { VolumeStore } from "../volumes/volume-store.ts";
@@ -46,6 +47,7 @@ export interface SharedContainerState
 
 export interface Containerizers extends Pick<AgentDaemonOptions, "containerizers"> {
   readonly dockerCleanup?: DockerCleanup | undefined;
+  readonly kept?: KeptContainers | undefined;
   readonly imageInspector?: ImageInspector | undefined;
   /** Removes unknown containers and secrets left by a previous agent process. Waits for Docker if it is not up yet. */
   readonly removeOrphans: (isKnown: (containerId: string) => boolean, signal: AbortSignal) => Promise<void>;
@@ -99,6 +101,9 @@ export function openContainerizers(options: AgentOptions, shared: SharedContaine
   const dockerCleanup = kinds.includes("docker")
     ? openDockerCleanup({ ...options, docker, workDir, tasks, groupNetworks })
     : undefined;
+  const kept = kinds.includes("docker")
+    ? new KeptContainers({ ...docker, tasks, log: options.log })
+    : undefined;
   const containerizers: Partial<Record<AgentTask["kind"], Containerizer>> = {};
   if (kinds.includes("mesos"))
     containerizers.command = new SupervisedContainerizer(extend(commandDriver(around, cgroups)));
@@ -106,7 +111,13 @@ export function openContainerizers(options: AgentOptions, shared: SharedContaine
   if (kinds.includes("docker"))
     containerizers.docker = new SupervisedContainerizer(
       extend(
-        resizableDockerDriver(around, { ...docker, openFiles, groupNetworks, images: dockerCleanup?.images }),
+        resizableDockerDriver(around, {
+          ...docker,
+          openFiles,
+          groupNetworks,
+          kept,
+          images: dockerCleanup?.images,
+        }),
       ),
     );
   if (kindsLeft.includes("command"))
@@ -119,6 +130,7 @@ export function openContainerizers(options: AgentOptions, shared: SharedContaine
   return {
     containerizers,
     dockerCleanup,
+    kept,
     imageInspector: kinds.includes("docker")
       ? new ImageInspector({ ...docker, images: dockerCleanup?.images }, secrets)
       : undefined,

@@ -43,6 +43,8 @@ export interface PrepareOptions {
 export interface PreparedCommand extends SupervisedCommand {
   /** Set for Docker tasks. */
   readonly image?: ImageFiles;
+  /** The last step of the preparation, for work that needs the task's mounts to be ready. Returns the command to run. */
+  readonly finish?: (() => Promise<SupervisedCommand>) | undefined;
 }
 
 export interface ContainerDriver {
@@ -200,7 +202,8 @@ export class SupervisedContainerizer implements Containerizer {
   ): Promise<ContainerOutcome> {
     const { signal } = lifecycle.preparing;
     const { pulling: onPull, addressed: onAddress } = observer;
-    const command = await this.#driver.prepare({ task, framework, signal, onPull, onAddress });
+    const prepared = await this.#driver.prepare({ task, framework, signal, onPull, onAddress });
+    const command = prepared.finish === undefined ? prepared : await prepared.finish();
     signal.throwIfAborted();
     const supervised = await this.#starts.pass(task.frameworkId, task.info.name, async () => {
       signal.throwIfAborted();

@@ -2,9 +2,11 @@
  * Makes the Docker calls that every task needs. They go to the engine's socket if it is local, because starting the
  * docker CLI costs far more than the call. Otherwise the CLI makes them, which also supports TLS and SSH.
  */
+
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { text } from "node:stream/consumers";
+import { pipeline } from "node:stream/promises";
 import { z } from "zod";
 import { parseJson } from "../../../../base/data/parse-json.ts";
 import { pause, startTimer } from "../../../../base/time/timers.ts";
@@ -78,7 +80,41 @@ function messageIn(body: string): string {
 
 const defaultTimeoutMs = 60_000;
 
-type SocketCall = Pick<DockerCall, "method" | "path"> & CallOptions & { readonly socketPath: string };
+export interface EngineConnection {
+  readonly socketPath: string;
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface EngineRequest {
+  readonly method?: "POST" | "DELETE" | "PUT" | "HEAD" | undefined;
+  readonly path: string;
+  readonly json?: object;
+  /** A tar archive. */
+  readonly body?: AsyncIterable<unknown>;
+}
+
+type SocketCall = EngineRequest & CallOptions & EngineConnection;
+
+/** A call for a task may move many files. The task's kill ends it sooner. */
+const taskCallTimeoutMs = 3_600_000;
+
+function sendOrThrow<T>(call: SocketCall, read: (response: IncomingMessage) => Promise<T>): Promise<T> {
+  return send({ ...call, ...(call.signal && { timeoutMs: taskCallTimeoutMs }) }, async (response) => {
+    if ((response.statusCode ?? 0) < 300) return await read(response);
+    throw new Error(messageIn(await text(response)) || `Docker returned HTTP ${response.statusCode}`);
+  });
+}
+
+/** Makes a call that has no CLI form, and returns its JSON, if any. Rejects if Docker fails. */
+export const askEngine = (engine: EngineConnection, call: EngineRequest): Promise<unknown> =>
+  sendOrThrow({ ...engine, ...call }, async (response) => JSON.parse((await text(response)) || "null"));
+
+/** Passes the body of a GET to `read`, which need not read all of it. Rejects if Docker fails. */
+export const streamFromEngine = <T>(
+  engine: EngineConnection,
+  path: string,
+  read: (body: AsyncIterable<Buffer>) => Promise<T>,
+): Promise<T> => sendOrThrow({ ...engine, path }, read);
 
 /**
  * Returns the prefix for the engine's newest API, such as "/v1.41". Docker has deprecated paths without one, and no
@@ -101,12 +137,17 @@ async function sendUnversioned<T>(
   call: SocketCall,
   read: (response: IncomingMessage) => Promise<T>,
 ): Promise<T> {
-  const { socketPath, method, path, signal, timeoutMs = defaultTimeoutMs } = call;
-  const outgoing = request({ socketPath, method, path, signal, agent: false });
+  const { socketPath, method, path, json, body, signal, timeoutMs = defaultTimeoutMs } = call;
+  const headers = json && { "Content-Type": "application/json" };
+  const outgoing = request({ socketPath, method, path, headers, signal, agent: false });
   const timeout = startTimer(timeoutMs, () => outgoing.destroy(new Error("the request timed out")));
   try {
     return await read(
-      await new Promise((resolve, reject) => outgoing.on("error", reject).once("response", resolve).end()),
+      await new Promise((resolve, reject) => {
+        outgoing.on("error", reject).once("response", resolve);
+        if (body === undefined) outgoing.end(json && JSON.stringify(json));
+        else pipeline(body, outgoing).catch(reject);
+      }),
     );
   } finally {
     timeout.stop();

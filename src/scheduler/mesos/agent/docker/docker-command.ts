@@ -25,6 +25,10 @@ export interface DockerRun extends ContainerNetwork {
   /** Builds `docker create` instead of `docker run`. */
   readonly createsOnly?: boolean;
   readonly containerId: string;
+  /** Replaces the task's image. */
+  readonly image?: string | undefined;
+  /** The value of `keptLabel`. */
+  readonly kept?: string | undefined;
   readonly container: ContainerInfo;
   readonly command: CommandInfo | undefined;
   readonly resources: Resources;
@@ -71,6 +75,10 @@ export const helperContainerName = (containerId: string, suffix: string): string
 export const mainContainerNameOf = (name: string): string => name.replace(/\.image-.*/, "");
 /** The label by which an agent recognizes its own containers. */
 export const ownerLabel = "provision.agent";
+/** Describes a container whose files outlive its task; see `kept-files/`. It is empty on all others, so that an image cannot set it. */
+export const keptLabel = "provision.kept-files";
+/** A `--format` for `docker ps` that prints an empty line for a container whose files are kept, and otherwise its name. */
+export const nameUnlessKept = `{{if not (.Label "${keptLabel}")}}{{.Names}}{{end}}`;
 
 const minMemBytes = 32 * 1024 * 1024;
 
@@ -125,9 +133,10 @@ export function dockerRunArgv(run: DockerRun, owner: string): readonly string[] 
     containerName(run.containerId),
     "--label",
     `${ownerLabel}=${owner}`,
+    `--label=${keptLabel}=${run.kept ?? ""}`,
     ...(run.createsOnly ? [] : ["--sig-proxy=false", "--detach=false"]),
     "--restart=no",
-    docker.image,
+    run.image ?? docker.image,
     ...runCommandArgs(run),
   ];
 }

@@ -12,6 +12,7 @@ import { makeDirectory } from "../../../../base/files/make-directory.ts";
 import { UntrustedDirectory } from "../../../../base/files/untrusted-directory.ts";
 import { mayAffectDockerClient } from "../../../../base/process/docker-client-env.ts";
 import { pause, startTimer } from "../../../../base/time/timers.ts";
+import { filesKeyOf } from "../../protocol/kept-files.ts";
 import { Resources } from "../../protocol/resources.ts";
 import type { Account } from "../../shared/account-names.ts";
 import type { AgentTask } from "../agent-state.ts";
@@ -30,9 +31,10 @@ import {
   variablesOf,
 } from "../containers/task-environment.ts";
 import type { ContainerOutcome } from "../events.ts";
+import type { KeptContainers } from "../kept-files/kept-containers.ts";
 import { isAlive, signalGroup } from "../process/process-table.ts";
-import { firstLine, lastLine } from "../process/run-tool.ts";
-import { decodeExitCode, type Exit } from "../process/supervisor.ts";
+import { firstLine, lastLine, runTool } from "../process/run-tool.ts";
+import { decodeExitCode, type Exit, type SupervisedCommand } from "../process/supervisor.ts";
 import { shareSandbox } from "../sandbox/sandbox.ts";
 import { dockerSeconds, type GraceDefaults, graceMsOf } from "../tasks/grace-period.ts";
 import { attachCommand } from "./attach-command.ts";
@@ -69,6 +71,7 @@ export interface DockerOptions extends DockerClient {
   readonly pullTimeoutMs: number;
   readonly removeDelayMs: number;
   readonly images?: ImageCollector | undefined;
+  readonly kept?: KeptContainers | undefined;
   readonly groupNetworks?: GroupNetworks | undefined;
   readonly grace?: Partial<GraceDefaults> | undefined;
   readonly openFiles?: OpenFilesQuery | undefined;
@@ -103,6 +106,7 @@ export function dockerDriver(around: ContainerContext, options: DockerOptions): 
     }),
     async awaitStart(task, signal) {
       const started = await awaitContainerStart(task, engine, signal);
+      options.kept?.release(task);
       const settled = pause(settleMs, signal).then(() => void settling.delete(task.containerId));
       settling.set(task.containerId, settled);
       return started;
@@ -125,6 +129,8 @@ export function dockerDriver(around: ContainerContext, options: DockerOptions): 
       void ((hard ? undefined : settling.get(task.containerId)?.then(stop)) ?? stop());
     },
     tidy(task) {
+      options.kept?.release(task);
+      if (filesKeyOf(task.info) !== undefined && options.kept !== undefined) return;
       startTimer(options.removeDelayMs, () => {
         const name = containerName(task.containerId);
         const path = `/containers/${name}?force=1&v=1`;
@@ -151,6 +157,7 @@ async function prepare(
     logDriver,
     openFiles,
     groupNetworks,
+    kept,
   }: DockerOptions & { readonly logDriver: LogDriverQuery },
 ): Promise<PreparedCommand> {
   const { task, framework, signal } = preparation;
@@ -194,9 +201,12 @@ async function prepare(
     logDriver(signal),
     attachCommand(client, containerId, info.container),
   ]);
+  const { label, files } = (await kept?.inherit(task, inspected.id, signal)) ?? {};
   const run = {
     docker,
-    createsOnly: attach !== undefined,
+    createsOnly: attach !== undefined || files !== undefined,
+    kept: label,
+    image: files?.image,
     containerId,
     container: info.container ?? { type: "DOCKER" as const },
     command: info.command,
@@ -221,8 +231,7 @@ async function prepare(
     openFiles: setsOpenFiles(dockerInfo.parameters) ? undefined : await openFiles?.(signal),
   };
   await shareSandbox(directory, account === undefined ? image.user : undefined);
-  return {
-    image,
+  const command = {
     argv: dockerRunArgv(run, owner),
     afterward: attach,
     directory,
@@ -231,6 +240,34 @@ async function prepare(
     account: undefined,
     logLimits: around.logLimits,
   };
+  const start = attach ?? [docker, "start", "--attach", containerName(containerId)];
+  return {
+    ...command,
+    image,
+    finish: files && (() => createWithFiles(command, { ...files, start, signal })),
+  };
+}
+
+/** Creates the container and fills it. Returns the command that only starts it. */
+async function createWithFiles(
+  command: SupervisedCommand,
+  {
+    copy,
+    start,
+    signal,
+  }: { copy(): Promise<void>; readonly start: readonly string[]; readonly signal: AbortSignal },
+): Promise<SupervisedCommand> {
+  const [docker = "", ...args] = command.argv;
+  const { exitCode, stderr } = await runTool(docker, args, {
+    env: command.env,
+    cwd: command.directory,
+    signal,
+  });
+  // Without an exit code, the message would quote the arguments.
+  if (exitCode !== 0)
+    throw new Error(`docker create failed: ${exitCode === undefined ? "no result" : dockerErrorIn(stderr)}`);
+  await copy();
+  return { ...command, argv: start, afterward: undefined, env: clientEnvironment({}) };
 }
 
 /**

@@ -14,11 +14,18 @@ import type { AgentTask } from "../agent-state.ts";
 import { digestOf, imageVersionOf } from "../cleanup/image-name.ts";
 import type { ContainerContext } from "../containers/command-container.ts";
 import type { StartedContainer } from "../containers/containerizer.ts";
+import { parseKeptLabel } from "../kept-files/kept-label.ts";
 import { firstLine, runTool } from "../process/run-tool.ts";
 import { throttleSpawn } from "../process/spawn-throttle.ts";
 import { awaitLogsFlushed, openTaskLogs } from "../sandbox/task-logs.ts";
 import { awaitStartEvent, type DockerClient, inspect } from "./docker-client.ts";
-import { containerName, mainContainerNameOf, ownerLabel } from "./docker-command.ts";
+import {
+  containerName,
+  keptLabel,
+  mainContainerNameOf,
+  nameUnlessKept,
+  ownerLabel,
+} from "./docker-command.ts";
 import { inspectImage } from "./inspect-image.ts";
 
 export interface DockerEngine extends DockerClient {
@@ -42,6 +49,7 @@ export interface InspectedContainer {
 
 const inspectedSchema = z.object({
   Image: z.string().optional(),
+  Config: z.object({ Labels: z.record(z.string(), z.string()).nullish() }).nullish(),
   State: z.object({
     Running: z.boolean(),
     StartedAt: z.string(),
@@ -91,7 +99,7 @@ async function inspectContainer(
 
 /** Parses the JSON of `docker container inspect`. */
 export function parseInspected(json: string): InspectedContainer {
-  const { Image, State, NetworkSettings } = inspectedSchema.parse(parseJson(json));
+  const { Image, Config, State, NetworkSettings } = inspectedSchema.parse(parseJson(json));
   const [started, finished] = [Date.parse(State.StartedAt), Date.parse(State.FinishedAt)];
   return {
     isRunning: State.Running,
@@ -100,7 +108,7 @@ export function parseInspected(json: string): InspectedContainer {
     // after its end.
     restartedAt: finished > 0 && finished < started ? (finished + started) / 2 : undefined,
     pid: State.Pid,
-    imageId: Image,
+    imageId: parseKeptLabel(Config?.Labels?.[keptLabel])?.image ?? Image,
     exitCode: State.ExitCode,
     isOutOfMemory: State.OOMKilled,
     ips: Object.values(NetworkSettings?.Networks ?? {})
@@ -205,7 +213,10 @@ const lastWritten = (path: string): Promise<number> =>
     () => 0,
   );
 
-/** Stops and removes this agent's containers that belong to no known task. A previous agent process left them behind. */
+/**
+ * Stops this agent's containers that belong to no known task, and removes them unless their files are kept. A previous
+ * agent process left them behind.
+ */
 export async function removeOrphans(
   { docker, around }: DockerEngine,
   owner: string,
@@ -213,11 +224,11 @@ export async function removeOrphans(
   signal: AbortSignal,
 ): Promise<void> {
   const filter = `label=${ownerLabel}=${owner}`;
-  const args = ["ps", "-a", "--no-trunc", "--filter", filter, "--format", "{{.Names}}"];
-  let listed = await runTool(docker, args, { signal });
+  const args = ["ps", "-a", "--no-trunc", "--filter", filter, "--format"];
+  let listed = await runTool(docker, [...args, "{{.Names}}"], { signal });
   while (listed.exitCode !== 0 && !signal.aborted) {
     await pause(engineRetryMs, signal);
-    listed = await runTool(docker, args, { signal });
+    listed = await runTool(docker, [...args, "{{.Names}}"], { signal });
   }
   const prefix = containerName("");
   const orphans = listed.stdout
@@ -228,6 +239,9 @@ export async function removeOrphans(
   // removes the orphan without waiting.
   await runTool(docker, ["stop", ...orphans], { signal, timeoutMs: dayMs });
   if (signal.aborted) return;
-  await runTool(docker, ["rm", "-f", "-v", ...orphans], { signal });
-  around.log(`removed orphaned containers: ${orphans.join(", ")}`);
+  const unkept = (await runTool(docker, [...args, nameUnlessKept], { signal })).stdout.split("\n");
+  const due = orphans.filter((name) => unkept.includes(name));
+  if (due.length === 0) return;
+  await runTool(docker, ["rm", "-f", "-v", ...due], { signal });
+  around.log(`removed orphaned containers: ${due.join(", ")}`);
 }
