@@ -2,13 +2,13 @@
 
 import { resolve } from "node:path";
 import { compact } from "../../base/data/compact.ts";
-import { isSystemPath } from "../../scheduler/marathon/model/host-paths.ts";
-
+import { keepsFiles } from "../../scheduler/marathon/core/instances/kept-files.ts";
+import type { AppSpec } from "../../scheduler/marathon/model/app.ts";
 import { idErrors } from "../../scheduler/marathon/model/path-id.ts";
 import { buildSpecOf } from "../images/build-spec.ts";
 import { keyProblems } from "./check-keys.ts";
 import { translateDatabase } from "./database/translate-database.ts";
-import { isInside, type PlannedMount, planStorage } from "./plan-storage.ts";
+import { isInside, planStorage } from "./plan-storage.ts";
 import { type Model, type Project, runsToCompletion, type Service } from "./project.ts";
 import { parseSettings, type Settings } from "./settings.ts";
 import { tidyWarnings } from "./tidy-warnings.ts";
@@ -48,11 +48,13 @@ export function translateProject(project: Project, facts: Facts): Translation {
   const contexts = written.map((context) => databases.get(context.name)?.client ?? context);
   const storage = planStorage(contexts);
   const ports = translatePorts(contexts, storage);
+  const specs = new Map<string, AppSpec>();
   const apps = contexts.map((context) => {
     const app = translateService(context, { contexts, storage, ports });
     const secrets = collected.secrets.get(context.name);
     const whole = secrets?.size ? { ...app, secrets: Object.fromEntries(secrets) } : app;
-    validateTranslatedApp(context, whole);
+    const spec = validateTranslatedApp(context, whole);
+    if (spec !== undefined) specs.set(spec.id, spec);
     return whole;
   });
   return {
@@ -74,7 +76,10 @@ export function translateProject(project: Project, facts: Facts): Translation {
     endpoints: [...ports.values()].flatMap(({ endpoints }) => endpoints),
     volatile: contexts
       .filter(({ name, service }) => !service["read_only"] && !runsToCompletion(model, name))
-      .filter(({ name }) => !storage.get(name)?.some(keepsData) && !databases.has(name))
+      .filter(({ name, appId }) => {
+        const spec = specs.get(appId);
+        return spec !== undefined && !keepsFiles({ apps: specs }, spec) && !databases.has(name);
+      })
       .map(({ name, appId }) => ({ service: name, appId })),
     databaseServices: [...databases.values()].map(({ database }) => database),
     problems: [
@@ -84,10 +89,6 @@ export function translateProject(project: Project, facts: Facts): Translation {
     ],
   };
 }
-
-const keepsData = ({ mount, source }: PlannedMount): boolean =>
-  !mount.read_only &&
-  (source.kind === "host" ? !isSystemPath(source.path) : ["volume", "driver"].includes(source.kind));
 
 /** Compose allows capitals and underscores, and names such as `tasks` that Marathon's routes reserve. */
 export function idSegment(name: string): string {

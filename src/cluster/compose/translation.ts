@@ -93,7 +93,7 @@ export interface Translation {
   /** For `inspectImage`: the apps that are not built. */
   readonly pulls: readonly InspectImageRequest[];
   readonly endpoints: readonly Endpoint[];
-  /** The long-running services that can write files, but only to their containers. */
+  /** The long-running services that can write files to their containers, and lose them at a restart. */
   readonly volatile: readonly { readonly service: string; readonly appId: string }[];
   /** Empty in a preview, which runs them as containers. */
   readonly databaseServices: readonly DatabaseService[];

@@ -1,7 +1,9 @@
 /** Runs Marathon's parser and validator, so that their errors are reported with the others, and without a cluster. Pure. */
+
 import type { JsonObject } from "../../base/data/json.ts";
 import { invalidProxyLabels } from "../../scheduler/haproxy-bridge/label-problems.ts";
 import { ApiError, type Violation } from "../../scheduler/marathon/model/api-error.ts";
+import type { AppSpec } from "../../scheduler/marathon/model/app.ts";
 import { applyUpdate } from "../../scheduler/marathon/model/app-update.ts";
 import { parseAppUpdate } from "../../scheduler/marathon/model/parse/parse-app.ts";
 import { validateApp } from "../../scheduler/marathon/model/validate/validate-app.ts";
@@ -24,17 +26,23 @@ const origins: readonly (readonly [path: string, key: string])[] = [
   ["/upgradeStrategy", "x-provision"],
 ];
 
-export function validateTranslatedApp({ appId, reject }: ServiceContext, app: JsonObject): void {
+/** Returns the parsed app, or undefined if it is invalid. */
+export function validateTranslatedApp(
+  { appId, reject }: ServiceContext,
+  app: JsonObject,
+): AppSpec | undefined {
   try {
     const spec = applyUpdate(appId, undefined, parseAppUpdate(app, []));
     for (const { label, problem } of invalidProxyLabels(spec.labels))
       reject("x-provision.labels", `${label}: ${problem}`);
     validateApp(spec);
+    return spec;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     for (const { path, errors } of error.body["details"] as unknown as readonly Violation[]) {
       const key = origins.find(([prefix]) => path.startsWith(prefix))?.[1] ?? "";
       reject(key, `Marathon rejects ${path} of ${appId}: ${errors.join("; ")}`);
     }
+    return undefined;
   }
 }

@@ -24,7 +24,7 @@ export class KeptFilesReporter {
   readonly #options: KeptFilesReporterOptions;
   readonly #timer: Timer;
   #isStopped = false;
-  #reported: { readonly summary: string; readonly at: number } | undefined;
+  #reported: { readonly snapshot: string; readonly at: number } | undefined;
   #isBusy = false;
 
   constructor(options: KeptFilesReporterOptions) {
@@ -45,12 +45,12 @@ export class KeptFilesReporter {
     const wanted = wantedKeysOf(state);
     if (wanted.length === 0 && state.projects.size === 0 && this.#reported === undefined) return;
     // A destroyed service's container can be removed only after its deployment has stopped it.
-    const [summary, at] = [JSON.stringify([wanted, state.deployments.size]), clock.monotonic()];
-    if (summary === this.#reported?.summary && at - this.#reported.at < repeatMs) return;
+    const [snapshot, at] = [JSON.stringify([wanted, state.deployments.size]), clock.monotonic()];
+    if (snapshot === this.#reported?.snapshot && at - this.#reported.at < repeatMs) return;
     this.#isBusy = true;
     const listed = await agents.list().catch(() => undefined);
     await pLimit(maxConcurrentReports).map(listed ?? [], (agent) => this.#report(agent));
-    if (listed !== undefined) this.#reported = { summary, at };
+    if (listed !== undefined) this.#reported = { snapshot, at };
     this.#isBusy = false;
   }
 

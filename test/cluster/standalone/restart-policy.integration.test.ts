@@ -1,6 +1,6 @@
 /** `restartPolicy` and `runToCompletion` with real daemons, Docker and the command line. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { runCommandLine } from "../../../src/cli/main.ts";
@@ -64,6 +64,52 @@ describe.skipIf(because(whyNoBusyboxImage))("apps that may exit", () => {
     docker("exec", second, "touch", "/done");
     await eventually(() => app("list")).toMatch(/\/db +completed +0\/1/);
     expect(container()).toBe("");
+  });
+
+  test("a service with a host path gets its files back after a crash and a reboot, until it is destroyed", async () => {
+    const data = join(workDir, "data");
+    mkdirSync(data);
+    const owned = `label=provision.agent=${hostname()}:${join(workDir, "agent")}`;
+    const containers = (...more: string[]): string =>
+      docker("ps", "-q", "--filter=label=files", ...more).trim();
+    const inside = (script: string): string => docker("exec", containers(), "sh", "-c", script);
+    const listing =
+      "cd /; find app bin/yes bin/vi -exec stat -c '%N %a %u %h' {} + 2>&1 | sort; cat app/file";
+    const restart = async (cause: (container: string) => unknown): Promise<void> => {
+      const [container, before] = [containers(), inside(listing)];
+      await cause(container);
+      await eventually(() => containers()).not.toMatch(new RegExp(`^(${container})?$`));
+      expect(inside(listing)).toBe(before);
+    };
+    await app("deploy -", {
+      id: "files/web",
+      ...server,
+      env: { PASSWORD: "not-for-images" },
+      labels: { PROVISION_COMPOSE_SERVICE: "web" },
+      container: {
+        docker: { image, parameters: [{ key: "label", value: "files" }] },
+        volumes: [{ containerPath: "/app/data", hostPath: data, mode: "RW" }],
+      },
+    });
+    inside(
+      `cd /app; echo invoice >file; ln file link; touch data/v "é$(printf %0120d 1)"; chown 3000000 . file data; rm /bin/yes`,
+    );
+    await restart((container) => docker("kill", container));
+
+    inside("rm /bin/vi /app/link");
+    await restart(async (container) => {
+      await cluster.stop({ keepTasks: true });
+      docker("kill", container);
+      await start();
+    });
+    await eventually(() => containers("-a")).toBe(containers());
+    const used = docker("inspect", "-f", "{{.Image}}", containers()).trim();
+    expect(docker("image", "inspect", "-f", "{{len .RootFS.Layers}}", used).trim()).toBe("2");
+    expect(docker("image", "inspect", used)).not.toContain("not-for-images");
+
+    await eventually(() => app("list")).toMatch(/\/files\/web +running/);
+    await app("destroy files/web --yes");
+    await eventually(() => containers("-a") + docker("images", "-aq", "--filter", owned)).toBe("");
   });
 
   test("a migration runs once before the apps that depend on it, and they keep running if it fails", async () => {

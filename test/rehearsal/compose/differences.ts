@@ -15,7 +15,6 @@ import { type Images, scenarios } from "./scenarios.ts";
 /** By observation: its row in "Differences from Docker Compose", and its value under Compose and on the cluster. */
 const listed: Record<string, [row: string, compose: unknown, cluster: unknown]> = {
   "first start: a mounted project file is writable": ["Mounted project files", "yes", "no"],
-  "crash: files outside volumes are kept": ["Files outside volumes", true, false],
   "crash: restarts without a restart key": ["A crash without `restart`", 0, 1],
   "release: the host name is kept": ["Host name", false, true],
   "unchanged redeploy: one-shot services that ran": ["A completed one-shot service", ["schema", "seed"], []],

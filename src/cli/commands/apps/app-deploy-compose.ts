@@ -208,7 +208,7 @@ function unsavedFilesNote({ translation, apps }: Release): string | undefined {
     added.map(({ service }) => service),
     10,
   );
-  return `unlike Docker, the cluster discards a container's files when it restarts. These services have no volume: ${names}`;
+  return `unlike under Docker, these services lose their container's files when they restart, because no volume keeps them on one agent: ${names}`;
 }
 
 async function printUrls(

@@ -413,3 +413,22 @@ test("a canary's countdown to automatic promotion is reported every 30 s, and ca
   ]);
   expect((await followed(moments, { timeoutMs: 5_000 })).outcome.kind).toBe("gaveUp");
 });
+
+const unconfirmed: Moment = {
+  apps: released(versions.now).apps?.map((app) => ({ ...app, unconfirmedTasks: ["t"] })) ?? [],
+};
+const longerThanTheWatch = Array<Moment>(30).fill(unconfirmed);
+
+test.each<[string, Moment, string]>([
+  ["is done when its agent confirms that it runs", released(versions.now), "done"],
+  ["fails when its exit is reported after the watch", { apps: [appOf({ tasksRunning: 0 })] }, "failed"],
+  ["is never done without a confirmation", unconfirmed, "gaveUp"],
+  [
+    "is done while it restarts after its work",
+    { apps: [appOf({ tasksRunning: 0, isRestarting: true })] },
+    "done",
+  ],
+])("a new instance on a slow agent %s", async (_what, last, kind) => {
+  const { outcome, looks } = await followed([...longerThanTheWatch, last]);
+  expect([outcome.kind, looks > longerThanTheWatch.length]).toEqual([kind, true]);
+});

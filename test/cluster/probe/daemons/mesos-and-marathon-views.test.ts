@@ -421,3 +421,27 @@ test("the Marathon view lists unreadable apps, and fetches versions for at most 
     ],
   });
 });
+
+test("an exit with 0 counts toward a crash loop only if it comes before the minimum uptime", async () => {
+  const task = (id: string, state: string, seconds: number, mark?: string) => ({
+    id,
+    state,
+    statuses: [
+      { state: "TASK_RUNNING", timestamp: 10 },
+      { state, timestamp: 10 + seconds, labels: mark && [{ key: "running_mark", value: mark }] },
+    ],
+  });
+  const tasks = [
+    task("worker", "TASK_FINISHED", 1, "1"),
+    task("upstream-worker", "TASK_FINISHED", 15),
+    task("at-once", "TASK_FINISHED", 1),
+    task("reported-late", "TASK_FINISHED", 15, "0"),
+    task("crash", "TASK_FAILED", 15, "1"),
+  ];
+  const answers = {
+    "/master/slaves": jsonResponse({ slaves: [] }),
+    "/master/tasks": jsonResponse({ tasks }),
+  };
+  const ended = (await queryMesosView(answering(answers), toHere, { withAllTasks: false }))?.led?.ended;
+  expect(ended?.map(({ app }) => app)).toEqual(["/at-once", "/reported-late", "/crash"]);
+});

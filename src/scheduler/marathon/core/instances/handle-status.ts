@@ -232,7 +232,7 @@ function handleTerminal(draft: Draft, instance: Instance, reported: TaskStatus):
   const cause = agentCheckFailureCause(draft.state, instance);
   // The exit depends on the instance's port states, which are removed with it.
   const exit = recordExit(draft, instance, status);
-  const isClean = isCleanRestart(draft, instance, status);
+  const isClean = !isHalfMade && isCleanRestart(draft, instance, status);
   draft.removeInstance(instance);
   emitInstanceChange(draft, instance, status.state.slice("TASK_".length));
   if (!isMeantToRun(instance) || exit?.isCompleted) return;

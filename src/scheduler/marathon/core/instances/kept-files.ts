@@ -1,7 +1,7 @@
 /** Decides which instances get their predecessor's container files, and which files the agents must keep. Pure. */
 import { isComposeService } from "../../../compose-service-label.ts";
 import { isDatabaseApp } from "../../../databases.ts";
-import type { AppDefinition, UpgradeStrategy } from "../../model/app.ts";
+import type { AppDefinition, AppSpec, UpgradeStrategy } from "../../model/app.ts";
 import { appStepsOf } from "../../model/deployment.ts";
 import { usesGroupVolumes } from "../../model/group-volumes.ts";
 import { namesOneHost } from "../../model/host-volumes.ts";
@@ -11,19 +11,19 @@ import { definitionOf, instancesOf, type MarathonState } from "../state.ts";
 import { effectiveDefinitionOf } from "./readiness.ts";
 import { deploymentOf } from "./target.ts";
 
-/**
- * Returns the key of the app's container files, which a restart keeps and a change of the definition does not. Undefined
- * unless the app is a Compose service that stays on its agent anyway.
- */
-export function filesKeyOf(state: MarathonState, app: AppDefinition | undefined): string | undefined {
-  if (app === undefined || !isComposeService(app) || app.runToCompletion || isDatabaseApp(app))
-    return undefined;
+/** True for a long-running Compose service that can write files, and stays on its agent anyway. */
+export function keepsFiles(state: Parameters<typeof dataPathsOf>[0], app: AppSpec): boolean {
+  if (!isComposeService(app) || app.runToCompletion || isDatabaseApp(app)) return false;
   if (app.container?.docker?.parameters.some(({ key, value }) => key === "read-only" && value !== "false"))
-    return undefined;
-  const stays =
-    usesGroupVolumes(app) || app.constraints.some(namesOneHost) || dataPathsOf(state, app).length > 0;
-  return stays ? `${app.id} ${app.restartOf ?? app.lastConfigChangeAt}` : undefined;
+    return false;
+  return usesGroupVolumes(app) || app.constraints.some(namesOneHost) || dataPathsOf(state, app).length > 0;
 }
+
+/** Returns the key of the app's container files. A restart keeps it, and a change of the definition does not. */
+export const filesKeyOf = (state: MarathonState, app: AppDefinition | undefined): string | undefined =>
+  app !== undefined && keepsFiles(state, app)
+    ? `${app.id} ${app.restartOf ?? app.lastConfigChangeAt}`
+    : undefined;
 
 /** Returns the strategy for replacing `old`. To pass their files on, restarted instances stop first, one at a time. */
 export function strategyKeepingFiles(

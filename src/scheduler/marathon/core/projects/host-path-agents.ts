@@ -16,7 +16,10 @@ const writtenPathsOf = (app: AppSpec): readonly string[] => [
 ];
 
 /** Returns the host paths that the app writes, or reads while another service of its project writes them. */
-export function dataPathsOf({ apps }: Pick<MarathonState, "apps">, app: AppSpec): readonly string[] {
+export function dataPathsOf(
+  { apps }: { readonly apps: ReadonlyMap<AppId, AppSpec> },
+  app: AppSpec,
+): readonly string[] {
   if (!followsHostPaths(app)) return [];
   if (!isComposeService(app)) return writtenPathsOf(app);
   const hasWriter = (path: string): boolean =>

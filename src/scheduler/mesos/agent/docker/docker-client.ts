@@ -107,7 +107,7 @@ function sendOrThrow<T>(call: SocketCall, read: (response: IncomingMessage) => P
 
 /** Makes a call that has no CLI form, and returns its JSON, if any. Rejects if Docker fails. */
 export const askEngine = (engine: EngineConnection, call: EngineRequest): Promise<unknown> =>
-  sendOrThrow({ ...engine, ...call }, async (response) => JSON.parse((await text(response)) || "null"));
+  sendOrThrow({ ...engine, ...call }, async (response) => parseJson((await text(response)) || "null"));
 
 /** Passes the body of a GET to `read`, which need not read all of it. Rejects if Docker fails. */
 export const streamFromEngine = <T>(

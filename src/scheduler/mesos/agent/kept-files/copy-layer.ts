@@ -1,8 +1,10 @@
 /** Reproduces a stopped container's writable layer in a container that has not started. Needs a local engine. */
+
 import { randomUUID } from "node:crypto";
 import { posix } from "node:path";
 import { pack } from "tar-stream";
 import { z } from "zod";
+import { parseJson } from "../../../../base/data/parse-json.ts";
 import { askEngine, type EngineConnection, streamFromEngine } from "../docker/docker-client.ts";
 import { helperContainerName, ownerLabel } from "../docker/docker-command.ts";
 import { filterTar } from "./filter-tar.ts";
@@ -65,7 +67,7 @@ export async function imageWithout(
   if (layer.deleted.length === 0) return image;
   const earlier = z
     .array(z.string())
-    .parse(image === base ? [] : JSON.parse(Config.Labels[deletedLabel] ?? "[]"));
+    .parse(image === base ? [] : parseJson(Config.Labels[deletedLabel] ?? "[]"));
   const deleted = [
     ...earlier.filter((path) => !layer.deleted.some((one) => isWithin(path, one))),
     ...layer.deleted,

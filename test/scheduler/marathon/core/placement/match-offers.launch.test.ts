@@ -213,7 +213,7 @@ describe("launching", () => {
     world.offer({ a1: { ports: "31000-31000" } });
     expect(world.launches()[0]).toMatchObject({
       container: { type: "DOCKER", docker: { image: "img", network: "BRIDGE" } },
-      labels: { labels: [{ key: "provision.exposed-ports", value: "31000" }] },
+      labels: { labels: expect.arrayContaining([{ key: "provision.exposed-ports", value: "31000" }]) },
     });
     expect(world.launches()[0]?.container?.docker?.port_mappings).toBeUndefined();
   });

@@ -33,7 +33,12 @@ test.each<[string, JsonObject, object]>([
     { cmd: "serve", resourceLimits: { cpus: 2, mem: "unlimited" } },
     {
       limits: { cpus: { value: 2 }, mem: { value: Number.MAX_VALUE } },
-      labels: { labels: [{ key: "provision.oom-order" }] },
+      labels: {
+        labels: [
+          { key: "provision.oom-order", value: "true" },
+          { key: "provision.confirm-running", value: "true" },
+        ],
+      },
     },
   ],
   [

@@ -353,13 +353,22 @@ describe("the Docker engine client", () => {
     expect(await awaitContainerExit(taskWith(), engine, signal)).toBeUndefined();
   });
 
-  test("removes only this agent's containers that belong to no task, once Docker responds", async () => {
-    const names = [containerName("known"), containerName("lost"), "other"].join("\n");
-    answering(runTool, refuses("down"), says(names), says(""), says(""), says(containerName("known")));
+  test("removes only this agent's containers that belong to no task and keep no files, once Docker responds", async () => {
+    const names = [containerName("known"), containerName("lost"), "mesos-kept", "other"].join("\n");
+    const unkept = names.replace("mesos-kept", "");
+    answering(
+      runTool,
+      refuses("down"),
+      says(names),
+      says(""),
+      says(unkept),
+      says(""),
+      says(containerName("known")),
+    );
     for (const _ of [1, 2]) await removeOrphans(engine, "me", (id) => id === "known", signal);
     const calls = vi.mocked(runTool).mock.calls.map(([, words]) => words.join(" "));
-    const [, listing, stop, removal, ...rest] = calls;
-    expect(stop).toBe("stop mesos-lost");
+    const [, listing, stop, , removal, ...rest] = calls;
+    expect(stop).toBe("stop mesos-lost mesos-kept");
     expect([removal, rest.length]).toEqual([`rm -f -v ${containerName("lost")}`, 1]);
     expect(listing).toMatch(/^ps -a .*--filter label=\S+=me /);
     expect([vi.mocked(pause).mock.calls, log.mock.calls]).toEqual([

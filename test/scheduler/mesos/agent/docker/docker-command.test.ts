@@ -30,7 +30,8 @@ const run = (more: Partial<DockerRun>): string =>
   ).join(" ");
 
 const head = "docker run --cpu-shares 512 --memory 67108864 --pids-limit 99 -e A";
-const tail = "--name mesos-c1 --label provision.agent=/w --sig-proxy=false --detach=false --restart=no";
+const tail =
+  "--name mesos-c1 --label provision.agent=/w --label=provision.kept-files= --sig-proxy=false --detach=false --restart=no";
 
 describe("docker run", () => {
   test("joins a group network without the host's resolver options, and binds only internal ports to the given address", () => {

@@ -268,6 +268,7 @@ test("orphaned containers of this agent are removed, and no others", async () =>
   expect(docker.told).toEqual([
     "ps -a --no-trunc --filter label=provision.agent=/w --format {{.Names}}",
     "stop mesos-old mesos-old.image-2",
+    'ps -a --no-trunc --filter label=provision.agent=/w --format {{if not (.Label "provision.kept-files")}}{{.Names}}{{end}}',
     "rm -f -v mesos-old mesos-old.image-2",
   ]);
 });

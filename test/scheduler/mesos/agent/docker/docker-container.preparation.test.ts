@@ -435,7 +435,7 @@ test("an exited container is removed with its volumes after the removal delay", 
   onTestFinished(() => void vi.useRealTimers());
   const options = { docker: "d", owner: "o", cfsQuota: false, pullTimeoutMs: 1, removeDelayMs: 9 };
   vi.mocked(runToolThrottled).mockClear();
-  dockerDriver({} as ContainerContext, options).tidy({ containerId: "c" } as AgentTask);
+  dockerDriver({} as ContainerContext, options).tidy({ containerId: "c", info: {} } as AgentTask);
   vi.advanceTimersByTime(8);
   expect(runToolThrottled).not.toHaveBeenCalled();
   vi.advanceTimersByTime(1);
