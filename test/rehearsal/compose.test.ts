@@ -89,7 +89,7 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
   test("volume data survives removing the services that mount it and deploying them again", async () => {
     const whole = readFileSync(inProject("compose.yml"));
     example.edit("compose.yml", /^services:.*?(?=^ {2}redis:)/ms, "services:\n");
-    expect(await deploy()).toMatch(/warning: this deployment destroys .*\/wordcount\/db/);
+    expect(await deploy("--yes")).toMatch(/warning: this deployment destroys .*\/wordcount\/db/);
     expect(await succeed("volume", "list")).toMatch(/db-data.*orphaned/);
     writeFileSync(inProject("compose.yml"), whole);
     expect(urlsIn(await deploy())).toEqual([url]);

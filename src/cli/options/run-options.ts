@@ -181,6 +181,6 @@ export const drainOptions: readonly OptionSpec[] = [
   {
     long: "yes",
     short: "y",
-    help: "do not ask for confirmation when apps have persistent volumes on the hosts",
+    help: "do not ask for confirmation when apps keep data on the hosts",
   },
 ];

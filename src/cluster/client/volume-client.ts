@@ -4,7 +4,9 @@ import { type MarathonClient, MarathonRejectedError } from "./marathon-client.ts
 
 export const backupStatusSchema = z.looseObject({
   schedules: z.array(z.string()).optional(),
-  last: z.looseObject({ at: z.string(), check: z.string().optional() }).optional(),
+  last: z
+    .looseObject({ at: z.string(), snapshot: z.string().optional(), check: z.string().optional() })
+    .optional(),
   failure: z.looseObject({ at: z.string(), message: z.string() }).optional(),
   overdue: z.boolean(),
 });

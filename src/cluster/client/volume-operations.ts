@@ -15,6 +15,7 @@ const snapshotSchema = z.looseObject({
   apps: texts,
   instance: z.number().optional(),
   volumes: texts,
+  volumeIds: texts.optional(),
   bytes: z.number(),
   isOfReplaced: z.boolean().optional(),
 });

@@ -13,6 +13,7 @@ import {
 } from "../../../cluster/operations/apps/rollback.ts";
 import { composeServiceOf } from "../../../scheduler/marathon/model/compose-keys.ts";
 import { parentOf } from "../../../scheduler/marathon/model/path-id.ts";
+import { confirmRisks } from "../../confirm.ts";
 import { badUsage } from "../../options/parse-options.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { fetchCurrentApps, instanceCountsBeforeFailure } from "./app-deploy.ts";
@@ -20,7 +21,7 @@ import { followDeploymentToExitCode } from "./app-follow.ts";
 import { fetchExistingApp, notFoundError, parseMarathonId } from "./app-inspect.ts";
 import { reportLeftovers } from "./app-leftovers.ts";
 import { restartWithPull } from "./app-pull.ts";
-import { confirmAfterWarning, warnOfRollback, warnOfWriters } from "./app-warnings.ts";
+import { warnOfRollback, warnOfWriters } from "./app-warnings.ts";
 
 const forceParameter = ({ options }: AppCommandContext): string => `force=${options.has("force")}`;
 const pathOf = ({ id }: App): string => `/v2/apps${encodeURI(id)}`;
@@ -71,8 +72,9 @@ async function scaleTo(
   { instances, verb }: { readonly instances: number; readonly verb: string },
 ): Promise<number> {
   const change = { action: `${verb} ${app.id}`, app, next: { ...app, instances }, restarts: false };
-  if (instances > 1 && warnOfWriters(call, change) && !(await confirmAfterWarning(call)))
-    return exitCodes.nothingRun;
+  const risks = instances > 1 ? warnOfWriters(call, change) : [];
+  // A start returns to a count that the app has already had.
+  if (verb !== "start" && !(await confirmRisks(call, change.action, risks))) return exitCodes.nothingRun;
   const started = await call.marathon.ask(`${pathOf(app)}?${forceParameter(call)}`, marathonSchemas.started, {
     action: change.action,
     method: "PUT",
@@ -85,7 +87,7 @@ async function scaleTo(
 export async function restartApp(call: AppCommandContext): Promise<number> {
   const app = await fetchExistingApp(call.marathon, call.words[0]);
   const change = { action: `restart ${app.id}`, app, next: app, restarts: true };
-  if (warnOfWriters(call, change) && !(await confirmAfterWarning(call))) return exitCodes.nothingRun;
+  if (!(await confirmRisks(call, change.action, warnOfWriters(call, change)))) return exitCodes.nothingRun;
   if (call.options.has("pull")) return await restartWithPull(call, app);
   const started = await call.marathon.ask(
     `${pathOf(app)}/restart?${forceParameter(call)}`,
@@ -174,8 +176,8 @@ async function rollBackVersion(call: AppCommandContext, app: App): Promise<numbe
       id: app.id,
       name: `version ${version}`,
     });
-  const warned = warnOfRollback(call, { action, app, next: { ...target, instances: app.instances } });
-  if (warned.length > 0 && !(await confirmAfterWarning(call))) return exitCodes.nothingRun;
+  const risks = warnOfRollback(call, { action, app, next: { ...target, instances: app.instances } });
+  if (!(await confirmRisks(call, action, risks))) return exitCodes.nothingRun;
   const printRollback = (how: string): void => {
     for (const line of [`${how} back ${app.id} to version ${target.version}`, ...changedLines(app, target)])
       io.stdout(`${stripControls(line)}\n`);

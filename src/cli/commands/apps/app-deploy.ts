@@ -7,6 +7,7 @@ import type { z } from "zod";
 import { compact } from "../../../base/data/compact.ts";
 import { ProvisionError } from "../../../base/errors/errors.ts";
 import { exitCodes } from "../../../base/errors/exit-codes.ts";
+import { joinTruncated } from "../../../base/text/join-truncated.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
 import {
   type App,
@@ -36,6 +37,7 @@ import { formatAnyError } from "../../../provisioning/reporting/format-error.ts"
 import { ApiError } from "../../../scheduler/marathon/model/api-error.ts";
 import { commonIdPrefix, isWithin } from "../../../scheduler/marathon/model/path-id.ts";
 import { cyclicDependenciesMessage } from "../../../scheduler/marathon/model/validate/violation.ts";
+import { confirmRisks } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { readDefinitionFile } from "../marathon/definition-file.ts";
@@ -48,7 +50,13 @@ import {
 } from "./app-follow.ts";
 import { withBuilds } from "./app-images.ts";
 import { reportOutdatedApps, reportUnchangedApps } from "./app-stale.ts";
-import { confirmAfterWarning, warnOfAccessChange, warnOfDataRisks } from "./app-warnings.ts";
+import {
+  type Warned,
+  warn,
+  warnOfAccessChange,
+  warnOfDataRisks,
+  warnOfDetachedData,
+} from "./app-warnings.ts";
 import { pinAppImages } from "./pin-images.ts";
 
 export async function deployFiles(call: AppCommandContext): Promise<number> {
@@ -108,7 +116,7 @@ export interface DeploySteps {
   readonly prepare?: (() => Promise<void>) | undefined;
   /** Masks secrets that the definitions contain. */
   readonly hide?: (text: string) => string;
-  /** The risks that the caller has warned of. They need confirmation. */
+  /** The risks that the caller has warned of, each completing "it would …". They need confirmation. */
   readonly risks?: readonly string[];
 }
 
@@ -119,32 +127,55 @@ export async function deployApps(
 ): Promise<FollowResult> {
   const { options, io } = call;
   const ids = declared.flatMap(appIdsIn);
+  const targets = declared.map(({ id }) => id);
   // A requested host name may conflict with any app, so fetch all of them.
-  const currentApps = await fetchCurrentApps(call, requestsHostNames(declared) ? ["/"] : ids);
+  const currentApps = await fetchCurrentApps(
+    call,
+    requestsHostNames(declared) ? ["/"] : [...ids, ...targets],
+  );
   for (const text of hostNameConflicts(declared, currentApps)) io.stderr(`warning: ${stripControls(text)}\n`);
   const counts = await instanceCountsBeforeFailure(
     call,
     currentApps.filter(({ id, instances }) => instances === 0 && ids.includes(id)),
   );
   const all = declared.map((one) => ({ ...one, json: withDefaults(one, counts) }));
-  const existing = new Map(currentApps.map((app) => [app.id, app]));
-  const warned = all.flatMap(appsIn).flatMap(({ id, json }) => {
+  // An app that a failure suspended is compared as it was before.
+  const existing = new Map(
+    currentApps.map((app) => [app.id, { ...app, instances: counts.get(app.id) ?? app.instances }]),
+  );
+  const found = all.flatMap(appsIn).flatMap(({ id, json }): readonly Warned[] => {
     const app = existing.get(id);
     // A definition with a version asks for that stored version, whose volumes the file does not show.
-    const access = app && json["version"] === undefined ? warnOfAccessChange(call, app, json) : undefined;
-    return [access ?? [], warnOfDataRisks(call, { id, json }, app)].flat();
+    if (app === undefined || json["version"] !== undefined) return [warnOfDataRisks(call, { id, json }, app)];
+    // The caller compares the volumes of a project.
+    const detached = release === undefined ? warnOfDetachedData(call, app, json) : [];
+    return [
+      warnOfAccessChange(call, app, json),
+      warnOfDataRisks(call, { id, json }, app),
+      { risks: detached, warnings: [] },
+    ];
   });
+  const warned = found.flatMap(({ warnings }) => warnings);
   const apps = all.filter(({ kind }) => kind === "app");
   const groups = all.filter(({ kind }) => kind === "group");
   const changes = [
     ...(apps.length === 0 ? [] : [appsChange(apps, currentApps)]),
     ...groups.map((group) => groupChange(group, release)),
   ].map((change, index) => ({ ...change, isLater: index > 0, warned, startedAt }));
-  if (options.has("dry-run")) return await showPlan(call, changes, hide);
+  const dropped = release === undefined ? await warnOfDroppedApps(call, changes, currentApps) : [];
+  // A preview is disposable, and follows its branch wherever that goes.
+  const asked = options.has("preview") ? [] : [...risks, ...found.flatMap((one) => one.risks), ...dropped];
+  const isConfirmed = (): Promise<boolean> => confirmRisks(call, `deploy ${joinTruncated(targets)}`, asked);
+  if (options.has("dry-run")) {
+    await showPlan(call, changes, hide);
+    await isConfirmed();
+    return exitCodes.fine;
+  }
   // Validate the changes before anything is stored. Their warnings are printed when they are sent.
-  for (const change of changes.slice(prepare === undefined ? 1 : 0))
+  // A forced request skips Marathon's checks for a second writer, so its dry run makes them.
+  for (const change of changes.slice(prepare === undefined && !options.has("force") ? 1 : 0))
     await planOf(withoutWarnings(call), change);
-  if (risks.length + warned.length > 0 && !(await confirmAfterWarning(call))) return exitCodes.nothingRun;
+  if (!(await isConfirmed())) return exitCodes.nothingRun;
   await prepare?.();
   for (const [index, change] of changes.entries()) {
     const code = await deployChange(call, change, currentApps);
@@ -156,6 +187,31 @@ export async function deployApps(
     return code;
   }
   return exitCodes.fine;
+}
+
+/** Warns of the apps that a group's file no longer lists. The plan decides, because an omitted list keeps its members. */
+async function warnOfDroppedApps(
+  call: AppCommandContext,
+  changes: readonly Change[],
+  currentApps: readonly App[],
+): Promise<readonly string[]> {
+  const dropped: string[] = [];
+  for (const change of changes) {
+    const { group, ids } = change;
+    if (group === undefined || !currentApps.some(({ id }) => isWithin(id, group) && !ids.includes(id)))
+      continue;
+    const plan =
+      (await planOf(withoutWarnings(call), change)) ?? (await planHere(withoutWarnings(call), change));
+    if (plan !== "cycle")
+      dropped.push(...plan.flatMap(({ app, effect }) => (effect.startsWith("deleted") ? app : [])));
+  }
+  if (dropped.length === 0) return [];
+  const names = joinTruncated(dropped, 10);
+  return warn(
+    call,
+    `this deployment destroys ${names}, which the file does not list. Volumes are kept.`,
+    `destroy ${names}`,
+  );
 }
 
 /**
@@ -381,7 +437,9 @@ async function planOf(
   change: Change,
 ): Promise<readonly PlannedApp[] | "cycle" | undefined> {
   try {
-    const path = `${change.planPath}${call.options.has("force") ? "&force=true" : ""}`;
+    // In a dry run, Marathon's `force` only lifts its checks for a second writer.
+    const isForced = call.options.has("force") && call.options.has("allow-data-loss");
+    const path = `${change.planPath}${isForced ? "&force=true" : ""}`;
     return (await put(call, change, { path, schema: marathonSchemas.plan, verb: "plan" })).changes;
   } catch (error) {
     if (error instanceof MarathonRejectedError && error.status === 404) return undefined;
@@ -394,7 +452,7 @@ async function showPlan(
   call: AppCommandContext,
   changes: readonly Change[],
   hide?: (text: string) => string,
-): Promise<number> {
+): Promise<void> {
   for (const change of changes) {
     const shown = (await planOf(call, change)) ?? (await planHere(call, change));
     if (shown === "cycle") {
@@ -409,7 +467,6 @@ async function showPlan(
     const unchanged = shown.filter(({ effect }) => effect === "unchanged").map(({ app }) => app);
     await reportOutdatedApps(call, unchanged, unchanged.length === shown.length);
   }
-  return exitCodes.fine;
 }
 
 /** Computes the plan locally, for upstream Marathon and for older built-in versions without a dry run. */

@@ -10,13 +10,14 @@ import { alignColumns } from "../../../cluster/operations/status-text.ts";
 import { jsonLine } from "../../../provisioning/reporting/mask-secrets.ts";
 import { isComposeService } from "../../../scheduler/compose-service-label.ts";
 import { parentOf } from "../../../scheduler/marathon/model/path-id.ts";
+import { confirmRisks } from "../../confirm.ts";
 import { badUsage } from "../../options/parse-options.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { fetchCurrentApps } from "./app-deploy.ts";
 import { followDeploymentToExitCode } from "./app-follow.ts";
 import { notFoundError, parseMarathonId } from "./app-inspect.ts";
 import { rejectRemovedImage } from "./app-rollback-image.ts";
-import { confirmAfterWarning, warnOfRollback } from "./app-warnings.ts";
+import { warnOfRollback } from "./app-warnings.ts";
 import { localUser } from "./release-origin.ts";
 
 interface ListedProject {
@@ -121,7 +122,8 @@ export async function rollBackProject(call: AppCommandContext, project: ListedPr
     latest?.state === "failed" && undoes !== undefined && ![latest.id, latest.undoes].includes(undoes);
   if (isBack)
     warn(`release ${latest.id} failed and is already rolled back; this also undoes release ${undoes}`);
-  if ((isBack || risks.length > 0) && !(await confirmAfterWarning(call))) return exitCodes.nothingRun;
+  const undone = isBack ? [`also undo release ${undoes}`] : [];
+  if (!(await confirmRisks(call, action, [...risks, ...undone]))) return exitCodes.nothingRun;
   const print = (how: string): void => {
     const undoing = undoes === undefined ? "" : `, undoing release ${undoes}`;
     const lines = [`${how} back ${id} to release ${restores}${undoing}`, ...planLines(changes)];

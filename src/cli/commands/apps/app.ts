@@ -1,6 +1,7 @@
 /** `provision app …`: manages a cluster's apps, either over SSH using the inventory or through Marathon's URL. */
 
 import type { Command } from "../../io.ts";
+import { allowDataLoss } from "../../options/data-loss-option.ts";
 import { badUsage, type OptionSpec } from "../../options/parse-options.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { type LocalSubcommand, marathonCommand, type Subcommand } from "../marathon/marathon-command.ts";
@@ -10,9 +11,9 @@ import { checkPreviewAction, checkPreviewName } from "./preview-name.ts";
 
 const json: OptionSpec = { long: "json", help: "print Marathon's response as JSON" };
 const force: OptionSpec = { long: "force", help: "override a deployment that is in progress" };
-const forceWriters: OptionSpec = {
-  ...force,
-  help: "override a deployment that is in progress, and allow two instances on one database directory",
+const allowWriters: OptionSpec = {
+  ...allowDataLoss,
+  help: "with --force: allow two instances on one database directory",
 };
 const timeout: OptionSpec = {
   long: "timeout",
@@ -22,14 +23,14 @@ const timeout: OptionSpec = {
 const yes: OptionSpec = {
   long: "yes",
   short: "y",
-  help: "do not ask for confirmation after a warning",
+  help: "confirm the risks that the command warns of; needed without a terminal",
 };
 const pull: OptionSpec = {
   long: "pull",
   yieldsPrefix: true,
   help: "pull the image again, and release the build that its tag now names",
 };
-const deploymentOptions = [timeout, forceWriters];
+const deploymentOptions = [timeout, force, allowWriters];
 const change = async () => await import("./app-change.ts");
 const canary = async () => await import("./app-canary.ts");
 const inspect = async () => await import("./app-inspect.ts");

@@ -23,6 +23,7 @@ import type { CliIo } from "../../io.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { deployApps } from "./app-deploy.ts";
 import { exitCodeOf } from "./app-follow.ts";
+import { warn } from "./app-warnings.ts";
 import { namedProject, unstoredError } from "./env-list.ts";
 import { localUser } from "./release-origin.ts";
 import { releaseTimeoutOf } from "./release-timeout.ts";
@@ -85,11 +86,13 @@ async function release(
   const values = [...changed.values, ...variablesValue(after)];
   const names = await storeSecretValues(marathon, { group: id, values, isDryRun: true });
   const node = { kind: "map", entries: [], span: { file: id, line: 1, column: 1 } } as const;
-  const risks = copiesOf(before, changes).map(
-    ([other, name]) =>
+  const risks = copiesOf(before, changes).flatMap(([other, name]) =>
+    warn(
+      call,
       `${other} contains the old value of ${name}, and keeps it; to change both, set them in one command`,
+      `leave the old value of ${name} in ${other}`,
+    ),
   );
-  for (const risk of risks) io.stderr(`warning: ${stripControls(risk)}\n`);
   const result = await deployApps(
     { ...call, project: id, defaultSeconds: releaseTimeoutOf(changed) },
     [{ kind: "group", id, json: withSecretNames(changed, names), node }],

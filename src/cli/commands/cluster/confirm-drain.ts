@@ -1,11 +1,12 @@
 /**
- * Before agents are drained or removed, lists the apps that cannot move, and asks for confirmation if any have
- * persistent volumes.
+ * Before agents are drained or removed, lists the apps that cannot move, and asks for confirmation if any keep
+ * data on the hosts.
  */
 
 import { ProvisionError } from "../../../base/errors/errors.ts";
+import { joinTruncated } from "../../../base/text/join-truncated.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
-import { appsOfVolume, type Volume } from "../../../cluster/client/volume-client.ts";
+import { appsOfVolume } from "../../../cluster/client/volume-client.ts";
 import {
   findImmovableAppsOn,
   type MaintenanceContext,
@@ -17,7 +18,7 @@ import { volumeTable } from "../../../cluster/operations/volume-text.ts";
 import { confirm } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
 import type { ParsedOptions } from "../../options/parse-options.ts";
-import { offerToMoveVolumes } from "./move-volumes.ts";
+import { confirmDecommission } from "./confirm-decommission.ts";
 
 interface PlannedDrain {
   readonly action: "drain" | "decommission";
@@ -25,8 +26,6 @@ interface PlannedDrain {
   readonly running?: readonly string[];
   /** The hosts are drained one at a time. */
   readonly isRolling?: boolean;
-  /** The volumes that this command has moved. Their old copies hold nothing of their own. */
-  readonly moved?: readonly Volume[];
   readonly options: ParsedOptions;
   readonly io: CliIo;
 }
@@ -53,44 +52,33 @@ export async function confirmDrain(cluster: MaintenanceContext, drain: PlannedDr
       throw new ProvisionError({ code, action, state, fix: skipDrainAdvice, cause: error });
     cluster.report(`warning: could not check for persistent volumes: ${stripControls(state)}`);
   });
-  if (found === undefined) return true;
-  if (isPermanent && (await offerToMoveVolumes(cluster, { ...drain, volumes: found.volumes })))
-    return await confirmDrain(cluster, {
-      ...drain,
-      moved: found.volumes.filter(({ set }) => set !== undefined),
-    });
-  const replaced = found.volumes.filter(
-    ({ id, state }) => isPermanent && state === "replaced" && !drain.moved?.some((one) => one.id === id),
-  );
-  if (replaced.length > 0) cluster.report(describeReplaced(replaced, cluster));
+  const question = `Continue to ${action}?`;
+  if (found === undefined) {
+    const unknown = {
+      what: "any volume on the hosts",
+      remedy: "first repair Marathon, which lists and moves them",
+    };
+    return !isPermanent || (await confirm(drain, { action, question, losses: [unknown] }));
+  }
   for (const outage of found.outages) {
     const isInTable =
       outage.reason === "volume" && found.volumes.some((one) => appsOfVolume(one).includes(outage.app));
     if (!isInTable) cluster.report(stripControls(describeOutage(outage, cluster, isPermanent)));
   }
-  const volumes = found.volumes.filter(
-    ({ state }) => (isPermanent && state !== "replaced") || state === "attached" || state === "creating",
-  );
-  const ask = async (): Promise<boolean> =>
-    options.has("check") || (await confirm(drain, { action, question: `Continue to ${action}?` }));
-  const hasHostPaths = found.outages.some(({ reason }) => reason === "host-path");
-  // A script goes on without --yes, unless the cluster loses data that an app uses.
-  const needsConsent =
-    (hasHostPaths && isPermanent) || ((hasHostPaths || replaced.length > 0) && drain.io.canAsk);
-  if (volumes.length === 0) return !needsConsent || (await ask());
-  cluster.report(
-    `These apps cannot move, because their persistent volumes stay on the host:\n${volumeTable(volumes)}`,
-  );
-  cluster.report(
-    isPermanent
-      ? "The cluster loses access to this data, and the instances stay down until you run provision volume restore. To take the volumes along, add --move-volumes."
-      : "Their instances will be stopped until the agent accepts tasks again. The data is kept.",
-  );
-  return await ask();
+  if (isPermanent) return await confirmDecommission(cluster, { ...drain, action }, found);
+  const volumes = found.volumes.filter(({ state }) => state === "attached" || state === "creating");
+  if (volumes.length > 0)
+    cluster.report(
+      `These apps cannot move, because their persistent volumes stay on the host:\n${volumeTable(volumes)}\nTheir instances will be stopped until the agent accepts tasks again. The data is kept.`,
+    );
+  const stopped = new Set([
+    ...volumes.flatMap(appsOfVolume),
+    ...found.outages.flatMap(({ app, reason }) => (reason === "host-path" ? app : [])),
+  ]);
+  if (volumes.length + stopped.size === 0) return true;
+  const effects = [`stop ${joinTruncated([...stopped])} until the agent accepts tasks again`];
+  return await confirm(drain, { action, question, effects });
 }
-
-const describeReplaced = (volumes: readonly Volume[], { howToType }: MaintenanceContext): string =>
-  `warning: the cluster loses access to these replaced volumes:\n${volumeTable(volumes)}\nOne that a restore replaced may have the only copy of its newest data. To keep that, first run ${howToType("volume backup ID")}`;
 
 function describeOutage(
   { app, host, reason }: ImmovableApps["outages"][number],

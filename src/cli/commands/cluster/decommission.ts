@@ -22,6 +22,7 @@ import { hostDeadlinesOf } from "../../cluster-access/host-deadlines.ts";
 import { withClusterLock } from "../../cluster-access/with-cluster-lock.ts";
 import type { CliIo } from "../../io.ts";
 import { commandHintFormatter } from "../../options/command-hints.ts";
+import { allowDataLoss } from "../../options/data-loss-option.ts";
 import { badUsage, type ParsedOptions, parseOptions } from "../../options/parse-options.ts";
 import {
   changeOptions,
@@ -48,10 +49,12 @@ const specs = [
   ...outputOptions,
   ...changeOptions,
   ...lockOptions,
-  ...drainOptions,
+  ...drainOptions.filter(({ long }) => long !== "yes"),
+  { long: "yes", short: "y", help: "move the hosts' volumes, and do not ask for confirmation" },
+  allowDataLoss,
   {
     long: "move-volumes",
-    help: "move the hosts' volumes to other agents first, without asking",
+    help: "move the hosts' volumes to other agents first, and fail if one cannot move",
     yieldsPrefix: true,
   },
   { long: "all-masters", help: "allow removing every master, which shuts down the cluster" },

@@ -1,5 +1,6 @@
 /** `provision db`: the databases on the replicated PostgreSQL hosts. */
 import type { Command } from "../../io.ts";
+import { allowDataLoss } from "../../options/data-loss-option.ts";
 import { badUsage } from "../../options/parse-options.ts";
 import { marathonCommand } from "../marathon/marathon-command.ts";
 import { parseRestoreTime } from "./restore-time.ts";
@@ -84,6 +85,7 @@ export const dbCommand: Command = marathonCommand({
       specs: [
         { long: "replaced", takes: "NAME", help: "delete only this replaced database" },
         yes,
+        allowDataLoss,
         jsonResult,
       ],
       load: async () => (await actions()).deleteDatabase,

@@ -19,6 +19,7 @@ import {
   secretNameRule,
 } from "../../../scheduler/marathon/secrets/secret-name.ts";
 import { cacheNamesForCompletion } from "../../completion-cache.ts";
+import { confirm } from "../../confirm.ts";
 import type { CliIo, Command } from "../../io.ts";
 import { badUsage, type ParsedOptions } from "../../options/parse-options.ts";
 import type { AppCommandContext } from "./app-command-context.ts";
@@ -47,7 +48,7 @@ export const secretCommand: Command = marathonCommand({
     rm: {
       takes: "NAME",
       summary: "Delete a secret that no app or job uses",
-      specs: [],
+      specs: [{ long: "yes", short: "y", help: "do not ask for confirmation" }],
       check: checkName,
       load: async () => removeSecret,
     },
@@ -193,10 +194,19 @@ function statusOf({ readable, staleApps }: z.infer<typeof secretSchema>): string
   return staleApps.length === 0 ? "ok" : `restart needed: ${staleApps.join(", ")}`;
 }
 
-async function removeSecret({ marathon, words, io }: AppCommandContext): Promise<number> {
+/** The masters' hourly backups of the cluster state hold the value, so this needs no `--allow-data-loss`. */
+async function removeSecret(call: AppCommandContext): Promise<number> {
+  const { marathon, words, io } = call;
   const name = secretName(words[0] ?? "");
+  const action = `delete secret ${name}`;
+  const secret = (await fetchSecrets(marathon, action)).secrets.find((one) => one.name === name);
+  // Marathon refuses to delete any other, and no question should precede that.
+  const isUnused = secret !== undefined && secret.apps.length + secret.jobs.length === 0;
+  const effects = ["permanently delete its value, which a rollback or a kept volume may need"];
+  const question = `Permanently delete the value of ${name}?`;
+  if (isUnused && !(await confirm(call, { action, effects, question }))) return exitCodes.nothingRun;
   await marathon.ask(`/v2/secrets/${name}`, z.unknown(), {
-    action: `delete secret ${name}`,
+    action,
     method: "DELETE",
     isChange: true,
   });

@@ -55,7 +55,11 @@ export function restoreVolumes(call: AppCommandContext): Promise<number> {
     (plans) =>
       confirm(
         { io, options },
-        { action: `restore ${plans.map(({ target }) => setName(target)).join(", ")}`, question: "Restore?" },
+        {
+          action: `restore ${plans.map(({ target }) => setName(target)).join(", ")}`,
+          effects: ["switch to other data, and keep the current data as replaced"],
+          question: "Restore?",
+        },
       ),
   );
 }

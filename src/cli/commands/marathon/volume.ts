@@ -17,6 +17,7 @@ import { jsonLine } from "../../../provisioning/reporting/mask-secrets.ts";
 import { cacheNamesForCompletion } from "../../completion-cache.ts";
 import { confirm } from "../../confirm.ts";
 import type { Command } from "../../io.ts";
+import { allowDataLoss } from "../../options/data-loss-option.ts";
 import type { AppCommandContext } from "./app-command-context.ts";
 import { marathonCommand } from "./marathon-command.ts";
 
@@ -106,6 +107,7 @@ export const volumeCommand: Command = marathonCommand({
         "Permanently delete volumes and their data; an app id selects all its volumes, and GROUP:NAME a group volume",
       specs: [
         { long: "yes", short: "y", help: "do not ask for confirmation" },
+        allowDataLoss,
         { long: "force", help: "give up a volume whose host or data is permanently lost" },
         {
           long: "timeout",
@@ -166,7 +168,10 @@ async function removeVolumes(call: AppCommandContext): Promise<number> {
   const count = selected.length === 1 ? "1 volume" : `${selected.length} volumes`;
   if (!options.has("yes")) io.stderr(`${volumeTable(selected)}\n`);
   const question = `Permanently delete the data in ${count}?`;
-  if (!(await confirm(call, { action: `delete ${count}`, question }))) return exitCodes.nothingRun;
+  const losses = await (await import("./volume-copies.ts")).volumeLosses(call, selected);
+  const effects = ["permanently delete data"];
+  if (!(await confirm(call, { action: `delete ${count}`, question, effects, losses })))
+    return exitCodes.nothingRun;
   const accepted: Volume[] = [];
   try {
     for (const volume of selected) {

@@ -106,7 +106,7 @@ export function writerRefusal({ from, to, restarts }: WriterChange): string | un
     before.dependsOnPlacement === true ||
     (conflict.cause === "instances" ? to.instances > from.instances : restarts && from.instances > 0);
   return isWorse
-    ? `${conflictText(to, conflict, true)}. To override this check once, use --force (in the API, force=true)`
+    ? `${conflictText(to, conflict, true)}. To override this check once, use --force --allow-data-loss (in the API, force=true)`
     : undefined;
 }
 

@@ -134,6 +134,7 @@ test("destroy lists the volumes and jobs that it keeps, and volume rm deletes th
   expect((await provision("app destroy shop --group")).out).toMatch(
     /provision volume rm \/shop\/db\n.*provision job rm shop.backup\n$/,
   );
-  expect((await provision("volume rm /shop/db --yes")).code).toBe(0);
+  expect((await provision("volume rm /shop/db --yes")).code).toBe(1);
+  expect((await provision("volume rm /shop/db --yes --allow-data-loss")).code).toBe(0);
   expect(await json("volume list")).toEqual([]);
 });

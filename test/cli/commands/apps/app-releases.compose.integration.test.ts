@@ -85,7 +85,7 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage))("a Compose project w
     expect(await provision("app deploy compose.yml")).toMatchObject({ code: 0 });
     first = await definitions();
     writeProject(2, { web: {}, new: {} });
-    expect(await provision("app deploy compose.yml")).toMatchObject({ code: 0 });
+    expect(await provision("app deploy compose.yml --yes")).toMatchObject({ code: 0 });
     const commit = git("rev-parse", "HEAD").slice(0, 8);
     const rows = (await provision("app releases /shop")).output.trimEnd().split("\n");
     const [time, user] = [expect.stringMatching(/^20\S+Z$/), expect.stringMatching(/^\(\S+@\S+\)$/)];

@@ -99,9 +99,37 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage))("a Compose project w
     expect(await version()).toBe(before);
   });
 
-  test("--force deploys two replicas, with one warning", async () => {
+  test.each([
+    [
+      "a renamed volume",
+      { volumes: ["/var/lib/postgresql/data"] },
+      "leave the data of the volume data unused",
+    ],
+    ["a forgotten profile", { profiles: ["jobs"] }, "destroy /shop/db"],
+  ])("without a terminal, %s is refused, and a dry run says so", async (_what, db, effect) => {
+    const before = await version();
+    writeProject("first-password", db);
+    const refusal = expect.stringMatching(new RegExp(`it would .*${effect}.*add --yes`, "s"));
+    expect(await provision("app deploy compose.yml --force")).toEqual({ code: 1, output: refusal });
+    const note = expect.stringMatching(`a real run needs confirmation or --yes: .*${effect}`);
+    expect(await provision("app deploy compose.yml --dry-run")).toEqual({ code: 0, output: note });
+    expect(await version()).toBe(before);
+  });
+
+  test("a preview follows its branch without a question", async () => {
+    writeProject("first-password");
+    expect(await provision("app deploy compose.yml --preview a")).toMatchObject({ code: 0 });
+    writeProject("first-password", { profiles: ["jobs"] });
+    expect(await provision("app deploy compose.yml --preview a")).toEqual({
+      code: 0,
+      output: expect.stringContaining("destroys /previews/shop/a/db"),
+    });
+  });
+
+  test("--force --allow-data-loss deploys two replicas, with one warning", async () => {
     writeProject("first-password", { deploy: { replicas: 2 } });
-    const { code, output } = await provision("app deploy compose.yml --force");
+    expect((await provision("app deploy compose.yml --force --yes")).output).toContain("--allow-data-loss");
+    const { code, output } = await provision("app deploy compose.yml --force --yes --allow-data-loss");
     expect([code, output.match(/warning: .*PostgreSQL/g)?.length]).toEqual([0, 1]);
   });
 });

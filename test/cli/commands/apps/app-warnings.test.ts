@@ -30,7 +30,9 @@ test.each([
   ["accepted", "", "y", { code: 0, questions: 1 }, true],
   ["skipped", " --yes", "n", { code: 0, questions: 0 }, true],
   ["previewed", " --dry-run", "n", { code: 0, questions: 0 }, false],
-  ["scripted", "", undefined, { code: 0, questions: 0 }, true],
+  ["scripted", "", undefined, { code: 1, questions: 0 }, false],
+  ["forced", " --force", undefined, { code: 1, questions: 0 }, false],
+  ["scripted-yes", " --yes", undefined, { code: 0, questions: 0 }, true],
 ])(
   "adding a volume to a public app warns once that the app will stop being publicly reachable (confirmation: %s)",
   async (id, option, answer, result, internal) => {
@@ -100,12 +102,18 @@ test("a second instance of a database is refused without a question, and without
   const db = service("/pg/db", "/var/lib/postgresql/data");
   await send("PUT", "/v2/apps/pg/db", db);
   const refusal = { code: 1, questions: 0, errors: expect.stringMatching(/^error.*PostgreSQL.*--force/s) };
-  for (const line of ["scale /pg/db 2", "scale /pg/db 2 --yes", "deploy -", "deploy - --dry-run"]) {
+  for (const line of [
+    "scale /pg/db 2",
+    "scale /pg/db 2 --yes",
+    "scale /pg/db 2 --yes --force",
+    "deploy -",
+    "deploy - --dry-run",
+  ]) {
     const result = await app(line, { ...db, instances: 2 }, "y");
     expect(result).toMatchObject(refusal);
     expect(result.errors).not.toContain("in progress");
   }
-  const forced = await app("deploy - --dry-run --force", { ...db, instances: 2 });
+  const forced = await app("deploy - --dry-run --force --allow-data-loss", { ...db, instances: 2 });
   expect([forced.code, forced.errors.match(/PostgreSQL/g)?.length, await countOf("/pg/db")]).toEqual([
     0, 1, 1,
   ]);
@@ -151,6 +159,90 @@ test.each([
   const changed = await app("deploy -", withValue("second"), "n");
   expect([changed.code, changed.questions]).toEqual([questions, questions]);
   expect(changed.errors.includes(`services.db.environment: ${name} changed`)).toBe(questions === 1);
+});
+
+test("a second writer is confirmed once, and neither a later deploy nor a start asks again", async () => {
+  const db = service("/once/db", "/var/lib/postgresql/data", { instances: 2 });
+  await send("PUT", "/v2/apps/once/db", db);
+  expect(await app("deploy - --dry-run", { ...db, mem: 64 })).toMatchObject({
+    code: 0,
+    errors: expect.not.stringContaining("a real run needs"),
+  });
+  await send("PUT", "/v2/apps/twice/wiki", service("/twice/wiki", "/wiki", { instances: 2 }));
+  await app("stop /twice/wiki --force");
+  await app("start /twice/wiki --timeout 1");
+  expect(await countOf("/twice/wiki")).toBe(2);
+});
+
+const mount = (source: object, containerPath = "/data", mode = "RW") => ({ ...source, containerPath, mode });
+const named = (name: string) => ({ groupVolume: { name } });
+const persistent = (name: string) => mount({ persistent: { size: 16 } }, name);
+
+test.each([
+  ["renames a group volume", mount(named("a")), mount(named("b")), "a"],
+  ["renames a persistent volume", persistent("a"), persistent("b"), "a"],
+  ["changes a host path", mount({ hostPath: "/srv/a" }), mount({ hostPath: "/srv/b" }), "/srv/a"],
+  ["replaces a host path with a volume", mount({ hostPath: "/srv/a" }), mount(named("a")), "/srv/a"],
+  [
+    "mounts its data elsewhere",
+    mount({ hostPath: "/srv/a" }),
+    mount({ hostPath: "/srv/a" }, "/b"),
+    undefined,
+  ],
+  ["stops writing", mount({ hostPath: "/srv/a" }), mount({ hostPath: "/srv/a" }, "/data", "RO"), undefined],
+])(
+  "without a terminal, a deployment that %s is refused if the app loses its data",
+  async (what, from, to, lost) => {
+    const id = `/${what.replaceAll(" ", "-")}/app`;
+    const mounting = (volume: object) => ({
+      id,
+      instances: 0,
+      container: { docker: { image: "custom:1" }, volumes: [volume] },
+    });
+    expect((await app("deploy -", mounting(from))).code).toBe(0);
+    const { code, errors } = await app("deploy -", mounting(to));
+    expect([code, /it would .*start \S+ without its data in (\S+)/.exec(errors)?.[1]]).toEqual([
+      lost ? 1 : 0,
+      lost,
+    ]);
+    expect((await app("deploy - --yes", mounting(to))).code).toBe(0);
+    expect((await app("deploy -", mounting(to))).code).toBe(0);
+  },
+);
+
+test("a plan names the risks of a new definition and of an earlier version, for the console", async () => {
+  const mounting = (name: string) => ({
+    id: "/planned",
+    ...idle,
+    container: { volumes: [persistent(name)] },
+  });
+  await send("PUT", "/v2/apps/planned", mounting("old"));
+  const { version } = JSON.parse((await app("show /planned --json")).out);
+  await send("PUT", "/v2/apps/planned", mounting("new"));
+  for (const next of [mounting("old"), { id: "/planned", version }]) {
+    const response = await fetch(`${marathon.url}/v2/plan?partialUpdate=false`, {
+      method: "PUT",
+      body: JSON.stringify([next]),
+    });
+    expect(await response.json()).toMatchObject({
+      changes: [{ risks: [expect.stringContaining("its data in new")] }],
+    });
+  }
+});
+
+test("a group file that drops an app needs confirmation, and a dry run says so", async () => {
+  const apps = (...ids: string[]) => ids.map((id) => ({ id, ...idle }));
+  await app("deploy -", { id: "team", apps: apps("a", "b"), groups: [{ id: "in", apps: apps("c") }] });
+  expect((await app("deploy -", { id: "team", apps: apps("a", "b") })).code).toBe(0);
+  const smaller = { id: "team", apps: apps("a") };
+  expect(await app("deploy - --dry-run", smaller)).toMatchObject({
+    code: 0,
+    errors: expect.stringContaining("a real run needs confirmation or --yes: it would destroy /team/b\n"),
+  });
+  expect((await app("deploy - --force", smaller)).errors).toMatch(/it would destroy \/team\/b\n.*add --yes/s);
+  expect((await app("show /team/b")).code).toBe(0);
+  expect((await app("deploy - --yes", smaller)).code).toBe(0);
+  expect((await app("show /team/b")).code).toBe(1);
 });
 
 test("app destroy accepts --yes", async () => {

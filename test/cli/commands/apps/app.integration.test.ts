@@ -263,7 +263,7 @@ test("deploying a group deletes the apps that its file no longer lists", async (
   expect((await app("deploy", "shop.yml", "--dry-run")).out).toBe(
     "/shop/db: deleted, 0 instances will stop\n/shop/web: unchanged\n",
   );
-  expect((await app("deploy", "shop.yml")).code).toBe(0);
+  expect((await app("deploy", "shop.yml", "--yes")).code).toBe(0);
   expect((await app("show", "/shop/db")).errors).toContain("app /shop/db does not exist");
 });
 
@@ -457,7 +457,7 @@ test.each([
       errors: expect.stringMatching(/^Failed/),
     });
     file("other.yml", one.other);
-    expect(await app("deploy", "other.yml")).toMatchObject({
+    expect(await app("deploy", "other.yml", "--yes")).toMatchObject({
       code: 1,
       errors: expect.stringMatching(/another deployment is in progress/),
     });

@@ -290,9 +290,11 @@ describe("a deploy", () => {
     expect(bodies[2]).toMatchObject([{ id: "/www" }, { id: "/db" }]);
   });
 
-  test("passes --force to Marathon for both apps and groups", async () => {
+  test("passes --force to Marathon for apps and groups, but not to their check for a second writer", async () => {
     await deploy(`${www}, ${group("/g")}`, "--force");
-    expect(sent.slice(1)).toEqual([
+    expect(sent).toEqual([
+      "PUT /v2/plan?partialUpdate=false",
+      "PUT /v2/groups/g?dryRun=true",
       "!PUT /v2/apps?partialUpdate=false&force=true",
       "!PUT /v2/groups/g?&force=true",
     ]);

@@ -26,7 +26,7 @@ const newWorld = () => ({
   done: [] as string[],
   told: {} as Record<string, unknown>,
   runCode: 0,
-  immovable: { outages: [], volumes: [] } as object,
+  immovable: { outages: [], volumes: [], hostPaths: [] } as object,
   duringRun: (): void => undefined,
   lock: new AbortController(),
   isLocked: false,
@@ -128,6 +128,10 @@ vi.mock("../../../../src/cluster/operations/maintenance/drain-agents.ts", async 
     return record(`offer ${hosts}`);
   },
 }));
+vi.mock("../../../../src/cluster/client/volume-operations.ts", async (real) => ({
+  ...(await real<object>()),
+  fetchSnapshots: async () => [{ id: "1", volumeIds: ["v1"] }],
+}));
 vi.mock("../../../../src/cluster/probe/probe-hosts.ts", () => ({
   probeHosts: async ({ hosts, services, ...more }: Record<"hosts" | "services", { name: string }[]>) => {
     world.looks.push({ ...more, hosts });
@@ -216,7 +220,11 @@ test.each(["stop www", "start /shop/www", "restart www"])(
 
 describe("when apps cannot move to another agent,", () => {
   const withVolume = (state: string) => {
-    world.immovable = { outages: [], volumes: [{ id: "v1", appId: "/db", host: "s2", sizeMb: 64, state }] };
+    world.immovable = {
+      outages: [],
+      volumes: [{ id: "v1", appId: "/db", host: "s2", sizeMb: 64, state }],
+      hostPaths: [],
+    };
   };
   const changes = () => world.done.filter((step) => /^(?:run|drain) /.test(step));
 
@@ -282,7 +290,9 @@ describe("when apps cannot move to another agent,", () => {
   test("a drain is blocked if the apps that cannot move cannot be listed, unless --now is given", async () => {
     world.immovable = new ProvisionError({ code: "connection-failed", action: "list", state: "down" });
     expect([(await provision("decommission s2")).code, changes()]).toEqual([1, []]);
-    expect(await provision("decommission s2 --now")).toMatchObject({
+    expect((await provision("decommission s2 --now --yes")).errors).toContain("add --allow-data-loss");
+    expect(changes()).toEqual([]);
+    expect(await provision("decommission s2 --now --yes --allow-data-loss")).toMatchObject({
       code: 0,
       errors: expect.stringMatching(/^warning: .*down/),
     });

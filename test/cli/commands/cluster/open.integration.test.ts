@@ -119,7 +119,7 @@ test("volume list and the drain confirmation find a volume through the tunnel", 
     io,
   );
   await expect(confirmDrain(maintenance, { action: "decommission", options, io })).rejects.toMatchObject({
-    code: "no-terminal",
+    code: "still-needed",
   });
   expect(io.errors()).toMatch(/\/db +127.0.0.1 +attached/);
 });

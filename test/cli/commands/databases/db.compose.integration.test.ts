@@ -173,7 +173,7 @@ volumes: {pg: {}}`,
 
   test("the dump loads into a container again", async () => {
     describeProject("volumes: [/var/lib/postgresql/data]");
-    expect((await cluster.cli(deploy)).stderr).toContain("The database is kept");
+    expect((await cluster.cli([...deploy, "--yes"])).stderr).toContain("The database is kept");
     const load = [
       "app",
       "exec",

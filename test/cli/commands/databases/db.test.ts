@@ -74,6 +74,40 @@ test("db delete spares a deployed service's database, and needs confirmation", a
   ]);
 });
 
+const window = { from: Date.UTC(2027, 0, 1), to: Date.UTC(2027, 0, 5) };
+
+test.each([
+  ["backups", { window }, "shop_replaced_20270102_000000", undefined],
+  ["no backup", {}, "shop_replaced_20270102_000000", "shop"],
+  [
+    "failing archiving",
+    { window, archiveFailure: { since: window.to, message: "" } },
+    "shop_replaced_20270102_000000",
+    "shop",
+  ],
+  [
+    "a copy older than the backups",
+    { window },
+    "shop_replaced_20261231_235959",
+    "shop_replaced_20261231_235959",
+  ],
+])(
+  "db delete with %s needs --allow-data-loss unless a restore can undo it",
+  async (_what, backups, name, lost) => {
+    const { primary } = fake.databases;
+    const databases = [
+      { id: "/shop/db", name: "shop", owner: "ann", bytes: 1, replaced: [{ name, bytes: 1 }] },
+    ];
+    fake.databases = { ...fake.databases, primary: primary && { ...primary, backups, databases } };
+    const { errors } = await provision("db delete /shop/db -y");
+    expect([/only copy of the database (\w+)/.exec(errors)?.[1], fake.sent.length]).toEqual([
+      lost,
+      lost ? 0 : 1,
+    ]);
+    expect((await provision("db delete /shop/db -y --allow-data-loss")).code).toBe(0);
+  },
+);
+
 test("db psql refuses an ordinary app", async () => {
   fake.apps = [{ ...databaseApp("/shop/db"), labels: {} }];
   expect((await provision("db psql /shop/db -- -l")).errors).toContain("provision app exec /shop/db");

@@ -64,6 +64,7 @@ test("the output of setting, using, listing and removing secrets matches golden/
   await run("secret rm shop/pw");
   await run("secret set /unused", "x".repeat(65_536));
   await run("secret rm unused");
+  await run("secret rm unused --yes");
   await run("secret rm unused");
   await expect(transcript).toMatchFileSnapshot("../../../golden/secret.txt");
 });

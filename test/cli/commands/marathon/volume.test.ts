@@ -26,9 +26,21 @@ const initial = [
 let home = "";
 let volumes = initial;
 let requests: string[] = [];
+let snapshots: object[] = [];
+let operations: object[] = [];
+const snapshotOf = (volumeIds: string[], more = {}) => ({
+  id: "0a1b2c3d",
+  time: "",
+  apps: [],
+  volumes: [],
+  bytes: 1,
+  volumeIds,
+  ...more,
+});
 let onDelete: (id: string) => void;
 useTemporaryDirectories((folder) => {
-  [home, volumes, requests] = [folder, initial, []];
+  [home, volumes, requests, operations] = [folder, initial, [], []];
+  snapshots = [snapshotOf(["db#1", "db#2", "live#1", "shared#1"])];
   onDelete = (id) => {
     if (id === "live#1") throw new MarathonRejectedError("delete", 409, "in use");
     volumes = volumes.filter((each) => each.id !== id);
@@ -38,7 +50,7 @@ useTemporaryDirectories((folder) => {
       requests.push(path);
       onDelete(decodeURIComponent(path.split(/[/?]/)[3] ?? ""));
     }
-    return schema.parse(path === "/v1/jobs" ? [] : { volumes, hosts: [] });
+    return schema.parse(path === "/v1/jobs" ? [] : { volumes, snapshots, operations, hosts: [] });
   });
 });
 afterEach(() => vi.restoreAllMocks());
@@ -96,6 +108,38 @@ test.each([
   expect([result.code, requests]).toEqual([code, sent]);
 });
 
+test("volume rm gives up a volume without a backup only with --allow-data-loss, which replaces no answer", async () => {
+  snapshots = [snapshotOf(["db#2"])];
+  for (const flags of ["", " --yes", " --yes --force"])
+    expect((await provision(`volume rm shop/db${flags}`, { canAsk: true })).errors).toMatch(
+      /only copy of volume data of \/shop\/db on s1\n.*volume backup 'db#1'.*add --allow-data-loss\n/s,
+    );
+  expect((await provision("volume rm shop/db --allow-data-loss")).errors).toContain("add --yes");
+  expect(requests).toEqual([]);
+  expect((await provision("volume rm shop/db --allow-data-loss --yes")).code).toBe(0);
+});
+
+const replacedBy = (action: string) => ({
+  id: "1",
+  action,
+  state: "succeeded",
+  target: "/shop/db#0",
+  apps: [],
+  volumes: [],
+  result: { replaced: ["db#1"] },
+});
+
+test.each([
+  ["a snapshot from before a restore", [snapshotOf(["db#1"])], [replacedBy("restore")], {}, 1],
+  ["a snapshot of its own", [snapshotOf(["db#1"], { isOfReplaced: true })], [], {}, 0],
+  ["the copy that a move made", [], [replacedBy("move")], {}, 0],
+  ["a moved copy on a lost host", [], [replacedBy("move")], { isUnavailable: true }, 1],
+])("volume rm --yes of a replaced volume with %s", async (_what, saved, done, successor, code) => {
+  const current = { ...volume("new#1", "/shop/db", "attached"), set: "/shop/db#0", ...successor };
+  [volumes, snapshots, operations] = [[volume("db#1", "/shop/db", "replaced"), current], saved, done];
+  expect((await provision("volume rm db#1 --yes")).code).toBe(code);
+});
+
 test("volume rm with an app id deletes each of the app's volumes once", async () => {
   const { out } = await provision("volume rm shop/db db#1 --yes --json");
   expect(JSON.parse(out)).toEqual({ deleted: ["db#1", "db#2"], pending: [] });
@@ -128,7 +172,9 @@ test("the volume rm command that app destroy prints also works if a restore left
   await reportLeftovers(call as unknown as AppCommandContext, "/shop");
   const [, command = ""] = /provision (volume rm .*)/.exec(io.output()) ?? [];
   expect(command).toBe("volume rm 'shared#1' 'shared#2' /shop:b");
-  expect([(await provision(`${command.replaceAll("'", "")} --yes`)).code, volumes]).toEqual([0, []]);
+  expect([(await provision(`${command.replaceAll("'", "")} --yes --allow-data-loss`)).code, volumes]).toEqual(
+    [0, []],
+  );
 });
 
 test("a group volume is listed with its apps, and volume rm accepts GROUP:NAME but not a bare group or app id", async () => {

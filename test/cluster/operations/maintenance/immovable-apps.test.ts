@@ -15,9 +15,13 @@ import { capturedIo } from "../../../support/captured-io.ts";
 import { formatCommand, reportOf } from "../support/cluster-reports.ts";
 
 let responses: Record<string, unknown> = {};
-const server = createServer(({ url = "" }, response) => {
+let moves = 0;
+const server = createServer(({ url = "", method }, response) => {
+  if (method === "POST" && !url.includes("dryRun")) moves++;
   const body = responses[url.replace(/\?.*/, "")];
-  response.writeHead(body === undefined ? 500 : 200).end(JSON.stringify(body));
+  response
+    .writeHead(body === undefined ? 500 : "message" in Object(body) ? 409 : 200)
+    .end(JSON.stringify(body));
 });
 beforeAll(() => once(server.listen(0, "127.0.0.1"), "listening"));
 afterAll(() => once(server.close(), "close"));
@@ -37,7 +41,10 @@ const volume = { id: "v", appId: "/a", containerPath: "data", host: "s1", sizeMb
 function serve(hosts: string, definition: object, volumes: readonly object[] = []): void {
   const tasks = hosts.split(" ").map((host) => ({ id: `a.${host}`, host, state: "TASK_RUNNING" }));
   const app = { id: "/a", instances: tasks.length, tasks, upgradeStrategy: { minimumHealthCapacity: 1 } };
+  moves = 0;
   responses = {
+    "/v2/volumes/snapshots": { snapshots: [] },
+    "/v2/volumes/operations": { operations: [] },
     "/v2/apps": { apps: [{ ...app, ...definition }] },
     "/v2/volumes": { volumes },
     "/v1/jobs": [],
@@ -143,10 +150,58 @@ test("stop and reboot both report an app with a group volume only once", async (
   ]);
 });
 
-test("decommission names a replaced volume without stopping a script, and a drain does not name it", async () => {
+const onlyCopy = { code: "still-needed", fix: expect.stringContaining("--allow-data-loss") };
+const noTerminal = { code: "no-terminal" };
+
+test("decommission gives up a replaced volume only with --allow-data-loss, and a drain does not name it", async () => {
   serve("s2", {}, [{ ...volume, id: "old", state: "replaced" }]);
-  expect(await checkStop("decommission", [])).toMatch(/^old +\/a +s1 +replaced.*volume backup ID/ms);
+  await expect(checkStop("decommission", ["yes"])).rejects.toMatchObject(onlyCopy);
+  expect(await checkStop("decommission", ["yes", "allow-data-loss"])).toMatch(/^old +\/a +s1 +replaced/m);
   expect(await checkStop()).toBe("");
+});
+
+test("decommission --yes moves the volumes, but not without consent, in a check or before a refusal", async () => {
+  const inUse = { ...volume, set: "/a#0" };
+  serve("s1", persistent, [inUse, { ...volume, id: "old", state: "replaced" }]);
+  await expect(checkStop("decommission", ["yes"])).rejects.toMatchObject(onlyCopy);
+  responses["/v2/volumes"] = { volumes: [inUse] };
+  await expect(checkStop("decommission", [])).rejects.toMatchObject(noTerminal);
+  await checkStop("decommission", ["yes", "check"]);
+  expect(moves).toBe(0);
+  for (const flags of [["yes"], ["yes", "allow-data-loss"], ["move-volumes"]])
+    await checkStop("decommission", flags);
+  expect(moves).toBe(3);
+});
+
+test("decommission --yes leaves a volume behind only if its host is down and it has a backup", async () => {
+  const snapshots = [{ id: "1", time: "", apps: [], volumes: [], bytes: 1, volumeIds: ["v"] }];
+  serve("s1", persistent, [{ ...volume, set: "/a#0", isUnavailable: true }]);
+  await expect(checkStop("decommission", ["yes"])).rejects.toMatchObject(onlyCopy);
+  responses["/v2/volumes/snapshots"] = { snapshots };
+  expect(await checkStop("decommission", ["yes"])).toContain("The cluster loses access");
+  responses["/v2/volumes"] = { volumes: [{ ...volume, set: "/a#0" }] };
+  responses["/v2/volumes/operations"] = { message: "no agent has room" };
+  await expect(checkStop("decommission", ["yes"])).rejects.toMatchObject(onlyCopy);
+  expect(await checkStop("decommission", ["yes", "allow-data-loss"])).toMatch(
+    /cannot move .*no agent has room/,
+  );
+  expect(moves).toBe(0);
+});
+
+test.each([
+  ["Marathon", { hostPathAgents: ["s1"] }],
+  ["a constraint", constrained("hostname IS s1")],
+])("decommission guards the host path of a stopped app that %s keeps on the host", async (_who, pin) => {
+  serve("s1", { ...hostVolume, ...pin, cmd: "serve", instances: 0, tasks: [] });
+  await expect(checkStop("decommission", ["yes"])).rejects.toMatchObject({
+    state: "it would give up the only copy of /srv/a of /a on s1",
+  });
+});
+
+test("a drain that stops an app with a host path needs --yes without a terminal", async () => {
+  serve("s1", { ...hostVolume, hostPathAgents: ["s1"] });
+  await expect(checkStop("drain", [])).rejects.toMatchObject(noTerminal);
+  expect(await checkStop("drain", ["yes"])).toContain("until the agent accepts tasks again");
 });
 
 test("an app may move to another host that is also being drained only if the hosts are drained one at a time", async () => {
@@ -163,6 +218,7 @@ test("the host's volumes are listed even if Mesos fails", async () => {
   expect(await findImmovable(drainOf(["s1"], (line) => lines.push(line)))).toEqual({
     outages: [],
     volumes: [volume],
+    hostPaths: [],
   });
   expect(lines).toEqual(["warning: could not check which apps can move: Mesos returned: HTTP 500"]);
 });

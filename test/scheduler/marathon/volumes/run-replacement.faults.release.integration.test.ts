@@ -57,7 +57,7 @@ describe.skipIf(because(whyNoVolumeCluster))("an interrupted operation", { timeo
       .poll(() => cluster.volumeOf(id), waitOptions)
       .toMatchObject({ host: target, state: "attached" });
     for (const { id: volume, state } of await cluster.volumesOf(id))
-      if (state === "replaced") await cluster.succeed(["volume", "rm", volume, "--yes"]);
+      if (state === "replaced") await cluster.succeed(["volume", "rm", volume, "--yes", "--allow-data-loss"]);
     expect(mostWriters).toBe(1);
   }
 

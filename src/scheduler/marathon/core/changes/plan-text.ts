@@ -11,6 +11,7 @@ import {
 } from "../../model/app.ts";
 import { specJson } from "../../model/app-json.ts";
 import { applyUpdate } from "../../model/app-update.ts";
+import { dataRisks } from "../../model/data-risks.ts";
 import { usesGroupVolumes } from "../../model/group-volumes.ts";
 import type { AppChange } from "../deployments/deployments.ts";
 import { describeCanaryStrategy } from "../deployments/describe-canary.ts";
@@ -23,6 +24,8 @@ export interface PlannedApp {
   readonly effect: string;
   /** The changed values, with secrets redacted. For a new app, the values that differ from the defaults. */
   readonly values: readonly ValueChange[];
+  /** The effects on the app's data that a user should confirm. Absent if there are none. */
+  readonly risks?: string[];
 }
 
 interface PlannedChange extends AppChange {
@@ -48,7 +51,13 @@ export function planApps(
     const job = change?.runsPreDeploy ? "; the pre-deploy job runs first" : "";
     const strategy = change?.stable && change.to?.upgradeStrategy.canary;
     const canary = strategy === undefined ? "" : `; ${describeCanaryStrategy(strategy)}`;
-    return { app, effect: `${effectOf(change)}${job}${canary}${order}`, values: valuesOf(change) };
+    const risks = change?.from && change.to ? [...dataRisks(change.from, change.to)] : [];
+    return {
+      app,
+      effect: `${effectOf(change)}${job}${canary}${order}`,
+      values: valuesOf(change),
+      ...(risks.length > 0 && { risks }),
+    };
   });
 }
 

@@ -1,0 +1,67 @@
+/** Before agents are removed, moves their volumes, and asks for confirmation of the data that stays behind. */
+import type { CommandFormatter } from "../../../base/errors/command-formatter.ts";
+import { joinTruncated } from "../../../base/text/join-truncated.ts";
+import type { Volume } from "../../../cluster/client/volume-client.ts";
+import type { MaintenanceContext } from "../../../cluster/operations/maintenance/agent-maintenance.ts";
+import type { HostPathData } from "../../../cluster/operations/maintenance/host-path-data.ts";
+import type { ImmovableApps } from "../../../cluster/operations/maintenance/immovable-apps.ts";
+import { volumeTable } from "../../../cluster/operations/volume-text.ts";
+import { confirm, type DataLoss } from "../../confirm.ts";
+import type { CliIo } from "../../io.ts";
+import type { ParsedOptions } from "../../options/parse-options.ts";
+import { volumeLosses } from "../marathon/volume-copies.ts";
+import { planMoves, runMoves } from "./move-volumes.ts";
+
+interface Leaving {
+  readonly action: string;
+  readonly options: ParsedOptions;
+  readonly io: CliIo;
+}
+
+/** Returns false if the user declines. Nothing moves until every question is answered. */
+export async function confirmDecommission(
+  cluster: MaintenanceContext,
+  { action, options, io }: Leaving,
+  { volumes, hostPaths }: ImmovableApps,
+): Promise<boolean> {
+  if (volumes.length + hostPaths.length === 0) return true;
+  const { marathon, close } = await cluster.openLeaders();
+  try {
+    const call = { marathon, options, io };
+    const moves = await planMoves(cluster, call, volumes);
+    const moved = moves.requests.map(({ target }) => target);
+    const left = volumes.filter(({ set = "" }) => !moved.includes(set));
+    if (left.length > 0) cluster.report(describeLeft(left, cluster.howToType));
+    const others = left.filter(({ set = "" }) => !moves.refused.includes(set));
+    const losses = [
+      ...moves.refused.map(unmovedLoss),
+      ...hostPaths.map(pathLoss),
+      ...(await volumeLosses(call, others)),
+    ];
+    const effects = [
+      moved.length > 0 ? `move ${joinTruncated(moved)} to other agents` : [],
+      left.length > 0 ? `leave ${left.length === 1 ? "1 volume" : `${left.length} volumes`} behind` : [],
+    ].flat();
+    const asks = left.length + hostPaths.length > 0 || !moves.isAgreed;
+    if (asks && !(await confirm(call, { action, effects, losses, question: `Continue to ${action}?` })))
+      return false;
+    if (!options.has("check")) await runMoves(cluster, call, moves);
+    return true;
+  } finally {
+    await close();
+  }
+}
+
+const describeLeft = (volumes: readonly Volume[], howToType: CommandFormatter): string =>
+  `The cluster loses access to these volumes:\n${volumeTable(volumes)}\nAn instance that uses one stays down until you run ${howToType("volume restore APP")}`;
+
+/** A backup does not excuse a move that is refused: the host is up, so the newer data can still be saved. */
+const unmovedLoss = (set: string): DataLoss => ({
+  what: `the newest data in ${set}`,
+  remedy: "first correct what prevents the move",
+});
+
+const pathLoss = ({ app, host, paths }: HostPathData): DataLoss => ({
+  what: `${paths.join(", ")} of ${app} on ${host}`,
+  remedy: "first copy the files to another agent, and deploy the app with a constraint on that host",
+});
