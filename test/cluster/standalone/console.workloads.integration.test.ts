@@ -271,7 +271,7 @@ describe.skipIf(because(whyNoChromium))("jobs, volumes and secrets", () => {
     await deployed();
     expect(await findings()).toEqual(["volume-orphaned"]);
     await page.click("Delete");
-    await page.click("Delete volume and data");
+    await page.click("Delete without a backup");
     await page.sees("No volumes yet");
     for (const name of ["Secrets", "Delete shop/password", "Delete secret"]) await page.click(name);
     await page.sees("No secrets yet");

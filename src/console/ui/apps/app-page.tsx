@@ -120,7 +120,9 @@ export function AppPage({ route, marathon }: { route: Route; marathon: string })
       {tab === "failures" ? <Failures id={id} marathon={marathon} /> : null}
       {tab === "history" ? <History id={id} marathon={marathon} /> : null}
       {tab === "configuration" ? <Configuration app={app} /> : null}
-      {tab === "versions" ? <Versions app={app} path={path} failed={failed.value ?? []} /> : null}
+      {tab === "versions" ? (
+        <Versions app={app} marathon={marathon} path={path} failed={failed.value ?? []} />
+      ) : null}
     </main>
   );
 }

@@ -8,6 +8,7 @@ import { callApi } from "../api/call-api.ts";
 import { usePolledApi } from "../api/live.ts";
 import { useShell } from "../shell.tsx";
 import { Ago, Empty } from "../widgets/components.tsx";
+import { confirmDataRisks } from "./confirm-data-risks.ts";
 
 interface VersionList {
   readonly versions: readonly string[];
@@ -16,10 +17,12 @@ interface VersionList {
 
 export function Versions({
   app,
+  marathon,
   path,
   failed,
 }: {
   app: App;
+  marathon: string;
   path: string;
   failed: readonly FailedDeployment[];
 }) {
@@ -49,7 +52,14 @@ export function Versions({
           </li>
         ))}
       </ul>
-      <Comparison key={shown} app={app} path={path} version={shown} stay={() => choose(shown)} />
+      <Comparison
+        key={shown}
+        app={app}
+        marathon={marathon}
+        path={path}
+        version={shown}
+        stay={() => choose(shown)}
+      />
     </section>
   );
 }
@@ -64,13 +74,14 @@ function clockOf(version: string, all: readonly string[]): string {
 
 interface ComparisonProps {
   readonly app: App;
+  readonly marathon: string;
   readonly path: string;
   readonly version: string;
   /** Keeps this version selected when new versions appear. */
   readonly stay: () => void;
 }
 
-function Comparison({ app, path, version, stay }: ComparisonProps) {
+function Comparison({ app, marathon, path, version, stay }: ComparisonProps) {
   const { act, ask } = useShell();
   const past = usePolledApi<Pick<App, "instances">>(
     `${path}/versions/${encodeURIComponent(version)}`,
@@ -84,7 +95,12 @@ function Comparison({ app, path, version, stay }: ComparisonProps) {
     const text = `That version has 0 instances, so rolling back stops ${plural(app.instances, "instance")}.`;
     const endsAll = past.value?.instances === 0 && app.instances > 0;
     if (endsAll && !(await ask({ title: `Suspend ${app.id}?`, text, yes: "Roll back and suspend" }))) return;
-    await act((force, warn) => callApi(`${path}?force=${force}`, "PUT", { version }, warn));
+    let isConfirmed = false;
+    const check = async (): Promise<void> => {
+      isConfirmed = await confirmDataRisks(ask, { marathon, app, next: { version } });
+    };
+    if ((await act(check)) && isConfirmed)
+      await act((force, warn) => callApi(`${path}?force=${force}`, "PUT", { version }, warn));
   };
   return (
     <div>

@@ -13,6 +13,7 @@ import {
 import type { App } from "../../shared/marathon.ts";
 import { ApiRequestError, callApi, type Violation } from "../api/call-api.ts";
 import { refreshLiveData, usePolledApi } from "../api/live.ts";
+import { confirmDataRisks } from "../apps/confirm-data-risks.ts";
 import { encodeIdForPath, linkTo, linkToApp, type Route } from "../route.ts";
 import { useShell } from "../shell.tsx";
 import { Ago, LoadError } from "../widgets/components.tsx";
@@ -76,7 +77,7 @@ interface EditorProps {
 
 function Editor({ marathon, id, begin, version, newest }: EditorProps) {
   const name = id ?? "new";
-  const { showMessage } = useShell();
+  const { ask, showMessage } = useShell();
   const [draft, setDraft] = useState<StoredDraft>(
     () => loadDraft(name) ?? { text: begin, begun: begin, version },
   );
@@ -132,7 +133,9 @@ function Editor({ marathon, id, begin, version, newest }: EditorProps) {
           : [`${encodeIdForPath(id)}?partialUpdate=false&force=${force}`, "PUT"];
       // A full definition without `instances` would scale the app to 1.
       const instances = merged.definition.instances ?? now?.instances;
-      await callApi(`${marathon}/v2/apps${path}`, method, { ...merged.definition, instances }, (warnings) =>
+      const next = { ...merged.definition, instances };
+      if (now !== undefined && !(await confirmDataRisks(ask, { marathon, app: now, next }))) return;
+      await callApi(`${marathon}/v2/apps${path}`, method, next, (warnings) =>
         showMessage("Saved with warnings:", warnings),
       );
       discardDraft(name);

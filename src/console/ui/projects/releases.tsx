@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import type { StatusTone } from "../../shared/app-state.ts";
 import { callApi } from "../api/call-api.ts";
 import { usePolledApi } from "../api/live.ts";
+import { type PlanWithRisks, risksIn } from "../apps/confirm-data-risks.ts";
 import { encodeIdForPath } from "../route.ts";
 import { useShell } from "../shell.tsx";
 import { Ago, Empty, LoadError, StatusLabel, Table } from "../widgets/components.tsx";
@@ -123,7 +124,14 @@ function useRollback(id: string, path: string): (release: Release) => Promise<vo
     const plan = async (): Promise<void> => {
       const warn = (texts: readonly string[]): void => void warnings.push(...texts);
       const dryRun = `${request}&dryRun=true&force=true`;
-      items = (await callApi<{ readonly plan: readonly string[] }>(dryRun, "POST", undefined, warn)).plan;
+      const result = await callApi<PlanWithRisks & { readonly plan: readonly string[] }>(
+        dryRun,
+        "POST",
+        undefined,
+        warn,
+      );
+      items = result.plan;
+      warn(risksIn(result));
     };
     if (!(await act(plan))) return;
     const isConfirmed = await ask({

@@ -215,7 +215,15 @@ function VolumeActions({ volume, hasBackups, marathon }: ActionsProps) {
       ? "This gives up the data; to recover it, restore a snapshot instead. The app starts with an empty volume (or another of its detached volumes), and the old data is deleted if the host returns."
       : "All its data will be deleted permanently.";
     const text = `${effect} Its snapshots, if any, are kept. Volume ID: ${id}`;
-    if (await ask({ title: `Delete ${name}?`, text, yes: "Delete volume and data" }))
+    const hasBackup = volume.backup?.last !== undefined;
+    const unsaved =
+      state === "replaced"
+        ? "If a restore replaced this volume, it has the only copy of its newest data."
+        : "This volume has no backup, so it is the only copy of its data.";
+    const answer = hasBackup
+      ? { yes: "Delete volume and data" }
+      : { warning: unsaved, yes: "Delete without a backup" };
+    if (await ask({ title: `Delete ${name}?`, text, ...answer }))
       await act(() =>
         callApi(`${marathon}/v2/volumes/${encodeURIComponent(id)}${force ? "?force=true" : ""}`, "DELETE"),
       );

@@ -400,7 +400,23 @@ describe("the tabs of an app's page", () => {
     await click("2 days ago");
     await waitForText("No differences.");
     await click("Roll back to this version");
-    expect(changes).toEqual([`PUT /v2/apps/shop/web?force=false {"version":"${versions[2]}"}`]);
+    await expect.poll(() => changes).toEqual([`PUT /v2/apps/shop/web?force=false {"version":"${versions[2]}"}`]);
+  });
+
+  test("a rollback that takes the app's data away asks first", async () => {
+    const versions = [ago(7_200), ago(90_000)];
+    const container = { volumes: [{ containerPath: "/data", hostPath: "/srv/new", mode: "RW" }] };
+    const answers = answersFor(web({ container }), {
+      "/v2/apps/shop/web/versions": { versions },
+      [`/v2/apps/shop/web/versions/${encodeURIComponent(versions[1] ?? "")}`]: web(),
+      "PUT /v2/plan": { changes: [{ risks: ["/shop/web will no longer see its data in /srv/new."] }] },
+    });
+    const { changes } = await visit({ at: `${at}?tab=versions`, answers });
+    await click("Roll back to this version");
+    await waitForText("no longer see its data in /srv/new");
+    expect(changes).toHaveLength(1);
+    await click("Change anyway");
+    await expect.poll(() => changes.at(-1)).toContain("PUT /v2/apps/shop/web?force=false");
   });
 
   test("the logs tab merges the logs of all instances", async () => {

@@ -116,7 +116,8 @@ test("a volume in use on a lost host can only be force deleted", async () => {
   expect(await findControl("Delete")).toHaveProperty("disabled", true);
   await click("Force delete");
   await waitForText("starts with an empty volume");
-  await click("Delete volume and data");
+  await waitForText("the only copy of its data");
+  await click("Delete without a backup");
   await expect.poll(() => changes).toEqual(["DELETE /v2/volumes/db%231?force=true"]);
 });
 
