@@ -67,6 +67,8 @@ interface InterpolationContext {
   readonly own: ReadonlyMap<string, SourceNode>;
   /** The value is part of `args`, which no shell expands unless `args` starts one. */
   readonly isArgument?: boolean;
+  /** The value is part of `args` that start a shell, as in `[sh, -c, …]`. */
+  readonly startsShell?: boolean;
   /** The value is a command for the task's shell. */
   readonly isShell: boolean;
   /** The value is an environment variable or a label. */
@@ -78,6 +80,9 @@ interface InterpolationContext {
   readonly errors: ErrorCollector;
   readonly warn: Warn | undefined;
 }
+
+const isShellOption = (node: SourceNode): boolean =>
+  node.kind === "scalar" && /^-[a-z]*c$/.test(String(node.value));
 
 function interpolateNode(node: SourceNode, context: InterpolationContext): SourceNode {
   const span = unmaskSpan(node.span);
@@ -105,6 +110,7 @@ function interpolateNode(node: SourceNode, context: InterpolationContext): Sourc
       ...within,
       isShell: context.isShell || key.value === "cmd" || key.value === "command",
       isArgument: key.value === "args",
+      startsShell: key.value === "args" && value.kind === "list" && value.items.some(isShellOption),
       isText: context.isText === true || key.value === "env" || key.value === "labels",
     }),
   }));
@@ -194,8 +200,9 @@ function interpolateScalar(node: ScalarNode, context: InterpolationContext): Sca
 /** Variables that Marathon sets in every task. */
 const taskVariables = /^(?:HOST|PORTS?|PORT_?\w+|MESOS_\w+|MARATHON_\w+|METRONOME_\w+)$/;
 
-const localPaths =
-  /^(?:PATH|HOME|PWD|OLDPWD|SHELL|TMPDIR|LD_LIBRARY_PATH|PYTHONPATH|CLASSPATH|JAVA_HOME|XDG_\w+)$/;
+const searchPaths = /^(?:PATH|LD_LIBRARY_PATH|PYTHONPATH|CLASSPATH)$/;
+/** Outside a command, these may be intended, as in a host path for a standalone cluster. */
+const localPaths = /^(?:HOME|PWD|OLDPWD|SHELL|TMPDIR|JAVA_HOME|XDG_\w+)$/;
 /**
  * Variables that describe the local user and machine. Outside a command, the local value is often intended, as in the
  * id of a personal test app.
@@ -204,7 +211,8 @@ const localIdentity = /^(?:USER|LOGNAME|UID|HOSTNAME|LANG|TERM)$/;
 
 /** Whether the controller's value of a variable is unlikely to be the one that the task needs. */
 const differsInTask = (name: string, { isShell }: InterpolationContext): boolean =>
-  localPaths.test(name) || (isShell && (localIdentity.test(name) || taskVariables.test(name)));
+  searchPaths.test(name) ||
+  (isShell && [localPaths, localIdentity, taskVariables].some((names) => names.test(name)));
 
 interface VariableLookup {
   readonly name: string;
@@ -231,33 +239,25 @@ function variable(inner: string, span: Span, context: InterpolationContext): str
   const isCommand = (isShell || context.isArgument === true) && context.isText !== true;
   const inTask = isCommand ? own.get(name) : undefined;
   if (inTask?.kind === "map") {
-    warnOfSecret(name, written, span, context);
+    checkSecretReference(name, written, span, context);
     return undefined;
   }
   // Leave the task's own variables for its shell to expand, even in `${NAME:-default}`, so that the task's value wins
   // over the default.
   if (isShell && environment[name] === undefined && (own.has(name) || taskVariables.test(name)))
     return undefined;
-  if (
-    inTask?.kind === "scalar" &&
-    lookup?.value !== undefined &&
-    lookup.value !== String(inTask.value) &&
-    environment[name] !== undefined
-  ) {
-    const fix = isShell ? `write $${written} to use the task's value` : "rename one of the two variables";
+  const isLocal = lookup?.value !== undefined && environment[name] !== undefined;
+  const conflictsWithEnv = inTask?.kind === "scalar" && lookup?.value !== String(inTask.value);
+  if (isLocal && (conflictsWithEnv || differsInTask(name, context))) {
+    const state = `${written} would get this machine's value instead of the task's`;
+    const forTask = isShell ? `$${written} for the task's value` : "the value that the task needs";
+    const fix = `write ${forTask}, or pass this machine's in a variable of another name`;
+    errors.add(interpolationError(spanOf(written, span), state, fix));
+  } else if (isLocal && localPaths.test(name))
     context.warn?.(
-      `${written} is substituted from this machine's environment, where ${name} differs from the value in env; ${fix}`,
+      `${written} is substituted from this machine's environment; write the value that the agent needs`,
       spanOf(written, span),
     );
-  } else if (environment[name] !== undefined && differsInTask(name, context)) {
-    const fix = isShell
-      ? `write $${written} to use the task's value`
-      : "write the value that the agent needs";
-    context.warn?.(
-      `${written} is substituted from this machine's environment; ${fix}`,
-      spanOf(written, span),
-    );
-  }
   if (lookup?.value !== undefined) return lookup.value;
   // Allow no typos for a one-letter name, because it is one edit away from every other one-letter name, such as the
   // shell's `_`.
@@ -271,21 +271,27 @@ function variable(inner: string, span: Span, context: InterpolationContext): str
   return undefined;
 }
 
-/** Warns that the reference `written` is not substituted, because the task gets that variable from a secret. */
-function warnOfSecret(
+/** The reference `written` is not substituted, because the task gets that variable from a secret. */
+function checkSecretReference(
   name: string,
   written: string,
   span: Span,
-  { environment, isShell, warn }: InterpolationContext,
+  { environment, errors, isShell, startsShell, warn }: InterpolationContext,
 ): void {
-  if (isShell && environment[name] === undefined) return;
-  const effect = isShell
-    ? "this machine's value is ignored"
-    : "only a shell expands it, so use cmd unless args starts one";
-  warn?.(
-    `${written} is left as written, because ${name} is a secret of the task: ${effect}; write $${written} to silence this warning`,
-    spanOf(written, span),
-  );
+  if (!isShell && startsShell !== true) {
+    const state = `${name} is a secret of the task, and no shell expands args, so the program would get the text ${written}`;
+    errors.add(
+      interpolationError(
+        spanOf(written, span),
+        state,
+        `use cmd, or write $${written} if args starts a shell`,
+      ),
+    );
+  } else if (environment[name] !== undefined)
+    warn?.(
+      `${written} is left as written, because ${name} is a secret of the task: this machine's value is ignored; write $${written} to silence this warning`,
+      spanOf(written, span),
+    );
 }
 
 function spanOf(written: string, span: Span): Span {

@@ -77,7 +77,7 @@ describe("reading an app file:", () => {
     );
   });
 
-  test("in commands, variables that the task defines are left for its shell, unless they are set on the controller", () => {
+  test("in commands, variables that the task defines are left for its shell", () => {
     const check = "id: a\nhealthChecks: [{protocol: COMMAND, command: {value: 'test ${PORT0}'}}]\n";
     expect(jsonOf(check)).toMatchObject([{ healthChecks: [{ command: { value: "test ${PORT0}" } }] }]);
     const option = "id: a\ncontainer: {docker: {parameters: [{key: hostname, value: '${HOST}'}]}}\n";
@@ -85,7 +85,7 @@ describe("reading an app file:", () => {
       expect.stringContaining("environment variable HOST is not set"),
     ]);
     const text = 'id: a\nenv: {OPTS: -v}\ncmd: "serve ${OPTS} ${PORT0} ${MESOS_SANDBOX} ${HOST}"\n';
-    expect(jsonOf(text, { HOST: "h" })).toMatchObject([{ cmd: "serve ${OPTS} ${PORT0} ${MESOS_SANDBOX} h" }]);
+    expect(jsonOf(text)).toMatchObject([{ cmd: "serve ${OPTS} ${PORT0} ${MESOS_SANDBOX} ${HOST}" }]);
     expect(errorsOf(() => read("id: a\nlabels: {host: ${HOST}}\n"))).toEqual([
       "2:16 environment variable HOST is not set",
     ]);
@@ -473,12 +473,11 @@ describe("hand-typed values", () => {
     ["env: {PATH: '${PATH}:/opt'}", ["${PATH}"]],
     ["cmd: serve $${HOME} $PATH ${TAG}\nlabels: {by: '${USER}'}", []],
   ])(
-    "substituting a variable that differs between the controller and the task causes a warning (text: %j; warnings for: %j)",
+    "substituting a variable that differs between the controller and the task is an error (text: %j; errors for: %j)",
     (text, names) => {
-      const warned: unknown[] = [];
       const env = { PATH: "/bin", HOME: "/root", PORT: "1", TAG: "1", USER: "me" };
-      readAppFile(`id: a\n${text}`, "a.yml", env, (warning) => warned.push(warning.split(" ")[0]));
-      expect(warned).toEqual(names);
+      const errors = errorsOf(() => read(`id: a\n${text}`, env));
+      expect(errors.map((error) => error.split(" ")[1])).toEqual(names);
     },
   );
 });

@@ -17,11 +17,9 @@ test.each([
   `${secret}\ncmd: run \${URL:-db://local}`,
   `${secret}\nargs: [sh, -c, "run \${URL}"]`,
   `${secret}\npreDeploy: {cmd: "run \${URL}"}`,
-  `${secret}\npreDeploy: {args: [run, \${URL}]}`,
   `${secret}\nhealthChecks: [{protocol: COMMAND, command: {value: "run \${URL}"}}]`,
   `apps: [{id: b, cmd: "run \${URL}", ${secret}}]`,
   `run: {cmd: "run \${URL}", ${secret}}`,
-  `jobs: [{id: b, run: {args: ["\${URL}"], ${secret}}}]`,
   `apps: [{id: b, env: &shared {URL: {secret: url}}}, {id: c, env: {<<: *shared}, cmd: "\${URL}"}]`,
 ])("the controller's variable never replaces the secret in %j", (text) => {
   const { json, warnings } = read(text, controller);
@@ -31,15 +29,22 @@ test.each([
   expect(json + warnings).not.toContain("db://ci");
 });
 
-test.each(["cmd: run ${URL}", 'args: ["${URL}"]'])(
-  "in %j, the controller's variable overrides a different env value, with a warning that shows neither value",
-  (command) => {
-    const { json, warnings } = read(`env: {URL: "db://production"}\n${command}`, controller);
-    expect(json).toContain("db://ci");
-    expect(warnings).toEqual([expect.stringContaining("URL differs from the value in env")]);
-    expect(warnings.join()).not.toContain("db://");
-  },
-);
+test.each([
+  [`${secret}\npreDeploy: {args: [run, \${URL}]}`, "no shell expands args"],
+  [`jobs: [{id: b, run: {args: ["\${URL}"], ${secret}}}]`, "no shell expands args"],
+  ['env: {URL: "db://production"}\ncmd: run ${URL}', "instead of the task's"],
+  ['env: {URL: "db://production"}\nargs: ["${URL}"]', "instead of the task's"],
+])("%j would not get the task's value, which is an error that shows no value", (text, error) => {
+  expect(() => read(text, controller)).toThrow(error);
+  expect(() => read(text, controller)).not.toThrow("db://");
+});
+
+test("outside a command, this machine's directory is substituted with a warning", () => {
+  expect(read("container: {volumes: [{hostPath: ${PWD}/data}]}", { PWD: "/src" })).toEqual({
+    json: expect.stringContaining("/src/data"),
+    warnings: [expect.stringContaining("from this machine's environment")],
+  });
+});
 
 test.each([
   'env: {URL: "${URL}"}\ncmd: run ${URL}',
