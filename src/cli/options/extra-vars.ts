@@ -53,11 +53,11 @@ function readOne(
     return readVarsFile(file, { decrypt, warn }).vars;
   }
   if (/^[{[]/.test(text)) return membersOf(parseYaml(text, place.file, warn), text);
-  return pairsOf(text, warn);
+  return pairsOf(text);
 }
 
 /** Splits `key=value` pairs as Ansible does: quotes around a whole value are removed, and braces are not split. */
-function pairsOf(text: string, warn?: Warn): [string, SourceNode][] {
+function pairsOf(text: string): [string, SourceNode][] {
   const split = splitKeyValues(text);
   if ("problem" in split) {
     const what = split.problem === "open-quote" ? "an unclosed quote" : "unclosed braces";
@@ -66,11 +66,13 @@ function pairsOf(text: string, warn?: Warn): [string, SourceNode][] {
   }
   if (split.rest !== "" && split.pairs.length > 0) {
     // Omit the stray text from the message: it may be the second half of a password.
-    warn?.(
-      "-e ignores words that are not name=value; quote values with spaces: -e 'name=\"two words\"'",
-      undefined,
+    throw badUsage(
+      "-e has words that are not name=value",
+      "a space ends a value, so the value before them would be cut short",
+      `quote it: -e 'name="two words"'`,
     );
-  } else if (split.rest !== "") {
+  }
+  if (split.rest !== "") {
     // Reject text that has no name=value pair. Ansible would ignore it and run without the intended values.
     throw badUsage(
       `-e "${text}" is not in name=value format`,

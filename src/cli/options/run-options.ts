@@ -171,6 +171,7 @@ export const allRunOptions: readonly OptionSpec[] = [
   ...changeOptions,
   ...lockOptions,
   ...connectionOptions,
+  { long: "yes", help: "without a terminal, continue at pause prompts" },
   { long: "ansible-output", help: "format the output like ansible-playbook" },
   ...outputOptions,
 ];

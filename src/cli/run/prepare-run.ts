@@ -311,6 +311,7 @@ async function loadRun(
     askAhead: !options.has("no-ask-ahead"),
     connection: connection ?? (await readConnectionDefaults(options, io, config)),
     prompt: io.canAsk ? (question, hidden) => io.prompt(question, { hidden }) : undefined,
+    isConfirmed: options.has("yes"),
     watchPause: (wait) => io.watchPause?.(wait, () => screen.hold?.()) ?? wait(),
     openVault: vaults.open,
     openVaultFile: vaults.openFile,

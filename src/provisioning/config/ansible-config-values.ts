@@ -76,8 +76,8 @@ export class ConfigValues {
   }
 
   /**
-   * Reads a boolean. As in Ansible, any unrecognized value is false. That includes `true # why`, because in Ansible
-   * only `;` starts an inline comment. For safety settings, an unrecognized value is true instead.
+   * Reads a boolean. Ansible takes any unrecognized value for false, even `true # why`, because only `;` starts an
+   * inline comment. That is an error here, except for safety settings, which then count as true.
    */
   flag(key: string, otherwise: boolean): boolean {
     const { text = "", span } = this.#values.get(key) ?? {};
@@ -86,15 +86,15 @@ export class ConfigValues {
     const isGuard = safetySettings.test(key);
     const hasInlineComment = /^[^;]*\s#/.test(span.sourceLine ?? "");
     if (isTrue(text) && (isGuard || !hasInlineComment)) return true;
-    const [problem, fix] = isTrue(text)
-      ? ["has a # comment after its value", "put the comment on a line of its own"]
-      : ["is not a boolean", "use true or false"];
+    if (!isGuard)
+      throw isTrue(text)
+        ? this.#bad(key, "Ansible reads a value with a # comment after it as false", `${text} ; comment`)
+        : this.#bad(key, "the value must be true or false", otherwise ? "false" : "true");
     const place = span.file.startsWith("$") ? span.file : fileAndLine(span);
-    const treatedAs = isGuard ? "true, the safer value" : "false, as in Ansible";
     this.#io.stderr(
-      `${place}: ${key.slice(key.indexOf(".") + 1)} ${problem} and is treated as ${treatedAs} (${fix})\n`,
+      `${place}: ${key.slice(key.indexOf(".") + 1)} is not a boolean and is treated as true, the safer value (use true or false)\n`,
     );
-    return isGuard;
+    return true;
   }
 
   choice<T extends string>(key: string, choices: readonly T[]): T | undefined {

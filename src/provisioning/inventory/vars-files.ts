@@ -55,9 +55,7 @@ export class VarsDirectory {
     const known = this.#read.get(key);
     if (known !== undefined) return known;
     const isDirectory = statPath(join(this.#directory, kind))?.isDirectory() === true;
-    const paths = isDirectory
-      ? findVarsFiles(this.#directory, kind, name, this.#reading.warn, this.#endings)
-      : [];
+    const paths = isDirectory ? findVarsFiles(this.#directory, kind, name, this.#endings) : [];
     const files = paths.map((path) => {
       try {
         return readVarsFile(path, this.#reading);
@@ -75,14 +73,19 @@ export function findVarsFiles(
   directory: string,
   kind: VarsKind,
   name: string,
-  warn?: Warn,
   endings = defaultVarsExtensions,
 ): readonly string[] {
   if (name.startsWith("/") || name.split("/").includes("..")) return [];
   const base = join(directory, kind, name);
   const [first, second] = ["", ...endings].map((ending) => base + ending).filter((path) => existsSync(path));
   if (first === undefined) return [];
-  if (second !== undefined) warn?.(`"${second}" is ignored because "${first}" takes precedence`, undefined);
+  if (second !== undefined)
+    throw new ProvisionError({
+      code: "bad-inventory",
+      action: `read the variables of ${name}`,
+      state: `"${second}" would be ignored, because "${first}" exists`,
+      fix: `merge them, or keep both as files in the directory "${base}"`,
+    });
   return statSync(first).isDirectory() ? varsFilesIn(first, endings) : [first];
 }
 

@@ -120,7 +120,7 @@ export function loadLoop(map: MapNode, context: LoadContext): Loop | undefined {
     pause: at("pause"),
     extended: readFlag("extended", at("extended"), false),
     extendedAllItems: readFlag("extended_allitems", at("extended_allitems"), true),
-    breakWhen: breakNode === undefined ? [] : readConditions("break_when", breakNode, context.options.warn),
+    breakWhen: breakNode === undefined ? [] : readConditions("break_when", breakNode),
     span: entry.key.span,
   };
 }

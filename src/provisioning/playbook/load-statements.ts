@@ -235,7 +235,7 @@ function readOutcome(
 ): Pick<Task, "register" | "changedWhen" | "failedWhen" | "until"> {
   const conditions = (key: string) => {
     const node = nodeAt(map, key);
-    return node === undefined ? undefined : readConditions(key, node, context.options.warn);
+    return node === undefined ? undefined : readConditions(key, node);
   };
   // As in Ansible, an empty list means no condition, while a null value is a condition that always holds.
   const resultConditions = (key: string) => {

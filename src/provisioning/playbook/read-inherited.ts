@@ -91,5 +91,5 @@ function readOne(found: Mutable<InheritableKeywords>, entry: MapEntry, context?:
   else if (key === "module_defaults") found.moduleDefaults = readMaps("module_defaults", value);
   else if (key === "environment") found.environment = readOneOrMany(value);
   else if (key === "tags") found.tags = readTags(value, context?.options.warn);
-  else if (key === "when") found.when = readConditions("when", value, context?.options.warn);
+  else if (key === "when") found.when = readConditions("when", value);
 }

@@ -253,18 +253,22 @@ export function readTags(node: SourceNode, warn: Warn | undefined): Tag[] {
   });
 }
 
-export function readConditions(what: string, node: SourceNode, warn: Warn | undefined): Condition[] {
+export function readConditions(what: string, node: SourceNode): Condition[] {
   return readOneOrMany(node).map((item) => {
     // A condition can be a list (nested through a YAML alias) or a mapping (from an unquoted ": "). Ansible does not
     // evaluate what is inside either.
     if (item.kind !== "scalar") {
-      const isTrue = !isEmpty(item);
       const [kind, fix] =
         item.kind === "list"
           ? ["list", "move the nested conditions into the outer list"]
           : ["mapping", "put the whole condition in quotes"];
-      warn?.(`a condition of "${what}" is a ${kind}, which is always ${isTrue} (${fix})`, item.span);
-      return { expression: isTrue, span: item.span };
+      throw new ProvisionError({
+        code: "bad-keyword",
+        action: `read "${what}"`,
+        state: `a condition is a ${kind}, which would always be ${!isEmpty(item)}`,
+        span: item.span,
+        fix,
+      });
     }
     if (item.value === null) return { expression: true, span: item.span };
     if (typeof item.value === "boolean") return { expression: item.value, span: item.span };

@@ -39,8 +39,8 @@ test.each([
   expect(() => readExtraVars([text], "/")).toThrow(expect.objectContaining({ fix }));
 });
 
-test("name=value pairs next to stray words still apply, and the warning quotes no values", () => {
-  const warn = vi.fn();
-  expect([...readExtraVars(["key=s3cret s3cret b=2"], "/", { warn }).keys()]).toEqual(["key", "b"]);
-  expect(warn.mock.calls).toEqual([[expect.not.stringContaining("s3cret"), undefined]]);
+test("stray words beside name=value pairs are an error that quotes no values", () => {
+  const read = () => readExtraVars(["key=s3cret s3cret b=2"], "/");
+  expect(read).toThrow("words that are not name=value");
+  expect(read).not.toThrow("s3cret");
 });

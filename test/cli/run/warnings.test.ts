@@ -42,9 +42,7 @@ test.each<[string, Files, Files]>([
   ["is ignored: this cache is not supported", cache("memory"), cache("redis")],
   ['"mitogen_free" runs as free', strategy("free"), strategy("mitogen_free")],
   ["without a debugger", strategy("linear"), strategy("debug")],
-  ['all.yaml" is ignored', { "group_vars/all.yml": "a: 1" }, { "group_vars/all.yaml": "a: 2" }],
   ["has no effect on import_playbook", imports("tags: x"), imports("become: true")],
-  ["a mapping, which is always true", site("debug: {}, when: {}"), site("debug: {}, when: {a: b}")],
   [
     "ignore_errors could not be evaluated",
     site("fail: {}, ignore_errors: true"),

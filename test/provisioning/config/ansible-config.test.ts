@@ -682,9 +682,14 @@ test.each<[Given, RegExp]>([
 });
 
 test.each([
-  ["ask_pass = Flase", { askPass: false }, /cfg:2: ask_pass is not a boolean and is treated as false/],
+  ["ask_pass = Ture", "set ask_pass = true, or remove the line"],
+  ["jinja2_native = True # why", "set jinja2_native = True ; comment, or remove the line"],
+])("the ansible.cfg line %j, which Ansible reads as false, is an error", (line, fix) => {
+  expect(() => read({ cfg: `[defaults]\n${line}\n` })).toThrow(expect.objectContaining({ fix }));
+});
+
+test.each([
   ["vault_encrypt_salt = s", {}, /salt .* ignored: vault encryption/],
-  ["jinja2_native = True # why", { jinja2Native: false }, /jinja2_native has a # comment after its value/],
   ["jinja2_native = True ; see #1", { jinja2Native: true }, /^$/],
   ["jinja2_native = no # why", { jinja2Native: false }, /^$/],
   ["host_key_checking = ture", { hostKeyChecking: true }, /treated as true/],

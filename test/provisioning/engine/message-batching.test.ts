@@ -267,7 +267,7 @@ describe("round trips to a host during a play", () => {
     ["a lost POST is never resent", [http("POST")], { losses: { 0: "unsent" } }, ["ask POST"]],
     [
       "a pause invalidates cached results",
-      ["put: {path: /a}", "pause: ", queryTask(1), "pause: ", queryTask(1)],
+      ["put: {path: /a}", "pause: , register: r", queryTask(1), "pause: , register: r", queryTask(1)],
       {},
       ["ahead /a", "write /a", "ask /1", "ask /1"],
     ],

@@ -230,12 +230,9 @@ describe("vars files", () => {
     expect(found("../db")).toEqual([]);
   });
 
-  test("a vars file that is shadowed by a file or directory of the same name causes a warning", () => {
+  test("a vars file that is shadowed by a file or directory of the same name is an error", () => {
     const folder = filesIn({ "group_vars/web.yml": "a: 1", "group_vars/web/b.yml": "b: 1" });
-    const told: string[] = [];
-    const found = findVarsFiles(folder, "group_vars", "web", (message) => told.push(message));
-    expect(found).toEqual([`${folder}/group_vars/web/b.yml`]);
-    expect(told).toEqual([expect.stringContaining('web.yml" is ignored')]);
+    expect(() => findVarsFiles(folder, "group_vars", "web")).toThrow('web.yml" would be ignored');
   });
 
   test("must contain a mapping", () => {

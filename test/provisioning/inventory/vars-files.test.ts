@@ -1,6 +1,6 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import {
   findVarsFiles,
   readVarsFile,
@@ -37,8 +37,8 @@ test("editor backups are skipped, and an absolute name finds no vars files", () 
   expect(findVarsFiles(folder, "group_vars", "/web")).toEqual([]);
 });
 
-test("subdirectories with an extension are skipped, .yaml wins over .json, and uppercase sorts first", () => {
-  const names = ["web/B.yaml", "web/a", "db.yaml", "db.json", "web/old.d/c"];
+test("subdirectories with an extension are skipped, and uppercase sorts first", () => {
+  const names = ["web/B.yaml", "web/a", "db.yaml", "web/old.d/c"];
   const folder = directoryWith(Object.fromEntries(names.map((name) => [`group_vars/${name}`, ""])));
   expect(["web", "db"].flatMap((name) => findVarsFiles(folder, "group_vars", name))).toEqual(
     names.slice(0, 3).map((name) => join(folder, "group_vars", name)),
@@ -54,31 +54,16 @@ test("a subdirectory's files sort at the position of its name, and a symlink loo
   expect(findVarsFiles(folder, "group_vars", "web")).toEqual(names.map((name) => join(folder, name)));
 });
 
-test("a vars file that another file shadows causes only one warning, even if it is looked up twice", () => {
-  const warn = vi.fn();
-  const folder = new VarsDirectory(directoryWith({ "host_vars/h.yml": "a: 1", "host_vars/h.yaml": "" }), {
-    warn,
-  });
-  expect([folder.read("host_vars", "h").length, folder.read("host_vars", "h").length]).toEqual([1, 1]);
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('h.yaml" is ignored'), undefined]]);
+test("two vars files for one host are an error, because Ansible would ignore one", () => {
+  const folder = new VarsDirectory(directoryWith({ "host_vars/h.yml": "a: 1", "host_vars/h.yaml": "" }), {});
+  expect(() => folder.read("host_vars", "h")).toThrow(/h.yaml" would be ignored, because ".*h.yml" exists/);
 });
 
-test("a host name may contain a slash, and the shadowing warning names the file that wins", () => {
-  const [warn, folder] = [
-    vi.fn(),
-    directoryWith({ "host_vars/a/b.yml": "", "host_vars/a/b.json": "", "host_vars/c/d~e": "" }),
-  ];
-  const vars = new VarsDirectory(folder, { warn });
-  const [first, second, other] = ["a/b.yml", "a/b.json", "c/d~e"].map((name) =>
-    join(folder, "host_vars", name),
+test("a host name may contain a slash", () => {
+  const folder = directoryWith({ "host_vars/a/b.yml": "", "host_vars/c/d~e": "" });
+  expect(["a/b", "c"].flatMap((name) => findVarsFiles(folder, "host_vars", name))).toEqual(
+    ["a/b.yml", "c/d~e"].map((name) => join(folder, "host_vars", name)),
   );
-  expect(["a/b", "c"].flatMap((name) => vars.read("host_vars", name)).map(({ path }) => path)).toEqual([
-    first,
-    other,
-  ]);
-  expect(warn.mock.calls).toEqual([
-    [`"${second}" is ignored because "${first}" takes precedence`, undefined],
-  ]);
 });
 
 test.each([

@@ -1,7 +1,6 @@
 /** The arguments, step names, failure messages and registered results of modules. */
 import { describe, expect, test } from "vitest";
 import type { JsonObject, JsonValue } from "../../../src/base/data/json.ts";
-import { argumentWarnings } from "../../../src/provisioning/module-kit/arguments/argument-warnings.ts";
 import { loadModule } from "../../../src/provisioning/modules/index.ts";
 import { contextForCase } from "./fake-query-results.ts";
 import { fileSource } from "./local-host.ts";
@@ -166,7 +165,7 @@ describe("arguments", () => {
     },
   );
 
-  test("a user's password gives a warning unless it is a crypt hash or a no-password marker", async () => {
+  test("a user's password is rejected unless it is a crypt hash or a no-password marker", async () => {
     const { args } = await loadModule("user");
     const hashes = ["$2b$a", "!$6$a", "!!$y$a", "", "*", "!!", "x", "ab./456789XYZ"];
     const others = [
@@ -181,7 +180,7 @@ describe("arguments", () => {
       "a".repeat(14),
     ];
     expect(
-      [...hashes, ...others].filter((password) => argumentWarnings(args, { name: "u", password }).length > 0),
+      [...hashes, ...others].filter((password) => !args.safeParse({ name: "u", password }).success),
     ).toEqual(others);
   });
 });

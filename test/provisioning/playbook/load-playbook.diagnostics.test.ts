@@ -150,7 +150,6 @@ test.each<[Files, string[]]>([
     ['"{{ b }}" must evaluate to a mapping of arguments (otherwise, write msg="a {{ b }}")'],
   ],
   [siteFiles("tasks: [debug: '{{ b }} msg={{ a }}']"), []],
-  [siteFiles("tasks: [{ping: , when: {}}]"), [expect.stringContaining("always false")]],
   [
     siteFiles("roles: [r]", roleWithArgumentSpecs("main: {descripton: x, todo: x, author: x}")),
     [expect.stringContaining('(write "description" instead')],

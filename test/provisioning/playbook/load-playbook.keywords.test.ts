@@ -406,10 +406,9 @@ test.each([
   "roles: [{role: r, when: {a: b}}]",
   "tasks: [{ping: , until: {a: b}}]",
   "tasks: [{ping: , loop: [], loop_control: {break_when: {a: b}}}]",
-])("a condition that YAML parses as a mapping gives a warning: %s", (keywords) => {
-  expect(loadSite(siteFiles(keywords, role)).warnings).toContainEqual(
-    expect.stringContaining("which is always true"),
-  );
+  "tasks: [{ping: , when: [a, [b, c]]}]",
+])("a condition that YAML parses as a mapping or a list is an error: %s", (keywords) => {
+  expect(() => loadSite(siteFiles(keywords, role))).toThrow("which would always be true");
 });
 
 test("a duplicate key gives a warning", () =>

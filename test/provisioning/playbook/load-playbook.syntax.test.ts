@@ -75,7 +75,7 @@ describe("a task", () => {
     ["ping: , name: ''", { name: undefined }],
     ["ping: , register: ", { register: undefined }],
     ["ping: , changed_when: [], failed_when: []", { changedWhen: undefined, failedWhen: undefined }],
-    ["ping: , when: [a, [b, 1], false]", { when: ["a", true, false] }],
+    ["ping: , when: [a, true, false]", { when: ["a", true, false] }],
     ["ping: , notify: []", { notify: [[]] }],
     ['ping: , tags: "a, ,{{ f(1, 2) }} ,b"', { tags: ["a", "{{ f(1, 2) }}", "b"] }],
     ["ping: , vars: [{a: 1, b: 1}, {b: 2, é: 3}]", { vars: { a: 1, b: 2, é: 3 } }],

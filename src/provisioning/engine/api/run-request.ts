@@ -109,6 +109,8 @@ export interface RunRequest {
   readonly connection: ConnectionDefaults;
   /** Prompts the user, for `vars_prompt` and `pause`. Absent if there is no terminal. */
   readonly prompt?: (query: string, hidden: boolean) => Promise<string>;
+  /** Without a terminal, a `pause` that asks for confirmation continues. */
+  readonly isConfirmed?: boolean;
   /** Runs the wait of a timed `pause`, which the user may cut short. */
   readonly watchPause?: (wait: (cut?: AbortSignal) => Promise<void>) => Promise<void>;
   readonly openVault?: OpenVault;

@@ -64,23 +64,13 @@ async function answerTo(prompt: RenderedPrompt, state: PlayState): Promise<strin
   });
 }
 
-/**
- * Returns the value to use when there is no terminal. Without a default, Ansible continues with the string "None". That
- * is an error here for private or encrypted prompts, so that "None" never becomes a password.
- */
+/** Returns the default. Without one, Ansible would continue with the string "None". */
 function valueWithoutTerminal(
   prompt: RenderedPrompt,
   fallback: string | undefined,
   { run }: PlayState,
 ): string {
   const { name, span } = prompt;
-  if (fallback === undefined && !prompt.private && prompt.encrypt === undefined) {
-    run.warnOnce(
-      `cannot prompt for "${name}" without a terminal: using the string "None" (set it with -e ${name}=…)`,
-      span,
-    );
-    return "None";
-  }
   if (fallback === undefined) {
     throw new ProvisionError({
       code: "no-terminal",

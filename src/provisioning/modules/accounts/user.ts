@@ -50,10 +50,6 @@ const args = defineArgs(
     shell: path("Login shell."),
     password: text("The password's hash, as `mkpasswd -m sha-512` or the filter password_hash make it.", {
       secret: true,
-      warnIf: (value) =>
-        isHash(String(value))
-          ? undefined
-          : "is not a hash, so nobody can log in with it: write \"{{ … | password_hash('sha512') }}\"",
     }),
     update_password: choice(["always", "on_create"])("Whether to update the password of existing users.", {
       default: "always",
@@ -94,10 +90,15 @@ const args = defineArgs(
     hidden: flag(noEffectNote),
   },
   {
-    check({ password = "", expires = 0 }) {
+    check({ state, password = "", expires = 0 }) {
       // Reject a line break, because chpasswd would read the next line as another user's password.
       if (password.includes("\n"))
         return { message: '"password" has a line break', fix: 'write "{{ … | trim }}"' };
+      if (state === "present" && !isHash(password))
+        return {
+          message: '"password" is not a hash, so it would be stored in clear text and allow no login',
+          fix: `write "{{ … | password_hash('sha512') }}", or "!" to disable the password`,
+        };
       return expires > 0 && Number.isNaN(new Date(expires * 1000).getTime())
         ? { message: '"expires" is out of range', fix: "give it in seconds, or -1 for never" }
         : undefined;

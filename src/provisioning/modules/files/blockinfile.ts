@@ -24,10 +24,6 @@ const args = defineArgs(
     }),
     marker: text("The lines around the block; {mark} becomes marker_begin and marker_end.", {
       default: "# {mark} ANSIBLE MANAGED BLOCK",
-      warnIf: (value) =>
-        String(value).includes("{mark}")
-          ? undefined
-          : "has no {mark}, so the begin and end markers are identical and every run adds the block again",
     }),
     marker_begin: text("Value of {mark} in the opening marker.", { default: "BEGIN" }),
     marker_end: text("Value of {mark} in the closing marker.", { default: "END" }),
@@ -38,6 +34,13 @@ const args = defineArgs(
   },
   {
     exclusive: [["insertbefore", "insertafter"]],
+    check: ({ state, block, marker, marker_begin, marker_end }) =>
+      state === "present" && block !== "" && (!marker.includes("{mark}") || marker_begin === marker_end)
+        ? {
+            message: "the begin and end markers are identical, so every run would add the block again",
+            fix: 'put {mark} in "marker", and give marker_begin and marker_end different values',
+          }
+        : undefined,
   },
 );
 type BlockArgs = z.infer<typeof args>;

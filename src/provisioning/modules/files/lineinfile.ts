@@ -14,9 +14,6 @@ import { errorWithAnsibleMsg } from "../../module-kit/plan.ts";
 import { trimTrailingNewlines } from "../../module-kit/query-output.ts";
 import { pythonRegExp, pythonReplacement } from "../../python-compat/regexp.ts";
 
-const emptyPatternWarning = (value: unknown): string | undefined =>
-  value === "" ? "is empty, so every line matches: the last one is replaced, or all are removed" : undefined;
-
 const args = defineArgs(
   {
     encoding: unsupportedArg("is not supported: files are read as UTF-8", { unless: "utf-8" }),
@@ -26,11 +23,8 @@ const args = defineArgs(
     line: text("The line. With backrefs it may hold \\1 and \\g<name>.", { aliases: ["value"] }),
     regexp: text("Python regular expression; the last line that matches is replaced, or all removed.", {
       aliases: ["regex"],
-      warnIf: emptyPatternWarning,
     }),
-    search_string: text("As regexp, but plain text that the line must contain.", {
-      warnIf: emptyPatternWarning,
-    }),
+    search_string: text("As regexp, but plain text that the line must contain."),
     backrefs: flag("Put groups of regexp into line; when nothing matches, nothing is written.", {
       default: false,
     }),
@@ -46,6 +40,12 @@ const args = defineArgs(
       ["regexp", "search_string"],
     ],
     check(args) {
+      if (args.regexp === "" || args.search_string === "")
+        return {
+          message:
+            "the pattern is empty, so every line matches: the last one would be replaced, or all removed",
+          fix: 'for an optional pattern, write "{{ … | default(omit, true) }}"; to match every line, write regexp: "^"',
+        };
       if (args.state === "present" && args.line === undefined)
         return requiredArgumentProblem("line", 'with state "present"', "line is required with state=present");
       if (args.state === "present" && args.backrefs && args.regexp === undefined)

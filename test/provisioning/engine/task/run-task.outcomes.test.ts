@@ -201,9 +201,31 @@ describe("task events", () => {
     ],
     ["debug: , notify: none", []],
     ["debug: , run_once: true", []],
-    ["pause: ", ['cannot show the prompt "Press Enter" without a terminal: continuing']],
+    ["pause: , register: r", ['cannot show the prompt "Press Enter" without a terminal: continuing']],
   ])("the task {%s} emits the warnings %j", async (warning, messages) => {
     expect(warnings(await runTasks([warning], {}, "handlers: [{name: handler, debug: }]"))).toEqual(messages);
+  });
+
+  test.each([
+    [{}, "failed"],
+    [{ isConfirmed: true }, "ok ok"],
+    [{ check: true }, "ok ok"],
+  ])(
+    "without a terminal and with %j, a pause for confirmation and the next task are: %s",
+    async (request, expected) => {
+      expect(statuses(await runTasks(["pause: {prompt: Drop it}", "debug: "], { request }))).toBe(expected);
+    },
+  );
+
+  test("a condition that compares an uncalled method fails", async () => {
+    const ran = await runTasks(["debug: , when: text.find != -1"], {}, "vars: {text: abc}");
+    expect(JSON.stringify(ran.events)).toContain("compares a method, so it would always be true");
+    expect(statuses(ran)).toBe("failed");
+  });
+
+  test("vars_prompt without a terminal or a default stops the run, also if it is not private", async () => {
+    const run = runTasks(["debug: "], {}, "vars_prompt: [{name: release, private: false}]");
+    await expect(run).rejects.toMatchObject({ code: "no-terminal", fix: "-e release=…" });
   });
 
   test("warn that run_once has no effect under the free strategy", async () => {

@@ -87,11 +87,21 @@ describe("arguments", () => {
     },
   );
 
-  test("an unhashed password gives a warning that does not contain it", async () => {
-    const { args } = await loadModule("user");
-    expect(argumentWarnings(args, { name: "x", password: "$6$salt$hash" })).toEqual([]);
-    const [warning] = argumentWarnings(args, { name: "x", password: "swordfish" });
-    expect([warning?.includes("is not a hash"), warning?.includes("swordfish")]).toEqual([true, false]);
+  test.each([
+    ["user", { name: "x", password: "swordfish" }, '"password" is not a hash'],
+    ["user", { name: "x", password: "swordfish", state: "absent" }, undefined],
+    ["user", { name: "x", password: "$6$salt$hash" }, undefined],
+    ["user", { name: "x", password: "!" }, undefined],
+    ["lineinfile", { path: "f", regexp: "", state: "absent" }, "every line matches"],
+    ["lineinfile", { path: "f", search_string: "", line: "x" }, "every line matches"],
+    ["lineinfile", { path: "f", regexp: "^", state: "absent" }, undefined],
+    ["blockinfile", { path: "f", block: "x", marker: "# mine" }, "markers are identical"],
+    ["blockinfile", { path: "f", block: "x", marker_begin: "END" }, "markers are identical"],
+    ["blockinfile", { path: "f", marker: "# mine", state: "absent" }, undefined],
+  ])("%s rejects %j only if it would damage a file (%s)", async (name, given, problem) => {
+    const message = (await loadModule(name)).args.safeParse(given).error?.issues[0]?.message;
+    expect(message).toEqual(problem && expect.stringContaining(problem));
+    expect(String(message)).not.toContain("swordfish");
   });
 
   test.each([0o644, 0o755, 0o600, 0o640, 0o777, 0o700, 0o664])(

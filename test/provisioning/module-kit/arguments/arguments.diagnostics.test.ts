@@ -109,7 +109,6 @@ test.each([
 describe("argument warnings", () => {
   const copy = { content: "a", dest: "/a" };
   const python = "and is converted to a string";
-  const everyLine = "is empty, so every line matches: the last one is replaced, or all are removed";
   test.each<[string, JsonObject, string[]]>([
     ["fetch", { flatt: true }, ['unknown argument "flatt" is ignored: write "flat"']],
     ["fetch", { recursive: true }, ['unknown argument "recursive" is ignored']],
@@ -131,8 +130,6 @@ describe("argument warnings", () => {
       { mode: 7777 },
       ['argument "mode" is the decimal number 7777, which is mode 017141: write "07777" if that is meant'],
     ],
-    ["lineinfile", { regexp: "" }, [`argument "regexp" ${everyLine}`]],
-    ["lineinfile", { regexp: "^a" }, []],
     [
       "uri",
       { validate_certs: null, return_content: null },
@@ -141,14 +138,6 @@ describe("argument warnings", () => {
       ],
     ],
     ["unarchive", { copy: null }, ['argument "copy" is not a boolean and is treated as false']],
-    ["blockinfile", { marker: "# {mark}" }, []],
-    [
-      "blockinfile",
-      { marker: "# mine" },
-      [
-        'argument "marker" has no {mark}, so the begin and end markers are identical and every run adds the block again',
-      ],
-    ],
   ])(
     "questionable module arguments give warnings that explain the problem (module: %s, arguments: %j)",
     async (name, args, warnings) => {

@@ -277,10 +277,18 @@ async function pause(
       return "";
     }
     if (run.request.prompt === undefined) {
-      // Secrets are masked in the warning below, so also show the prompt: it may be the only place that displays a new
+      // Secrets are masked in the messages below, so also show the prompt: it may be the only place that displays a new
       // password.
       if (run.request.mask?.foundIn(effect.prompt).length)
         run.emit({ type: "show", host: work.host.name, text: effect.prompt });
+      // A playbook that registers the answer can see that it is empty. Any other prompt asks for confirmation.
+      if (work.task.register === undefined && run.request.isConfirmed !== true && !run.request.check)
+        throw new ProvisionError({
+          code: "no-terminal",
+          action: `ask "${effect.prompt || "Press Enter"}"`,
+          state: "there is no terminal",
+          fix: "add --yes to continue without an answer",
+        });
       run.warn(`cannot show the prompt "${effect.prompt || "Press Enter"}" without a terminal: continuing`);
       return "";
     }

@@ -34,8 +34,8 @@ import {
   classNameOperand,
   isTypeName,
   normalizeStringTypeNames,
+  rejectUncalledMethod,
   typeRevealingMethods,
-  warnIfComparingUncalledMethod,
 } from "./type-checks.ts";
 
 export interface Evaluation {
@@ -264,8 +264,8 @@ function evaluateCompare(node: Extract<Expression, { type: "compare" }>, evaluat
     )
       throw unquotedStringError(right);
     evaluation.position.at = node.at;
-    const isMethodComparison = warnIfComparingUncalledMethod(left, operator, right, evaluation.runtime);
-    if (isMethodComparison ? operator === "==" : !applyComparison(operator, left, right)) return false;
+    rejectUncalledMethod(left, operator, right);
+    if (!applyComparison(operator, left, right)) return false;
     left = right;
   }
   return true;

@@ -3,10 +3,9 @@
  * values are not Python objects, so these idioms need special handling.
  */
 
-import type { Runtime } from "../runtime.ts";
 import type { Expression } from "../syntax/ast.ts";
 import { hasMethod } from "../values/methods.ts";
-import { isList, isMapping, Undefined, type Value } from "../values/value.ts";
+import { Fault, isList, isMapping, Undefined, type Value } from "../values/value.ts";
 
 /**
  * Returns the `x` of `x.__class__.__name__`, an idiom of playbooks older than `type_debug`. The class itself is not
@@ -47,19 +46,13 @@ export const typeRevealingMethods: ReadonlyMap<string, (value: Value) => boolean
 ]);
 
 /**
- * Detects and warns about a comparison with a method that is not called, such as `r.stdout.find != -1` or `lines.count
+ * Rejects a comparison with a method that is not called, such as `r.stdout.find != -1` or `lines.count
  * == 0`. Python compares the method object itself, which never equals any data.
  */
-export function warnIfComparingUncalledMethod(
-  left: Value,
-  operator: string,
-  right: Value,
-  { context }: Runtime,
-): boolean {
-  if (operator !== "==" && operator !== "!=") return false;
-  if (!(left instanceof Undefined) || right instanceof Undefined || left.cause !== undefined) return false;
-  if (!hasMethod(left.owner, left.name)) return false;
-  const always = `".${left.name} ${operator} …" is always ${operator === "!="}`;
-  context.warn?.(`${always}: it is a method, so write .${left.name}(…)`, undefined);
-  return true;
+export function rejectUncalledMethod(left: Value, operator: string, right: Value): void {
+  if (operator !== "==" && operator !== "!=") return;
+  if (!(left instanceof Undefined) || right instanceof Undefined || left.cause !== undefined) return;
+  if (!hasMethod(left.owner, left.name)) return;
+  const message = `".${left.name} ${operator} …" compares a method, so it would always be ${operator === "!="}`;
+  throw new Fault(message, left.fault().at, { fix: `write .${left.name}(…)` });
 }
