@@ -94,11 +94,23 @@ test("an app with an unshared Docker volume defaults to a stop-first upgrade str
   });
 });
 
-test("a local Docker volume causes a warning unless the app is pinned to a host", () => {
-  const create = (more: JsonObject) =>
-    new VolumeWorld().create({ id: "a", ...withVolumes(named), ...more }).reply;
-  expect(create({})).toMatchObject({ result: { warnings: [expect.stringMatching(/^.container.volumes /)] } });
-  expect(create({ constraints: [["hostname", "IS", "a1"]] })).toMatchObject({ result: { warnings: [] } });
+test("a new local Docker volume is refused unless the app is pinned to a host, or each host may have its own", () => {
+  const app = (shared: boolean) => ({
+    id: "a",
+    ...withVolumes({ containerPath: "/data", external: { name: "data", shared } }),
+  });
+  expect(() => new VolumeWorld().create(app(false))).toThrow("Object is not valid");
+  expect(new VolumeWorld().create(app(true)).reply).toMatchObject({
+    result: { warnings: [expect.stringMatching(/^.container.volumes /)] },
+  });
+  const world = new VolumeWorld();
+  expect(world.create({ ...app(false), constraints: [["hostname", "IS", "a1"]] }).reply).toMatchObject({
+    result: { warnings: [] },
+  });
+  // An app that already has the volume can still be deployed.
+  expect(world.update("/a", { ...app(false), constraints: [] }, { force: true }).reply).toMatchObject({
+    result: { warnings: [expect.stringContaining("starts empty")] },
+  });
 });
 
 test("an empty object removes secrets or preDeploy, and changing the field internal needs no restart", () => {

@@ -21,7 +21,7 @@ const secretFile = (settings: JsonObject): JsonObject => ({
 test.each<[JsonObject, number]>([
   [{ ...mounting({ hostPath: "/srv" }), secrets: {}, internal: false }, 1],
   [mounting({ persistent: { size: 1 } }), 2],
-  [mounting({ external: { name: "v1" } }), 2],
+  [mounting({ external: { name: "v1", shared: true } }), 2],
   [{ secrets: { pw: { source: "pw" } } }, 2],
   [{ internal: true }, 2],
   [{ preDeploy: { cmd: "x" } }, 2],

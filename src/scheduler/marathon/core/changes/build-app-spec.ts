@@ -41,6 +41,22 @@ export interface SpecInput {
 const maxWarnings = 100;
 
 /**
+ * True if the app gets a new volume in Docker's own directory, as its only copy of the data. A `shared` volume may be
+ * meant as one for each host, and a `device` may be on the network.
+ */
+function addsLocalData(app: AppSpec, current: AppSpec | undefined): boolean {
+  const known = externalVolumesOf(current ?? {}).map(({ external }) => external.name);
+  return externalVolumesOf(app).some((volume) => {
+    const { name, shared, options } = volume.external;
+    const isPlain =
+      driverOf(volume) === "local" &&
+      options["dvdi/device"] === undefined &&
+      options["dvdi/type"] === undefined;
+    return isPlain && volume.mode === "RW" && !shared && !known.includes(name);
+  });
+}
+
+/**
  * Applies an update to an app and validates the result. Throws ApiError 422. Fields that have no effect become warnings
  * on the draft.
  */
@@ -83,10 +99,11 @@ export function buildAppSpec(
     composeServiceOf(app) === undefined
       ? "use a persistent volume or a hostname constraint"
       : "remove its driver_opts, or pin the service with x-provision.constraints";
-  if (update.container !== undefined && isLocal && !isPinned(app) && !isResident(app))
-    draft.warnings.push(
-      `${describeField(app, path, "/container/volumes")}: a local Docker volume stays on its host, so an instance on another host starts empty; ${pin}`,
-    );
+  if (update.container !== undefined && isLocal && !isPinned(app) && !isResident(app)) {
+    const problem = `a local Docker volume stays on its host, so an instance on another host starts empty; ${pin}`;
+    if (addsLocalData(app, current)) throw invalidObject([violation(`${path}/container/volumes`, problem)]);
+    draft.warnings.push(`${describeField(app, path, "/container/volumes")}: ${problem}`);
+  }
   const ports = portsOf(app);
   // Do not warn about labels if the request only scales the app.
   if (update.labels !== undefined || (base !== undefined && portsOf(base).length !== ports.length))
