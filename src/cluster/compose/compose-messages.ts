@@ -19,7 +19,7 @@ export function messagesIn(stderr: string, sources: Sources, cwd: string): strin
     .sort((a, b) => isWarning(a) - isWarning(b))
     .map((line) => /^time=\S+ level=\w+ msg="(.*)"/.exec(line)?.[1]?.replaceAll(/\\(["\\])/g, "$1") ?? line)
     .filter((line) => line.trim() !== "" && !/`version` is obsolete/.test(line))
-    .flatMap((line) => unsetVariableMessages(line, sources, cwd) ?? hide(line));
+    .flatMap((line) => unsetVariableMessages(line, sources, cwd) ?? hide(line) + settingsHint(line));
   const garbled = envFilesOf(sources)
     .filter(({ garbledLine }) => garbledLine !== undefined)
     .map(
@@ -27,6 +27,14 @@ export function messagesIn(stderr: string, sources: Sources, cwd: string): strin
         `${relative(cwd, path)}:${garbledLine}: the line is not UTF-8, so Compose garbles it; save the file as UTF-8`,
     );
   return [...new Set([...lines, ...garbled])];
+}
+
+/** Compose itself rejects a key without `x-`, and an `x-provision` that is indented like a service. */
+function settingsHint(line: string): string {
+  if (!/additional propert/i.test(line)) return "";
+  if (line.includes(".x-provision "))
+    return "; put x-provision directly under a service, or at the top level";
+  return /\b(?:x_?)?provis\w+'? (?:is )?not allowed/i.test(line) ? "; did you mean x-provision?" : "";
 }
 
 /** In `PASSWORD=ab$cd`, the name of the unset variable is a part of the password. */

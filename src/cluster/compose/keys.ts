@@ -115,7 +115,12 @@ export const serviceKeys: readonly KeyRow[] = [
     "`false` rejects a missing project path, and gets a warning for a path on the agent",
   ],
   [
-    below("volumes.bind", "propagation recursive selinux"),
+    "volumes.bind.propagation",
+    "limited",
+    "`slave` and `rslave` get a warning; `shared` and `rshared` are rejected",
+  ],
+  [
+    below("volumes.bind", "recursive selinux"),
     "warning",
     "ignored: mounts use Docker's defaults; remove the option",
   ],
@@ -187,9 +192,14 @@ export const serviceKeys: readonly KeyRow[] = [
     "the default is `rollback`; `continue` acts as `pause`, with a warning",
   ],
   [
-    `${below("deploy.update_config", "parallelism delay monitor max_failure_ratio")} deploy.rollback_config`,
+    "deploy.update_config.parallelism",
+    "limited",
+    "limits how many replicas stop at once; if new instances start first, it gets a warning",
+  ],
+  [
+    `${below("deploy.update_config", "delay monitor max_failure_ratio")} deploy.rollback_config`,
     "warning",
-    "ignored: all replicas are replaced together; for a gradual release, use x-provision.canary",
+    "ignored: replicas are replaced without a pause; for a gradual release, use x-provision.canary",
   ],
   [
     `cpus mem_limit pids_limit ${below("deploy.resources.limits", "cpus memory pids")}`,

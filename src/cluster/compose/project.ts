@@ -155,6 +155,12 @@ export interface Project {
   readonly variables: Named<string>;
   /** Compose's own warnings. */
   readonly warnings: readonly string[];
+  /** Errors in keys that `model` lacks. */
+  readonly problems?: readonly {
+    readonly severity: "error" | "warning";
+    readonly key: string;
+    readonly text: string;
+  }[];
 }
 
 export const replicasOf = ({ deploy, scale }: Service): number => deploy?.replicas ?? scale ?? 1;

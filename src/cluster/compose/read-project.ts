@@ -82,12 +82,8 @@ export async function readProject(
     directory: scope.directory,
     model: await withMergedSettings(compose, model, sources),
     ...found,
-    warnings: [
-      ...messagesIn(yaml.stderr, sources, cwd),
-      ...warnings,
-      ...overrideWarnings(request),
-      ...misplacedSettings(whole),
-    ],
+    warnings: [...messagesIn(yaml.stderr, sources, cwd), ...warnings, ...overrideWarnings(request)],
+    problems: misplacedSettings(whole),
   };
 }
 

@@ -30,6 +30,7 @@ export function translateProject(project: Project, facts: Facts): Translation {
   const id = facts.previewId ?? `/${idSegment(model.name)}`;
   const problems: Problem[] = [
     ...project.warnings.map((text) => ({ severity: "warning", key: "", text }) as const),
+    ...(project.problems ?? []),
     ...keyProblems(model),
   ];
   const collected: Collected = { problems, values: [], secrets: new Map() };

@@ -5,7 +5,7 @@ import type { JsonObject } from "../../base/data/json.ts";
 import { composeServiceLabel } from "../../scheduler/compose-service-label.ts";
 import type { PlannedMount } from "./plan-storage.ts";
 import { replicasOf, runsToCompletion } from "./project.ts";
-import { literalsOf, warnOfSubstitutions } from "./substitutions.ts";
+import { literalsOf, valueAt, warnOfSubstitutions } from "./substitutions.ts";
 import {
   healthCheckOf,
   ownsData,
@@ -76,13 +76,14 @@ export function translateService(
       dependencies: dependenciesOf(context, contexts),
       ...restartFieldsOf(context),
       taskKillGracePeriodSeconds: secondsOf(service.stop_grace_period) ?? defaultStopSeconds,
-      upgradeStrategy: upgradeStrategyOf(context, hasData ? "its volume" : portConflict),
+      upgradeStrategy: withParallelism(
+        context,
+        upgradeStrategyOf(context, hasData ? "its volume" : portConflict),
+      ),
       constraints: constraintsOf(context),
       labels: compact<JsonObject>({
         ...service.deploy?.labels,
-        ...Object.fromEntries(
-          endpoints.map(({ portIndex, hosts }) => [`HAPROXY_${portIndex}_VHOST`, hosts.join() || undefined]),
-        ),
+        ...hostLabelsOf(context, endpoints),
         ...Object.fromEntries(udp.map(({ portIndex }) => [`HAPROXY_${portIndex}_ENABLED`, "false"])),
         ...network.labels,
         ...context.settings.labels,
@@ -91,6 +92,38 @@ export function translateService(
     },
     usesHost ? { portDefinitions: [] } : {},
   );
+}
+
+function hostLabelsOf(
+  { service, settings, reject }: ServiceContext,
+  endpoints: ServicePorts["endpoints"],
+): JsonObject {
+  const written = { ...service.deploy?.labels, ...settings.labels };
+  const labels = endpoints
+    .filter(({ hosts }) => hosts.length > 0)
+    .map(({ portIndex, hosts }) => [`HAPROXY_${portIndex}_VHOST`, hosts.join()] as const);
+  for (const [label, hosts] of labels)
+    if ((written[label] ?? hosts) !== hosts)
+      reject(
+        "x-provision.hosts",
+        `the label ${label} names other hosts for the same port; list them all here, and remove the label`,
+      );
+  return Object.fromEntries(labels);
+}
+
+/** Keeps the other replicas of a stop-first service up while `parallelism` of them are replaced. */
+function withParallelism({ service, warn }: ServiceContext, strategy: JsonObject): JsonObject {
+  const parallelism = Number(valueAt(service, "deploy.update_config.parallelism") ?? 0);
+  const replicas = replicasOf(service);
+  if (parallelism === 0 || parallelism >= replicas) return strategy;
+  // Marathon rounds up, and the half keeps a rounding error from adding an instance.
+  if (strategy["minimumHealthCapacity"] === 0)
+    return { ...strategy, minimumHealthCapacity: (replicas - parallelism - 0.5) / replicas };
+  warn(
+    "deploy.update_config.parallelism",
+    "ignored: all new instances start together; for a gradual release, use x-provision.canary",
+  );
+  return strategy;
 }
 
 function autoscaleOf(

@@ -132,7 +132,7 @@ const serviceCases: readonly (readonly [string, ...string[]])[] = [
   ],
   ["volumes: [{type: bind, source: ./new, target: /n, bind: {create_host_path: true}}]", "name:dir.new"],
   [
-    "volumes: [{type: bind, source: ./new, target: /n, bind: {propagation: rshared, recursive: disabled, selinux: z}}]",
+    "volumes: [{type: bind, source: ./new, target: /n, bind: {propagation: rslave, recursive: disabled, selinux: z}}]",
     "warning volumes.bind.propagation",
     "warning volumes.bind.recursive",
     "warning volumes.bind.selinux",
@@ -194,7 +194,7 @@ const serviceCases: readonly (readonly [string, ...string[]])[] = [
     "onFailure:hold",
   ],
   [
-    "deploy: {update_config: {failure_action: continue, parallelism: 1, delay: 1s, monitor: 1s, max_failure_ratio: 0.5}}",
+    "deploy: {replicas: 2, update_config: {failure_action: continue, parallelism: 1, delay: 1s, monitor: 1s, max_failure_ratio: 0.5}}",
     ...["failure_action", "parallelism", "delay", "monitor", "max_failure_ratio"].map(
       (key) => `warning deploy.update_config.${key}`,
     ),

@@ -182,11 +182,9 @@ describe("x-provision", () => {
     expect(translate(`web: {x-provision: ${settings}}`).errors).toEqual(containing(error));
   });
 
-  test("rejects a per-service setting at the top level, and warns if x-provision itself is misspelled", () => {
-    const { errors, warnings } = translate("web: {x-provison: {}}", { top: "x-provision: {hosts: [a]}" });
-    expect([...errors, ...warnings]).toEqual(
-      containing("applies to one service", "did you mean x-provision?"),
-    );
+  test("rejects a per-service setting at the top level", () => {
+    const { errors } = translate("web: {}", { top: "x-provision: {hosts: [a]}" });
+    expect(errors).toEqual(containing("applies to one service"));
   });
 });
 

@@ -147,6 +147,12 @@ describe("x-provision.autoscale", () => {
     ["max: 2, cpu: 1", "", /autoscale.cpu: unknown setting; use cpus/],
     ["max: 2, cpus: 50%", "", /autoscale.cpus: must be a number/],
     ["max: 2, cpus: 1, shrinkAfter: 1s", "", /must be from 30s to 1h/],
+    ["max: 2, cpus: 70", "", /^services.web.x-provision.autoscale.cpus: .*write 0.7 for 70%/],
+    [
+      "max: 2, requests: 5",
+      "ports: [{target: 6379}]",
+      /autoscale.requests: .*no public port is known to speak HTTP/,
+    ],
     ["max: 2, requests: 5", "", /only HTTP requests to a published port or a host name count/],
     [
       "max: 2, cpus: 1",
@@ -160,5 +166,47 @@ describe("x-provision.autoscale", () => {
     ],
   ])("{%s} with {%s} is reported", (settings, keys, text) => {
     expect(scaled(settings, keys).texts).toEqual([expect.stringMatching(text)]);
+  });
+});
+
+describe("labels and update settings", () => {
+  const port = "ports: [{target: 80}]";
+
+  test("a host name in deploy.labels reaches the app", () => {
+    const { app, texts } = translate(`${port}, deploy: {labels: {HAPROXY_0_VHOST: a.example.com}}`);
+    expect([app.labels.HAPROXY_0_VHOST, texts]).toEqual(["a.example.com", []]);
+  });
+
+  test.each([
+    [
+      `${port}, deploy: {labels: {HAPROXY_1_VHOST: a}}`,
+      "deploy.labels.HAPROXY_1_VHOST: has no effect: the app has one port",
+    ],
+    [
+      `${port}, x-provision: {labels: {HAPROXY_0_STICKI: "true"}}`,
+      "x-provision.labels.HAPROXY_0_STICKI: has no effect: did you mean",
+    ],
+    [
+      `${port}, x-provision: {hosts: [a], labels: {HAPROXY_0_VHOST: b}}`,
+      "names other hosts for the same port",
+    ],
+    [`${port}, deploy: {labels: {PROVISION_INTERNAL: "true"}}`, "list the port under expose"],
+    [
+      "volumes: [{type: bind, source: /mnt, target: /m, read_only: true, bind: {propagation: rshared}}]",
+      "rshared is unsupported",
+    ],
+  ])("{%s} is reported", (keys, text) => {
+    expect(translate(keys).texts).toContainEqual(expect.stringContaining(text));
+  });
+
+  test.each([
+    [2, 1],
+    [3, 1],
+    [100, 93],
+  ])("of %i stop-first replicas, %i stop at once", (replicas, parallelism) => {
+    const { app } = translate(
+      `deploy: {replicas: ${replicas}, update_config: {order: stop-first, parallelism: ${parallelism}}}`,
+    );
+    expect(Math.ceil(replicas * app.upgradeStrategy.minimumHealthCapacity)).toBe(replicas - parallelism);
   });
 });

@@ -33,4 +33,16 @@ test("app deploy warns with a line number if an instance is too large for any ag
   // A master that is slow to respond causes no warning.
   await expect.poll(() => deploy("id: web\ncpus: 3", "--dry-run")).toContain(warning);
   await expect.poll(() => deploy("id: web\ncpus: 3\ninstances: 0")).toContain(warning);
+  const autoscaled = async (cpus: number): Promise<string> => {
+    const response = await fetch(`${cluster.marathon.url}/v2/plan`, {
+      method: "PUT",
+      headers: { "Content-Type": "application/json" },
+      body: JSON.stringify([{ id: "auto", cmd: "true", autoscale: { max: 2, cpus } }]),
+    });
+    return `${response.status} ${await response.text()}`;
+  };
+  await expect
+    .poll(() => autoscaled(4))
+    .toMatch(/^422 .*got 4 cores per instance, but the largest agent has 2/);
+  expect(await autoscaled(1.5)).toMatch(/^200 /);
 });

@@ -1,8 +1,12 @@
 /** Whatever other apps define, a neighbouring app is served: now, while they change, and after HAProxy's next start. */
 
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { JsonObject } from "../../../src/base/data/json.ts";
 import { pause } from "../../../src/base/time/timers.ts";
@@ -19,6 +23,8 @@ import { freePorts } from "../../support/zookeeper.ts";
 
 const turns = isSoak ? 150 : 12;
 const appsAtOnce = 8;
+/** Marathon rejects invalid labels, but upstream Marathon and stored apps have them. It accepts any with this prefix. */
+const disguise = "HAPROXY_DEPLOYMENT_";
 const serve = `exec ${process.execPath} -e 'require("http").createServer((_, r) => r.end("neighbour")).listen(process.env.PORT0)'`;
 
 /**
@@ -133,7 +139,9 @@ const appOf = (own: Ports): fc.Arbitrary<JsonObject> => {
   );
   const labels = fc
     .array(label, { maxLength: 5 })
-    .map((all) => Object.fromEntries(all.map(([index, name, value]) => [`HAPROXY_${index}_${name}`, value])));
+    .map((all) =>
+      Object.fromEntries(all.map(([index, name, value]) => [`${disguise}${index}_${name}`, value])),
+    );
   return fc.record({
     id: fc.constantFrom(
       "/a",
@@ -182,8 +190,20 @@ describe.skipIf(because(whyNoHaproxy))("hostile apps", () => {
     own = { neighbour, front, appIds };
     haproxy = haproxyService(folder);
     cleanups.push(() => haproxy.kill());
+    const revealer = createServer(async (request, response) => {
+      const body = request.method === "GET" ? null : await text(request);
+      const headers = { "Content-Type": "application/json" };
+      const reply = await fetch(`${cluster.marathon.url}${request.url}`, {
+        method: request.method ?? "GET",
+        headers,
+        body,
+      });
+      response.writeHead(reply.status, headers).end((await reply.text()).replaceAll(disguise, "HAPROXY_"));
+    }).listen(0, "127.0.0.1");
+    await once(revealer, "listening");
+    cleanups.push(() => revealer.close());
     bridge = new Bridge({
-      marathons: [cluster.marathon.url],
+      marathons: [`http://127.0.0.1:${(revealer.address() as AddressInfo).port}`],
       config: join(folder, "haproxy.cfg"),
       haproxy: {
         frontPort: front,
@@ -236,6 +256,7 @@ describe.skipIf(because(whyNoHaproxy))("hostile apps", () => {
       expect(await haproxy.restart(), told).toBe(true);
       expect(await answers(), told).toEqual(served);
     }
+    expect(lines.join("\n")).toMatch(/label HAPROXY_\d+_\w+ is not valid/);
     expect(taken).toBeGreaterThan((turns * appsAtOnce) / 2);
   });
 });

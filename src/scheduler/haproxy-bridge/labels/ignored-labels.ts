@@ -41,33 +41,60 @@ const rawLineLabels = /_(HEAD|GLUE|OPTIONS|ALLOWED_ACL)$|^(MAP_)?HTTPS?_FRONTEND
  */
 const maxReported = 20;
 
-/** Reports labels that look like HAProxy labels but have no effect. */
-export function reportIgnoredLabels(app: LabeledApp, report: (problem: string) => void): void {
-  let reported = 0;
-  for (const label of Object.keys(app.labels)) {
-    const why = /^haproxy_/i.test(label) ? whyIgnored(label, app) : undefined;
-    if (why === undefined) continue;
-    report(`label ${/^\w{1,80}$/.test(label) ? label : quoteForLog(label)} has no effect: ${why}`);
-    if (++reported === maxReported) return;
-  }
+export interface IgnoredLabel {
+  readonly label: string;
+  readonly why: string;
+  /** `unsupported` labels work with marathon-lb. `unmet` ones lack their port or host name. */
+  readonly kind: "unsupported" | "unmet" | "unknown";
+  readonly fix?: string;
 }
 
-function whyIgnored(label: string, { labels, ports }: LabeledApp): string | undefined {
+/** Returns the labels that look like HAProxy labels but have no effect. */
+export const ignoredLabels = (app: LabeledApp): readonly IgnoredLabel[] =>
+  Object.keys(app.labels)
+    .values()
+    .filter((label) => /^haproxy_/i.test(label))
+    .map((label) => ({ label, ...whyIgnored(label, app) }))
+    .filter((one): one is IgnoredLabel => "why" in one)
+    .take(maxReported)
+    .toArray();
+
+export function reportIgnoredLabels(app: LabeledApp, report: (problem: string) => void): void {
+  for (const { label, why } of ignoredLabels(app))
+    report(`label ${/^\w{1,80}$/.test(label) ? label : quoteForLog(label)} has no effect: ${why}`);
+}
+
+function whyIgnored(label: string, { labels, ports }: LabeledApp): Omit<IgnoredLabel, "label"> | undefined {
   if (label === "HAPROXY_GROUP") return undefined;
   const [, index = "0", name = ""] = /^HAPROXY_(0|[1-9]\d*)_(.+)$/.exec(label) ?? [];
   if (supportedPortLabels.has(name) || hasSupportedLine(name, labels[label] ?? "")) {
     if (Number(index) >= ports.length)
-      return `the app has ${ports.length === 1 ? "one port" : `${ports.length} ports`}`;
+      return {
+        kind: "unmet",
+        why: `the app has ${ports.length === 1 ? "one port" : `${ports.length} ports`}`,
+        fix:
+          ports.length === 0
+            ? "add a port, or remove the label"
+            : "the number in the label counts them from 0",
+      };
     const host = `HAPROXY_${index}_VHOST`;
-    return name === "PATH" && !labels[host]?.trim() ? `it needs ${host}` : undefined;
+    return name === "PATH" && !labels[host]?.trim() ? { kind: "unmet", why: `it needs ${host}` } : undefined;
   }
-  if (label.startsWith("HAPROXY_DEPLOYMENT_"))
-    return "marathon-lb's blue-green labels are unsupported; use a rolling deployment";
+  if (label.startsWith("HAPROXY_DEPLOYMENT_") || label === "HAPROXY_APP_ID")
+    return {
+      kind: "unsupported",
+      why: "marathon-lb's blue-green labels are unsupported; use a rolling deployment",
+    };
   if (rawLineLabels.test(name))
-    return "labels with raw haproxy.cfg lines are unsupported; use haproxy_template";
+    return {
+      kind: "unsupported",
+      why: "labels with raw haproxy.cfg lines are unsupported; use haproxy_template",
+    };
   const near = closestMatch(label, [
     "HAPROXY_GROUP",
     ...[...supportedPortLabels].map((each) => `HAPROXY_${index}_${each}`),
   ]);
-  return near === undefined ? "unknown label" : `did you mean ${near}?`;
+  return near === undefined
+    ? { kind: "unknown", why: "unknown label", fix: "remove it" }
+    : { kind: "unknown", why: `did you mean ${near}?` };
 }

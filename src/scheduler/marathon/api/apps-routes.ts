@@ -33,6 +33,7 @@ import {
   warningHeaders,
 } from "./api-context.ts";
 import { appInfo, createWaitReasonLookup, embedsOf } from "./app-info.ts";
+import { runWithReachableTargets } from "./check-cpu-targets.ts";
 import { parseLabelSelector } from "./label-selector.ts";
 import { clusterRoutingInfo, routingInfo } from "./routing-info.ts";
 import { cachedTaskJson, formatServiceEndpoints, taskJson } from "./task-json.ts";
@@ -124,7 +125,7 @@ async function createApp(context: ApiContext, request: HttpRequest): Promise<Htt
   const update = parseAppUpdate(withoutVersion(await jsonBodyOf(request)), warnings);
   if (update.id === undefined) throw invalidJson([{ path: "/id", errors: ["error.path.missing"] }]);
   const command: Command = { kind: "createApp", update, force: isForced(request) };
-  const result = await context.run(command);
+  const result = await runWithReachableTargets(context, command);
   const id = absoluteId(update.id);
   const app = requireApp(context.state(), id);
   publishPostEvent(context, request, app);
@@ -193,7 +194,7 @@ async function updateOne(context: ApiContext, request: HttpRequest, create: bool
     force: isForced(request),
     restart: forcesRestart(request),
   };
-  const result = await context.run(command);
+  const result = await runWithReachableTargets(context, command);
   publishPostEvent(context, request, requireApp(context.state(), id));
   warnings.push(...(await deployWarnings(context, command)));
   const answer = result.created === true ? { status: 201, location: id } : {};
@@ -215,7 +216,7 @@ async function updateGroupApps(
     force: isForced(request),
     restart: forcesRestart(request),
   };
-  const result = await context.run(command);
+  const result = await runWithReachableTargets(context, command);
   publishInPlaceChanges(context, request, result);
   warnings.push(...(await deployWarnings(context, command)));
   return deploymentResponse(result, { warnings });
@@ -249,7 +250,7 @@ async function updateMany(
     dryRun,
   };
   const command: Command = { kind: "updateApps", updates, partial, create, ...options };
-  const result = await context.run(command);
+  const result = await runWithReachableTargets(context, command);
   if (!dryRun) publishInPlaceChanges(context, request, result);
   warnings.push(...(await deployWarnings(context, command)));
   if (dryRun) return planResponse(result, warnings);

@@ -25,6 +25,7 @@ import {
 } from "./api-context.ts";
 import { type AppInfoOptions, appInfo, embedsOf } from "./app-info.ts";
 import { publishInPlaceChanges } from "./apps-routes.ts";
+import { runWithReachableTargets } from "./check-cpu-targets.ts";
 import { type GroupTree, groupTreeOf } from "./group-tree.ts";
 import { positiveIntegerOf, projectClaimOf, releaseOriginOf, variablesChangeOf } from "./release-query.ts";
 import { deployWarnings } from "./warnings/deploy-warnings.ts";
@@ -158,7 +159,7 @@ async function change(context: ApiContext, request: HttpRequest, create: boolean
     origin: releaseOriginOf(request),
     keptImages: positiveIntegerOf(request, "keptImages"),
   };
-  const result = await context.run(command);
+  const result = await runWithReachableTargets(context, command);
   if (!dryRun) publishInPlaceChanges(context, request, result);
   warnings.push(...(await deployWarnings(context, command)));
   if (dryRun) return planResponse(result, warnings);

@@ -87,28 +87,62 @@ services:
     expect(errors).not.toContain("DB_USER");
   });
 
-  test("warns of each setting that is misspelled or misplaced", async () => {
-    const { errors } = await convert({
+  test("rejects each setting that is misspelled or misplaced", async () => {
+    const { code, errors } = await convert({
       "compose.yml": `
-x-defaults: {x-provision: {drain: 1}}
+x-provisions: {deadline: 5}
 services:
   db:
     image: a
     x-provisoin: {drain: 1}
+    x-provision.hosts: [a]
+    build: {context: ., x-provision: {drain: 1}}
+    volumes: [data:/data]
     labels: [PROVISION_METRICS_PATH=/m, HAPROXY_0_MODE=tcp, own=1]
     environment: [PROVISION_BACKUP_COMMAND=dump]
-    deploy: {x-provision: {drain: 1}, labels: [PROVISION_METRIC_PATH=/m]}`,
+    deploy: {x-provision: {drain: 1}, labels: [PROVISION_METRIC_PATH=/m]}
+volumes: {data: {x-provision: {}, labels: [PROVISION_BACKUP_SCHEDULE=off]}}
+networks: {default: {x-provision: {admit: /a}}}`,
     });
-    expect(errors.match(/(?<=^warning: )[^:]+/gm)?.toSorted()).toEqual(
-      [
+    expect(code).toBe(1);
+    expect(errors.match(/(?<=^Cannot translate "[^"]+": )[^:]+/gm)?.toSorted()).toEqual([
+      "networks.default.x-provision",
+      ...[
+        "build.x-provision",
         "deploy.labels.PROVISION_METRIC_PATH",
         "deploy.x-provision",
         "environment.PROVISION_BACKUP_COMMAND",
         "labels.HAPROXY_0_MODE",
         "labels.PROVISION_METRICS_PATH",
+        "x-provision.hosts",
         "x-provisoin",
       ].map((key) => `services.db.${key}`),
-    );
+      "volumes.data.labels.PROVISION_BACKUP_SCHEDULE",
+      "volumes.data.x-provision",
+      "x-provisions",
+    ]);
+  });
+
+  test.each([
+    ["services: {a: {image: a, x_provision: {drain: 1}}}", "did you mean x-provision?"],
+    ["{provision: {drain: 1}, services: {a: {image: a}}}", "did you mean x-provision?"],
+    ["services: {a: {image: a}, x-provision: {drain: 1}}", "put x-provision directly under a service"],
+  ])("adds the fix to Compose's own error about %s", async (yaml, fix) => {
+    expect(await convert({ "compose.yml": yaml })).toMatchObject({
+      code: 1,
+      errors: expect.stringContaining(fix),
+    });
+  });
+
+  test("accepts anchors and other extensions with a similar name", async () => {
+    const { code, errors } = await convert({
+      "compose.yml": `
+x-revision: 3
+x-provisions: &settings {drain: 1}
+x-provision-defaults: &defaults {image: a, x-provision: {deadline: 60}}
+services: {a: {image: a, x-revision: 4, x-provision: *settings}, b: *defaults}`,
+    });
+    expect({ code, errors }).toEqual({ code: 0, errors: "" });
   });
 
   test("quotes a mount option as it is written, once for all services", async () => {

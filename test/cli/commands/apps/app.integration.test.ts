@@ -345,14 +345,6 @@ test("deploying warns if another app keeps using the same virtual host name and 
   expect(await warnings(named("prod", host, "dependencies: [/two]\n") + copy, "--dry-run")).toContain(
     "already uses that host name",
   );
-  expect(
-    await warnings(
-      named("copy", "HAPROXY_1_AUTH: sesame, HAPROXY_0_SSL_CERT: /none", "ports: [0, 0]\n"),
-      "--dry-run",
-    ),
-  ).toMatch(
-    /^warning: named.yml:3: .labels of .copy: label HAPROXY_1_AUTH is not valid\nwarning: .* HAProxy will not serve the app.*\n$/,
-  );
   expect(await warnings(named("copy", "HAPROXY_0_VHOST: prod.example.com"), "--dry-run")).toBe(
     "warning: prod.example.com will be routed to /copy instead of /prod, which uses it as its default host name\n",
   );
@@ -365,15 +357,22 @@ test("deploying warns if another app keeps using the same virtual host name and 
     expect(await warnings(text, "--dry-run"), text).toBe("");
 });
 
-test("Marathon warns about misspelled labels and labels for a missing port, but not when only scaling", async () => {
-  file("near.yml", `id: near\nlabels: {HAPROXY_VHOST: a, HAPROXY_0_VHOSTS: a, HAPROXY_1_VHOST: a}\n${idle}`);
-  const said = "warning: near.yml:2: /labels of /near: label";
-  for (const more of [["--dry-run"], []])
-    expect((await app("deploy", "near.yml", ...more)).errors.trimEnd().split("\n")).toEqual([
-      `${said} HAPROXY_VHOST has no effect: did you mean HAPROXY_0_VHOST?`,
-      `${said} HAPROXY_0_VHOSTS has no effect: did you mean HAPROXY_0_VHOST?`,
-      `${said} HAPROXY_1_VHOST has no effect: the app has one port`,
-    ]);
+test("Marathon rejects mistaken labels, and warns about unsupported ones, but not when only scaling", async () => {
+  const labels = "HAPROXY_VHOST: a, HAPROXY_1_VHOST: a, HAPROXY_0_AUTH: sesame, HAPROXY_0_SSL_CERT: /none";
+  file("near.yml", `id: near\nlabels: {${labels}}\n${idle}`);
+  for (const more of [["--dry-run"], []]) {
+    const { code, errors } = await app("deploy", "near.yml", ...more);
+    expect(code).toBe(1);
+    expect(errors).toContain("near.yml:2");
+    expect(errors).toContain("HAPROXY_VHOST: has no effect: did you mean HAPROXY_0_VHOST?");
+    expect(errors).toContain("HAPROXY_1_VHOST: has no effect: the app has one port");
+    expect(errors).toContain("label HAPROXY_0_AUTH is not valid");
+    expect(errors).not.toContain("SSL_CERT is not");
+  }
+  file("near.yml", `id: near\nlabels: {HAPROXY_DEPLOYMENT_GROUP: a}\n${idle}`);
+  expect((await app("deploy", "near.yml")).errors).toMatch(
+    /^warning: near.yml:2: .labels of .near: label HAPROXY_DEPLOYMENT_GROUP has no effect/,
+  );
   const scaled = await fetch(`${marathon.url}/v2/apps/near`, {
     method: "PATCH",
     headers: { "Content-Type": "application/json" },

@@ -196,7 +196,7 @@ test("a port that a deployment released is not assigned to another app, so that 
 
 test("a user cannot roll back to a host name that another team has since taken", () => {
   const world = new World();
-  world.create({ ...app("/team-a/www"), ...routed("was.example.com") });
+  world.create({ ...app("/team-a/www"), ...routed("was.example.com"), ports: [0, 0] });
   const version = world.state.apps.get("/team-a/www")?.version ?? "";
   world.update("/team-a/www", { labels: {}, cmd: "other" }, { force });
   const [id = ""] = world.state.deployments.keys();
@@ -206,7 +206,7 @@ test("a user cannot roll back to a host name that another team has since taken",
     { kind: "revertDeployment", id, cancelOnly: false },
   ];
   for (const way of ways) expect(authorizeCommand(way, ann, world.state)).toEqual(way);
-  world.create({ ...app("/team-b/db"), ...routed("was.example.com") });
+  world.create({ ...app("/team-b/db"), ...routed("was.example.com"), ports: [0, 0] });
   for (const way of ways)
     expect(() => authorizeCommand(way, ann, world.state)).toThrow("the host was.example.com");
   expect(() =>
@@ -344,7 +344,7 @@ test("force is ignored when deleting a group if one of its apps is in another te
 
 test("a user may roll back their own group even if another team's app had a virtual host at the target version", () => {
   const world = new World();
-  world.create({ ...app("/team-b/db"), ...routed("b.example.com") });
+  world.create({ ...app("/team-b/db"), ...routed("b.example.com"), ports: [0, 0] });
   world.create(app("/team-a/www"));
   const command = {
     kind: "changeGroup",

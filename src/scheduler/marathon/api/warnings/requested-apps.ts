@@ -29,7 +29,7 @@ export function requestedApps(command: Command, state: MarathonState): readonly 
   });
 }
 
-function entriesOf(command: Command, state: MarathonState): readonly Entry[] {
+export function entriesOf(command: Command, state: MarathonState): readonly Entry[] {
   if (command.kind === "createApp")
     return [{ id: absoluteId(command.update.id ?? ""), update: command.update, path: "" }];
   if (command.kind === "updateApps")

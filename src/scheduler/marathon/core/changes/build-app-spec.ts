@@ -22,7 +22,8 @@ import { withoutEchoedFields } from "../../model/parse/duplicate-fields.ts";
 import { dependencyId } from "../../model/path-id.ts";
 import { rejectUnavailableFeatures } from "../../model/validate/unavailable-features.ts";
 import { validateApp } from "../../model/validate/validate-app.ts";
-import { violation } from "../../model/validate/violation.ts";
+import { ineffectiveViolations } from "../../model/validate/validate-effect.ts";
+import { violation, withPathPrefix } from "../../model/validate/violation.ts";
 import type { Draft } from "../draft.ts";
 import { networkSettingWarnings } from "./check-network.ts";
 
@@ -78,6 +79,8 @@ export function buildAppSpec(
   const invalid = invalidProxyLabels(app.labels, draft.state.apps.get(id)?.labels);
   if (invalid.length > 0)
     throw invalidObject(invalid.map(({ label, problem }) => violation(`${path}/labels/${label}`, problem)));
+  const ineffective = ineffectiveViolations(app, draft.state.apps.get(id), draft.state.versions.get(id));
+  if (ineffective.length > 0) throw invalidObject(ineffective.map((one) => withPathPrefix(path, one)));
   if (app.role !== undefined && app.role !== role) {
     const sentence = `got ${app.role}, expected ${role}: Marathon supports only the role set by --mesos_role`;
     throw invalidObject([violation(`${path}/role`, sentence)]);

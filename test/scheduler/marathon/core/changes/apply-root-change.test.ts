@@ -359,13 +359,13 @@ describe("an app change", () => {
   });
 
   test("a change that cancels a deployment keeps the instance count of the apps that the deployment had not reached", () => {
-    const [from, db] = [appAt("/web", { instances: 3, labels: { HAPROXY_A: "a" } }), appAt("/db")];
+    const [from, db] = [appAt("/web", { instances: 3, labels: { HAPROXY_GROUP: "a" } }), appAt("/db")];
     const to = changedInPlace(from, 2, { instances: 0, labels });
     const scene = () =>
       draftOf([db, released(db, 2), from, to], [], { deployment: deploymentAfterDb(from, to) });
     expect(run(scene(), put({ "/db": { cmd: "y" } }, { force: true }))).toMatchObject({
       steps: ["Restart /db"],
-      web: { instances: 3, labels: { HAPROXY_A: "a", a: "b" } },
+      web: { instances: 3, labels: { HAPROXY_GROUP: "a", a: "b" } },
       warnings: [
         "/web keeps its instance count (3): the deployment that would have changed it ended before reaching this app",
       ],

@@ -238,7 +238,6 @@ describe("a request", () => {
   test.each<[JsonObject, StateOverrides, string[]]>([
     [{ instances: 2 }, {}, []],
     [{ labels: odd.labels }, {}, ["/labels of /web: "]],
-    [{ ports: [] }, {}, ["/labels of /web: "]],
     [
       { container: { docker: { image: "a" }, portMappings: [{}] } },
       {},
@@ -255,9 +254,25 @@ describe("a request", () => {
     );
   });
 
+  test("an app that was stored with an ineffective setting can be scaled and restored, but not created", () => {
+    const json = { labels: { HAPROXY_1_VHOST: "a.test" }, autoscale: { max: 3, cpus: 70 } };
+    const old = appOf(json);
+    const fixed = { ...appOf({}), version: "2100-01-01T00:00:00.000Z" };
+    expect(rejectionOf(put({ "/web": { instances: 2 } }), [old])).toBe("no refusal");
+    expect(rejectionOf(put({ "/web": { version: old.version } }), [old, fixed])).toBe("no refusal");
+    // As app rollback sends it after the app was scaled.
+    expect(rejectionOf(put({ "/web": { ...json, instances: 2 } }), [old, fixed])).toBe("no refusal");
+    expect(rejectionOf(put({ "/web": { ...json, mem: 99 } }), [old, fixed])).toMatch(
+      /HAPROXY_1_VHOST.*not in percent/,
+    );
+  });
+
   test("a request gets at most a hundred label warnings", () => {
     const apps = Object.fromEntries(
-      Array.from({ length: 101 }, (_, at) => [`/a${at}`, { cmd: "x", labels: odd.labels }]),
+      Array.from({ length: 101 }, (_, at) => [
+        `/a${at}`,
+        { cmd: "x", labels: { HAPROXY_0_BACKEND_HEAD: "a" } },
+      ]),
     );
     expect(outcomeOf(put(apps, { dryRun: true }), []).warnings).toHaveLength(100);
   });

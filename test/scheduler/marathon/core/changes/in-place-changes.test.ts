@@ -74,8 +74,8 @@ test.each([
 test.each([
   [{ HAPROXY_1_VHOST: "a" }, { HAPROXY_0_VHOST: "a" }],
   [
-    { HAPROXY_1_VHOST: "a", HAPROXY_1_AUTH: "x" },
-    { HAPROXY_1_VHOST: "a", HAPROXY_1_AUTH: "x" },
+    { HAPROXY_1_VHOST: "a", HAPROXY_1_STICKY: "true" },
+    { HAPROXY_1_VHOST: "a", HAPROXY_1_STICKY: "true" },
   ],
 ])(
   "until a release with different ports serves, proxies keep the old labels unless HAProxy settings change (new labels: %j, proxies get: %j)",
