@@ -49,11 +49,8 @@ export function withStartOverAdvice(app: AppSpec | undefined, { host }: Instance
       return `empty ${subPath} in the volume ${source} (provision volume list --json has its path)`;
     return `run provision volume rm ${kind === "group" ? `${parentOf(app.id)}:${source}` : app.id}`;
   });
-  const [again, place] =
-    composeServiceOf(app) === undefined
-      ? ["deploy and start the app", "labels"]
-      : ["deploy again", "x-provision.labels"];
-  const startOver = `To start over, fix the cause, ${[...new Set(removals)].join(", ")}, and ${again}`;
+  const place = composeServiceOf(app) === undefined ? "labels" : "x-provision.labels";
+  const startOver = `To start over, fix the cause, ${[...new Set(removals)].join(", ")}, and deploy again`;
   return `${message}. ${startOver}. To use the data as it is, add ${initializedLabel}: "true" to ${place}`;
 }
 
