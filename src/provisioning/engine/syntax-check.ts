@@ -40,6 +40,7 @@ import { modulesIn, modulesOf, rolesIn } from "./play/modules-in-use.ts";
 import { alwaysReachedInSections, alwaysReachedStatements, hasHosts } from "./play/reject-invalid-tasks.ts";
 import type { StatementContext } from "./state/statement-context.ts";
 import type { UpcomingStatement } from "./state/upcoming-statements.ts";
+import { decimalModeIssues } from "./task/decimal-modes.ts";
 import { fallbackModuleForRejectedArguments } from "./task/fallback-for-arguments.ts";
 import { badArguments } from "./task/prepare-task.ts";
 
@@ -278,6 +279,11 @@ class Checker {
       this.#reportForTask(task, task.unknownArguments[0] ?? unavailableModuleError(task, module.missing));
     if (module === undefined || task.mayFail === true) return;
     if (task.args.deferredError !== undefined) this.#reportForTask(task, task.args.deferredError);
+    const scalars = task.args.map.entries.flatMap(({ key, value }) =>
+      value.kind === "scalar" ? [[key.value, value.value]] : [],
+    );
+    const decimalModes = decimalModeIssues(module, task, Object.fromEntries(scalars));
+    if (decimalModes.length > 0) this.#reportForTask(task, badArguments(task, titleOf(task), decimalModes));
     if (task.args.variable !== undefined || task.args.deferredError !== undefined || reachability.hasDefaults)
       return;
     const given = staticValue(task.args.map);

@@ -48,6 +48,7 @@ import {
   readSources,
   resolveAgainstPlaybookDir,
 } from "./controller-files.ts";
+import { decimalModeIssues } from "./decimal-modes.ts";
 import { fallbackModuleForRejectedArguments } from "./fallback-for-arguments.ts";
 import { evaluateNoLog } from "./outcomes/no-log.ts";
 import { ErrorWithAnsibleMessage } from "./outcomes/registered-msg.ts";
@@ -175,6 +176,8 @@ function argsOf(
     if (value === omitPlaceholder) delete given[name];
     else if (!Object.hasOwn(written, name)) given[name] = dropOmitted(value) ?? null;
   }
+  const decimalModes = decimalModeIssues(module, task, given);
+  if (decimalModes.length > 0) throw badArguments(task, taskTitle(task, variables), decimalModes);
   const parsed = module.args.safeParse(given);
   if (parsed.success) {
     registerArgumentSecrets(play.run.request, module, parsed.data);

@@ -11,7 +11,7 @@ import { ownEntry } from "../../../base/data/own-entry.ts";
 import { closestMatch } from "../../../base/text/closest-match.ts";
 import { parseLiteralToJson } from "../../python-compat/literal.ts";
 import { reprData } from "../../python-compat/repr.ts";
-import { decimalModeWarning, type Mode, readMode } from "../files/file-mode.ts";
+import { type Mode, readMode } from "../files/file-mode.ts";
 import {
   type ArgumentProblem,
   InvalidArgumentError,
@@ -266,8 +266,7 @@ const isFlag = (value: JsonValue): boolean => /^(?:yes|no|true|false)$/i.test(St
 export const directoryMode = (about: string): z.ZodType<Mode | undefined> =>
   field("mode", (value) => (isFlag(value) ? undefined : modeIn(value)))(about, {
     emptyIsNone: true,
-    warnIf: (value) =>
-      isFlag(value) ? 'is ignored: it expects a mode like "0755"' : decimalModeWarning(value),
+    warnIf: (value) => (isFlag(value) ? 'is ignored: it expects a mode like "0755"' : undefined),
   });
 
 /**

@@ -1,5 +1,4 @@
 import { isJsonObject, type JsonValue } from "../../../base/data/json.ts";
-import { decimalModeWarning } from "../files/file-mode.ts";
 
 /** Returns a warning if a value is accepted as in Ansible but is probably a mistake. */
 export type ValueWarningCheck = (value: JsonValue) => string | undefined;
@@ -12,7 +11,6 @@ const stringConversionWarning: ValueWarningCheck = (value) => {
 export const warningChecksByKind: Readonly<Record<string, ValueWarningCheck>> = {
   text: stringConversionWarning,
   path: stringConversionWarning,
-  mode: decimalModeWarning,
   "list of text": (value) =>
     Array.isArray(value) && value.includes(null)
       ? 'has an empty item, which becomes the string "None"'

@@ -40,13 +40,19 @@ function readNumericMode(value: number): { readonly mode: Mode } | { readonly re
     : { refused: unexpectedValue('a mode like "0644"', value) };
 }
 
-/** Warns about a missing leading zero. YAML parses `mode: 0644` as 420, but `mode: 644` is decimal and means 01204. */
-export function decimalModeWarning(value: JsonValue): string | undefined {
-  if (typeof value !== "number" || value === 0o777) return undefined;
+/** Detects a missing leading zero. YAML parses `mode: 0644` as 420, but `mode: 644` is decimal and means 01204. */
+export function isDecimalMode(value: JsonValue | undefined): value is number {
+  if (typeof value !== "number" || value === 0o777) return false;
   const digits = String(value);
-  if (!/^[0-7]{3,4}$/.test(digits) || !isPlausibleMode(Number.parseInt(digits, 8))) return undefined;
-  return `is the decimal number ${value}, which is mode 0${value.toString(8)}: write "0${digits}" if that is meant`;
+  return /^[0-7]{3,4}$/.test(digits) && isPlausibleMode(Number.parseInt(digits, 8));
 }
+
+/** Detects the opposite mistake: a template renders an unquoted 0644 as "420", which is then read as octal. */
+export const isModeInDecimalDigits = (value: JsonValue | undefined): value is string =>
+  typeof value === "string" &&
+  /^[1-7](?!000)[0-7]{2,3}$/.test(value) &&
+  isPlausibleMode(Number(value)) &&
+  !isPlausibleMode(Number.parseInt(value, 8));
 
 /** Parses permissions in the format of ls, such as drwxr-sr-t. */
 export function parseLsPermissions(line: string): number {

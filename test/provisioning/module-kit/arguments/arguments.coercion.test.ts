@@ -77,16 +77,6 @@ describe("arguments", () => {
     expect(read({ name: "x", upgrade: "all" })).toEqual(['upgrade: expects one of no, yes, dist, not "all"']);
   });
 
-  test.each([644, 755, 600, 1777, 400, 440])(
-    "the decimal number %j is accepted as a mode with a warning",
-    (given) => {
-      expect(read({ name: "x", mode: given })).toMatchObject({ mode: { bits: given } });
-      expect(argumentWarnings(schema, { name: "x", mode: given })).toEqual([
-        expect.stringContaining(`"0${given}"`),
-      ]);
-    },
-  );
-
   test.each([
     ["user", { name: "x", password: "swordfish" }, '"password" is not a hash'],
     ["user", { name: "x", password: "swordfish", state: "absent" }, undefined],

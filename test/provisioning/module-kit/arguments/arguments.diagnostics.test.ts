@@ -126,11 +126,6 @@ describe("argument warnings", () => {
     ],
     ["copy", { ...copy, directory_mode: "0755" }, []],
     [
-      "file",
-      { mode: 7777 },
-      ['argument "mode" is the decimal number 7777, which is mode 017141: write "07777" if that is meant'],
-    ],
-    [
       "uri",
       { validate_certs: null, return_content: null },
       [
@@ -526,10 +521,6 @@ test.each<[JsonObject, string[]]>([
   [{ name: null, pkg: "b" }, []],
   [{ name: "a", pkg: null }, []],
   [{ pkg: {} }, ['argument "pkg" is a mapping and is converted to a string']],
-  [
-    { dirs: 755 },
-    ['argument "dirs" is the decimal number 755, which is mode 01363: write "0755" if that is meant'],
-  ],
   [{ dirs: "no" }, ['argument "dirs" is ignored: it expects a mode like "0755"']],
 ])("the arguments %j give the warnings %j", (given, warnings) => {
   expect(

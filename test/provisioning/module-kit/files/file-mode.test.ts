@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import {
   chmodDigits,
-  decimalModeWarning,
   formatResultMode,
+  isDecimalMode,
   octalDigits,
   parseLsPermissions,
   readMode,
@@ -60,12 +60,11 @@ test("the error for an invalid symbolic mode names the bad clause", () => {
   });
 });
 
-test("mode 644 written as a decimal number gives a warning, but a number that YAML read as octal does not", () => {
+test("mode 644 written as a decimal number is detected, but a number that YAML read as octal is not", () => {
   const numbers = [
     644, 755, 400, 2775, 0o644, 0o755, 0o600, 0o700, 0o777, 0o664, 0o640, 0o444, 467, 746, 300, 64,
   ];
-  expect(numbers.filter(decimalModeWarning)).toEqual([644, 755, 400, 2775]);
-  expect(decimalModeWarning(644)).toContain('mode 01204: write "0644"');
+  expect(numbers.filter(isDecimalMode)).toEqual([644, 755, 400, 2775]);
 });
 
 test.each<[string, object | undefined]>([
@@ -83,8 +82,8 @@ test.each<[string, object | undefined]>([
   expect("mode" in read ? read.mode : undefined).toEqual(mode);
 });
 
-test("a value that is not a plausible decimal mode gives no warning", () => {
-  expect([6448, 10644, 644.5, "644"].filter(decimalModeWarning)).toEqual([]);
+test("a value that is not a plausible decimal mode is not detected as one", () => {
+  expect([6448, 10644, 644.5, "644"].filter(isDecimalMode)).toEqual([]);
 });
 
 test("a mode has four digits by default, five for chmod, and always a leading zero in results", () => {
