@@ -42,7 +42,10 @@ function addOwnNames(): void {
   for (const role of roles) for (const parent of ["roles", ".ansible/roles"]) writeRole(role, parent);
   const groups = [...roles, ...variables].map((name) => `[${name}]\nown.invalid\n`);
   write("inventory.ini", inventory + groups.join(""));
-  write("group_vars/all.yml", Object.fromEntries(variables.map((name) => [name, ownValue])));
+  write("group_vars/all.yml", {
+    ...Object.fromEntries(variables.map((name) => [name, ownValue])),
+    cluster_own_names: ["cluster-database"],
+  });
 }
 
 async function prepare(playbook: string) {

@@ -6,7 +6,13 @@ import { ErrorCollector, type ProvisionError } from "../../base/errors/errors.ts
 import type { Warn } from "../../base/errors/warn.ts";
 import { isBundledRole } from "../../cluster/operations/bundled-role.ts";
 import { checkApiHost } from "../../cluster/operations/inventory/check-api-host.ts";
-import { checkGroup, clusterGroups } from "../../cluster/operations/inventory/check-groups.ts";
+import { checkComment } from "../../cluster/operations/inventory/check-comments.ts";
+import {
+  checkDatabaseGroup,
+  checkGroup,
+  checkGroupVarsFiles,
+  clusterGroups,
+} from "../../cluster/operations/inventory/check-groups.ts";
 import { checkHostNames } from "../../cluster/operations/inventory/check-host-names.ts";
 import { checkMasters, type FoundVariable } from "../../cluster/operations/inventory/check-masters.ts";
 import { checkNetworkMode } from "../../cluster/operations/inventory/check-network.ts";
@@ -17,8 +23,9 @@ import {
   type SettingsToCheck,
   settingsWithoutDefault,
 } from "../../cluster/operations/inventory/check-settings.ts";
+import { checkUnusedVariables, otherSettings } from "../../cluster/operations/inventory/check-unused.ts";
+import { ownNamesSetting, readOwnNames } from "../../cluster/operations/inventory/own-names.ts";
 import { settings } from "../../cluster/operations/inventory/settings.ts";
-import { suggestSetting } from "../../cluster/operations/inventory/suggest-setting.ts";
 import type { RunRequest } from "../../provisioning/engine/api/run-request.ts";
 import { InventoryVariableLayers, type Variables } from "../../provisioning/inventory/host-layers.ts";
 import { matchPattern } from "../../provisioning/inventory/match-pattern.ts";
@@ -30,6 +37,7 @@ import { databaseGroup } from "../../scheduler/databases.ts";
 import { type CliIo, createWarningPrinter } from "../io.ts";
 import { installsDaemons, mayChangeInventory, playsOf, targetedGroups } from "./cluster-plays.ts";
 import { findOwnMonitoringRole } from "./own-monitoring.ts";
+import { groupVarsFiles, wordsInOwnPlays } from "./project-names.ts";
 
 export function checkCluster(request: RunRequest, io: CliIo): ProvisionError[] {
   const { inventory, playbooks } = request;
@@ -43,26 +51,47 @@ export function checkCluster(request: RunRequest, io: CliIo): ProvisionError[] {
       `the bundled monitoring is not set up, because the role in ${ownMonitoring} also uses monitoring_enabled: to have both, rename that role`,
       undefined,
     );
-  const inEffect = filterByName(
-    defaultsInEffect(given),
-    (name) => ownMonitoring === undefined || !name.startsWith("monitoring_"),
-  );
-  warnOfTypos(new Map([...vars.values()].flatMap((own) => [...own])), inEffect, playbooks, io);
+  const isBundled = (name: string): boolean => ownMonitoring === undefined || !name.startsWith("monitoring_");
+  const offered = filterByName(given.defaults, isBundled);
+  const inEffect = filterByName(defaultsInEffect(given), isBundled);
+  const listed = listedOwnNames(vars);
+  const isOwn = (name: string): boolean => listed.has(name);
+  // The hosts of a group share its variables, so each is converted only once.
+  const found = [
+    ...new Map([...vars.values()].flatMap((own) => [...own].map(([name, each]) => [each, name] as const))),
+  ].map(([each, name]) => [name, plainVariable(each)] as const);
+  const comments = found
+    .filter(([name]) => (offered.has(name) || otherSettings.includes(name)) && !isOwn(name))
+    .flatMap(([name, each]) => checkComment(name, each) ?? []);
+  // The other checks would misread these values.
+  if (comments.length > 0) return [...groupErrors, ...comments];
   const hosts = { masters, variable, placeOf: (host: string) => inventory.hosts.get(host)?.span };
   // A project that never chose the registry role may use its names. The base role fails if a registry is installed.
   const defersRegistry = playbooks.some(
     ({ file }) => resolve(io.cwd, file) === join(io.packageRoot, "site.yml"),
   );
-  const defaults = filterByName(inEffect, (name) => !(defersRegistry && isRegistrySetting(name)));
+  const byName = new Map(found);
+  const isDeferred = (name: string): boolean =>
+    defersRegistry && isRegistrySetting(name) && (isOwn(name) || typeof byName.get(name)?.value === "object");
+  const isUsed = usedVariablePredicate(byName, request, io);
   return [
     ...groupErrors,
     ...checkHostNames([...vars.keys()], hosts),
     ...checkMasters(hosts),
-    ...checkSettings({ ...given, defaults }),
-    ...checkNetworkMode(given, createWarningPrinter(io)),
-    ...checkApiHost(given, createWarningPrinter(io)),
+    ...checkSettings({ ...given, defaults: filterByName(inEffect, (name) => !isDeferred(name)) }),
+    ...checkNetworkMode(given, isOwn),
+    ...checkApiHost(given, isOwn),
+    ...checkUnusedVariables({
+      given: byName,
+      offered: [...offered.keys()],
+      inEffect: [...inEffect.keys()].filter((name) => given.databases?.length || !name.startsWith("cluster_database_")),
+      isUsed: (name) => isOwn(name) || isUsed(name),
+    }),
   ];
 }
+
+const listedOwnNames = (vars: ReadonlyMap<string, Variables>): ReadonlySet<string> =>
+  new Set([...vars.values()].flatMap((own) => readOwnNames(plainVariable(own.get(ownNamesSetting))?.value)));
 
 /** Checks only the variables of the registry role, which take effect with the first image build. */
 export function checkRegistrySettings(request: RunRequest, io: CliIo): ProvisionError[] {
@@ -156,13 +185,22 @@ function checkWrittenGroups(request: RunRequest, io: CliIo): ProvisionError[] {
 
 function checkGroups(request: RunRequest, warn: Warn | undefined): ProvisionError[] {
   const required = new Set(playsOf(request.playbooks).filter(installsDaemons).flatMap(targetedGroups));
+  const { inventory } = request;
+  const isOwn = (name: string): boolean => isOwnGroup(name, request);
   const problems = [...required].flatMap((group) =>
-    checkGroup(request.inventory, group, group === "mesos_slaves" || usesExternalMasters(request)),
+    checkGroup(inventory, group, {
+      mayBeEmpty: group === "mesos_slaves" || usesExternalMasters(request),
+      isOwn,
+    }),
   );
   const errors = problems.map(({ error }) => error);
-  if (problems.some(({ isWarning }) => !isWarning)) return errors;
+  const typos = [
+    ...checkDatabaseGroup(inventory, isOwn),
+    ...checkGroupVarsFiles(inventory, groupVarsFiles(request), isOwn),
+  ];
+  if (problems.some(({ isWarning }) => !isWarning)) return [...errors, ...typos];
   for (const { state, fix, span } of errors) warn?.(`${state}, so no app can run: ${fix}`, span);
-  return [];
+  return typos;
 }
 
 const usesExternalMasters = (request: RunRequest): boolean =>
@@ -189,32 +227,37 @@ function variablesByHost(
   );
 }
 
-/**
- * Warns about variables that look like misspelled cluster settings. This is not an error, because the user's own tasks
- * may read them.
- */
-function warnOfTypos(
-  given: Variables,
-  defaults: Defaults,
-  playbooks: RunRequest["playbooks"],
+/** A variable is in use if another variable, a role's declarations or the project's own plays name it. */
+function usedVariablePredicate(
+  given: ReadonlyMap<string, FoundVariable>,
+  request: RunRequest,
   io: CliIo,
-): void {
-  const known = [...defaults.keys(), ...settingsWithoutDefault, "allow_even_masters"];
-  const declared = playsOf(playbooks)
+): (name: string) => boolean {
+  const declared = playsOf(request.playbooks)
     .flatMap(({ roles }) => roles.flatMap(({ role }) => [role.defaults, role.vars]))
-    .flatMap((vars) => vars?.entries.map(({ key }) => keyText(key)) ?? []);
+    .flatMap((vars) => vars?.entries.map(({ key }) => keyText(key)) ?? [])
+    .filter((name) => !Object.hasOwn(settings, name));
   const referenced = [...given.values()]
-    .map((variable) => JSON.stringify(plainVariable(variable)?.value ?? null))
+    .map(({ value }) => JSON.stringify(value))
     .flatMap((text) => (text.includes("{{") ? text.split(/\W+/) : []));
-  const used = new Set([...known, ...Object.keys(settings), ...declared, ...referenced]);
-  const warn = createWarningPrinter(io);
-  for (const [name, variable] of given) {
-    if (used.has(name)) continue;
-    const { origin } = variable;
-    const isNetworkMode = plainVariable(variable)?.value === "routed";
-    const meant = suggestSetting(name, isNetworkMode ? [...known, "cluster_network"] : known);
-    if (meant !== undefined)
-      warn(`no cluster role uses the variable ${name}: did you mean ${meant}?`, origin.span);
+  const used = new Set([...declared, ...referenced]);
+  let words: ReadonlySet<string> | undefined;
+  return (name) => {
+    words ??= wordsInOwnPlays(request, io);
+    return used.has(name) || words.has(name);
+  };
+}
+
+/** A group is the project's own if a play names it or `cluster_own_names` lists it. */
+function isOwnGroup(name: string, request: RunRequest): boolean {
+  const patterns = playsOf(request.playbooks).map(({ hosts }) => String(sourceNodeToPlainData(hosts)));
+  if (patterns.some((pattern) => pattern.split(/[\s,:&!]+/).includes(name))) return true;
+  try {
+    const hosts = clusterGroups.flatMap((group) => membersOf(group, request));
+    return listedOwnNames(variablesByHost(hosts, request)).has(name);
+  } catch (error) {
+    if (error instanceof UndecryptableVarsFileError) return false;
+    throw error;
   }
 }
 
@@ -239,6 +282,8 @@ function bundledRoleDefaults(playbooks: RunRequest["playbooks"], packageRoot: st
   return defaults;
 }
 
+function plainVariable(variable: Variable): FoundVariable;
+function plainVariable(variable: Variable | undefined): FoundVariable | undefined;
 function plainVariable(variable: Variable | undefined): FoundVariable | undefined {
   if (variable === undefined) return undefined;
   const value =

@@ -166,7 +166,7 @@ function variablesOf(file: VarsFile, layer: string): Variables {
  * The directories that hold an inventory's group_vars/ and host_vars/, highest precedence last. Each is a source
  * directory, or the parent of a source file.
  */
-function varsDirectoriesOf(inventory: Inventory): readonly string[] {
+export function varsDirectoriesOf(inventory: Inventory): readonly string[] {
   const directories = inventory.sources.flatMap((source) => {
     const found = statPath(source);
     if (found === undefined) return [];

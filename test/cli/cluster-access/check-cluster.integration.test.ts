@@ -43,6 +43,9 @@ describe("cluster groups and host names", () => {
     ["[masters]\nm1\n[slaves]\ns1", "rename [masters] to [mesos_masters]"],
     [`${masters}[Mesos-Agents]\ns1`, "rename [Mesos-Agents] to [mesos_slaves]"],
     [`${cluster}[mesos_slave]\ns2`, 'host "s2" is in "mesos_slave" but not in "mesos_slaves"'],
+    [`${cluster}[cluster_database]\nd1`, "rename [cluster_database] to [cluster_databases]"],
+    [`${cluster}[cluster-databases]\nd1`, "rename [cluster-databases] to [cluster_databases]"],
+    [`${cluster}[cluster_db]\nd1`, "rename [cluster_db] to [cluster_databases]"],
     ["m1\ns1", 'no group "mesos_masters"'],
     ["[mesos_masters]\n[mesos_slaves]\ns1", 'group "mesos_masters" has no hosts'],
     [`${cluster}ubuntu@s2`, 'write "s2 ansible_user=ubuntu"'],
@@ -53,6 +56,8 @@ describe("cluster groups and host names", () => {
 
   test.each([
     `${masters}[mesos_slaves]`,
+    `${cluster}[databases]\nd1`,
+    `${cluster}[cluster_database]\nd1\n[mesos_slave]\ns2\n[all:vars]\ncluster_own_names=["cluster_database", "mesos_slave"]`,
     `${cluster}[mesos_slaves2]\ns2\n[db_masters]\nd1\n[mesos_master]\nm1`,
     "[mesos_masters]\n[mesos_slaves]\ns1 mesos_zk=zk://zk1:2181/mesos",
     `${cluster}ubuntu@s2 mesos_hostname=s2`,
@@ -181,9 +186,30 @@ test("misspelled settings get a suggestion, and the user's own variables do not"
   const lines = [...Object.keys(typos), ...own].map((name) => `${name}=1\n`).join("");
   const inventory = `${cluster}[all:vars]\n${lines}backup_dir={{ backup_base_dir }}/mesos`;
   const { text } = await provision(inventory, "run", "--syntax-check");
-  expect([...text.matchAll(/variable (\w+): did you mean (\w+)/g)].map((match) => match.slice(1))).toEqual(
+  expect([...text.matchAll(/rename it to (\w+); if (\w+)/g)].map((match) => [match[2], match[1]])).toEqual(
     Object.entries(typos),
   );
+});
+
+test("a file in group_vars with a misspelled cluster group's name is an error", async () => {
+  write("group_vars/mesos_master.yml", "zookeeper_heap_mb: 512");
+  expect(await provision(cluster, "run", "--syntax-check")).toEqual(exit(1, "rename it to mesos_masters"));
+});
+
+describe("a group and a variable that resemble the cluster's", () => {
+  const inventory = `${cluster}[cluster_database]\nd1\n[all:vars]\ndocker_packages=a`;
+
+  test("are accepted if the project's plays use them", async () => {
+    write("roles/own/templates/list.j2", "{{ docker_packages }}");
+    write("roles/own/tasks/main.yml", "[]");
+    write("own.yml", `${importSite}- {hosts: cluster_database, roles: [own]}`);
+    expect(await provision(inventory, "run", "own.yml", "--syntax-check")).toEqual(exit(0, "playbook:"));
+  });
+
+  test("are not checked for a playbook without the bundled roles", async () => {
+    write("own.yml", "- {hosts: mesos_masters, tasks: []}");
+    expect(await provision(inventory, "run", "own.yml", "--syntax-check")).toEqual(exit(0, "playbook:"));
+  });
 });
 
 test("an INI inventory may have CR line endings", async () => {

@@ -150,21 +150,60 @@ test("-e overrides the inventory, and its variable names are also checked for ty
   const options = parseOptions(allRunOptions, ["-e", "backup_kept=3 backup_kep=3"]);
   const inventory = inventoryWith("[all:vars]\nbackup_kept=0");
   const prepared = await prepareRun({ options, io, inventory, playbooks: () => request.playbooks });
-  expect([checkCluster(prepared.request, own), own.errors()]).toEqual([
-    [],
-    expect.stringContaining("did you mean backup_kept?"),
+  expect(checkCluster(prepared.request, own)).toMatchObject([
+    { fix: expect.stringContaining("rename it to backup_kept;") },
   ]);
 });
 
-test("a name that is one letter off a setting gets one warning with its location, and other names get none", async () => {
+test("a name that is one letter off a setting is an error with its location, and other names are not", async () => {
   const own = newIo();
   const lines = "[all:vars]\nhaproxy_certificate_file=a.pem\nhaproxy_front=true\nhaproxy_frontend=x";
   const prepared = await prepare(inventoryWith(lines), () => request.playbooks);
-  expect(checkCluster(prepared.request, own)).toEqual([]);
-  expect(own.errors()).toMatch(
-    /^warning: \S*hosts\.ini:6: .* haproxy_certificate_file: did you mean haproxy_certificate_files\?\n$/,
-  );
+  expect(checkCluster(prepared.request, own)).toMatchObject([
+    { span: { line: 6 }, fix: expect.stringContaining("rename it to haproxy_certificate_files;") },
+  ]);
 });
+
+test.each([
+  ["zookeeper_heap=512", "no cluster role reads this variable"],
+  ["marathon_rebalence=true", "no cluster role reads this variable"],
+  ["cluster_netwrok=routed", "no cluster role reads this variable"],
+  ["cluster_network=routd", 'the value is "routd"'],
+  ["cluster_network=Routed", 'the value is "Routed"'],
+  ["cluster_network=True", 'the value is "true"'],
+  ["cluster_network=routed  # encrypt app traffic", "is part of the value"],
+  ["registry_api_uploads=true ; for CI", "is part of the value"],
+  ["mesos_cluster=shop # production", "is part of the value"],
+  ["registry_api_uploads=ture", 'the string "ture"'],
+  ["monitoring_email_to=ops@example.com", "no effect without monitoring_enabled"],
+  ["marathon_public_api_host=https://deploy.example.com", "not a DNS name"],
+])("%s is an error, unless the project lists the name as its own", async (line, error) => {
+  expect(await validationErrors(`[all:vars]\n${line}`)).toEqual([expect.stringContaining(error)]);
+  const own = `cluster_own_names=other, ${line.split("=")[0]}`;
+  expect(await validationErrors(`[all:vars]\n${line}\n${own}`)).toEqual([]);
+});
+
+test.each([
+  'mesos_cluster="shop #1"',
+  "mesos_cluster=shop#1",
+  "zookeeper_heap_mb=512  # a number ends before its comment",
+  "greeting=hello # world",
+  "cluster_name=shop\ncluster_environment=production",
+  "monitoring_enabled=false\nmonitoring_email_to=ops@example.com",
+])("%j is no near miss", async (lines) => {
+  expect(await validationErrors(`[all:vars]\n${lines}`)).toEqual([]);
+});
+
+test.each(["backup_password=hunter2 #1", "backup_pasword=hunter2"])(
+  "the error for %s gives the location without the secret",
+  async (line) => {
+    const own = newIo();
+    const inventory = inventoryWith(`[all:vars]\n${line}\nbackup_repository=/srv/b`);
+    expect(await runCommandLine([inventory, site, "--syntax-check"], own)).toBe(1);
+    expect(own.errors()).toContain("hosts.ini:6");
+    expect(own.errors()).not.toContain("hunter2");
+  },
+);
 
 test("a variable of the user's own role is not validated as the cluster setting of the same name", async () => {
   mkdirSync(join(dir, "roles/backup/defaults"), { recursive: true });
@@ -214,18 +253,9 @@ test.each([
 });
 
 test.each([
-  ["cluster_network=routed\ncluster_isolate_projects=true\ncluster_network_pool=100.64.0.0/10", /^$/],
-  ["cluster_network=10.1.0.0/24\ncluster_network_port=eth1", /^$/],
-  ['cluster_network="{{ ceph_network }}"\ncluster_network_pool=storage', /^$/],
-  ["cluster_network=routd", /ignores cluster_network "routd": did you mean routed\?/],
-  ["cluster_network=Routed", /did you mean routed\?/],
-  ["cluster_netwrok=routed", /did you mean cluster_network\?/],
-])("the network settings %j are accepted, with the warning %s", async (lines, warning) => {
-  const prepared = await prepare(inventoryWith(`[all:vars]\n${lines}`), () => request.playbooks);
-  let printed = "";
-  const stderr = (text: string) => {
-    printed += text;
-  };
-  expect(checkCluster(prepared.request, { ...newIo(), stderr })).toEqual([]);
-  expect(printed).toMatch(warning);
+  "cluster_network=routed\ncluster_isolate_projects=true\ncluster_network_pool=100.64.0.0/10",
+  "cluster_network=10.1.0.0/24\ncluster_network_port=eth1",
+  'cluster_network="{{ ceph_network }}"\ncluster_network_pool=storage',
+])("the network settings %j are accepted", async (lines) => {
+  expect(await validationErrors(`[all:vars]\n${lines}`)).toEqual([]);
 });

@@ -1,16 +1,16 @@
 /**
- * Checks `marathon_public_api_host`. A project may have its own variable of that name for Marathon's address, so a value that
- * cannot be the ingress's name gets only a warning. The marathon and haproxy roles apply the same rule. Pure.
+ * Checks `marathon_public_api_host`. A project may have its own variable of that name for Marathon's address, so the
+ * marathon and haproxy roles ignore a value that cannot be the ingress's name. Pure.
  */
 import { ProvisionError } from "../../../base/errors/errors.ts";
-import type { Warn } from "../../../base/errors/warn.ts";
 import { normalizeBoolean, type SettingsToCheck } from "./check-settings.ts";
+import { orListAsOwn } from "./own-names.ts";
 import { isUnresolvedValue } from "./settings.ts";
 
 const name = "marathon_public_api_host";
 const domainName = /^(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?[.])+[a-z][a-z0-9-]*[a-z0-9]$/;
 
-export function checkApiHost(check: SettingsToCheck, warn: Warn): ProvisionError[] {
+export function checkApiHost(check: SettingsToCheck, isOwn: (name: string) => boolean): ProvisionError[] {
   const { masters, slaves, defaults, variable } = check;
   if (!defaults.has("marathon_http_port") && !defaults.has("haproxy_front")) return [];
   const hosts = [...masters, ...slaves];
@@ -18,11 +18,17 @@ export function checkApiHost(check: SettingsToCheck, warn: Warn): ProvisionError
   if (found === undefined || typeof found.value !== "string" || isUnresolvedValue(found.value)) return [];
   const { value, span } = found;
   if (!domainName.test(value) || hosts.includes(value)) {
-    warn(
-      `the ingress does not serve Marathon's API: ${name} must be a lower-case DNS name such as deploy.example.com, without a scheme or port, and not an inventory host`,
-      span,
-    );
-    return [];
+    if (isOwn(name)) return [];
+    const fix = "write a lower-case DNS name such as deploy.example.com, without a scheme or port";
+    return [
+      new ProvisionError({
+        code: "bad-setting",
+        action: `use ${name}`,
+        state: hosts.includes(value) ? "it names an inventory host" : "it is not a DNS name",
+        span,
+        fix: orListAsOwn(fix, name),
+      }),
+    ];
   }
   const problem = unmetRequirement(check, value);
   if (problem === undefined) return [];

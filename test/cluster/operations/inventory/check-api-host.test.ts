@@ -4,8 +4,7 @@ import { checkApiHost } from "../../../../src/cluster/operations/inventory/check
 
 const valid = { marathon_public_api_host: "deploy.example.com", haproxy_acme: "letsencrypt" };
 
-function check(all: JsonObject, ofAgent: JsonObject = {}) {
-  const warnings: string[] = [];
+function check(all: JsonObject, ofAgent: JsonObject = {}, isOwn = false) {
   const errors = checkApiHost(
     {
       masters: ["m1.example.com"],
@@ -16,9 +15,9 @@ function check(all: JsonObject, ofAgent: JsonObject = {}) {
         return value === undefined ? undefined : { value };
       },
     },
-    (text) => void warnings.push(text),
+    () => isOwn,
   );
-  return { errors: errors.map(({ state }) => state), warnings };
+  return { errors: errors.map(({ state }) => state) };
 }
 
 test.each<JsonObject>([
@@ -30,14 +29,16 @@ test.each<JsonObject>([
   { ...valid, haproxy_acme: "", haproxy_certificate_files: ["a.pem"] },
   { ...valid, cluster_access: "open", cluster_tls: true },
 ])("%j is accepted", (vars) => {
-  expect(check(vars)).toEqual({ errors: [], warnings: [] });
+  expect(check(vars)).toEqual({ errors: [] });
 });
 
 test.each(["localhost:8080", "https://deploy.example.com", "10.0.0.1", "m1.example.com", "*.example.com"])(
-  "%s may be the project's own value, and gets a warning",
+  "%s is an error, unless the project lists the variable as its own",
   (value) => {
-    const warnings = [expect.stringContaining("does not serve Marathon's API")];
-    expect(check({ marathon_public_api_host: value })).toEqual({ errors: [], warnings });
+    expect(check({ marathon_public_api_host: value }).errors).toEqual([
+      expect.stringMatching(/DNS name|inventory host/),
+    ]);
+    expect(check({ marathon_public_api_host: value }, {}, true).errors).toEqual([]);
   },
 );
 
