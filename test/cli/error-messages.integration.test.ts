@@ -16,7 +16,6 @@ const withoutFix: ReadonlySet<string> = new Set([
 /** Mistakes that only get a warning, because Ansible also runs them. */
 const warnedOf = new Set([
   "--limit outside of the play",
-  "a password with a hash sign",
   "--tags that match nothing",
   "hosts typo",
   "inv empty",

@@ -84,7 +84,9 @@ export function checkCluster(request: RunRequest, io: CliIo): ProvisionError[] {
     ...checkUnusedVariables({
       given: byName,
       offered: [...offered.keys()],
-      inEffect: [...inEffect.keys()].filter((name) => given.databases?.length || !name.startsWith("cluster_database_")),
+      inEffect: [...inEffect.keys()].filter(
+        (name) => given.databases?.length || !name.startsWith("cluster_database_"),
+      ),
       isUsed: (name) => isOwn(name) || isUsed(name),
     }),
   ];

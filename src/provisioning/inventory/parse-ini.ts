@@ -200,11 +200,16 @@ class IniReader {
         why: "a backslash makes the next character literal; lines cannot be continued",
       });
     }
+    const words = this.#words({ ...line, text: line.text.slice(0, split.at) });
+    if (words.length > 1)
+      throw inventoryError(file, span, 'a "#" inside a value cuts it off', {
+        fix: "quote the value, or add a space before the comment",
+      });
     this.#builder.addWarning(
-      'everything after this "#" is ignored as a comment: quote the value, or add a space before the comment',
+      'everything after this "#" is ignored as a comment: add a space before it',
       span,
     );
-    return this.#words({ ...line, text: line.text.slice(0, split.at) });
+    return words;
   }
 
   #variable(line: Line): void {

@@ -74,6 +74,16 @@ function readSection(group: string, { key, value }: MapEntry, reading: YamlInven
   const section = sections.find((each) => each === keyText(key));
   if (section === undefined) {
     const near = closestMatch(keyText(key), sections);
+    // A plain word, such as "description", is rather a note than a variable.
+    if (keyText(key).includes("_") && isIgnorableScalar(value))
+      throw inventoryError(
+        file,
+        key.span,
+        `the variable "${keyText(key)}" in group "${group}" has no effect`,
+        {
+          fix: 'indent it under "vars:"',
+        },
+      );
     if (near === undefined && isIgnorableScalar(value)) {
       const passed = `skipping "${keyText(key)}" in group "${group}": group variables belong under "vars:"`;
       reading.warn?.(passed, key.span);

@@ -178,7 +178,8 @@ function importPlaybook(map: MapNode, value: SourceNode, context: LoadContext): 
   for (const entry of map.entries) {
     const key = withoutBuiltinPrefix(keyOf(entry));
     if (key === "include" || importKeywords.includes(key)) continue;
-    if (isInheritableKeyword(key)) {
+    // Ignoring these two would change hosts or print secrets.
+    if (isInheritableKeyword(key) && key !== "check_mode" && key !== "no_log") {
       context.options.warn?.(
         `"${key}" has no effect on import_playbook: set it on the imported plays`,
         entry.key.span,

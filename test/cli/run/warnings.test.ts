@@ -16,7 +16,6 @@ useTemporaryDirectories((made) => {
 type Files = Readonly<Record<string, string>>;
 const play = (task: string): string => `- {hosts: a, gather_facts: false, tasks: [{${task}}]}`;
 const plain = play("debug: {msg: x}");
-const site = (task: string): Files => ({ "site.yml": play(task) });
 const imports = (keyword: string): Files => ({
   "site.yml": `- {import_playbook: other.yml, ${keyword}}`,
   "other.yml": plain,
@@ -43,16 +42,18 @@ test.each<[string, Files, Files]>([
   ['"mitogen_free" runs as free', strategy("free"), strategy("mitogen_free")],
   ["without a debugger", strategy("linear"), strategy("debug")],
   ["has no effect on import_playbook", imports("tags: x"), imports("become: true")],
-  [
-    "ignore_errors could not be evaluated",
-    site("fail: {}, ignore_errors: true"),
-    site("fail: {}, ignore_errors: '{{ nothing }}'"),
-  ],
 ])(
   "a warning about an ignored or misused setting is printed only for a project that has the problem (warning: %s)",
   async (warning, without, deserving) => {
     expect(await outputOf(without)).not.toContain(warning);
     expect(await outputOf(deserving)).toContain(warning);
+  },
+);
+
+test.each(["check_mode", "no_log"])(
+  "%s on import_playbook is an error, because it would be ignored",
+  async (key) => {
+    await expect(outputOf(imports(`${key}: true`))).rejects.toThrow(key);
   },
 );
 

@@ -417,7 +417,7 @@ describe("task reporting:", () => {
     ["'{{ item }}', loop: [true, true]", "ignored"],
     ["'{{ item }}', loop: [true, false]", "failed"],
     ["'{{ item }}', loop: [true, false], when: item", "ignored"],
-    ["'{{ nobody_knows }}'", "ignored"],
+    ["'{{ nobody_knows }}'", "failed"],
   ])(
     "a failure is ignored only if ignore_errors holds for every failed item (ignore_errors: %s, status: %s)",
     async (rest, status) => {

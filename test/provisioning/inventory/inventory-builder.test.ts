@@ -107,10 +107,7 @@ test.each([
     'port 23 is ignored: host "a" was already defined without a port in hosts:1 (set ansible_port=23)',
   ],
   ["a\nb[1:0]", "this host range is empty because its start is greater than its end"],
-  [
-    "ab x=1#2",
-    'everything after this "#" is ignored as a comment: quote the value, or add a space before the comment',
-  ],
+  ["ab#2", 'everything after this "#" is ignored as a comment: add a space before it'],
 ])("the INI inventory %j is parsed with a warning", (text, warning) => {
   const warnings: string[] = [];
   expect([...ini(text, warnings).hosts.keys()]).toEqual([/^\w+/m.exec(text)?.[0]]);
@@ -242,6 +239,7 @@ describe("in a YAML inventory", () => {
   });
 
   test.each<[string, object]>([
+    ["web: {ansible_user: ann}", { fix: 'indent it under "vars:"' }],
     ["web: text", { state: 'group "web" is a scalar' }],
     ["web: [a]", { state: 'group "web" is a list' }],
     ["web: {host: a}", { fix: 'write "hosts:"' }],

@@ -78,6 +78,7 @@ const stricter = [
   "an empty name",
   "expected key=value",
   "not a valid host:port",
+  "inside a value cuts it off",
 ];
 
 test.skipIf(because(whyNoAnsible))(

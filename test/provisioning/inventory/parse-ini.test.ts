@@ -152,7 +152,7 @@ test("a deeper group overrides a shallower one regardless of name, and the defau
 });
 
 test("a value is everything after the first =, up to a comment", () => {
-  const inventory = read("[g]\nx k=a=b l=c#d\n[g:vars]\nm =  e=f");
+  const inventory = read("[g]\nx k=a=b l=c #d\n[g:vars]\nm =  e=f");
   const values = [inventory.hosts.get("x"), inventory.groups.get("g")].flatMap((each) => [
     ...(each?.vars ?? []),
   ]);

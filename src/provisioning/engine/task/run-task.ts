@@ -95,11 +95,14 @@ class TaskRun {
       this.#task.module === "meta"
         ? undefined
         : await runsOnce({ play: this.#play, host: first, around, task: this.#task });
-    if (once && this.#play.inStep === undefined)
-      run.warnOnce(
-        "run_once applies only to the linear strategy: every host will run this task",
-        this.#task.span,
-      );
+    if (once && this.#play.inStep === undefined && this.#play.batch.length > 1)
+      throw new ProvisionError({
+        code: "bad-play",
+        action: `run task "${this.#title}" once`,
+        state: `with the ${this.#play.strategy} strategy, every host would run it`,
+        span: this.#task.span,
+        fix: "set strategy: linear, or replace run_once with when: inventory_hostname == ansible_play_batch[0]",
+      });
     const group = once || isForFirstHost(this.#play, this.#task) ? [first] : hosts;
     if (!this.#isQuiet) this.#emitStart(group);
     const throttle = innermostKeyword(around, this.#task, "throttle");
@@ -317,10 +320,9 @@ class TaskRun {
       return true;
     } catch (error) {
       if (!(error instanceof ProvisionError)) throw error;
-      // As in Ansible, an `ignore_errors` value that cannot be rendered stays a string, and therefore counts as true.
       const why = noLog ? "the reason is hidden by no_log" : error.message;
-      this.#play.run.warn(`ignoring the failure because ignore_errors could not be evaluated: ${why}`);
-      return true;
+      this.#play.run.warn(`the failure is not ignored, because ignore_errors could not be evaluated: ${why}`);
+      return false;
     }
   }
 

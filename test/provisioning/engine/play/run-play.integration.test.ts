@@ -50,15 +50,6 @@ describe("task order", () => {
     expect(read("log").trim().split("\n").at(-1)).toBe("two a");
   });
 
-  test.each([
-    ["free", 1],
-    ["linear", 0],
-  ])("run_once under the %s strategy causes %i warnings", async (strategy, count) => {
-    const tasks = `  strategy: ${strategy}\n  tasks:\n    - {debug: {}, run_once: true}\n`;
-    const { events } = await run(play(tasks), { inventory: three });
-    expect(events.filter(({ type }) => type === "warning")).toHaveLength(count);
-  });
-
   test("rolling takes hosts one at a time and stops at the first that fails", async () => {
     const ran = await run(
       play(`  tasks:

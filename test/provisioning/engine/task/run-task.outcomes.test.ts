@@ -192,7 +192,7 @@ describe("task events", () => {
     ],
     [
       `${fails}, ignore_errors: "{{ nothing }}"`,
-      [expect.stringMatching(/^ignoring the failure because ignore_errors/)],
+      [expect.stringMatching(/^the failure is not ignored, because ignore_errors/)],
     ],
     ["put: {plan: {steps: []}}, notify: handlr", [expect.stringMatching(/"handlr".* \(write "handler"\)$/)]],
     [
@@ -228,12 +228,13 @@ describe("task events", () => {
     await expect(run).rejects.toMatchObject({ code: "no-terminal", fix: "-e release=…" });
   });
 
-  test("warn that run_once has no effect under the free strategy", async () => {
-    const ran = await runTasks(["debug: , run_once: true"], two, "strategy: free");
-    expect([statuses(ran), ...warnings(ran)]).toEqual([
-      "ok ok",
-      expect.stringMatching(/^run_once applies only/),
-    ]);
+  test("run_once under the free strategy stops the run before any host runs the task", async () => {
+    const events: string[] = [];
+    const world = { ...two, onEvent: ({ type }: { type: string }) => void events.push(type) };
+    await expect(runTasks(["act: , run_once: true"], world, "strategy: free")).rejects.toMatchObject({
+      state: "with the free strategy, every host would run it",
+    });
+    expect(events).not.toContain("task-host");
   });
 
   test.each([
@@ -437,7 +438,7 @@ describe("task sequences", () => {
   test.each<[string[], string, TableHostsOptions?]>([
     [[fails, put], "failed"],
     [[`${fails}, ignore_errors: true`, put], "ignored changed"],
-    [[`${fails}, ignore_errors: "{{ nothing }}"`, put], "ignored changed"],
+    [[`${fails}, ignore_errors: "{{ nothing }}"`, put], "failed"],
     [[`${byItem} > 0 }}"`], "ignored ignored ignored"],
     [[`${byItem} == 1 }}"`], "ignored failed failed"],
     [[`block: [{${fails}}], rescue: [{${put}}]`], "rescued changed"],
