@@ -33,7 +33,7 @@ test.each([
 );
 
 test("a user is not created if the password is invalid", async () => {
-  expect((await planModule("user", { name: "ann", password: "ann:$6$a$b" })).plan.fail).toContain("colon");
+  expect((await planModule("user", { name: "ann", password: "$y$a$b:19000" })).plan.fail).toContain("colon");
 });
 
 test("a directory copy with force: false fails up front for an unknown owner", async () => {

@@ -243,14 +243,12 @@ test("a typo in module_defaults gives a warning, but empty entries and unavailab
   }
 });
 
-test("a condition that YAML parses as a mapping gives a warning", () => {
+test("a condition that YAML parses as a mapping is an error", () => {
   const own = mkdtempSync(join(tmpdir(), "provision-conditions-"));
-  const warnings: string[] = [];
   try {
     const file = join(own, "site.yml");
     writeFileSync(file, '- hosts: all\n  tasks:\n    - ping:\n      when:\n        - said == "a: b"\n');
-    loadPlaybook(file, { ...options, warn: (text) => void warnings.push(text) });
-    expect(warnings).toEqual([expect.stringContaining("always true")]);
+    expect(() => loadPlaybook(file, options)).toThrow("always be true");
   } finally {
     rmSync(own, { recursive: true });
   }
