@@ -3,6 +3,7 @@ import type { JsonObject } from "../../../../../src/base/data/json.ts";
 import { waitsFor } from "../../../../../src/scheduler/marathon/core/wait-reasons/waits-for.ts";
 import {
   databaseInitOf,
+  declaresInitialized,
   halfMadeText,
   initializingLabels,
 } from "../../../../../src/scheduler/mesos/protocol/database-init.ts";
@@ -41,6 +42,11 @@ test("only the server's task is watched, not a client or a backup service on its
     "dump.shop": undefined,
     "backup.shop": undefined,
   });
+});
+
+test("the label that accepts a half-made directory reaches the agent", async () => {
+  const { world } = await initializing({ labels: { PROVISION_DATABASE_INITIALIZED: "true" } });
+  expect(world.launches().map(declaresInitialized)).toEqual([true]);
 });
 
 test("a deployment waits for an initialization beyond its deadline, also after a failover", async () => {
