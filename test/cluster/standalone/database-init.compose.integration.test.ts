@@ -100,7 +100,7 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage ?? whyNoPostgresql))(
     });
 
     test("starts over without its volume, and is deployed only after its last script", async () => {
-      expect(await provision("volume rm /init:data --yes")).toMatchObject({ code: 0 });
+      expect(await provision("volume rm /init:data --allow-data-loss --yes")).toMatchObject({ code: 0 });
       expect(await deployWith(slowImport)).toEqual({ code: 0, output: expect.stringContaining("Done.") });
       const query =
         "psql -h 127.0.0.1 -U postgres -Atc 'select count(*) from orders'; find $PGDATA -name 'provision*'";

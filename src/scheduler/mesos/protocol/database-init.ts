@@ -3,6 +3,7 @@
  * only on an empty directory, so a restart after an interrupted initialization would serve a partial database.
  */
 import { z } from "zod";
+import { parseJson } from "../../../base/data/parse-json.ts";
 import type { TaskInfo, TaskStatus } from "./task.ts";
 
 const initSchema = z.object({
@@ -32,7 +33,7 @@ export const withDatabaseInit = (task: TaskInfo, init: DatabaseInit | undefined)
 /** Throws if the label is invalid. */
 export function databaseInitOf({ labels }: TaskInfo): DatabaseInit | undefined {
   const value = valueIn(labels, taskKey);
-  return value === undefined ? undefined : initSchema.parse(JSON.parse(value));
+  return value === undefined ? undefined : initSchema.parse(parseJson(value));
 }
 
 /** The app label with which "true" accepts the data directory as it is. */

@@ -47,7 +47,7 @@ export function withStartOverAdvice(app: AppSpec | undefined, { host }: Instance
     if (kind === "host") return `empty ${source} on ${host}`;
     if (subPath !== undefined)
       return `empty ${subPath} in the volume ${source} (provision volume list --json has its path)`;
-    return `run provision volume rm ${kind === "group" ? `${parentOf(app.id)}:${source}` : app.id}`;
+    return `run provision volume rm ${kind === "group" ? `${parentOf(app.id)}:${source}` : app.id} --allow-data-loss`;
   });
   const place = composeServiceOf(app) === undefined ? "labels" : "x-provision.labels";
   const startOver = `To start over, fix the cause, ${[...new Set(removals)].join(", ")}, and deploy again`;

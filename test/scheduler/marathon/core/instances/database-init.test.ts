@@ -80,7 +80,9 @@ test.each(["TASK_FAILED", "TASK_FINISHED", "TASK_KILLED"] as const)(
     expect([...world.state.failedDeployments.values()]).toMatchObject([
       {
         remedy: "suspend",
-        reason: expect.stringMatching(/status 3.*run provision volume rm \/shop:data, and deploy again/),
+        reason: expect.stringMatching(
+          /status 3.*run provision volume rm \/shop:data --allow-data-loss, and deploy again/,
+        ),
       },
     ]);
     expect([world.state.apps.get("/shop/db")?.instances, world.launches().length]).toEqual([0, 1]);
