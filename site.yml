@@ -82,7 +82,7 @@
   roles:
     - {role: spark, tags: spark}
 
-# The verify role first runs the monitoring role.
+# The verify role first runs the backup-store and monitoring roles.
 - name: Verify the cluster
   hosts: mesos_masters:mesos_slaves
   become: true

@@ -99,6 +99,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   "scheduler/http": ["base", "scheduler"],
   "scheduler/zookeeper": ["base", "scheduler"],
   "scheduler/restic": ["base", "scheduler"],
+  "scheduler/backup-store": ["base", "scheduler", "scheduler/http"],
   "scheduler/mesos/protocol": ["base", "scheduler", "scheduler/restic"],
   "scheduler/mesos/protobuf": ["base", "scheduler/http", "scheduler/mesos/protocol"],
   "scheduler/mesos/shared": [
@@ -255,6 +256,7 @@ const thirdPartyMessageParsers: Readonly<Record<string, string>> = {
   "base/files/safe-local-path.ts": "Node",
   "base/errors/system-error.ts": "Node",
   "cluster/doctor/hosts/hosts.ts": "the kernel",
+  "scheduler/marathon/monitoring/problems/backup-text.ts": "restic",
   "cluster/probe/daemons/query-daemons.ts": "why sshd could not connect: strerror of the host",
   "provisioning/inventory/expand-range.ts": "a user: the step of a range",
   "provisioning/module-kit/http-request.ts": "Node",

@@ -8,7 +8,7 @@ import { runProgram } from "../../src/base/process/run-program.ts";
 import { fetchText, fetchUntil } from "../../src/cluster/rehearsal/fetch-text.ts";
 import type { EngineEvent } from "../../src/provisioning/engine/api/events.ts";
 import { limits } from "../../src/provisioning/engine/api/run-limits.ts";
-import { tryConnectScript } from "../support/closed-ports.ts";
+import { tryConnect, tryConnectScript } from "../support/closed-ports.ts";
 import { type CliResult, changesOf, eventsOf, provision } from "../support/provision.ts";
 import { skipAfterFailure } from "../support/skip-after-failure.ts";
 import { diagnosisOf } from "./faults.ts";
@@ -17,6 +17,7 @@ import {
   appTimeoutMs,
   createWww,
   folder,
+  hosts,
   internalPorts,
   inventoryArgs,
   loadHelloImage,
@@ -24,6 +25,7 @@ import {
   masters,
   openTunnels,
   probeInternalPorts,
+  provisionTimeoutMs,
   refused,
   running,
   settling,
@@ -264,6 +266,41 @@ describe("a five-host cluster provisioned from one inventory", { concurrent: fal
       async () => expect([await ask("GET"), await ask("DELETE")]).toEqual([200, 403]),
       settling,
     );
+  });
+
+  test("without backup_repository, a host path and the cluster state are backed up, and restored after the loss of a store", async () => {
+    const cli = (...args: string[]): Promise<CliResult> =>
+      provision([...args, ...inventoryArgs()], { timeoutMs: provisionTimeoutMs });
+    const volumes = [{ containerPath: "/files", hostPath: "/srv/files", mode: "RW" }];
+    const container = { docker: { image: "provision/hello" }, volumes };
+    const app = { id: "files", cpus: 0.1, mem: 32, taskKillGracePeriodSeconds: 0, container };
+    expect((await marathon("/v2/apps", { json: app })).status).toBe(201);
+    const [{ host: lost }] = await running("files", 1);
+    const survivor = slaves.find((name) => name !== lost) ?? "";
+    await sshOutputLines(lost, "echo kept | sudo tee /srv/files/page");
+    const [saved, password, doctor] = await Promise.all([
+      cli("backup", "--repository"),
+      cli("backup", "--password"),
+      cli("doctor"),
+    ]);
+    expect(saved.code, saved.stderr).toBe(0);
+    expect([doctor.code, (doctor.stdout + doctor.stderr).match(/no off-site copy.*/g)]).toEqual([
+      0,
+      ["no off-site copy: they are on slave1 and slave2"],
+    ]);
+    expect(await tryConnect(address(survivor), 507)).toBe("ECONNREFUSED");
+
+    await hosts.kill(lost);
+    const restored = await cli("volume", "restore", "/", "--host", lost, "--yes");
+    expect(restored.code, restored.stderr).toBe(0);
+    expect((await running("files", 1))[0].host).toBe(survivor);
+    const state = `sudo RESTIC_PASSWORD=${password.stdout.trim()} restic -r /var/lib/provision-backup-store/cluster ls latest`;
+    expect(
+      await sshOutputLines(
+        survivor,
+        `cat /srv/files/page; ${state} | tail -n 2; sudo grep -c password /etc/provision/backup/stores.json`,
+      ),
+    ).toEqual(["kept", "/cluster.backup", "/secrets.key", "0"]);
   });
 });
 

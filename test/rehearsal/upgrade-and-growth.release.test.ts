@@ -42,7 +42,10 @@ async function runtimeOf(version: string, program?: string): Promise<string> {
   const part = join(folder, `.${version}.part`);
   await mkdir(join(part, "bin"), { recursive: true });
   const [running = ""] = await versions("master1");
-  const names = ["daemons.mjs", ...["node", "cluster-backup", ...daemons].map((name) => `bin/${name}`)];
+  const names = [
+    "daemons.mjs",
+    ...["node", "cluster-backup", "backup-store", ...daemons].map((name) => `bin/${name}`),
+  ];
   for (const name of names) {
     if (program === undefined) await symlink(`/opt/provision/${running}/${name}`, join(part, name));
     else await writeFile(join(part, name), name === "bin/node" ? "#!/bin/sh\n" : program, { mode: 0o755 });

@@ -148,7 +148,8 @@ test("monitoring_enabled of a project's own monitoring role does not install the
 });
 
 test.each([
-  ["backup_retention", { backup_repository: "{{ vault_repository }}" }],
+  ["backup_retention", {}],
+  ["backup_environment", { backup_repository: "{{ vault_repository }}" }],
   ["firewall_task_ports", { cluster_close_task_ports: true }],
   ["monitoring_dir", { monitoring_enabled: "yes" }],
 ])("%s is checked with %j", async (name, switched) => {

@@ -37,9 +37,9 @@ test.each([
     playbook: `
 - hosts: master
   gather_facts: false
-  vars_files: [${packageRoot}/roles/backup/vars/main.yml]
+  vars: {has_format_2: "{{ lookup('template', '${packageRoot}/roles/backup/templates/has-format-2.j2') | trim }}"}
   tasks:
-    - debug: {msg: "format {{ 2 if provision_restic_has_format_2 | bool else 1 }}"}
+    - debug: {msg: "format {{ 2 if has_format_2 | bool else 1 }}"}
 `,
   });
   expect(shownMessages(ran)).toEqual([expect.stringContaining(`format ${format}`)]);

@@ -195,7 +195,8 @@ function contentOf(task: Task, context: RenderContext): string {
   // Not rendered.
   if (isAbsolute(name) || task.module === "copy") return `a copy of ${name}`;
   const file = join(task.baseDir, "templates", name);
-  return renderTemplateFile({ text: readFileSync(file, "utf8"), file, language: "hbs" }, context);
+  const language = file.endsWith(".j2") ? "j2" : "hbs";
+  return renderTemplateFile({ text: readFileSync(file, "utf8"), file, language }, context);
 }
 
 /**
@@ -1705,10 +1706,10 @@ describe("the preinstall role", () => {
   );
 
   test.each<[string, JsonObject, string]>([
-    ["master1", {}, "/run/provision-headless-jre.deb zookeeper haproxy"],
-    ["master1", { preinstall_java: found }, "zookeeper haproxy"],
-    ["slave1", {}, "docker.io iptables bzip2 rsync unzip xz-utils haproxy"],
-    ["slave1", { preinstall_dockerd: found }, "bzip2 rsync unzip xz-utils haproxy"],
+    ["master1", {}, "/run/provision-headless-jre.deb zookeeper haproxy restic"],
+    ["master1", { preinstall_java: found }, "zookeeper haproxy restic"],
+    ["slave1", {}, "docker.io iptables bzip2 rsync unzip xz-utils haproxy restic"],
+    ["slave1", { preinstall_dockerd: found }, "bzip2 rsync unzip xz-utils haproxy restic"],
     ["slave1", { ...packaged, docker_package: "docker-ce" }, "haproxy"],
   ])(
     "the role installs only the packages that a host needs (host: %s; variables: %j; packages: %s)",

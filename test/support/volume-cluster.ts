@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { runProgram } from "../../src/base/process/run-program.ts";
 import { withRepository } from "../../src/scheduler/marathon/backup/repository-commands.ts";
-import { readBackupSettings, repositoryForAgents } from "../../src/scheduler/restic/backup-settings.ts";
+import { readBackupSettings, repositoriesForAgents } from "../../src/scheduler/restic/backup-settings.ts";
 import { removeContainersOf, removeNetworksOf, whyNoBusyboxImage } from "./busybox-image.ts";
 import type { DaemonUnderTest } from "./daemon.ts";
 import { whyNoPostgresql } from "./database-servers.ts";
@@ -146,7 +146,7 @@ exec ${pathOf(program)} "$@"
 
   async #useCheapKeys(): Promise<void> {
     const settings = readBackupSettings(this.backupSettingsFile) ?? expect.fail("no backup settings");
-    const { location, password } = await repositoryForAgents(settings);
+    const [{ location, password }] = await repositoriesForAgents(settings);
     await useCheapKeys(location, [backupPassword, password]);
   }
 

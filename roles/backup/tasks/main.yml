@@ -55,12 +55,24 @@
 - include_tasks: repository.yml
   when: backup_repository != ""
 
+- name: Write the settings for the built-in repository
+  template:
+    src: backup.json.j2
+    dest: "{{ backup_settings_file }}"
+    group: marathon
+    mode: "0640"
+  diff: false
+  when: backup_has_repository and backup_repository == ""
+
+- include_tasks: upload.yml
+  when: backup_has_repository
+
 - name: Remove the repository's settings
   file:
     path: "{{ backup_settings_file }}"
     state: absent
   register: backup_settings_removed
-  when: backup_repository == ""
+  when: not backup_has_repository
 
 - name: Disable the upload timer
   systemd:

@@ -1,6 +1,8 @@
 # These only warn: the host can still run apps, and a backup that fails there reports the same cause.
 - name: Read restic's version
-  command: restic version
+  command:
+    cmd: restic version
+    read_only: true
   register: provision_restic_version
   changed_when: false
   failed_when: false

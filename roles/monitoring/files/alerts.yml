@@ -110,8 +110,8 @@ groups:
             {{- with printf "topk(20, (floor(clamp_min(time() - (provision:host_volumes > 0), 1)) or provision:host_volumes) %s)" $here | query }};
             volumes:{{ range $index, $set := sortByLabel "volumes" . }}{{ if $index }},{{ end }} {{ reReplaceAll "#0$" "" .Labels.volumes }}
             ({{ if .Value }}snapshot {{ humanizeDuration .Value | reReplaceAll "^([^ ]+ [^ ]+) .*" "$1" }} old{{ else }}no snapshot{{ end }}){{ end }}{{ end }}
-            {{- with printf "topk(20, provision:host_path_apps %s)" $here | query }}; waiting for their host paths, which have no
-            backup:{{ range sortByLabel "app" . }} {{ .Labels.app }}{{ end }}{{ end }}{{ end }}
+            {{- with printf "topk(20, provision:host_path_apps %s)" $here | query }}; waiting for their host
+            paths:{{ range sortByLabel "app" . }} {{ .Labels.app }}{{ end }}{{ end }}{{ end }}
             {{- range printf "provision:database_problem{host=%q}" $labels.host | query }}; {{ .Labels.what }}: {{ .Labels.why }}{{ end }}
           # A host that is only cut off from the masters still takes writes, which a restore would leave behind.
           fix: >-

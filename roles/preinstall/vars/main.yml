@@ -6,4 +6,5 @@ preinstall_agent_packages: >-
   + (["bzip2", "rsync", "unzip", "xz-utils"] if scheduler_source | default("builtin") == "builtin" else []) }}
 preinstall_packages: >-
   {{ (preinstall_master_packages if inventory_hostname in groups["mesos_masters"] | default([]) else [])
-  + (preinstall_agent_packages if inventory_hostname in groups["mesos_slaves"] | default([]) else []) + ["haproxy"] }}
+  + (preinstall_agent_packages if inventory_hostname in groups["mesos_slaves"] | default([]) else []) + ["haproxy"]
+  + (["restic"] if scheduler_source | default("builtin") == "builtin" and backup_store_enabled | default(true) | bool else []) }}

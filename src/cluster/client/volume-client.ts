@@ -39,7 +39,22 @@ const volumeSchema = z.looseObject({
   /** Its host is gone or does not respond. */
   isUnavailable: z.boolean().optional(),
 });
-const listSchema = z.object({ volumes: z.array(volumeSchema).optional() });
+
+export const hostPathSetSchema = z.looseObject({
+  ...volumeBackupFields,
+  set: z.string(),
+  appId: z.string(),
+  host: z.string(),
+  paths: z.array(z.string()),
+  /** On a network file system. */
+  isShared: z.boolean(),
+});
+export type HostPathSet = z.infer<typeof hostPathSetSchema>;
+
+const listSchema = z.object({
+  volumes: z.array(volumeSchema).optional(),
+  hostPaths: z.array(hostPathSetSchema).default([]),
+});
 
 export type Volume = z.infer<typeof volumeSchema>;
 
@@ -60,6 +75,9 @@ export async function fetchVolumes(marathon: MarathonClient): Promise<readonly V
     throw error;
   }
 }
+
+export const fetchHostPathSets = async (marathon: MarathonClient): Promise<readonly HostPathSet[]> =>
+  (await marathon.ask("/v2/volumes", listSchema, { action: "list the host paths" })).hostPaths;
 
 /** Starts the deletion. The volume stays listed until its agent confirms it. */
 export async function deleteVolume(

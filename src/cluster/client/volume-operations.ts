@@ -18,6 +18,8 @@ const snapshotSchema = z.looseObject({
   volumeIds: texts.optional(),
   bytes: z.number(),
   isOfReplaced: z.boolean().optional(),
+  hostPaths: texts.optional(),
+  host: text.optional(),
 });
 export type Snapshot = z.infer<typeof snapshotSchema>;
 
@@ -27,6 +29,7 @@ const planSchema = z.looseObject({
   apps: texts,
   host: text.optional(),
   hostLost: z.boolean().optional(),
+  hostPaths: texts.optional(),
   volumes: texts,
   to: text.optional(),
   snapshot: snapshotSchema.optional(),

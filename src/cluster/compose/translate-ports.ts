@@ -15,7 +15,7 @@ export interface ServicePorts {
   readonly endpoints: readonly Endpoint[];
 }
 
-/** SSH, DNS, the ingress, the registry, VIPs, ZooKeeper's peers, Marathon's HTTPS, and HAProxy's own ports. */
+/** SSH, DNS, the ingress, the registry, the backup stores, VIPs, ZooKeeper's peers, Marathon's HTTPS, and HAProxy's own ports. */
 const clusterPorts = [
   22,
   53,
@@ -23,6 +23,7 @@ const clusterPorts = [
   443,
   505,
   506,
+  507,
   954,
   2888,
   3888,

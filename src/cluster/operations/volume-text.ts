@@ -2,7 +2,7 @@ import { shellQuote } from "../../base/text/shell-quote.ts";
 import { stripControls } from "../../base/text/strip-controls.ts";
 import { megabytes } from "../../console/shared/text.ts";
 import { backupStatusText, setName, volumeStateText } from "../../console/shared/volumes.ts";
-import type { Volume } from "../client/volume-client.ts";
+import type { HostPathSet, Volume } from "../client/volume-client.ts";
 import { alignColumns } from "./status-text.ts";
 
 /** A header and one line per volume. The backup columns appear only if the cluster has a backup repository. */
@@ -31,6 +31,15 @@ export function volumeTable(volumes: readonly Volume[], now = Date.now()): strin
     ...(hasBackups ? ["backup", "verified"] : []),
   ];
   return alignColumns([header, ...rows]).join("\n");
+}
+
+export function hostPathTable(sets: readonly HostPathSet[], now = Date.now()): string {
+  const rows = sets.map(({ set, paths, backup, verification }) =>
+    [set, paths.join(), backupStatusText(backup, now), backupStatusText(verification, now)].map((cell) =>
+      stripControls(cell),
+    ),
+  );
+  return alignColumns([["app@host", "host paths", "backup", "verified"], ...rows]).join("\n");
 }
 
 /** A volume that is out of use keeps its state, because no app is waiting for it. */

@@ -280,11 +280,13 @@ async function addAgent(
   refuseChanges(
     "leave the other hosts as they are",
     // These roles are expected to change existing hosts: they add the new host's address, allow its traffic, scrape it
-    // or let it pull built images.
+    // let it pull built images, or give it a copy of the backups.
     result.changes.filter(
       ({ host, role }) =>
         host !== name &&
-        !["base", "cluster-network", "dns", "firewall", "monitoring", "registry"].includes(role ?? ""),
+        !["backup-store", "base", "cluster-network", "dns", "firewall", "monitoring", "registry"].includes(
+          role ?? "",
+        ),
     ),
   );
   await loadHelloImage(request, grown);

@@ -16,6 +16,7 @@ const daemons: Readonly<Record<string, () => Promise<Main>>> = {
   marathon: async () => (await import("../../scheduler/marathon/main.ts")).marathonMain,
   "haproxy-bridge": async () => (await import("../../scheduler/haproxy-bridge/main.ts")).bridgeMain,
   "cluster-backup": async () => (await import("../../scheduler/marathon/backup/main.ts")).backupMain,
+  "backup-store": async () => (await import("../../scheduler/backup-store/main.ts")).storeMain,
 };
 
 /** Loads every daemon, so that a truncated bundle is never installed under its final name. */
@@ -36,7 +37,7 @@ async function main([name, ...argv]: readonly string[]): Promise<number> {
   // overwrite the arguments.
   await writeFile("/proc/self/comm", name).catch(() => undefined);
   const run = await load();
-  if (name !== "cluster-backup") startWatchdog(name);
+  if (name !== "cluster-backup" && name !== "backup-store") startWatchdog(name);
   return await run(argv, process.env);
 }
 

@@ -40,7 +40,14 @@ export interface Runtime {
 
 /** The version of the archive's layout. Changing it makes every host reinstall the runtime. */
 const layoutVersion = "3";
-const programs = ["mesos-master", "mesos-slave", "marathon", "haproxy-bridge", "cluster-backup"];
+const programs = [
+  "mesos-master",
+  "mesos-slave",
+  "marathon",
+  "haproxy-bridge",
+  "cluster-backup",
+  "backup-store",
+];
 
 export async function prepareRuntime(request: RuntimeRequest): Promise<Runtime> {
   const nodeFile = await nodeBinary(request);

@@ -56,6 +56,7 @@ export interface ReplacementPlan {
   readonly apps: readonly string[];
   readonly host?: string | undefined;
   readonly hostLost?: boolean | undefined;
+  readonly hostPaths?: readonly string[] | undefined;
   readonly to?: string | undefined;
   readonly snapshot?: { readonly id: string; readonly time: string } | undefined;
   readonly emptied?: readonly string[] | undefined;
@@ -74,9 +75,11 @@ export function describePlan(plan: ReplacementPlan, now: number): readonly strin
     : copied
       ? `from the replaced volume ${copied.join(", ")}`
       : "to its kept volume";
-  const current = hostLost
-    ? `${host} is not responding. If it returns, its copy is kept, and listed as replaced.`
-    : `The current data on ${host} is kept, and listed as replaced.`;
+  const current = plan.hostPaths
+    ? `This replaces ${plan.hostPaths.join(", ")}. Files that ${to} has there are kept, as PATH.replaced-TIME.`
+    : hostLost
+      ? `${host} is not responding. If it returns, its copy is kept, and listed as replaced.`
+      : `The current data on ${host} is kept, and listed as replaced.`;
   return [
     `${snapshot || copied ? "Restore" : "Switch"} ${setName(target)} on ${to} ${source}.`,
     ...emptied.map((name) => `The snapshot lacks the volume "${name}", so that starts empty.`),

@@ -3,7 +3,8 @@ import { hideUrlPasswords } from "../../base/secrets/hide-url-passwords.ts";
 import { SecretMask } from "../../base/secrets/secret-mask.ts";
 import type { Repository } from "./backup-settings.ts";
 
-export const outOfSpace = /no space left on device|disk quota exceeded|QuotaExceeded|StorageFull/i;
+export const outOfSpace =
+  /no space left on device|disk quota exceeded|QuotaExceeded|StorageFull|Insufficient Storage/i;
 export const missingBucket = /bucket does not exist/i;
 
 /** The first match wins. restic asks "Is there a repository" after every failure to open one, so that comes last. */
@@ -41,9 +42,19 @@ const causes = [
   ],
 ] as const;
 
+/** The built-in repository has other fixes. */
+const storeProblems: Readonly<Record<string, string>> = {
+  password: "rejects the password; set backup_password to the one that provision backup --password printed",
+  full: "is full; free disk space on that host, raise backup_store_max_percent, lower backup_retention, or set backup_repository",
+  unreachable: "is unreachable; check that host, and its provision-backup-store.socket",
+  missing: "does not exist; run provision INVENTORY",
+};
+
 /** Returns the cause within the message of a `ResticError`, without the repository's location and restic's output. */
 export const repositoryProblemIn = (text: string): string | undefined =>
-  causes.map(([, , problem]) => problem).find((problem) => text.includes(problem));
+  [...causes.map(([, , problem]) => problem), ...Object.values(storeProblems)].find((problem) =>
+    text.includes(problem),
+  );
 
 export class ResticError extends Error {
   override readonly name = "ResticError";
@@ -58,9 +69,9 @@ export class ResticError extends Error {
       /key|secret|token|password|sas/i.test(name) ? value : [],
     );
     const { hide } = new SecretMask(new Set(secrets));
-    super(
-      hideUrlPasswords(`the repository ${repository.location} ${text} (restic: ${hide(line).slice(0, 300)})`),
-    );
+    const { store, location } = repository;
+    const problem = store ? `on ${store.host} ${storeProblems[kind ?? ""] ?? text}` : `${location} ${text}`;
+    super(hideUrlPasswords(`the repository ${problem} (restic: ${hide(line).slice(0, 300)})`));
     this.kind = kind;
   }
 }

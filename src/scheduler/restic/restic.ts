@@ -21,12 +21,19 @@ interface RunOptions extends Pick<LineOptions, "cwd" | "onLine" | "onErrorLine" 
   /** A command that runs restic, which it gets as its last arguments. */
   readonly wrapper?: readonly string[] | undefined;
   readonly timeoutMs?: number;
+  readonly environment?: LineOptions["env"];
   /** Accepts an exit code other than 0. */
   readonly accepts?: (exit: ProgramExit) => boolean;
 }
 
 export const snapshotsSchema = z.array(
-  z.object({ id: z.string(), time: z.string(), tags: z.array(z.string()).nullish() }),
+  z.object({
+    id: z.string(),
+    /** For a copy, the ID of the snapshot that it goes back to. */
+    original: z.string().optional(),
+    time: z.string(),
+    tags: z.array(z.string()).nullish(),
+  }),
 );
 export type ResticSnapshot = z.infer<typeof snapshotsSchema>[number];
 
@@ -143,6 +150,16 @@ export class Restic {
     await this.run(["forget", `--tag=${ownTag}`, "--group-by=host", "--prune", ...kept]);
   }
 
+  /** Copies snapshots from another store. The two have one repository ID, so they would share a cache. */
+  async copyFrom(source: Repository, ids: readonly string[]): Promise<void> {
+    const { location, password } = this.#repository;
+    // Before 0.14, the source is the first repository.
+    const environment = (await this.#hasOption("copy", "--from-repo"))
+      ? { RESTIC_FROM_REPOSITORY: source.location, RESTIC_FROM_PASSWORD: source.password }
+      : { RESTIC_REPOSITORY: source.location, RESTIC_REPOSITORY2: location, RESTIC_PASSWORD2: password };
+    await this.run(["copy", "--no-cache", ...ids], { environment });
+  }
+
   /** Lets `password` open the repository too. */
   async addPassword(password: string): Promise<void> {
     await this.#withFile(password, (file) => this.run(["key", "add", `--new-password-file=${file}`]));
@@ -175,36 +192,43 @@ export class Restic {
   }
 
   async #runOnce(args: readonly string[], options: RunOptions): Promise<void> {
-    const { wrapper = [], timeoutMs, accepts, ...rest } = options;
-    const { location, password, environment, sshKey } = this.#repository;
+    const { wrapper = [], timeoutMs, accepts, environment: overrides, ...rest } = options;
+    const { location, password, environment, sshKey, store } = this.#repository;
     const { home, temporary, signal, env } = this.#context;
     const failed = new AbortController();
     let lastLine = "";
     const fail = (line: string): void => failed.abort(new ResticError(this.#repository, [line]));
     const timeOut = (): void => fail(lastLine === "" ? "timed out" : `timed out after: ${lastLine}`);
     const timer = timeoutMs ? startTimer(timeoutMs, timeOut) : undefined;
+    const tls = store?.tlsDirectory
+      ? [`--cacert=${store.tlsDirectory}/ca.pem`, `--tls-client-cert=${store.tlsDirectory}/host.pem`]
+      : [];
     makeDirectory(home, 0o700);
     const exit = await this.#withFile(`${sshKey.trim()}\n`, (keyFile) =>
-      runWithLines([...wrapper, "restic", ...sftpOptions(location, sshKey && keyFile, home), ...args], {
-        ...rest,
-        signal: AbortSignal.any([signal, failed.signal]),
-        env: {
-          ...env,
-          TMPDIR: temporary,
-          RESTIC_CACHE_DIR: join(home, "cache"),
-          RESTIC_PROGRESS_FPS: "1",
-          ...environment,
-          RESTIC_REPOSITORY: location,
-          RESTIC_PASSWORD: password,
+      runWithLines(
+        [...wrapper, "restic", ...tls, ...sftpOptions(location, sshKey && keyFile, home), ...args],
+        {
+          ...rest,
+          signal: AbortSignal.any([signal, failed.signal]),
+          env: {
+            ...env,
+            TMPDIR: temporary,
+            RESTIC_CACHE_DIR: join(home, store ? `cache-${encodeURIComponent(store.host)}` : "cache"),
+            RESTIC_PROGRESS_FPS: "1",
+            ...environment,
+            RESTIC_REPOSITORY: location,
+            RESTIC_PASSWORD: password,
+            ...overrides,
+          },
+          onErrorLine: (line) => {
+            lastLine = line;
+            if (outOfSpace.test(line) && (store || args[0] === "backup")) fail(line);
+            // From 0.18, restic retries this too.
+            if (missingBucket.test(line) && args[0] !== "init") fail(line);
+            rest.onErrorLine?.(line);
+          },
         },
-        onErrorLine: (line) => {
-          lastLine = line;
-          if (outOfSpace.test(line) && args[0] === "backup") fail(line);
-          // From 0.18, restic retries this too.
-          if (missingBucket.test(line) && args[0] !== "init") fail(line);
-          rest.onErrorLine?.(line);
-        },
-      }),
+      ),
     ).finally(() => timer?.stop());
     if (exit.exitCode !== 0 && !accepts?.(exit)) throw new ResticError(this.#repository, exit.stderr);
   }

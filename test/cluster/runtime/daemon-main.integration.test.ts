@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { DaemonUnderTest } from "../../support/daemon.ts";
 
-const names = ["mesos-master", "mesos-slave", "marathon", "haproxy-bridge", "cluster-backup"];
+const names = ["mesos-master", "mesos-slave", "marathon", "haproxy-bridge", "cluster-backup", "backup-store"];
 
 async function started(word: string, preload?: string): Promise<[number | null, string]> {
   const daemon = new DaemonUnderTest(word, [], { preload });

@@ -155,7 +155,7 @@ test("an archive's files belong to root, and each of its five launchers starts N
   expect(new Set(listed.match(/ \d+\/\d+ /g))).toEqual(new Set([" 0/0 "]));
   const [home, programs] = [
     `.${version}.part`,
-    ["cluster-backup", "haproxy-bridge", "marathon", "mesos-master", "mesos-slave"],
+    ["backup-store", "cluster-backup", "haproxy-bridge", "marathon", "mesos-master", "mesos-slave"],
   ];
   expect(programs.map((name) => printedBy(`${home}/bin/${name}`))).toEqual(
     programs.map((name) => `${home}/bin/node|${home}/daemons.mjs|${name}|a b|`),

@@ -64,7 +64,9 @@ export function testDoctorFindings(exampleOf: () => ComposeExample): void {
     const { findings, warnings } = await doctor();
     expect(findings).toEqual([]);
     const ofKind = Object.groupBy(warnings, ({ kind }) => kind);
-    expect(Object.keys(ofKind).filter((kind) => !/^(volume-replaced|client-)/.test(kind))).toEqual([]);
+    expect(
+      Object.keys(ofKind).filter((kind) => !/^(volume-replaced|client-|backups-on-site)/.test(kind)),
+    ).toEqual([]);
     expect(ofKind["client-address-stale"]).toMatchObject([{ fix: "provision app restart /net/client" }]);
     // The earlier tests' blocked connections are reported too.
     expect(ofKind["client-blocked"]).toContainEqual(

@@ -263,7 +263,7 @@ const cases: readonly (readonly [string, number, (minute: number) => Faults, rea
         ...hostDown("a1", 5),
         texts: [
           hostDown("a1", 5).texts[0],
-          `${hostDown("a1", 5).texts[1]}; volumes: /db (snapshot 4m 10s old), /shop:uploads (no snapshot); waiting for their host paths, which have no backup: /shop/files`,
+          `${hostDown("a1", 5).texts[1]}; volumes: /db (snapshot 4m 10s old), /shop:uploads (no snapshot); waiting for their host paths: /shop/files`,
           "provision doctor  # shows whether the host is down or only cut off; bring it back, or if it is permanently lost, run provision volume restore / --host a1",
         ],
       },

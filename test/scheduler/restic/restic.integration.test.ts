@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { ClusterRepository } from "../../../src/scheduler/marathon/backup/cluster-repository.ts";
 import { backupMain } from "../../../src/scheduler/marathon/backup/main.ts";
-import { repositoryForAgents, repositoryIn } from "../../../src/scheduler/restic/backup-settings.ts";
+import { repositoriesForAgents, repositoriesIn } from "../../../src/scheduler/restic/backup-settings.ts";
 import { Restic } from "../../../src/scheduler/restic/restic.ts";
 import { because } from "../../support/skip-reasons.ts";
 import { whyNoRestic } from "../../support/volume-cluster.ts";
@@ -23,7 +23,7 @@ describe.skipIf(because(whyNoRestic))("a backup repository", () => {
   };
   const context = { home, temporary: home, env: process.env, signal: new AbortController().signal };
   const cluster = new ClusterRepository(settings, home);
-  const volumes = new Restic(repositoryIn(settings, "volumes"), context);
+  const volumes = new Restic(repositoriesIn(settings, "volumes")[0], context);
 
   beforeAll(() => cluster.prepare());
   afterAll(() => rmSync(home, { recursive: true }));
@@ -36,7 +36,7 @@ describe.skipIf(because(whyNoRestic))("a backup repository", () => {
       backup: btoa("state"),
       keys: "the key",
     });
-    const stolen = { ...(await repositoryForAgents(settings)), location: `${location}/cluster` };
+    const stolen = { ...(await repositoriesForAgents(settings))[0], location: `${location}/cluster` };
     await expect(new Restic(stolen, context).check()).rejects.toMatchObject({ kind: "password" });
   });
 

@@ -1,6 +1,7 @@
 /** `provision backup [FILE]`: saves the ZooKeeper data of the cluster and its apps, read through any reachable master. */
 
 import { resolve } from "node:path";
+import { ProvisionError } from "../../../base/errors/errors.ts";
 import { exitCodes } from "../../../base/errors/exit-codes.ts";
 import { statPath } from "../../../base/files/stat-path.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
@@ -24,13 +25,18 @@ const about =
 const specs = [
   {
     long: "repository",
-    help: "back up the state, the secrets key and all volumes to backup_repository instead",
+    help: "back up the state, the secrets key and all volumes to the backup repository instead",
     yieldsPrefix: true,
   },
   {
     long: "secrets-key",
     takes: "KEYFILE",
     help: "also save the key that encrypts secrets, which new masters need for a restore",
+    yieldsPrefix: true,
+  },
+  {
+    long: "password",
+    help: "print the password of the built-in backup repository instead",
     yieldsPrefix: true,
   },
   ...inventoryOptions.filter(({ long }) => long !== "limit"),
@@ -45,6 +51,7 @@ export async function backupCommand(argv: readonly string[], io: CliIo): Promise
     showHelp(io, `provision backup [FILE] [-i INVENTORY]\n\n${about}`, { specs });
     return exitCodes.fine;
   }
+  if (options.has("password")) return await printPassword(options, io);
   if (options.has("repository")) return await backUpToRepository(options, io);
   const [file = defaultBackupName(new Date()), surplus] = options.rest;
   if (surplus !== undefined)
@@ -91,6 +98,23 @@ function checkKeyFile(keyFile: string, backupFile: string, io: CliIo): void {
 /** For example "provision-2026-01-02-030405.backup". */
 const defaultBackupName = (at: Date): string =>
   `provision-${at.toISOString().slice(0, 19).replace("T", "-").replaceAll(":", "")}.backup`;
+
+async function printPassword(options: ParsedOptions, io: CliIo): Promise<number> {
+  if (options.rest.length > 0 || options.has("secrets-key") || options.has("repository"))
+    throw badUsage("--password takes no file, --secrets-key or --repository", "it makes no backup");
+  const { request } = await prepareRun({ options, io, playbooks: () => [] });
+  const run = { action: "read the backup password", option: "--show=password", io };
+  const { bytes } = await runOnAnyMaster(mastersAsRoot(request, io), run);
+  if (bytes.length === 0)
+    throw new ProvisionError({
+      code: "missing-file",
+      action: run.action,
+      state: "this cluster has no built-in backup repository",
+      fix: "the password of backup_repository is backup_password in your inventory; without that setting, run provision INVENTORY",
+    });
+  io.stdout(stripControls(bytes.toString("utf8")));
+  return exitCodes.fine;
+}
 
 /** Backs up the state first, so that it has the record of every volume that follows. */
 async function backUpToRepository(options: ParsedOptions, io: CliIo): Promise<number> {

@@ -38,6 +38,7 @@ import { type PreparedRun, prepareRun } from "../../run/prepare-run.ts";
 import { reportRun } from "../../run/report-run.ts";
 import { confirmDrain } from "./confirm-drain.ts";
 import { createAgentMaintenance } from "./maintenance.ts";
+import { moveBackupStoresFrom } from "./move-backup-stores.ts";
 import { moveRegistryFrom } from "./move-registry.ts";
 
 const about =
@@ -142,7 +143,9 @@ async function decommissionHosts(
     }))
   )
     return exitCodes.nothingRun;
-  if (!removesAllMasters(prepared, hosts)) await moveRegistryFrom(prepared, hosts, { options, io });
+  if (!removesAllMasters(prepared, hosts))
+    for (const moveFrom of [moveRegistryFrom, moveBackupStoresFrom])
+      await moveFrom(prepared, hosts, { options, io });
   if (prepared.request.check) return await stop();
   const isNow = options.has("now");
   const code = isNow

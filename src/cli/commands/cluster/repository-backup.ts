@@ -3,7 +3,7 @@
 import { ProvisionError } from "../../../base/errors/errors.ts";
 import { exitCodes } from "../../../base/errors/exit-codes.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
-import { fetchVolumes } from "../../../cluster/client/volume-client.ts";
+import { fetchHostPathSets, fetchVolumes } from "../../../cluster/client/volume-client.ts";
 import { startVolumeOperations, type VolumeOperation } from "../../../cluster/client/volume-operations.ts";
 import { formatAnyError } from "../../../provisioning/reporting/format-error.ts";
 import type { CliIo } from "../../io.ts";
@@ -20,7 +20,7 @@ export async function backUpAllVolumes(
 ): Promise<number> {
   const { marathon, close } = await createAgentMaintenance(prepared, options, io).openLeaders();
   try {
-    const volumes = (await fetchVolumes(marathon)) ?? [];
+    const volumes = [...((await fetchVolumes(marathon)) ?? []), ...(await fetchHostPathSets(marathon))];
     const sets = new Set(volumes.flatMap(({ set, backup }) => (set && backup?.schedules?.length ? set : [])));
     for (const set of new Set(volumes.flatMap(({ set }) => (set === undefined || sets.has(set) ? [] : set))))
       io.stderr(

@@ -11,7 +11,7 @@ import {
   MarathonRejectedError,
   marathonSchemas,
 } from "../../../cluster/client/marathon-client.ts";
-import { fetchVolumes } from "../../../cluster/client/volume-client.ts";
+import { fetchHostPathSets, fetchVolumes } from "../../../cluster/client/volume-client.ts";
 import type { VolumeOperation } from "../../../cluster/client/volume-operations.ts";
 import { sendAgentCall } from "../../../cluster/operations/maintenance/drain-agents.ts";
 import { builtTagsIn } from "../../../cluster/services/registry.ts";
@@ -63,7 +63,11 @@ export async function restoreWorkloads(
       await sendAgentCall({ mesosUrl, hosts: [hostname], advice: "provision doctor" }, "MARK_AGENT_GONE", id);
       io.stderr(stripControls(`Removed the old agent on ${hostname} from Mesos.\n`));
     }
-    return await restoreLostVolumes({ marathon, options, io }, registered);
+    return await restoreLostVolumes(
+      { marathon, options, io },
+      registered,
+      absent.map(({ hostname }) => hostname),
+    );
   } catch (error) {
     // The state has been replaced, so the exit code must not say that nothing changed.
     if (!(error instanceof ProvisionError) || io.signal.aborted) throw error;
@@ -76,10 +80,14 @@ export async function restoreWorkloads(
   }
 }
 
-/** Restores the missing databases and the volumes that no registered agent has, and names the projects to deploy again. Returns the exit code. */
-export async function restoreLostVolumes(call: VolumeCall, registered: readonly string[]): Promise<number> {
+/** Restores the missing databases the volumes that no registered agent has and the host paths of `formerHosts`, and names the projects to deploy again. Returns the exit code. */
+export async function restoreLostVolumes(
+  call: VolumeCall,
+  registered: readonly string[],
+  formerHosts: readonly string[] = [],
+): Promise<number> {
   const { marathon, io } = call;
-  const { apps: all } = await marathon.ask("/v2/apps?embed=apps.hostPathAgents", marathonSchemas.apps, {
+  const { apps: all } = await marathon.ask("/v2/apps", marathonSchemas.apps, {
     action: "list the apps",
   });
   const databasesCode = await restoreMissingDatabases(call, all);
@@ -91,26 +99,34 @@ export async function restoreLostVolumes(call: VolumeCall, registered: readonly 
     [...homes].filter((id) => !registered.includes(id)),
   );
   const isLost = volumes.some(({ set, hostPath, missing }) => set && (hostPath === undefined || missing));
+  const lostPaths = (await fetchHostPathSets(marathon)).filter(
+    ({ host, isShared }) => formerHosts.includes(host) && !isShared,
+  );
   const expectsWarning = ({ apps }: VolumeOperation): boolean =>
     apps.some((id) => built.some((project) => isWithin(id, project)));
-  const request = { action: "restore", target: rootGroupId } as const;
-  const code = isLost
-    ? await restoreAsPlanned({ ...call, expectsWarning }, request, async () => true)
-    : exitCodes.fine;
+  const planned = new Set<string>();
+  const restore = (target: string): Promise<number> =>
+    restoreAsPlanned({ ...call, expectsWarning }, { action: "restore", target }, async (plans) => {
+      for (const plan of plans) planned.add(plan.target);
+      return true;
+    });
+  const codes = [databasesCode, isLost ? await restore(rootGroupId) : exitCodes.fine];
+  // A new host may have an old one's name, so Marathon cannot tell that these are lost.
+  for (const { set } of lostPaths.filter(({ set }) => !planned.has(set)))
+    codes.push(
+      await restore(set).catch((error: unknown) => {
+        if (!(error instanceof ProvisionError) || io.signal.aborted) throw error;
+        io.stderr(`${formatAnyError(error, io)}\n`);
+        return exitCodes.hostFailed;
+      }),
+    );
   if (built.length > 0)
     io.stderr(
       stripControls(
         `Built images are not in the backup. If the registry's hosts are new, run provision app deploy again in the source directory of each of these: ${built.join(", ")}\n`,
       ),
     );
-  const tied = all.filter(({ hostPathAgents = [] }) => hostPathAgents.length > 0).map(({ id }) => id);
-  if (tied.length > 0)
-    io.stderr(
-      stripControls(
-        `warning: host paths are not in the backup. On new hosts, these services lack their files: ${tied.join(", ")}\n`,
-      ),
-    );
-  return code === exitCodes.fine && databasesCode === exitCodes.fine ? code : exitCodes.hostFailed;
+  return codes.every((code) => code === exitCodes.fine) ? exitCodes.fine : exitCodes.hostFailed;
 }
 
 async function writeOff(marathon: MarathonClient, agentIds: readonly string[]): Promise<void> {

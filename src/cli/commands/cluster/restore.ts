@@ -48,7 +48,7 @@ const about =
 const specs = [
   {
     long: "repository",
-    help: "restore the state, the secrets key and all lost volumes from backup_repository, in place of FILE",
+    help: "restore the state, the secrets key and all lost volumes from the backup repository, in place of FILE",
     yieldsPrefix: true,
   },
   {

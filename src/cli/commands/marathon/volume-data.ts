@@ -99,7 +99,7 @@ export async function cancelVolumeOperations({
   const isSelected = ({ target, apps, volumes }: VolumeOperation): boolean =>
     target === id ||
     volumes.includes(word) ||
-    [target.replace(/[#:].*/, ""), ...apps].some((one) => isWithin(one, id));
+    [target.replace(/[#:@].*/, ""), ...apps].some((one) => isWithin(one, id));
   const running = (await fetchVolumeOperations(marathon)).filter(
     (one) => one.state === "running" && isSelected(one),
   );

@@ -7,11 +7,16 @@ import type { MarathonClient } from "../../../cluster/client/marathon-client.ts"
 import {
   appsOfVolume,
   deleteVolume,
+  fetchHostPathSets,
   fetchVolumes,
   type Volume,
   volumeSelector,
 } from "../../../cluster/client/volume-client.ts";
-import { unresponsiveHostLines, volumeTable } from "../../../cluster/operations/volume-text.ts";
+import {
+  hostPathTable,
+  unresponsiveHostLines,
+  volumeTable,
+} from "../../../cluster/operations/volume-text.ts";
 import { formatAnyError } from "../../../provisioning/reporting/format-error.ts";
 import { jsonLine } from "../../../provisioning/reporting/mask-secrets.ts";
 import { cacheNamesForCompletion } from "../../completion-cache.ts";
@@ -143,6 +148,8 @@ async function listVolumes(call: AppCommandContext): Promise<number> {
     call.io.stdout(`${volumeTable(volumes)}\n`);
     call.io.stderr(unresponsiveHostLines(volumes));
   }
+  const hostPaths = call.options.has("json") ? [] : await fetchHostPathSets(call.marathon);
+  if (hostPaths.length > 0) call.io.stdout(`\n${hostPathTable(hostPaths)}\n`);
   return exitCodes.fine;
 }
 

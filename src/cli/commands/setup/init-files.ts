@@ -133,7 +133,7 @@ marathon_rebalance: true
 # Networks outside the cluster that may connect to ZooKeeper, Mesos, Marathon and task ports.
 # cluster_allow: [10.8.0.0/16]
 
-# Back up all volumes and the cluster state. Keep a copy of the password: no backup can be read without it.
+# Keep the backups outside the cluster, and not on its own hosts. Keep a copy of the password: no backup can be read without it.
 # backup_repository: sftp:backup@backup.example.com:/srv/restic
 # backup_password: "{{ vault_backup_password }}"
 

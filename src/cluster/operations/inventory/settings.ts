@@ -190,6 +190,12 @@ export const settings: Readonly<Record<string, Setting>> = {
     ...orEmpty(matching("the text of a private SSH key without a passphrase", /PRIVATE KEY-----/)),
     ...secret("it is not a private key"),
   },
+  backup_store_dir: plainDirectory,
+  backup_store_enabled: { ...booleanSetting, sharedBy: "all" },
+  backup_store_hosts: { ...asText(listOf(line)), sharedBy: "all" },
+  backup_store_max_percent: matching("a percentage from 1 to 100", /^(?:100|[1-9]\d?)$/),
+  backup_store_min_free_gb: matching("a number of GiB", /^\d+(?:\.\d+)?$/),
+  backup_store_port: { ...port, sharedBy: "all" },
   backup_verify_schedule: cronOrOff,
   backup_volume_schedule: cronOrOff,
 
@@ -431,7 +437,7 @@ export const settings: Readonly<Record<string, Setting>> = {
  * of its own, so they are not checked.
  */
 export const switchedSettings: Readonly<Record<string, RegExp>> = {
-  backup_repository: /^backup_(?:environment|password|retention|ssh_key|verify_schedule|volume_schedule)$/,
+  backup_repository: /^backup_(?:environment|password|ssh_key)$/,
   cluster_close_task_ports: /^firewall_task_ports$/,
   cluster_network: /^cluster_(?:network|isolate_projects)/,
   marathon_rebalance: /^marathon_rebalance$/,

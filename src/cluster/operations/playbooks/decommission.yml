@@ -86,7 +86,7 @@
     - name: Find the upload timer and the units of monitoring and the image registry
       find:
         paths: /etc/systemd/system
-        patterns: [provision-backup-upload.timer, provision-registry.service, provision-registry-proxy.service, provision-registry-*.timer, provision-registry-*.path, provision-registry-*.socket, provision-prometheus.service, provision-alertmanager.service, provision-node-exporter.service]
+        patterns: [provision-backup-upload.timer, provision-backup-store.socket, provision-registry.service, provision-registry-proxy.service, provision-registry-*.timer, provision-registry-*.path, provision-registry-*.socket, provision-prometheus.service, provision-alertmanager.service, provision-node-exporter.service]
       register: optional_units
 
     - name: Disable those units
@@ -119,6 +119,8 @@
         - /etc/provision/tls/users
         - "{{ marathon_extra_flags.secrets_key_file | default('/etc/marathon/secrets.key') }}"
         - "{{ marathon_extra_flags.backup_settings_file | default('/etc/marathon/backup.json') }}"
+        - "{{ marathon_extra_flags.backup_settings_file | default('/etc/marathon/backup.json') | dirname }}/backup-stores.json"
+        - /etc/provision/backup/stores.json
         - /etc/provision/tls/host.pem
         - /etc/zookeeper/conf/host.pem
         - /etc/provision/front

@@ -4,7 +4,7 @@ import { z } from "zod";
 import type { HttpResponse } from "../../../provisioning/host-scripts/query.ts";
 import { type AppRebalanceReport, rebalanceReportSchema } from "../../../scheduler/rebalance-report.ts";
 import { type Alerts, alertsSchema } from "../../client/alert-client.ts";
-import { backupStatusSchema, volumeBackupFields } from "../../client/volume-client.ts";
+import { backupStatusSchema, hostPathSetSchema, volumeBackupFields } from "../../client/volume-client.ts";
 import { parseJsonBytes, parseJsonResponse } from "./parse-json-response.ts";
 import { serviceNamesUsedIn } from "./used-names.ts";
 
@@ -26,11 +26,14 @@ const volumesSchema = z.object({
       ...volumeBackupFields,
     }),
   ),
+  hostPaths: z.array(hostPathSetSchema).optional(),
   backups: z
     .object({
       error: z.string().optional(),
       cluster: backupStatusSchema.optional(),
       retention: backupStatusSchema.optional(),
+      isOffSite: z.boolean().optional(),
+      stores: z.object({ hosts: z.array(z.string()), copies: backupStatusSchema.optional() }).optional(),
     })
     .optional(),
 });
@@ -86,6 +89,7 @@ export type JobView = z.infer<ReturnType<typeof jobsSchema>>[number];
  */
 export interface Workloads {
   readonly volumes?: readonly VolumeView[] | undefined;
+  readonly hostPaths?: z.infer<typeof volumesSchema>["hostPaths"];
   readonly backups?: z.infer<typeof volumesSchema>["backups"];
   readonly secrets?: z.infer<typeof secretsSchema> | undefined;
   readonly jobs?: readonly JobView[] | undefined;
@@ -119,6 +123,7 @@ export async function queryWorkloads(
   ]);
   return {
     volumes: volumes?.volumes,
+    hostPaths: volumes?.hostPaths,
     backups: volumes?.backups,
     secrets,
     jobs,

@@ -14,7 +14,7 @@ import {
 } from "../../http/response.ts";
 import { JsonList } from "../../http/server/json-text.ts";
 import { instanceById, type MarathonState } from "../core/state.ts";
-import { volumeSetsOf } from "../core/volumes/volume-sets.ts";
+import { backupSetsOf } from "../core/volumes/host-path-sets.ts";
 import { apiError, invalidJson } from "../model/api-error.ts";
 import { appOfInstance, type Instance, isMeantToRun } from "../model/instance.ts";
 import { absoluteId } from "../model/path-id.ts";
@@ -93,7 +93,7 @@ async function prometheusMetrics(context: ApiContext, request: HttpRequest): Pro
   const statuses = new Map<string, Partial<SetStatus>>([
     ["cluster", compact({ backup: cluster })],
     ["retention", compact({ backup: retention })],
-    ...volumeSetsOf(state).map((set) => [set.key, backups.statusOf(set, settings)] as const),
+    ...backupSetsOf(state).map((set) => [set.key, backups.statusOf(set, settings)] as const),
   ]);
   return metricsText(state) + backupMetricsText(statuses);
 }

@@ -8,6 +8,7 @@ import { type HttpResponse, jsonResponse } from "../../http/response.ts";
 import type { AgentVolume } from "../../mesos/protocol/agent-volumes.ts";
 import { isAppUnreadable, type MarathonState } from "../core/state.ts";
 import { appsOn, hasUnreadableUser } from "../core/volumes/group-records.ts";
+import { hostPathSetsOf } from "../core/volumes/host-path-sets.ts";
 import { currentSizeMb, holderOf, usersOf } from "../core/volumes/reservations.ts";
 import { volumeSetsOf, volumesInSet } from "../core/volumes/volume-sets.ts";
 import { unknownVolume } from "../model/api-error.ts";
@@ -132,7 +133,18 @@ async function listVolumes(context: ApiContext): Promise<HttpResponse> {
       isUnavailable: !reports.has(volume.agentId) || undefined,
     };
   });
-  return jsonResponse(200, { volumes, backups: backups?.overview() });
+  const hostPaths = hostPathSetsOf(state).map((set) => ({
+    set: set.key,
+    appId: set.owner,
+    apps: set.apps.map(({ id }) => id),
+    ...set.hostPaths,
+    ...(settings && backups?.statusOf(set, settings)),
+  }));
+  return jsonResponse(200, {
+    volumes,
+    hostPaths: hostPaths.length > 0 ? hostPaths : undefined,
+    backups: backups?.overview(),
+  });
 }
 
 const hasLeft = (agentId: string, context: ApiContext): Promise<boolean> =>

@@ -5,17 +5,23 @@ import { z } from "zod";
 import { makeDirectory } from "../../../base/files/make-directory.ts";
 import {
   type BackupSettings,
+  forAgents,
   type Repository,
-  repositoryForAgents,
-  repositoryIn,
+  type RepositoryName,
+  repositoriesIn,
 } from "../../restic/backup-settings.ts";
+import { RepositorySet } from "../../restic/repository-set.ts";
 import { Restic, type ResticContext } from "../../restic/restic.ts";
 import { ResticError } from "../../restic/restic-error.ts";
+import { inspectStores, seedStore } from "./seed-stores.ts";
 
 const [stateFile, keyFile] = ["cluster.backup", "secrets.key"];
+const names: readonly RepositoryName[] = ["cluster", "volumes"];
 const maxListed = 10;
 /** A full or dead repository must not hold up the next hour's attempt. */
 const timeoutMs = 30 * 60_000;
+/** A new store gets the whole repository. */
+const syncTimeoutMs = 24 * 3_600_000;
 
 /** What `cluster-backup --download` prints. */
 export const downloadSchema = z.object({
@@ -44,26 +50,52 @@ export class ClusterRepository {
     rmSync(this.#context.temporary, { recursive: true, force: true });
   }
 
-  #restic(repository: Repository = repositoryIn(this.#settings, "cluster")): Restic {
-    return new Restic(repository, this.#context);
+  #set(name: RepositoryName = "cluster", context = this.#context): RepositorySet {
+    return new RepositorySet(repositoriesIn(this.#settings, name), context);
+  }
+
+  /** Creates the two repositories at `backup_repository` if they are missing. An existing one keeps its format. */
+  async prepare(format?: 1): Promise<void> {
+    for (const name of names)
+      for (const repository of repositoriesIn({ ...this.#settings, stores: undefined }, name)) {
+        const restic = new Restic(repository, this.#context);
+        // restic refuses to initialize a repository that exists.
+        if (!(await opens(restic, "missing"))) await restic.init(format);
+        if (name === "volumes") await this.#admitAgents(repository);
+      }
+  }
+
+  async #admitAgents(repository: Repository): Promise<void> {
+    const theirs = await forAgents(repository);
+    if (!(await opens(new Restic(theirs, this.#context), "password")))
+      await new Restic(repository, this.#context).addPassword(theirs.password);
   }
 
   /**
-   * Creates the two repositories if they are missing, and lets the agents' password open the one for volumes. An
-   * existing repository keeps its format.
+   * Gives every store all snapshots. With `create`, it also creates a repository that no store has. Only one process may
+   * do that at a time, and the cluster lock of a provisioning run sees to it.
    */
-  async prepare(format?: 1): Promise<void> {
-    const volumes = this.#restic(repositoryIn(this.#settings, "volumes"));
-    // restic refuses to initialize a repository that exists.
-    for (const restic of [this.#restic(), volumes])
-      if (!(await opens(restic, "missing"))) await restic.init(format);
-    const forAgents = await repositoryForAgents(this.#settings);
-    if (!(await opens(this.#restic(forAgents), "password"))) await volumes.addPassword(forAgents.password);
+  async syncStores(create?: { readonly format: 1 | undefined }): Promise<void> {
+    const sync = async (name: RepositoryName): Promise<void> => {
+      const stores = repositoriesIn({ ...this.#settings, location: "" }, name);
+      const { ready = [], empty = [] } = await inspectStores(stores);
+      const source = ready[0] ?? (create && empty[0]);
+      if (source !== undefined && ready.length === 0)
+        await new Restic(source, this.#context).init(create?.format);
+      if (source !== undefined && create && name === "volumes")
+        for (const store of new Set([source, ...ready])) await this.#admitAgents(store);
+      for (const store of empty) if (source !== undefined && store !== source) await seedStore(store, source);
+      // New stores have nothing to copy.
+      if (source !== undefined && empty.length === stores.length) return;
+      await this.#set(name, { ...this.#context, signal: AbortSignal.timeout(syncTimeoutMs) }).sync();
+    };
+    for (const outcome of await Promise.allSettled(names.map(sync)))
+      if (outcome.status === "rejected") throw outcome.reason;
   }
 
   /** Returns the format of the repository for volumes. */
   async format(): Promise<number> {
-    return await this.#restic(repositoryIn(this.#settings, "volumes")).format();
+    return await (await this.#set("volumes").open()).format();
   }
 
   /** Returns the snapshot's ID. */
@@ -73,14 +105,15 @@ export class ClusterRepository {
     writeFileSync(join(cwd, keyFile), existsSync(secretsKeyFile) ? readFileSync(secretsKeyFile) : "", {
       mode: 0o600,
     });
-    await this.#restic().check();
-    return await this.#restic().backUp({ cwd, paths: [stateFile, keyFile], series: "cluster", tags: [] });
+    await this.#set().open();
+    const request = { cwd, paths: [stateFile, keyFile], series: "cluster", tags: [] };
+    return (await this.#set().backUp(request)).snapshot;
   }
 
   /** Another master's lock only postpones this. */
   async prune(): Promise<void> {
     try {
-      await this.#restic().prune(this.#settings.retention);
+      await this.#set().prune(this.#settings.retention);
     } catch (error) {
       if (!(error instanceof ResticError && error.kind === "locked")) throw error;
     }
@@ -88,14 +121,16 @@ export class ClusterRepository {
 
   /** `id` may be "latest". */
   async download(id: string): Promise<Download> {
-    const all = (await this.#restic().snapshots()).map((one) => ({ id: one.id.slice(0, 8), time: one.time }));
+    const all = (await this.#set().snapshots()).map((one) => ({ id: one.id.slice(0, 8), time: one.time }));
     const snapshot = id === "latest" ? all.at(-1)?.id : all.find((one) => one.id === id.slice(0, 8))?.id;
     if (snapshot === undefined)
       throw new Error(
         `the repository has no snapshot ${id === "latest" ? "" : `"${id}" `}of the cluster state`,
       );
     const { temporary } = this.#context;
-    await this.#restic().run(["restore", snapshot, "--no-lock", `--target=${temporary}`]);
+    await this.#set().read(snapshot, (repository, own) =>
+      new Restic(repository, this.#context).run(["restore", own, "--no-lock", `--target=${temporary}`]),
+    );
     return {
       snapshot,
       backup: readFileSync(join(temporary, stateFile), "base64"),

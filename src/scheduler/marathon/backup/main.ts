@@ -11,6 +11,7 @@ import { fromSystemError } from "../../../base/errors/system-error.ts";
 import { pause } from "../../../base/time/timers.ts";
 import { readDaemonConfiguration } from "../../daemon-configuration.ts";
 import { HostTls, type TlsPeers } from "../../host-tls.ts";
+import { readBackupSettings } from "../../restic/backup-settings.ts";
 import { type DaemonEnvironment, logToStderr } from "../../run-daemon.ts";
 import { accessDeniedMessage } from "../../store.ts";
 import { readTree, type TreeNodes, writeTree } from "../../zookeeper/tree.ts";
@@ -28,12 +29,13 @@ import {
   preserveRunningInstances,
   withActiveAgents,
 } from "./preserve-running-instances.ts";
-import { downloadState, uploadState, withRepository } from "./repository-commands.ts";
+import { downloadState, syncStores, uploadState, withRepository } from "./repository-commands.ts";
 
 const usage = `Usage: cluster-backup > FILE
        cluster-backup --restore=FILE   (stop every Marathon and mesos-master first)
        cluster-backup --prepare=SETTINGS_FILE [--format=1]
-       cluster-backup --show=format
+       cluster-backup --stores=prepare [--format=1]
+       cluster-backup --show=format|password|stores
        cluster-backup --upload=now|scheduled
        cluster-backup --download=SNAPSHOT|latest
 `;
@@ -57,8 +59,11 @@ async function backUpOrRestore(
 ): Promise<number> {
   const [argument = "", ...others] = argv;
   const [, option, value = ""] =
-    /^--(restore|prepare|download|show(?==format$)|upload(?==(?:now|scheduled)$))=(.+)$/.exec(argument) ?? [];
-  const format = option === "prepare" && others.join(" ") === "--format=1" ? 1 : undefined;
+    /^--(restore|prepare|download|stores(?==prepare$)|show(?==(?:format|password|stores)$)|upload(?==(?:now|scheduled)$))=(.+)$/.exec(
+      argument,
+    ) ?? [];
+  const format =
+    (option === "prepare" || option === "stores") && others.join(" ") === "--format=1" ? 1 : undefined;
   if ((others.length > 0 && format === undefined) || (argument !== "" && option === undefined)) {
     process.stderr.write(usage);
     return 1;
@@ -75,9 +80,14 @@ async function backUpOrRestore(
   });
   if (option === "show") {
     const settingsFile = values.backup_settings_file;
-    process.stdout.write(
-      `${await withRepository({ settingsFile, home }, (repository) => repository.format())}\n`,
-    );
+    const stores = () => readBackupSettings(settingsFile)?.stores;
+    const shown =
+      value === "format"
+        ? await withRepository({ settingsFile, home }, (repository) => repository.format())
+        : value === "password"
+          ? stores()?.password
+          : JSON.stringify(Object.keys(stores()?.hosts ?? {}));
+    if (shown !== undefined) process.stdout.write(`${shown}\n`);
     return 0;
   }
   const tls = HostTls.in(values.tls_dir)?.masters;
@@ -102,7 +112,9 @@ async function backUpOrRestore(
       );
     else {
       const store = new ZooKeeperStore({ client: marathon, root: statePath });
-      await print(`${await uploadState({ ...files, store, read, isScheduled: value === "scheduled" })}\n`);
+      if (option === "stores") await syncStores({ ...files, store }, { format });
+      else
+        await print(`${await uploadState({ ...files, store, read, isScheduled: value === "scheduled" })}\n`);
     }
   } finally {
     await Promise.all([mesos?.close(), marathon.close()]);

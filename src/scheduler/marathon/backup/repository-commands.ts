@@ -2,11 +2,13 @@
 import { ProvisionError } from "../../../base/errors/errors.ts";
 import { systemErrorDescription } from "../../../base/errors/system-error.ts";
 import { systemClock } from "../../../base/time/clock.ts";
+import { logToStderr } from "../../run-daemon.ts";
 import type { Store } from "../../store.ts";
 import type { TreeNodes } from "../../zookeeper/tree.ts";
 import {
   backupRecordsRoot,
   clusterRecordKey,
+  copiesRecordKey,
   encodeRecord,
   type History,
   newRecord,
@@ -31,10 +33,7 @@ export async function withRepository<T>(
 ): Promise<T> {
   try {
     const settings = readValidSettings(settingsFile);
-    if (settings === undefined)
-      throw new Error(
-        "the cluster has none; set backup_repository and backup_password, and run provision INVENTORY",
-      );
+    if (settings === undefined) throw new Error("the cluster has none; run provision INVENTORY on all hosts");
     using repository = new ClusterRepository(settings, home);
     return await work(repository);
   } catch (cause) {
@@ -76,8 +75,33 @@ export async function uploadState({ store, read, isScheduled, ...files }: Upload
       ? "The cluster has no apps, jobs or secrets, so its state was not uploaded."
       : `Cluster state: saved as snapshot ${snapshot}.`;
   } catch (error) {
-    const message = error instanceof ProvisionError ? error.state : systemErrorDescription(error);
-    await save({ last, failure: { at, message } });
+    await save({ last, failure: { at, message: messageOf(error) } });
+    throw error;
+  } finally {
+    await syncStores({ ...files, store }).catch((error: unknown) =>
+      logToStderr(`warning: snapshots have only one copy: ${messageOf(error)}`),
+    );
+  }
+}
+
+const messageOf = (error: unknown): string =>
+  error instanceof ProvisionError ? error.state : systemErrorDescription(error);
+
+/** Copies snapshots between the stores, if there are any, and records the outcome for `doctor` and the alerts. */
+export async function syncStores(
+  { store, ...files }: Pick<Upload, "store" | "settingsFile" | "home">,
+  create?: { readonly format: 1 | undefined },
+): Promise<void> {
+  if (readValidSettings(files.settingsFile)?.stores === undefined) return;
+  const [key, at] = [backupRecordsRoot + copiesRecordKey, systemClock.now()];
+  const record = (await readRecord(store, key)) ?? newRecord(at);
+  const save = (backup: History): Promise<void> =>
+    store.commit([{ op: "put", key, value: encodeRecord({ ...record, backup }) }]);
+  try {
+    await withRepository(files, (repository) => repository.syncStores(create));
+    await save({ last: { at } });
+  } catch (error) {
+    await save({ last: record.backup.last, failure: { at, message: messageOf(error) } });
     throw error;
   }
 }

@@ -10,6 +10,7 @@ import { absoluteId, parentOf, rootGroupId } from "../model/path-id.ts";
 import type { PreviewClaim, PreviewProgress } from "../model/preview.ts";
 import type { Reservation } from "../model/reservation.ts";
 import type { PlannedApp } from "./changes/plan-text.ts";
+import type { HostPathSet } from "./volumes/host-path-sets.ts";
 import type { VolumeSet } from "./volumes/volume-sets.ts";
 
 /**
@@ -38,6 +39,15 @@ export type Command =
   | { readonly kind: "writeOffVolumes"; readonly id: AppId; readonly agentIds: readonly string[] }
   /** Stops the instances on the volumes and starts no others. Without a reason, ends that. */
   | { readonly kind: "holdVolumes"; readonly id: AppId; readonly set: VolumeSet; readonly reason?: string }
+  /** The same for the `apps` on host paths. With `restoredOn`, they start on that host from now on. */
+  | {
+      readonly kind: "holdHostPaths";
+      readonly id: AppId;
+      readonly set: HostPathSet;
+      readonly apps: readonly AppId[];
+      readonly reason?: string;
+      readonly restoredOn?: string;
+    }
   | {
       readonly kind: "replaceVolumes";
       readonly id: AppId;

@@ -2,7 +2,8 @@
 import type { LabeledMetric } from "../../http/prometheus-text.ts";
 import { hostPathAgentsOf } from "../core/projects/host-path-agents.ts";
 import type { MarathonState } from "../core/state.ts";
-import { volumeSetsOf } from "../core/volumes/volume-sets.ts";
+import { backupSetsOf } from "../core/volumes/host-path-sets.ts";
+import { hostOf } from "../core/volumes/volume-sets.ts";
 import type { VolumeService } from "../volumes/volume-service.ts";
 
 /** The label is `data_host`, because Prometheus gives `host` and `hostname` the name of the scraped master. */
@@ -13,10 +14,10 @@ export const hostDataMetrics = (
   {
     name: "marathon_host_volumes_backup_seconds",
     help: "Unix time of the last backup of each volume set on an agent, or 0",
-    samples: volumeSetsOf(state).flatMap((set) =>
-      set.reservations
-        .slice(0, 1)
-        .map(({ host }) => [{ data_host: host, volumes: set.key }, (backups.lastBackupAt(set) ?? 0) / 1000]),
+    samples: backupSetsOf(state).flatMap((set) =>
+      [hostOf(set) ?? []]
+        .flat()
+        .map((host) => [{ data_host: host, volumes: set.key }, (backups.lastBackupAt(set) ?? 0) / 1000]),
     ),
   },
   {

@@ -41,7 +41,8 @@ export function maxPauseSecondsOf(set: VolumeSet): number | undefined {
  * Returns the app that a verification starts. Unless it has a verify command, an app with dependencies is left out,
  * because it cannot reach them without a network.
  */
-export function appToVerify({ apps, instance }: VolumeSet): AppDefinition | undefined {
+export function appToVerify({ apps, instance, hostPaths }: VolumeSet): AppDefinition | undefined {
+  if (hostPaths !== undefined) return undefined;
   const commandOf = ({ labels }: AppDefinition): string | undefined => labels[backupLabels.verifyCommand];
   const candidates = apps.filter((app) => app.container?.docker !== undefined && commandOf(app) !== off);
   const standsAlone = (app: AppDefinition): boolean =>

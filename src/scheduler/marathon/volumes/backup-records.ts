@@ -4,6 +4,7 @@
  *   /sets/<hash of the key>   a volume set
  *   /retention                the removal of old snapshots
  *   /cluster                  the upload of the cluster state, which `cluster-backup` writes
+ *   /copies                   the copying between the stores, which it writes too
  */
 import { createHash } from "node:crypto";
 import pLimit from "p-limit";
@@ -16,6 +17,7 @@ import { FencedStore } from "../storage/fenced-store.ts";
 
 export const backupRecordsRoot = "/backups";
 export const clusterRecordKey = "/cluster";
+export const copiesRecordKey = "/copies";
 
 const historySchema = z.object({
   last: z
@@ -23,6 +25,8 @@ const historySchema = z.object({
       at: z.number(),
       snapshot: z.string().optional(),
       pauseMs: z.number().optional(),
+      /** Why a store did not get the snapshot. */
+      copyProblem: z.string().optional(),
       /** How much a verification proved: that the files restore, that the app starts, or that its check passes. */
       check: z.enum(["files", "start", "command"]).optional(),
     })
@@ -104,6 +108,19 @@ export class BackupRecords {
 
   readCluster(): Promise<BackupRecord | undefined> {
     return readRecord(this.#store, clusterRecordKey);
+  }
+
+  /** A backup that a store missed counts as a failure, until the stores have been compared again. */
+  async readCopies(): Promise<BackupRecord | undefined> {
+    const record = await readRecord(this.#store, copiesRecordKey);
+    if (record === undefined || record.backup.failure !== undefined) return record;
+    const { last } = record.backup;
+    for (const other of this.#byNode.values()) {
+      const { at = 0, copyProblem: message } = other?.backup.last ?? {};
+      if (message !== undefined && at > (last?.at ?? 0))
+        return { ...record, backup: { last, failure: { at, message } } };
+    }
+    return record;
   }
 
   put(key: string, record: BackupRecord): Promise<void> {

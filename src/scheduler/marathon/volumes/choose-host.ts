@@ -6,7 +6,7 @@ import { previewInstancesOf } from "../core/previews/evict-previews.ts";
 import { dataPathsOf, hostPathAgentsOf } from "../core/projects/host-path-agents.ts";
 import type { MarathonState } from "../core/state.ts";
 import { activeReservations, amountsToReserve } from "../core/volumes/reservations.ts";
-import type { VolumeSet } from "../core/volumes/volume-sets.ts";
+import { hostOf, type VolumeSet } from "../core/volumes/volume-sets.ts";
 import { summarizeReasons } from "../core/wait-reasons/summarize-reasons.ts";
 import { apiError } from "../model/api-error.ts";
 import { type Amounts, amountNames, type LocalVolume, noAmounts } from "../model/reservation.ts";
@@ -19,6 +19,8 @@ export interface HostRequest {
   /** The only acceptable host. */
   readonly to: string | undefined;
   readonly avoid: readonly string[];
+  /** The set's own host does not respond. */
+  readonly isLost?: boolean;
 }
 
 const units: Readonly<Record<keyof Amounts, string>> = {
@@ -54,7 +56,7 @@ export class HostChooser {
     for (const agent of candidates) {
       const need = needOn(agent, request);
       const problem =
-        this.#problemOn(agent, set, need) ??
+        this.#problemOn(agent, request, need) ??
         ((await this.#client.volumesOn(agent)) === undefined ? "the agent is not responding" : undefined);
       if (problem === undefined) {
         this.#chosen.push({ agent, owner: set.owner, need });
@@ -75,7 +77,7 @@ export class HostChooser {
     return promised.reduce((left, { need }) => left - need[name], agent.free.scalar(name));
   }
 
-  #problemOn(agent: Agent, set: VolumeSet, need: Amounts): string | undefined {
+  #problemOn(agent: Agent, { set, to, isLost }: HostRequest, need: Amounts): string | undefined {
     if (!agent.acceptsTasks) return "the agent is drained or disconnected";
     const placed =
       set.instance === undefined
@@ -89,10 +91,12 @@ export class HostChooser {
     );
     if (excluded !== undefined && !isHome(set, agent))
       return `the constraints of ${excluded.id} exclude it; change them first`;
+    // The host paths of a lost host are restored beside the volumes.
+    const follows = (host: string): boolean => isLost === true && to !== undefined && host === hostOf(set);
     const tied = set.apps.find((app) =>
-      hostPathAgentsOf(this.#state, app).some((host) => host !== agent.host),
+      hostPathAgentsOf(this.#state, app).some((host) => host !== agent.host && !follows(host)),
     );
-    if (tied !== undefined && !isHome(set, agent))
+    if (tied !== undefined && !isHome(set, agent) && set.hostPaths === undefined)
       return `${tied.id} also has files in ${dataPathsOf(this.#state, tied).join(", ")}, which do not move; stop it, copy them, and name the host in x-provision.constraints`;
     // Previews are stopped once the apps wait for their resources. A volume's own reservation cannot wait for that.
     const yielding =
@@ -108,7 +112,8 @@ export class HostChooser {
   }
 }
 
-const isHome = ({ reservations }: VolumeSet, { id }: Agent): boolean => reservations[0]?.agentId === id;
+const isHome = ({ reservations, hostPaths }: VolumeSet, { id, host }: Agent): boolean =>
+  reservations[0]?.agentId === id || hostPaths?.host === host;
 
 /** On the set's own host, the apps take over the resources that they have now. */
 function needOn(agent: Agent, { set, volumes }: HostRequest): Amounts {
@@ -121,5 +126,5 @@ function needOn(agent: Agent, { set, volumes }: HostRequest): Amounts {
 }
 
 /** Marathon learns of a host's new agent ID only from an offer, so the host's name counts too. */
-export const homeOf = ({ reservations: [first] }: VolumeSet, all: readonly Agent[]): Agent | undefined =>
-  all.find(({ id }) => id === first?.agentId) ?? all.find(({ host }) => host === first?.host);
+export const homeOf = (set: VolumeSet, all: readonly Agent[]): Agent | undefined =>
+  all.find(({ id }) => id === set.reservations[0]?.agentId) ?? all.find(({ host }) => host === hostOf(set));

@@ -3,7 +3,7 @@ import type { Clock } from "../../../base/time/clock.ts";
 import type { FrameworkInfo } from "../../mesos/protocol/framework.ts";
 import type { WorkPhase } from "../../mesos/protocol/volume-work.ts";
 import type { Repository } from "../../restic/backup-settings.ts";
-import { volumeIdsOf } from "../core/volumes/volume-sets.ts";
+import { hostOf, volumeIdsOf } from "../core/volumes/volume-sets.ts";
 import type { Engine } from "../engine.ts";
 import { isWrittenOff } from "../model/reservation.ts";
 import type { AgentClient, StepOptions } from "./agent-client.ts";
@@ -13,7 +13,7 @@ import type { Plan, PlanningContext } from "./plan.ts";
 export interface OperationResult extends Omit<NonNullable<History["last"]>, "at"> {
   /** From stopping the apps until they were ready again. */
   readonly downtimeMs?: number | undefined;
-  /** The IDs of the volumes that are now kept as `replaced`. */
+  /** The IDs of the volumes that are now kept as `replaced`, or the new names of the previous host paths. */
   readonly replaced?: readonly string[];
   /** The data is in place, but an app has not started on it. */
   readonly warning?: string | undefined;
@@ -33,7 +33,7 @@ export interface OperationContext extends Pick<PlanningContext, "snapshots" | "r
   readonly framework: Omit<FrameworkInfo, "id" | "hostname">;
   readonly signal: AbortSignal;
   readonly onProgress: (progress: OperationProgress) => void;
-  repository(): Promise<Repository>;
+  repositories(): Promise<Repository[]>;
 }
 
 export interface Operation {
@@ -57,7 +57,8 @@ export const planJson = ({ action, set, agent, snapshot, kept, emptied, isLost, 
   action,
   target: set.key,
   apps: set.apps.map(({ id }) => id),
-  host: set.reservations.some(isWrittenOff) ? undefined : set.reservations[0]?.host,
+  host: set.reservations.some(isWrittenOff) ? undefined : hostOf(set),
+  hostPaths: set.hostPaths?.paths,
   hostLost: isLost || set.reservations.some(isWrittenOff) || undefined,
   volumes: volumeIdsOf(set),
   to: agent?.host,

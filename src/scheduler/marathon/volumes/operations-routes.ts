@@ -11,6 +11,7 @@ import { absoluteId, isWithin } from "../model/path-id.ts";
 import { violation } from "../model/validate/violation.ts";
 import { type Operation, operationJson, planJson } from "./operation.ts";
 import { operationRequestSchema } from "./plan.ts";
+import { findHostPathSets } from "./plan-host-paths.ts";
 import { findSets, type Visibility } from "./select-sets.ts";
 import { isSnapshotOf, ownerOf } from "./snapshots.ts";
 import type { VolumeService } from "./volume-service.ts";
@@ -63,7 +64,10 @@ async function listSnapshots(
   request: HttpRequest,
 ): Promise<HttpResponse> {
   const [target, isVisible] = [request.query.get("target") ?? "/", visibilityOf(request)];
-  const [sets, id] = [findSets(state(), target, isVisible), absoluteId(target)];
+  const [sets, id] = [
+    [...findSets(state(), target, isVisible), ...findHostPathSets(target, { state: state(), isVisible })],
+    absoluteId(target),
+  ];
   const snapshots = (await volumes().access.snapshots(sets)).filter(
     (one) =>
       isVisible(ownerOf(one)) &&

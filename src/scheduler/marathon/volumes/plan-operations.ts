@@ -2,7 +2,7 @@
 
 import { checkPreviewRestore } from "../core/previews/check-previews.ts";
 import { previewAround } from "../core/previews/find-previews.ts";
-import { type VolumeSet, volumesInSet } from "../core/volumes/volume-sets.ts";
+import { hostOf, type VolumeSet, volumesInSet } from "../core/volumes/volume-sets.ts";
 import { apiError } from "../model/api-error.ts";
 import type { Agent, AgentClient } from "./agent-client.ts";
 import { HostChooser, homeOf } from "./choose-host.ts";
@@ -40,7 +40,7 @@ function withoutPreviews(
 }
 
 export const hasData = (set: VolumeSet): boolean =>
-  volumesInSet(set).length > 0 &&
+  (volumesInSet(set).length > 0 || set.hostPaths !== undefined) &&
   volumesInSet(set).every(({ status }) => status !== "creating" && status !== "arriving");
 
 async function planMove(
@@ -74,5 +74,5 @@ export async function requireSource(
   const agent = homeOf(set, all);
   if (agent !== undefined && (await client.volumesOn(agent)) !== undefined) return agent;
   const orRestore = set.isReplaced ? "" : ", or restore a backup with provision volume restore";
-  throw apiError(409, `The agent on ${hosts[0]} is not responding: bring it back${orRestore}`);
+  throw apiError(409, `The agent on ${hostOf(set)} is not responding: bring it back${orRestore}`);
 }

@@ -57,7 +57,8 @@ export async function planRestores(
         409,
         `The newest snapshot of ${set.key} lacks the volume "${emptied[0]}", which would start empty. To accept that, name the snapshot: --snapshot ${snapshot.id}`,
       );
-    const agent = await chooser.choose({ set, volumes: copies, to, avoid });
+    const target = to ?? context.hostsOfVolumes?.get(set.key);
+    const agent = await chooser.choose({ set, volumes: copies, to: target, avoid, isLost });
     const warnings = [
       ...newVolumeWarnings(snapshot, snapshots, context.state),
       ...(from === undefined ? [] : secretWarnings(set, snapshot.apps, context)),

@@ -67,6 +67,8 @@ export interface PlanningContext {
   /** Lists the repository through one of the agents, preferably that of `near`. Throws ApiError if there is none. */
   snapshots(near: readonly VolumeSet[]): Promise<readonly Snapshot[]>;
   requireRepository(): void;
+  /** The hosts on which volume sets must be restored, by key, because their apps' host paths go there. */
+  readonly hostsOfVolumes?: ReadonlyMap<string, string>;
   /** Adds its value to a reference. */
   resolveSecret(secret: Secret): Secret;
 }

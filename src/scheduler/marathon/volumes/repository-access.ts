@@ -4,7 +4,7 @@ import {
   type BackupSettings,
   type Repository,
   readBackupSettings,
-  repositoryForAgents,
+  repositoriesForAgents,
 } from "../../restic/backup-settings.ts";
 import type { VolumeSet } from "../core/volumes/volume-sets.ts";
 import { apiError } from "../model/api-error.ts";
@@ -56,13 +56,12 @@ export class RepositoryAccess {
     if (settings !== undefined) return settings;
     throw apiError(
       409,
-      error ??
-        "This cluster has no backup repository: set backup_repository and backup_password, and run provision INVENTORY",
+      error ?? "This cluster has no backup repository: run provision INVENTORY on all hosts",
     );
   }
 
-  repository(): Promise<Repository> {
-    return repositoryForAgents(this.require());
+  repositories(): Promise<Repository[]> {
+    return repositoriesForAgents(this.require());
   }
 
   /** Returns an agent that responds. Those of the sets come first, because they have restic's cache. */
@@ -82,9 +81,9 @@ export class RepositoryAccess {
 
   /** Returns all snapshots, oldest first. Throws ApiError. */
   async snapshots(near: readonly VolumeSet[]): Promise<readonly Snapshot[]> {
-    const repository = await this.repository();
+    const repositories = await this.repositories();
     try {
-      const { snapshots } = await this.#agents.run(await this.anyAgent(near), { step: "list", repository });
+      const { snapshots } = await this.#agents.run(await this.anyAgent(near), { step: "list", repositories });
       return snapshots.map(parseSnapshot);
     } catch (error) {
       throw error instanceof StepError ? apiError(409, error.message) : error;

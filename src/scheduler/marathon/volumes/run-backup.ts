@@ -1,11 +1,12 @@
 /** Runs a backup or a verification, on the agent that has the volumes. */
 import { randomUUID } from "node:crypto";
 import { mapSecrets } from "../../mesos/protocol/task-secrets.ts";
+import { instancesOnHostPaths, isHostPathSet } from "../core/volumes/host-path-sets.ts";
 import { usersOf } from "../core/volumes/reservations.ts";
 import { type VolumeSet, volumesInSet } from "../core/volumes/volume-sets.ts";
 import { apiError } from "../model/api-error.ts";
 import { backupLabels } from "../model/backup-labels.ts";
-import { isMeantToRun } from "../model/instance.ts";
+import { instanceIdOf, isMeantToRun } from "../model/instance.ts";
 import { appToVerify, maxPauseSecondsOf } from "./backup-policy.ts";
 import type { OperationContext, OperationResult } from "./operation.ts";
 import { requireSource } from "./plan-operations.ts";
@@ -17,6 +18,10 @@ export const existingVolumesOf = (set: VolumeSet, { role }: OperationContext) =>
   key: set.key,
   role,
   volumes: volumesInSet(set).map(({ id, containerPath: name }) => ({ id, name })),
+  hostPaths: set.hostPaths && {
+    paths: [...set.hostPaths.paths],
+    taskIdPrefixes: set.apps.map(({ id }) => instanceIdOf(id, "")),
+  },
 });
 
 export async function runBackup(set: VolumeSet, context: OperationContext): Promise<OperationResult> {
@@ -27,7 +32,7 @@ export async function runBackup(set: VolumeSet, context: OperationContext): Prom
     {
       step: "backup",
       ...existingVolumesOf(set, context),
-      repository: await context.repository(),
+      repositories: await context.repositories(),
       series: set.key,
       tags: [...tagsOf(set)],
       commands: commandsOf(set, context),
@@ -36,12 +41,16 @@ export async function runBackup(set: VolumeSet, context: OperationContext): Prom
     context,
   );
   if (set.isReplaced) requireStillReplaced(context.engine.state, set);
-  return result;
+  const { copyProblem } = result;
+  return { ...result, warning: copyProblem && `the snapshot has only one copy: ${copyProblem}` };
 }
 
 /** Each app's command runs in one of its instances. An app that has none on the volumes is not writing to them. */
 function commandsOf(set: VolumeSet, { engine }: OperationContext): { taskId: string; command: string }[] {
-  const instances = set.reservations.flatMap((one) => usersOf(engine.state, one)).filter(isMeantToRun);
+  const users = isHostPathSet(set)
+    ? instancesOnHostPaths(engine.state, set).filter(({ host }) => host === set.hostPaths.host)
+    : set.reservations.flatMap((one) => usersOf(engine.state, one));
+  const instances = users.filter(isMeantToRun);
   return set.apps.flatMap(({ id, labels: { [backupLabels.command]: command } }) => {
     const own = instances.filter(({ appId }) => appId === id);
     const instance = own.find(({ condition }) => condition === "running") ?? own[0];
@@ -54,7 +63,11 @@ export async function runVerification(set: VolumeSet, context: OperationContext)
   const agent = await requireSource(set, await agents.list(), agents);
   const snapshots = await context.snapshots([set]);
   const snapshot = snapshots.findLast(
-    (one) => isSnapshotOf(set, one) && one.instance === set.instance && !one.isOfReplaced,
+    (one) =>
+      isSnapshotOf(set, one) &&
+      one.instance === set.instance &&
+      one.host === set.hostPaths?.host &&
+      !one.isOfReplaced,
   );
   if (snapshot === undefined)
     throw apiError(
@@ -76,7 +89,7 @@ export async function runVerification(set: VolumeSet, context: OperationContext)
     {
       step: "verify",
       key: set.key,
-      repository: await context.repository(),
+      repositories: await context.repositories(),
       snapshot: snapshot.id,
       size: snapshot,
       volumes,

@@ -27,8 +27,8 @@ import { existingVolumesOf } from "./run-backup.ts";
 
 const pollMs = 100;
 /** Added to the apps' grace periods. It covers draining, and Mesos's timeout for an agent that dies meanwhile. */
-const stopTimeoutMs = 180_000;
-const startTimeoutMs = 120_000;
+export const stopTimeoutMs = 180_000;
+export const startTimeoutMs = 120_000;
 
 export async function runReplacement(plan: Plan, context: OperationContext): Promise<OperationResult> {
   const { action, set, agent, snapshot, source } = plan;
@@ -59,7 +59,7 @@ export async function runReplacement(plan: Plan, context: OperationContext): Pro
       await seal();
     }
     if (snapshot !== undefined) {
-      const from = { repository: await context.repository(), snapshot: snapshot.id, size: snapshot };
+      const from = { repositories: await context.repositories(), snapshot: snapshot.id, size: snapshot };
       await agents.run(agent, { step: "fetch", key: set.key, ...from }, context);
       await seal();
     }
@@ -89,7 +89,7 @@ export async function runReplacement(plan: Plan, context: OperationContext): Pro
 }
 
 /** Returns the problem with the first image that the agent cannot get. */
-async function pullImages(
+export async function pullImages(
   set: VolumeSet,
   agent: Agent,
   context: OperationContext,
@@ -226,7 +226,7 @@ async function awaitApps(
 }
 
 /** Returns false at the timeout, or when the operation is canceled. */
-async function waitFor(
+export async function waitFor(
   isDone: () => boolean | Promise<boolean>,
   timeoutMs: number,
   { clock, signal }: OperationContext,

@@ -6,7 +6,8 @@ import { systemErrorDescription } from "../../../base/errors/system-error.ts";
 import { startInterval, type Timer } from "../../../base/time/timers.ts";
 import type { BackupSettings } from "../../restic/backup-settings.ts";
 import type { Store } from "../../store.ts";
-import { type VolumeSet, volumeIdsOf, volumeSetsOf } from "../core/volumes/volume-sets.ts";
+import { backupSetsOf, isHostPathSet } from "../core/volumes/host-path-sets.ts";
+import { hostOf, type VolumeSet, volumeIdsOf, volumeSetsOf } from "../core/volumes/volume-sets.ts";
 import { apiError } from "../model/api-error.ts";
 import type { AppId } from "../model/app.ts";
 import { StepError } from "./agent-client.ts";
@@ -31,9 +32,11 @@ import {
 } from "./backup-status.ts";
 import type { Operation, OperationContext, OperationResult } from "./operation.ts";
 import type { OperationRequest, Plan, Planned } from "./plan.ts";
-import { hasData, planOperations } from "./plan-operations.ts";
+import { planWithHostPaths } from "./plan-host-paths.ts";
+import { hasData } from "./plan-operations.ts";
 import { replacedSetOf } from "./replaced-sets.ts";
 import { RepositoryAccess } from "./repository-access.ts";
+import { restoreHostPaths } from "./restore-host-paths.ts";
 import { runBackup, runVerification } from "./run-backup.ts";
 import { runReplacement } from "./run-replacement.ts";
 import type { Visibility } from "./select-sets.ts";
@@ -54,6 +57,12 @@ export interface BackupOverview {
   readonly error?: string | undefined;
   readonly cluster?: StatusJson | undefined;
   readonly retention?: StatusJson | undefined;
+  /** The hosts that store the built-in repository, and the copying between them. */
+  readonly stores?:
+    | { readonly hosts: readonly string[]; readonly copies?: StatusJson | undefined }
+    | undefined;
+  /** False if only the cluster's own hosts have the backups. */
+  readonly isOffSite?: boolean | undefined;
 }
 
 const tickMs = 15_000;
@@ -74,6 +83,7 @@ export class VolumeService {
   #opening: Promise<BackupRecords> | undefined;
   #records: BackupRecords | undefined;
   #cluster: BackupRecord | undefined;
+  #copies: BackupRecord | undefined;
   #pruning: { readonly cancel: AbortController; readonly done: Promise<void> } | undefined;
 
   constructor(options: VolumeServiceOptions) {
@@ -95,6 +105,7 @@ export class VolumeService {
     try {
       this.#records = await this.#opening;
       this.#cluster = await this.#records.readCluster();
+      this.#copies = settings.stores && (await this.#records.readCopies());
     } catch (cause) {
       this.#options.onFailure(cause);
     }
@@ -107,7 +118,7 @@ export class VolumeService {
     const { engine, clock, onFailure } = this.#options;
     const records = this.#records;
     if (settings === undefined || records === undefined || this.#ended.signal.aborted) return;
-    const [sets, now] = [volumeSetsOf(engine.state), clock.now()];
+    const [sets, now] = [backupSetsOf(engine.state), clock.now()];
     const writes = sets
       .filter((set) => hasData(set) && this.#recordOf(set)?.volumes === undefined)
       .map((set) => records.put(set.key, recordFor(set, this.#recordOf(set) ?? newRecord(now))));
@@ -128,7 +139,7 @@ export class VolumeService {
 
   async plan(request: OperationRequest, isVisible: Visibility): Promise<Planned> {
     const { engine, agents, resolveSecret } = this.#options;
-    return await planOperations(request, {
+    return await planWithHostPaths(request, {
       state: engine.state,
       resolveSecret,
       agents,
@@ -210,9 +221,16 @@ export class VolumeService {
   overview(): BackupOverview {
     const [{ settings, error }, now] = [this.access.read(), this.#options.clock.now()];
     const retention = settings && this.#records?.get(retentionKey);
-    if (retention === undefined) return { enabled: settings !== undefined, error };
-    return {
+    if (settings === undefined) return { enabled: false, error };
+    const copies = this.#copies && periodicStatusJson(this.#copies, clusterIntervalMs, now);
+    const places = {
       enabled: true,
+      isOffSite: settings.location !== "",
+      stores: settings.stores && { hosts: Object.keys(settings.stores.hosts), copies },
+    };
+    if (retention === undefined) return places;
+    return {
+      ...places,
       cluster: periodicStatusJson(this.#cluster ?? newRecord(retention.since), clusterIntervalMs, now),
       retention: periodicStatusJson(retention, retentionIntervalMs, now),
     };
@@ -276,13 +294,16 @@ export class VolumeService {
       ...this.#options,
       signal,
       onProgress: (progress) => Object.assign(operation, { progress }),
-      repository: () => this.access.repository(),
+      repositories: () => this.access.repositories(),
       snapshots: (near) => this.access.snapshots(near),
     };
     await this.#pruning?.done;
     signal.throwIfAborted();
-    if (!isScheduledAction(plan.action)) return await runReplacement(plan, context);
-    const host = plan.set.reservations[0]?.host ?? "";
+    if (!isScheduledAction(plan.action))
+      return await (isHostPathSet(plan.set)
+        ? restoreHostPaths(plan.set, plan, context)
+        : runReplacement(plan, context));
+    const host = hostOf(plan.set) ?? "";
     const queue = this.#hostQueues.get(host) ?? pLimit(1);
     this.#hostQueues.set(host, queue);
     const canceled = Promise.withResolvers<never>();
@@ -295,7 +316,7 @@ export class VolumeService {
       const { state } = this.#options.engine;
       const set = plan.set.isReplaced
         ? replacedSetOf(state, plan.set.key)
-        : volumeSetsOf(state).find(({ key }) => key === plan.set.key);
+        : backupSetsOf(state).find(({ key }) => key === plan.set.key);
       if (set === undefined || !hasData(set))
         throw apiError(409, `The volumes of ${plan.set.key} have changed`);
       return await (plan.action === "backup" ? runBackup : runVerification)(set, context);
@@ -315,7 +336,7 @@ export class VolumeService {
       const request = {
         step: "prune",
         key: retentionKey,
-        repository: await this.access.repository(),
+        repositories: await this.access.repositories(),
         retention,
       } as const;
       await agents.run(await this.access.anyAgent(sets), request, { signal });
@@ -339,6 +360,7 @@ export class VolumeService {
     action: ScheduledAction,
     { result, error }: { readonly result?: OperationResult; readonly error?: string },
   ): Promise<void> {
+    const { warning: _, ...kept } = result ?? {};
     if (this.#ended.signal.aborted) return;
     await this.refresh();
     const at = this.#options.clock.now();
@@ -348,7 +370,7 @@ export class VolumeService {
         : [subject.key, recordFor(subject, this.#recordOf(subject) ?? newRecord(at))];
     const history: History =
       error === undefined
-        ? { last: { ...result, at } }
+        ? { last: { ...kept, at } }
         : { ...record[action], failure: { at, message: error } };
     await this.#records?.put(key, { ...record, [action]: history }).catch(this.#options.onFailure);
   }

@@ -28,7 +28,12 @@ export const isCopyId = (id: string): boolean => /#copy-[\da-f-]{36}$/.test(id);
 const volumesSchema = z.array(z.object({ name: z.string().regex(/^\w[\w.-]*$/), id: validIdSchema }));
 /** Steps with the same key share a work directory, and a new one stops the one before. */
 const keyed = { key: z.string() };
-const existing = { ...keyed, role: validIdSchema, volumes: volumesSchema };
+/** The operator's own repository, if any, and then the stores. */
+const repositories = z.array(repositorySchema).min(1);
+const paths = z.array(z.string().startsWith("/"));
+/** In place of volumes. The tasks whose IDs start with one of the prefixes write to them. */
+const hostPaths = z.object({ paths, taskIdPrefixes: z.array(z.string()) }).optional();
+const existing = { ...keyed, role: validIdSchema, volumes: volumesSchema, hostPaths };
 
 export const sizeSchema = z.object({
   bytes: z.number(),
@@ -39,18 +44,18 @@ export type VolumeSize = z.infer<typeof sizeSchema>;
 
 const fromSnapshot = {
   ...keyed,
-  repository: repositorySchema,
+  repositories,
   snapshot: z.string().regex(/^[\da-f]+$/),
   size: sizeSchema,
 };
 
 export const workRequestSchema = z.discriminatedUnion("step", [
-  z.object({ step: z.literal("list"), repository: repositorySchema }),
-  z.object({ step: z.literal("prune"), ...keyed, repository: repositorySchema, retention: retentionSchema }),
+  z.object({ step: z.literal("list"), repositories }),
+  z.object({ step: z.literal("prune"), ...keyed, repositories, retention: retentionSchema }),
   z.object({
     step: z.literal("backup"),
     ...existing,
-    repository: repositorySchema,
+    repositories,
     series: z.string(),
     tags: z.array(z.string()),
     commands: z.array(z.object({ taskId: z.string(), command: z.string() })),
@@ -80,6 +85,8 @@ export const workRequestSchema = z.discriminatedUnion("step", [
   }),
   /** Makes the work directory's volumes durable, as the data of the volumes that will be created with these IDs. */
   z.object({ step: z.literal("seal"), ...keyed, volumes: volumesSchema }),
+  /** Moves the work directory's host paths into place. */
+  z.object({ step: z.literal("place"), ...keyed, paths }),
   /** Deletes the work directory, and the sealed data of volumes that will not be created. */
   z.object({ step: z.literal("discard"), ...keyed, volumes: volumesSchema }),
 ]);
@@ -91,13 +98,18 @@ const nothing = z.object({});
 export const workResultSchemas = {
   list: z.object({ snapshots: snapshotsSchema }),
   prune: nothing,
-  backup: z.object({ snapshot: z.string(), pauseMs: z.number().optional() }),
+  backup: z.object({
+    snapshot: z.string(),
+    pauseMs: z.number().optional(),
+    copyProblem: z.string().optional(),
+  }),
   verify: nothing,
   fetch: nothing,
   measure: sizeSchema,
   receive: z.object({ token: z.string() }),
   send: z.object({ changedSince: z.number() }),
   seal: nothing,
+  place: z.object({ replaced: z.array(z.string()) }),
   discard: nothing,
 };
 export type ResultOf<Step extends WorkStep> = z.infer<(typeof workResultSchemas)[Step]>;

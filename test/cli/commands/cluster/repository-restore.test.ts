@@ -6,20 +6,27 @@ import { referenceOf } from "../../../../src/cluster/services/registry.ts";
 import { capturedIo } from "../../../support/captured-io.ts";
 
 /** Restores a volume of `app`, which then does not start. Only /shop has a built image. */
-async function restore(app: string, hostPathAgents: string[] = []) {
+async function restore(app: string, hostPaths: object[] = []) {
   const operation = { id: "1", action: "restore", target: `${app}#0`, apps: [app], to: "new" };
   const result = { warning: `${app} cannot start` };
   const web = { id: "/shop/web", labels: { PROVISION_COMPOSE_SERVICE: "web" }, image: referenceOf("ab12") };
   const responses: Record<string, object> = {
-    "/v2/apps?embed=apps.hostPathAgents": { apps: [{ ...web, hostPathAgents }] },
-    "/v2/volumes": { volumes: [{ set: operation.target, agentId: "old" }] },
+    "/v2/apps": { apps: [web] },
+    "/v2/volumes": { volumes: [{ set: operation.target, agentId: "old" }], hostPaths },
   };
-  const ask = async (path: string) =>
-    responses[path] ?? { skipped: [], operations: [{ ...operation, state: "succeeded", result }] };
+  const planned: string[] = [];
+  const ask = async (path: string, _schema: unknown, { body }) => {
+    if (path.endsWith("dryRun=true")) planned.push(body.target);
+    return responses[path] ?? { skipped: [], operations: [{ ...operation, state: "succeeded", result }] };
+  };
   const io = capturedIo();
   const options = parseOptions([{ long: "json", help: "" }], []);
-  const code = await restoreLostVolumes({ marathon: { ask } as MarathonClient, options, io }, ["new"]);
-  return { code, errors: io.errors() };
+  const code = await restoreLostVolumes(
+    { marathon: { ask } as MarathonClient, options, io },
+    ["new"],
+    ["same"],
+  );
+  return { code, errors: io.errors(), planned };
 }
 
 test("a project that waits for its built images does not fail the restore, and is named", async () => {
@@ -30,14 +37,13 @@ test("a project that waits for its built images does not fail the restore, and i
 });
 
 test("any other app that does not start on its restored volume fails the restore", async () => {
-  expect(await restore("/blog/db")).toEqual({
+  expect(await restore("/blog/db")).toMatchObject({
     code: 2,
     errors: expect.stringContaining("warning: /blog/db cannot start"),
   });
 });
 
-test("a service with host paths is named, because the backup lacks their files", async () => {
-  expect((await restore("/shop/proxy", ["old"])).errors).toMatch(
-    /host paths are not in the backup.*: \/shop\/web\n/,
-  );
+test("the host paths of a former host are restored, even if a new host has its name", async () => {
+  const hostPaths = ["same", "kept"].map((host) => ({ set: `/shop/web@${host}`, host }));
+  expect((await restore("/shop/proxy", hostPaths)).planned).toEqual(["/", "/shop/web@same"]);
 });

@@ -39,3 +39,41 @@ test("a failed or overdue backup or verification is reported once per volume set
     ],
   );
 });
+
+const weightsOf = (backups: object) =>
+  volumeBackupFindings({
+    report: {
+      hosts: [
+        { marathon: { led: { workloads: { volumes: [volume, { ...volume, set: "/db#1" }], backups } } } },
+      ],
+    },
+    type: (command: string) => command,
+  }).map(({ kind, weight, what }) => `${weight} ${kind}: ${what}`);
+
+test.each([
+  [["a", "b"], "they are on a and b"],
+  [["a"], "their only copy is on a"],
+])("backups on %j alone get one warning, until they have an off-site copy", (hosts, text) => {
+  const stores = { hosts, copies: fine };
+  expect(weightsOf({ stores, isOffSite: false })).toEqual([
+    `warning backups-on-site: the backups have no off-site copy: ${text}`,
+  ]);
+  expect(weightsOf({ stores, isOffSite: true })).toEqual([]);
+});
+
+test.each([
+  ["warning", "the repository on b is unreachable", false],
+  ["risk", "the repository on b is unreachable", true],
+  ["risk", "the repository on b is full (restic: 507 Insufficient Storage)", false],
+])("a missing copy is a %s if %s (overdue: %s)", (weight, message, overdue) => {
+  const stores = { hosts: ["a", "b"], copies: { failure: { message }, overdue } };
+  expect(weightsOf({ stores, isOffSite: true })).toEqual([
+    expect.stringMatching(new RegExp(`^${weight} backup-single-copy: .* on b is`)),
+  ]);
+});
+
+test("a failed backup of host paths is reported", () => {
+  expect(findingsOf({ hostPaths: [{ appId: "/web", set: "/web@a", backup: failed }] })).toEqual([
+    ["volume-backup-failed", expect.stringContaining("/web@a failed"), expect.stringContaining("/web@a")],
+  ]);
+});

@@ -264,6 +264,9 @@ test("cluster-wide settings such as cluster_tls are declared as having to match 
   );
   expect(Object.fromEntries(bound)).toEqual({
     backup_repository: "all",
+    backup_store_enabled: "all",
+    backup_store_hosts: "all",
+    backup_store_port: "all",
     cluster_access: "all",
     cluster_database_extensions: "all",
     cluster_database_max_wal_mb: "all",

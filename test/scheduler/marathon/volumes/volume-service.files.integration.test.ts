@@ -193,4 +193,56 @@ for query in ("pragma integrity_check", "select id from entries"): print(*(row[0
     ]);
     expect(await inApp("ls /pages; cat /pages/page")).toBe("page\none\n");
   });
+
+  test("writable host paths are backed up and restored, and their previous files are kept", async () => {
+    const host = join(cluster.directory, "host");
+    onTestFinished(mountSmallDisk(join(host, "disk"), "1m"));
+    shell(
+      host,
+      "mkdir -m 750 uploads read; for file in uploads/a disk/b read/c acme.json; do echo one >$file; done",
+    );
+    const mount = (name: string, mode = "RW") => ({
+      containerPath: `/${name}`,
+      hostPath: join(host, name),
+      mode,
+    });
+    const member = (name: string, volumes: readonly object[]) => ({
+      id: `/shop/paths/${name}`,
+      cmd: "exec sleep 600",
+      constraints: [["hostname", "CLUSTER", "agent1"]],
+      taskKillGracePeriodSeconds: 0,
+      container: { docker: { image: postgresImage }, volumes },
+    });
+    await cluster.deploy([
+      member("app", [mount("uploads"), mount("disk"), mount("acme.json"), mount("read", "RO")]),
+      member("reader", [mount("uploads", "RO")]),
+    ]);
+    expect(await cluster.succeed(["volume", "backup", "/shop/paths"])).toMatch(
+      /^\/shop\/paths\/app@agent1: saved as snapshot \w+. The app was paused/,
+    );
+    expect(await cluster.succeed(["volume", "list"])).toMatch(
+      /app@agent1 +\S+acme.json,\S+disk,\S+uploads +off; last .* ago/,
+    );
+    const labels = { PROVISION_BACKUP_PAUSE: "off" };
+    await cluster.deploy([
+      { id: "/shop/paths/app", labels, cpus: undefined, mem: undefined, portDefinitions: undefined },
+    ]);
+    const [paused] = JSON.parse(await cluster.succeed(["volume", "snapshots", "/shop/paths", "--json"]));
+    expect(await cluster.succeed(["volume", "backup", "/shop/paths"])).toContain("Nothing was paused");
+    expect(await cluster.succeed(["volume", "verify", "/shop/paths"])).toContain("is verified");
+    shell(
+      host,
+      "for file in uploads/a uploads/new disk/b disk/new read/c acme.json; do echo two >$file; done",
+    );
+    expect(
+      await cluster.succeed(["volume", "restore", "/shop/paths/app", "--snapshot", paused.id, "--yes"]),
+    ).toContain("uploads.replaced-");
+    expect(shell(host, "cat uploads/* disk/* acme.json read/c; stat -c %a uploads")).toBe(
+      "one\none\none\ntwo\n750\n",
+    );
+    expect(shell(host, "cat uploads.*/* disk.*/* acme.json.*")).toBe("two\n".repeat(5));
+    expect(await cluster.succeed(["app", "exec", "/shop/paths/reader", "--", "cat", "/uploads/a"])).toBe(
+      "one\n",
+    );
+  });
 });

@@ -4,6 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { volumesJson } from "../../../../src/scheduler/marathon/api/volumes-routes.ts";
+import { instancesOf } from "../../../../src/scheduler/marathon/core/state.ts";
+import { hostPathSetsOf } from "../../../../src/scheduler/marathon/core/volumes/host-path-sets.ts";
 import { volumeSetsOf } from "../../../../src/scheduler/marathon/core/volumes/volume-sets.ts";
 import { volumeOwnerIn } from "../../../../src/scheduler/marathon/model/group-volumes.ts";
 import { hostDataMetrics } from "../../../../src/scheduler/marathon/monitoring/host-data-metrics.ts";
@@ -51,10 +53,11 @@ function projects() {
     volumesOn: async (agent) =>
       scene.down.includes(agent.host) ? undefined : world.volumes.map((id) => ({ id })),
     urlOf: () => "",
-    run: async (_agent: unknown, { step, tags }) => {
+    run: async (_agent: unknown, { step, tags, hostPaths }) => {
       scene.onStep(step);
       const id = `0000000${snapshots.length}`;
-      if (step === "backup") snapshots.push({ id, time: "2027-01-04T12:00Z", tags });
+      const pathTags = hostPaths?.paths.map((path) => `host-path=${path}`) ?? [];
+      if (step === "backup") snapshots.push({ id, time: "2027-01-04T12:00Z", tags: [...tags, ...pathTags] });
       return { snapshots, snapshot: id };
     },
   };
@@ -235,3 +238,85 @@ test.each([
     ]);
   },
 );
+
+describe("host paths", () => {
+  const bind = (hostPath: string, mode = "RW") => ({ containerPath: hostPath, hostPath, mode });
+  const inSite = (name: string, ...volumes: object[]) =>
+    service(
+      `/site/${name}`,
+      {},
+      {
+        labels: { PROVISION_COMPOSE_SERVICE: name },
+        container: { docker: { image: "app" }, volumes },
+      },
+    );
+
+  function site() {
+    const made = projects();
+    made.world.create(
+      inSite("app", named("db"), bind("/srv/files"), bind("/var/run/docker.sock"), bind("/srv/ro", "RO")),
+    );
+    made.world.settle();
+    made.world.create(inSite("worker", bind("/srv/files/thumbnails"), bind("/var/log")));
+    made.world.settle();
+    const [set, ...others] = hostPathSetsOf(made.world.state);
+    return { ...made, set, others, host: set.hostPaths.host };
+  }
+
+  test("of apps that write the same files form one set, without system paths and read-only ones", () => {
+    const { set, others, host } = site();
+    expect([set.key, set.apps.map(({ id }) => id), set.hostPaths.paths, others]).toEqual([
+      `/site/app@${host}`,
+      ["/site/app", "/site/worker"],
+      ["/srv/files"],
+      [],
+    ]);
+  });
+
+  test("stay as they are when an app's intact volumes are restored, and the plan says so", async () => {
+    const { backUp, plan, set } = site();
+    await backUp("/site");
+    expect(await plan({ target: "/site/app" })).toMatchObject([
+      { target: "/site:db", warnings: [expect.stringContaining(set.key)] },
+    ]);
+    expect(await plan({ target: set.key })).toMatchObject([{ hostPaths: ["/srv/files"] }]);
+  });
+
+  test("of a lost host are restored on the same agent as the app's volumes, and the apps follow them", async () => {
+    const { backUp, plan, run, scene, world, set, host } = site();
+    await backUp("/site");
+    scene.down.push(host);
+    const plans = await plan({ target: "/site", host });
+    const [{ to }] = plans;
+    expect(to).not.toBe(host);
+    expect(plans).toMatchObject([
+      { target: set.key, hostLost: true },
+      { target: "/site:db", to },
+    ]);
+    expect(await plan({ target: "/site:db", to })).toMatchObject([{ to }]);
+    expect((await run({ target: "/site", host }))?.error).toBeUndefined();
+    expect(hostPathSetsOf(world.state).map(({ key }) => key)).toEqual([`/site/app@${to}`]);
+    for (const { id } of set.apps)
+      expect([...instancesOf(world.state, id).values()].map((one) => one.host)).toEqual([to]);
+  });
+
+  test("never replace the files that another app has on the target host", async () => {
+    const { backUp, plan, scene, world, set, host } = site();
+    await backUp("/site");
+    const [to] = world.agents.map((one) => one.host).filter((one) => one !== host);
+    world.create(service("/blog/app", bind("/srv/files"), { constraints: [["hostname", "CLUSTER", to]] }));
+    world.settle();
+    scene.down.push(host);
+    await expect(plan({ target: set.key, to })).rejects.toThrow("Another app or instance writes to");
+  });
+
+  test("on a network file system are not rolled back when a host is lost", async () => {
+    const { backUp, plan, scene, world } = projects();
+    world.create(service("/nfs/app", bind("/mnt/nfs"), { labels: { PROVISION_PIN_HOST_PATHS: "false" } }));
+    world.settle();
+    await backUp("/nfs");
+    const [{ host }] = hostPathSetsOf(world.state).map(({ hostPaths }) => hostPaths);
+    scene.down.push(host);
+    await expect(plan({ target: "/nfs", host })).rejects.toThrow();
+  });
+});

@@ -2,6 +2,7 @@
 
 import { isPreviewApp } from "../../../preview-label.ts";
 import type { MarathonState } from "../../core/state.ts";
+import { backedUpPathsOf } from "../../core/volumes/host-path-sets.ts";
 import { volumeSetsOf } from "../../core/volumes/volume-sets.ts";
 import { type AppId, persistentVolumesOf } from "../../model/app.ts";
 import { backupLabels, hasVolumes, off } from "../../model/backup-labels.ts";
@@ -52,12 +53,12 @@ export function backupCheck(state: MarathonState, backups: Backups): BackupCheck
   const fixFor = (id: AppId, { isScheduled }: Unsaved, optOut: string): string =>
     backups?.access.read().settings
       ? `${isScheduled ? " yet; the first starts within 10 minutes" : ""}; to take one now, run provision volume backup ${id}`
-      : `; set backup_repository and backup_password, or ${optOut}`;
+      : `; the cluster has no repository, so run provision INVENTORY, or ${optOut}`;
   const label = `${backupLabels.schedule}: ${off}`;
   return {
     problemsOf(requested) {
       const { app } = requested;
-      if (!hasVolumes(app)) return ineffectiveLabel(requested);
+      if (!hasVolumes(app)) return backedUpPathsOf(app).length > 0 ? [] : ineffectiveLabel(requested);
       const unsaved = unsavedOf(requested);
       if (unsaved === undefined) return [];
       const { names, isScheduled } = unsaved;
@@ -86,5 +87,7 @@ export function backupCheck(state: MarathonState, backups: Backups): BackupCheck
 function ineffectiveLabel({ app, update }: RequestedApp): readonly DefinitionProblem[] {
   const label = Object.values(backupLabels).find((name) => update.labels?.[name] !== undefined);
   const volume = composeServiceOf(app) === undefined ? "a persistent or group volume" : "a named volume";
-  return label ? [{ field: `/labels/${label}`, text: `has no effect without ${volume}` }] : [];
+  return label
+    ? [{ field: `/labels/${label}`, text: `has no effect without ${volume} or a writable host path` }]
+    : [];
 }

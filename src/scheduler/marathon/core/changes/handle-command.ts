@@ -36,7 +36,7 @@ import {
   wipeApps,
   wipeReservation,
 } from "../volumes/change-volumes.ts";
-import { holdVolumes, replaceVolumes } from "../volumes/replace-volumes.ts";
+import { holdHostPaths, holdVolumes, replaceVolumes } from "../volumes/replace-volumes.ts";
 import { reservationOf } from "../volumes/reservations.ts";
 import { trackOrphan } from "../volumes/volume-holders.ts";
 import { writeOffVolumes } from "../volumes/write-off.ts";
@@ -63,6 +63,9 @@ export function handleCommand(draft: Draft, command: Command): CommandResult {
       return {};
     case "writeOffVolumes":
       writeOffVolumes(draft, command.agentIds);
+      return {};
+    case "holdHostPaths":
+      holdHostPaths(draft, command);
       return {};
     case "holdVolumes":
       holdVolumes(draft, command);

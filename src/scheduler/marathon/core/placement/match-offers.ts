@@ -159,6 +159,7 @@ function demandOf(
   const { state } = draft;
   const definition = definitionOf(state, appId, entry.version);
   if (definition === undefined || launchableAt(state, definition) > draft.monotonic) return undefined;
+  if (state.holds.has(appId)) return undefined;
   const staying = placedInstancesOf(state, definition, draft.monotonic);
   return {
     definition,

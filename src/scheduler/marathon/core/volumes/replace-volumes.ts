@@ -5,6 +5,8 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../model/api-error.ts";
+import type { HostPathUse } from "../../model/compose-project.ts";
+import { parentOf } from "../../model/path-id.ts";
 import { isDeleted, type LocalVolume, noAmounts, type Reservation } from "../../model/reservation.ts";
 import type { Command } from "../command.ts";
 import type { Draft } from "../draft.ts";
@@ -12,6 +14,7 @@ import { resetBackoff } from "../instances/backoff.ts";
 import { stopInstance } from "../instances/kill.ts";
 import type { AgentPool } from "../placement/offer-pool.ts";
 import { checkPreviewRestore } from "../previews/check-previews.ts";
+import { instancesOnHostPaths } from "./host-path-sets.ts";
 import { reservationsOf, usersOf } from "./reservations.ts";
 import { reservedScalars, volumeResource } from "./reserved-resources.ts";
 import { type VolumeSet, volumeIdsOf, volumeSetsOf } from "./volume-sets.ts";
@@ -23,6 +26,28 @@ export function holdVolumes(draft: Draft, { set, reason }: Extract<Command, { ki
     if (reason !== undefined) for (const one of usersOf(draft.state, reservation)) stopInstance(draft, one);
   }
   if (reason === undefined) requestOffers(draft, set);
+}
+
+export function holdHostPaths(
+  draft: Draft,
+  { set, apps, reason, restoredOn }: Extract<Command, { kind: "holdHostPaths" }>,
+): void {
+  const [group, { host }] = [parentOf(set.owner), set.hostPaths];
+  for (const id of apps) draft.set("holds", id, reason);
+  if (reason !== undefined) {
+    for (const instance of instancesOnHostPaths(draft.state, set)) stopInstance(draft, instance);
+    return;
+  }
+  const record = draft.state.projects.get(group);
+  if (restoredOn !== undefined) {
+    // Only a lost host still has instances. If such a task is ever reported again, it is unknown and gets killed.
+    for (const instance of instancesOnHostPaths(draft.state, set)) draft.removeInstance(instance);
+    const moved = (use: HostPathUse): HostPathUse =>
+      apps.includes(use.app) && use.host === host ? { ...use, host: restoredOn } : use;
+    if (record !== undefined) draft.putProject(group, { ...record, hostPaths: record.hostPaths.map(moved) });
+    for (const id of apps) resetBackoff(draft, id);
+  }
+  requestOffers(draft, { ...set, apps: apps.flatMap((id) => draft.state.apps.get(id) ?? []) });
 }
 
 export function replaceVolumes(draft: Draft, command: Extract<Command, { kind: "replaceVolumes" }>): void {

@@ -31,10 +31,20 @@ export interface VolumeSet {
   readonly reservations: readonly Reservation[];
   /** The volumes are out of use, and the key is the ID of one. `volumeSetsOf` returns no such set. */
   readonly isReplaced?: true;
+  /** Set, in place of volumes, by `hostPathSetsOf`. The key is then `APP@HOST`. */
+  readonly hostPaths?: {
+    readonly host: string;
+    readonly paths: readonly string[];
+    /** They are on a network file system, so they outlive the host. */
+    readonly isShared: boolean;
+  };
 }
 
 export const volumesInSet = ({ reservations }: VolumeSet): readonly LocalVolume[] =>
   reservations.flatMap(keptVolumes);
+
+export const hostOf = ({ hostPaths, reservations }: VolumeSet): string | undefined =>
+  hostPaths?.host ?? reservations[0]?.host;
 
 export const volumeIdsOf = (set: VolumeSet): readonly string[] => volumesInSet(set).map(({ id }) => id);
 

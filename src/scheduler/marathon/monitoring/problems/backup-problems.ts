@@ -1,11 +1,18 @@
 /** Finds backups that failed or are overdue. Each volume set has at most one problem. */
 import { repositoryProblemIn } from "../../../restic/restic-error.ts";
 import type { MarathonState } from "../../core/state.ts";
-import { volumeSetsOf } from "../../core/volumes/volume-sets.ts";
+import { backupSetsOf } from "../../core/volumes/host-path-sets.ts";
+import { hostOf } from "../../core/volumes/volume-sets.ts";
 import { backupLabels } from "../../model/backup-labels.ts";
 import type { StatusJson } from "../../volumes/backup-status.ts";
 import type { VolumeService } from "../../volumes/volume-service.ts";
-import { type BackupAction, backupActions, backupProblemOf, invalidSettingsProblem } from "./backup-text.ts";
+import {
+  type BackupAction,
+  backupActions,
+  backupProblemOf,
+  invalidSettingsProblem,
+  needsOperator,
+} from "./backup-text.ts";
 import { type Problem, plainHints } from "./problem.ts";
 
 function causeIn(error: string): string {
@@ -39,18 +46,21 @@ export function backupProblems(
       },
     ];
   if (settings === undefined) return [];
-  const { cluster, retention } = backups.overview();
-  const ofSets = volumeSetsOf(state).map((set) => {
-    const { key, reservations } = set;
+  const { cluster, retention, stores } = backups.overview();
+  const ofSets = backupSetsOf(state).map((set) => {
+    const { key } = set;
     const { backup, verification } = backups.statusOf(set, settings);
     const found =
       problemOf(key, backupActions.backup(key, plainHints), backup) ??
       problemOf(key, backupActions.verification(key, plainHints), verification);
-    return found && { ...found, hostname: reservations[0]?.host };
+    return found && { ...found, hostname: hostOf(set) };
   });
   return [
     ...ofSets,
     problemOf("cluster", backupActions.cluster(plainHints), cluster),
+    needsOperator(stores?.copies)
+      ? problemOf("copies", backupActions.copies(plainHints), stores?.copies)
+      : undefined,
     problemOf("retention", backupActions.retention(plainHints), retention),
   ].filter((problem) => problem !== undefined);
 }

@@ -1,5 +1,6 @@
 /** The wording of backup problems, for `doctor` and the alerts. */
 import { quoteUntrustedName } from "../../../../base/text/shell-quote.ts";
+import { outOfSpace } from "../../../restic/restic-error.ts";
 import { detailOf, type HintContext, type ProblemText } from "./problem.ts";
 
 export interface BackupAction extends Omit<ProblemText, "what"> {
@@ -25,6 +26,12 @@ export const backupActions = {
     name: "the upload of the cluster state to the backup repository",
     why: "if all masters are lost, so are the apps, jobs and secrets that changed since",
     fix: `${type("backup --repository")}  # tries again; the masters' provision-backup-upload.timer does it hourly`,
+  }),
+  copies: ({ type }: HintContext): BackupAction => ({
+    kinds: { failed: "backup-single-copy", overdue: "backup-copies-overdue" },
+    name: "the copying of backups between the hosts that store them",
+    why: "the newest snapshots may have only one copy",
+    fix: `${type("backup --repository")}  # tries again, as the masters do hourly; fix the cause first`,
   }),
   retention: ({ type }: HintContext): BackupAction => ({
     kinds: { failed: "backup-retention-failed", overdue: "backup-retention-overdue" },
@@ -58,6 +65,10 @@ export function backupProblemOf(
     };
   return overdue ? { kind: kinds.overdue, what: `${name} is overdue: ${success}`, why, fix } : undefined;
 }
+
+/** A store that was down catches up by itself, but a full one does not. */
+export const needsOperator = ({ failure, overdue }: BackupResult = {}): boolean =>
+  overdue === true || outOfSpace.test(failure?.message ?? "");
 
 export const invalidSettingsProblem = (what: string, { type }: HintContext): BackupProblem => ({
   kind: "backup-settings-invalid",

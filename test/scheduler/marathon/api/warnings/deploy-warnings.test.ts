@@ -195,6 +195,8 @@ test("a Compose project gets one warning for all its volumes without a backup", 
     },
   }));
   expect((await ask("PUT /v2/groups/shop", { apps })).headers?.["Warning"]).toEqual([
-    expect.stringMatching(/"3 volumes of \/shop have no backup; set backup_repository.*x-provision.labels"/),
+    expect.stringMatching(
+      /"3 volumes of \/shop have no backup; the cluster has no repository.*x-provision.labels"/,
+    ),
   ]);
 });

@@ -1,16 +1,17 @@
 /** The `backup` step. restic reads a private copy, so that the pause does not depend on the repository's speed. */
-import { mkdirSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pause } from "../../../../../base/time/timers.ts";
 import { type RequestOf, type ResultOf, sizeTags } from "../../../protocol/volume-work.ts";
 import type { AgentTask } from "../../agent-state.ts";
 import { type Copy, copyLive, copyRest } from "./copy-volumes.ts";
 import { PauseLimitError, whileFrozen } from "./freeze-tasks.ts";
+import { hostPathSources } from "./host-paths.ts";
 import {
   ErrorWithOutput,
   maxOutputChars,
   measure,
-  resticFor,
+  repositorySetOf,
   type Source,
   sourcesOf,
   tasksOn,
@@ -28,10 +29,12 @@ const withoutPause = "or back up without a copy and a pause with the label PROVI
 
 export async function backUp(request: Request, context: WorkContext): Promise<ResultOf<"backup">> {
   const { series, tags, maxPauseSeconds } = request;
-  const restic = resticFor(request.repository, context);
-  const sources = sourcesOf(request, context);
+  const repositories = repositorySetOf(request, context);
+  const sources = request.hostPaths
+    ? hostPathSources(request.hostPaths.paths, context)
+    : sourcesOf(request, context);
   context.report("preparing");
-  await restic.check();
+  await repositories.open();
   for (const command of request.commands) await runCommand(command, request, context);
   const size = await measure(
     sources.map(({ path }) => path),
@@ -44,16 +47,20 @@ export async function backUp(request: Request, context: WorkContext): Promise<Re
           copyAtOneInstant({ sources, size, destination: context.directory }, request, limited),
         );
   context.report("uploading");
-  const snapshot = await restic.backUp({
+  const saved = await repositories.backUp({
     cwd: context.directory,
     wrapper: pauseMs === undefined ? mountedUnderTheirNames(sources, context) : undefined,
     mounts: pauseMs === undefined ? new Map(sources.map(({ name, path }) => [name, path])) : undefined,
     paths: sources.map(({ name }) => name),
     series,
-    tags: [...tags, ...sizeTags(size)],
+    tags: [
+      ...tags,
+      ...sizeTags(size),
+      ...sources.flatMap(({ hostPath }) => (hostPath ? `host-path=${encodeURIComponent(hostPath)}` : [])),
+    ],
     onProgress: (fraction) => context.report("uploading", 100 * fraction),
   });
-  return { snapshot, pauseMs };
+  return { ...saved, pauseMs };
 }
 
 async function runCommand(
@@ -115,7 +122,9 @@ async function copyAtOneInstant(copy: Copy, request: Request, context: WorkConte
 
 /** Returns a wrapper that shows each volume under its name, in a private mount namespace. restic cannot rename paths. */
 function mountedUnderTheirNames(sources: readonly Source[], { directory }: WorkContext): readonly string[] {
-  for (const { name } of sources) mkdirSync(join(directory, name));
+  for (const { name, isFile } of sources)
+    if (isFile) writeFileSync(join(directory, name), "");
+    else mkdirSync(join(directory, name));
   const script = 'while [ "$1" != -- ]; do mount --bind "$1" "$2"; shift 2; done; shift; exec "$@"';
   const pairs = sources.flatMap(({ name, path }) => [path, join(directory, name)]);
   return ["unshare", "--mount", "sh", "-ec", script, "provision-backup", ...pairs, "--"];

@@ -34,7 +34,10 @@ export async function copyLive(copy: Copy, context: WorkContext): Promise<number
   for (let pass = 1; ; pass++) {
     const [date, startedAt] = [systemClock.now() - timestampMarginMs, performance.now()];
     // A write through mmap changes the timestamps only if its page was clean.
-    await runStep(["sync", "-f", ...copy.sources.map(({ path }) => `${path}/`)], context);
+    await runStep(
+      ["sync", "-f", ...copy.sources.map(({ path, isFile }) => (isFile ? path : `${path}/`))],
+      context,
+    );
     await copyOnce(copy, { changedSince, tolerated: changedMeanwhile }, context);
     changedSince = date;
     if (pass === maxLivePasses || performance.now() - startedAt < longPassMs) return changedSince;
@@ -53,7 +56,15 @@ async function copyOnce(
   const common = ["--archive", "--hard-links", "--acls", "--xattrs", "--numeric-ids", "--force"];
   if (size.sparseBytes !== undefined) common.push("--sparse");
   if (connect !== undefined) common.push(`--timeout=${silenceSeconds}`);
-  for (const [index, { name, path }] of sources.entries()) {
+  for (const [index, { name, path, isFile }] of sources.entries()) {
+    if (isFile) {
+      await runStep(
+        ["rsync", ...common, "--ignore-times", path, `${destination}/${name}`],
+        context,
+        tolerated,
+      );
+      continue;
+    }
     const onLine = (line: string): void => {
       const percent = /^\s*[\d,.]+\s+(\d+)%/.exec(line)?.[1];
       if (percent && changedSince === undefined)

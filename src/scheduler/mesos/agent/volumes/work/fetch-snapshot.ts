@@ -1,13 +1,23 @@
 /** The `fetch` step, which verifications use too. */
 import { startInterval, type Timer } from "../../../../../base/time/timers.ts";
-import type { RequestOf } from "../../../protocol/volume-work.ts";
+import type { Repository } from "../../../../restic/backup-settings.ts";
+import type { RequestOf, VolumeSize } from "../../../protocol/volume-work.ts";
 import { readProc } from "../../process/process-table.ts";
-import { resticFor, runStep, type WorkContext, withRoom } from "./work-context.ts";
+import { repositorySetOf, resticFor, runStep, type WorkContext, withRoom } from "./work-context.ts";
 
 const progressMs = 1_000;
 
-export async function fetchSnapshot(
-  { repository, snapshot, size }: Omit<RequestOf<"fetch">, "step">,
+export const fetchSnapshot = (
+  request: Omit<RequestOf<"fetch">, "step">,
+  context: WorkContext,
+): Promise<void> =>
+  repositorySetOf(request, context).read(request.snapshot, (repository, snapshot) =>
+    fetchFrom(repository, { snapshot, size: request.size }, context),
+  );
+
+async function fetchFrom(
+  repository: Repository,
+  { snapshot, size }: { readonly snapshot: string; readonly size: VolumeSize },
   context: WorkContext,
 ): Promise<void> {
   const { directory, report } = context;

@@ -30,12 +30,13 @@ import { killProcessesWithEnvEntry } from "../../process/process-table.ts";
 import { backUp } from "./back-up.ts";
 import { fetchSnapshot } from "./fetch-snapshot.ts";
 import { thawTasks } from "./freeze-tasks.ts";
+import { placeHostPaths } from "./host-paths.ts";
 import { receiveVolumes, sendVolumes } from "./transfer.ts";
 import { verifySnapshot } from "./verify-snapshot.ts";
 import {
   ErrorWithOutput,
   measure,
-  resticFor,
+  repositorySetOf,
   runStep,
   sourcesOf,
   volumesUsedBy,
@@ -91,7 +92,9 @@ export class VolumeWorker {
     if (!existsSync(this.#root) || readdirSync(this.#root).length === 0) return;
     killProcessesWithEnvEntry(new Set([`${markVariable}=${this.#root}`]));
     for (const directory of [this.#root, join(store.root, "roles", scratchRole)]) store.discard(directory);
-    const users = containersOf(state()).filter((task) => volumesUsedBy(task).length > 0);
+    const users = containersOf(state()).filter(
+      (task) => volumesUsedBy(task).length > 0 || task.info.container?.volumes?.length,
+    );
     await thawTasks(users, docker);
     await store.emptyTrash();
   }
@@ -161,9 +164,9 @@ export class VolumeWorker {
     const { store, directory } = context;
     switch (request.step) {
       case "list":
-        return { snapshots: [...(await resticFor(request.repository, context).snapshots())] };
+        return { snapshots: [...(await repositorySetOf(request, context).snapshots())] };
       case "prune":
-        return void (await resticFor(request.repository, context).prune(request.retention));
+        return void (await repositorySetOf(request, context).prune(request.retention));
       case "backup":
         return await backUp(request, context);
       case "verify":
@@ -190,6 +193,8 @@ export class VolumeWorker {
         await runStep(["sync", "-f", directory], context);
         for (const { name, id } of request.volumes) store.keepCopy(join(directory, name), id);
         return undefined;
+      case "place":
+        return await placeHostPaths(request, context);
       case "discard":
         for (const { id } of request.volumes) store.discardCopy(id);
         return undefined;

@@ -1,7 +1,8 @@
 /** What a step needs from the agent, and the checks that several steps share. */
 import { join } from "node:path";
 import type { Repository } from "../../../../restic/backup-settings.ts";
-import { Restic } from "../../../../restic/restic.ts";
+import { RepositorySet } from "../../../../restic/repository-set.ts";
+import { Restic, type ResticContext } from "../../../../restic/restic.ts";
 import { type LineOptions, runWithLines } from "../../../../run-with-lines.ts";
 import { volumeKey } from "../../../protocol/reservations.ts";
 import { sharedVolumesOf } from "../../../protocol/shared-volumes.ts";
@@ -45,15 +46,28 @@ export class ErrorWithOutput extends Error {
   }
 }
 
-export type ExistingVolumes = Pick<RequestOf<"measure">, "role" | "volumes">;
+export type ExistingVolumes = Pick<RequestOf<"measure">, "role" | "volumes" | "hostPaths">;
 
 export interface Source {
   readonly name: string;
   readonly path: string;
+  /** For a host path: the path as the app names it, and whether it is a single file. */
+  readonly hostPath?: string;
+  readonly isFile?: boolean;
 }
 
+const resticContextOf = (context: WorkContext): ResticContext => ({
+  ...context,
+  home: join(context.store.root, "restic"),
+});
+
 export const resticFor = (repository: Repository, context: WorkContext): Restic =>
-  new Restic(repository, { ...context, home: join(context.store.root, "restic") });
+  new Restic(repository, resticContextOf(context));
+
+export const repositorySetOf = (
+  { repositories }: Pick<RequestOf<"list">, "repositories">,
+  context: WorkContext,
+): RepositorySet => new RepositorySet(repositories, resticContextOf(context));
 
 export const sourcesOf = ({ role, volumes }: ExistingVolumes, { store }: WorkContext): readonly Source[] =>
   volumes.map(({ name, id }) => {
@@ -65,12 +79,16 @@ export const sourcesOf = ({ role, volumes }: ExistingVolumes, { store }: WorkCon
 export const volumesUsedBy = ({ info }: AgentTask): readonly string[] =>
   [...persistentVolumesOf(info), ...sharedVolumesOf(info)].map(volumeKey);
 
-/** Returns the unfinished tasks that mount one of the volumes. */
-export function tasksOn({ role, volumes }: ExistingVolumes, { state }: WorkContext): readonly AgentTask[] {
+/** Returns the unfinished tasks that mount one of the volumes or host paths. */
+export function tasksOn(
+  { role, volumes, hostPaths }: ExistingVolumes,
+  { state }: WorkContext,
+): readonly AgentTask[] {
   const keys = new Set(volumes.map(({ id }) => volumeKey({ role, id })));
-  return containersOf(state()).filter(
-    (task) => !isTerminal(task.state) && volumesUsedBy(task).some((key) => keys.has(key)),
-  );
+  const isUser = (task: AgentTask): boolean =>
+    hostPaths?.taskIdPrefixes.includes(task.info.task_id.value.replace(/[^.]*$/, "")) ??
+    volumesUsedBy(task).some((key) => keys.has(key));
+  return containersOf(state()).filter((task) => !isTerminal(task.state) && isUser(task));
 }
 
 /** Runs a program to its end. Throws with its first error unless it exits with 0 or one of `tolerated`. */
