@@ -5,6 +5,15 @@ import { type EnvFile, linesUsing } from "./env-files.ts";
 import type { Sources } from "./read-sources.ts";
 import { valueMask } from "./substitutions.ts";
 
+const notUtf8 = "the line is not UTF-8, so Compose garbles it; save the file as UTF-8";
+const strayDollar =
+  "Compose reads the text after $ as a variable, which is not set, and drops it; to keep the $, put the value in single quotes. If a database already has the shortened password, delete the $ and that text";
+const unsetInValue = "the value refers to a variable that is not set, and counts it as empty";
+
+/** True for a message about a value that the service would not get as it is written. */
+export const isAlteredValue = (message: string): boolean =>
+  [notUtf8, strayDollar].some((text) => message.endsWith(text));
+
 const envFilesOf = ({ dotEnvs, serviceEnvs }: Sources): readonly EnvFile[] => [
   ...new Map([...dotEnvs, ...serviceEnvs].map((file) => [file.path, file])).values(),
 ];
@@ -22,10 +31,7 @@ export function messagesIn(stderr: string, sources: Sources, cwd: string): strin
     .flatMap((line) => unsetVariableMessages(line, sources, cwd) ?? hide(line) + settingsHint(line));
   const garbled = envFilesOf(sources)
     .filter(({ garbledLine }) => garbledLine !== undefined)
-    .map(
-      ({ path, garbledLine }) =>
-        `${relative(cwd, path)}:${garbledLine}: the line is not UTF-8, so Compose garbles it; save the file as UTF-8`,
-    );
+    .map(({ path, garbledLine }) => `${relative(cwd, path)}:${garbledLine}: ${notUtf8}`);
   return [...new Set([...lines, ...garbled])];
 }
 
@@ -44,7 +50,7 @@ function unsetVariableMessages(line: string, sources: Sources, cwd: string): rea
   const places = envFilesOf(sources).flatMap((file) =>
     linesUsing(file, name).map(
       (number) =>
-        `${relative(cwd, file.path)}:${number}: Compose reads the text after $ as a variable, which is not set, and drops it; to keep the $, put the value in single quotes`,
+        `${relative(cwd, file.path)}:${number}: ${file.lines[number - 1]?.includes(`$${name}`) ? strayDollar : unsetInValue}`,
     ),
   );
   if (variablesIn(sources.documents.map(({ content }) => content)).includes(name)) return [line, ...places];

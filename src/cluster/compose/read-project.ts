@@ -5,7 +5,7 @@ import { parse as parseYaml } from "yaml";
 import type { JsonObject } from "../../base/data/json.ts";
 import { ProvisionError } from "../../base/errors/errors.ts";
 import { misplacedSettings } from "./check-keys.ts";
-import { messagesIn } from "./compose-messages.ts";
+import { isAlteredValue, messagesIn } from "./compose-messages.ts";
 import { findOrigins } from "./find-origins.ts";
 import { withMergedSettings } from "./merge-settings.ts";
 import { withOctalModes } from "./octal-modes.ts";
@@ -77,12 +77,14 @@ export async function readProject(
   const model = await withOctalModes(compose, printed, sources.layers);
   const found = await findOrigins(compose, model, sources);
   if ("error" in found) throw failure(found.error);
+  const messages = messagesIn(yaml.stderr, sources, cwd);
+  if (messages.some(isAlteredValue)) throw failure(yaml.stderr);
   return {
     file: files[0] ?? "",
     directory: scope.directory,
     model: await withMergedSettings(compose, model, sources),
     ...found,
-    warnings: [...messagesIn(yaml.stderr, sources, cwd), ...warnings, ...overrideWarnings(request)],
+    warnings: [...messages, ...warnings, ...overrideWarnings(request)],
     problems: misplacedSettings(whole),
   };
 }

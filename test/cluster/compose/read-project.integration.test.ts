@@ -201,7 +201,7 @@ services: {web: {x-provision: {hosts: ["\${HOST:-b}"], data: !override [b], cana
   });
 
   test.each([
-    ["", /^\.env:2: .*single quotes$/],
+    ["", /^\.env:2: .*single quotes/],
     [", ports: [none]", /.\n\.env:2: /],
   ])(
     "names the line of a value with a stray $, and not the text after it (more keys: '%s')",
@@ -210,7 +210,7 @@ services: {web: {x-provision: {hosts: ["\${HOST:-b}"], data: !override [b], cana
         "compose.yml": `services: {web: {image: a, env_file: .env${keys}}}`,
         ".env": "A=1\nPASSWORD=ab$hunter2\n",
       }).then(
-        ({ warnings }) => warnings.join("\n"),
+        () => "accepted",
         ({ state }) => state,
       );
       expect(text).toMatch(message);
@@ -219,11 +219,11 @@ services: {web: {x-provision: {hosts: ["\${HOST:-b}"], data: !override [b], cana
   );
 
   test("warns of a value in an env_file that is not UTF-8, but not of a comment", async () => {
-    const { warnings } = await read({
+    const reading = read({
       "compose.yml": "services: {web: {image: a, env_file: [{path: web.env}]}}",
       "web.env": Buffer.from("# café\nPASSWORD=café\n", "latin1"),
     });
-    expect(warnings).toEqual([expect.stringMatching(/^web\.env:2: .*not UTF-8/)]);
+    await expect(reading).rejects.toMatchObject({ state: expect.stringMatching(/^web\.env:2: .*not UTF-8/) });
   });
 
   test("reads a Compose file in UTF-16", async () => {
