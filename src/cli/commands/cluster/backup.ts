@@ -81,7 +81,13 @@ export async function backupCommand(argv: readonly string[], io: CliIo): Promise
   if (keyFile !== undefined) {
     saveKeys(keyFile, await keysOnMasters(masters, io), io);
     const locked = secretsWithoutKey(backup, keysSavedIn(keyFile, io));
-    if (locked !== undefined) io.stderr(`warning: ${keyFile} does not contain the key for ${locked}\n`);
+    if (locked !== undefined)
+      throw new ProvisionError({
+        code: "missing-file",
+        action: "save the secrets key",
+        state: `no reachable master has the key for ${locked}; the backup itself was saved`,
+        fix: "run the command again with all masters reachable, or set those secrets again",
+      });
   } else if (secretsInBackup(backup).size > 0)
     io.stderr(
       "note: restoring the secrets onto new masters needs their key, which is not in the backup. Save it once with --secrets-key KEYFILE\n",
