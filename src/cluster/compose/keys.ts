@@ -252,8 +252,8 @@ export const topLevelKeys: readonly KeyRow[] = [
   ["volumes.*.name", "works", "names the volume within the project; projects never share one"],
   [
     "volumes.*.external",
-    "warning",
-    "this is the project's own volume, which starts empty, and not an existing Docker volume; copy its data in",
+    "limited",
+    "must already be a volume of the project on the cluster; Docker's own volumes do not count",
   ],
   [
     "volumes.*.driver volumes.*.driver_opts",

@@ -345,7 +345,6 @@ const topLevelProblems = [
   ].map((key) => `error ${key}`),
   ...[
     "volumes.named.labels",
-    "volumes.old.external",
     "volumes.nfs",
     "secrets.variable.labels",
     "configs.file.labels",
