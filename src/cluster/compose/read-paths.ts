@@ -38,6 +38,7 @@ async function readPath(path: string): Promise<PathFacts> {
       kind,
       archive,
       text: content.toString(),
+      keyMode: content.includes("PRIVATE KEY-----") && !(stats.mode & 0o004) ? stats.mode & 0o777 : undefined,
       content: content.length <= maxArchiveBytes ? content : undefined,
     };
   } catch (error) {

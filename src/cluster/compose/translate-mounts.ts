@@ -164,10 +164,12 @@ function grantedFile(
   grant: FileGrant,
 ): JsonObject | undefined {
   const { project, facts, appId } = context;
-  const { source, target = source, uid, gid, mode = 0o444 } = grant;
+  const { source, target = source, uid, gid } = grant;
   const { file, environment, content, external, name = source } = project.model[key]?.[source] ?? {};
   const containerPath = posix.resolve(key === "secrets" ? "/run/secrets" : "/", target);
   const found = file === undefined ? undefined : facts.paths.get(file);
+  // Passwords stay readable, because many images read them after they have switched users.
+  const mode = grant.mode ?? found?.keyMode ?? 0o444;
   if (found?.archive !== undefined && found.kind !== "file")
     return { containerPath, secret: context.secret(source, found.archive), unpack: "directory" };
   const text = content ?? (environment === undefined ? undefined : project.variables[environment]);

@@ -14,6 +14,8 @@ export interface PathFacts {
   readonly archive?: Buffer;
   /** A file's bytes, if they fit in a secret. */
   readonly content?: Buffer | undefined;
+  /** The mode of a file that holds a private key. */
+  readonly keyMode?: number | undefined;
   /** The content of all files, which is searched for the addresses of services. */
   readonly text?: string;
   /** The reason why the path cannot be uploaded. */

@@ -34,11 +34,17 @@ function deployWith(script: string) {
     image,
     environment: { POSTGRES_PASSWORD: "password" },
     volumes: ["data:/var/lib/postgresql/data", "./init:/docker-entrypoint-initdb.d:ro", "./key:/key:ro"],
+    secrets: ["key"],
     healthcheck: { test: "pg_isready -U postgres", interval: "1s" },
   };
   writeFileSync(
     join(directory, "compose.yml"),
-    JSON.stringify({ name: "init", services: { db }, volumes: { data: {} } }),
+    JSON.stringify({
+      name: "init",
+      services: { db },
+      volumes: { data: {} },
+      secrets: { key: { file: "key" } },
+    }),
   );
   return provision("app deploy compose.yml");
 }
@@ -62,7 +68,7 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage ?? whyNoPostgresql))(
     beforeAll(async () => {
       directory = mkdtempSync(join(tmpdir(), "provision-init-"));
       mkdirSync(join(directory, "init"));
-      writeFileSync(join(directory, "key"), "not a key");
+      writeFileSync(join(directory, "key"), "-----BEGIN PRIVATE KEY-----");
       chmodSync(join(directory, "key"), 0o600);
       const script = join(import.meta.dirname, "../../support/postgres-image.sh");
       await runProgram("sh", ["-c", 'docker image inspect "$1" >/dev/null || sh "$0" "$1"', script, image]);
@@ -108,7 +114,7 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage ?? whyNoPostgresql))(
     });
 
     test("gets a mounted key with its mode", async () => {
-      expect(inside("stat -c %a /key")).toBe("600");
+      expect(inside("stat -c %a /key /run/secrets/key")).toBe("600\n600");
     });
   },
 );
