@@ -22,7 +22,7 @@ export const hostDataMetrics = (
   },
   {
     name: "marathon_host_path_app",
-    help: "1 for each Compose service that its host paths tie to an agent",
+    help: "1 for each app that its host paths tie to an agent",
     samples: [...state.apps.values()]
       .filter(({ instances }) => instances > 0)
       .flatMap((app) => hostPathAgentsOf(state, app).map((host) => [{ data_host: host, app: app.id }, 1])),
