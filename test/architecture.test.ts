@@ -284,6 +284,7 @@ const ownMessageParsers: Readonly<Record<string, string>> = {
   "console/ui/apps/app-diagnosis.tsx": "takes a full stop away",
   "scheduler/marathon/core/isolate-app-errors.ts": "compares two failures whole",
   "scheduler/marathon/core/instances/handle-status.ts": "the format pullMessages",
+  "scheduler/marathon/core/instances/database-init.ts": "the format halfMadeText",
   "scheduler/mesos/protocol/oom-kills.ts": "the format oomKillsMessage",
   "cluster/doctor/apps/failure-causes.ts": "the formats of task failures",
   "scheduler/marathon/model/built-images.ts": "the formats of task failures",
