@@ -79,6 +79,10 @@ function warnOfUnusedVolumes(
   const text = `no service will mount these volumes any more: ${joinTruncated(unused, 10)}. Their data is kept${notCopied}. To use it again, mount it under its old name.`;
   return [
     ...detached,
-    ...warn(call, text, `leave the data of the volume ${joinTruncated(unused, 10)} unused`),
+    ...warn(
+      call,
+      text,
+      `take ${unused.length === 1 ? "this volume" : "these volumes"} out of use: ${joinTruncated(unused, 10)}`,
+    ),
   ];
 }

@@ -3,13 +3,12 @@ import type { CommandFormatter } from "../../../base/errors/command-formatter.ts
 import { joinTruncated } from "../../../base/text/join-truncated.ts";
 import type { Volume } from "../../../cluster/client/volume-client.ts";
 import type { MaintenanceContext } from "../../../cluster/operations/maintenance/agent-maintenance.ts";
-import type { HostPathData } from "../../../cluster/operations/maintenance/host-path-data.ts";
 import type { ImmovableApps } from "../../../cluster/operations/maintenance/immovable-apps.ts";
 import { volumeTable } from "../../../cluster/operations/volume-text.ts";
 import { confirm, type DataLoss } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
 import type { ParsedOptions } from "../../options/parse-options.ts";
-import { volumeLosses } from "../marathon/volume-copies.ts";
+import { dataLosses } from "../marathon/volume-copies.ts";
 import { planMoves, runMoves } from "./move-volumes.ts";
 
 interface Leaving {
@@ -33,14 +32,13 @@ export async function confirmDecommission(
     const left = volumes.filter(({ set = "" }) => !moved.includes(set));
     if (left.length > 0) cluster.report(describeLeft(left, cluster.howToType));
     const others = left.filter(({ set = "" }) => !moves.refused.includes(set));
-    const losses = [
-      ...moves.refused.map(unmovedLoss),
-      ...hostPaths.map(pathLoss),
-      ...(await volumeLosses(call, others)),
-    ];
+    const losses = [...moves.refused.map(unmovedLoss), ...(await dataLosses(call, others, hostPaths))];
     const effects = [
       moved.length > 0 ? `move ${joinTruncated(moved)} to other agents` : [],
       left.length > 0 ? `leave ${left.length === 1 ? "1 volume" : `${left.length} volumes`} behind` : [],
+      hostPaths.length > 0
+        ? `leave the host paths of ${joinTruncated(hostPaths.map(({ app }) => app))} behind`
+        : [],
     ].flat();
     const asks = left.length + hostPaths.length > 0 || !moves.isAgreed;
     if (asks && !(await confirm(call, { action, effects, losses, question: `Continue to ${action}?` })))
@@ -59,9 +57,4 @@ const describeLeft = (volumes: readonly Volume[], howToType: CommandFormatter): 
 const unmovedLoss = (set: string): DataLoss => ({
   what: `the newest data in ${set}`,
   remedy: "first correct what prevents the move",
-});
-
-const pathLoss = ({ app, host, paths }: HostPathData): DataLoss => ({
-  what: `${paths.join(", ")} of ${app} on ${host}`,
-  remedy: "first copy the files to another agent, and deploy the app with a constraint on that host",
 });

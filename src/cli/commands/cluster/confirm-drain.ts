@@ -91,7 +91,7 @@ function describeOutage(
   if (reason === "volume") return text;
   if (reason === "host-path")
     return isPermanent
-      ? `${text}. It stays down until you copy the files to another agent and deploy it with that host in x-provision.constraints`
+      ? `${text}. It stays down until you run ${howToType(`volume restore ${app}`)}`
       : `${text}. It will be stopped until the agent accepts tasks again`;
   const fix = reason === "constraints" ? "Change the constraints" : "Add capacity";
   return `${text}. ${fix}, scale the app down, or run ${howToType(`app stop ${app}`)}`;

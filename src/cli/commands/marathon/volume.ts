@@ -175,7 +175,7 @@ async function removeVolumes(call: AppCommandContext): Promise<number> {
   const count = selected.length === 1 ? "1 volume" : `${selected.length} volumes`;
   if (!options.has("yes")) io.stderr(`${volumeTable(selected)}\n`);
   const question = `Permanently delete the data in ${count}?`;
-  const losses = await (await import("./volume-copies.ts")).volumeLosses(call, selected);
+  const losses = await (await import("./volume-copies.ts")).dataLosses(call, selected);
   const effects = ["permanently delete data"];
   if (!(await confirm(call, { action: `delete ${count}`, question, effects, losses })))
     return exitCodes.nothingRun;

@@ -1,5 +1,6 @@
 /** Finds the apps that keep data in paths of certain agents. */
 import { z } from "zod";
+import { isDataPath } from "../../../scheduler/data-path.ts";
 import { dataMountsOf, namesOneHost } from "../../../scheduler/marathon/model/host-volumes.ts";
 import { storageSpecOf } from "../../client/volume-overlap.ts";
 import type { DrainContext } from "./drain-agents.ts";
@@ -27,7 +28,10 @@ export async function findHostPathData({ marathon, hosts }: DrainContext): Promi
       .filter(namesOneHost)
       .map(({ value = "" }) => value.replace(/[\\^$[\]]/g, ""));
     const host = [...(app.hostPathAgents ?? []), ...named].find((one) => hosts.includes(one));
-    const paths = dataMountsOf(spec).flatMap(({ kind, source }) => (kind === "host" ? source : []));
+    // A source without a slash is a Docker volume.
+    const paths = dataMountsOf(spec).flatMap(({ kind, source }) =>
+      kind === "host" && (!source.startsWith("/") || isDataPath(source)) ? source : [],
+    );
     return host === undefined || paths.length === 0 ? [] : { app: app.id, host, paths };
   });
 }

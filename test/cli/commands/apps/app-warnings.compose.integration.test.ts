@@ -100,11 +100,7 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage))("a Compose project w
   });
 
   test.each([
-    [
-      "a renamed volume",
-      { volumes: ["/var/lib/postgresql/data"] },
-      "leave the data of the volume data unused",
-    ],
+    ["a renamed volume", { volumes: ["/var/lib/postgresql/data"] }, "take this volume out of use: data"],
     ["a forgotten profile", { profiles: ["jobs"] }, "destroy /shop/db"],
   ])("without a terminal, %s is refused, and a dry run says so", async (_what, db, effect) => {
     const before = await version();

@@ -112,7 +112,7 @@ test("volume rm gives up a volume without a backup only with --allow-data-loss, 
   snapshots = [snapshotOf(["db#2"])];
   for (const flags of ["", " --yes", " --yes --force"])
     expect((await provision(`volume rm shop/db${flags}`, { canAsk: true })).errors).toMatch(
-      /only copy of volume data of \/shop\/db on s1\n.*volume backup 'db#1'.*add --allow-data-loss\n/s,
+      /only copy of the volume "data" of \/shop\/db on s1\n.*volume backup 'db#1'.*add --allow-data-loss\n/s,
     );
   expect((await provision("volume rm shop/db --allow-data-loss")).errors).toContain("add --yes");
   expect(requests).toEqual([]);

@@ -194,8 +194,14 @@ test.each([
 ])("decommission guards the host path of a stopped app that %s keeps on the host", async (_who, pin) => {
   serve("s1", { ...hostVolume, ...pin, cmd: "serve", instances: 0, tasks: [] });
   await expect(checkStop("decommission", ["yes"])).rejects.toMatchObject({
-    state: "it would give up the only copy of /srv/a of /a on s1",
+    state: expect.stringContaining("give up the only copy of /srv/a of /a on s1"),
   });
+  const snapshot = { id: "1", time: "", apps: [], volumes: [], bytes: 1, hostPaths: ["/srv"] };
+  responses["/v2/volumes/snapshots"] = { snapshots: [{ ...snapshot, host: "s2" }] };
+  await expect(checkStop("decommission", ["yes"])).rejects.toMatchObject(onlyCopy);
+  responses["/v2/volumes/snapshots"] = { snapshots: [{ ...snapshot, host: "s1" }] };
+  await expect(checkStop("decommission", [])).rejects.toMatchObject(noTerminal);
+  await expect(checkStop("decommission", ["yes"])).resolves.toBe("");
 });
 
 test("a drain that stops an app with a host path needs --yes without a terminal", async () => {
