@@ -4,7 +4,7 @@
  */
 import { once } from "node:events";
 import { connect } from "node:net";
-import { systemErrorDescription } from "../../base/errors/system-error.ts";
+import { hasCode, systemErrorDescription } from "../../base/errors/system-error.ts";
 import type { Repository, Retention } from "./backup-settings.ts";
 import { type BackupRequest, Restic, type ResticContext, type ResticSnapshot } from "./restic.ts";
 import { ResticError } from "./restic-error.ts";
@@ -35,7 +35,8 @@ async function requireReachable(repository: Repository): Promise<void> {
   try {
     await once(socket, "connect", { signal: AbortSignal.timeout(connectTimeoutMs) });
   } catch (error) {
-    throw new ResticError(repository, [`dial tcp: ${systemErrorDescription(error)}`]);
+    const reason = hasCode(error, "ABORT_ERR") ? "timed out" : systemErrorDescription(error);
+    throw new ResticError(repository, [`dial tcp: ${reason}`]);
   } finally {
     socket.destroy();
   }

@@ -76,7 +76,7 @@ async function planRestores(
   const [plans, skipped]: [Plan[], { target: string; message: string }[]] = [[], []];
   for (const set of restored)
     try {
-      const snapshot = newestOf(set, snapshots, id);
+      const snapshot = newestOf(set, snapshots, { id, state });
       const partner = volumeSetsOf(state).find(({ apps }) => apps.some((app) => set.apps.includes(app)));
       const needed = partner && (hostsOfVolumes.get(partner.key) ?? (await liveHostOf(partner)));
       const [home, to] = [homes[sets.indexOf(set)], request.to ?? needed];
@@ -124,10 +124,17 @@ const hostsUsingPathsOf = (
     .filter(({ key, hostPaths }) => key !== set.key && pathsOverlap(hostPaths.paths, set.hostPaths.paths))
     .map(({ key, hostPaths }) => plans.find((plan) => plan.set.key === key)?.agent?.host ?? hostPaths.host);
 
-/** Each host has its own files, so another host's snapshot is taken only if this one has none. */
-function newestOf(set: HostPathSet, snapshots: readonly Snapshot[], id: string | undefined): Snapshot {
-  const candidates = snapshots.filter((one) => isSnapshotOf(set, one));
-  const found = candidates.findLast(({ host }) => host === set.hostPaths.host) ?? candidates.at(-1);
+/** An instance must not get the files of another that still exists, unless the user names that snapshot. */
+function newestOf(
+  set: HostPathSet,
+  snapshots: readonly Snapshot[],
+  { id, state }: { readonly id: string | undefined; readonly state: MarathonState },
+): Snapshot {
+  const hasSiblings = hostPathSetsOf(state).some(({ owner, key }) => owner === set.owner && key !== set.key);
+  const takesAnyHost = id !== undefined || !hasSiblings;
+  const found = snapshots.findLast(
+    (one) => isSnapshotOf(set, one) && (takesAnyHost || one.host === set.hostPaths.host),
+  );
   if (found !== undefined) return found;
   const what = id === undefined ? "no snapshot" : `no snapshot '${id}'`;
   throw apiError(404, `The repository has ${what} of ${set.key}: provision volume snapshots lists them`);

@@ -310,6 +310,18 @@ describe("host paths", () => {
     await expect(plan({ target: set.key, to })).rejects.toThrow("Another app or instance writes to");
   });
 
+  test("of an instance never come from another instance's snapshot, unless it is named", async () => {
+    const { backUp, plan, world } = projects();
+    world.create(
+      service("/edge", bind("/srv/edge"), { instances: 2, constraints: [["hostname", "UNIQUE"]] }),
+    );
+    world.settle();
+    const [first, second] = hostPathSetsOf(world.state).map(({ key }) => key);
+    const snapshot = await backUp(first);
+    await expect(plan({ target: second })).rejects.toThrow("has no snapshot of");
+    expect(await plan({ target: second, snapshot })).toMatchObject([{ snapshot: { id: snapshot } }]);
+  });
+
   test("on a network file system are not rolled back when a host is lost", async () => {
     const { backUp, plan, scene, world } = projects();
     world.create(service("/nfs/app", bind("/mnt/nfs"), { labels: { PROVISION_PIN_HOST_PATHS: "false" } }));
