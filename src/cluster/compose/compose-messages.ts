@@ -10,10 +10,6 @@ const strayDollar =
   "Compose reads the text after $ as a variable, which is not set, and drops it; to keep the $, put the value in single quotes. If a database already has the shortened password, delete the $ and that text";
 const unsetInValue = "the value refers to a variable that is not set, and counts it as empty";
 
-/** True for a message about a value that the service would not get as it is written. */
-export const isAlteredValue = (message: string): boolean =>
-  [notUtf8, strayDollar].some((text) => message.endsWith(text));
-
 const envFilesOf = ({ dotEnvs, serviceEnvs }: Sources): readonly EnvFile[] => [
   ...new Map([...dotEnvs, ...serviceEnvs].map((file) => [file.path, file])).values(),
 ];
@@ -35,6 +31,20 @@ export function messagesIn(stderr: string, sources: Sources, cwd: string): strin
   return [...new Set([...lines, ...garbled])];
 }
 
+/** True if an env file has a value that a service would not get as it is written. `messagesIn` names the line. */
+export const altersValues = (stderr: string, sources: Sources): boolean =>
+  envFilesOf(sources).some(
+    (file) =>
+      file.garbledLine !== undefined ||
+      [...stderr.matchAll(/The \\?"(\w+)\\?" variable is not set/g)].some(([, name = ""]) =>
+        linesUsing(file, name).some((number) => hasStrayDollar(file, number, name)),
+      ),
+  );
+
+/** `${NAME}` is meant as a variable, but `$NAME` may be a part of a password. */
+const hasStrayDollar = ({ lines }: EnvFile, number: number, name: string): boolean =>
+  lines[number - 1]?.includes(`$${name}`) === true;
+
 /** Compose itself rejects a key without `x-`, and an `x-provision` that is indented like a service. */
 function settingsHint(line: string): string {
   if (!/additional propert/i.test(line)) return "";
@@ -50,7 +60,7 @@ function unsetVariableMessages(line: string, sources: Sources, cwd: string): rea
   const places = envFilesOf(sources).flatMap((file) =>
     linesUsing(file, name).map(
       (number) =>
-        `${relative(cwd, file.path)}:${number}: ${file.lines[number - 1]?.includes(`$${name}`) ? strayDollar : unsetInValue}`,
+        `${relative(cwd, file.path)}:${number}: ${hasStrayDollar(file, number, name) ? strayDollar : unsetInValue}`,
     ),
   );
   if (variablesIn(sources.documents.map(({ content }) => content)).includes(name)) return [line, ...places];

@@ -5,7 +5,7 @@ import { parse as parseYaml } from "yaml";
 import type { JsonObject } from "../../base/data/json.ts";
 import { ProvisionError } from "../../base/errors/errors.ts";
 import { misplacedSettings } from "./check-keys.ts";
-import { isAlteredValue, messagesIn } from "./compose-messages.ts";
+import { altersValues, messagesIn } from "./compose-messages.ts";
 import { findOrigins } from "./find-origins.ts";
 import { withMergedSettings } from "./merge-settings.ts";
 import { withOctalModes } from "./octal-modes.ts";
@@ -72,19 +72,17 @@ export async function readProject(
       action: `read "${files.join('", "')}"`,
       state: messagesIn(stderr, sources, cwd).join("\n") || "Docker Compose failed without a message",
     });
-  if (!yaml.isSuccess) throw failure(yaml.stderr);
+  if (!yaml.isSuccess || altersValues(yaml.stderr, sources)) throw failure(yaml.stderr);
   const printed = modelOf(json.isSuccess ? JSON.parse(unescaped(json.stdout)) : whole, whole, sources);
   const model = await withOctalModes(compose, printed, sources.layers);
   const found = await findOrigins(compose, model, sources);
   if ("error" in found) throw failure(found.error);
-  const messages = messagesIn(yaml.stderr, sources, cwd);
-  if (messages.some(isAlteredValue)) throw failure(yaml.stderr);
   return {
     file: files[0] ?? "",
     directory: scope.directory,
     model: await withMergedSettings(compose, model, sources),
     ...found,
-    warnings: [...messages, ...warnings, ...overrideWarnings(request)],
+    warnings: [...messagesIn(yaml.stderr, sources, cwd), ...warnings, ...overrideWarnings(request)],
     problems: misplacedSettings(whole),
   };
 }
