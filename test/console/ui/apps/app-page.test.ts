@@ -400,7 +400,9 @@ describe("the tabs of an app's page", () => {
     await click("2 days ago");
     await waitForText("No differences.");
     await click("Roll back to this version");
-    await expect.poll(() => changes).toEqual([`PUT /v2/apps/shop/web?force=false {"version":"${versions[2]}"}`]);
+    await expect
+      .poll(() => changes)
+      .toEqual([`PUT /v2/apps/shop/web?force=false {"version":"${versions[2]}"}`]);
   });
 
   test("a rollback that takes the app's data away asks first", async () => {

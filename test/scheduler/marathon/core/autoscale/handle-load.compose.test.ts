@@ -80,7 +80,8 @@ test("a new leader has the count and the decisions, and measures again before it
 test("only an app that autoscales needs format 6, and its decisions go with the setting", async () => {
   const [plain, world] = [new ScaledWorld(), await grown()];
   await plain.deploy([web({ autoscale: undefined })]);
-  expect([requiredFormat(plain.writes), requiredFormat(world.writes)]).toEqual([1, 6]);
+  const ofApps = ({ writes }: ScaledWorld) => requiredFormat(writes.filter(({ kind }) => kind !== "project"));
+  expect([ofApps(plain), ofApps(world), requiredFormat(plain.writes)]).toEqual([1, 6, 7]);
   await world.deploy([web({ autoscale: undefined })]);
   await world.failOver();
   expect([world.count, world.state.scalings.size]).toEqual([[1, 1], 0]);
