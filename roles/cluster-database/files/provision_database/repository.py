@@ -13,7 +13,10 @@ def repository_options(repository: Json) -> dict[str, str]:
     location, environment = repository["location"], repository["environment"]
     kind, _, rest = location.partition(":")
     if location == "":
-        raise Refusal("backup_repository is not set, and the built-in repository cannot hold databases: set it, with backup_password")
+        raise Refusal(
+            "backup_repository is not set, and the built-in repository cannot hold databases: "
+            "set it, with backup_password"
+        )
     if location.startswith("/"):
         options, prefix = {"type": "posix"}, location
     elif kind == "s3":
