@@ -641,10 +641,10 @@ describe("an app with a writable host volume", () => {
     [pin + rolling, overlap],
     [`${pin}${rolling}labels: {PROVISION_SHARED_VOLUMES: "true"}`, /^$/],
     [`${pin}instances: 2`, /runs 2 instances on one host/],
-    ["", /is not pinned/],
-    ["instances: 2", /^$/],
+    ["", /^$/],
+    ["instances: 2", /runs 2 instances on one host/],
   ])(
-    "a dry run warns if instances could share the volume or leave its host (app fields: %j, warning: %s)",
+    "a dry run warns if instances could share the volume (app fields: %j, warning: %s)",
     async (more, warning) => {
       file("pg.yml", db + more);
       expect((await app("deploy", "pg.yml", "--dry-run")).errors).toMatch(warning);
