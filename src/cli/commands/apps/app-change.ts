@@ -21,9 +21,8 @@ import { followDeploymentToExitCode } from "./app-follow.ts";
 import { fetchExistingApp, notFoundError, parseMarathonId } from "./app-inspect.ts";
 import { reportLeftovers } from "./app-leftovers.ts";
 import { restartWithPull } from "./app-pull.ts";
-import { warnOfRollback, warnOfWriters } from "./app-warnings.ts";
+import { forceQuery, warnOfRollback, warnOfWriters } from "./app-warnings.ts";
 
-const forceParameter = ({ options }: AppCommandContext): string => `force=${options.has("force")}`;
 const pathOf = ({ id }: App): string => `/v2/apps${encodeURI(id)}`;
 
 export async function scaleApp(call: AppCommandContext): Promise<number> {
@@ -75,7 +74,7 @@ async function scaleTo(
   const risks = instances > 1 ? warnOfWriters(call, change) : [];
   // A start returns to a count that the app has already had.
   if (verb !== "start" && !(await confirmRisks(call, change.action, risks))) return exitCodes.nothingRun;
-  const started = await call.marathon.ask(`${pathOf(app)}?${forceParameter(call)}`, marathonSchemas.started, {
+  const started = await call.marathon.ask(`${pathOf(app)}?${forceQuery(call)}`, marathonSchemas.started, {
     action: change.action,
     method: "PUT",
     isChange: true,
@@ -90,7 +89,7 @@ export async function restartApp(call: AppCommandContext): Promise<number> {
   if (!(await confirmRisks(call, change.action, warnOfWriters(call, change)))) return exitCodes.nothingRun;
   if (call.options.has("pull")) return await restartWithPull(call, app);
   const started = await call.marathon.ask(
-    `${pathOf(app)}/restart?${forceParameter(call)}`,
+    `${pathOf(app)}/restart?${forceQuery(call)}`,
     marathonSchemas.started,
     {
       action: change.action,
@@ -103,7 +102,7 @@ export async function restartApp(call: AppCommandContext): Promise<number> {
 
 export async function destroyApp(call: AppCommandContext): Promise<number> {
   const { id, path, ids } = await resolveDestroyTarget(call);
-  const started = await call.marathon.ask(`${path}?${forceParameter(call)}`, marathonSchemas.started, {
+  const started = await call.marathon.ask(`${path}?${forceQuery(call)}`, marathonSchemas.started, {
     action: `destroy ${id}`,
     method: "DELETE",
     isChange: true,
@@ -189,7 +188,7 @@ async function rollBackVersion(call: AppCommandContext, app: App): Promise<numbe
   const suspended = await instanceCountsBeforeFailure(call, app.instances === 0 ? [app] : []);
   const counted = { ...app, instances: suspended.get(app.id) ?? app.instances };
   const started = await marathon.ask(
-    `${pathOf(app)}?partialUpdate=false&${forceParameter(call)}`,
+    `${pathOf(app)}?partialUpdate=false&${forceQuery(call)}`,
     marathonSchemas.started,
     {
       action,

@@ -8,6 +8,7 @@ import { keptBuildWarning } from "../../../cluster/operations/apps/builds.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { defaultDeploymentTimeoutSeconds, exitCodeOf, followDeployment } from "./app-follow.ts";
 import { reportImagePullResult } from "./app-stale.ts";
+import { forceQuery } from "./app-warnings.ts";
 import { pullPinnedTag } from "./pin-images.ts";
 
 export async function restartWithPull(call: AppCommandContext, app: App): Promise<number> {
@@ -20,7 +21,7 @@ export async function restartWithPull(call: AppCommandContext, app: App): Promis
   const body = { container: { ...container, docker: { ...container?.docker, image } } };
   const action = `pull the image of ${app.id}`;
   const started = await call.marathon
-    .ask(`/v2/apps${encodeURI(app.id)}${route}?force=${call.options.has("force")}`, marathonSchemas.started, {
+    .ask(`/v2/apps${encodeURI(app.id)}${route}?${forceQuery(call)}`, marathonSchemas.started, {
       action,
       isChange: true,
       ...(isMoved ? { method: "PUT", body } : { method: "POST" }),

@@ -17,7 +17,7 @@ import { fetchCurrentApps } from "./app-deploy.ts";
 import { followDeploymentToExitCode } from "./app-follow.ts";
 import { notFoundError, parseMarathonId } from "./app-inspect.ts";
 import { rejectRemovedImage } from "./app-rollback-image.ts";
-import { warnOfRollback } from "./app-warnings.ts";
+import { forceQuery, warnOfRollback } from "./app-warnings.ts";
 import { localUser } from "./release-origin.ts";
 
 interface ListedProject {
@@ -100,10 +100,9 @@ export async function rollBackProject(call: AppCommandContext, project: ListedPr
   const action = `roll back ${id}`;
   const query = new URLSearchParams({
     ...(to && { to }),
-    force: `${options.has("force")}`,
     localUser: localUser(),
   });
-  const path = `${releasesPath(id)}?${query}`;
+  const path = `${releasesPath(id)}?${query}&${forceQuery(call)}`;
   const printed = new Set<string>();
   const warn = (text: string): void => {
     if (!printed.has(text)) io.stderr(`warning: ${stripControls(text)}\n`);

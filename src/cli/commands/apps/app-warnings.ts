@@ -45,8 +45,7 @@ interface AppChange {
 }
 
 /**
- * Throws if Marathon would refuse the change. That way no question precedes the refusal. Marathon's `force` also lifts
- * this check, so `--force` alone must not get that far.
+ * Throws if Marathon would refuse the change. That way no question precedes the refusal.
  */
 function checkWriters({ options }: AppCommandContext, action: string, change: WriterChange): void {
   const isAllowed = options.has("force") && options.has("allow-data-loss");
@@ -160,3 +159,7 @@ export function warnOfAccessChange(call: AppCommandContext, app: App, next: obje
     warnings: warning === undefined ? [] : [warning],
   };
 }
+
+/** Returns the query for `--force`, which without `--allow-data-loss` only overrides a deployment. */
+export const forceQuery = ({ options }: AppCommandContext): string =>
+  `force=${options.has("force")}${options.has("force") && !options.has("allow-data-loss") ? "&allowWriters=false" : ""}`;

@@ -165,6 +165,12 @@ export function warningHeaders(
 export const isForced = (request: HttpRequest, absent = false): boolean =>
   request.query.flag("force", absent);
 
+/** `force` also permits a second writer of a database directory, unless the request says otherwise. */
+export const forceOf = (request: HttpRequest): { force: boolean; allowsWriters: boolean } => ({
+  force: isForced(request),
+  allowsWriters: isForced(request) && request.query.flag("allowWriters", true),
+});
+
 /**
  * True if the request asks to restart instances even for changes that could be applied in place. Upstream Marathon
  * always restarts them.

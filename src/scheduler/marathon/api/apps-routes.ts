@@ -25,6 +25,7 @@ import {
   type ApiContext,
   deployAgeOf,
   deploymentResponse,
+  forceOf,
   forcesRestart,
   idInPath,
   isForced,
@@ -191,7 +192,7 @@ async function updateOne(context: ApiContext, request: HttpRequest, create: bool
     updates: [{ id, update }],
     partial: !create || request.query.flag("partialUpdate", true),
     create,
-    force: isForced(request),
+    ...forceOf(request),
     restart: forcesRestart(request),
   };
   const result = await runWithReachableTargets(context, command);
@@ -286,7 +287,7 @@ async function restartApp(
   const command = {
     kind: "restartApp",
     id: idInPath(request),
-    force: isForced(request),
+    ...forceOf(request),
     pullsImage,
   } as const;
   return deploymentResponse(await context.run(command));

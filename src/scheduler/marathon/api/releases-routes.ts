@@ -18,7 +18,7 @@ import type { AppId } from "../model/app.ts";
 import { appJson } from "../model/app-json.ts";
 import type { Release } from "../model/compose-project.ts";
 import { secretNamesIn } from "../secrets/references.ts";
-import { type ApiContext, deploymentResponse, idInPath, isForced, warningHeaders } from "./api-context.ts";
+import { type ApiContext, deploymentResponse, forceOf, idInPath, warningHeaders } from "./api-context.ts";
 import { publishInPlaceChanges } from "./apps-routes.ts";
 import { positiveIntegerOf, releaseUserOf } from "./release-query.ts";
 
@@ -105,7 +105,7 @@ async function restore(context: ApiContext, request: HttpRequest): Promise<HttpR
     kind: "restoreRelease",
     id,
     to,
-    force: isForced(request),
+    ...forceOf(request),
     dryRun,
     user,
   });

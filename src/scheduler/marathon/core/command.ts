@@ -74,6 +74,7 @@ export type Command =
       readonly kind: "restartApp";
       readonly id: AppId;
       readonly force: boolean;
+      readonly allowsWriters?: boolean;
       readonly pullsImage?: boolean;
     }
   | {
@@ -111,6 +112,7 @@ export type Command =
       readonly to?: number | undefined;
       readonly force: boolean;
       readonly dryRun: boolean;
+      readonly allowsWriters?: boolean;
       readonly user?: string | undefined;
     }
   | { readonly kind: "deleteGroup"; readonly id: AppId; readonly force: boolean; readonly wipe?: boolean }

@@ -122,6 +122,15 @@ test("a second instance of a database is refused without a question, and without
   expect(await app("start /pg/db")).toMatchObject(refusal);
 });
 
+test("--force alone starts no server on another project's directory", async () => {
+  const volumes = [{ containerPath: "/var/lib/postgresql/data", mode: "RW", hostPath: "/srv/books" }];
+  const db = (id: string) => service(id, "", { container: { docker: { image: "custom:1" }, volumes } });
+  await send("PUT", "/v2/apps/books/db", db("/books/db"));
+  await send("PUT", "/v2/apps/copy/db", { ...db("/copy/db"), instances: 0 });
+  expect((await app("scale /copy/db 1 --force --yes")).errors).toContain("holds the data of /books/db");
+  expect(await countOf("/copy/db")).toBe(0);
+});
+
 test.each(["scale /wiki/db 2", "deploy -"])(
   "%s asks before a sole writer gets a second instance",
   async (line) => {

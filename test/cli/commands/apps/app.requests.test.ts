@@ -101,7 +101,12 @@ const mockApps = (...apps: object[]) => Object.assign(answers, { "GET /v2/apps":
 describe("provision app", () => {
   test.each([
     ["scale www 3", "!PUT /v2/apps/www?force=false", { instances: 3 }, { ids: ["/www"] }],
-    ["restart www --force", "!POST /v2/apps/www/restart?force=true", undefined, { ids: ["/www"] }],
+    [
+      "restart www --force",
+      "!POST /v2/apps/www/restart?force=true&allowWriters=false",
+      undefined,
+      { ids: ["/www"] },
+    ],
     [
       "destroy www --timeout 1",
       "!DELETE /v2/apps/www?force=false",

@@ -96,7 +96,8 @@ export function handleCommand(draft: Draft, command: Command): CommandResult {
         pullsImage: command.pullsImage,
       };
       if (command.pullsImage) checkPullable(wanted.spec);
-      return applyAppsAndGroupsChange(draft, { apps: new Map([[command.id, wanted]]), force: command.force });
+      const { id, force, allowsWriters } = command;
+      return applyAppsAndGroupsChange(draft, { apps: new Map([[id, wanted]]), force, allowsWriters });
     }
     case "killTasks":
       return killTasks(draft, command);

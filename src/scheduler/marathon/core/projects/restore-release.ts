@@ -138,7 +138,7 @@ export function keptImagesOf(state: MarathonState, id: AppId): readonly string[]
 }
 
 export function restoreRelease(draft: Draft, command: RestoreCommand): CommandResult {
-  const { id, force, user } = command;
+  const { id, force, allowsWriters, user } = command;
   const { target, undone, apps: definitions } = planRestoration(draft.state, command);
   const apps = new Map<AppId, WantedApp | undefined>();
   for (const [appId, spec] of definitions) {
@@ -146,7 +146,7 @@ export function restoreRelease(draft: Draft, command: RestoreCommand): CommandRe
     draft.warnings.push(...oneShotWarnings(draft.state, appId, spec));
   }
   if (command.dryRun) return planDryRun(draft, { apps, force });
-  const started = applyAppsAndGroupsChange(draft, { apps, force });
+  const started = applyAppsAndGroupsChange(draft, { apps, force, allowsWriters });
   const { variables } = target;
   recordRelease(draft, id, { ...started, user, variables, restores: target.id, undoes: undone?.id }, target);
   // A deploy that was already building must not silently bring the bad release back.
