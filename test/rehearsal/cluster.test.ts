@@ -278,15 +278,12 @@ describe("a five-host cluster provisioned from one inventory", { concurrent: fal
     const [{ host: lost }] = await running("files", 1);
     const survivor = slaves.find((name) => name !== lost) ?? "";
     await sshOutputLines(lost, "echo kept | sudo tee /srv/files/page");
-    const [saved, password, doctor] = await Promise.all([
-      cli("backup", "--repository"),
-      cli("backup", "--password"),
-      cli("doctor"),
-    ]);
+    const [saved, password] = await Promise.all([cli("backup", "--repository"), cli("backup", "--password")]);
     expect(saved.code, saved.stderr).toBe(0);
-    expect([doctor.code, (doctor.stdout + doctor.stderr).match(/no off-site copy.*/g)]).toEqual([
-      0,
-      ["no off-site copy: they are on slave1 and slave2"],
+    const doctor = await cli("doctor", "-T", "60");
+    expect.soft(doctor.code, doctor.stdout).toBe(0);
+    expect(doctor.stderr.match(/no off-site copy.*/g)).toEqual([
+      "no off-site copy: they are on slave1 and slave2",
     ]);
     expect(await tryConnect(address(survivor), 507)).toBe("ECONNREFUSED");
 
