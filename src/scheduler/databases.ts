@@ -4,7 +4,6 @@
  */
 import { z } from "zod";
 
-export const databaseGroup = "cluster_databases";
 /** Marks the app of a Compose service with `database: postgres`. Its names lead to the primary, not to its instance. */
 export const databaseLabel = "PROVISION_DATABASE";
 export const databaseEngine = "postgres";

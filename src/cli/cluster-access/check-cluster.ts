@@ -12,6 +12,7 @@ import {
   checkGroup,
   checkGroupVarsFiles,
   clusterGroups,
+  databaseGroup,
 } from "../../cluster/operations/inventory/check-groups.ts";
 import { checkHostNames } from "../../cluster/operations/inventory/check-host-names.ts";
 import { checkMasters, type FoundVariable } from "../../cluster/operations/inventory/check-masters.ts";
@@ -33,7 +34,6 @@ import { UndecryptableVarsFileError } from "../../provisioning/inventory/vars-fi
 import { keyText, scalarToJson, sourceNodeToPlainData } from "../../provisioning/parsing/to-plain.ts";
 import type { Play, Role } from "../../provisioning/playbook/model.ts";
 import type { Variable } from "../../provisioning/vars/variable.ts";
-import { databaseGroup } from "../../scheduler/databases.ts";
 import { type CliIo, createWarningPrinter } from "../io.ts";
 import { installsDaemons, mayChangeInventory, playsOf, targetedGroups } from "./cluster-plays.ts";
 import { findOwnMonitoringRole } from "./own-monitoring.ts";

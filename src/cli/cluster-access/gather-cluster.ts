@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import type { JsonValue } from "../../base/data/json.ts";
 import { isErrorOf, ProvisionError } from "../../base/errors/errors.ts";
+import { databaseGroup } from "../../cluster/operations/inventory/check-groups.ts";
 import type { ClusterReport } from "../../cluster/probe/cluster-report.ts";
 import type { ProbeDepth } from "../../cluster/probe/host/probe-script.ts";
 import { probeHosts } from "../../cluster/probe/probe-hosts.ts";
@@ -12,7 +13,6 @@ import { type ReachableHost, reachableHosts } from "../../provisioning/engine/ho
 import type { Inventory } from "../../provisioning/inventory/inventory.ts";
 import { matchPattern } from "../../provisioning/inventory/match-pattern.ts";
 import { dataVariable } from "../../provisioning/vars/variable.ts";
-import { databaseGroup } from "../../scheduler/databases.ts";
 import type { CliIo } from "../io.ts";
 import type { PreparedRun } from "../run/prepare-run.ts";
 import { withConnectDeadline } from "./fast-connect.ts";

@@ -5,7 +5,6 @@ import {
   type DatabaseCommand,
   type Databases,
   databaseCommands,
-  databaseGroup,
   databasesSchema,
 } from "../../scheduler/databases.ts";
 import { type MarathonClient, MarathonRejectedError } from "./marathon-client.ts";
@@ -35,7 +34,7 @@ export async function requirePrimary(marathon: MarathonClient, action: string): 
     hosts.length === 0
       ? [
           "the cluster has no database hosts",
-          `add two or three hosts to the inventory group [${databaseGroup}], and run provision INVENTORY`,
+          "add two or three hosts to the inventory group [cluster_databases], and run provision INVENTORY",
         ]
       : ["no database host is the primary", "wait for the failover to finish, or run provision doctor"];
   throw new ProvisionError({ code: "marathon-refused", action, state, fix });

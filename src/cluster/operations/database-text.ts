@@ -2,8 +2,9 @@
 import { stripControls } from "../../base/text/strip-controls.ts";
 import { formatTimeAgo } from "../../base/time/format-time.ts";
 import { bytes } from "../../console/shared/text.ts";
-import { type Databases, databaseGroup } from "../../scheduler/databases.ts";
+import type { Databases } from "../../scheduler/databases.ts";
 import type { Primary } from "../client/database-client.ts";
+import { databaseGroup } from "./inventory/check-groups.ts";
 import { alignColumns } from "./status-text.ts";
 
 /** In the form that `db restore --time` takes. */

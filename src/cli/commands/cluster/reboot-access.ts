@@ -2,11 +2,11 @@
 import { exitCodes } from "../../../base/errors/exit-codes.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
 import { pause } from "../../../base/time/timers.ts";
+import { databaseGroup } from "../../../cluster/operations/inventory/check-groups.ts";
 import { type ClusterAccess, PlayFailed } from "../../../cluster/operations/reboot/cluster-access.ts";
 import { leadersOf } from "../../../cluster/operations/reboot/leaders.ts";
 import { identifyMachine } from "../../../cluster/operations/reboot/machine.ts";
 import { services } from "../../../cluster/services/services.ts";
-import { databaseGroup } from "../../../scheduler/databases.ts";
 import { databaseAccess } from "../../cluster-access/database-access.ts";
 import { clusterPlaybook, gatherCluster, withExtraVars } from "../../cluster-access/gather-cluster.ts";
 import { hostDeadlinesOf } from "../../cluster-access/host-deadlines.ts";

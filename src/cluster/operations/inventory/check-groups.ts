@@ -3,11 +3,11 @@ import { ProvisionError } from "../../../base/errors/errors.ts";
 import { closestMatch } from "../../../base/text/closest-match.ts";
 import { hostsOfGroup } from "../../../provisioning/inventory/group-order.ts";
 import type { Inventory } from "../../../provisioning/inventory/inventory.ts";
-import { databaseGroup } from "../../../scheduler/databases.ts";
 import { orListAsOwn } from "./own-names.ts";
 
 export const clusterGroups = ["mesos_masters", "mesos_slaves"] as const;
 export type ClusterGroup = (typeof clusterGroups)[number];
+export const databaseGroup = "cluster_databases";
 
 const conventions = {
   mesos_masters: {
