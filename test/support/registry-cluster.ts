@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 import { expect } from "vitest";
 import { runCommandLine } from "../../src/cli/main.ts";
 import type { RunningMarathon } from "../../src/scheduler/marathon/marathon.ts";
+import { newKeyFile } from "../../src/scheduler/marathon/secrets/keyring.ts";
 import { makeKey } from "../provisioning/transport/sshd.ts";
 import { whyNoBusyboxImage } from "./busybox-image.ts";
 import { capturedIo } from "./captured-io.ts";
@@ -36,6 +37,7 @@ export class RegistryCluster {
   ca: TestCa;
   marathon: RunningMarathon;
   registryPort = 0;
+  readonly secretsKeyFile = join(this.folder, "secrets.key");
   readonly #agents: readonly string[];
   readonly #key = join(this.folder, "key");
   readonly #inventory = join(this.folder, "hosts.ini");
@@ -48,7 +50,8 @@ export class RegistryCluster {
     const { folder, source, id } = this;
     this.ca = new TestCa();
     const publicKey = makeKey(this.#key);
-    this.marathon = await marathonWithoutMesos();
+    writeFileSync(this.secretsKeyFile, newKeyFile(0));
+    this.marathon = await marathonWithoutMesos({ secretsKeyFile: this.secretsKeyFile });
     [this.registryPort = 0] = await freePorts(1);
     for (const [index, name] of ["m1", ...this.#agents].entries()) {
       const role = name === "m1" ? "master" : "slave";

@@ -10,7 +10,6 @@ import { HostTls } from "../../../../src/scheduler/host-tls.ts";
 import { formatUsers, hashPassword } from "../../../../src/scheduler/http/access/users.ts";
 import { ownerMark, referenceOf } from "../../../../src/scheduler/image-store.ts";
 import type { RunningMarathon } from "../../../../src/scheduler/marathon/marathon.ts";
-import { newKeyFile } from "../../../../src/scheduler/marathon/secrets/keyring.ts";
 import { importBusybox } from "../../../support/busybox-image.ts";
 import { marathonWithoutMesos } from "../../../support/marathon-without-mesos.ts";
 import { startOtherDockerd } from "../../../support/other-dockerd.ts";
@@ -188,10 +187,8 @@ describe.skipIf(because(whyNot))("deploying a build from anywhere", { timeout: 3
       ]);
       writeFileSync(join(directory, "users"), formatUsers(Object.fromEntries(entries)));
       setDefaultCACertificates([cluster.ca.certificates.all]);
-      const secretsKeyFile = join(directory, "secrets.key");
-      writeFileSync(secretsKeyFile, newKeyFile(0));
       marathon = await marathonWithoutMesos({
-        secretsKeyFile,
+        secretsKeyFile: cluster.secretsKeyFile,
         tls: HostTls.in(directory),
         registrySettingsFile: settingsFile,
       });

@@ -34,7 +34,7 @@ async function addAgent(hostname: string, { hasImage = false, hasDocker = true }
   if (hasImage) writeFileSync(present, "");
   docker.answer(
     `"image inspect -f [{{json .Config}}"*) [ -e ${present} ] || { echo "Error: No such image" >&2; exit 1; }
-      echo '[{"Cmd": ["${hostname}"]}, null]';;`,
+      echo '[{"Cmd": ["${hostname}"]}, null, "sha256:1"]';;`,
     `"image inspect -f {{json .}} "*) [ -e ${present} ] && echo '{"Architecture": "arm64"}';;`,
     `"pull "*) until [ -e ${mayFinish} ] || [ ! -d ${docker.folder} ]; do sleep 0.05; done; : >${present};;`,
   );
