@@ -24,9 +24,9 @@ export abstract class Platform {
   }
 
   /** Deploys the project, and returns whether the command succeeded. */
-  up(project: object): Promise<boolean> {
+  up(project: object, { isConfirmed = false } = {}): Promise<boolean> {
     this.write("compose.yml", JSON.stringify(project).replaceAll("$", "$$$$"));
-    return this.deploy().then(
+    return this.deploy(isConfirmed).then(
       (output) => {
         this.output = output;
         return true;
@@ -38,7 +38,7 @@ export abstract class Platform {
     );
   }
 
-  protected abstract deploy(): Promise<string>;
+  protected abstract deploy(isConfirmed: boolean): Promise<string>;
   /** Runs a shell command in the service's container, and returns its output. */
   abstract exec(service: string, command: string): Promise<string>;
   abstract remove(): Promise<unknown>;
@@ -66,8 +66,8 @@ export class DockerCompose extends Platform {
 }
 
 export class Cluster extends Platform {
-  protected deploy() {
-    return this.example.succeed("app", "deploy", this.directory);
+  protected deploy(isConfirmed: boolean) {
+    return this.example.succeed("app", "deploy", this.directory, ...(isConfirmed ? ["--yes"] : []));
   }
 
   async exec(service: string, command: string) {

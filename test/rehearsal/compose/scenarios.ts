@@ -135,7 +135,7 @@ const oneShots: Scenario = async (platform, { busybox }) => {
   const first = await lines("rows");
   await platform.up(project("first"));
   const again = (await lines("rows")).slice(first.length);
-  const isReplaced = await platform.up(project("second"));
+  const isReplaced = await platform.up(project("second"), { isConfirmed: true });
   return {
     "first start: one-shot services that ran": first,
     "unchanged redeploy: one-shot services that ran": again,
