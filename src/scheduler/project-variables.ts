@@ -18,6 +18,8 @@ export const variablesSchema = z.object({
   values: record(record(z.string())),
   /** The variables that `env set` or, without a value, `env unset` changed. `replaced` has hashes of earlier values. */
   overrides: record(z.object({ value: z.string().optional(), replaced: z.array(z.string()) })),
+  /** For each secret that a deploy supplied, a hash of that machine and directory. */
+  suppliers: record(z.string()),
   /** By service name. */
   services: record(serviceSchema),
   /** The variables that shape more than values, each with a key that uses it, such as `services.web.image`. */
@@ -36,6 +38,7 @@ export const noVariables: ProjectVariables = {
   format: 1,
   values: {},
   overrides: {},
+  suppliers: {},
   services: {},
   shaping: {},
   scoped: [],

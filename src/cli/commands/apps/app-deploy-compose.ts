@@ -143,7 +143,7 @@ async function deployTranslation(call: AppCommandContext, release: Release): Pro
   const node = { kind: "map", entries: [], span: { file: project.file, line: 1, column: 1 } } as const;
   const hide = projectMask(project);
   const shown = (text: string): string => hide(withAppIds(text, release));
-  const risks = warnOfProjectRisks(call, release);
+  const risks = [...release.variables.risks, ...warnOfProjectRisks(call, release)];
   const note = unsavedFilesNote(release);
   if (note !== undefined) io.stderr(`note: ${stripControls(note)}\n`);
   const query = {

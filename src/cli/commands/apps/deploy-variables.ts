@@ -13,6 +13,7 @@ import { idSegment } from "../../../cluster/compose/translate-project.ts";
 import { readWithVariables } from "../../../cluster/compose/variables/read-with-variables.ts";
 import { badUsage } from "../../options/parse-options.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
+import { warn } from "./app-warnings.ts";
 import { projectRequestOf, readNamedProject } from "./compose-project.ts";
 import { originMarksOf } from "./release-origin.ts";
 import { parseAssignments, parseNames } from "./variable-arguments.ts";
@@ -21,6 +22,8 @@ export interface DeployedProject {
   readonly project: Project;
   /** To store with the release. */
   readonly values: readonly SecretValue[];
+  /** For `deployApps`. */
+  readonly risks: readonly string[];
   /** Returns the release's query parameters, given the secret that holds `values`. */
   query(secret: string | undefined): Record<string, string>;
 }
@@ -35,7 +38,7 @@ export async function readDeployedProject(call: AppCommandContext): Promise<Depl
         undefined,
         "pass them in the environment, or with --env-file",
       );
-    return { project: await readNamedProject(call), values: [], query: () => ({}) };
+    return { project: await readNamedProject(call), values: [], risks: [], query: () => ({}) };
   }
   const assigned = [...parseAssignments(options.all("set"))];
   const released = assigned.flatMap(([name, value]) => (value === undefined ? name : []));
@@ -45,21 +48,33 @@ export async function readDeployedProject(call: AppCommandContext): Promise<Depl
   ]);
   let claim: Record<string, string> = {};
   let stored: StoredVariables = { id: "", release: 0, deployed: {} };
-  const { project, variables, filled, stale } = await readWithVariables(projectRequestOf(call), {
-    changes,
-    released,
-    async fetch({ name, namedBy }, directory) {
-      claim = { project: name, namedBy, marks: (await originMarksOf(directory, io)).join() };
-      stored = await fetchVariables(marathon, `/${idSegment(name)}`, claim);
-      return stored;
+  const { project, variables, filled, stale, replaced, contested } = await readWithVariables(
+    projectRequestOf(call),
+    {
+      changes,
+      released,
+      async fetch({ name, namedBy }, directory) {
+        claim = { project: name, namedBy, marks: (await originMarksOf(directory, io)).join() };
+        stored = await fetchVariables(marathon, `/${idSegment(name)}`, claim);
+        return stored;
+      },
     },
-  });
+  );
   const named = (names: readonly string[]): string => stripControls(joinTruncated(names, 10));
   if (filled.length > 0) io.stdout(`Using the cluster's value of ${named(filled)}.\n`);
+  if (replaced.length > 0) io.stdout(`This release changes the value of ${named(replaced)}.\n`);
   if (stale.length > 0)
     io.stderr(`note: ignoring this machine's value of ${named(stale)}, which provision env has replaced\n`);
+  const risks = contested.flatMap((name) =>
+    warn(
+      call,
+      `this machine's file has another ${name} than the one that was deployed from elsewhere. If yours is stale or for development, remove it from the file`,
+      `replace the cluster's ${name} with this machine's`,
+    ),
+  );
   return {
     project,
+    risks,
     values: variablesValue(variables),
     query: (secret) => ({ ...claim, ...variablesQuery(stored, secret, [...changes.keys(), ...released]) }),
   };

@@ -13,15 +13,18 @@ import { withSecretNames } from "../../../cluster/compose/translation.ts";
 import { changeServices } from "../../../cluster/compose/variables/change-services.ts";
 import {
   type Changes,
+  looksSecret,
   valuesNamed,
   withChanges,
   withOverrides,
 } from "../../../cluster/compose/variables/overrides.ts";
+import { isComposeService } from "../../../scheduler/compose-service-label.ts";
+import { parentOf } from "../../../scheduler/marathon/model/path-id.ts";
 import { maxSecretBytes } from "../../../scheduler/marathon/secrets/secret-name.ts";
 import { listVariables, type ProjectVariables } from "../../../scheduler/project-variables.ts";
 import type { CliIo } from "../../io.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
-import { deployApps } from "./app-deploy.ts";
+import { deployApps, fetchCurrentApps } from "./app-deploy.ts";
 import { exitCodeOf } from "./app-follow.ts";
 import { warn } from "./app-warnings.ts";
 import { namedProject, unstoredError } from "./env-list.ts";
@@ -100,7 +103,10 @@ async function release(
       startedAt,
       release: { localUser: localUser(), ...variablesQuery(stored, names.at(-1), [...changes.keys()]) },
       prepare: async () => void (await storeSecretValues(marathon, { group: id, values })),
-      risks,
+      risks: [
+        ...risks,
+        ...(isDeployed || listVariables(before).length > 0 ? [] : await warnOfTypo(call, id)),
+      ],
     },
   );
   const code = exitCodeOf(result);
@@ -109,6 +115,19 @@ async function release(
     if (changes.has(name) && services.length === 0)
       io.stdout(`${unusedText({ id, isDeployed }, name, before)}\n`);
   return code;
+}
+
+/** Variables may precede a project's first deploy, so only an ID that resembles another project's is suspect. */
+async function warnOfTypo(call: AppCommandContext, id: string): Promise<readonly string[]> {
+  const projects = (await fetchCurrentApps(call, ["/"]))
+    .filter(isComposeService)
+    .map((app) => parentOf(app.id));
+  const near = closestMatch(id, projects);
+  return warn(
+    call,
+    near && `there is no project ${id}; did you mean ${near}?`,
+    `store variables for a new project ${id}`,
+  );
 }
 
 function checkChange(
@@ -146,7 +165,7 @@ function copiesOf({ values }: ProjectVariables, changes: Changes): readonly (rea
   );
   return [...changes].flatMap(([name, value]) => {
     const [old = ""] = valuesNamed(values, name);
-    if (old.length < minCopiedChars || old === value || !/pass|pw|secret|token|key/i.test(name)) return [];
+    if (old.length < minCopiedChars || old === value || !looksSecret(name)) return [];
     return [...others].flatMap(([other, text]) => (text.includes(old) ? [[other, name] as const] : []));
   });
 }

@@ -76,3 +76,31 @@ export function mergeValues(stored: Pick<ProjectVariables, "values" | "overrides
   }
   return { values: withOverrides(values, overrides), overrides, stale, conflicts };
 }
+
+export const looksSecret = (name: string): boolean => /pass|pw(?!d)|secret|token|key/i.test(name);
+
+export interface Replacements extends Pick<ProjectVariables, "suppliers"> {
+  /** The variables whose stored value changes. */
+  readonly replaced: readonly string[];
+  /** The secrets among them that another checkout supplied. This one's files may be for development, or stale. */
+  readonly contested: readonly string[];
+}
+
+/** `checkout` identifies this machine and directory. */
+export function findReplacements(before: ProjectVariables, values: Sourced, checkout: string): Replacements {
+  const changed = Object.entries(values).flatMap(([source, own]) =>
+    Object.entries(own)
+      .map(([name, value]) => ({ name, value, old: ownEntry(before.values[source] ?? {}, name) }))
+      .filter(
+        ({ name, value, old }) => value !== old && (old || !valuesNamed(before.values, name).includes(value)),
+      ),
+  );
+  const replaced = [...new Set(changed.flatMap(({ name, old }) => (old ? name : [])))];
+  const supplier = hashOf(checkout);
+  const supplied = changed.filter(({ name }) => looksSecret(name)).map(({ name }) => [name, supplier]);
+  return {
+    replaced,
+    contested: replaced.filter((name) => (ownEntry(before.suppliers, name) ?? supplier) !== supplier),
+    suppliers: { ...before.suppliers, ...Object.fromEntries(supplied) },
+  };
+}

@@ -1,5 +1,6 @@
 /** Reads a project with the variables that the cluster stores for it, and returns those that its release is to store. */
 import { existsSync } from "node:fs";
+import { hostname } from "node:os";
 import { relative, resolve } from "node:path";
 import { ProvisionError } from "../../../base/errors/errors.ts";
 import { interpolated, noVariables, type ProjectVariables } from "../../../scheduler/project-variables.ts";
@@ -11,7 +12,14 @@ import type { Compose } from "../run-compose.ts";
 import { applyValues, envFileValuesIn } from "./apply-values.ts";
 import { envFilesOf, layersByService, templatesOf } from "./find-uses.ts";
 import type { Values } from "./interpolate.ts";
-import { type Changes, isMachineVariable, mergeValues, withChanges } from "./overrides.ts";
+import {
+  type Changes,
+  findReplacements,
+  isMachineVariable,
+  mergeValues,
+  type Replacements,
+  withChanges,
+} from "./overrides.ts";
 import { namesInEnvFiles, type ProjectName, readLocalValues } from "./read-local-values.ts";
 import { recoverValues } from "./recover-values.ts";
 
@@ -22,7 +30,7 @@ export interface VariablesRequest {
   readonly released: readonly string[];
 }
 
-export interface ProjectWithVariables {
+export interface ProjectWithVariables extends Omit<Replacements, "suppliers"> {
   readonly project: Project;
   readonly variables: ProjectVariables;
   /** The variables that this machine lacks, and for which the cluster has a value. */
@@ -97,9 +105,14 @@ export async function readWithVariables(
       )
       .map(([name]) => name),
   );
+  const { suppliers, replaced, contested } = findReplacements(before, values, `${hostname()}:${directory}`);
+  // The command line and the environment are given for this deploy, but a file may have been lying around.
+  const isDeliberate = (name: string) => changes.has(name) || released.includes(name) || name in request.env;
   return {
     project,
-    variables: { format: 1, values, overrides, ...uses, scoped: local.scoped },
+    replaced,
+    contested: contested.filter((name) => !isDeliberate(name)),
+    variables: { format: 1, values, overrides, suppliers, ...uses, scoped: local.scoped },
     filled: [...new Set(filled)].filter((name) => !changes.has(name)).sort(),
     stale: stale.filter((name) => !changes.has(name)),
   };

@@ -87,6 +87,7 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage))("Compose projects", 
     };
     for (const place of ["laptop", "ci"]) write(`${place}/compose.yml`, project);
     write("laptop/.env", "SECRET_KEY=first-key\nPASSWORD=first-password\nHOST=live\n");
+    write("rotated.env", "SECRET_KEY=rotated\n");
     write("laptop/web.env", "OWN=from-file\n");
   });
   afterAll(async () => {
@@ -103,6 +104,15 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage))("Compose projects", 
     expect(output).toContain("Using the cluster's value of HOST, OWN, PASSWORD, SECRET_KEY, TOKEN.");
     expect(await tasksOf("/shop/web")).toEqual(before);
     expect(inService("web", 'echo "$KEY|$URL|$OWN"')).toBe("first-key|pg://app:first-password@db|from-file");
+  });
+
+  test("another checkout's .env replaces a secret only after a question, and the first one's without", async () => {
+    write("ci/.env", "SECRET_KEY=changeme\n");
+    expect(await refuses("app deploy compose.yml", "ci")).toContain("replace the cluster's SECRET_KEY");
+    rmSync(join(root, "ci/.env"));
+    const output = await succeeds("app deploy compose.yml --dry-run --env-file ../rotated.env", "laptop");
+    expect(output).toContain("This release changes the value of SECRET_KEY.");
+    expect(output).not.toContain("a real run needs");
   });
 
   test("env set releases only the services that use the variables, and no later deploy undoes it", async () => {
@@ -155,6 +165,7 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage))("Compose projects", 
     expect(await refuses("env set /shop/web A=1")).toContain("name /shop");
     expect(await refuses("env set /shop SECRET_KEY")).toContain("the input is empty");
     expect(await refuses("env set KEY=typed-secret")).not.toContain("typed-secret");
+    expect(await refuses("env set /shopp A=1")).toContain("did you mean /shop?");
     expect(await refuses("env list /shpo")).toContain("no project /shpo");
     expect(await succeeds("env set /shop SECRET_KY=1")).toContain("Did you mean SECRET_KEY?");
     await succeeds("app deploy compose.yml --set HOST=next --unset SECRET_KEY", "laptop");
