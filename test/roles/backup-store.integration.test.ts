@@ -106,6 +106,14 @@ describe.skipIf(because(whyNoRegistryCluster ?? whyNoRestic))(
         expect(await converge("m1", "a3 a2 a1", ...flags)).not.toMatch(/^\S+ changed/m);
     });
 
+    test("a store that takes the only master's place keeps the password, also when it gives the place up", async () => {
+      const { password } = recordOn("m1");
+      for (const master of ["a1", "m1"]) {
+        await converge(master, "a1 a2 a3");
+        expect(recordOn("a1").password).toBe(password);
+      }
+    });
+
     test("the replacement of the only master gets the password from the stores, which drop it beside two masters", async () => {
       const { password } = recordOn("m1");
       await converge("m2", "a1 a2 a3");

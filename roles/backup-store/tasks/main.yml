@@ -1,6 +1,6 @@
 - name: Look for the built-in backup repository
   command:
-    argv: [sh, -c, "{{ lookup('file', 'inspect.sh') }}", sh, "{{ backup_store_file }}", "{{ backup_store_dir }}"]
+    argv: [sh, -c, "{{ lookup('file', 'inspect.sh') }}", sh, "{{ backup_store_file }}", "{{ backup_store_dir }}", "{{ backup_store_former_file }}"]
     read_only: true
   register: backup_store_inspected
   check_mode: false

@@ -13,3 +13,10 @@
     state: absent
   diff: false
   when: backup_store_own.record and inventory_hostname not in backup_store_masters + backup_store_serving
+
+- name: Remove the record that the host had in its former role
+  file:
+    path: "{{ backup_store_former_file }}"
+    state: absent
+  diff: false
+  when: backup_store_own.record and backup_store_own.isMember

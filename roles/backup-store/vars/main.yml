@@ -7,6 +7,8 @@ backup_store_members: >-
 backup_store_masters_file: >-
   {{ (marathon_extra_flags | default({})).backup_settings_file | default("/etc/marathon/backup.json") | dirname }}/backup-stores.json
 backup_store_file: "{{ backup_store_masters_file if inventory_hostname in backup_store_masters else backup_store_etc ~ '/stores.json' }}"
+# An agent that has become a master, or the reverse, still has its record here.
+backup_store_former_file: "{{ backup_store_etc ~ '/stores.json' if inventory_hostname in backup_store_masters else backup_store_masters_file }}"
 
 # The output of inspect.sh on this host.
 backup_store_own: "{{ backup_store_inspected.stdout | from_json }}"
