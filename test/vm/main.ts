@@ -256,7 +256,9 @@ const checkCompose = () =>
     const site = await containerOf("/notes/site");
     const page = await ssh(`sudo docker exec ${site} /bin/busybox wget -qO- http://site/notes`);
     assert.equal(page, "from the environment");
-    await ssh(`sudo docker pull "$(sudo docker inspect -f '{{.Config.Image}}' ${site})"`);
+    const { image } = JSON.parse(await provision("app", "show", "/notes/site", "--json")).container.docker;
+    assert.equal(await ssh(`sudo docker inspect -f '{{.Config.Image}}' ${site}`), image);
+    await ssh(`sudo docker pull ${image}`);
   });
 
 /** Runs the command that Marathon would send, through the proxy and the socket's sandbox. */

@@ -206,7 +206,8 @@ async function prepare(
     docker,
     createsOnly: attach !== undefined || files !== undefined,
     kept: label,
-    image: files?.image,
+    // `docker ps` shows the name that a container was created from.
+    image: files?.image === inspected.id ? undefined : files?.image,
     containerId,
     container: info.container ?? { type: "DOCKER" as const },
     command: info.command,
