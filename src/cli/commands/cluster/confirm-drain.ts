@@ -18,7 +18,7 @@ import { volumeTable } from "../../../cluster/operations/volume-text.ts";
 import { confirm } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
 import type { ParsedOptions } from "../../options/parse-options.ts";
-import { confirmDecommission } from "./confirm-decommission.ts";
+import { confirmDecommission, type LeftData } from "./confirm-decommission.ts";
 
 interface PlannedDrain {
   readonly action: "drain" | "decommission";
@@ -28,6 +28,7 @@ interface PlannedDrain {
   readonly isRolling?: boolean;
   readonly options: ParsedOptions;
   readonly io: CliIo;
+  readonly onLeft?: (data: readonly LeftData[]) => void;
 }
 
 /** Lists the apps that a drain cannot move, and asks for confirmation if needed. Returns false if the user declines. */

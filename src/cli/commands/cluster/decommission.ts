@@ -36,6 +36,7 @@ import {
 import { showHelp } from "../../options/show-help.ts";
 import { type PreparedRun, prepareRun } from "../../run/prepare-run.ts";
 import { reportRun } from "../../run/report-run.ts";
+import { backUpLeftData, type LeftData } from "./confirm-decommission.ts";
 import { confirmDrain } from "./confirm-drain.ts";
 import { createAgentMaintenance } from "./maintenance.ts";
 import { moveBackupStoresFrom } from "./move-backup-stores.ts";
@@ -128,7 +129,12 @@ async function decommissionHosts(
       leaving_units: Object.fromEntries(found.map((each) => [each.host, unitsOn(prepared, each)])),
     },
   );
-  const stop = (): Promise<number> => reportRun({ ...prepared, request }, options, io);
+  const left: LeftData[] = [];
+  const stop = async (): Promise<number> => {
+    if (!prepared.request.check)
+      await backUpLeftData(createAgentMaintenance(prepared, options, io), { options, io }, left);
+    return await reportRun({ ...prepared, request }, options, io);
+  };
   const running = found
     .filter((each) =>
       each.services.some(({ service, state }) => service === "mesos-slave" && state === "active"),
@@ -140,6 +146,7 @@ async function decommissionHosts(
       running,
       options,
       io,
+      onLeft: (data) => left.push(...data.filter(({ host }) => running.includes(host))),
     }))
   )
     return exitCodes.nothingRun;

@@ -26,6 +26,7 @@ const newWorld = () => ({
   done: [] as string[],
   told: {} as Record<string, unknown>,
   runCode: 0,
+  backupCode: 0,
   immovable: { outages: [], volumes: [], hostPaths: [] } as object,
   duringRun: (): void => undefined,
   lock: new AbortController(),
@@ -131,6 +132,12 @@ vi.mock("../../../../src/cluster/operations/maintenance/drain-agents.ts", async 
 vi.mock("../../../../src/cluster/client/volume-operations.ts", async (real) => ({
   ...(await real<object>()),
   fetchSnapshots: async () => [{ id: "1", volumeIds: ["v1"] }],
+}));
+vi.mock("../../../../src/cli/commands/marathon/volume-data.ts", () => ({
+  runVolumeRequest: async (_call: unknown, { action, target }: { action: string; target: string }) => {
+    await record(`${action} ${target}`);
+    return world.backupCode;
+  },
 }));
 vi.mock("../../../../src/cluster/probe/probe-hosts.ts", () => ({
   probeHosts: async ({ hosts, services, ...more }: Record<"hosts" | "services", { name: string }[]>) => {
@@ -257,6 +264,21 @@ describe("when apps cannot move to another agent,", () => {
     async (words, state, code) => {
       withVolume(state);
       expect((await provision(words)).code).toBe(code);
+    },
+  );
+
+  test.each([
+    [0, "", ["drain", "backup", "run"]],
+    [2, "", ["drain", "backup", "offer"]],
+    [2, " --allow-data-loss", ["drain", "backup", "run"]],
+  ])(
+    "decommission backs up the data that stays behind after the drain (backup's exit code %i, flags '%s')",
+    async (backupCode, flags, steps) => {
+      withVolume("attached");
+      Object.assign(world, { backupCode, running: { s2: ["mesos-slave"] } });
+      const { code } = await provision(`decommission s2 --yes${flags}`);
+      expect(world.done.flatMap((step) => /^(?:drain|backup|run|offer)\b/.exec(step) ?? [])).toEqual(steps);
+      expect(code === 0).toBe(steps.includes("run"));
     },
   );
 
