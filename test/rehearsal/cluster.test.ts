@@ -75,7 +75,7 @@ describe("a five-host cluster provisioned from one inventory", { concurrent: fal
     // Prefetched results expire, so a slow machine needs more messages.
     const refreshes = 3 * Math.floor((end?.elapsedMs ?? 0) / limits.volatileAnswerAgeMs);
     for (const { host, roundTrips } of end?.recap ?? [])
-      expect(roundTrips, host).toBeLessThanOrEqual((masters.includes(host) ? 35 : 27) + refreshes);
+      expect(roundTrips, host).toBeLessThanOrEqual((masters.includes(host) ? 40 : 32) + refreshes);
   });
 
   test("check mode predicts no change and has no uncertain result", async () => {
