@@ -31,7 +31,7 @@ async function convert(files: Record<string, string>) {
     Dockerfile: "FROM scratch\n",
     ...files,
   });
-  const argv = ["app", "convert", "--routed", ...Object.keys(files)];
+  const argv = ["app", "convert", ...Object.keys(files)];
   const { code, errors } = await runInProcess(directory, argv, { ...composeEnv, HOME: directory });
   return { code, errors };
 }

@@ -50,11 +50,7 @@ export const serviceKeys: readonly KeyRow[] = [
     "works",
     "stored as secrets and mounted as files",
   ],
-  [
-    "ports.target expose",
-    "limited",
-    "reachable by service name; without `cluster_network: routed`, UDP in `expose` gets a warning, and more than 100 ports are rejected",
-  ],
+  ["ports.target expose", "works", "reachable by service name"],
   ["ports.published", "limited", "open on every host; a port that is taken is replaced, with a warning"],
   ["ports.host_ip", "limited", "any address but `0.0.0.0` and `::` makes the port internal, with a warning"],
   ["ports.protocol", "limited", "UDP takes a fixed port on one agent, with a warning; SCTP is rejected"],
@@ -177,7 +173,7 @@ export const serviceKeys: readonly KeyRow[] = [
   [
     "deploy.endpoint_mode",
     "limited",
-    "`dnsrr` resolves the name to the containers' [real addresses](network.md#names); without `cluster_network: routed`, it gets a warning",
+    "`dnsrr` resolves the name to the containers' [real addresses](network.md#names)",
   ],
   [
     "deploy.placement.constraints",

@@ -14,16 +14,14 @@ const none: ServiceNetwork = { labels: {}, parameters: [] };
 
 /** `keepsAddress` is true if the service has data, and its old instance always stops before the new one starts. */
 export function translateNetwork(context: ServiceContext, keepsAddress: boolean): ServiceNetwork {
-  const { service, settings, facts, warn, reject } = context;
+  const { service, settings, warn, reject } = context;
   const { endpoint_mode: given } = service.deploy ?? {};
   if (given !== undefined && given !== "vip" && given !== "dnsrr") {
     reject("deploy.endpoint_mode", `unknown mode "${given}"; use vip or dnsrr`);
     return none;
   }
-  if (!facts.isRouted || !hasBridge(context)) {
-    const reason = hasBridge(context)
-      ? "it needs cluster_network: routed"
-      : `the service has network_mode: ${service.network_mode}`;
+  if (!hasBridge(context)) {
+    const reason = `the service has network_mode: ${service.network_mode}`;
     if (given === "dnsrr") warn("deploy.endpoint_mode", `dnsrr is ignored: ${reason}`);
     if (settings.admit !== undefined) warn("x-provision.admit", `ignored: ${reason}`);
     return none;

@@ -51,7 +51,7 @@ export function translatePorts(
 
 /** `owners` has the service ports that are taken, and receives this service's. */
 function portsOf(context: ServiceContext, text: string, owners: Map<number, string>): ServicePorts {
-  const { name, appId, service, facts, warn, reject } = context;
+  const { name, appId, warn, reject } = context;
   const isBridged = hasBridge(context);
   const open = isBridged ? publishedPorts(context) : [];
   const hostsByIndex = assignHosts(context, open);
@@ -69,29 +69,19 @@ function portsOf(context: ServiceContext, text: string, owners: Map<number, stri
         !endpoints.some(({ protocol, containerPort }) => protocol === "tcp" && containerPort === port),
     )
     .sort((a, b) => a - b)
-    // On the routed network, a port is reachable without a mapping.
-    .slice(0, facts.isRouted ? Math.max(0, maxPorts - endpoints.length) : undefined);
+    // A port is reachable without a mapping.
+    .slice(0, Math.max(0, maxPorts - endpoints.length));
   const all = [
     ...endpoints,
     ...closed.map((containerPort) => ({ containerPort, protocol: "tcp", port: undefined })),
   ];
   if (all.length > maxPorts) {
     reject(
-      service.ports ? "ports" : "expose",
+      "ports",
       `${all.length} ports exceed the limit of ${maxPorts}; list fewer, or use network_mode: host`,
     );
     return { mappings: [], endpoints: [] };
   }
-  if (
-    all.length === 0 &&
-    !facts.isRouted &&
-    context.image !== undefined &&
-    new RegExp(`(?:=|@|//)${anyOf(names)}(?![\\w.-])`, "i").test(text)
-  )
-    warn(
-      "expose",
-      `the name ${name} does not resolve, because no port is known; if other services connect to it, list its ports here`,
-    );
   const suffix = groupSuffixOf(parentOf(appId));
   const mappings = all.map(({ containerPort, protocol, port = 0 }, index) => {
     const isRepeat = all
@@ -124,7 +114,7 @@ export const hasBridge = ({ service }: ServiceContext): boolean =>
   service.network_mode !== "host" && service.network_mode !== "none";
 
 /** Returns the ports that are open to outside clients, TCP first. */
-function publishedPorts({ service, facts, warn, reject }: ServiceContext): readonly Port[] {
+function publishedPorts({ service, warn, reject }: ServiceContext): readonly Port[] {
   const open = (service.ports ?? []).filter(
     ({ host_ip = "", protocol = "tcp", mode, target, published = target }) => {
       if (protocol !== "tcp" && protocol !== "udp") {
@@ -132,12 +122,10 @@ function publishedPorts({ service, facts, warn, reject }: ServiceContext): reado
         return false;
       }
       const isOpen = ["", "0.0.0.0", "::"].includes(host_ip);
-      const reach =
-        protocol === "tcp" || facts.isRouted ? "reachable only inside the cluster" : "unreachable";
       if (!isOpen)
         warn(
           "ports.host_ip",
-          `a ${protocol.toUpperCase()} port that is bound to ${host_ip} is ${reach}; to open it to everyone, remove the address`,
+          `a ${protocol.toUpperCase()} port that is bound to ${host_ip} is reachable only inside the cluster; to open it to everyone, remove the address`,
         );
       else if (protocol === "udp")
         warn(
@@ -182,13 +170,7 @@ function claim(
   return owner === undefined ? port : undefined;
 }
 
-function declaredPorts({ service, image, facts, warn }: ServiceContext): readonly number[] {
-  for (const text of service.expose ?? [])
-    if (!facts.isRouted && /\/(?!tcp)/.test(text))
-      warn(
-        "expose",
-        `${text} is not reachable by name: service names carry only TCP, unless cluster_network is routed`,
-      );
+function declaredPorts({ service, image }: ServiceContext): readonly number[] {
   const mapped = (service.ports ?? []).map(({ target, protocol = "tcp" }) => `${target}/${protocol}`);
   return [...mapped, ...(service.expose ?? []), ...(image?.exposedPorts ?? [])].flatMap((text) => {
     const [, first, last = first] = /^(?:\d+:)?(\d{1,5})(?:-(\d{1,5}))?(?:\/tcp)?$/.exec(text) ?? [];

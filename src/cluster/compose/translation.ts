@@ -34,8 +34,6 @@ export interface Facts {
   readonly volumes?: readonly string[];
   /** Ports that the cluster uses in addition to the default ones. */
   readonly reservedPorts?: readonly number[];
-  /** The cluster has `cluster_network: routed`. */
-  readonly isRouted?: boolean;
   /** The group of a preview, in place of the project's own. Only `translatePreview` sets it. */
   readonly previewId?: string;
 }

@@ -4,11 +4,11 @@ import { problemText } from "../../../src/cluster/compose/translation.ts";
 
 const volumes = [{ type: "volume", source: "data", target: "/data" }];
 
-function translate(service, isRouted = true) {
+function translate(service) {
   const model = { name: "shop", services: { db: { image: "db:1", ...service } }, volumes: { data: {} } };
   const origins = { db: { literals: [], substituted: {}, relativeMounts: [] } };
   const project = { file: "compose.yml", directory: "/shop", model, origins, variables: {}, warnings: [] };
-  const { group, problems } = translateProject(project, { paths: new Map(), isRouted });
+  const { group, problems } = translateProject(project, { paths: new Map() });
   return { app: group.apps[0], problems: problems.map(problemText) };
 }
 
@@ -41,19 +41,6 @@ test.each([
 test("UDP and large port ranges need no warning", () => {
   const { app, problems } = translate({ expose: ["53/udp", "10000-20000"] });
   expect([problems, app.container.portMappings.length]).toEqual([[], 100]);
-});
-
-test("without the routed network, the app is as before, and its settings get a warning", () => {
-  const { app, problems } = translate(
-    { deploy: { endpoint_mode: "dnsrr" }, "x-provision": { admit: "*" } },
-    false,
-  );
-  expect(app).toEqual(translate({}, false).app);
-  expect(JSON.stringify(app)).not.toMatch(/endpoint|SERVICE_NAMES/i);
-  expect(problems).toEqual([
-    "services.db.deploy.endpoint_mode: dnsrr is ignored: it needs cluster_network: routed",
-    "services.db.x-provision.admit: ignored: it needs cluster_network: routed",
-  ]);
 });
 
 test.each([

@@ -247,13 +247,6 @@ describe("ports", () => {
     expect(warnings.slice(-2)).toEqual(containing("/shop2/a uses port 3000", "/shop/a uses port 3001"));
     expect(errors).toEqual([]);
   });
-
-  test("a service with no known ports gets a warning if another service refers to it by host name", () => {
-    const services = "{db: {}, web: {environment: {DB: db}}}";
-    expect(translate(services, { images: { db: {}, web: {} } }).warnings).toEqual(
-      containing("the name db does not resolve"),
-    );
-  });
 });
 
 describe("a mount from the project", () => {

@@ -17,8 +17,7 @@ const serviceNameLabel = /^(?:VIP_\d+|PROVISION_COMPOSE_SERVICE|PROVISION_SERVIC
 
 export async function convertProject(call: LocalContext): Promise<number> {
   const project = await readNamedProject(call);
-  const facts = { paths: await readPaths(project), isRouted: call.options.has("routed") };
-  const translation = translateProject(project, facts);
+  const translation = translateProject(project, { paths: await readPaths(project) });
   reportProblems(call, project, translation);
   const hide = projectMask(project);
   const hidden = (key: string, value: unknown): unknown =>

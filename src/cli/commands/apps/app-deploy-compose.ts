@@ -7,7 +7,6 @@ import { joinTruncated } from "../../../base/text/join-truncated.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
 import { fetchIngress } from "../../../cluster/client/ingress-client.ts";
 import { type App, OutcomeUnknownError } from "../../../cluster/client/marathon-client.ts";
-import { hasRoutedNetwork } from "../../../cluster/client/routed-network.ts";
 import { storeSecretValues } from "../../../cluster/client/secret-values.ts";
 import { fetchVolumes } from "../../../cluster/client/volume-client.ts";
 import { translatePreview } from "../../../cluster/compose/preview/translate-preview.ts";
@@ -37,14 +36,9 @@ import { releaseTimeoutOf } from "./release-timeout.ts";
 
 export async function deployProject(call: AppCommandContext): Promise<number> {
   const startedAt = Date.now();
-  const [{ project, ...variables }, [apps, ingress, volumes = [], isRouted]] = await allOrErrors([
+  const [{ project, ...variables }, [apps, ingress, volumes = []]] = await allOrErrors([
     readDeployedProject(call),
-    Promise.all([
-      fetchCurrentApps(call, ["/"]),
-      fetchIngress(call.marathon),
-      fetchVolumes(call.marathon),
-      hasRoutedNetwork(call.marathon),
-    ]),
+    Promise.all([fetchCurrentApps(call, ["/"]), fetchIngress(call.marathon), fetchVolumes(call.marathon)]),
   ]);
   // Before the builds, during which the files may change.
   const [paths, commit] = await Promise.all([readPaths(project), commitOf(project.directory, call.io)]);
@@ -53,7 +47,6 @@ export async function deployProject(call: AppCommandContext): Promise<number> {
   const facts: Facts = {
     paths,
     apps,
-    isRouted,
     volumes: volumes.filter(({ group }) => group === id).map(({ containerPath }) => containerPath),
     reservedPorts: ingress === undefined ? [] : [ingress.port, ...(ingress.reservedPorts ?? [])],
   };

@@ -116,11 +116,7 @@ const subcommands: Readonly<Record<string, Subcommand | LocalSubcommand>> = {
   convert: {
     takes: "FILE…",
     summary: "Print the group that a Docker Compose file and its overrides become; needs no cluster",
-    specs: [
-      ...composeOptions,
-      { long: "routed", yieldsPrefix: true, help: "translate for a cluster with cluster_network: routed" },
-      { long: "json", help: "print JSON instead of YAML" },
-    ],
+    specs: [...composeOptions, { long: "json", help: "print JSON instead of YAML" }],
     loadLocal: async () => (await import("./app-convert.ts")).convertProject,
   },
   promote: {

@@ -6,7 +6,6 @@ import { exitCodes } from "../../../base/errors/exit-codes.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
 import { requirePrimary, sendDatabaseCommand } from "../../../cluster/client/database-client.ts";
 import { MarathonClient, MarathonRejectedError } from "../../../cluster/client/marathon-client.ts";
-import { hasRoutedNetwork } from "../../../cluster/client/routed-network.ts";
 import { formatAnyError } from "../../../provisioning/reporting/format-error.ts";
 import { isComposeService } from "../../../scheduler/compose-service-label.ts";
 import { isDatabaseApp } from "../../../scheduler/databases.ts";
@@ -45,7 +44,7 @@ export async function importDatabase(call: AppCommandContext): Promise<number> {
   if (!(await confirm(call, { action: `import ${id}`, question: "Import?" }))) return exitCodes.nothingRun;
   const progress = { isFrozen: false };
   try {
-    await startImportApp(call, app, await hasRoutedNetwork(marathon));
+    await startImportApp(call, app);
     const replaced = await load(call, id, file, progress);
     const next = `Add x-provision: {database: postgres} to the service, use an image of PostgreSQL ${majorVersion}, and deploy the project now.`;
     const kept = replaced === undefined ? [] : [`The replaced database is kept as ${replaced}.`];

@@ -16,7 +16,7 @@ import type { AppCommandContext } from "../marathon/app-command-context.ts";
 export const importAppId = (id: string): string => `${id}.import`;
 
 /** Returns an idle database app with the image, the variables and the secret files of `app`. */
-function importAppOf(app: App, isRouted: boolean): JsonObject {
+function importAppOf(app: App): JsonObject {
   const { env, secrets, container } = app as unknown as Record<string, JsonObject | undefined>;
   const { parameters = [], ...docker } = (container?.["docker"] ?? {}) as JsonObject;
   const kept = (parameters as readonly JsonObject[]).filter(({ key }) =>
@@ -46,16 +46,17 @@ function importAppOf(app: App, isRouted: boolean): JsonObject {
     upgradeStrategy: { minimumHealthCapacity: 0, maximumOverCapacity: 0, maxFailures: 3 },
     labels: {
       [databaseLabel]: databaseEngine,
-      ...(isRouted && { [serviceNamesLabel]: name, [endpointModeLabel]: "vip" }),
+      [serviceNamesLabel]: name,
+      [endpointModeLabel]: "vip",
     },
   };
 }
 
 /** Replaces one that an interrupted import has left. */
-export async function startImportApp(call: AppCommandContext, app: App, isRouted: boolean): Promise<void> {
+export async function startImportApp(call: AppCommandContext, app: App): Promise<void> {
   const id = importAppId(app.id);
   const action = `start ${id}`;
-  const request = { action, method: "PUT", body: [importAppOf(app, isRouted)], isChange: true } as const;
+  const request = { action, method: "PUT", body: [importAppOf(app)], isChange: true } as const;
   const started = await call.marathon.ask(
     "/v2/apps?partialUpdate=false&force=true",
     marathonSchemas.started,

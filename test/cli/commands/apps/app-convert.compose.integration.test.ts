@@ -21,13 +21,6 @@ describe.skipIf(because(whyNoCompose))("app convert", () => {
     ]);
   });
 
-  test("translates the routed network's settings only with --routed", async () => {
-    const files = { "compose.yml": "services: {db: {image: db:1, x-provision: {admit: [/reports]}}}" };
-    expect((await convert(files)).errors).toContain("it needs cluster_network: routed");
-    const { text, errors } = await convert(files, "--routed", "--json");
-    expect([JSON.parse(text).apps[0].labels.PROVISION_ADMIT, errors]).toEqual(["/reports", ""]);
-  });
-
   test("never prints a value from .env or env_file, and warns on stderr of one in a command", async () => {
     const { code, text, errors } = await convert(
       {

@@ -67,7 +67,12 @@ test("a database service becomes a client with its names, its init scripts and n
     container: {
       volumes: [{ containerPath: "/docker-entrypoint-initdb.d", unpack: "directory" }],
       portMappings: [{ containerPort: 5432, labels: { VIP_0: "/db.shop:5432", VIP_1: "/pg.shop:5432" } }],
-      docker: { parameters: [{ key: "entrypoint", value: "sh" }] },
+      docker: {
+        parameters: [
+          { key: "entrypoint", value: "sh" },
+          { key: "label", value: "provision.endpoint-mode=vip" },
+        ],
+      },
     },
     internal: true,
     restartPolicy: "always",

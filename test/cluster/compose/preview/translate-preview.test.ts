@@ -24,7 +24,7 @@ function translate(services, { top = {}, spec = {}, paths = {}, volumes = [] } =
     `${id}/${name}`,
     { config: { exposedPorts: [], volumes, entrypoint: ["/start"], cmd: [image] } },
   ]);
-  const facts = { paths: new Map(Object.entries(paths)), images: new Map(images), isRouted: true };
+  const facts = { paths: new Map(Object.entries(paths)), images: new Map(images) };
   const result = translatePreview(project, facts, { id, domain: "p.test", passwordHash: "HASH", ...spec });
   const apps = Object.fromEntries(result.group.apps.map((app) => [app.id.slice(id.length + 1), app]));
   const secretOf = (app, { secret }) =>
