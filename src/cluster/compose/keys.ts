@@ -107,8 +107,8 @@ export const serviceKeys: readonly KeyRow[] = [
   ["volumes.consistency", "works", "has no effect on Linux, as in Compose"],
   [
     "volumes.bind.create_host_path",
-    "limited",
-    "`false` rejects a missing project path, and gets a warning for a path on the agent",
+    "works",
+    "`false` rejects a missing project path, and fails the launch if a path on the agent is missing",
   ],
   [
     "volumes.bind.propagation",

@@ -3,6 +3,7 @@ import { basename, posix } from "node:path";
 import { compact } from "../../base/data/compact.ts";
 import type { JsonObject } from "../../base/data/json.ts";
 import { isSystemPath, pinLabel } from "../../scheduler/marathon/model/host-paths.ts";
+import { requiredPathLabel } from "../../scheduler/mesos/protocol/required-path-label.ts";
 import { deployedVolumeOf, isInside, type PlannedMount, shownPath, writtenMountOf } from "./plan-storage.ts";
 import { type FileGrant, type Mount, replicasOf } from "./project.ts";
 import type { ServiceContext } from "./translation.ts";
@@ -14,25 +15,27 @@ export const translateMounts = (context: ServiceContext, mounts: readonly Planne
   ),
 ];
 
+/** Returns the Docker parameters that fail a launch if a path with `create_host_path: false` is missing on the agent. */
+export const requiredPaths = (
+  context: ServiceContext,
+  mounts: readonly PlannedMount[],
+): { key: string; value: string }[] =>
+  mounts
+    .filter(({ mount, source }) => source.kind === "host" && mustExist(context, mount))
+    .map(({ mount }) => ({ key: "label", value: requiredPathLabel(posix.resolve(mount.target)) }));
+
+const mustExist = ({ project, name }: ServiceContext, mount: Mount): boolean =>
+  mount.bind?.create_host_path === false || writtenMountOf(project, name, mount)?.isRequired === true;
+
 function volumeOf(context: ServiceContext, { mount, source }: PlannedMount): JsonObject | undefined {
   const place = { containerPath: posix.resolve(mount.target), mode: mount.read_only ? "RO" : "RW" };
-  if (
-    mount.bind?.create_host_path === false ||
-    writtenMountOf(context.project, context.name, mount)?.isRequired
-  ) {
-    if (source.kind === "host")
-      context.warn("volumes.bind.create_host_path", "ignored: Docker creates a missing path on the agent");
-    else if (
-      context.facts.paths.get(mount.source ?? "")?.kind === "missing" &&
-      !deployedVolumeOf(context, mount)
-    )
-      context.reject(
-        "volumes.bind.create_host_path",
-        `${shownPath(context.project, mount.source ?? "")} does not exist; create it`,
-      );
-  }
-  // A file that Git ignores is missing in another checkout, such as CI's.
   const isMissing = context.facts.paths.get(mount.source ?? "")?.kind === "missing";
+  if (isMissing && source.kind !== "host" && mustExist(context, mount) && !deployedVolumeOf(context, mount))
+    context.reject(
+      "volumes.bind.create_host_path",
+      `${shownPath(context.project, mount.source ?? "")} does not exist; create it`,
+    );
+  // A file that Git ignores is missing in another checkout, such as CI's.
   if (isMissing && deployedVolumeOf(context, mount)?.["unpack"] !== undefined)
     context.reject(
       "volumes",

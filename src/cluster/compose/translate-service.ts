@@ -13,7 +13,7 @@ import {
   secondsOf,
   upgradeStrategyOf,
 } from "./translate-lifecycle.ts";
-import { translateMounts } from "./translate-mounts.ts";
+import { requiredPaths, translateMounts } from "./translate-mounts.ts";
 import { type ServiceNetwork, translateNetwork } from "./translate-network.ts";
 import { translateOptions } from "./translate-options.ts";
 import { hasBridge, type ServicePorts } from "./translate-ports.ts";
@@ -60,7 +60,11 @@ export function translateService(
       container: withoutEmpty(
         {
           type: "DOCKER",
-          docker: dockerOf(context, [...translateOptions(context, mounts), ...network.parameters]),
+          docker: dockerOf(context, [
+            ...translateOptions(context, mounts),
+            ...requiredPaths(context, mounts),
+            ...network.parameters,
+          ]),
           volumes: translateMounts(context, mounts),
         },
         // Without the empty list, Marathon adds a port, and the deployment waits for the service to listen on it.

@@ -123,6 +123,16 @@ test("create_host_path: false rejects a missing path even if Compose does not pr
   ]);
 });
 
+test("create_host_path: false requires a path on the agent", () => {
+  const { app } = translate(
+    "volumes: [{type: bind, source: /mnt/disk, target: /data/, bind: {create_host_path: false}}]",
+  );
+  expect(app.container.docker.parameters).toContainEqual({
+    key: "label",
+    value: "provision.required-path=/data",
+  });
+});
+
 describe("x-provision.autoscale", () => {
   const scaled = (settings: string, keys = "") =>
     translate(`x-provision: {autoscale: {${settings}}}, ${keys}`);

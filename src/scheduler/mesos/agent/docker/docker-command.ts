@@ -4,6 +4,7 @@ import { isIP } from "node:net";
 import { mayAffectDockerClient } from "../../../../base/process/docker-client-env.ts";
 import { isPlainVariableName } from "../../../../base/text/variable-name.ts";
 import { windowSizeOf } from "../../protocol/container-support.ts";
+import { requiredPathLabel } from "../../protocol/required-path-label.ts";
 import type { Resources } from "../../protocol/resources.ts";
 import type { CommandInfo, ContainerInfo, TaskInfo, Volume } from "../../protocol/task.ts";
 import {
@@ -243,7 +244,14 @@ const volumesOf = ({ volumes = [], docker }: ContainerInfo, directory: string): 
     if (named !== undefined && !named.name?.startsWith("/"))
       return ["--mount", namedMount({ driver, ...named }, volume)];
     const hostPath = named?.name ?? hostPathOf(volume);
-    const inside = within(sandboxInContainer, volume.container_path) + (volume.mode === "RO" ? ":ro" : "");
+    const target = within(sandboxInContainer, volume.container_path);
+    const isRequired = docker?.parameters?.some(({ value }) => value === requiredPathLabel(target));
+    // Unlike -v, --mount does not create a missing path.
+    if (isRequired && hostPath?.startsWith("/")) {
+      const options = volume.mode === "RO" ? ["readonly"] : [];
+      return ["--mount", csvLine(["type=bind", `source=${hostPath}`, `target=${target}`, ...options])];
+    }
+    const inside = target + (volume.mode === "RO" ? ":ro" : "");
     return ["-v", hostPath === undefined ? inside : `${within(directory, hostPath)}:${inside}`];
   });
 

@@ -213,6 +213,20 @@ test("a user network is joined by name and publishes ports; a volume without a h
   expect(line).toContain("-v /data -v /s:/mnt/mesos/sandbox --net shop -p 31000:80 --name");
 });
 
+test("Docker does not create a host path that the container requires", () => {
+  const line = run({
+    container: {
+      type: "DOCKER",
+      volumes: [
+        { container_path: "/data", host_path: "/mnt/disk,1", mode: "RO" },
+        { container_path: "/cache", host_path: "/srv/cache" },
+      ],
+      docker: { image: "img", parameters: [{ key: "label", value: "provision.required-path=/data" }] },
+    },
+  });
+  expect(line).toContain('--mount type=bind,"source=/mnt/disk,1",target=/data,readonly -v /srv/cache:/cache');
+});
+
 test("if a port is exposed for both protocols, TCP is mapped first", () => {
   expect(mapExposedPorts([1, 2], ["53/udp", "53"]).map(({ protocol }) => protocol)).toEqual(["tcp", "udp"]);
 });
