@@ -161,6 +161,7 @@ function contextOf(
     settings: { ...defaults, ...own, data: [...(defaults.data ?? []), ...(own.data ?? [])] },
     image: facts.images?.get(appId)?.config,
     isBuilt: builderOf(project.model, service) !== undefined,
+    note: report("note"),
     warn: report("warning"),
     reject: report("error"),
     secret(wanted, source) {

@@ -39,7 +39,7 @@ export interface Facts {
 }
 
 export interface Problem {
-  readonly severity: "error" | "warning";
+  readonly severity: "error" | "warning" | "note";
   /** Absent for a top-level key. */
   readonly service?: string | undefined;
   /** Such as `deploy.mode`. Empty for Compose's own warnings. */
@@ -65,6 +65,8 @@ export interface Endpoint {
   readonly published: number | undefined;
   /** The port on the hosts. Undefined if Marathon assigns it. */
   readonly port: number | undefined;
+  /** Only its host names lead to it from outside. */
+  readonly isInternal?: boolean | undefined;
   /** The host names from `x-provision`. */
   readonly hosts: readonly string[];
 }
@@ -110,6 +112,8 @@ export interface ServiceContext {
   readonly settings: Settings;
   readonly image: ImageConfig | undefined;
   readonly isBuilt: boolean;
+  /** Reports a decision that needs no action. */
+  note(key: string, text: string): void;
   warn(key: string, text: string): void;
   reject(key: string, text: string): void;
   /** Declares a secret of the app, and returns its key. The source is a value to store or the name of a secret. */

@@ -16,12 +16,18 @@ export const certificateHostCondition = (host: string): string =>
     : hostCondition(host);
 
 /** The access and rewrite rules for HTTP requests. */
-export const httpRules = ({ settings }: AppPort): readonly string[] => [
-  ...denials(settings, "http-request deny"),
-  ...rewrites(settings),
+export const httpRules = (port: AppPort): readonly string[] => [
+  ...denials(port.settings, "http-request deny"),
+  ...passwordRules(port),
+  ...rewrites(port.settings),
 ];
 
-/** Like `httpRules`, plus the redirects and authentication that apply to requests routed by host name. */
+function passwordRules(port: AppPort): readonly string[] {
+  const { auth } = port.settings;
+  return auth ? [`http-request auth realm '${auth.realm}' if !{ http_auth(${userList(port)}) }`] : [];
+}
+
+/** Like `httpRules`, plus the redirects that apply to requests routed by host name. */
 export function ingressRules(port: AppPort, isCertified: boolean): readonly string[] {
   const { settings } = port;
   const rules = denials(settings, "http-request deny");
@@ -31,10 +37,7 @@ export function ingressRules(port: AppPort, isCertified: boolean): readonly stri
   // redirect would keep that port, which has no TLS.
   if (isCertified && settings.redirectsToHttps !== false)
     rules.push(httpsRedirect(308, "{ var(txn.certified) -m found } !{ req.hdr(host) -m sub : }"));
-  if (settings.auth !== undefined) {
-    const isKnown = `{ http_auth(${userList(port)}) }`;
-    rules.push(`http-request auth realm '${settings.auth.realm}' if ${byHost} !${isKnown}`);
-  }
+  rules.push(...passwordRules(port));
   if (settings.rootPath !== undefined)
     rules.push(
       `http-request redirect code 301 location ${literal(settings.rootPath)} if ${byHost} { path / }`,
