@@ -36,7 +36,7 @@ export function planPreparation(
 ): Preparation {
   const added: StoredValue[] = [];
   const cleanOf = (app: JsonObject): string | undefined =>
-    previewSettingsOf(project.model.services[serviceOf(app)] ?? {}, "service").clean;
+    previewSettingsOf(project.model.services[serviceOf(app)] ?? {}, "service").clean || undefined;
   const oneShotOf = (app: JsonObject, command: readonly string[]): JsonObject => {
     const variables = { PROVISION_DB_PASSWORD: password, PROVISION_CLEAN: cleanOf(app) ?? ":" };
     const sources = Object.entries(variables).map(([label, text]) => {
