@@ -47,12 +47,14 @@ const projectPreview = z
       ),
     expires: seconds.refine((value) => value >= 60 && value <= maxPreviewSeconds, "must be from 1m to 90d"),
     public: flag,
+    shared: listOf(z.string()),
   })
   .partial();
+const cleanRule = "must be a shell command, or false";
 const servicePreview = z
   .strictObject({
     skip: flag,
-    clean: z.string("must be a shell command").regex(/\S/, "must be a shell command"),
+    clean: z.union([z.literal(false), z.string().regex(/\S/, cleanRule)], cleanRule),
   })
   .partial()
   .refine(
