@@ -193,6 +193,3 @@ Outputs:
 
       [all:vars]
       ansible_user=ubuntu
-      cluster_close_task_ports=true
-      cluster_network=routed
-      cluster_isolate_projects=true

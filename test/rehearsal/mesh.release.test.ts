@@ -31,11 +31,10 @@ async function command(...args: string[]) {
 }
 const run = (...args: string[]) => command("run", "--json", ...args);
 
-function writeInventory(agents: readonly string[], mode = "routed"): void {
-  const groups = `[mesos_masters]\nmaster zoo_id=1\n[mesos_slaves]\n${agents.join("\n")}\n`;
+function writeInventory(agents: readonly string[]): void {
   writeFileSync(
     file("cluster.ini"),
-    `${groups}[all:vars]\ncluster_network=${mode}\ncluster_close_task_ports=true\n`,
+    `[mesos_masters]\nmaster zoo_id=1\n[mesos_slaves]\n${agents.join("\n")}\n`,
   );
 }
 
@@ -172,23 +171,5 @@ test("containers stay connected without a master, and a rebooted agent rejoins t
   await hosts.start("master");
   await expectConnected();
   await expect.poll(fetchFromIngress, settling).toMatch(/^[0-9a-f]{12}$/);
-  expect(changesOf(await run())).toEqual([]);
-});
-
-test("the way back keeps the mesh until the app has restarted, then removes it", async () => {
-  writeInventory(["one", "two"], "proxied");
-  expect((await run()).stdout).toContain("The routed network stays");
-  expect(await reaches("one", "two")).toBe(true);
-  await command("app", "restart", "/shop/www");
-  for (const agent of ["one", "two"])
-    await expect.poll(() => addressOn(agent), settling).toMatch(/^198\.19\.\S+$/);
-  await run();
-  expect(await fetchFromIngress()).toMatch(/^[0-9a-f]{12}$/);
-  const state = `nft list ruleset; ip address; cat /etc/haproxy/haproxy.cfg; ufw show added 2>&1 || true
-    find /etc/provision /etc/wireguard /etc/haproxy /etc/systemd/system $(ls -d /etc/marathon)`;
-  for (const name of ["master", "one", "two"])
-    expect(await shell(name, state)).not.toMatch(
-      /10\.208\.|provision[-_/](?:wg|network|services)|provision\.key|routed_network/,
-    );
   expect(changesOf(await run())).toEqual([]);
 });

@@ -17,7 +17,7 @@ import type { Manifest } from "./record/manifest.ts";
 const released: Manifest = JSON.parse(readFileSync(join(import.meta.dirname, "manifest.json"), "utf8"));
 const roles = ["cluster-database", "cluster-network", "monitoring", "registry"];
 const variables = released["role variables"].filter((name) =>
-  /^(cluster_database|cluster_network|registry|monitoring)_(?!enabled$)/.test(name),
+  /^(cluster_database|registry|monitoring)_(?!enabled$)/.test(name),
 );
 /** No setting accepts this value. */
 const ownValue = [{ mine: [] }];
@@ -150,7 +150,7 @@ test("monitoring_enabled of a project's own monitoring role does not install the
 test.each([
   ["backup_retention", {}],
   ["backup_environment", { backup_repository: "{{ vault_repository }}" }],
-  ["firewall_task_ports", { cluster_close_task_ports: true }],
+  ["firewall_task_ports", {}],
   ["monitoring_dir", { monitoring_enabled: "yes" }],
 ])("%s is checked with %j", async (name, switched) => {
   write("inventory.ini", inventory);

@@ -113,8 +113,6 @@ ansible_user=ubuntu
 ansible_ssh_private_key_file=${directory}/key
 ansible_ssh_common_args=-o UserKnownHostsFile=${directory}/known_hosts
 haproxy_certificate_files=www.pem
-cluster_close_task_ports=true
-cluster_network=routed
 backup_repository=/srv/backups
 backup_password=correct-horse-battery
 backup_volume_schedule=off

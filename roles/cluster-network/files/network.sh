@@ -1,6 +1,6 @@
 #!/bin/bash
 # Written by provision (role cluster-network); changes here are overwritten.
-# usage: network.sh kernel | up | link | repair | watch | ufw PORT | probe | forget NAME | containers | drain | remove
+# usage: network.sh kernel | up | link | repair | watch | ufw PORT | probe | forget NAME | remove
 # Stopping the unit takes nothing down, so connections survive a restart.
 set -eu
 directory=/etc/provision/network
@@ -48,6 +48,12 @@ configure_link() {
   ip address replace "$address/32" dev $device
   ip link set $device mtu "$mtu" up
   ip route replace "$pool" dev $device src "$address"
+  # Any other route is that of the pool before it was widened.
+  ip -4 route show dev $device | while read -r former _; do
+    [ "$former" != "$pool" ] || continue
+    pool=$former each_exception delete_exception
+    ip route delete "$former" dev $device
+  done
 }
 
 # wg deletes a control socket that refuses its connection, and wireguard-go then exits. So wg must not run before the
@@ -133,11 +139,22 @@ case $1 in
     ;;
   watch)
     # Restarting nftables.service flushes every table. The timeout covers what nft does not report: links and legacy iptables.
-    nft monitor | grep --line-buffered -E '^delete [a-z]+ (inet provision_|ip (filter DOCKER-USER|raw))|^# ERROR' | {
-      while read -r -t 20 _ || (($? > 128)); do
-        # One flush is many events.
-        timeout 0.1 cat >/dev/null || true
-        bash "$0" repair || true
+    # A transaction that also adds rules to these tables is a reload, such as haproxy-bridge's, and needs no repair.
+    events='^delete (table|chain|rule) (inet provision_|ip (filter DOCKER-USER|raw))|^add rule inet provision_|^# (new generation|ERROR)'
+    nft monitor | grep --line-buffered -oE "$events" | {
+      change=none
+      while read -r -t $((SECONDS < 20 ? 20 - SECONDS : 1)) event || (($? > 128)); do
+        case $event in
+          delete*) [ $change = reload ] || change=loss ;;
+          add*) change=reload ;;
+          *)
+            if [ $change = loss ] || [ "$event" = "# ERROR" ] || ((SECONDS >= 20)); then
+              bash "$0" repair </dev/null || true
+              SECONDS=0
+            fi
+            change=none
+            ;;
+        esac
       done
     }
     exit 1
@@ -168,20 +185,6 @@ case $1 in
     sync $directory/peers.new
     mv $directory/peers.new $directory/peers.conf
     start_link
-    ;;
-  containers)
-    # With live-restore, containers outlive Docker.
-    if $is_agent && [ -e /usr/bin/dockerd ] && ! systemctl --quiet is-active docker; then echo unknown; fi
-    networks=$(routed_networks) || echo unknown
-    for network in $networks; do timeout 20 docker ps --quiet --filter "network=$network" || echo unknown; done
-    ;;
-  drain)
-    # Connections that outlast the wait are cut.
-    peers=$(sed -n 's|^AllowedIPs = \(.*\)0/18$| \11:|p' $directory/peers.conf 2>/dev/null) || true
-    while [ -n "$peers" ] && [ -n "$pool" ] && ((SECONDS < 30)); do
-      grep -qsF "$peers" /etc/haproxy/haproxy.cfg || [ -n "$(ss -Htn state established dst "$pool")" ] || break
-      sleep 0.5
-    done
     ;;
   remove)
     # The directory goes last, so that the next run finishes an interrupted removal.

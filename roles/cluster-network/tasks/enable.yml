@@ -11,6 +11,12 @@
     mode: "0755"
   loop: "{{ [provision_mesh_directory, provision_mesh_bridge_file | dirname] + ([provision_mesh_drop_in | dirname] if provision_mesh_is_agent else []) }}"
 
+- name: Delete the record of a former obstacle
+  file:
+    path: "{{ provision_mesh_directory }}/obstacle"
+    state: absent
+  when: provision_mesh_found.stored | length > 0
+
 # Ubuntu's AppArmor profile lets wg open files only in /etc/wireguard.
 - name: Generate the host's WireGuard key
   shell: |
@@ -48,7 +54,7 @@
       assert:
         that: not provision_mesh_plan.changed
         fail_msg: >-
-          The key, address or port of {{ provision_mesh_plan.changed | join(", ") }} has changed, and this run excludes
+          The key, address, port or pool of {{ provision_mesh_plan.changed | join(", ") }} has changed, and this run excludes
           {{ provision_mesh_left_out | join(", ") }}. Run it for all hosts first, at least with --tags firewall
         quiet: true
       when: provision_mesh_left_out | length > 0
@@ -99,7 +105,7 @@
 - name: Allow the routed network through ufw
   command:
     argv: [bash, "{{ provision_mesh_directory }}/network.sh", ufw, "{{ cluster_network_port }}"]
-  when: '"ufw-lacks-rule" in provision_mesh_inspected.stdout_lines'
+  when: '"ufw-lacks-rule " ~ provision_mesh_pool in provision_mesh_lines'
 
 - block:
     - name: Start the routed network

@@ -1,10 +1,30 @@
-- name: Read the record of the routed network
-  slurp:
-    src: "{{ provision_mesh_directory }}/mesh.json"
-  register: provision_mesh_file
-  failed_when: false
+# Also in a run for other tags, which could remove what the running projects need.
+- tags: always
+  any_errors_fatal: true
+  block:
+    - name: Read the record of the routed network
+      slurp:
+        src: "{{ provision_mesh_directory }}/mesh.json"
+      register: provision_mesh_file
+      failed_when: false
 
-# An include, so that a cluster that has not opted in loads nothing else.
-- name: Check or remove the routed network
-  include_tasks: "{{ 'check.yml' if provision_mesh_is_wanted else 'disable.yml' }}"
-  when: provision_mesh_is_wanted or provision_mesh_file.content is defined
+    - name: Check the format of the routed network's record
+      assert:
+        that: provision_mesh_file.content | b64decode is search('(?s)\n    "format". 1,.*\n[}]\s*$')
+        fail_msg: |-
+          {{ provision_mesh_directory }}/mesh.json is corrupt or was written by a newer version of Provision
+          fix: upgrade Provision. If the file is corrupt, delete it and run for all hosts
+        quiet: true
+      when: provision_mesh_file.content is defined
+
+    - name: Check that the settings suit the routed network
+      assert:
+        that: not provision_mesh_setting_obstacles
+        fail_msg: |-
+          {{ inventory_hostname }} is in the routed network, which Compose projects need: {{ provision_mesh_setting_obstacles | join(". Also, ") }}
+          fix: undo that setting. Or remove all Compose projects, then run on every host: bash {{ provision_mesh_directory }}/network.sh remove
+        quiet: true
+      when: provision_mesh_file.content is defined
+
+- name: Check the routed network
+  include_tasks: check.yml

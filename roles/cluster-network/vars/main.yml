@@ -1,5 +1,9 @@
 # Every cluster loads these, so their prefix is one that no project uses.
-provision_mesh_is_wanted: "{{ cluster_network | default('') == 'routed' }}"
+provision_mesh_is_wanted: "{{ provision_mesh_obstacle | default(none) == '' }}"
+# Whether an obstacle stops the run. Otherwise the cluster goes without the routed network.
+provision_mesh_is_required: "{{ provision_mesh_exists or cluster_network | default('') == 'routed' }}"
+# The last is for hosts that route all of 10.0.0.0/8.
+provision_mesh_default_pools: [10.208.0.0/12, 10.48.0.0/12, 10.112.0.0/12, 100.96.0.0/12]
 provision_mesh_directory: /etc/provision/network
 provision_mesh_bridge_file: /etc/haproxy/bridge.d/network.json
 provision_mesh_drop_in: /etc/systemd/system/haproxy-bridge.service.d/network.conf
@@ -7,7 +11,8 @@ provision_mesh_drop_in: /etc/systemd/system/haproxy-bridge.service.d/network.con
 provision_mesh_agents: "{{ groups['mesos_slaves'] | default([]) }}"
 provision_mesh_hosts: "{{ (groups['mesos_masters'] | default([]) + provision_mesh_agents) | unique(case_sensitive=true) | list }}"
 provision_mesh_left_out: "{{ provision_mesh_hosts | difference(ansible_play_hosts_all) }}"
-provision_mesh_dns_networks: ["{{ dns_network | default('198.18.240.0/20') }}", "{{ dns_group_pool | default('198.19.0.0/16') }}"]
+provision_mesh_is_partial: "{{ provision_mesh_hosts | difference(ansible_play_hosts) | length > 0 }}"
+provision_mesh_dns_network: "{{ dns_network | default('198.18.240.0/20') }}"
 
 # This host's mesh.json and network.json before the run. Empty if it has none.
 provision_mesh_stored: "{{ provision_mesh_file.content | default('e30=') | b64decode | from_json }}"
@@ -19,30 +24,41 @@ provision_mesh_packages: >-
   {{ ["wireguard-tools", "iproute2"] + (["conntrack", "iptables"] if provision_mesh_is_agent else [])
   + (["wireguard-go"] if "userspace" in provision_mesh_inspected.stdout_lines else []) }}
 
-provision_mesh_errors: >-
-  {%- set errors = [] -%}
-  {%- for is_wrong, error in [
+provision_mesh_setting_obstacles: >-
+  {{ [
     ("builtin" != scheduler_source | default("builtin"), "scheduler_source must be builtin"),
     ("daemon" != haproxy_bridge | default("daemon"), "haproxy_bridge must be daemon"),
-    (ansible_service_mgr != "systemd", "the host must run systemd"),
+    (ansible_service_mgr | default("systemd") != "systemd", "the hosts must run systemd"),
     (not groups["mesos_masters"] | default([]), "the masters must be in the inventory"),
-    (provision_mesh_is_agent and not dns_enabled | default(true) | bool, "dns_enabled must be true"),
-    (provision_mesh_is_agent and (docker_daemon_config | default({})).get("firewall-backend") == "nftables",
-      "Docker's firewall-backend must be iptables"),
+    (not dns_enabled | default(true) | bool and provision_mesh_is_agent, "dns_enabled must be true"),
+    ((docker_daemon_config | default({})).get("firewall-backend") == "nftables" and provision_mesh_is_agent,
+      "Docker's firewall-backend must be iptables")] | selectattr("0") | map("last") | list }}
+
+provision_mesh_lines: "{{ provision_mesh_inspected.stdout_lines | default([]) }}"
+# A pool is also taken if it has an address that the host reaches by its default route: a name server or an allowed client.
+provision_mesh_findings: >-
+  {%- set lines = provision_mesh_lines -%}
+  {%- set obstacles = (lines | select("match", "obstacle: ") | list + provision_mesh_dns.stdout_lines | default([]) | select("match", "conflict: ") | list)
+    | map("regex_replace", "^[a-z]+: ", "on " ~ inventory_hostname ~ ", ") | list -%}
+  {%- set used = ([cluster_allow | default([]), ansible_dns.nameservers | default([]), provision_mesh_dns_network] | flatten | ipv4) -%}
+  {%- set taken = lines | select("match", "taken ") | map("split") | map(attribute="1") | list -%}
+  {%- for pool in provision_mesh_pools if used | ipaddr(pool) -%}
+    {%- set _ = taken.append(pool) -%}
+  {%- endfor -%}
+  {{ {"obstacles": provision_mesh_setting_obstacles + obstacles, "taken": taken,
+    "stored": lines | select("match", "stored: ") | map("replace", "stored: ", "") | list} }}
+
+provision_mesh_errors: >-
+  {%- set pool, stored, dns = provision_mesh_pool, provision_mesh_stored_pool, provision_mesh_dns_network -%}
+  {{ provision_mesh_found.obstacles + [
     (cluster_isolate_projects | bool and cluster_access == "open", "cluster_isolate_projects needs cluster_access: closed"),
-    (provision_mesh_hosts | length > cluster_network_pool | ipsubnet(18) | int,
-      "cluster_network_pool has blocks for only " ~ cluster_network_pool | ipsubnet(18) ~ " hosts; use a shorter prefix"),
-    (provision_mesh_stored.pool | default(cluster_network_pool) != cluster_network_pool,
-      "cluster_network_pool is still " ~ provision_mesh_stored.pool | default("") ~ " on this host. To change it, set cluster_network to proxied,"
-      ~ " redeploy the projects and run until the routed network is removed")] if is_wrong -%}
-    {%- set _ = errors.append(error) -%}
-  {%- endfor -%}
-  {%- for network in provision_mesh_dns_networks
-    if network | ipaddr("network") | ipaddr(cluster_network_pool) or cluster_network_pool | ipaddr("network") | ipaddr(network) -%}
-    {%- set _ = errors.append("cluster_network_pool overlaps " ~ network ~ " (dns_network or dns_group_pool); choose another pool") -%}
-  {%- endfor -%}
-  {{ errors + (provision_mesh_inspected.stdout_lines + provision_mesh_dns.stdout_lines | default([]))
-  | select("match", "conflict: ") | map("replace", "conflict: ", "") | list }}
+    (provision_mesh_hosts | length > pool | ipsubnet(18) | int,
+      "the pool " ~ pool ~ " has blocks for only " ~ pool | ipsubnet(18) ~ " hosts; set cluster_network_pool to a wider one that contains it"),
+    (stored and not stored | ipaddr(pool),
+      "the pool is still " ~ stored ~ " on this host, and can only be widened; set cluster_network_pool to auto, or to a network that contains it"),
+    (dns | ipaddr("network") | ipaddr(pool) or pool | ipaddr("network") | ipaddr(dns),
+      "the pool overlaps " ~ dns ~ " (dns_network); set another cluster_network_pool")] | selectattr("0") | map("last") | list
+  + provision_mesh_lines | select("match", "(conflict:|taken " ~ pool ~ ") ") | map("regex_replace", "^(conflict: |taken )", "") | list }}
 
 # As in the dns role's dns_nodes.
 provision_mesh_node:
@@ -68,14 +84,15 @@ provision_mesh_planned: >-
   {%- for host in provision_mesh_hosts if host in before -%}
     {%- set _ = blocks.update({host: before[host].block}) -%}
   {%- endfor -%}
+  {%- set used = dict(blocks.values() | zip(blocks)) -%}
   {%- for host in provision_mesh_hosts if host in profiles and host not in blocks -%}
-    {%- if profiles[host].block and profiles[host].block not in blocks.values() -%}
-      {%- set _ = blocks.update({host: profiles[host].block}) -%}
+    {%- if profiles[host].block and profiles[host].block not in used -%}
+      {%- set _ = (blocks.update({host: profiles[host].block}), used.update({profiles[host].block: host})) -%}
     {%- endif -%}
   {%- endfor -%}
   {%- set free = [] -%}
   {%- for index in range(provision_mesh_hosts | length) -%}
-    {%- set _ = free.extend([cluster_network_pool | ipsubnet(18, index)] | reject("in", blocks.values() | list)) -%}
+    {%- set _ = free.extend([provision_mesh_pool | ipsubnet(18, index)] | reject("in", used)) -%}
   {%- endfor -%}
   {%- for host in provision_mesh_hosts if host in profiles or host in before -%}
     {%- set entry = profiles[host].node | combine({"block": blocks[host] if host in blocks else free.pop(0)}) if host in profiles else before[host] -%}
@@ -84,10 +101,11 @@ provision_mesh_planned: >-
       {%- set _ = changed.append(host) -%}
     {%- endif -%}
   {%- endfor -%}
-  {%- set port = cluster_network_port | int -%}
-  {{ {"changed": changed if port == known.port | default(port) else hosts | list, "record": {
-    "format": 1, "generation": known.generation | default(0) + (0 if (hosts, port) == (before, known.port | default(0)) else 1),
-    "pool": cluster_network_pool, "port": port, "hosts": hosts}} }}
+  {%- set port, pool = cluster_network_port | int, provision_mesh_pool -%}
+  {%- set is_same = (port, pool) == (known.port | default(0), known.pool | default("")) -%}
+  {{ {"changed": changed if is_same else hosts | list, "record": {
+    "format": 1, "generation": known.generation | default(0) + (0 if is_same and hosts == before else 1),
+    "pool": pool, "port": port, "hosts": hosts}} }}
 
 provision_mesh_record: "{{ provision_mesh_plan.record }}"
 provision_mesh_block: "{{ provision_mesh_record.hosts[inventory_hostname].block }}"
@@ -111,7 +129,7 @@ provision_mesh_unproven: >-
 
 provision_mesh_bridge_settings:
   format: 1
-  pool: "{{ cluster_network_pool }}"
+  pool: "{{ provision_mesh_pool }}"
   block: "{{ provision_mesh_block }}"
   hosts: >-
     {%- set hosts = [] -%}
@@ -124,6 +142,6 @@ provision_mesh_bridge_settings:
   hostAddresses: "{{ provision_mesh_host_addresses }}"
   taskPorts: "{{ provision_mesh_record.hosts.values() | map(attribute='taskPorts') | flatten(1) | unique | sort }}"
   externalBridges: "{{ firewall_external_bridges }}"
-  groupPool: "{{ provision_mesh_dns_networks[1] }}"
+  groupPool: "{{ dns_group_pool | default('198.19.0.0/16') }}"
   file: /etc/haproxy/services.nft
   reload: [flock, /run/provision-network/lock, nft, -f, /etc/haproxy/services.nft]

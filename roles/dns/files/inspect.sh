@@ -13,11 +13,11 @@ if [ -d /etc/provision/dns ]; then
 fi
 
 if ss -Hlntu 'sport = :53' | grep -qE ' (0\.0\.0\.0|\*):53 '; then
-  echo "conflict: another program listens on port 53 of every address"
+  echo "conflict: another program listens on port 53 of every address; bind it to specific addresses"
 fi
 # VPN clients split the default route into very short prefixes.
 if { ip -4 route show root "$1" && ip -4 route show match "$1"; } | grep -qvE '^(default|[0-9.]+/[0-7]) '; then
-  echo "conflict: dns_network $1 overlaps an existing route"
+  echo "conflict: dns_network $1 overlaps an existing route; set it to an unused network"
 fi
 if command -v nft >/dev/null && ! nft list tables >/dev/null 2>&1; then
   echo "conflict: the kernel does not support nftables"

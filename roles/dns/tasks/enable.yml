@@ -96,6 +96,6 @@
 - name: Check that containers of the routed network can resolve service names
   assert:
     that: dns_warnings | select("match", "Bridged") | list | length == 0
-    fail_msg: "cluster_network: routed needs service names. {{ dns_warnings | join(' ') }}"
+    fail_msg: "The routed network needs service names. {{ dns_warnings | join(' ') }}"
     quiet: true
-  when: cluster_network | default("") == "routed"
+  when: provision_mesh_obstacle | default(none) == ""

@@ -3,7 +3,7 @@ cluster_access: closed
 
 cluster_allow: []
 
-cluster_close_task_ports: false
+cluster_close_task_ports: "{{ cluster_access == 'closed' }}"
 firewall_task_ports: "{{ firewall_offered_ports or [[31000, 32000]] }}"
 
 firewall_master_ports:

@@ -1,4 +1,4 @@
-# Here and not in site.yml, so that cluster_network also works with a copy of an earlier site.yml.
+# Here and not in site.yml, so that a copy of an earlier site.yml sets up the routed network too.
 - import_role: {name: cluster-network, tasks_from: prepare}
 
 - import_tasks: closed.yml

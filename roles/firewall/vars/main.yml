@@ -49,7 +49,7 @@ firewall_public_task_ports: >-
 firewall_allowed: "{{ [cluster_allow] | flatten | ipv4 }}"
 firewall_allowed6: "{{ [cluster_allow] | flatten | ipv6 }}"
 # The routed network's pool, if the host has one. A wider entry in cluster_allow, such as 10.0.0.0/8, must not admit its containers.
-firewall_pool: "{{ provision_mesh_active_pool | default('') }}"
+firewall_pool: "{{ provision_mesh_pool if provision_mesh_obstacle | default(none) == '' else '' }}"
 firewall_closed_pool: "{{ '' if not firewall_pool or firewall_allowed | ipaddr(firewall_pool) else firewall_pool }}"
 firewall_everybody: "{{ (firewall_allowed + firewall_allowed6) | select('search', '/0+$') | list }}"
 

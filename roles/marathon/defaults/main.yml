@@ -4,7 +4,7 @@ marathon_zookeeper_path: /marathon
 marathon_zk_session_timeout_ms: 8000
 marathon_zk: "zk://{{ mesos_zookeeper_servers }}{{ marathon_zookeeper_path }}"
 marathon_package: marathon
-marathon_rebalance: false
+marathon_rebalance: true
 
 # Each becomes a file under /etc/marathon/conf (the packages up to 1.4) and MARATHON_<NAME> in /etc/default/marathon
 # (the packages since).

@@ -14,16 +14,18 @@
     quiet: true
   when: marathon_ingress_api_host != ""
 
-# Apps that are deployed for the routed network do not work without it.
+# For a run without the firewall role, which sets provision_mesh_obstacle.
 - name: Check that the routed network is set up
   command:
     argv:
       - sh
       - -c
-      - grep -qs 'tunnelsIngress.*true' /etc/haproxy/bridge.d/network.json || { echo "$0" >&2; exit 1; }
-      - cluster_network is routed, but the bundled firewall role has not set up the network. Run all roles, or add firewall to --tags
+      - '[ -e /etc/haproxy/bridge.d/network.json ] || cat /etc/provision/network/obstacle 2>/dev/null || echo "$0"'
+      - the bundled firewall role has not set up the routed network; run all roles, or add firewall to --tags
     read_only: true
-  when: cluster_network | default("") == "routed" and not ansible_check_mode
+  register: marathon_stored_obstacle
+  check_mode: false
+  when: marathon_source == "builtin" and provision_mesh_obstacle is not defined
 
 - name: Install the Marathon package
   apt:

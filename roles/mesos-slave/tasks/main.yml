@@ -14,7 +14,7 @@
   when: backup_repository | default("") != ""
 
 - include_tasks: map-count.yml
-  when: cluster_network | default("") == "routed"
+  when: scheduler_source == "builtin"
 
 - include_tasks: package-layout.yml
   when: scheduler_source == "package"

@@ -24,8 +24,7 @@ monitoring_missing: "{{ monitoring_files.results | rejectattr('stat.exists') | m
 # False only in check mode, before the first installation.
 monitoring_is_installed: "{{ not (ansible_check_mode and monitoring_missing) }}"
 monitoring_watched_units: >-
-  {{ ["haproxy", "haproxy-bridge", "provision-firewall"]
-  + (["provision-network"] if cluster_network | default("") == "routed" else [])
+  {{ ["haproxy", "haproxy-bridge", "provision-firewall", "provision-network"]
   + (["zookeeper", "mesos-master", "marathon", "provision-backup"] if monitoring_is_master else [])
   + (["mesos-slave", "docker", "provision-dns"] if inventory_hostname in monitoring_agents else []) }}
 monitoring_ports: >-

@@ -280,7 +280,7 @@ function bundledRoleDefaults(playbooks: RunRequest["playbooks"], packageRoot: st
       .map(({ key, value }) => [keyText(key), sourceNodeToPlainData(value, scalarToJson)]),
   );
   // The role does not define it, so that it stays undefined for a project's own tasks.
-  if (defaults.has("cluster_network_pool")) defaults.set("cluster_network", "proxied");
+  if (defaults.has("cluster_network_pool")) defaults.set("cluster_network", "routed");
   return defaults;
 }
 

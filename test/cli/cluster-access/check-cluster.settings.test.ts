@@ -54,8 +54,7 @@ test("every role variable has a validator, which accepts its default", () => {
 // test/releases/added-names.integration.test.ts covers the registry's settings.
 test("every setting is validated in a run of site.yml", async () => {
   const names = Object.keys(settings).filter((name) => !name.startsWith("registry_"));
-  const switchesOn =
-    "s1.invalid backup_repository=/srv/b monitoring_enabled=1 cluster_close_task_ports=1 cluster_network=routed marathon_rebalance=1";
+  const switchesOn = "s1.invalid backup_repository=/srv/b monitoring_enabled=1 cluster_network=routed";
   const found = await validationErrors(
     `[on]\n${switchesOn}\n[cluster_databases]\nm1.invalid\n[all:vars]\n${names.map((name) => `${name}=None`).join("\n")}`,
   );
@@ -242,20 +241,21 @@ test("variables next to the playbook are validated, even if encrypted", async ()
 });
 
 test.each([
-  ["cluster_isolate_projects=true", "cluster_network is not routed"],
-  ["cluster_network=10.1.0.0/24\ncluster_isolate_projects=yes", "cluster_network is not routed"],
-  ["cluster_network=routed\ncluster_network_pool=10.208.0.0/20", "Cannot use cluster_network_pool"],
-  ["cluster_network=routed\ncluster_network_pool=10.209.0.0/12", "Cannot use cluster_network_pool"],
-  ["cluster_network=routed\ncluster_network_mtu=100", "Cannot use cluster_network_mtu"],
-  ["[mesos_slaves:vars]\ncluster_network=routed", "does not set this variable"],
+  ["cluster_network=proxied", 'the value is "proxied"'],
+  ["cluster_network_pool=10.208.0.0/20", "Cannot use cluster_network_pool"],
+  ["cluster_network_pool=10.209.0.0/12", "Cannot use cluster_network_pool"],
+  ["cluster_network_mtu=100", "Cannot use cluster_network_mtu"],
+  ["[mesos_slaves:vars]\ncluster_network_port=51999", "does not set this variable"],
 ])("the network settings %j are rejected", async (lines, error) => {
   expect(await validationErrors(`[all:vars]\n${lines}`)).toEqual([expect.stringContaining(error)]);
 });
 
 test.each([
   "cluster_network=routed\ncluster_isolate_projects=true\ncluster_network_pool=100.64.0.0/10",
-  "cluster_network=10.1.0.0/24\ncluster_network_port=eth1",
-  'cluster_network="{{ ceph_network }}"\ncluster_network_pool=storage',
+  "cluster_network=routed\ncluster_isolate_projects=true\ncluster_close_task_ports=true\nmarathon_rebalance=true",
+  "cluster_network_pool=10.0.0.0/8\ncluster_isolate_projects=false\nfirewall_task_ports=[[31000,32000]]",
+  "cluster_network=10.1.0.0/24",
+  'cluster_network="{{ ceph_network }}"',
 ])("the network settings %j are accepted", async (lines) => {
   expect(await validationErrors(`[all:vars]\n${lines}`)).toEqual([]);
 });

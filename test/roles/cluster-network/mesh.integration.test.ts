@@ -44,8 +44,7 @@ const site = [
   { gather_facts: true, gather_subset: ["network"], roles: [role("firewall")] },
   { tasks: [{ import_role: { name: role("firewall"), tasks_from: "former-ports" } }] },
 ];
-const run = (vars: object = {}, request: Partial<RunRequest> = {}) =>
-  runPlays(site, { cluster_network: "routed", ...vars }, request);
+const run = (vars: object = {}, request: Partial<RunRequest> = {}) => runPlays(site, vars, request);
 const changes = (ran: PlaybookRun): string[] =>
   outcomes(ran).filter((line) => / (?:changed|would-change)$/.test(line));
 async function converge(vars: object = {}): Promise<PlaybookRun> {
@@ -83,22 +82,16 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
     });
     afterAll(() => hosts?.remove());
 
-    test("a cluster that has not opted in runs one task of the role, and check mode creates nothing", async () => {
-      const ran = await run({ cluster_network: "10.1.0.0/24" });
-      expect(outcomes(ran).filter((line) => /routed.* m1 (?!skipped)/.test(line))).toEqual([
-        expect.stringContaining("Read the record of the routed network m1 ok"),
-      ]);
-      const planned = await run({}, { check: true });
+    test("check mode creates nothing", async () => {
+      const planned = await run({ cluster_network: "10.1.0.0/24" }, { check: true });
       expect(failures(planned)).toEqual([]);
       expect(changes(planned).join()).toContain("Write the WireGuard peers");
       expect(exists("a1", "/etc/provision/network /etc/wireguard")).toBe(false);
     });
 
     test.each([
-      [{ scheduler_source: "package" }, "scheduler_source must be builtin"],
-      [{ haproxy_bridge: "cron" }, "haproxy_bridge must be daemon"],
-      [{ dns_enabled: false }, "dns_enabled must be true"],
-      [{ dns_network: "192.0.2.0/24" }, "dns_network 192.0.2.0/24 overlaps"],
+      [{ cluster_network: "routed", haproxy_bridge: "cron" }, "haproxy_bridge must be daemon"],
+      [{ cluster_network: "routed", dns_network: "192.0.2.0/24" }, "dns_network 192.0.2.0/24 overlaps"],
       [{ cluster_isolate_projects: true, cluster_access: "open" }, "needs cluster_access: closed"],
       [{ cluster_network_pool: "192.0.0.0/16" }, 'overlaps the route "192.0.2.0/24'],
       [{ cluster_network_pool: "198.18.0.0/15" }, "overlaps 198.18.240.0/20"],
@@ -113,6 +106,35 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
       expect(changes(ran)).toEqual([]);
     });
 
+    test.each([
+      [{ scheduler_source: "package" }, "scheduler_source must be builtin"],
+      [{ haproxy_bridge: "none" }, "haproxy_bridge must be daemon"],
+      [{ dns_enabled: false }, "dns_enabled must be true"],
+    ])("with %j, a new cluster goes without the routed network", async (vars, obstacle) => {
+      const ran = await run(vars);
+      expect(failures(ran)).toEqual([]);
+      expect(shownMessages(ran).join()).toContain("cannot run Compose projects");
+      expect(hosts.shell("m1", "cat /etc/provision/network/*")).toBe(obstacle);
+    });
+
+    test("one host without WireGuard keeps the cluster unrouted, also in a run that excludes it", async () => {
+      hosts.shell("a2", "rm /etc/os-release; echo VERSION_CODENAME=buster >/etc/os-release");
+      await converge();
+      expect(hosts.shell("m1", "cat /etc/provision/network/*")).toMatch(/^on a2, Debian 10 .* or newer$/);
+      const limited = await run({}, { limit: ["m1"] });
+      expect([failures(limited), changes(limited)]).toEqual([[], []]);
+      hosts.shell("a2", "cp /usr/lib/os-release /etc/os-release");
+    });
+
+    test("the default pool avoids every host's routes and the allowed clients", async () => {
+      hosts.shell("a2", "ip route add 10.210.0.0/16 via 192.0.2.254");
+      const show = { tasks: [{ debug: { msg: "pool {{ provision_mesh_pool }}" } }] };
+      const ran = await runPlays([...site, show], { cluster_allow: ["10.50.0.0/24"] }, { check: true });
+      hosts.shell("a2", "ip route delete 10.210.0.0/16");
+      expect(failures(ran)).toEqual([]);
+      expect(shownMessages(ran).join()).toContain("pool 10.112.0.0/12");
+    });
+
     test("a blocked UDP port stops the first run before anything uses the tunnels", async () => {
       hosts.shell("a2", "iptables -A INPUT -p udp --dport 51820 -j DROP");
       expect(failures(await run()).join()).toContain("m1 cannot reach a2 through WireGuard");
@@ -125,7 +147,7 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
 
     test("a run publishes the blocks and the smallest MTU, and never shows a private key", async () => {
       hosts.shell("a2", "ip link set eth0 mtu 1460");
-      const ran = await converge({ cluster_isolate_projects: true, cluster_allow: ["10.0.0.0/8"] });
+      const ran = await converge({ cluster_allow: ["10.0.0.0/8"] });
       expect(published("a1")).toEqual({
         format: 1,
         pool: "10.208.0.0/12",
@@ -149,6 +171,7 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
         block: "10.208.64.0/18",
         mtu: 1380,
       });
+      expect(exists("a1", "/etc/provision/network/obstacle")).toBe(false);
       expect(hosts.shell("a1", "stat -c '%a %n' /etc/wireguard/*")).toBe(
         "600 /etc/wireguard/provision.key\n600 /etc/wireguard/provision.pub",
       );
@@ -197,17 +220,24 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
       expect(ask("c1", "10.208.129.2", 7000)).toBe("10.208.65.2");
     });
 
-    test("the watcher restores the role's, the bridge's and the iptables rules after a flush", async () => {
+    test("the watcher restores the role's, the bridge's and the iptables rules after a flush, and ignores a reload", async () => {
       hosts.shell(
         "a1",
         `printf 'table inet provision_services {\\n chain c {\\n accept\\n }\\n}\\n' >/etc/haproxy/services.nft
-      setsid bash /etc/provision/network/network.sh watch >/dev/null 2>&1 & echo $! >/run/watcher`,
+      nft -f /etc/haproxy/services.nft
+      setsid bash -x /etc/provision/network/network.sh watch >/run/trace 2>&1 & echo $! >/run/watcher`,
       );
       const rules = () => hosts.shell("a1", "nft list ruleset; iptables -S");
       // Wait until a netfilter socket has joined a multicast group.
       await expect
         .poll(() => hosts.shell("a1", "awk '$2 == 12 && $4 != 0' /proc/net/netlink"), { timeout: 15_000 })
         .not.toBe("");
+      hosts.shell(
+        "a1",
+        "(echo delete table inet provision_services; cat /etc/haproxy/services.nft) | nft -f -",
+      );
+      await expect.poll(() => hosts.shell("a1", "cat /run/trace")).toMatch(/change=reload.*change=none/s);
+      expect(hosts.shell("a1", "cat /run/trace")).not.toContain("repair");
       hosts.shell("a1", "nft flush ruleset");
       await expect
         .poll(rules, { timeout: 15_000 })
@@ -248,7 +278,7 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
       expect(ask("m1", "10.208.129.2", 7000)).toBe("10.208.0.1");
     });
 
-    test("the pool cannot change in place, but ports can", async () => {
+    test("the pool cannot move, but ports can change", async () => {
       const ran = await run({ cluster_network_pool: "10.64.0.0/12" });
       expect([failures(ran).join(), changes(ran)]).toEqual([
         expect.stringContaining("is still 10.208.0.0/12"),
@@ -257,6 +287,32 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
       await converge({ cluster_network_port: 51999, marathon_http_port: 8081 });
       expect(hosts.shell("a1", "wg show provision-wg listen-port")).toBe("51999");
       await converge();
+    });
+
+    test("a routed cluster rejects a setting that would break its projects, whatever the tags", async () => {
+      const ran = await run({ dns_enabled: false }, { tags: { only: ["mesos-slave"], skip: [] } });
+      expect([failures(ran).join(), changes(ran)]).toEqual([
+        expect.stringContaining("undo that setting"),
+        [],
+      ]);
+    });
+
+    test("cluster_access: open turns isolation off", async () => {
+      const ran = await run({ cluster_access: "open" });
+      expect([failures(ran), published("a1").isolate]).toEqual([[], false]);
+      expect(shownMessages(ran).join()).not.toContain("cluster_close_task_ports");
+    });
+
+    test("a widened pool keeps the blocks, leaves nothing of the old one, and stays without the setting", async () => {
+      const before = blocks("a1");
+      const wider = { cluster_network_pool: "10.0.0.0/8" };
+      expect(failures(await run(wider, { limit: ["a1"] })).join()).toContain("Run it for all hosts first");
+      expect(failures(await run(wider))).toEqual([]);
+      expect([published("a1").pool, blocks("a1")]).toEqual(["10.0.0.0/8", before]);
+      for (const host of ["m1", "a1"])
+        expect(hosts.shell(host, "nft list ruleset; iptables-save; ip route")).not.toContain("10.208.0.0/12");
+      expect(ask("c1", "10.208.129.2", 7000)).toBe("10.208.65.2");
+      expect(changes(await run())).toEqual([]);
     });
 
     test("a decommissioned host loses its key and its tunnels", async () => {
@@ -269,30 +325,11 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
         3,
         false,
       ]);
+      expect(hosts.shell("a0", "nft list tables; iptables-save; ip link")).not.toMatch(
+        /10\.0\.0\.0|provision[-_](?:wg|network|services)/,
+      );
       agents = ["a1", "a2"];
       expect(changes(await converge()).join()).not.toContain("WireGuard peers");
-    });
-
-    test("the way back keeps the mesh while a container or a silent host may need it, then removes everything", async () => {
-      const back = { cluster_network: "proxied" };
-      hosts.shell(
-        "a2",
-        "touch /run/active/docker; echo provision-0_shop 10.208.129.0/24 >/run/networks; echo c2 >/run/containers",
-      );
-      expect(shownMessages(await converge(back)).join()).toContain("containers on a2 may still use it");
-      expect(published("m1")).toMatchObject({ tunnelsIngress: false, isolate: false });
-      expect(exists("a1", "/etc/provision/network/agent.json")).toBe(false);
-      hosts.shell("a2", ": >/run/containers");
-      await run(back, { limit: ["a1", "a2"] });
-      expect(ask("c1", "10.208.129.2", 7000)).toBe("10.208.65.2");
-      await converge(back);
-      for (const host of ["m1", "a1", "a2"]) {
-        const state =
-          "nft list ruleset; iptables-save; ip link; find /etc/provision /etc/wireguard /etc/haproxy /etc/systemd/system/provision*";
-        expect(hosts.shell(host, state)).not.toMatch(
-          /10\.208\.0\.0|provision[-_/](?:wg|network|services)|provision\.key|network\.json/,
-        );
-      }
     });
   },
 );

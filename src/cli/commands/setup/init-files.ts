@@ -116,19 +116,8 @@ ${user === undefined ? "# ansible_user: ubuntu" : line({ ansible_user: user })}
 # The cluster's name in Mesos.
 ${line({ mesos_cluster: name })}
 
-# Close the ports that are assigned to tasks, so that outside clients reach apps only through HAProxy.
-cluster_close_task_ports: true
-
-# Give each container of a project an address that works on every host, and encrypt app traffic between hosts. This needs
-# UDP port 51820 between the hosts, and a pool of addresses that overlaps none of their routes.
-cluster_network: routed
+# The private addresses of containers. The default is a /12, for 64 hosts, that overlaps no host's routes.
 # cluster_network_pool: 10.208.0.0/12
-
-# Let a project reach only itself and what other projects have published.
-cluster_isolate_projects: true
-
-# Spread replicated apps again once a new or returned agent has been healthy for two minutes.
-marathon_rebalance: true
 
 # Networks outside the cluster that may connect to ZooKeeper, Mesos, Marathon and task ports.
 # cluster_allow: [10.8.0.0/16]

@@ -1,52 +1,26 @@
-/** Checks the opt-in to the routed network. A project may have its own `cluster_network`, as Ceph's playbooks do. Pure. */
+/** Rejects a request for a network other than the routed one. Pure. */
 import { ProvisionError } from "../../../base/errors/errors.ts";
-import { closestMatch } from "../../../base/text/closest-match.ts";
-import { normalizeBoolean, type SettingsToCheck } from "./check-settings.ts";
+import type { SettingsToCheck } from "./check-settings.ts";
 import { orListAsOwn } from "./own-names.ts";
-import { isUnresolvedValue } from "./settings.ts";
-
-const modes: readonly string[] = ["routed", "proxied"];
 
 export function checkNetworkMode(
   { masters, slaves, defaults, variable }: SettingsToCheck,
   isOwn: (name: string) => boolean,
 ): ProvisionError[] {
-  if (!defaults.has("cluster_network")) return [];
-  const hosts = [...masters, ...slaves].map((host) => {
+  if (!defaults.has("cluster_network") || isOwn("cluster_network")) return [];
+  for (const host of [...masters, ...slaves]) {
     const found = variable(host, "cluster_network");
-    return {
-      host,
-      mode: typeof found?.value === "object" ? "" : String(found?.value ?? ""),
-      span: found?.span,
-    };
-  });
-  // An address or a network is no attempt to choose a mode.
-  const wrong = hosts.find(({ mode }) => /^[a-z][\w -]*$/i.test(mode) && !modes.includes(mode));
-  if (wrong !== undefined && !isOwn("cluster_network"))
+    const mode = typeof found?.value === "object" ? "" : String(found?.value ?? "");
+    // An address or a network is the project's own variable, as in Ceph's playbooks.
+    if (mode === "routed" || !/^[a-z][\w -]*$/i.test(mode)) continue;
     return [
       new ProvisionError({
         code: "bad-setting",
-        action: `use cluster_network for "${wrong.host}"`,
-        state: `the value is "${wrong.mode}"`,
-        span: wrong.span,
-        fix: orListAsOwn(
-          `write ${closestMatch(wrong.mode, modes) ?? "routed or proxied"}`,
-          "cluster_network",
-        ),
-      }),
-    ];
-  for (const { host, mode } of hosts) {
-    const isolation = variable(host, "cluster_isolate_projects");
-    if (mode === "routed" || isUnresolvedValue(mode) || normalizeBoolean(isolation?.value ?? "") !== "true")
-      continue;
-    return [
-      new ProvisionError({
-        code: "bad-setting",
-        action: `use cluster_isolate_projects for "${host}"`,
-        state: "cluster_network is not routed",
-        span: isolation?.span,
-        why: "only the routed network tells one project's traffic from another's",
-        fix: "set cluster_network: routed, or remove cluster_isolate_projects",
+        action: `use cluster_network for "${host}"`,
+        state: `the value is "${mode}"`,
+        span: found?.span,
+        why: "the routed network is the only one, and a run switches a proxied cluster over to it",
+        fix: orListAsOwn("remove cluster_network", "cluster_network"),
       }),
     ];
   }

@@ -31,13 +31,11 @@ interface Given extends FoundVariable {
 
 /**
  * Whether any host turns the switch on. A template counts as on, except in `cluster_network`, which may be the
- * project's own variable. So may a list or a map in `marathon_rebalance`.
+ * project's own variable.
  */
 export const isSwitchedOn = (name: string, { masters, slaves, variable }: SettingsToCheck): boolean =>
   [...masters, ...slaves].some((host) => {
-    const given = variable(host, name)?.value ?? "";
-    if (name === "marathon_rebalance" && typeof given === "object") return false;
-    const value = normalizeBoolean(given);
+    const value = normalizeBoolean(variable(host, name)?.value ?? "");
     return name === "cluster_network" ? value === "routed" : !["", "false"].includes(value);
   });
 

@@ -18,9 +18,7 @@ export interface VariablesToCheck {
 
 export function checkUnusedVariables(check: VariablesToCheck): ProvisionError[] {
   return [...check.given].flatMap(([name, found]) => {
-    const problem = Object.hasOwn(settings, name)
-      ? missingSwitch(name, found, check)
-      : typo(name, found, check);
+    const problem = Object.hasOwn(settings, name) ? missingSwitch(name, found, check) : typo(name, check);
     if (problem === undefined || check.isUsed(name)) return [];
     const { state, fix, setting } = problem;
     const { span } = found;
@@ -44,13 +42,8 @@ export const otherSettings = [
   "scheduler_runtimes",
 ];
 
-function typo(name: string, { value }: FoundVariable, { inEffect }: VariablesToCheck) {
-  const known = [
-    ...inEffect,
-    ...otherSettings,
-    "marathon_rebalance",
-    ...(value === "routed" ? ["cluster_network"] : []),
-  ];
+function typo(name: string, { inEffect }: VariablesToCheck) {
+  const known = [...inEffect, ...otherSettings];
   const setting = known.includes(name) ? undefined : suggestSetting(name, known);
   return setting === undefined
     ? undefined
@@ -61,10 +54,8 @@ function typo(name: string, { value }: FoundVariable, { inEffect }: VariablesToC
 function missingSwitch(setting: string, { value }: FoundVariable, { given, offered }: VariablesToCheck) {
   const [name] = Object.entries(switchedSettings).find(([, pattern]) => pattern.test(setting)) ?? [];
   if (name === undefined || given.has(name) || !offered.includes(setting)) return undefined;
-  // A cluster has backups without their switch, and `checkNetworkMode` covers the isolation.
-  if (/^backup_|^cluster_isolate_projects$/.test(setting) || !settings[setting]?.accepts(value))
-    return undefined;
-  const [on, off] = name === "cluster_network" ? ["routed", "proxied"] : ["true", "false"];
-  const fix = `set ${name} to ${on}, or to ${off} to leave it off`;
+  // A cluster has backups without their switch.
+  if (setting.startsWith("backup_") || !settings[setting]?.accepts(value)) return undefined;
+  const fix = `set ${name} to true, or to false to leave it off`;
   return { setting, state: `it has no effect without ${name}`, fix };
 }

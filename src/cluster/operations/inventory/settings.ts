@@ -225,9 +225,9 @@ export const settings: Readonly<Record<string, Setting>> = {
   cluster_database_reset_etcd: { ...booleanSetting, sharedBy: "all" },
   cluster_isolate_projects: { ...booleanSetting, sharedBy: "all" },
   cluster_manage_hosts_file: booleanSetting,
-  cluster_network: { ...oneOf("routed", "proxied"), sharedBy: "all" },
+  cluster_network: { ...oneOf("routed"), sharedBy: "all" },
   cluster_network_mtu: { ...either(mtu, oneOf("auto")), sharedBy: "all" },
-  cluster_network_pool: { ...networkPool, sharedBy: "all" },
+  cluster_network_pool: { ...either(networkPool, oneOf("auto")), sharedBy: "all" },
   cluster_network_port: { ...port, sharedBy: "all" },
   cluster_tls: { ...booleanSetting, sharedBy: "all" },
 
@@ -438,9 +438,7 @@ export const settings: Readonly<Record<string, Setting>> = {
  */
 export const switchedSettings: Readonly<Record<string, RegExp>> = {
   backup_repository: /^backup_(?:environment|password|ssh_key)$/,
-  cluster_close_task_ports: /^firewall_task_ports$/,
-  cluster_network: /^cluster_(?:network|isolate_projects)/,
-  marathon_rebalance: /^marathon_rebalance$/,
+  cluster_network: /^cluster_network$/,
   monitoring_enabled: /^monitoring_(?!enabled$)/,
 };
 
