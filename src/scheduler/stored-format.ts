@@ -13,12 +13,13 @@ export const storedFormat = 1;
  * and `drainSeconds`. Format 3 adds a secret file's mode and owner, `ignoredVips` and restarts that pull the image.
  * Format 4 adds the app settings that Compose projects need; `required-format.ts` lists them. Format 5 adds moved
  * and restored volumes. Format 6 adds databases, autoscaling, previews, written-off volumes and a deployment's
- * `servedPorts`. Format 7 adds a project's variables and origin.
+ * `servedPorts`. Format 7 adds a project's variables and origin. In format 8, every Compose service is on the routed
+ * network; `migrate-definition.ts` reads the earlier ones.
  *
  * None of them needs the two-release rollout. Marathon writes a format number only when one of its features is first
  * used, so clusters that use none can still roll back.
  */
-export const newestMarathonFormat = 7;
+export const newestMarathonFormat = 8;
 
 export function checkStoredFormat(
   what: string,

@@ -26,6 +26,15 @@ const fixtures = join(import.meta.dirname, "fixtures");
 const failOnLog = (line: string): never => expect.unreachable(line);
 const idOf = ({ id }: { id: string }): string => id;
 
+/** Adds what the routed network needs to a recorded service. Only production's blog has data, in a host path. */
+function routed(_key: string, app) {
+  if (app?.groupNetwork !== true || app.labels.PROVISION_SERVICE_NAMES !== undefined) return app;
+  const mode = app.id === "/blog/web" ? "dnsrr" : "vip";
+  app.container.docker.parameters.push({ key: "label", value: `provision.endpoint-mode=${mode}` });
+  Object.assign(app.labels, { PROVISION_SERVICE_NAMES: "web", PROVISION_ENDPOINT_MODE: mode });
+  return app;
+}
+
 let directory = "";
 useTemporaryDirectories((made) => {
   directory = made;
@@ -66,7 +75,7 @@ describe.each(globSync("*/compose.json", { cwd: fixtures }).map(dirname))(
   "in the data written by release %s",
   (release) => {
     const fixture = (name: string): string => join(fixtures, release, name);
-    const recorded = (name: string) => JSON.parse(readFileSync(fixture(name), "utf8"));
+    const recorded = (name: string) => JSON.parse(readFileSync(fixture(name), "utf8"), routed);
     const unpack = () =>
       execFileSync("tar", ["-xzf", fixture("compose.tar.gz"), "--no-same-owner", "-C", directory]);
 

@@ -28,6 +28,7 @@ import { execRoute } from "./api/exec-route.ts";
 import { groupsRoutes } from "./api/groups-routes.ts";
 import { imagesRoute } from "./api/images-route.ts";
 import { miscRoutes } from "./api/misc-routes.ts";
+import { networkMoveRoutes } from "./api/network-move-routes.ts";
 import { projectRoute } from "./api/project-route.ts";
 import { rebalanceReport, rebalanceRoutes } from "./api/rebalance-routes.ts";
 import { releasesRoutes } from "./api/releases-routes.ts";
@@ -482,6 +483,7 @@ const apiRoutes = (context: ApiContext): readonly Route[] =>
     ...groupsRoutes(context),
     ...releasesRoutes(context),
     projectRoute(context),
+    ...networkMoveRoutes(context),
     ...rebalanceRoutes(context),
     ...deploymentsRoutes(context),
     ...eventsRoutes(context),

@@ -125,6 +125,8 @@ export type Command =
       readonly ids: readonly AppId[];
       readonly hosts?: readonly string[] | undefined;
     }
+  /** Replaces the containers of the group `id` that have no address in `pool`. */
+  | { readonly kind: "moveToRoutedNetwork"; readonly id: AppId; readonly pool: string }
   | { readonly kind: "resetDelay"; readonly id: AppId }
   | { readonly kind: "callBack"; readonly url: string; readonly wanted: boolean };
 
@@ -153,6 +155,7 @@ export function groupChangedBy(command: Command): AppId | undefined {
   switch (command.kind) {
     case "changeGroup":
     case "restoreRelease":
+    case "moveToRoutedNetwork":
     case "deleteGroup":
       return command.id;
     case "createApp":

@@ -1,5 +1,6 @@
 /** Decides which format a commit needs, so that an older Marathon refuses only state that it would misread. */
 
+import { isComposeService } from "../../compose-service-label.ts";
 import { isDatabaseApp } from "../../databases.ts";
 import { hasInternalLabel } from "../../internal-port-label.ts";
 import { storedFormat } from "../../stored-format.ts";
@@ -9,6 +10,7 @@ import { isVolumeOwner, usesGroupVolumes } from "../model/group-volumes.ts";
 import { isContentName } from "../secrets/content-name.ts";
 
 export function requiredFormat(writes: readonly StateWrite[]): number {
+  if (writes.some(needsFormat8)) return 8;
   if (writes.some(needsFormat7)) return 7;
   if (writes.some(needsFormat6)) return 6;
   if (writes.some(needsFormat5)) return 5;
@@ -62,6 +64,12 @@ const needsFormat6 = (write: StateWrite): boolean =>
   (write.kind === "deployment" && write.value?.servedPorts !== undefined);
 
 const needsFormat7 = (write: StateWrite): boolean => write.kind === "project" && write.value?.format === 2;
+
+/** Scaling and an automatic rollback reuse a configuration. Both can happen during an upgrade, which may yet roll back. */
+const needsFormat8 = (write: StateWrite): boolean =>
+  write.kind === "version" &&
+  write.value?.lastConfigChangeAt === write.version &&
+  isComposeService(write.value);
 
 /**
  * True if any secret volume sets a file mode or an owner. Accepts any value, because a job stores its volumes as the

@@ -37,6 +37,7 @@ import type { InstanceExit } from "../model/instance-exit.ts";
 import { rootGroupId, underscoredId } from "../model/path-id.ts";
 import type { Reservation } from "../model/reservation.ts";
 import { appViolations } from "../model/validate/validate-app.ts";
+import { migrateDefinition } from "./migrate-definition.ts";
 import { storedDefinitionSchema } from "./stored-definition.ts";
 import {
   callbacksSchema,
@@ -194,7 +195,7 @@ export async function loadState(store: Store, options: LoadOptions): Promise<Mar
   const byApp = new Map<AppId, readonly AppDefinition[]>();
   for (const [node, stored] of versions) {
     const id = idOfNode(node);
-    const definitions = stored.map((one) => ({ ...one, id }));
+    const definitions = stored.map((one) => migrateDefinition({ ...one, id }));
     byApp.set(
       id,
       definitions.sort((a, b) => (a.version < b.version ? -1 : 1)),

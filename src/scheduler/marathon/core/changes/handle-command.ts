@@ -26,6 +26,7 @@ import {
 } from "../instances/kill.ts";
 import { advancePreview, claimPreview, forgetPreview, removePreview } from "../previews/change-previews.ts";
 import { evictPreviews } from "../previews/evict-previews.ts";
+import { moveToRoutedNetwork } from "../projects/network-move.ts";
 import { restoreRelease } from "../projects/restore-release.ts";
 import { requestRebalance } from "../rebalance/rebalance.ts";
 import { definitionOf, instanceById, isAppUnreadable } from "../state.ts";
@@ -108,6 +109,8 @@ export function handleCommand(draft: Draft, command: Command): CommandResult {
       return changeGroup(draft, command);
     case "restoreRelease":
       return restoreRelease(draft, command);
+    case "moveToRoutedNetwork":
+      return moveToRoutedNetwork(draft, command);
     case "deleteGroup":
       if (command.wipe) wipeApps(draft, command.id);
       return deleteGroup(draft, command);

@@ -22,6 +22,8 @@ export interface WantedApp {
   readonly restart?: "always" | "ifChanged" | undefined;
   /** The restart pulls the image again. That makes it a new release, with a pre-deploy job and canaries. */
   readonly pullsImage?: boolean | undefined;
+  /** The restart starts from the image, as a release does, even if the service keeps its files. */
+  readonly discardsFiles?: boolean;
   /** Set if an earlier definition is restored. Its remaining instances need no restart. */
   readonly configVersion?: Version | undefined;
   /** True if the request sets more of the app's definition than its instance count. */
