@@ -35,6 +35,11 @@
     - import_tasks: agent.yml
       when: inventory_hostname in verify_agents
 
+    # Here and not in site.yml, so that it also works with a copy of an earlier site.yml.
+    - name: Switch the running projects to the routed network
+      include_role: {name: cluster-network, tasks_from: switch-move}
+      when: provision_switch_is_pending | default(false)
+
     - import_tasks: ingress.yml
 
     - name: Summarize the cluster
