@@ -15,7 +15,7 @@ const seconds = z
   )
   .refine((value) => Number.isInteger(value) && value >= 0, duration);
 const scalar = z.union([z.string(), z.number(), z.boolean()], "must be a string").transform(String);
-const listOf = (item: z.ZodString) => z.preprocess((given) => [given].flat(), z.array(item));
+const listOf = (item: z.ZodString) => z.preprocess((given) => [given ?? []].flat(), z.array(item));
 const count = z
   .union([z.string(), z.number(), z.boolean()], "must be 1 or more")
   .refine((given) => /^[1-9]\d*$/.test(`${given}`), "must be 1 or more")
