@@ -86,9 +86,7 @@ async function measureAll(): Promise<string> {
   const costs: [number, number][] = JSON.parse(
     await runProgram("unshare", ["--net", process.execPath, scaling]),
   );
-  await example.startCluster({ cluster_network: "routed", cluster_isolate_projects: true }, [
-    "python:3.13-slim",
-  ]);
+  await example.startCluster({}, ["python:3.13-slim"]);
   await deploy();
   const [plain, routed] = await throughput();
   const delays = [];

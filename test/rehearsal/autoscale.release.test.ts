@@ -35,8 +35,6 @@ describe.skipIf(because(whyNoCompose))("autoscaling", { concurrent: false }, () 
       agents: ["agent1"],
       spareAgents: ["agent2"],
       variables: () => ({
-        cluster_network: "routed",
-        marathon_rebalance: true,
         // The default of two minutes would only make the job longer.
         marathon_extra_flags: { rebalance_delay: 30 },
         mesos_slave_resources: "cpus:10;mem:2048;ports:[31000-32000]",

@@ -34,7 +34,7 @@ async function behaviorAt(base: string) {
 }
 
 // The release job of the same name uses the proxied network.
-useExample({ cluster_network: "routed", cluster_isolate_projects: true, ...ciSettings });
+useExample(ciSettings);
 
 describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }, () => {
   skipAfterFailure();

@@ -1,6 +1,5 @@
 # Also in a run for other tags, which could remove what the running projects need.
 - tags: always
-  any_errors_fatal: true
   block:
     - name: Read the record of the routed network
       slurp:
@@ -15,6 +14,7 @@
           {{ provision_mesh_directory }}/mesh.json is corrupt or was written by a newer version of Provision
           fix: upgrade Provision. If the file is corrupt, delete it and run for all hosts
         quiet: true
+      any_errors_fatal: true
       when: provision_mesh_file.content is defined
 
     - name: Check that the settings suit the routed network
@@ -24,6 +24,7 @@
           {{ inventory_hostname }} is in the routed network, which Compose projects need: {{ provision_mesh_setting_obstacles | join(". Also, ") }}
           fix: undo that setting. Or remove all Compose projects, then run on every host: bash {{ provision_mesh_directory }}/network.sh remove
         quiet: true
+      any_errors_fatal: true
       when: provision_mesh_file.content is defined
 
 - name: Check the routed network

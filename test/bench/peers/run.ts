@@ -13,14 +13,13 @@ import { medianOf, say } from "../measure.ts";
 import { table } from "../report.ts";
 import { writeSections } from "../write-sections.ts";
 import { agents, BenchHosts, master } from "./bench-hosts.ts";
-import { nomad, provision, routed, type System, swarm } from "./systems.ts";
+import { nomad, provision, type System, swarm } from "./systems.ts";
 import { watchChange } from "./watch-change.ts";
 
 const nomadPrefix = join(packageRoot, ".cache/nomad");
 const nomadBinary = process.env.NOMAD ?? join(nomadPrefix, "bin/nomad");
 const systems: Readonly<Record<string, (hosts: BenchHosts) => System>> = {
   Provision: provision,
-  Routed: routed,
   Swarm: swarm,
   Nomad: (hosts) => nomad(hosts, nomadBinary),
 };
@@ -157,9 +156,9 @@ const section = [
   `Each system gets one master and two agents, and runs a BusyBox web server with a health check every 5 s. Figures are medians
 of ${rounds} rounds, each on new hosts. A change counts as done when every wanted instance has answered a request, and no other still
 does. Memory is the proportional set size that the system adds to a host.`,
-  `Provision is asked through HAProxy, and its set-up includes TLS and a firewall. The peers get no firewall or load balancer, and their
+  `Provision is asked through HAProxy, and its set-up includes TLS, a firewall and the routed network. The peers get no firewall or load balancer, and their
 instances are asked directly, in Nomad before their first health check. Their commands run on the master over SSH.
-"Routed" is Provision with the routed network and isolation, here on wireguard-go instead of the kernel's module.`,
+The routed network runs on wireguard-go instead of the kernel's module.`,
   table(["Measurement", ...names], rows),
   `Measured by \`npm run bench:peers\` on ${new Date().toISOString().slice(0, 10)}, with ${availableParallelism()} cores for all hosts.`,
 ].join("\n\n");

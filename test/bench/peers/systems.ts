@@ -52,13 +52,6 @@ export function provision(hosts: BenchHosts): System {
   };
 }
 
-/** Provision with the network settings that `provision init` writes. */
-export const routed = (hosts: BenchHosts): System => ({
-  ...provision(hosts),
-  setUp: () =>
-    hosts.provision("run", "--plain", "-e", "cluster_network=routed", "-e", "cluster_isolate_projects=true"),
-});
-
 const installDocker = `set -e; sudo apt-get -q update
 sudo DEBIAN_FRONTEND=noninteractive apt-get -qy install --no-install-recommends docker.io iptables
 command -v docker || sudo apt-get -qy install docker-cli

@@ -24,8 +24,7 @@ function imagesOf(examples: readonly string[]): { name: string; tag: string }[] 
 
 export class Cluster extends ImageCluster {
   constructor() {
-    const variables = () => ({ cluster_network: "routed", cluster_isolate_projects: true });
-    super({ name: "clusters", agents, variables });
+    super({ name: "clusters", agents, variables: () => ({}) });
   }
 
   async startFor(examples: readonly string[]): Promise<void> {

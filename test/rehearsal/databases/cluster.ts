@@ -45,7 +45,7 @@ export class DatabaseCluster {
   readonly directory = mkdtempSync(join(tmpdir(), "provision-databases-"));
   hosts: RehearsalHosts;
   groups: Groups = { master: "master1", agents: ["agent1", "agent2"], databases: ["agent1", "agent2"] };
-  variables: Record<string, unknown> = { cluster_network: "routed", cluster_isolate_projects: true };
+  variables: Record<string, unknown> = {};
   /** What .env would hold. */
   readonly env: Record<string, string> = { IMAGE: image, PASSWORD: "first-Xq7-password" };
   #s3: ChildProcess | undefined;

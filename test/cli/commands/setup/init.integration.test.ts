@@ -74,10 +74,6 @@ describe("the project that init writes", () => {
     const { out } = await provision("inventory", "inventory.ini", "--host", "a");
     expect(JSON.parse(out)).toEqual({
       ansible_user: "yes",
-      cluster_close_task_ports: true,
-      cluster_isolate_projects: true,
-      cluster_network: "routed",
-      marathon_rebalance: true,
       mesos_cluster: "010",
       zoo_id: 1,
     });
