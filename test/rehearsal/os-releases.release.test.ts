@@ -2,14 +2,15 @@
  * OS releases other than the one the other tests use, with different versions of nft, Docker, HAProxy, ZooKeeper and
  * systemd.
  */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { appendFileSync, copyFileSync, readFileSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { runProgram } from "../../src/base/process/run-program.ts";
 import { rehearsalStateDirectory } from "../../src/cluster/rehearsal/hosts.ts";
 import { rehearse } from "../../src/cluster/rehearsal/library.ts";
 import { tryConnect } from "../support/closed-ports.ts";
 import { packageRoot } from "../support/provision.ts";
+import { createTemporaryDirectory } from "../support/run-playbook.ts";
 
 const name = `releases-${process.pid}`;
 const inventory = join(import.meta.dirname, "shop/inventory.ini");
@@ -23,10 +24,18 @@ test.each([
   { base: older, isLocked: false },
   { base: newer, isLocked: true },
 ])("$base hosts become a firewalled cluster that serves a container", async ({ base, isLocked }) => {
-  await using cluster = await rehearse({ name, inventory, base });
+  const own = join(createTemporaryDirectory(), "inventory.ini");
+  onTestFinished(() => rmSync(dirname(own), { recursive: true }));
+  copyFileSync(inventory, own);
+  await using cluster = await rehearse({ name, inventory: own, base, playbooks: [] });
+  if (!isLocked) {
+    await expect(cluster.provision("run", "--plain")).rejects.toThrow("is too old for TLS");
+    expect(await cluster.shell("master1", "ls /etc")).not.toContain("provision");
+    appendFileSync(own, "[all:vars]\ncluster_tls=false\n");
+  }
+  await cluster.provision("run", "--plain");
   const again = await cluster.provision("run", "--plain");
   expect(again).not.toMatch(/^\S+ changed /m);
-  expect(again.includes("is too old for TLS")).toBe(!isLocked);
 
   const archive = join(rehearsalStateDirectory(name), "hello.tar");
   await runProgram("docker", ["save", "--output", archive, "provision/hello:latest"]);

@@ -42,6 +42,7 @@ node zoo_id=1
 node
 [all:vars]
 scheduler_source=package
+cluster_tls=false
 marathon_source=builtin
 mesos_package=${name}
 mesos_repository="deb [trusted=yes] file:///srv/mesos ./"

@@ -312,16 +312,15 @@ describe("the bundled roles", () => {
     },
   );
 
-  test("marathon_rebalance sets Marathon's flag only if it is true", () => {
+  test("marathon_rebalance sets Marathon's flag unless it is false", () => {
     const files = (vars: JsonObject): string =>
       filesOf(
         masters,
         { masters: 1, slaves: 1, vars: { ...builtin, ...vars }, serviceManager: "systemd" },
         "master1",
       );
-    expect(files({ marathon_rebalance: true })).toContain("==> /etc/marathon/conf/rebalance\ntrue\n");
+    expect(files({})).toContain("==> /etc/marathon/conf/rebalance\ntrue\n");
     expect(files({ marathon_rebalance: false })).not.toContain("conf/rebalance");
-    expect(files({ marathon_rebalance: { mine: [] } })).toBe(files({}));
   });
 
   describe("marathon_public_api_host", () => {
@@ -602,7 +601,8 @@ describe("the bundled roles", () => {
       "slave1",
       rolesOf(every),
     );
-    const says = why === "" ? 'certificates_hindered_by == ""' : `"${why}" in certificates_hindered_by`;
+    const reason = why.includes("too old") ? "certificates_too_old" : "certificates_hindered_by";
+    const says = why === "" ? 'certificates_hindered_by == ""' : `"${why}" in ${reason}`;
     expect(evaluateCondition(says, every.span, context)).toBe(true);
   });
 

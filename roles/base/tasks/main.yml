@@ -118,6 +118,11 @@
       or close their ports yourself and set cluster_access to open
   when: cluster_access == "closed"
 
+# Only if the play has the certificates role, which defines the variable.
+- import_tasks: ../../certificates/tasks/check.yml
+  when: certificates_tags is defined
+  tags: always
+
 - name: Warn about a host with too little memory
   debug:
     msg: >-

@@ -32,7 +32,6 @@ certificates_too_old: >-
 # Why this run leaves links in plain text that nobody wants so; empty: it does not.
 certificates_hindered_by: >-
   {{ "" if certificates_are_there | bool
-  else certificates_too_old if certificates_too_old != ""
   else "run it for all masters to enable TLS" if certificates_masters | difference(ansible_play_hosts) | length > 0
   else "run it without tags to enable TLS" if "all" not in ansible_run_tags or ansible_skip_tags | intersect(certificates_tags) | length > 0
   else "" }}
