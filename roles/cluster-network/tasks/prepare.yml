@@ -29,3 +29,7 @@
 
 - name: Check the routed network
   include_tasks: check.yml
+
+- name: Check the switch of a running cluster to the routed network
+  include_tasks: "{{ 'switch-check.yml' if provision_mesh_is_wanted else 'switch-obstacle.yml' }}"
+  when: provision_mesh_is_wanted or provision_mesh_is_agent

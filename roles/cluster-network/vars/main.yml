@@ -138,7 +138,9 @@ provision_mesh_bridge_settings:
     {%- endfor -%}
     {{ hosts }}
   tunnelsIngress: true
-  isolate: "{{ cluster_isolate_projects | bool }}"
+  # switch-move.yml sets both once the running projects have moved.
+  isolate: "{{ cluster_isolate_projects | bool and not (provision_switch_is_pending and provision_switch_was_open) }}"
+  isSwitched: "{{ not provision_switch_is_pending }}"
   hostAddresses: "{{ provision_mesh_host_addresses }}"
   taskPorts: "{{ provision_mesh_record.hosts.values() | map(attribute='taskPorts') | flatten(1) | unique | sort }}"
   externalBridges: "{{ firewall_external_bridges }}"

@@ -438,7 +438,7 @@ function changeOf(
   const stamped = withVersionStamps(spec, from, { ...wanted, configVersion }, version);
   const to = {
     ...stamped,
-    restartOf: restartedConfigOf(draft.state, stamped, from),
+    restartOf: wanted.discardsFiles ? undefined : restartedConfigOf(draft.state, stamped, from),
     givenUp,
     absentSince,
     ignoredVips,
