@@ -23,7 +23,7 @@ describe.skipIf(because(missing))("the replicated databases", { concurrent: fals
     );
     return cluster.run("app", "deploy", cluster.file("blog.yml"), "--yes", ...args);
   }
-  const marked = { "x-provision": { database: "postgres" } };
+  const marked = { "x-provision": { database: "postgres", preview: { clean: false } } };
 
   skipAfterFailure();
   beforeAll(async () => {

@@ -20,20 +20,39 @@ const previewSchema = z.looseObject({
 export type Preview = z.infer<typeof previewSchema>;
 
 export async function fetchPreviews(marathon: MarathonClient): Promise<readonly Preview[]> {
-  const action = "list the previews";
-  try {
-    return (await marathon.ask("/v2/previews", z.object({ previews: z.array(previewSchema) }), { action }))
-      .previews;
-  } catch (error) {
-    if (!(error instanceof MarathonRejectedError) || error.state !== noSuchRouteMessage) throw error;
-    const fix = "upgrade the cluster with: provision INVENTORY";
-    throw new ProvisionError({
-      code: "marathon-refused",
-      action,
-      state: "this Marathon has no previews",
-      fix,
-    });
-  }
+  const schema = z.object({ previews: z.array(previewSchema) });
+  return (await marathon.ask("/v2/previews", schema, { action: "list the previews" }).catch(orOutdated))
+    .previews;
+}
+
+function orOutdated(error: unknown): never {
+  if (!(error instanceof MarathonRejectedError) || error.state !== noSuchRouteMessage) throw error;
+  throw new ProvisionError({
+    code: "marathon-refused",
+    action: error.action,
+    state: "this Marathon is too old for previews",
+    fix: "upgrade the cluster with: provision INVENTORY",
+  });
+}
+
+const comparisonSchema = z.object({
+  /** For each text, a number for each of production's secrets in it. */
+  matches: z.array(z.array(z.number())),
+  /** The unset variables for which production has a value. */
+  lacking: z.array(text),
+  hosts: z.array(text),
+  ports: z.array(z.number()),
+  agents: z.array(text),
+});
+export type Comparison = z.infer<typeof comparisonSchema>;
+
+export function compareWithProduction(
+  marathon: MarathonClient,
+  project: string,
+  body: { readonly texts: readonly { name: string; text: string }[]; readonly unset: readonly string[] },
+): Promise<Comparison> {
+  const request = { action: `compare the preview with ${project}`, method: "POST", body } as const;
+  return marathon.ask(`/v2/preview-checks${project}`, comparisonSchema, request).catch(orOutdated);
 }
 
 export const fetchPreview = async (marathon: MarathonClient, id: string): Promise<Preview | undefined> =>

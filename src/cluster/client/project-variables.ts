@@ -39,7 +39,7 @@ export async function fetchVariables(
   id: string,
   claim: Readonly<Record<string, string>> = {},
 ): Promise<StoredVariables> {
-  const action = `${"project" in claim ? "deploy" : "change the variables of"} ${id}`;
+  const action = `${"project" in claim ? "deploy" : "read the variables of"} ${id}`;
   const path = `/v2/variables${encodeURI(id)}?${new URLSearchParams(claim)}`;
   return { id, ...(await marathon.ask(path, storedSchema, { action, method: "POST" }).catch(orOutdated)) };
 }

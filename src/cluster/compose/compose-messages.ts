@@ -53,9 +53,12 @@ function settingsHint(line: string): string {
   return /\b(?:x_?)?provis\w+'? (?:is )?not allowed/i.test(line) ? "; did you mean x-provision?" : "";
 }
 
+export const unsetVariableIn = (message: string): readonly string[] =>
+  /^The "(\w+)" variable is not set/.exec(message)?.slice(1) ?? [];
+
 /** In `PASSWORD=ab$cd`, the name of the unset variable is a part of the password. */
 function unsetVariableMessages(line: string, sources: Sources, cwd: string): readonly string[] | undefined {
-  const name = /^The "(\w+)" variable is not set/.exec(line)?.[1];
+  const [name] = unsetVariableIn(line);
   if (name === undefined) return undefined;
   const places = envFilesOf(sources).flatMap((file) =>
     linesUsing(file, name).map(

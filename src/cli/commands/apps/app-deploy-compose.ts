@@ -9,7 +9,10 @@ import { fetchIngress } from "../../../cluster/client/ingress-client.ts";
 import { type App, OutcomeUnknownError } from "../../../cluster/client/marathon-client.ts";
 import { storeSecretValues } from "../../../cluster/client/secret-values.ts";
 import { fetchVolumes } from "../../../cluster/client/volume-client.ts";
-import { translatePreview } from "../../../cluster/compose/preview/translate-preview.ts";
+import {
+  type PreviewTranslation,
+  translatePreview,
+} from "../../../cluster/compose/preview/translate-preview.ts";
 import type { Project } from "../../../cluster/compose/project.ts";
 import { readPaths } from "../../../cluster/compose/read-paths.ts";
 import { projectMask } from "../../../cluster/compose/substitutions.ts";
@@ -28,6 +31,7 @@ import { withTasks } from "./app-stale.ts";
 import { reportProblems } from "./compose-project.ts";
 import { type DeployedProject, readDeployedProject } from "./deploy-variables.ts";
 import { pinServiceImages } from "./pin-images.ts";
+import { checkPreview } from "./preview-check.ts";
 import { PreparationStopped } from "./preview-data.ts";
 import { openPreview, planPreview, reportPreview } from "./preview-plan.ts";
 import { warnOfProjectRisks } from "./project-risks.ts";
@@ -42,7 +46,7 @@ export async function deployProject(call: AppCommandContext): Promise<number> {
   ]);
   // Before the builds, during which the files may change.
   const [paths, commit] = await Promise.all([readPaths(project), commitOf(project.directory, call.io)]);
-  const preview = await planPreview(call, project, ingress);
+  const preview = await planPreview(call, { project, ...variables }, ingress);
   const id = preview?.id ?? translateProject(project, { paths }).id;
   const facts: Facts = {
     paths,
@@ -51,16 +55,27 @@ export async function deployProject(call: AppCommandContext): Promise<number> {
     reservedPorts: ingress === undefined ? [] : [ingress.port, ...(ingress.reservedPorts ?? [])],
   };
   const printed = new Set<string>();
-  const draft = preview ? translatePreview(project, facts, preview) : translateProject(project, facts);
+  const translateCopy = async (known: Facts): Promise<PreviewTranslation | undefined> => {
+    if (preview === undefined) return undefined;
+    const translation = translatePreview(project, known, preview);
+    reportProblems(call, project, translation, printed);
+    await checkPreview(call, preview, { translation, paths });
+    return translation;
+  };
+  const draftCopy = await translateCopy(facts);
+  const draft = draftCopy ?? translateProject(project, facts);
   reportProblems(call, project, draft, printed);
   await using resources = new AsyncDisposableStack();
-  const building = buildProject(call, project, draft).then((built) => resources.use(built));
+  const building = buildProject(call, draftCopy?.project ?? project, draft).then((built) =>
+    resources.use(built),
+  );
   const [pulled, built] = await allOrErrors([pinServiceImages(call, draft.pulls, apps), building]);
   const allFacts = { ...facts, images: new Map([...pulled.images, ...built.images]) };
-  const copy = preview && translatePreview(project, allFacts, preview);
+  const copy = await translateCopy(allFacts);
   const translation = copy ?? translateProject(project, allFacts);
   reportProblems(call, project, translation, printed);
-  const around: Release["around"] = copy && ((inner, store) => openPreview(inner, preview, copy, store));
+  const around: Release["around"] =
+    preview && copy && ((inner, store) => openPreview(inner, preview, copy, store));
   const databases = await planDatabases(call, translation, facts);
   const release = {
     project: copy?.project ?? project,

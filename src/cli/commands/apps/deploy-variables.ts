@@ -1,4 +1,6 @@
 /** Reads the project that `app deploy` names, with the variables that the cluster stores for it. */
+
+import { ProvisionError } from "../../../base/errors/errors.ts";
 import { joinTruncated } from "../../../base/text/join-truncated.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
 import {
@@ -8,18 +10,23 @@ import {
   variablesValue,
 } from "../../../cluster/client/project-variables.ts";
 import type { SecretValue } from "../../../cluster/client/secret-values.ts";
+import { variablesFix } from "../../../cluster/compose/preview/find-leaks.ts";
 import type { Project } from "../../../cluster/compose/project.ts";
 import { idSegment } from "../../../cluster/compose/translate-project.ts";
 import { readWithVariables } from "../../../cluster/compose/variables/read-with-variables.ts";
+import { previewsGroup } from "../../../scheduler/marathon/model/preview.ts";
+import type { ProjectVariables } from "../../../scheduler/project-variables.ts";
 import { badUsage } from "../../options/parse-options.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { warn } from "./app-warnings.ts";
-import { projectRequestOf, readNamedProject } from "./compose-project.ts";
+import { projectRequestOf } from "./compose-project.ts";
 import { originMarksOf } from "./release-origin.ts";
 import { parseAssignments, parseNames } from "./variable-arguments.ts";
 
 export interface DeployedProject {
   readonly project: Project;
+  /** Set for a preview. */
+  readonly ofPreview?: ProjectVariables;
   /** To store with the release. */
   readonly values: readonly SecretValue[];
   /** For `deployApps`. */
@@ -30,16 +37,7 @@ export interface DeployedProject {
 
 export async function readDeployedProject(call: AppCommandContext): Promise<DeployedProject> {
   const { options, marathon, io } = call;
-  // A preview must not get production's values.
-  if (options.has("preview")) {
-    if (options.has("set") || options.has("unset"))
-      throw badUsage(
-        "a preview stores no variables",
-        undefined,
-        "pass them in the environment, or with --env-file",
-      );
-    return { project: await readNamedProject(call), values: [], risks: [], query: () => ({}) };
-  }
+  if (options.has("preview")) return await readPreviewProject(call);
   const assigned = [...parseAssignments(options.all("set"))];
   const released = assigned.flatMap(([name, value]) => (value === undefined ? name : []));
   const changes = new Map([
@@ -78,4 +76,27 @@ export async function readDeployedProject(call: AppCommandContext): Promise<Depl
     values: variablesValue(variables),
     query: (secret) => ({ ...claim, ...variablesQuery(stored, secret, [...changes.keys(), ...released]) }),
   };
+}
+
+/** Reads the variables of `/previews/PROJECT`, and stores none. */
+async function readPreviewProject(call: AppCommandContext): Promise<DeployedProject> {
+  let id = `${previewsGroup}/PROJECT`;
+  if (call.options.has("set") || call.options.has("unset"))
+    throw badUsage("a preview stores no variables", undefined, variablesFix(id));
+  const fetch = ({ name }: { readonly name: string }): Promise<StoredVariables> => {
+    id = `${previewsGroup}/${idSegment(name)}`;
+    return fetchVariables(call.marathon, id);
+  };
+  const request = { fetch, changes: new Map(), released: [], isPreview: true };
+  const { project, variables } = await readWithVariables(projectRequestOf(call), request).catch(
+    (error: unknown) => {
+      if (!(error instanceof ProvisionError) || error.code !== "bad-app" || error.fix !== undefined)
+        throw error;
+      throw new ProvisionError({
+        ...error,
+        fix: `if a variable or an env_file is missing, ${variablesFix(id)}`,
+      });
+    },
+  );
+  return { project, ofPreview: variables, values: [], risks: [], query: () => ({}) };
 }

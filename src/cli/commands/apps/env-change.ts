@@ -20,6 +20,7 @@ import {
 } from "../../../cluster/compose/variables/overrides.ts";
 import { isComposeService } from "../../../scheduler/compose-service-label.ts";
 import { parentOf } from "../../../scheduler/marathon/model/path-id.ts";
+import { previewsGroup } from "../../../scheduler/marathon/model/preview.ts";
 import { maxSecretBytes } from "../../../scheduler/marathon/secrets/secret-name.ts";
 import { listVariables, type ProjectVariables } from "../../../scheduler/project-variables.ts";
 import type { CliIo } from "../../io.ts";
@@ -67,6 +68,8 @@ async function readValue(name: string, io: CliIo): Promise<string> {
   return value;
 }
 
+const isPreviews = (id: string): boolean => parentOf(id) === previewsGroup;
+
 const groupSchema = z.object({ apps: z.array(z.custom<JsonObject>()) });
 
 async function release(
@@ -105,7 +108,9 @@ async function release(
       prepare: async () => void (await storeSecretValues(marathon, { group: id, values })),
       risks: [
         ...risks,
-        ...(isDeployed || listVariables(before).length > 0 ? [] : await warnOfTypo(call, id)),
+        ...(isDeployed || isPreviews(id) || listVariables(before).length > 0
+          ? []
+          : await warnOfTypo(call, id)),
       ],
     },
   );
@@ -175,6 +180,7 @@ function unusedText(
   name: string,
   before: ProjectVariables,
 ): string {
+  if (isPreviews(id)) return `Each preview in ${id} gets the change of ${name} with its next deploy.`;
   if (!isDeployed) return `${name} is stored for the first deploy of ${id}, which has no services yet.`;
   const near = closestMatch(
     name,

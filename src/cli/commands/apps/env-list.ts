@@ -7,6 +7,7 @@ import { alignColumns } from "../../../cluster/operations/status-text.ts";
 import { jsonLine } from "../../../provisioning/reporting/mask-secrets.ts";
 import { isComposeService } from "../../../scheduler/compose-service-label.ts";
 import { parentOf } from "../../../scheduler/marathon/model/path-id.ts";
+import { isPreviewApp } from "../../../scheduler/preview-label.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
 import { fetchCurrentApps } from "./app-deploy.ts";
 import { notFoundError, parseMarathonId } from "./app-inspect.ts";
@@ -16,6 +17,13 @@ export async function namedProject(call: AppCommandContext): Promise<{ id: strin
   const id = parseMarathonId(call.words[0] ?? "", "a group");
   const apps = await fetchCurrentApps(call, [id]);
   const [app, members] = [apps.find((one) => one.id === id), apps.filter((one) => parentOf(one.id) === id)];
+  if (members.some(isPreviewApp))
+    throw notFoundError(
+      `find the variables of ${id}`,
+      "a project's previews share their variables",
+      undefined,
+      `name ${parentOf(id)}`,
+    );
   const isDeployed = members.some(isComposeService);
   if (isDeployed || (app === undefined && members.length === 0 && id !== "/")) return { id, isDeployed };
   throw notFoundError(

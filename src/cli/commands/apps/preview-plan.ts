@@ -10,7 +10,9 @@ import {
   type Preview,
   previewPasswords,
 } from "../../../cluster/client/previews.ts";
+import { unsetVariableIn } from "../../../cluster/compose/compose-messages.ts";
 import { previewSettingsOf } from "../../../cluster/compose/preview/detach-services.ts";
+import { variablesFix } from "../../../cluster/compose/preview/find-leaks.ts";
 import {
   type PreviewSpec,
   type PreviewTranslation,
@@ -22,24 +24,47 @@ import { shaCrypt } from "../../../provisioning/python-compat/sha-crypt.ts";
 import { formatAnyError } from "../../../provisioning/reporting/format-error.ts";
 import { absoluteId, idErrors } from "../../../scheduler/marathon/model/path-id.ts";
 import { type PreviewClaim, previewsGroup } from "../../../scheduler/marathon/model/preview.ts";
+import {
+  interpolated,
+  listVariables,
+  noVariables,
+  type ProjectVariables,
+} from "../../../scheduler/project-variables.ts";
 import type { Ingress } from "../../../scheduler/traffic-report.ts";
 import { badUsage } from "../../options/parse-options.ts";
 import { planCopies } from "../databases/preview-copies.ts";
 import type { AppCommandContext } from "../marathon/app-command-context.ts";
-import { PreparationStopped, planRestores, prepareData, sourceData } from "./preview-data.ts";
+import type { DeployedProject } from "./deploy-variables.ts";
+import {
+  PreparationStopped,
+  planRestores,
+  prepareData,
+  type SourceData,
+  sourceData,
+} from "./preview-data.ts";
 import { shortPreviewName } from "./preview-name.ts";
 
 export interface PreviewPlan extends PreviewSpec {
   readonly claim: PreviewClaim;
   readonly password: string | undefined;
+  /** Set if this deploy copies data. */
+  readonly source: SourceData | undefined;
+  readonly ingressHost: string;
+  /** The values for `${NAME}`. */
+  readonly variables: Project["variables"];
+  /** The variables without a value that the preview's services use. */
+  readonly unset: readonly string[];
 }
+
+/** Starts the salt of a preview whose empty databases get its own password. Older previews' have the project's. */
+const ownPasswordMark = "v2";
 
 const defaultLifetimeSeconds = 7 * 86_400;
 
 /** Checks all that needs no build, and changes nothing. Undefined without `--preview`. */
 export async function planPreview(
   call: AppCommandContext,
-  project: Project,
+  { project, ofPreview = noVariables }: Pick<DeployedProject, "project" | "ofPreview">,
   ingress: Ingress | undefined,
 ): Promise<PreviewPlan | undefined> {
   const { marathon, options, io } = call;
@@ -50,7 +75,7 @@ export async function planPreview(
   const existing = await fetchPreview(marathon, id);
   const from = sourceToCopy(call, existing);
   const claim: PreviewClaim = {
-    salt: existing?.salt ?? randomBytes(16).toString("hex"),
+    salt: existing?.salt ?? ownPasswordMark + randomBytes(16).toString("hex"),
     isNew: existing === undefined,
     lifetimeSeconds: settings.expires ?? defaultLifetimeSeconds,
     hasPassword: settings.public !== true,
@@ -58,17 +83,15 @@ export async function planPreview(
     dryRun: false,
   };
   await claimPreview(marathon, id, { ...claim, dryRun: true });
-  if (from !== undefined) await sourceData(call, from);
-  const warn = (text: string): void => io.stderr(`warning: ${text}\n`);
-  if (ingress?.isolatesProjects !== true)
-    warn(
-      "the cluster does not isolate projects, so the preview can connect to production's services; set cluster_network: routed and cluster_isolate_projects: true",
+  const source = from === undefined ? undefined : await sourceData(call, from);
+  if (ingress !== undefined && !ingress.isolatesProjects)
+    io.stderr(
+      "warning: the cluster does not isolate projects, so the preview's code can connect to every port of production's containers; remove cluster_isolate_projects: false, and run provision INVENTORY\n",
     );
-  const services = Object.values(project.model.services);
-  if (from !== undefined && !services.some((service) => previewSettingsOf(service, "service").clean))
-    warn(
-      `the preview gets the real data of ${from}, and its services may act on it, such as by mailing customers; add a cleaning command as x-provision.preview.clean`,
-    );
+  const unset = unsetVariables(project, ofPreview);
+  if (unset.length > 0)
+    io.stderr(`note: the preview has no value for ${unset.join(", ")}; ${variablesFix(id)}\n`);
+  const hasData = (from ?? existing?.dataFrom) !== undefined;
   const passwords = await previewPasswords(marathon, { id, salt: claim.salt });
   const password = claim.hasPassword ? passwords.login : undefined;
   return {
@@ -79,8 +102,23 @@ export async function planPreview(
     // HAProxy computes the hash for each request, while all apps wait. The password is random, so few rounds are enough.
     passwordHash:
       password && shaCrypt({ algorithm: "sha256", password, salt: claim.salt.slice(0, 16), rounds: 1_000 }),
-    databasePassword: (from ?? existing?.dataFrom) === undefined ? undefined : passwords.database,
+    databasePassword: hasData || claim.salt.startsWith(ownPasswordMark) ? passwords.database : undefined,
+    hasData,
+    source,
+    ingressPort: ingress?.port ?? 80,
+    ingressHost: ingress?.host ?? "",
+    variables: ofPreview.values[interpolated] ?? {},
+    unset,
   };
+}
+
+/** Returns the variables that have neither a value nor a fallback, except those that only skipped services use. */
+function unsetVariables({ model, warnings }: Project, variables: ProjectVariables): readonly string[] {
+  const blank = Object.fromEntries(warnings.flatMap(unsetVariableIn).map((name) => [name, ""]));
+  const isKept = (name: string): boolean => !previewSettingsOf(model.services[name] ?? {}, "service").skip;
+  return listVariables({ ...variables, values: { [interpolated]: blank } })
+    .filter(({ services, shapes }) => services.some(isKept) || (shapes && isKept(shapes.split(".")[1] ?? "")))
+    .map(({ name }) => name);
 }
 
 /** Returns the project whose data this deploy copies. Data that is ready is never replaced. */
@@ -112,7 +150,7 @@ function sourceToCopy({ options, io }: AppCommandContext, existing: Preview | un
 /** Creates the preview or extends its life, and prepares its data. `store` sends the images and the secrets. */
 export async function openPreview(
   call: AppCommandContext,
-  { id, claim, databasePassword = "" }: PreviewPlan,
+  { id, claim, source, databasePassword = "" }: PreviewPlan,
   translation: PreviewTranslation,
   store: () => Promise<void>,
 ): Promise<void> {
@@ -120,8 +158,8 @@ export async function openPreview(
     await claimPreview(call.marathon, id, claim);
     await store();
   };
-  if (claim.data === undefined) return await open();
-  const { snapshots, databases } = await sourceData(call, claim.data.from);
+  if (claim.data === undefined || source === undefined) return await open();
+  const { snapshots, databases } = source;
   const copies = await planCopies(call, translation, databases);
   const restores = planRestores(translation, snapshots, claim.data.from, copies);
   await open();

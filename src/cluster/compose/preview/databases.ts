@@ -33,7 +33,25 @@ export const passwordVariables = {
   mariadb: /^(?:MARIADB|MYSQL)_(?:ROOT_)?PASSWORD(?:_FILE)?$/,
 } as const;
 
-export function databaseOf(service: Service, image: ImageConfig | undefined): Database | undefined {
+/** Before the builds, the image is unknown. The translation with the real one is checked again. */
+export function likelyImageOf(service: Service): Pick<ImageConfig, "cmd" | "entrypoint"> | undefined {
+  const hints = JSON.stringify([
+    service.image,
+    service.build?.["context"],
+    service.volumes?.map(({ target }) => target),
+  ]);
+  const names = Object.keys(service.environment ?? {});
+  const [server] =
+    [...engines].find(([, engine]) => names.some((name) => passwordVariables[engine].test(name))) ?? [];
+  return server && /postg|pg|timescale|maria|mysql|\bdb\b/i.test(hints)
+    ? { cmd: [server], entrypoint: [] }
+    : undefined;
+}
+
+export function databaseOf(
+  service: Service,
+  image: Pick<ImageConfig, "cmd" | "entrypoint"> | undefined,
+): Database | undefined {
   const given = service.command ?? (service.entrypoint ? [] : (image?.cmd ?? []));
   // The official images take a command that has only options.
   const command = given[0]?.startsWith("-") ? [image?.cmd[0] ?? "", ...given] : given;

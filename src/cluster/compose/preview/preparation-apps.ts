@@ -1,9 +1,11 @@
 /** Builds the groups that a preview goes through before its services may run on restored data. Pure. */
+import { posix } from "node:path";
 import type { JsonObject, JsonValue } from "../../../base/data/json.ts";
 import { composeServiceLabel } from "../../../scheduler/compose-service-label.ts";
 import { previewLabel } from "../../../scheduler/preview-label.ts";
 import { mountedVolumes } from "../plan-storage.ts";
-import type { StoredValue } from "../translation.ts";
+import { listOf, objectOr } from "../read-sources.ts";
+import type { Problem, StoredValue } from "../translation.ts";
 import { idOf, labelsOf, serviceOf } from "./app-fields.ts";
 import { previewSettingsOf } from "./detach-services.ts";
 import { cleanScript, databaseScripts } from "./preparation-scripts.ts";
@@ -65,6 +67,37 @@ export function planPreparation(
       : stoppedApp(app),
   );
   return { apps: [...services, ...offline, ...online], values: [...values, ...added] };
+}
+
+/** Returns an error for each of the source's `volumes` and `databases` that the preview would get without a decision. */
+export function uncleanedData(
+  { id, group, project }: PreviewTranslation,
+  volumes: readonly string[],
+  databases: readonly string[],
+): readonly Problem[] {
+  const mounts = group.apps.flatMap((app) => {
+    const service = serviceOf(app);
+    const { clean } = previewSettingsOf(project.model.services[service] ?? {}, "service");
+    if (databases.some((one) => `${id}/${posix.basename(one)}` === idOf(app)))
+      return { service, what: `the database ${service}`, isDecided: clean !== undefined };
+    return listOf(objectAt(app, "container")["volumes"])
+      .map(objectOr)
+      .flatMap(({ groupVolume, mode }) => {
+        const name = `${objectOr(groupVolume)["name"]}`;
+        const isDecided = clean === false || (clean !== undefined && mode !== "RO");
+        return groupVolume && volumes.includes(name)
+          ? { service, what: `the volume ${name}`, isDecided }
+          : [];
+      });
+  });
+  return [...Map.groupBy(mounts, ({ what }) => what)]
+    .filter(([, users]) => !users.some(({ isDecided }) => isDecided))
+    .map(([what, [first]]) => ({
+      severity: "error",
+      service: first?.service,
+      key: "x-provision.preview.clean",
+      text: `--data-from copies real data into ${what}; give a service that writes to it a command that cleans it, or set clean: false if it needs none`,
+    }));
 }
 
 export const loaderIdOf = (id: string): string => `${id}.load${cleanerSuffix}`;

@@ -1,11 +1,10 @@
 /** Replaces the databases' passwords throughout a project, because a preview may be deployed with production's .env. Pure. */
 import { posix } from "node:path";
 import { type FileKind, fileTextOf, grantAt } from "../granted-files.ts";
-import { shownPath } from "../plan-storage.ts";
-import type { FileSource, Project } from "../project.ts";
+import type { Project } from "../project.ts";
 import type { Facts, Problem } from "../translation.ts";
 import { type Database, passwordVariables } from "./databases.ts";
-import { mapServices } from "./detach-services.ts";
+import { mapTexts, uploadedTexts } from "./map-texts.ts";
 
 interface PasswordChange {
   readonly databases: ReadonlyMap<string, Database>;
@@ -13,68 +12,30 @@ interface PasswordChange {
   readonly paths: Facts["paths"];
 }
 
-/** Changes each environment value. A changed value is stored as a secret, even if the Compose file had written it out. */
-export function mapEnvironment(project: Project, change: (value: string, name: string) => string): Project {
-  const changed = mapServices(project, (service) => ({
-    ...service,
-    environment: Object.fromEntries(
-      Object.entries(service.environment ?? {}).map(([name, value]) => [name, value && change(value, name)]),
-    ),
-  }));
-  const origins = Object.entries(project.origins).map(([name, own]) => {
-    const [before, after] = [project, changed].map(({ model }) => model.services[name]?.environment);
-    return [
-      name,
-      { ...own, literals: own.literals.filter((key) => before?.[key] === after?.[key]) },
-    ] as const;
-  });
-  return { ...changed, origins: Object.fromEntries(origins) };
-}
-
-export function replacePassword(project: Project, change: PasswordChange, problems: Problem[]): Project {
+/** `replaced` has the old passwords. */
+export function replacePassword(
+  project: Project,
+  change: PasswordChange,
+): { project: Project; replaced: readonly string[]; problems: readonly Problem[] } {
   const { password, paths } = change;
-  const textOf = (source: FileSource): string | undefined => fileTextOf(project, paths, source);
+  const problems: Problem[] = [];
   const { values, files } = findPasswords(project, change, problems);
-  const inFiles = files.flatMap(([kind, name]) => textOf(project.model[kind]?.[name] ?? {})?.trim() || []);
-  const replace = passwordReplacer([...values, ...inFiles], password);
+  const inFiles = files.flatMap(
+    ([kind, name]) => fileTextOf(project, paths, project.model[kind]?.[name] ?? {})?.trim() || [],
+  );
+  const replaced = [...values, ...inFiles];
+  const replace = passwordReplacer(replaced, password);
+  for (const { text, name, ...place } of uploadedTexts(project, paths)) {
+    if (replace(text, posix.basename(name)) === text) continue;
+    const problem = `${name} contains the database's password, which a preview cannot change there; pass it in environment, secrets or configs`;
+    problems.push({ severity: "error", ...place, text: problem });
+  }
+  const changed = mapTexts(project, paths, (text, { key, name }) =>
+    files.some((file) => file.join(".") === key) ? password : replace(text, name),
+  );
   // A plan masks the values of all variables.
-  const variables: Record<string, string> = { ...project.variables, PROVISION_DB_PASSWORD: password };
-  const sources = (kind: FileKind): Record<string, FileSource> =>
-    Object.fromEntries(
-      Object.entries(project.model[kind] ?? {}).map(([name, source]) => {
-        const text = textOf(source);
-        const isPassword = files.some((file) => file[0] === kind && file[1] === name);
-        const content = isPassword ? password : text && replace(text, name);
-        if (content === undefined || content === text) return [name, source];
-        if (kind === "configs") return [name, { content }];
-        // Compose has no `content` for a secret.
-        variables[`secrets.${name}`] = content;
-        return [name, { environment: `secrets.${name}` }];
-      }),
-    );
-  const words = <T extends readonly string[] | null | undefined>(list: T): T =>
-    (list?.map((word, at) => replace(word, /^-/.test(list[at - 1] ?? "") ? list[at - 1] : "")) ?? list) as T;
-  const changed = mapServices(mapEnvironment(project, replace), (service, name) => {
-    for (const { source = "", read_only } of service.volumes ?? []) {
-      const { text, kind } = paths.get(source) ?? {};
-      if (
-        text === undefined ||
-        (kind === "ignored" && !read_only) ||
-        replace(text, kind === "file" ? posix.basename(source) : "") === text
-      )
-        continue;
-      const problem = `${shownPath(project, source)} contains the database's password, which a preview cannot change there; pass it in environment, secrets or configs`;
-      problems.push({ severity: "error", service: name, key: "volumes", text: problem });
-    }
-    const { command, entrypoint, healthcheck } = service;
-    const check = healthcheck && { ...healthcheck, test: words(healthcheck.test) };
-    return { ...service, command: words(command), entrypoint: words(entrypoint), healthcheck: check };
-  });
-  return {
-    ...changed,
-    model: { ...changed.model, secrets: sources("secrets"), configs: sources("configs") },
-    variables,
-  };
+  const variables = { ...changed.variables, PROVISION_DB_PASSWORD: password };
+  return { project: { ...changed, variables }, replaced, problems };
 }
 
 function findPasswords({ model }: Project, { databases }: PasswordChange, problems: Problem[]) {

@@ -1,16 +1,16 @@
 /** Translates a Compose project into a preview: a copy that shares no name, port or file with production. Pure. */
 import type { JsonObject } from "../../../base/data/json.ts";
 import { previewLabel } from "../../../scheduler/preview-label.ts";
-import { groupSuffixOf, vipDomains } from "../../../scheduler/vip-labels.ts";
 import type { Project } from "../project.ts";
 import { parseSettings } from "../settings.ts";
 import { idSegment, translateProject } from "../translate-project.ts";
 import type { Facts, Problem, Translation } from "../translation.ts";
 import { labelsOf } from "./app-fields.ts";
-import { type Database, databaseOf, dataVolumeFor, unpreparedDatabases } from "./databases.ts";
+import { type Database, databaseOf, dataVolumeFor, likelyImageOf, unpreparedDatabases } from "./databases.ts";
 import { detachServices, mapServices, previewSettingsOf } from "./detach-services.ts";
-import { type PreviewRoute, previewRoutes, withPreviewHosts } from "./preview-hosts.ts";
-import { mapEnvironment, replacePassword } from "./replace-password.ts";
+import { mapTexts } from "./map-texts.ts";
+import { hostReplacer, type PreviewRoute, previewRoutes } from "./preview-hosts.ts";
+import { replacePassword } from "./replace-password.ts";
 
 export const previewUser = "preview";
 
@@ -20,8 +20,11 @@ export interface PreviewSpec {
   readonly domain: string | undefined;
   /** The crypt(3) hash of the password for the host names. Undefined for a public preview. */
   readonly passwordHash: string | undefined;
-  /** Set if the data is a copy of another project's. */
+  /** Undefined if the preview's databases were created with the project's own passwords. */
   readonly databasePassword: string | undefined;
+  /** True if the data is a copy of another project's. */
+  readonly hasData: boolean;
+  readonly ingressPort: number;
 }
 
 export interface PreviewTranslation extends Translation {
@@ -29,6 +32,10 @@ export interface PreviewTranslation extends Translation {
   readonly project: Project;
   /** By service name. */
   readonly databases: ReadonlyMap<string, Database>;
+  /** The databases' passwords in the project, which the preview does not get. */
+  readonly replaced: readonly string[];
+  /** The host names that the Compose file gives production. */
+  readonly productionHosts: readonly string[];
 }
 
 /** The labels that claim production's names and ports, open the app to others, or concern backups. */
@@ -36,11 +43,11 @@ const productionLabel =
   /^(?:HAPROXY_\d+_(?:VHOST|PORT|BIND_ADDR|BIND_OPTIONS|SSL_CERT)|PROVISION_ADMIT|PROVISION_BACKUP.*)$/;
 
 export function translatePreview(original: Project, given: Facts, spec: PreviewSpec): PreviewTranslation {
-  const { id, databasePassword: password } = spec;
+  const { id, databasePassword: password, hasData } = spec;
   const facts = { ...given, previewId: id };
   const problems: Problem[] = [];
   const detached = detachServices(original, problems);
-  const domain = previewSettingsOf(original.model, "project").domain ?? spec.domain;
+  const { domain = spec.domain, shared = [] } = previewSettingsOf(original.model, "project");
   const routes = previewRoutes(translateProject(detached, facts), domain ?? "invalid");
   if (domain === undefined && routes.length > 0) {
     const text =
@@ -50,35 +57,33 @@ export function translatePreview(original: Project, given: Facts, spec: PreviewS
   const databases = new Map<string, Database>();
   const marked = mapServices(detached, (service, name) => {
     const image = facts.images?.get(`${id}/${idSegment(name)}`)?.config;
-    const database = image && databaseOf(service, image);
+    const known = image ?? likelyImageOf(service);
+    const database = known && databaseOf(service, known);
     if (database !== undefined) databases.set(name, database);
     else if (service.build !== undefined && image?.volumes.length) {
       const text = `the image declares the volume ${image.volumes.join(", ")}, which later deploys keep and --data-from fills from production. If the code is there, as in WordPress, the preview does not run this build's; keep the code in another path`;
       problems.push({ severity: "warning", service: name, key: "build", text });
     }
     if (database === undefined) return service;
-    const isCopy =
-      password !== undefined && parseSettings(service["x-provision"], "service", () => undefined).database;
+    const isCopy = hasData && parseSettings(service["x-provision"], "service", () => undefined).database;
     return { ...service, ...(isCopy && dataVolumeFor(service, image)), command: database.command };
   });
-  const [from, to] = [`/${idSegment(original.model.name)}`, id].map(
-    (group) => `${groupSuffixOf(group)}.${vipDomains[0]}`,
-  );
-  const renamed = mapEnvironment(marked, (value) =>
-    withPreviewHosts(value, routes).replaceAll(`${from}`, `${to}`),
-  );
-  const project =
-    password === undefined
-      ? renamed
-      : replacePassword(renamed, { databases, password, paths: facts.paths }, problems);
+  const renamed = mapTexts(marked, facts.paths, hostReplacer(original, routes, spec));
+  const changed = replacePassword(renamed, { databases, password: password ?? "", paths: facts.paths });
+  // An empty database can keep its password. If that is production's, the check for secrets refuses it.
+  const isShared = shared.some((name) => /^(?:POSTGRES|MARIADB|MYSQL)_.*PASSWORD/.test(name));
+  const isReplaced = hasData || (password !== undefined && changed.problems.length === 0 && !isShared);
+  const project = isReplaced ? changed.project : renamed;
   const translation = translateProject(project, facts);
-  if (password !== undefined && facts.images !== undefined)
-    problems.push(...unpreparedDatabases(translation, databases));
+  if (hasData && facts.images !== undefined)
+    problems.push(...changed.problems, ...unpreparedDatabases(translation, databases));
   const apps = translation.group.apps.map((app) => previewApp(app, routes, spec));
   return {
     ...translation,
     project,
     databases,
+    replaced: isReplaced ? changed.replaced : [],
+    productionHosts: routes.flatMap(({ hosts }) => hosts),
     group: { ...translation.group, apps },
     endpoints: routes.map((route) => ({ ...route, hosts: [route.host] })),
     problems: [...translation.problems, ...problems],

@@ -20,6 +20,7 @@ import {
   type Replacements,
   withChanges,
 } from "./overrides.ts";
+import { previewValues, withPreviewValues } from "./preview-values.ts";
 import { namesInEnvFiles, type ProjectName, readLocalValues } from "./read-local-values.ts";
 import { recoverValues } from "./recover-values.ts";
 
@@ -28,6 +29,8 @@ export interface VariablesRequest {
   readonly changes: Changes;
   /** The overridden names that take this machine's value again. */
   readonly released: readonly string[];
+  /** For a preview, whose stored variables outrank this machine's, except those of `--env-file`. */
+  readonly isPreview?: boolean;
 }
 
 export interface ProjectWithVariables extends Omit<Replacements, "suppliers"> {
@@ -41,7 +44,7 @@ export interface ProjectWithVariables extends Omit<Replacements, "suppliers"> {
 
 export async function readWithVariables(
   request: ProjectRequest,
-  { fetch, changes, released }: VariablesRequest,
+  { fetch, changes, released, isPreview }: VariablesRequest,
 ): Promise<ProjectWithVariables> {
   const compose = await composeFor(request);
   const { scope, sources } = await readWritten(compose, request);
@@ -69,7 +72,9 @@ export async function readWithVariables(
     lacking.filter((name) => !changes.has(name) && !isMachineVariable(name)),
   );
   const kept = Object.entries(before.overrides).filter(([name]) => !released.includes(name));
+  const preferred = isPreview ? await previewValues(compose, { scope, sources }, before) : {};
   const merge = (values: ProjectVariables["values"]) => {
+    if (isPreview) return withPreviewValues(values, preferred, isPresent);
     const overrides = withChanges({ ...before, overrides: Object.fromEntries(kept) }, changes, values);
     const merged = mergeValues({ values: before.values, overrides }, values);
     rejectConflicts(stored.id, merged.conflicts);
@@ -81,7 +86,8 @@ export async function readWithVariables(
   const env = Object.fromEntries(differing.map((name) => [name, wanted[name] ?? ""]));
   const withEnv: Compose = (args, extra) => compose(args, { ...extra, env: { ...env, ...extra?.env } });
   const isOptional = (path: string): boolean =>
-    !isPresent(path) && relative(directory, path) in before.values;
+    !isPresent(path) &&
+    (isPreview ? Object.keys(preferred).length > 0 : relative(directory, path) in before.values);
   const [read, derived] = await Promise.all([
     readProject(request, withEnv, optionalEnvFiles(sources, wanted, isOptional)),
     // A line of .env may be made from a variable that the cluster supplies.

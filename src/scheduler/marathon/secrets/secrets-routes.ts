@@ -11,6 +11,7 @@ import { variablesSecretsOf } from "../core/projects/variables.ts";
 import type { MarathonState } from "../core/state.ts";
 import { apiError, invalidObject } from "../model/api-error.ts";
 import { violation } from "../model/validate/violation.ts";
+import { previewCheckRoute } from "./preview-check-route.ts";
 import { isSecretName, maxSecretBytes, mayUseSecret, secretName, secretNameRule } from "./secret-name.ts";
 import type { SecretStatus, SecretStore } from "./secret-store.ts";
 import { type JobSecrets, type SecretUsage, secretUsage } from "./secret-usage.ts";
@@ -34,6 +35,7 @@ export function secretsRoutes(context: SecretsContext): readonly Route[] {
     { method: "DELETE", path: "/v2/secrets/*name", handle: (request) => removeSecret(context, request) },
     secretValuesRoute(() => context.secrets()),
     ...variablesRoutes(context),
+    previewCheckRoute(context),
   ];
   return routes.map(rejectUnsupportedDryRuns);
 }

@@ -25,7 +25,7 @@ import { parentOf } from "../model/path-id.ts";
 import { groupOfContentName } from "./content-name.ts";
 import type { SecretStore } from "./secret-store.ts";
 
-interface VariablesContext {
+export interface VariablesContext {
   secrets(): SecretStore;
   state(): MarathonState;
 }
@@ -42,7 +42,7 @@ function requireGroup(request: HttpRequest): AppId {
 }
 
 /** Undefined if no deploy has stored them, or if they cannot be decrypted. */
-function variablesOf(context: VariablesContext, id: AppId): ProjectVariables | undefined {
+export function variablesOf(context: VariablesContext, id: AppId): ProjectVariables | undefined {
   const name = variablesSecretOf(context.state(), id);
   if (name === "") return noVariables;
   const text = name === undefined ? undefined : context.secrets().read(name)?.toString();

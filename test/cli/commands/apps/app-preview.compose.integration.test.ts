@@ -4,7 +4,7 @@
  */
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { runProgram } from "../../../../src/base/process/run-program.ts";
@@ -180,7 +180,7 @@ describe.skipIf(because(whyNot))("a preview with production's data", () => {
     );
     const small = ["app", "deploy", "small.yml", "--preview", "pr-1"];
     expect(await cluster.succeed([...small, "--dry-run"], "", "ci")).toContain(`${id}/web`);
-    expect(await cluster.fail(small, "bob")).toContain(`needs the "deploy" right on ${id}`);
+    expect(await cluster.fail(small, "bob")).toContain("within /blog, not /previews/shop");
     expect(await previews()).toEqual([]);
     expect(await cluster.succeed(small, "", "ci")).toContain("expires in 3 h");
     expect([await get({ Host: host }), (await previewTasks()).length]).toEqual(["new\n", 1]);
@@ -189,6 +189,65 @@ describe.skipIf(because(whyNot))("a preview with production's data", () => {
       /\nshop\/pr-1 +active +in 3 h +- +http:/,
     );
     expect(await cluster.succeed(["app", "preview", "rm", "shop/pr-1"], "", "ci")).toBe(`Removed ${id}.\n`);
+  });
+
+  test("a preview gets its own variables, and is refused with production's secrets or host names", async () => {
+    const write = (file: string, text: string) => writeFileSync(join(cluster.directory, file), text);
+    const writeProject = (command: string, shared = "OTHER") =>
+      write(
+        "vars.yml",
+        `name: shop
+x-provision: {preview: {shared: [${shared}]}}
+services:
+  job:
+    image: ${postgresImage}
+    command: [sh, -c, "${command}"]
+    stop_signal: SIGKILL
+    env_file: job.env
+    environment: {KEY: "Bearer $MAIL_TOKEN", TABLE: $TABLE}`,
+      );
+    const vars = ["app", "deploy", "vars.yml", "--preview", "vars"];
+    const dryRun = (...more: string[]) => cluster.succeed([...vars, "--dry-run", ...more], "", "ci");
+    const fix = /MAIL_TOKEN.*env set \/previews\/shop MAIL_TOKEN=VALUE.*--env-file/;
+    await cluster.succeed(["env", "set", "/shop", "MAIL_TOKEN=live-7c41"]);
+    writeProject("sleep 600");
+    expect(await cluster.fail(vars, "ci")).toMatch(/job\.env.*env set \/previews\/shop .*--env-file/s);
+    write("job.env", "");
+    expect(await cluster.fail(vars, "ci")).toMatch(new RegExp(`production has a value for ${fix.source}`));
+    write("job.env", "MAIL_TOKEN=live-7c41\n");
+    write(".env", "TABLE=customers\nMAIL_TOKEN=live-7c41\n");
+    const refusal = await cluster.fail(vars, "ci");
+    expect([fix.test(refusal), refusal.includes("live-7c41"), await previews()]).toEqual([true, false, []]);
+    write("test.env", "TABLE=a\nMAIL_TOKEN=test-1\n");
+    await dryRun("--env-file", "test.env");
+    writeProject("sleep 600", "MAIL_TOKEN");
+    await dryRun();
+    writeProject("wget shop.test", "MAIL_TOKEN");
+    expect(await cluster.fail(vars, "ci")).toContain("services.job.command: shop.test leads to production");
+
+    writeProject("sleep 600");
+    const set = (value: string) =>
+      cluster.succeed(["env", "set", "/previews/shop", `MAIL_TOKEN=${value}`], "", "ci");
+    await set("test-2");
+    rmSync(join(cluster.directory, "job.env"));
+    await cluster.succeed(vars, "", "ci");
+    expect(await set("test-3")).toContain("with its next deploy");
+    expect(await shell("/previews/shop/vars/job", "echo $KEY $MAIL_TOKEN $TABLE")).toBe(
+      "Bearer test-2 test-2 customers",
+    );
+    await cluster.succeed(["app", "preview", "rm", "shop/vars"], "", "ci");
+    expect(await cluster.succeed(["env", "list", "/previews/shop"], "", "ci")).toContain("MAIL_TOKEN");
+    await cluster.succeed(["env", "unset", "/previews/shop", "MAIL_TOKEN"], "", "ci");
+    setTable("customers");
+  });
+
+  test("production's .env needs no step for the databases' passwords, but each volume needs a cleaning command", async () => {
+    await cluster.succeed([...deploy, "--dry-run"], "", "ci");
+    writeFileSync(join(cluster.directory, "dirty.yml"), composeFile.replace(/preview: \{clean: echo.*/, ""));
+    expect(await cluster.fail(withData.with(2, "dirty.yml"))).toMatch(
+      /services.web.*the volume files.*clean: false/,
+    );
+    expect(await previews()).toEqual([]);
   });
 
   test("a user without access to the source cannot copy its data", async () => {

@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
-import { planPreparation } from "../../../../src/cluster/compose/preview/preparation-apps.ts";
+import { addressLeaks, secretLeaks, textsOf } from "../../../../src/cluster/compose/preview/find-leaks.ts";
+import { planPreparation, uncleanedData } from "../../../../src/cluster/compose/preview/preparation-apps.ts";
 import { passwordReplacer } from "../../../../src/cluster/compose/preview/replace-password.ts";
 import { translatePreview } from "../../../../src/cluster/compose/preview/translate-preview.ts";
 import { problemText } from "../../../../src/cluster/compose/translation.ts";
 
 const id = "/previews/shop/pr-1";
-const withData = { databasePassword: "0wn" };
+const withData = { databasePassword: "0wn", hasData: true };
 
 /** An image's name is also its command. */
 function translate(services, { top = {}, spec = {}, paths = {}, volumes = [] } = {}) {
@@ -25,12 +26,19 @@ function translate(services, { top = {}, spec = {}, paths = {}, volumes = [] } =
     { config: { exposedPorts: [], volumes, entrypoint: ["/start"], cmd: [image] } },
   ]);
   const facts = { paths: new Map(Object.entries(paths)), images: new Map(images) };
-  const result = translatePreview(project, facts, { id, domain: "p.test", passwordHash: "HASH", ...spec });
+  const result = translatePreview(project, facts, {
+    id,
+    domain: "p.test",
+    passwordHash: "HASH",
+    ingressPort: 80,
+    ...spec,
+  });
   const apps = Object.fromEntries(result.group.apps.map((app) => [app.id.slice(id.length + 1), app]));
   const secretOf = (app, { secret }) =>
     `${result.values.find(({ placeholder }) => placeholder === app.secrets[secret].source).value}`;
   return {
     result,
+    paths: facts.paths,
     apps,
     secretOf,
     problems: result.problems.map((one) => `${one.severity}: ${problemText(one)}`),
@@ -243,4 +251,178 @@ test("a built image that declares a volume gets a warning, because the volume ma
     translate(services, { volumes }).problems.filter((one) => /this build/.test(one));
   expect(warned(["/var/www/html"])).toEqual([expect.stringMatching(/^warning: .*web.*\/var\/www\/html/)]);
   expect(warned([])).toEqual([]);
+});
+
+const own = "api-pr-1-shop-previews.p.test";
+const served = {
+  api: { ports: [{ target: 8000, published: "8100" }], "x-provision": { hosts: ["api.shop.test"] } },
+  db: { ports: [{ target: 5432, published: "15432", host_ip: "0.0.0.0" }] },
+};
+const production = {
+  hosts: ["old.shop.test", "*.sites.test"],
+  ports: [8100],
+  machines: ["master1", "m1.cluster.test"],
+  ingressPort: 80,
+};
+
+function leaksOf(web, options = {}) {
+  const { result, paths } = translate({ ...served, web }, options);
+  const leaks = addressLeaks(result, textsOf(result, paths, {}), production).map(problemText);
+  return { leaks, web: result.project.model.services.web, model: result.project.model };
+}
+
+test.each([
+  ['["api.shop.test"]', `["${own}"]`],
+  ["a.test,API.Shop.Test,api.shop.test", `a.test,${own},${own}`],
+  ["-Dapi.host=api.shop.test", `-Dapi.host=${own}`],
+  ["https://worker:token@api.shop.test/hooks", `https://worker:token@${own}/hooks`],
+  ["https://worker@api.shop.test", `https://worker@${own}`],
+  ["Host=api.shop.test;Port=443", `Host=${own};Port=443`],
+  [".api.shop.test", `.${own}`],
+  ["next=https%3A%2F%2Fapi.shop.test%2Fa", `next=https%3A%2F%2F${own}%2Fa`],
+  ["http%3A%2F%2Fapi.shop.test%3A8100%2Fa", `http%3A%2F%2F${own}%2Fa`],
+  ['"a\\napi.shop.test"', `"a\\n${own}"`],
+  ["^https://api\\.shop\\.test$", `^https://${own}$`],
+  ["http://api.shop.test:8100/a", `http://${own}/a`],
+  ["api.shop.test:8100", `${own}:80`],
+  ["postgres://u:p@api.shop.test:15432/shop", "postgres://u:p@db:5432/shop"],
+  ["DB.Shop.vip.mesos:5432", "db.pr-1.shop.previews.vip.mesos:5432"],
+  ["db.shop.marathon.l4lb.thisdcos.directory", "db.pr-1.shop.previews.marathon.l4lb.thisdcos.directory"],
+])("the address in %s becomes the preview's", (text, expected) => {
+  expect(leaksOf({ environment: { A: text } })).toMatchObject({
+    leaks: [],
+    web: { environment: { A: expected } },
+  });
+});
+
+test.each([
+  "Shop <help@api.shop.test>, mailto:a@old.shop.test",
+  "https://other.test/?from=a%40api.shop.test",
+  "smtp://a@api.shop.test:pw@mail.test",
+  "cdn.api.shop.test my-api.shop.test api.shop.test.example shop.test",
+  "http://api:8100 http://localhost:8100 127.0.0.1:8100 0.0.0.0:8100 other.test:8100 10.0.0.1:25",
+  "db.blog.vip.mesos",
+])("%s does not lead to production, and stays", (text) => {
+  expect(leaksOf({ environment: { A: text } })).toMatchObject({
+    leaks: [],
+    web: { environment: { A: text } },
+  });
+});
+
+test("host names are replaced in commands, checks, labels, configs and build arguments, but not in an image's name", () => {
+  const url = "https://api.shop.test";
+  const web = {
+    image: "api.shop.test/web",
+    build: { context: "/shop", args: { URL: url } },
+    entrypoint: [url],
+    command: ["--api", url],
+    healthcheck: { test: ["CMD", url] },
+    labels: { url },
+    deploy: { labels: { url } },
+    configs: [{ source: "inline" }, { source: "file" }],
+  };
+  const top = { configs: { inline: { content: url }, file: { file: "/shop/a" } } };
+  const { leaks, model } = leaksOf(web, {
+    top,
+    paths: { "/shop/a": { kind: "file", content: Buffer.from(url) } },
+  });
+  expect([leaks, model.services.web.image]).toEqual([[], web.image]);
+  expect(JSON.stringify(model).split(`https://${own}`)).toHaveLength(9);
+});
+
+test.each([
+  [{ command: ["curl", "https://OLD.shop.test"] }, "command: old.shop.test leads to production"],
+  [{ environment: { A: "https://ann.sites.test" } }, "environment.A: ann.sites.test leads to production"],
+  [{ environment: { A: "http://10.0.0.1:8100" } }, "environment.A: 10.0.0.1:8100 is a published port"],
+  [{ environment: { A: "http://master1:8100" } }, "environment.A: master1:8100 is a published port"],
+  [
+    { environment: { A_HOST: "m1.cluster.test", A_PORT: "8100" } },
+    "environment.A_HOST: m1.cluster.test:8100 is",
+  ],
+  [{ environment: { A_HOST: "api.shop.test", A_PORT: "8100" } }, `environment.A_HOST: port 8100 of ${own}`],
+  [{ environment: { A: "http://api.shop.test:9" } }, `environment.A: port 9 of ${own} does not lead`],
+  [{ volumes: [bind("/shop/a.conf", true)] }, "volumes: ./a.conf: api.shop.test leads to production"],
+  [{ volumes: [bind("/shop/b.conf", true)] }, "volumes: ./b.conf: db.shop.vip.mesos leads to production"],
+])("%j is an error", (web, text) => {
+  const file = (text) => ({ kind: "file", archive: Buffer.from("x"), text });
+  const paths = {
+    "/shop/a.conf": file("proxy_pass http://api.shop.test;"),
+    "/shop/b.conf": file("db.shop.vip.mesos"),
+  };
+  expect(leaksOf(web, { paths }).leaks).toEqual([expect.stringContaining(`services.web.${text}`)]);
+});
+
+test("a name of production that the file lists as shared is no error", () => {
+  const top = { "x-provision": { preview: { shared: ["old.shop.test"] } } };
+  expect(leaksOf({ command: ["old.shop.test"] }, { top }).leaks).toEqual([]);
+});
+
+test("a secret of production is reported under its variable or at its place, unless it is shared or unused", () => {
+  const variables = { KEY: "live-1", OF_MAILER: "live-2" };
+  const services = {
+    web: {
+      command: ["--key=live-1"],
+      build: { context: "/shop", args: { NPM: "live-3" } },
+      secrets: [{ source: "pem" }],
+    },
+    mailer: {
+      environment: { A: "live-2" },
+      secrets: [{ source: "mail" }],
+      "x-provision": { preview: { skip: true } },
+    },
+  };
+  const reported = (shared) => {
+    const secrets = { pem: { file: "/shop/pem" }, mail: { file: "/shop/mail" } };
+    const files = {
+      "/shop/pem": { kind: "file", content: Buffer.from("live-4") },
+      "/shop/mail": { kind: "file", content: Buffer.from("live-5") },
+    };
+    const { result, paths } = translate(services, {
+      top: { secrets, "x-provision": { preview: { shared } } },
+      paths: files,
+    });
+    const texts = textsOf(result, paths, variables);
+    const matches = texts.map(({ text }) => (text.match(/(?<=live-)\d/g) ?? []).map(Number));
+    return secretLeaks(result, texts, { matches }).map(problemText);
+  };
+  expect(reported([])).toEqual([
+    expect.stringMatching(/^KEY has a secret.*env set \/previews\/shop KEY=VALUE.*--env-file.*list KEY in/),
+    expect.stringMatching(/^services.web.build.args.NPM: /),
+    expect.stringMatching(/^secrets.pem: /),
+  ]);
+  expect(reported(["KEY", "NPM", "pem"])).toEqual([]);
+});
+
+test("an empty database gets the preview's password, unless the preview is older or the password is shared", () => {
+  const passwordWith = (options) =>
+    translate({ db: postgres({ POSTGRES_PASSWORD: "x" }) }, options).result.project.model.services.db
+      .environment.POSTGRES_PASSWORD;
+  const [spec, top] = [
+    { databasePassword: "0wn" },
+    { "x-provision": { preview: { shared: ["POSTGRES_PASSWORD"] } } },
+  ];
+  expect([{ spec }, {}, { spec, top }].map(passwordWith)).toEqual(["0wn", "x", "x"]);
+});
+
+test("each restored volume and copied database needs a cleaning command that can write to it, or clean: false", () => {
+  const user = (source, clean, read_only = false) => ({
+    volumes: [{ type: "volume", source, target: "/data", read_only }],
+    "x-provision": { preview: { clean } },
+  });
+  const { result } = translate({
+    mailer: user("queue"),
+    cache: user("cache", "rm -r /data/*"),
+    reader: user("cache"),
+    assets: user("assets", false),
+    fresh: user("fresh"),
+    viewer: user("files", "rm -r /data/*", true),
+    db: postgres({ POSTGRES_PASSWORD: "x" }),
+  });
+  expect(uncleanedData(result, ["queue", "cache", "assets", "files"], ["/shop/db"]).map(problemText)).toEqual(
+    [
+      expect.stringMatching(/^services.mailer.x-provision.preview.clean: .*the volume queue.*clean: false/),
+      expect.stringContaining("the volume files"),
+      expect.stringContaining("the database db"),
+    ],
+  );
 });
