@@ -1,6 +1,8 @@
-/** Lists the URLs at which outside clients reach a deployed app's ports. Pure. */
+/** Lists the URLs at which outside clients reach a Compose service's ports. Pure. */
 import { isIPv6 } from "node:net";
-import { appDnsLabel, requestedVhosts } from "./ingress-host-names.ts";
+import { parseBooleanLabel } from "./boolean-label.ts";
+import { requestedVhosts } from "./ingress-host-names.ts";
+import { portLabel } from "./port-access.ts";
 import { previewLabel } from "./preview-label.ts";
 import type { Ingress } from "./traffic-report.ts";
 import { likelySchemeOf } from "./well-known-ports.ts";
@@ -9,6 +11,8 @@ export interface RoutedApp {
   readonly id: string;
   readonly labels: Readonly<Record<string, unknown>>;
   readonly ports: readonly number[];
+  /** The host names that another project also has, and that may lead there. */
+  readonly sharedHosts?: readonly string[];
   readonly tasks?: readonly { readonly host: string; readonly ports: readonly number[] }[] | undefined;
 }
 
@@ -16,6 +20,8 @@ export interface PublishedPort {
   readonly portIndex: number;
   readonly protocol: string;
   readonly containerPort: number;
+  /** Only its host names lead to it. */
+  readonly isInternal?: boolean | undefined;
 }
 
 export interface ClusterEntrance {
@@ -42,26 +48,24 @@ export function appUrls(
   const at = (host: string, number: number | undefined): AppUrl => ({
     url: `${schemeOf(port)}://${isIPv6(host) ? `[${host}]` : host}:${number}`,
   });
-  // A preview's ports are closed, so only its own host names lead to it.
-  if (ingress !== undefined && previewLabel in app.labels)
-    return hostNamesOf(app, port, { ...ingress, acme: undefined }).map((name) => namedUrl(name, ingress));
-  if (ingress === undefined || port.protocol === "udp")
+  if (ingress === undefined || (port.protocol === "udp" && !(previewLabel in app.labels)))
     return (app.tasks ?? []).map(({ host, ports }) => at(host, ports[port.portIndex]));
-  return [
-    ...hostNamesOf(app, port, ingress).map((name) => namedUrl(name, ingress)),
-    at(ingress.serviceAddress ?? address ?? ingress.host, app.ports[port.portIndex]),
-  ];
+  const label = (name: string): string => portLabel(app.labels, port.portIndex, name);
+  if (parseBooleanLabel(label("ENABLED")) === false) return [];
+  const named = hostNamesOf(app, port).map((name) => namedUrl(name, ingress));
+  // A preview's ports are closed, so only its own host names lead to it.
+  if (port.isInternal || previewLabel in app.labels) return named;
+  const number = Number(label("PORT")) || app.ports[port.portIndex];
+  return [...named, at(ingress.serviceAddress ?? address ?? ingress.host, number)];
 }
 
 type HostName = ReturnType<typeof requestedVhosts>[number];
 
-function hostNamesOf({ id, labels }: RoutedApp, port: PublishedPort, { acme }: Ingress): HostName[] {
+function hostNamesOf({ labels, sharedHosts = [] }: RoutedApp, port: PublishedPort): HostName[] {
   const own = Object.entries(labels).filter(([name]) => name.startsWith(`HAPROXY_${port.portIndex}_`));
-  const requested = requestedVhosts(Object.fromEntries(own)).filter(({ host }) => !host.startsWith("*"));
-  const hasDefault = acme?.domain !== undefined && port.portIndex === 0 && schemeOf(port) === "http";
-  return requested.length === 0 && hasDefault
-    ? [{ host: `${appDnsLabel(id)}.${acme.domain}`, path: "/" }]
-    : requested;
+  return requestedVhosts(Object.fromEntries(own)).filter(
+    ({ host }) => !host.startsWith("*") && !sharedHosts.includes(host),
+  );
 }
 
 function namedUrl({ host, path }: HostName, { port, certifiedHosts, acme }: Ingress): AppUrl {

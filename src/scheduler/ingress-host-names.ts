@@ -33,7 +33,7 @@ export const requestedVhosts = (
 
 /**
  * Returns an app's default DNS label: `/www` → `www`, `/shop/web` → `web-shop`. Any host name that starts with this
- * label routes to the app. A dot in the ID becomes a dash.
+ * label routes to the app, unless it is a Compose service. A dot in the ID becomes a dash.
  */
 export const appDnsLabel = (appId: string): string =>
   appId.slice(1).split("/").reverse().join("-").replaceAll(".", "-");

@@ -5,10 +5,16 @@ const ingress = { host: "master1", port: 80, certifiedHosts: [] };
 const named = { HAPROXY_0_VHOST: "shop.example.com" };
 const servicePort = "http://203.0.113.7:8000";
 
-function urls({ labels = {}, port = {}, settings = {}, entrance = {} }): string[] {
+function urls({
+  labels = {},
+  port = {},
+  settings = {},
+  entrance = {},
+  sharedHosts = [] as string[],
+}): string[] {
   const app = { id: "/shop/web", labels, ports: [8000, 8001], tasks: [{ host: "agent1", ports: [31_000] }] };
   return appUrls(
-    app,
+    { ...app, sharedHosts },
     { portIndex: 0, protocol: "tcp", containerPort: 80, ...port },
     { ingress: { ...ingress, ...settings }, address: "203.0.113.7", ...entrance },
   ).map(({ url, note }) => (note === undefined ? url : `${url} (${note})`));
@@ -54,10 +60,22 @@ test.each([
     ["http://shop.example.com (redirects to HTTPS once its certificate is issued)", servicePort],
   ],
   [
-    "the ACME domain gives a default name",
+    "the ACME domain gives no default name",
     { settings: { acme: { domain: "apps.test" }, certifiedHosts: ["web-shop.apps.test"] } },
-    ["https://web-shop.apps.test", servicePort],
+    [servicePort],
   ],
+  [
+    "a closed port has only its names",
+    { labels: named, port: { isInternal: true } },
+    ["http://shop.example.com"],
+  ],
+  [
+    "a name that another project has is omitted",
+    { labels: named, sharedHosts: ["shop.example.com"] },
+    [servicePort],
+  ],
+  ["a label moves the service port", { labels: { HAPROXY_0_PORT: "8100" } }, ["http://203.0.113.7:8100"]],
+  ["a port that HAProxy does not serve has no URL", { labels: { ...named, HAPROXY_0_ENABLED: "false" } }, []],
 ])("%s", (_, given, expected) => {
   expect(urls(given)).toEqual(expected);
 });

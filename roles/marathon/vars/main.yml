@@ -11,6 +11,7 @@ marathon_own_flags: >-
     {'allowed_hosts': mesos_allowed_hosts | join(',')} if mesos_allowed_hosts else {},
     {'ingress_api_host': marathon_ingress_api_host} if marathon_ingress_api_host else {},
     {'routed_network': 'true'} if cluster_network | default('') == 'routed' else {},
+    {'tunnel_port': cluster_network_port | string} if cluster_network_port | default(51820) | int != 51820 else {},
     {'rebalance': 'true'} if marathon_rebalance | string | lower in ['true', 'yes', 'on', '1'] else {},
     {'upstream_mesos': 'true'} if scheduler_source == 'package' else {}) }}
 # Values stand in double quotes there, and may be passwords. "?name" is a file's way to say it.

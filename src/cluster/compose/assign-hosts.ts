@@ -35,21 +35,25 @@ export function assignHosts(
   return assigned;
 }
 
-const mayBeHttp = ({ target, app_protocol = likelySchemeOf(target) }: Port): boolean =>
+export const writtenLabelsOf = ({
+  service,
+  settings,
+}: ServiceContext): Readonly<Record<string, unknown>> => ({
+  ...service.deploy?.labels,
+  ...settings.labels,
+});
+
+export const mayBeHttp = ({ target, app_protocol = likelySchemeOf(target) }: Port): boolean =>
   !["ssh", "tcp", "tls", "https"].includes(app_protocol.toLowerCase()) && likelySchemeOf(target) === "http";
 
-function httpPortIndex(
-  { service, settings, warn }: ServiceContext,
-  ports: readonly Port[],
-  host: string,
-): number {
+function httpPortIndex(context: ServiceContext, ports: readonly Port[], host: string): number {
   const declared = ports.findIndex(({ app_protocol }) => app_protocol?.toLowerCase() === "http");
   const index = declared === -1 ? ports.findIndex(mayBeHttp) : declared;
-  const labels = Object.keys({ ...service.deploy?.labels, ...settings.labels });
+  const labels = Object.keys(writtenLabelsOf(context));
   const label = labels.find((name) => restrictingLabel.test(name));
   if (index === 0 || (index > 0 && label === undefined)) return index;
   const first = ports[0]?.target;
-  warn(
+  context.warn(
     key,
     index === -1
       ? `${host} leads to container port ${first}, which does not usually speak plain HTTP; publish the HTTP port, or write ${host}:${first} if this is it`

@@ -4,11 +4,14 @@ import type { JsonObject } from "../../base/data/json.ts";
 import { defaultPorts } from "../../scheduler/default-ports.ts";
 import { internalPortLabel } from "../../scheduler/internal-port-label.ts";
 import { parentOf } from "../../scheduler/marathon/model/path-id.ts";
+import { hasHostName, portLabel } from "../../scheduler/port-access.ts";
 import { groupSuffixOf, vipsOf } from "../../scheduler/vip-labels.ts";
-import { assignHosts } from "./assign-hosts.ts";
+import { databasePorts } from "../../scheduler/well-known-ports.ts";
+import { assignHosts, mayBeHttp, writtenLabelsOf } from "./assign-hosts.ts";
+import { checkRestrictions } from "./check-restrictions.ts";
 import type { PlannedMount } from "./plan-storage.ts";
 import type { Port } from "./project.ts";
-import type { Endpoint, ServiceContext } from "./translation.ts";
+import type { Endpoint, Facts, ServiceContext } from "./translation.ts";
 
 export interface ServicePorts {
   readonly mappings: readonly JsonObject[];
@@ -57,23 +60,37 @@ function portsOf(context: ServiceContext, text: string, owners: Map<number, stri
   const hostsByIndex = assignHosts(context, open);
   if (!isBridged) return { mappings: [], endpoints: [] };
   const names = namesOf(context);
-  const endpoints = open.map(({ target, published: range, protocol = "tcp" }, portIndex): Endpoint => {
-    const published = Number.parseInt(range ?? "", 10) || undefined;
-    const port = protocol === "udp" ? (published ?? target) : published && claim(context, published, owners);
+  const listed = open.map((port, portIndex): Endpoint => {
+    const { target: containerPort, protocol = "tcp" } = port;
+    const published = Number.parseInt(port.published ?? "", 10) || undefined;
     const hosts = hostsByIndex.get(portIndex) ?? [];
-    return { service: name, appId, portIndex, protocol, containerPort: target, published, port, hosts };
+    const endpoint = { service: name, appId, portIndex, protocol, containerPort, published, hosts };
+    if (protocol === "udp") return { ...endpoint, port: published ?? containerPort };
+    return {
+      ...endpoint,
+      ...accessTo(context, { ...port, portIndex, number: published }, { hostsByIndex, owners }),
+    };
   });
-  const closed = [...new Set([...declaredPorts(context), ...mentionedPorts(names, text)])]
+  // A closed port keeps its index, which the HAPROXY_n_ labels count.
+  const endpoints = listed.filter(
+    ({ isInternal, portIndex }) => !isInternal || isNamed(context, hostsByIndex, portIndex),
+  );
+  checkRestrictions(context, endpoints);
+  const unlisted = [...new Set([...declaredPorts(context), ...mentionedPorts(names, text)])]
     .filter(
-      (port) =>
-        !endpoints.some(({ protocol, containerPort }) => protocol === "tcp" && containerPort === port),
+      (port) => !listed.some(({ protocol, containerPort }) => protocol === "tcp" && containerPort === port),
     )
     .sort((a, b) => a - b)
-    // A port is reachable without a mapping.
-    .slice(0, Math.max(0, maxPorts - endpoints.length));
+    // A port is reachable without a mapping. With one, a new instance gets no traffic until it listens there.
+    .slice(0, Math.max(0, maxPorts - listed.length));
   const all = [
-    ...endpoints,
-    ...closed.map((containerPort) => ({ containerPort, protocol: "tcp", port: undefined })),
+    ...listed,
+    ...unlisted.map((containerPort) => ({
+      containerPort,
+      protocol: "tcp",
+      port: undefined,
+      isInternal: true,
+    })),
   ];
   if (all.length > maxPorts) {
     reject(
@@ -83,14 +100,14 @@ function portsOf(context: ServiceContext, text: string, owners: Map<number, stri
     return { mappings: [], endpoints: [] };
   }
   const suffix = groupSuffixOf(parentOf(appId));
-  const mappings = all.map(({ containerPort, protocol, port = 0 }, index) => {
+  const mappings = all.map(({ containerPort, protocol, port = 0, isInternal }, index) => {
     const isRepeat = all
       .slice(0, index)
       .some((one) => one.containerPort === containerPort && one.protocol === protocol);
     const isUdp = protocol === "udp";
     const vips =
       isUdp || isRepeat ? [] : names.map((one, at) => [`VIP_${at}`, `/${one}${suffix}:${containerPort}`]);
-    const isClosed = endpoints.length > 0 && index >= endpoints.length;
+    const isClosed = endpoints.length > 0 && isInternal;
     const labels = compact<Record<string, string>>({
       ...Object.fromEntries(vips),
       [internalPortLabel]: isClosed ? "true" : undefined,
@@ -113,62 +130,100 @@ function portsOf(context: ServiceContext, text: string, owners: Map<number, stri
 export const hasBridge = ({ service }: ServiceContext): boolean =>
   service.network_mode !== "host" && service.network_mode !== "none";
 
-/** Returns the ports that are open to outside clients, TCP first. */
-function publishedPorts({ service, warn, reject }: ServiceContext): readonly Port[] {
-  const open = (service.ports ?? []).filter(
-    ({ host_ip = "", protocol = "tcp", mode, target, published = target }) => {
-      if (protocol !== "tcp" && protocol !== "udp") {
-        reject("ports.protocol", `${protocol} is unsupported; use tcp or udp, or network_mode: host`);
-        return false;
-      }
-      const isOpen = ["", "0.0.0.0", "::"].includes(host_ip);
-      if (!isOpen)
-        warn(
-          "ports.host_ip",
-          `a ${protocol.toUpperCase()} port that is bound to ${host_ip} is reachable only inside the cluster; to open it to everyone, remove the address`,
-        );
-      else if (protocol === "udp")
-        warn(
-          "ports.protocol",
-          `UDP port ${published} is open only on the agent that runs the service, and updates stop the old instance first; agents must offer this port in mesos_slave_resources (default: ${taskPorts.join("-")})`,
-        );
-      else if (mode === "host")
-        warn(
-          "ports.mode",
-          `port ${published} still goes through HAProxy, so only plain HTTP carries the client's address, in X-Forwarded-For; for other protocols, use network_mode: host`,
-        );
-      return isOpen;
-    },
-  );
+/** Returns the ports that the file publishes on all addresses, TCP first. */
+function publishedPorts(context: ServiceContext): readonly Port[] {
+  const { service, warn, reject } = context;
+  const open = (service.ports ?? []).filter((port) => {
+    const { host_ip = "", protocol = "tcp", mode, target, published = target } = port;
+    if (protocol !== "tcp" && protocol !== "udp") {
+      reject("ports.protocol", `${protocol} is unsupported; use tcp or udp, or network_mode: host`);
+      return false;
+    }
+    if (protocol === "udp" && staysInternal(context, port)) return false;
+    const isOpen = ["", "0.0.0.0", "::"].includes(host_ip);
+    if (!isOpen)
+      warn(
+        "ports.host_ip",
+        `a ${protocol.toUpperCase()} port that is bound to ${host_ip} is reachable only inside the cluster; to open it to everyone, ${databasePorts.has(target) ? "bind it to 0.0.0.0" : "remove the address"}`,
+      );
+    else if (protocol === "udp")
+      warn(
+        "ports.protocol",
+        `UDP port ${published} is open only on the agent that runs the service, and updates stop the old instance first; agents must offer this port in mesos_slave_resources (default: ${taskPorts.join("-")})`,
+      );
+    else if (mode === "host")
+      warn(
+        "ports.mode",
+        `port ${published} still goes through HAProxy, so only plain HTTP carries the client's address, in X-Forwarded-For; for other protocols, use network_mode: host`,
+      );
+    return isOpen;
+  });
   // The same port may be listed for IPv4 and for IPv6.
   const unique = new Map(open.map((port) => [`${port.published}:${port.target}/${port.protocol}`, port]));
   return [...unique.values()].sort((a, b) => Number(a.protocol === "udp") - Number(b.protocol === "udp"));
 }
 
-/** Returns the port if it is free. A preview claims none, because production may need it. */
-function claim(
-  { appId, facts, settings, warn }: ServiceContext,
-  port: number,
-  owners: Map<number, string>,
-): number | undefined {
-  if (facts.previewId !== undefined) return undefined;
-  const isReserved =
-    [...clusterPorts, ...(facts.reservedPorts ?? [])].includes(port) ||
-    (port >= taskPorts[0] && port <= taskPorts[1]);
-  const owner = isReserved ? "the cluster" : owners.get(port);
-  if (owner === undefined) owners.set(port, appId);
-  else if (port === 80 && settings.hosts === undefined)
-    warn(
-      "ports.published",
-      "the cluster's ingress uses port 80, so another is assigned; to be reached on 80 and 443, set x-provision.hosts",
+type HostsByIndex = ReturnType<typeof assignHosts>;
+
+const isNamed = (context: ServiceContext, hostsByIndex: HostsByIndex, index: number): boolean =>
+  hostsByIndex.has(index) || hasHostName(writtenLabelsOf(context), index);
+
+/** A laptop's Compose file publishes its database for the developer, not for the world. */
+function staysInternal(
+  { note, facts }: ServiceContext,
+  { target, host_ip, published, protocol }: Port,
+): boolean {
+  if (!databasePorts.has(target) || host_ip) return false;
+  const open = `0.0.0.0:${published ?? target}:${target}${protocol === "udp" ? "/udp" : ""}`;
+  if (facts.previewId === undefined)
+    note(
+      "ports",
+      `database or broker port ${target} stays inside the cluster; to open it to everyone, write "${open}"`,
     );
-  else if (port !== 80)
-    warn(
-      "ports.published",
-      `${owner} uses port ${port}, so another is assigned; the ingress also routes HTTP to the service's first published port`,
-    );
-  return owner === undefined ? port : undefined;
+  return true;
 }
+
+/** Decides on which port of the hosts, if any, outside clients reach a TCP port. `number` is the one that the file names. */
+function accessTo(
+  context: ServiceContext,
+  port: Port & { readonly portIndex: number; readonly number: number | undefined },
+  { hostsByIndex, owners }: { readonly hostsByIndex: HostsByIndex; readonly owners: Map<number, string> },
+): Pick<Endpoint, "port" | "isInternal"> {
+  const { appId, service, facts, note, warn } = context;
+  const { target, number, portIndex } = port;
+  const [closed, assigned] = [{ port: undefined, isInternal: true }, { port: undefined }];
+  if (staysInternal(context, port)) return closed;
+  // A preview claims no port, because production may need it. Its app is internal.
+  if (facts.previewId !== undefined && number !== undefined) return assigned;
+  if (portLabel(writtenLabelsOf(context), portIndex, "PORT") !== "" && number === undefined) return assigned;
+  const owner = number && (isReserved(number, facts) ? "the cluster" : owners.get(number));
+  if (number !== undefined && owner === undefined) {
+    owners.set(number, appId);
+    return { port: number };
+  }
+  const taken = `${owner} uses port ${number}`;
+  const isForIngress = number === 80 || number === 443;
+  if (isNamed(context, hostsByIndex, portIndex)) {
+    if (owner && !isForIngress)
+      note("ports.published", `${taken}, so only the service's host names lead to it`);
+    return closed;
+  }
+  const hasHosts = service.ports?.some((_, index) => isNamed(context, hostsByIndex, index));
+  if (hasHosts && (mayBeHttp(port) || isForIngress)) {
+    const fix = `name a free host port, or add NAME:${target} to x-provision.hosts`;
+    note(
+      "ports",
+      `port ${target} stays inside the cluster${owner ? `, because ${taken}` : ""}; to open it, ${fix}`,
+    );
+    return closed;
+  }
+  const hint = isForIngress ? "; to be reached on 80 and 443, set x-provision.hosts" : "";
+  if (owner) warn("ports.published", `${taken}, so another is assigned${hint}`);
+  return assigned;
+}
+
+const isReserved = (port: number, { reservedPorts = [] }: Facts): boolean =>
+  [...clusterPorts, ...reservedPorts].includes(port) || (port >= taskPorts[0] && port <= taskPorts[1]);
 
 function declaredPorts({ service, image }: ServiceContext): readonly number[] {
   const mapped = (service.ports ?? []).map(({ target, protocol = "tcp" }) => `${target}/${protocol}`);

@@ -181,6 +181,11 @@ export const marathonFlags = {
     default: "false",
     summary: "The agents have the routed network: deploy Compose projects for it, and add their jobs to it.",
   },
+  tunnel_port: {
+    kind: "port",
+    default: "51820",
+    summary: "UDP port of the routed network's tunnels, which no app may publish.",
+  },
   default_network_name: {
     kind: "text",
     summary: "Default Docker network for apps with network mode container.",

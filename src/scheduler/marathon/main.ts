@@ -163,6 +163,7 @@ export function optionsFromFlags(flags: Flags, shown: JsonObject): FlagOptions {
       omitsDefaultRoles: flags.omit_default_roles,
       isUpstreamMesos: flags.upstream_mesos,
       hasRoutedNetwork: flags.routed_network,
+      tunnelPort: flags.routed_network ? flags.tunnel_port : undefined,
       rebalancesAutomatically: flags.rebalance,
       rebalanceDelayMs: flags.rebalance_delay * 1000,
     },

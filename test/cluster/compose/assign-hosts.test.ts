@@ -18,9 +18,12 @@ function translate(ports: readonly (number | Port)[], settings: object) {
     warnings: [],
   };
   const { group, problems } = translateProject(project, { paths: new Map() });
-  const { labels = {}, ...rest } = group.apps[0] ?? {};
+  const { labels = {} } = group.apps[0] ?? {};
   const hosts = Object.entries(labels ?? {}).filter(([name]) => name.endsWith("_VHOST"));
-  return { rest, hosts: Object.fromEntries(hosts), texts: problems.map(problemText) };
+  return {
+    hosts: Object.fromEntries(hosts),
+    texts: problems.filter(({ severity }) => severity !== "note").map(problemText),
+  };
 }
 
 test.each([
@@ -30,8 +33,8 @@ test.each([
   [[7000, { target: 3000, app_protocol: "http" }], ["a.test"], { HAPROXY_1_VHOST: "a.test" }],
   [[9000, 9001], ["a.test", "b.test:9001"], { HAPROXY_0_VHOST: "a.test", HAPROXY_1_VHOST: "b.test" }],
   [[8443], ["a.test:8443"], { HAPROXY_0_VHOST: "a.test" }],
-])("the ports %j with the hosts %j get %j, and nothing else changes", (ports, hosts, labels) => {
-  expect(translate(ports, { hosts })).toEqual({ rest: translate(ports, {}).rest, hosts: labels, texts: [] });
+])("the ports %j with the hosts %j get %j", (ports, hosts, labels) => {
+  expect(translate(ports, { hosts })).toEqual({ hosts: labels, texts: [] });
 });
 
 test.each([

@@ -160,7 +160,7 @@ describe("x-provision.autoscale", () => {
     ["max: 2, cpus: 70", "", /^services.web.x-provision.autoscale.cpus: .*write 0.7 for 70%/],
     [
       "max: 2, requests: 5",
-      "ports: [{target: 6379}]",
+      "ports: [{target: 22}]",
       /autoscale.requests: .*no public port is known to speak HTTP/,
     ],
     ["max: 2, requests: 5", "", /only HTTP requests to a published port or a host name count/],

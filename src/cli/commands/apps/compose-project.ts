@@ -18,7 +18,7 @@ export const projectRequestOf = ({ words, options, io }: LocalContext): ProjectR
   signal: io.signal,
 });
 
-/** Prints each warning once, with all its services, and throws the errors. `printed` holds the warnings of earlier calls. */
+/** Prints each warning and note once, with all its services, and throws the errors. `printed` holds the warnings of earlier calls. */
 export function reportProblems(
   { io }: LocalContext,
   project: Project,
@@ -27,14 +27,12 @@ export function reportProblems(
 ): void {
   const warnings = translation.problems.filter(
     (problem) =>
-      problem.severity === "warning" &&
-      !printed.has(problemText(problem)) &&
-      printed.add(problemText(problem)),
+      problem.severity !== "error" && !printed.has(problemText(problem)) && printed.add(problemText(problem)),
   );
   const alike = Map.groupBy(warnings, ({ service, key, text }) => `${service === undefined} ${key} ${text}`);
   for (const [first, ...others] of alike.values()) {
     const also = others.length === 0 ? "" : ` (also in ${others.map(({ service }) => service).join(", ")})`;
-    if (first !== undefined) io.stderr(`warning: ${stripControls(problemText(first) + also)}\n`);
+    if (first !== undefined) io.stderr(`${first.severity}: ${stripControls(problemText(first) + also)}\n`);
   }
   throwIfRejected(project, translation);
 }

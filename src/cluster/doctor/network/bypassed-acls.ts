@@ -7,6 +7,7 @@ import {
   detailedHosts,
   isRunInProgress,
   serviceFaultCauses,
+  workloadsOf,
 } from "../check-context.ts";
 import type { Finding } from "../finding.ts";
 import { nameInMesos } from "../liveness.ts";
@@ -14,8 +15,10 @@ import { nameInMesos } from "../liveness.ts";
 export function bypassedAclFindings(context: CheckContext): readonly Finding[] {
   const { report, type } = context;
   if (isRunInProgress(report) === true) return [];
+  // The built-in Marathon, which has the volumes API, has the cluster's firewall close these ports.
+  const isBuiltIn = workloadsOf(context).volumes !== undefined;
   const open = detailedHosts(context)
-    .filter(({ details }) => details.isWhole)
+    .filter(({ details }) => details.isWhole && !(isBuiltIn && Array.isArray(details.internalPorts)))
     .flatMap(({ host, details }) =>
       appsOf(context).flatMap(({ id, restrictedPorts = [] }) =>
         restrictedPorts

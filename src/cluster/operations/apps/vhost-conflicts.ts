@@ -3,6 +3,7 @@
  * loses it if it is only the default name derived from its id. Pure.
  */
 import { isJsonObject } from "../../../base/data/json.ts";
+import { composeServiceLabel } from "../../../scheduler/compose-service-label.ts";
 import { appDnsLabel, requestedVhosts } from "../../../scheduler/ingress-host-names.ts";
 import { dependencyId, isWithin, parentOf } from "../../../scheduler/marathon/model/path-id.ts";
 import { appsIn, type FileDefinition } from "./app-file.ts";
@@ -18,6 +19,9 @@ const namesOf = ({ labels }: AppFields): readonly string[] =>
   requestedVhosts(isJsonObject(labels) ? labels : {}).map(({ host, path }) =>
     path === "/" ? host : host + path,
   );
+
+const isService = ({ labels }: AppFields = {}): boolean =>
+  isJsonObject(labels) && composeServiceLabel in labels;
 
 export const requestsHostNames = (definitions: readonly FileDefinition[]): boolean =>
   definitions.flatMap(appsIn).some(({ json }) => namesOf(json).length > 0);
@@ -49,10 +53,17 @@ export function hostNameConflicts(
       return kept.map((name) => [name, { ...after, id: app.id }] as const);
     }),
   );
-  const byLabel = new Map(now.map(({ id }) => [appDnsLabel(id), id]));
+  const byLabel = new Map(now.filter((app) => !isService(app)).map(({ id }) => [appDnsLabel(id), id]));
   const asked = new Set([...had.values()].flat());
   const warningsFor = (name: string, id: string): readonly string[] => {
     const keeper = keepers.get(name);
+    // Marathon refuses a project's name.
+    if (
+      keeper !== undefined &&
+      parentOf(keeper.id) !== parentOf(id) &&
+      [keeper, wanted.get(id)].some(isService)
+    )
+      return [];
     if (keeper !== undefined && !handsOver(keeper.id, keeper, id))
       return [`${name} will not be routed to ${id}: ${keeper.id} already uses that host name`];
     const former = byLabel.get(name.split(".")[0] ?? "") ?? id;

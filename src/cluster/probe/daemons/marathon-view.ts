@@ -13,6 +13,7 @@ import {
 import { type Databases, databasesSchema, isDatabaseApp } from "../../../scheduler/databases.ts";
 import { hasInternalLabel } from "../../../scheduler/internal-port-label.ts";
 import type { WriterConflict } from "../../../scheduler/marathon/model/writer-conflicts.ts";
+import { isRestrictedPort } from "../../../scheduler/port-access.ts";
 import { admittedGroupsOf, serviceVipNamesOf } from "../../../scheduler/service-network.ts";
 import { vipsOf } from "../../../scheduler/vip-labels.ts";
 import { canarySchema } from "../../client/canaries.ts";
@@ -268,8 +269,6 @@ async function findEarlierVersions(
   return new Map(await Promise.all(asked));
 }
 
-const restrictingLabels = ["BACKEND_NETWORK_ALLOWED_ACL", "AUTH"];
-
 function networkOf(
   app: ReportedApp,
   toHere: ToControllerTime,
@@ -279,8 +278,7 @@ function networkOf(
   const declared = [...app.container.portMappings, ...app.portDefinitions];
   const running = app.tasks.filter(({ state }) => state === "TASK_RUNNING");
   const restricted = declared.filter(
-    (port, index) =>
-      !hasInternalLabel(port) && restrictingLabels.some((name) => labels[`HAPROXY_${index}_${name}`]?.trim()),
+    (port, index) => !hasInternalLabel(port) && isRestrictedPort(labels, index),
   );
   const { tasks: _tasks, lastTaskFailure: _failure, labels: _labels, ...definition } = app.json;
   return {

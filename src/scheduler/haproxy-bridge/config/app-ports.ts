@@ -160,9 +160,11 @@ export const haproxySafeAppId = ({ id }: ServedApp): string => id.slice(1).repla
 export const backendName = ({ app, index }: AppPort): string =>
   index === 0 ? `app:${haproxySafeAppId(app)}` : `app:${haproxySafeAppId(app)}:${index}`;
 
-/** Whether the ingress routes to this port by the app's id: an app's first port, unless it is internal. */
+/** Whether the ingress routes to this port by the app's id: an app's first port, unless it is internal or a Compose service's. */
 export const isRoutedById = (port: AppPort, at: number, ports: readonly AppPort[]): boolean =>
-  ports[at - 1]?.app !== port.app && !isInternalPort(port.app, port.definition);
+  ports[at - 1]?.app !== port.app &&
+  port.app.isComposeService !== true &&
+  !isInternalPort(port.app, port.definition);
 
 /** Builds the settings that an ingress backend and a service port's `listen` section have in common. */
 export function backendSettingsOf(port: AppPort, name: string, rules: readonly string[]): PoolView {

@@ -53,8 +53,7 @@ export function planHaproxy(apps: readonly ServedApp[], options: HaproxyOptions)
   };
   const ingressPort = listen(own.front, "routing by host name is unavailable");
   const https = listen(own.https, "HTTPS is unavailable");
-  // Like service ports, the port that routes by app id reaches every app without a password, so it binds to the same
-  // address.
+  // Like service ports, the port that routes by app id needs no host name, so it binds to the same address.
   const idsAddress = options.serviceAddress ?? "*";
   const appIds = listen(own.appIds, "routing by app id is unavailable", idsAddress);
   const stats = listen(own.stats, "the statistics page is unavailable", "127.0.0.1");

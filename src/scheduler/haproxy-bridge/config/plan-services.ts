@@ -35,7 +35,7 @@ export function planServices(
   const reserved = new Set([...ownPorts, ...(options.reservedPorts ?? defaultReservedPorts)]);
   if (options.vips?.assigned.length) reserved.add(options.vips.listenPort);
   const services = ports
-    .map((port) => serviceOf(published(port, options)))
+    .map((port) => serviceOf(published(withPassword(port), options)))
     .filter(({ number }) => number !== 0);
   const incumbents = services.filter(({ name }) => options.before?.has(`listen ${name}`));
   const holders = new Map<number, Service[]>();
@@ -71,6 +71,14 @@ export function planServices(
 function withinLimit(services: readonly Service[]) {
   const byIndex = services.toSorted((a, b) => a.port.index - b.port.index);
   return { kept: new Set(byIndex.slice(0, maxServices)), dropped: byIndex.slice(maxServices) };
+}
+
+/** A password needs HTTP mode. Only the cluster's own clients reach an app file's internal port, and they need none. */
+function withPassword(port: AppPort): AppPort {
+  const { app, definition, settings } = port;
+  if (settings.auth === undefined) return port;
+  const isExempt = isInternalPort(app, definition) && app.isComposeService !== true;
+  return { ...port, settings: isExempt ? { ...settings, auth: undefined } : { ...settings, mode: "http" } };
 }
 
 function published(port: AppPort, { serviceAddress }: HaproxyOptions): AppPort {
@@ -136,7 +144,7 @@ const modeOf = ({ settings, definition }: AppPort): "http" | "tcp" =>
 /** True for a published port of a Compose service that is in TCP mode by default and may speak HTTP. */
 export function isHttpCandidate(port: AppPort): boolean {
   const { app, definition, settings } = port;
-  if (app.isComposeService !== true || isInternalPort(app, definition)) return false;
+  if (app.isComposeService !== true || isInternalPort(app, definition) || settings.auth) return false;
   const isDefault =
     settings.mode === undefined && settings.certificate === undefined && modeOf(port) === "tcp";
   return isDefault && likelySchemeOf(definition.containerPort ?? 0) === "http";

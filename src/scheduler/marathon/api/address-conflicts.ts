@@ -6,6 +6,7 @@
  * app requires a password. And if two apps shared a service port, a newly added host could not tell which app had it
  * first.
  */
+import { isComposeService } from "../../compose-service-label.ts";
 import { appDnsLabel, requestedVhosts } from "../../ingress-host-names.ts";
 import { portsFromHaproxyLabels } from "../core/changes/service-ports.ts";
 import type { Command } from "../core/command.ts";
@@ -33,7 +34,9 @@ export function findAddressConflict(
   );
   const given = new Set(own.flatMap(addressesOf));
   const taken = new Set(others.flatMap(addressesOf));
-  const firstLabels = new Set(others.map(({ id }) => appDnsLabel(id)));
+  const firstLabels = new Set(
+    others.filter((app) => !isComposeService(app)).map(({ id }) => appDnsLabel(id)),
+  );
   const isTaken = (address: Address): boolean =>
     taken.has(address) || (typeof address === "string" && firstLabels.has(address.split(".")[0] ?? ""));
   const found = requested.find((address) => !given.has(address) && isTaken(address));

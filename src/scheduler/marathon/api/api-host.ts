@@ -1,4 +1,5 @@
 /** Reserves the host name under which the ingress serves the API. haproxy-bridge never routes it to an app. */
+import { isComposeService } from "../../compose-service-label.ts";
 import { appDnsLabel, requestedVhosts } from "../../ingress-host-names.ts";
 import type { Command, CommandResult } from "../core/command.ts";
 import type { MarathonState } from "../core/state.ts";
@@ -32,7 +33,7 @@ export function withApiHostWarnings(
           requestedVhosts(app.labels).some(
             (one) => one.host.startsWith("*.") && host.endsWith(one.host.slice(1)),
           )) ||
-        (update.id !== undefined && host.startsWith(`${appDnsLabel(app.id)}.`)),
+        (update.id !== undefined && !isComposeService(app) && host.startsWith(`${appDnsLabel(app.id)}.`)),
     )
     .map(
       ({ app }) =>

@@ -1,4 +1,5 @@
 /** `GET /v2/projects/{id}`: the URLs of a Compose project, and whether the caller may change it. */
+import { sharedHostsOf } from "../../address-owners.ts";
 import { type AppUrl, appUrls, type ClusterEntrance } from "../../app-urls.ts";
 import { isComposeService } from "../../compose-service-label.ts";
 import { canSee, mayDeploy } from "../../http/access/users.ts";
@@ -6,6 +7,7 @@ import type { Route } from "../../http/http-server.ts";
 import { hostOrAddressForBrowser } from "../../http/reachable-hosts.ts";
 import { jsonResponse } from "../../http/response.ts";
 import { hasInternalLabel } from "../../internal-port-label.ts";
+import { hasHostName } from "../../port-access.ts";
 import { isPreviewApp } from "../../preview-label.ts";
 import { appsOfProject } from "../core/projects/releases.ts";
 import { unknownProject } from "../core/projects/restore-release.ts";
@@ -44,10 +46,16 @@ function urlsOf(state: MarathonState, app: AppDefinition, entrance: ClusterEntra
     .filter((one) => isMeantToRun(one) && one.configVersion === app.lastConfigChangeAt)
     .map(({ host, hostPorts }) => ({ host, ports: hostPorts.map((port) => port ?? 0) }));
   const served = { id: app.id, labels: app.labels, ports: ports.map((one) => one.servicePort), tasks };
+  const sharedHosts = sharedHostsOf(app, [...state.apps.values()]);
   return ports.flatMap((port, portIndex) => {
     const { protocol, containerPort } = port;
-    if (!containerPort || hasInternalLabel(port)) return [];
-    const urls = appUrls(served, { portIndex, protocol, containerPort }, entrance);
+    const isClosed = hasInternalLabel(port);
+    if (!containerPort || (isClosed && !hasHostName(app.labels, portIndex))) return [];
+    const urls = appUrls(
+      { ...served, sharedHosts },
+      { portIndex, protocol, containerPort, isInternal: isClosed },
+      entrance,
+    );
     return urls.map((url) => ({ appId: app.id, containerPort, ...url }));
   });
 }

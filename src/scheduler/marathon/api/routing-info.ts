@@ -8,6 +8,7 @@ import { isComposeService } from "../../compose-service-label.ts";
 import { type DatabaseSettings, isDatabaseApp } from "../../databases.ts";
 import { JsonList } from "../../http/server/json-text.ts";
 import { hasInternalLabel } from "../../internal-port-label.ts";
+import { hasHostName, isRestrictedPort } from "../../port-access.ts";
 import { isPreviewApp } from "../../preview-label.ts";
 import { grantedVipNamesOf, withoutIgnoredVips } from "../core/changes/vip-claims.ts";
 import { baseDefinitionOf } from "../core/deployments/preserved-apps.ts";
@@ -114,11 +115,14 @@ export function clusterRoutingInfo(
   return { internalTasks, jobAddresses, leaders, traffic: trafficReportRequestOf(state, context.leader()) };
 }
 
-/** Returns the host ports that the instance's own version labels as internal. */
+/** Returns the host ports that the instance's own version labels as internal, and those that only HAProxy may serve. */
 function labelledHostPortsOf(state: MarathonState, instance: Instance): readonly number[] {
   const definition = effectiveDefinitionOf(state, instance);
-  return (definition === undefined ? [] : portsOf(definition)).flatMap((port, index) =>
-    hasInternalLabel(port) ? (instance.hostPorts[index] ?? []) : [],
+  if (definition === undefined) return [];
+  return portsOf(definition).flatMap((port, index) =>
+    hasInternalLabel(port) || isRestrictedPort(definition.labels, index)
+      ? (instance.hostPorts[index] ?? [])
+      : [],
   );
 }
 
@@ -166,6 +170,9 @@ const firstServedOf = (app: AppDefinition): number =>
     (_, index) => parseBooleanLabel(app.labels[`HAPROXY_${index}_ENABLED`] ?? "") ?? true,
   );
 
+const isPrivate = (app: AppDefinition, index: number): boolean =>
+  hasInternalLabel(portsOf(app)[index] ?? {}) && !hasHostName(app.labels, index);
+
 const portKeysOf = (app: AppDefinition) =>
   portsOf(app).map(({ name, containerPort }) => name ?? containerPort);
 
@@ -183,7 +190,6 @@ function remapPorts(
 ): readonly (number | null)[] {
   const before = effectiveDefinitionOf(state, instance) ?? app;
   const [then, now] = [portKeysOf(before), portKeysOf(app)];
-  const [oldPorts, newPorts] = [portsOf(before), portsOf(app)];
   const remapped = now.map((key, index) => {
     const hosts = hostsAt(app, index);
     const hadHost = (at: number): boolean => hostsAt(before, at).some((host) => hosts.includes(host));
@@ -200,7 +206,7 @@ function remapPorts(
   // A public port must not lead to a different port that the instance keeps internal.
   return remapped.map((hostPort, index) => {
     const at = instance.hostPorts.indexOf(hostPort);
-    const isExposed = hasInternalLabel(oldPorts[at] ?? {}) && !hasInternalLabel(newPorts[index] ?? {});
+    const isExposed = isPrivate(before, at) && !isPrivate(app, index);
     return isExposed && then[at] !== now[index] ? null : hostPort;
   });
 }

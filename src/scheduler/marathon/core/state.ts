@@ -201,6 +201,8 @@ export interface MarathonSettings {
   readonly isUpstreamMesos?: boolean;
   /** The cluster has `cluster_network: routed`. */
   readonly hasRoutedNetwork?: boolean;
+  /** WireGuard's UDP port, if the hosts have tunnels. */
+  readonly tunnelPort?: number | undefined;
   readonly rebalancesAutomatically?: boolean;
   /** How long a host must be healthy before instances move to it automatically. */
   readonly rebalanceDelayMs: number;

@@ -320,13 +320,15 @@ test("errors in a definition are reported by line, and an unknown field gets a w
   expect((await app("deploy", "odd.yml")).errors).toContain("warning: odd.yml:7: /instnaces is not known");
 });
 
-test("a duplicate key and a service port that another app uses get warnings", async () => {
+test("a duplicate key gets a warning, and a service port that another app uses is refused", async () => {
   file("one.yml", `id: one\nports: [15000]\n${idle}`);
   expect((await app("deploy", "one.yml")).errors).toBe("");
   file("two.yml", `id: two\nports: [15000]\ncmd: other\n${idle}`);
   const { errors } = await app("deploy", "two.yml");
   expect(errors).toContain('warning: two.yml:4: duplicate key "cmd"');
-  expect(errors).toContain("/two shares service port 15000 with another app");
+  expect(errors).toContain("/two cannot have the service port 15000, which belongs to /one");
+  file("two.yml", `id: two\n${idle}`);
+  expect((await app("deploy", "two.yml")).code).toBe(0);
 });
 
 test("deploying warns if another app keeps using the same virtual host name and path", async () => {

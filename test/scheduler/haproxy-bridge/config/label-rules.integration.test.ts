@@ -18,6 +18,7 @@ import { freePorts } from "../../../support/zookeeper.ts";
 describe.skipIf(because(whyNoHaproxy))("HAPROXY_ labels", () => {
   const cleanups: (() => unknown)[] = [];
   let front: number;
+  let appIdPort: number;
   let https: number;
   let services: readonly number[];
   let certificate: string;
@@ -34,13 +35,15 @@ describe.skipIf(because(whyNoHaproxy))("HAPROXY_ labels", () => {
     });
     execFileSync("sh", ["-c", 'cat "$0.crt" >> "$0"', certificate]);
     const hash = execFileSync("openssl", ["passwd", "-6", "secret"]).toString().trim();
-    let appIdPort = 0;
-    [front = 0, appIdPort = 0, ...services] = await freePorts(5);
+    [front = 0, appIdPort = 0, ...services] = await freePorts(8);
     const definitions: [string, Record<string, string>][] = [
       ["/plain", {}],
       ["/site", { VHOST: "site.org" }],
       ["/api", { VHOST: "site.org", PATH: "/api /v2", HTTP_BACKEND_PROXYPASS_PATH: "/api" }],
-      ["/secret", { AUTH: `Staff only:ann:${hash}` }],
+      ["/secret", { AUTH: `Staff only:ann:${hash}`, PORT: String(services[3]) }],
+      ["/tcp-secret", { AUTH: `Staff only:ann:${hash}`, MODE: "tcp", PORT: String(services[4]) }],
+      ["/tools/mail", { PORT: String(services[5]) }],
+      ["/tools/web", { VHOST: "tools.org" }],
       ["/closed", { BACKEND_NETWORK_ALLOWED_ACL: "10.0.0.0/8 192.0.2.1" }],
       ["/secure", { VHOST: "secure.org", REDIRECT_TO_HTTPS: "true", USE_HSTS: "true" }],
       [
@@ -102,6 +105,7 @@ describe.skipIf(because(whyNoHaproxy))("HAPROXY_ labels", () => {
       labels: Object.fromEntries(Object.entries(labels).map(([name, value]) => [`HAPROXY_0_${name}`, value])),
       ports: [{ servicePort: 0, protocol: "tcp", healthPath: undefined }],
       hasHealthChecks: false,
+      isComposeService: id.startsWith("/tools/"),
       instances: [{ id: "1", host: "127.0.0.1", ports: [port], isHealthy: true }],
     };
   }
@@ -155,6 +159,28 @@ describe.skipIf(because(whyNoHaproxy))("HAPROXY_ labels", () => {
     expect((await get("secret.example.com", "/")).status).toBe(401);
     expect((await get("secret.example.com", "/", "ann:wrong")).status).toBe(401);
     expect((await get("secret.example.com", "/", "ann:secret")).text).toBe("/secret /");
+  });
+
+  const askPort = async (port: number | undefined, id = "", credentials?: string) => {
+    const headers = { "X-Marathon-App-Id": id, Connection: "close" };
+    return (await requestBytes({ url: `http://127.0.0.1:${port}/`, headers, credentials })).status;
+  };
+
+  test("the password also holds on service ports and by app ID", async () => {
+    for (const port of [services[3], services[4], appIdPort]) {
+      expect(await askPort(port, "/secret")).toBe(401);
+      expect(await askPort(port, "/secret", "ann:secret")).toBe(200);
+    }
+  });
+
+  test("a Compose service has its host names and its port, but no route by its ID", async () => {
+    expect((await get("tools.org", "/")).text).toBe("/tools/web /");
+    expect(await askPort(services[5])).toBe(200);
+    expect(await askPort(appIdPort, "/site")).toBe(200);
+    for (const name of ["mail", "web"]) {
+      expect((await get(`${name}-tools.example.com`, "/")).status).toBe(503);
+      expect(await askPort(appIdPort, `/tools/${name}`)).toBe(503);
+    }
   });
 
   test("BACKEND_NETWORK_ALLOWED_ACL blocks other networks, over HTTP and TCP", async () => {

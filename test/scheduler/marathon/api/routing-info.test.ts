@@ -356,6 +356,28 @@ describe("ports with labels", () => {
     });
   });
 
+  test.each([
+    [{ HAPROXY_1_AUTH: `staff:ann:${"$6$salt$".padEnd(94, "a")}` }, [{ ports: [31_001] }]],
+    [{ HAPROXY_1_BACKEND_NETWORK_ALLOWED_ACL: "10.0.0.0/8" }, [{ ports: [31_001] }]],
+    [{ HAPROXY_1_BACKEND_NETWORK_ALLOWED_ACL: "0.0.0.0/0" }, []],
+  ])("with %j, the firewall closes the host ports %j", (labels, internalTasks) => {
+    const world = new World();
+    world.create({ id: "www", cmd: "serve", instances: 0, ports: [0, 0], labels });
+    insertInstance(world, "/www", "one", { hostPorts: [31_000, 31_001] });
+    const context = { state: () => world.state, leader: () => undefined, masterUrl: () => undefined };
+    expect(clusterRoutingInfo(context)).toMatchObject({ internalTasks });
+  });
+
+  test("a host name on a closed port never leads to an old instance's internal port", () => {
+    const world = betweenReleases(
+      { portDefinitions: [{ name: "admin", labels: internal }] },
+      { portDefinitions: [{ name: "http", labels: internal }], labels: { HAPROXY_0_VHOST: "a.test" } },
+      { hostPorts: [31_000] },
+      { hostPorts: [31_002] },
+    );
+    expect(routed(world).tasks.map((task) => task.ports)).toEqual([[null], [31_002]]);
+  });
+
   test("a new public port never leads to an old instance's internal port", () => {
     const world = betweenReleases(
       { portDefinitions: [{ name: "admin", labels: internal }] },

@@ -172,7 +172,7 @@ test.each<[string, JsonObject, boolean]>([
   ],
 ])("a user cannot take another group's service port: requesting a port %s", (_, json, isRefused) => {
   const world = new World();
-  world.create({ ...app("/team-a/www"), ports: [10_103] });
+  world.create({ ...app("/team-a/www"), ports: [10_103], labels: { HAPROXY_GROUP: "team-a" } });
   world.create({ ...app("/team-b/db"), ports: [0, 10_101, 10_103], labels: { HAPROXY_0_PORT: "10104" } });
   const update = parseAppUpdate({ ...app("/team-a/x"), ...json }, []);
   const ask = (): Command => authorizeCommand({ kind: "createApp", update, force }, ann, world.state);

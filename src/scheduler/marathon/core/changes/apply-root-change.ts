@@ -60,6 +60,7 @@ import { checkPreviewApps } from "../previews/check-previews.ts";
 import { type GroupSpec, instancesOf, isAppUnreadable, type MarathonState } from "../state.ts";
 import { checkGroupVolumeHosts, checkVolumeChange } from "../volumes/change-volumes.ts";
 import { collidingGroups, groupsRemovedBy, putGroups, type WantedGroups } from "./change-groups.ts";
+import { checkAddresses } from "./check-addresses.ts";
 import { checkDatabaseApps } from "./check-databases.ts";
 import { checkWriters } from "./check-writers.ts";
 import { prematureVhostSwitchError } from "./early-handover.ts";
@@ -84,6 +85,7 @@ export function applyAppsAndGroupsChange(draft: Draft, given: AppsAndGroupsChang
   const { force, allowsWriters = force, reverts } = given;
   const requested = reverts === undefined ? { ...given, apps: withPlacedCounts(draft, given.apps) } : given;
   if (reverts === undefined) checkPreviewApps(draft.state, requested.apps, false);
+  if (reverts === undefined) checkAddresses(draft.state, requested.apps);
   checkDatabaseApps(draft, requested.apps, reverts !== undefined);
   checkWriters(draft, requested.apps, allowsWriters || reverts !== undefined);
   const rest = new Map(requested.apps);
@@ -198,6 +200,7 @@ export function planDryRun(
 ): Pick<CommandResult, "steps" | "plan"> {
   const change = { ...given, apps: withAutoscaledCounts(draft, given.apps) };
   checkPreviewApps(draft.state, change.apps, true);
+  checkAddresses(draft.state, change.apps);
   checkDatabaseApps(draft, change.apps, false);
   checkWriters(draft, change.apps, change.force);
   const groups = new Map<AppId, GroupSpec>(draft.state.groups);

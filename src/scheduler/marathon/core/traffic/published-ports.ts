@@ -6,6 +6,7 @@
 import { isComposeService } from "../../../compose-service-label.ts";
 import { isDatabaseApp } from "../../../databases.ts";
 import { hasInternalLabel } from "../../../internal-port-label.ts";
+import { hasHostName } from "../../../port-access.ts";
 import { type AppDefinition, isInternal, portsOf } from "../../model/app.ts";
 import type { Deployment } from "../../model/deployment.ts";
 import type { Instance } from "../../model/instance.ts";
@@ -24,9 +25,9 @@ export interface ServicePort {
 /** Returns the TCP ports of a long-running Compose service. Nothing listens in a managed database's instance. */
 export function servicePortsOf(app: AppDefinition | undefined): readonly ServicePort[] {
   if (app === undefined || !isComposeService(app) || app.runToCompletion || isDatabaseApp(app)) return [];
-  return portsOf(app).flatMap((port) => {
+  return portsOf(app).flatMap((port, index) => {
     const { protocol, servicePort, containerPort } = port;
-    const isPublished = !isInternal(app) && !hasInternalLabel(port);
+    const isPublished = !isInternal(app) && (!hasInternalLabel(port) || hasHostName(app.labels, index));
     return protocol === "tcp" && containerPort ? { servicePort, containerPort, isPublished } : [];
   });
 }

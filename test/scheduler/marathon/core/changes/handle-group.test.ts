@@ -277,13 +277,6 @@ test("a rejected group change emits group_change_failed", () => {
   ]);
 });
 
-test("apps may share a service port", () => {
-  const world = new World();
-  world.create(app("a", { ports: [9999] }));
-  world.create(app("b", { ports: [9999] }));
-  expect(world.state.apps.get("/b")?.portDefinitions[0]?.port).toBe(9999);
-});
-
 describe("rolling a group back to a version", () => {
   const version = (world: World) => world.state.lastVersion;
 

@@ -37,6 +37,22 @@ describe.each([
     expect(world.state.apps.get(id)?.args).toBeUndefined();
   });
 
+  test("is rolled back if a port that only a host name leads to stays closed", () => {
+    const portMappings = [80, 81].map((containerPort) => ({
+      containerPort,
+      hostPort: 0,
+      labels: { PROVISION_INTERNAL: "true" },
+    }));
+    const world = updating({
+      upgradeStrategy,
+      container: { type: "DOCKER", docker: { image: "app" }, portMappings },
+      labels: { PROVISION_COMPOSE_SERVICE: "web", HAPROXY_0_VHOST: "shop.example.com" },
+    });
+    world.start(id, [81], [80]);
+    world.pass(300);
+    expect(world.failed()).toMatchObject([{ remedy: "rollback" }]);
+  });
+
   test("is rolled back if its instances exit again and again before they listen", () => {
     const world = updating({ upgradeStrategy });
     for (let run = 0; run < 3; run += 1) {
