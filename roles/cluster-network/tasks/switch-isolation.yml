@@ -2,6 +2,7 @@
 
 - check_mode: false
   any_errors_fatal: true
+  module_defaults: {command: {expand_argument_vars: false}}
   when: provision_switch_marathon.host != ""
   block:
     - name: Read the apps and jobs

@@ -1,6 +1,7 @@
 # A host that has its tunnels holds the port. ufw gets its rule later in the run. The probe of the tunnels covers both.
 - check_mode: false
   any_errors_fatal: true
+  module_defaults: {command: {expand_argument_vars: false}}
   vars:
     provision_switch_probe: [perl, -e, "{{ lookup('file', 'udp-probe.pl') }}", "{{ cluster_network_port | string }}"]
   block:

@@ -31,4 +31,4 @@
     success_msg: "{{ provision_switch_group }} is on the routed network. As in a release, files outside its volumes may have been discarded"
     fail_msg: |-
       {{ provision_switch_group }} has not moved to the routed network: {{ provision_switch_problem }}
-      fix: find the cause with provision app show {{ provision_switch_group }} and provision doctor. The next run continues with this project
+      fix: find the cause with provision doctor. The next run continues with this project
