@@ -157,7 +157,7 @@ export interface Project {
   readonly warnings: readonly string[];
   /** Errors in keys that `model` lacks. */
   readonly problems?: readonly {
-    readonly severity: "error" | "warning";
+    readonly severity: "error" | "warning" | "note";
     readonly key: string;
     readonly text: string;
   }[];

@@ -34,6 +34,7 @@ import { pinServiceImages } from "./pin-images.ts";
 import { checkPreview } from "./preview-check.ts";
 import { PreparationStopped } from "./preview-data.ts";
 import { openPreview, planPreview, reportPreview } from "./preview-plan.ts";
+import { checkHostNames } from "./project-hosts.ts";
 import { warnOfProjectRisks } from "./project-risks.ts";
 import { commitOf, localUser } from "./release-origin.ts";
 import { releaseTimeoutOf } from "./release-timeout.ts";
@@ -65,6 +66,7 @@ export async function deployProject(call: AppCommandContext): Promise<number> {
   const draftCopy = await translateCopy(facts);
   const draft = draftCopy ?? translateProject(project, facts);
   reportProblems(call, project, draft, printed);
+  const sharedHosts = checkHostNames(call.io, draft, apps);
   await using resources = new AsyncDisposableStack();
   const building = buildProject(call, draftCopy?.project ?? project, draft).then((built) =>
     resources.use(built),
@@ -90,7 +92,7 @@ export async function deployProject(call: AppCommandContext): Promise<number> {
   };
   const code = exitCodeOf(await deployTranslation({ ...call, keptBuilds: pulled.keptBuilds }, release));
   if (code !== exitCodes.fine || call.options.has("dry-run")) return code;
-  await printUrls(call, translation, ingress);
+  await printUrls(call, { ...translation, sharedHosts }, ingress);
   if (preview !== undefined) await reportPreview(call, preview);
   return code;
 }
@@ -221,7 +223,7 @@ function unsavedFilesNote({ translation, apps }: Release): string | undefined {
 
 async function printUrls(
   call: AppCommandContext,
-  { endpoints }: Translation,
+  { endpoints, sharedHosts }: Translation & { readonly sharedHosts: readonly string[] },
   ingress: Ingress | undefined,
 ): Promise<void> {
   const { io, marathon, masterAddress } = call;
@@ -236,7 +238,7 @@ async function printUrls(
     const rows = endpoints.flatMap((endpoint) =>
       apps
         .filter(({ id }) => id === endpoint.appId)
-        .flatMap((app) => appUrls(app, endpoint, entrance))
+        .flatMap((app) => appUrls({ ...app, sharedHosts }, endpoint, entrance))
         .map(({ url, note }) => [
           `${endpoint.service}:${endpoint.containerPort}`,
           url,
