@@ -97,7 +97,7 @@ describe("Marathon's flags", () => {
       mesos_role=web failover_timeout=2 webui_url=http://proxy decline_offer_duration=3 task_launch_timeout=4
       reconciliation_interval=5 drain_time=6 drain_timeout=14 max_running_deployments=7 deployment_deadline=8 deployment_max_failures=9
       zk_max_versions=10 local_port_min=11 local_port_max=12 default_network_name=net zk=zk://u:pw@z/m
-      omit_default_roles routed_network rebalance rebalance_delay=15 zk_session_timeout=13 http_realm=r http_credentials=u:p`;
+      omit_default_roles network_obstacle=why rebalance rebalance_delay=15 zk_session_timeout=13 http_realm=r http_credentials=u:p`;
     expect(options(...words.split(/\s+/).map((word) => `--${word}`))).toEqual({
       secretsKeyFile: "/etc/marathon/secrets.key",
       backupSettingsFile: "/etc/marathon/backup.json",
@@ -132,7 +132,7 @@ describe("Marathon's flags", () => {
         servicePortMax: 12,
         role: "web",
         omitsDefaultRoles: true,
-        hasRoutedNetwork: true,
+        networkObstacle: "why",
         rebalancesAutomatically: true,
         rebalanceDelayMs: 15_000,
         isUpstreamMesos: false,

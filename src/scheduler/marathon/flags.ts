@@ -176,10 +176,9 @@ export const marathonFlags = {
     default: "false",
     summary: "The master is Apache Mesos or Clusterd: reject features that need the built-in Mesos.",
   },
-  routed_network: {
-    kind: "boolean",
-    default: "false",
-    summary: "The agents have the routed network: deploy Compose projects for it, and add their jobs to it.",
+  network_obstacle: {
+    kind: "text",
+    summary: "Why the cluster has no routed network. Rejects Compose projects and apps with groupNetwork.",
   },
   tunnel_port: {
     kind: "port",
@@ -257,6 +256,8 @@ export const marathonSpec: DaemonSpec<typeof marathonFlags> = {
     "reconciliation_initial_delay",
     "revive_offers_for_new_apps",
     "revive_offers_repetitions",
+    // Hosts keep this flag's file until the marathon role has run, which is after the daemon's upgrade.
+    "routed_network",
     "save_tasks_to_launch_timeout",
     "scale_apps_initial_delay",
     "scale_apps_interval",

@@ -223,11 +223,7 @@ export class LeaderTerm {
         caughtUp: () => engine.caughtUp(),
         waiting: () => waitingLaunches(engine.state, momentOf(clock)),
         routed: (group) =>
-          settings.hasRoutedNetwork
-            ? [...engine.state.apps.values()].filter(
-                (app) => app.groupNetwork && vipOwnerOf(app.id) === group,
-              )
-            : [],
+          [...engine.state.apps.values()].filter((app) => app.groupNetwork && vipOwnerOf(app.id) === group),
       },
       onAddress: () => this.#announceRouting(),
       connect: (listener) => this.#connectJobs(listener, log),

@@ -1,6 +1,5 @@
-/** Clients that the routed network's rules stop, and projects that have not joined that network. */
+/** Clients that the routed network's rules stop. */
 
-import { joinTruncated } from "../../../base/text/join-truncated.ts";
 import { everyGroup } from "../../../scheduler/service-network.ts";
 import { vipOwnerOf } from "../../../scheduler/vip-labels.ts";
 import type { AppView } from "../../probe/daemons/marathon-view.ts";
@@ -37,7 +36,6 @@ export function withRoutedClientFindings(
   return [
     ...explained,
     ...stopped.map((one): Finding => (blamed.has(one) ? { ...one, weight: "failure" } : one)),
-    ...unroutedProjectFindings(context),
   ];
 }
 
@@ -139,21 +137,3 @@ function staleFinding(
 
 /** How long a client may take to look up a moved service again. Java caches a name for this long. */
 const reconnectMs = 30_000;
-
-function unroutedProjectFindings(context: CheckContext): readonly Finding[] {
-  if (!context.report.hosts.some(({ marathon }) => marathon?.led?.isRouted)) return [];
-  const services = appsOf(context).filter((app) => app.composeService !== undefined && !app.usesHostNetwork);
-  const projects = [...Map.groupBy(services, ({ id }) => vipOwnerOf(id))]
-    .filter(([, own]) => !own.some(({ hasServiceNames }) => hasServiceNames))
-    .map(([project]) => project);
-  if (projects.length === 0) return [];
-  return [
-    {
-      kind: "project-not-routed",
-      weight: "warning",
-      what: `${joinTruncated(projects)} ${projects.length === 1 ? "has" : "have"} not been deployed since the switch to the routed network`,
-      why: "service names still lead through HAProxy, which carries only the declared TCP ports",
-      fix: `${context.type("app deploy")}  # run it in each project's directory`,
-    },
-  ];
-}

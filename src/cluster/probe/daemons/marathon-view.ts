@@ -37,8 +37,6 @@ export interface MarathonView {
         /** Ids of apps whose definition Marathon cannot read from the store. */
         readonly unreadable?: readonly string[] | undefined;
         readonly workloads?: Workloads | undefined;
-        /** New deployments join the routed network. */
-        readonly isRouted?: boolean | undefined;
         /** Set if the inventory has database hosts. Null if Marathon did not report on them. */
         readonly databases?: Databases | null | undefined;
       }
@@ -103,8 +101,6 @@ export interface AppView extends AppSettings {
   readonly restrictedPorts?: readonly { readonly host: string; readonly isFixed: boolean }[] | undefined;
   readonly isInternal?: boolean | undefined;
   readonly vipNames?: readonly string[] | undefined;
-  /** The app has names on the routed network. */
-  readonly hasServiceNames?: boolean | undefined;
   /** The ways to reach the app other than its names, and the groups that may use them although projects are isolated. */
   readonly endpoints?: {
     readonly admitted: readonly string[];
@@ -143,7 +139,6 @@ const infoSchema = z.object({
   version: z.string().optional(),
   elected: z.boolean().nullish(),
   leader: z.string().nullish(),
-  marathon_config: z.object({ routed_network: z.boolean().optional() }).nullish(),
 });
 const versionsSchema = z.object({ versions: z.array(time) });
 const rejectionSchema = z.object({ reason: z.string(), declined: z.number() });
@@ -193,10 +188,7 @@ export async function queryMarathonView(
   ask: Ask,
   { toHere, hostname, withWorkloads, withDatabases }: MarathonQueryOptions,
 ): Promise<MarathonView | undefined> {
-  const info = parseJsonResponse(
-    infoSchema,
-    await ask(withWorkloads ? "/v2/info?embed=network" : "/v2/info"),
-  );
+  const info = parseJsonResponse(infoSchema, await ask("/v2/info"));
   if (info === undefined) return undefined;
   const view = { leader: info.leader ?? undefined, version: info.version };
   if (info.elected !== true || view.leader?.replace(/:\d+$/, "") !== hostname) return view;
@@ -227,7 +219,6 @@ export async function queryMarathonView(
       apps: withWorkloads ? withProjectNames(views, known.apps) : views,
       unreadable: known.unreadable,
       workloads,
-      isRouted: info.marathon_config?.routed_network,
       databases: databases && (parseJsonResponse(databasesSchema, databases) ?? null),
     },
   };
@@ -311,11 +302,7 @@ function networkOf(
   };
 }
 
-const routedNetworkOf = (
-  app: ReportedApp,
-  toHere: ToControllerTime,
-): Pick<AppView, "hasServiceNames" | "endpoints"> => ({
-  hasServiceNames: serviceVipNamesOf(app).length > 0,
+const routedNetworkOf = (app: ReportedApp, toHere: ToControllerTime): Pick<AppView, "endpoints"> => ({
   endpoints: {
     admitted: admittedGroupsOf(app.labels),
     servicePorts: [...app.container.portMappings, ...app.portDefinitions].flatMap(

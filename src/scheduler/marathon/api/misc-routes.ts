@@ -36,7 +36,7 @@ export const miscRoutes = (context: ApiContext): readonly Route[] => [
   { method: "DELETE", path: "/v2/queue/*id/delay", handle: (request) => resetDelay(context, request) },
   { method: "GET", path: "/v2/history/*id", handle: (request) => showHistory(context, request) },
   { method: "GET", path: "/v2/failures/*id", handle: (request) => showFailures(context, request) },
-  { method: "GET", path: "/v2/info", handle: (request) => jsonResponse(200, infoJson(context, request)) },
+  { method: "GET", path: "/v2/info", handle: () => jsonResponse(200, infoJson(context)) },
   { method: "GET", path: "/v2/leader", handle: (request) => showLeader(context, request) },
   { method: "DELETE", path: "/v2/leader", handle: (request) => abdicate(context, request) },
   { method: "GET", path: "/v2/plugins", handle: () => jsonResponse(200, { plugins: [] }) },
@@ -164,12 +164,9 @@ const configKeys: ReadonlySet<string> = new Set([
   "task_launch_timeout",
 ]);
 
-function infoJson(context: ApiContext, { query }: HttpRequest) {
+function infoJson(context: ApiContext) {
   const { info } = context;
-  const withNetwork = query.all("embed").includes("network");
-  const config = Object.entries(info.marathonConfig).filter(
-    ([key]) => configKeys.has(key) || (withNetwork && key === "routed_network"),
-  );
+  const config = Object.entries(info.marathonConfig).filter(([key]) => configKeys.has(key));
   return {
     name: "marathon",
     version: info.version,

@@ -111,7 +111,7 @@ export function clusterRoutingInfo(
     mesos: hostOf(context.masterUrl()),
     marathon: hostOf(`http://${context.leader() ?? ""}`),
   };
-  const jobAddresses = state.settings.hasRoutedNetwork ? context.jobAddresses?.() : undefined;
+  const jobAddresses = context.jobAddresses?.();
   return { internalTasks, jobAddresses, leaders, traffic: trafficReportRequestOf(state, context.leader()) };
 }
 

@@ -10,9 +10,7 @@ const crowded = {
   moved: 0,
 };
 const diagnose = async (more: object) =>
-  diagnoseCluster(
-    await probeDefinitions([], [], {}, { "/v2/rebalance": { apps: [{ ...crowded, ...more }] } }),
-  );
+  diagnoseCluster(await probeDefinitions([], [], { "/v2/rebalance": { apps: [{ ...crowded, ...more }] } }));
 
 test("a replicated app on one host is a warning, with the command as its fix", async () => {
   expect(await diagnose({})).toMatchObject([

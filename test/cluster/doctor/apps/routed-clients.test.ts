@@ -117,22 +117,6 @@ test("a service name without a port counts as provided", async () => {
   expect(await diagnose([client])).toMatchObject([{ kind: "name-unserved" }]);
 });
 
-test("a project without service names is reported only on a routed cluster, and not for host networking", async () => {
-  const labels = { PROVISION_SERVICE_NAMES: "" };
-  const onHost = service("/vpn/server", "s1", "", { labels, networks: [{ mode: "host" }] });
-  const led = await probeDefinitions([db(), web({ labels }), onHost], [], { routed_network: true });
-  const diagnoseWith = (more) =>
-    diagnoseCluster({ hosts: { m1: { marathon: { leader: "m1:8080", led: { ...led, ...more } } } } });
-  expect(diagnoseWith({})).toMatchObject([
-    {
-      kind: "project-not-routed",
-      weight: "warning",
-      what: expect.stringMatching(/^\/blog has not been deployed/),
-    },
-  ]);
-  expect(diagnoseWith({ isRouted: false })).toEqual([]);
-});
-
 test("a preview that is blocked from production is not to be admitted", async () => {
   const group = "/previews/blog/pr-1";
   const client = service(`${group}/web`, "s1", "10.211.1.2", { labels: { PROVISION_PREVIEW: group } });

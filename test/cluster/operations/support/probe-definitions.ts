@@ -7,13 +7,12 @@ import type { ClusterOverrides } from "./cluster-reports.ts";
 export async function probeDefinitions(
   apps: readonly object[],
   jobs: readonly object[] = [],
-  flags: object = {},
   more: Record<string, unknown> = {},
 ): Promise<ClusterOverrides> {
   const running = { instances: 1, tasksRunning: 1, tasks: [{ id: "t", host: "s1", ports: [31_000] }] };
   const idle = { schedules: [], activeRuns: [], historySummary: {} };
   const responses: Record<string, unknown> = {
-    "/v2/info": { elected: true, leader: "m1:8080", marathon_config: flags },
+    "/v2/info": { elected: true, leader: "m1:8080" },
     "/v2/apps": { apps: apps.map((app) => ({ ...running, ...app })) },
     "/v1/jobs": jobs.map((job) => ({ ...idle, ...job })),
     ...more,

@@ -18,7 +18,7 @@ test("with --omit_default_roles, responses have exactly the fields that Marathon
     framework: { user: "nobody", name: "marathon" },
     log: () => undefined,
     info: {
-      marathonConfig: { checkpoint: true, drain_time: 2_000, zk: "zk://z/m", routed_network: true },
+      marathonConfig: { checkpoint: true, drain_time: 2_000, zk: "zk://z/m" },
       zookeeperConfig: {},
       httpConfig: {},
       acceptsCallbacks: true,
@@ -51,7 +51,6 @@ test("with --omit_default_roles, responses have exactly the fields that Marathon
     marathon_config: { mesos_leader_ui_url: null, checkpoint: true },
   });
   expect(Object.keys((await get("/v2/info"))["marathon_config"] as object)).toHaveLength(2);
-  expect(await get("/v2/info?embed=network")).toMatchObject({ marathon_config: { routed_network: true } });
   expect(await get("/config")).toMatchObject({ drain_time: 2_000 });
   await marathon.stop();
 });

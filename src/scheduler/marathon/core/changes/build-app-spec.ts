@@ -25,7 +25,7 @@ import { validateApp } from "../../model/validate/validate-app.ts";
 import { ineffectiveViolations } from "../../model/validate/validate-effect.ts";
 import { violation, withPathPrefix } from "../../model/validate/violation.ts";
 import type { Draft } from "../draft.ts";
-import { networkSettingWarnings } from "./check-network.ts";
+import { networkSettingWarnings, requireRoutedNetwork } from "./check-network.ts";
 
 export interface SpecInput {
   readonly id: AppId;
@@ -114,9 +114,11 @@ export function buildAppSpec(
       ? labelProblems({ labels: app.labels, ports })
       : [])
       draft.warnings.push(`${describeField(app, path, "/labels")}: ${problem}`);
-  // Reject features that upstream Mesos lacks, except when scaling to zero. An app restored from a cluster with the
-  // built-in Mesos must remain stoppable.
-  if (draft.state.settings.isUpstreamMesos && (base === undefined || update.instances !== 0))
+  // Reject features that this cluster lacks, except when scaling to zero. An app restored from another cluster must
+  // remain stoppable.
+  const isStopping = base !== undefined && update.instances === 0;
+  if (!isStopping) requireRoutedNetwork(draft.state, { app, update, path });
+  if (draft.state.settings.isUpstreamMesos && !isStopping)
     rejectUnavailableFeatures(app, (field) => `${path}${field}`);
   draft.warnings.push(...networkSettingWarnings(draft.state, { app, update, path }));
   return app;

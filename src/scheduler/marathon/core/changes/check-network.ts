@@ -1,8 +1,10 @@
-/** Deploy-time checks of an app's virtual IP (VIP) labels and its `internal` field. */
+/** Deploy-time checks of an app's virtual IP (VIP) labels, and its `internal` and `groupNetwork` fields. */
 import { hasInternalLabel } from "../../../internal-port-label.ts";
 import { vipsOf } from "../../../vip-labels.ts";
+import { invalidObject } from "../../model/api-error.ts";
 import { type AppSpec, isInternal, portsOf, usesHostNetwork } from "../../model/app.ts";
 import type { AppUpdate } from "../../model/app-update.ts";
+import { violation } from "../../model/validate/violation.ts";
 import type { MarathonState } from "../state.ts";
 
 interface Change {
@@ -10,6 +12,13 @@ interface Change {
   readonly update: AppUpdate;
   /** The app's position in the request. */
   readonly path: string;
+}
+
+/** Throws ApiError 422 if the app needs the routed network and the cluster has none. */
+export function requireRoutedNetwork({ settings }: MarathonState, { app, path }: Change): void {
+  if (!app.groupNetwork || !settings.networkObstacle) return;
+  const problem = `Compose projects and groupNetwork need the routed network, which this cluster lacks: ${settings.networkObstacle}. Fix that and run provision again, or use a Marathon app with service ports`;
+  throw invalidObject([violation(`${path}/groupNetwork`, problem)]);
 }
 
 /**

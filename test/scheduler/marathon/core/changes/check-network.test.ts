@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { JsonObject } from "../../../../../src/base/data/json.ts";
+import { ComposeWorld, service } from "../../support/compose-world.ts";
 import { World } from "../../support/world.ts";
 
 const app = (id: string, VIP_0: string): JsonObject => ({
@@ -36,4 +37,16 @@ test("VIPs and internal host ports cause a warning only while no HAProxy bridge 
   expect(deploy("/a").map((warning) => warning.split(" ")[0])).toEqual(["/portDefinitions", "/internal"]);
   world.wait(1, 0);
   expect(deploy("/b")).toEqual([]);
+});
+
+test("a cluster without the routed network rejects groupNetwork with its obstacle, and runs other apps", () => {
+  const world = new ComposeWorld({ networkObstacle: "haproxy_bridge must be daemon" });
+  const details = [
+    { path: "/groupNetwork", errors: [expect.stringContaining("lacks: haproxy_bridge must")] },
+  ];
+  expect(() => world.create(service("/shop/db", [5432], { groupNetwork: true }))).toThrow(
+    expect.objectContaining({ status: 422, body: expect.objectContaining({ details }) }),
+  );
+  world.create(service("/shop/web", [80], { groupNetwork: false }));
+  expect([...world.state.apps.keys()]).toEqual(["/shop/web"]);
 });
