@@ -86,7 +86,7 @@ export async function planPreview(
   const source = from === undefined ? undefined : await sourceData(call, from);
   if (ingress !== undefined && !ingress.isolatesProjects)
     io.stderr(
-      "warning: the cluster does not isolate projects, so the preview's code can connect to every port of production's containers; remove cluster_isolate_projects: false, and run provision INVENTORY\n",
+      "warning: the cluster does not isolate projects, so the preview's code can connect to every port of production's containers; remove cluster_isolate_projects: false or cluster_access: open, and run provision INVENTORY\n",
     );
   const unset = unsetVariables(project, ofPreview);
   if (unset.length > 0)

@@ -113,6 +113,9 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage))("a Compose project w
   });
 
   test("a preview follows its branch without a question", async () => {
+    expect(await provision("env set /previews/shop POSTGRES_PASSWORD=of-previews")).toMatchObject({
+      code: 0,
+    });
     writeProject("first-password");
     expect(await provision("app deploy compose.yml --preview a")).toMatchObject({ code: 0 });
     writeProject("first-password", { profiles: ["jobs"] });
