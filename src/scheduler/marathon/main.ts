@@ -162,12 +162,8 @@ export function optionsFromFlags(flags: Flags, shown: JsonObject): FlagOptions {
       defaultNetworkName: flags.default_network_name,
       omitsDefaultRoles: flags.omit_default_roles,
       isUpstreamMesos: flags.upstream_mesos,
-<<<<<<< Updated upstream
-      hasRoutedNetwork: flags.routed_network,
-      tunnelPort: flags.routed_network ? flags.tunnel_port : undefined,
-=======
       networkObstacle: flags.network_obstacle,
->>>>>>> Stashed changes
+      tunnelPort: flags.network_obstacle ? undefined : flags.tunnel_port,
       rebalancesAutomatically: flags.rebalance,
       rebalanceDelayMs: flags.rebalance_delay * 1000,
     },

@@ -199,15 +199,10 @@ export interface MarathonSettings {
   readonly omitsDefaultRoles?: boolean;
   /** The master and agents have only the public Mesos API. */
   readonly isUpstreamMesos?: boolean;
-<<<<<<< Updated upstream
-  /** The cluster has `cluster_network: routed`. */
-  readonly hasRoutedNetwork?: boolean;
-  /** WireGuard's UDP port, if the hosts have tunnels. */
-  readonly tunnelPort?: number | undefined;
-=======
   /** Why the cluster has no routed network, and the fix. Undefined if it has one, and in standalone. */
   readonly networkObstacle?: string | undefined;
->>>>>>> Stashed changes
+  /** WireGuard's UDP port, if the hosts have tunnels. */
+  readonly tunnelPort?: number | undefined;
   readonly rebalancesAutomatically?: boolean;
   /** How long a host must be healthy before instances move to it automatically. */
   readonly rebalanceDelayMs: number;
