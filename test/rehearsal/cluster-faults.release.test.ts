@@ -36,7 +36,7 @@ import {
 
 const slaveLossTimeoutMs = 120_000;
 
-useFiveHosts("faults", "proxied");
+useFiveHosts("faults");
 beforeAll(async () => {
   const ran = await siteRun();
   expect(ran.code, ran.stderr + ran.stdout.slice(-3000)).toBe(0);

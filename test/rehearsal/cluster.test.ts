@@ -40,7 +40,7 @@ import {
 
 let files: Server;
 
-useFiveHosts("test", "routed");
+useFiveHosts("test");
 afterAll(() => void files?.close());
 
 describe("a five-host cluster provisioned from one inventory", { concurrent: false }, () => {

@@ -1,5 +1,5 @@
 /** The three masters and two agents of inventory/rehearsal.ini, and ways to observe them. */
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -106,18 +106,10 @@ export const timed = async <T>(what: string, work: () => Promise<T>): Promise<T>
   return result;
 };
 
-/**
- * Starts the bare hosts before the file's tests, and removes them afterwards. "proxied" drops the inventory's network
- * settings, as in a cluster that has not opted in.
- */
-export function useFiveHosts(name: string, network: "routed" | "proxied"): void {
+/** Starts the bare hosts before the file's tests, and removes them afterwards. */
+export function useFiveHosts(name: string): void {
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), "provision-test-"));
-    if (network === "proxied") {
-      const text = await readFile(inventories[0], "utf8");
-      inventories[0] = join(folder, "proxied.ini");
-      await writeFile(inventories[0], text.replace(/^cluster_(?:network|isolate_projects)=.*\n/gm, ""));
-    }
     const image = await prepareRehearsal(() => undefined);
     hosts = await startHosts({
       id: `${name}-${process.pid}`,

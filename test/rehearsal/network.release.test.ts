@@ -1,4 +1,4 @@
-/** A running cluster switches to the routed network and back, while a project serves requests. */
+/** Two projects on the routed network, from the start of their isolation to a broken tunnel. */
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
@@ -6,6 +6,7 @@ import { runProgram } from "../../src/base/process/run-program.ts";
 import { containerName } from "../../src/cluster/rehearsal/hosts.ts";
 import { whyNoCompose } from "../support/compose.ts";
 import { ComposeExample } from "../support/compose-example.ts";
+import { changesOf } from "../support/provision.ts";
 import { skipAfterFailure } from "../support/skip-after-failure.ts";
 import { because } from "../support/skip-reasons.ts";
 import { watchApp } from "../support/watch-app.ts";
@@ -26,11 +27,6 @@ const ask = async (app, ...targets) =>
 const resolve = (name, app = "/net/client") => inApp(app, "python", "/serve.py", "resolve", name);
 const url = () => `http://${example.hosts.addresses.get("master1")}:8000`;
 
-async function configure(variables) {
-  writeFileSync(join(example.directory, "group_vars/all.yml"), JSON.stringify(variables));
-  await succeed("run", "--plain");
-}
-
 /** Some requests outlast the shortest drain. */
 async function withoutLoss(change) {
   const watches = [watchApp(url()), watchApp(`${url()}/?6`), watchApp(`${url()}/?7`)];
@@ -43,9 +39,7 @@ describe.skipIf(because(whyNoCompose))("the routed network", { concurrent: false
 
   beforeAll(async () => {
     example = new ComposeExample("network");
-    await example.startCluster({ cluster_network: "proxied", cluster_isolate_projects: false }, [
-      "python:3.13-slim",
-    ]);
+    await example.startCluster({ cluster_isolate_projects: false }, ["python:3.13-slim"]);
     await installNewestDocker(containerName(example.hosts.id, "agent2"));
     cpSync(join(import.meta.dirname, "network"), example.project, { recursive: true });
     await Promise.all([deploy(), deploy("other.yml")]);
@@ -60,16 +54,22 @@ describe.skipIf(because(whyNoCompose))("the routed network", { concurrent: false
     expect(await versionOn("agent2")).toContain(programs.docker.newest.version);
   });
 
-  test("one run and one deploy switch a project over, and lose no request", async () => {
-    const before = await tasksOf("/net/db");
-    await withoutLoss(async () => {
-      await configure({ cluster_network: "routed", cluster_isolate_projects: true });
-      expect((await tasksOf("/net/db"))[0].id).toBe(before[0].id);
-      expect(await ask("/net/client", "tcp:db:6379")).toEqual(["+PONG"]);
-      expect(await ask("/other/client", "tcp:db.net.vip.mesos:6379")).toEqual(["TimeoutError"]);
-      await deploy();
-    });
+  test("isolation does not start while a project uses another, and starts once that one admits it", async () => {
+    example.edit("other.yml", "    init: true\n", "$&    environment: {DATABASE: db.net.vip.mesos}\n");
     await deploy("other.yml");
+    writeFileSync(join(example.directory, "group_vars/all.yml"), "{}");
+    const refused = await example.run("run", "--json");
+    expect([refused.code, changesOf(refused)]).toEqual([2, []]);
+    expect(refused.stdout).toContain("app /other/client uses /net/db");
+    example.edit("compose.yml", "    environment: {GENERATION", "    x-provision: {admit: [/other]}\n$&");
+    await deploy();
+    await withoutLoss(() => succeed("run", "--plain"));
+    expect(await ask("/other/client", "tcp:db.net.vip.mesos:6379", "tcp:echo.net.vip.mesos:7003")).toEqual([
+      "+PONG",
+      "TimeoutError",
+    ]);
+    example.edit("compose.yml", "    x-provision: {admit: [/other]}\n", "");
+    await deploy();
   });
 
   test("a service on another host is reachable on undeclared TCP and UDP ports, and sees the client's address", async () => {
@@ -192,19 +192,5 @@ describe.skipIf(because(whyNoCompose))("the routed network", { concurrent: false
     await expect
       .poll(async () => (await fetch(url()).catch(() => ({}))).status, { timeout: 120_000 })
       .toBe(200);
-  });
-
-  test("the way back loses no request and no data, and leaves nothing behind", async () => {
-    await withoutLoss(async () => {
-      await configure({ cluster_network: "proxied", cluster_isolate_projects: false });
-      await Promise.all([deploy(), deploy("other.yml")]);
-      await succeed("run", "--plain");
-    });
-    expect(await resolve("db")).toMatch(/^198\.18\./);
-    expect(await ask("/other/client", "tcp:db.net.vip.mesos:6379")).toEqual(["+PONG"]);
-    expect(await inApp("/net/db", "redis-cli", "get", "row")).toBe("kept");
-    expect(await shell("agent1", "ip link; nft list tables")).not.toMatch(
-      /provision-wg|provision_(network|services|isolation)/,
-    );
   });
 });

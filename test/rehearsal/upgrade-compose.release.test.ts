@@ -1,6 +1,6 @@
 /**
  * The last release builds three masters and two agents with backups and monitoring, and deploys examples/compose. This
- * checkout upgrades the cluster under traffic, and then switches it to the routed network.
+ * checkout upgrades the cluster under traffic, which moves the project to the routed network.
  */
 import { cp, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -57,10 +57,10 @@ async function addSettings(name: string, vars: object): Promise<void> {
   await writeFile(inventories.at(-1), JSON.stringify({ all: { vars } }));
 }
 
-async function taskIds(cwd?: string): Promise<string[]> {
+async function taskIds(): Promise<string[]> {
   const ids = [];
   for (const name of servers) {
-    const { tasks } = JSON.parse(await run(`./provision app show /wordcount/${name} --json`, cwd));
+    const { tasks } = JSON.parse(await run(`./provision app show /wordcount/${name} --json`));
     ids.push(...tasks.map(({ id }) => id));
   }
   return ids;
@@ -86,7 +86,15 @@ async function expectAllTexts(): Promise<void> {
     expect(await read(`/texts/${id}`)).toEqual({ text: '"one two three"' });
 }
 
-useFiveHosts("upgrade-compose", "proxied");
+async function expectRouted(): Promise<void> {
+  for (const name of servers) {
+    const { labels, tasks } = JSON.parse(await run(`./provision app show /wordcount/${name} --json`));
+    expect(labels.PROVISION_SERVICE_NAMES).toBe(name);
+    expect(tasks).toMatchObject([{ ipAddresses: [{ ipAddress: expect.stringMatching(/^10\./) }] }]);
+  }
+}
+
+useFiveHosts("upgrade-compose");
 afterAll(() => webhook?.close());
 
 describe.skipIf(because(whyNoCompose))("examples/compose on the last release", { concurrent: false }, () => {
@@ -118,14 +126,19 @@ describe.skipIf(because(whyNoCompose))("examples/compose on the last release", {
     for (const agent of slaves)
       await run(`docker save ${images} | docker exec -i ${containerName(hosts.id, agent)} docker load`);
     await deploy(release);
+    await run(`sed -i 's/^  worker:$/&\\n    labels: {release: second}/' ${folder}/project/compose.yml`);
+    await deploy(release);
     await underUploads("first backup", () => run("./provision backup --repository", release));
   });
 
-  test("the upgrade loses no request, task or row", async () => {
-    const before = await taskIds(release);
-    expect(before).toHaveLength(servers.length);
-    await underUploads("upgrade", () => run("./provision run --plain"));
-    expect(await taskIds()).toEqual(before);
+  test("the upgrade moves the project, and loses no row and no request that needs no database", async () => {
+    const pages = masters.map((name) => ({ url: urlAt(name, "/") }));
+    const { lost } = await underRequests(pages, folder, () =>
+      timed("upgrade", () => run("./provision run --plain")),
+    );
+    expect(lost).toEqual([]);
+    await expectRouted();
+    await expectAllTexts();
   });
 
   test("the last release's backup passes verification", async () => {
@@ -138,21 +151,9 @@ describe.skipIf(because(whyNoCompose))("examples/compose on the last release", {
     expect(await taskIds()).toEqual(before);
   });
 
-  test("the run that turns on the routed network loses no request, task or row", async () => {
-    const before = await taskIds();
-    await addSettings("routed", { cluster_network: "routed", cluster_isolate_projects: true });
-    await underUploads("routed run", () => run("./provision run --plain"));
-    expect(await taskIds()).toEqual(before);
-  });
-
-  test("the next deploy moves the project to that network, and loses no row and no request that needs no database", async () => {
-    const pages = masters.map((name) => ({ url: urlAt(name, "/") }));
-    const { lost } = await underRequests(pages, folder, () => timed("routed deploy", deploy));
-    expect(lost).toEqual([]);
-    for (const name of servers)
-      expect(await run(`./provision app exec /wordcount/${name} -- ip -4 address`)).toMatch(
-        /inet 10\.2(0[89]|1\d|2[0-3])\./,
-      );
+  test("a rollback to a release from before the upgrade stays on the routed network", async () => {
+    await run("./provision app rollback /wordcount 1");
+    await expectRouted();
     await expectAllTexts();
   });
 

@@ -1,5 +1,6 @@
 /**
- * The life of one cluster that runs examples/shop. The last release builds it, and this checkout upgrades it under traffic.
+ * The life of one cluster that runs examples/shop. The last release builds it, with Compose projects on the proxied network.
+ * This checkout upgrades it and moves those to the routed network, under traffic.
  * It then loses a master, changes its agents, loses all hosts, and is restored from the backup repository onto a new one.
  */
 import { spawnSync } from "node:child_process";
@@ -13,6 +14,7 @@ import { fetchText, fetchUntil } from "../../src/cluster/rehearsal/fetch-text.ts
 import { containerName } from "../../src/cluster/rehearsal/hosts.ts";
 import { lastRelease, prepareBaseline } from "../bench/baseline.ts";
 import { tryConnectScript } from "../support/closed-ports.ts";
+import { composeEnv, whyNoCompose } from "../support/compose.ts";
 import { type CliResult, changesOf, packageRoot, provision } from "../support/provision.ts";
 import { skipAfterFailure } from "../support/skip-after-failure.ts";
 import { because } from "../support/skip-reasons.ts";
@@ -42,8 +44,11 @@ import {
   waitForResponseOn,
 } from "./five-hosts.ts";
 
-const image = "provision-test/postgres";
+const image = "provision-test.invalid/postgres";
 const hasRelease = spawnSync("git", ["cat-file", "-e", lastRelease], { cwd: packageRoot }).status === 0;
+const whyNoUpgrade = hasRelease
+  ? whyNoCompose
+  : `this copy lacks commit ${lastRelease}; use a full Git clone`;
 const settings = (): string => join(folder, "backup.json");
 const addedFile = (): string => join(folder, "added.ini");
 
@@ -51,7 +56,7 @@ const addedFile = (): string => join(folder, "added.ini");
 const run = (script: string, cwd = packageRoot): Promise<string> =>
   runProgram("sh", ["-ec", script], {
     cwd,
-    env: { ...commandEnvironment(process.env, inventories), IMAGE: image },
+    env: { ...commandEnvironment(process.env, inventories), ...composeEnv, IMAGE: image },
   }).catch((error) => {
     throw new Error(`${script}\n${error.output}`);
   });
@@ -75,15 +80,20 @@ const membershipChanges = [...masters, ...slaves].flatMap((name) =>
     "Store the cluster addresses",
     "Update /etc/hosts",
     firewallTaskName,
+    "Store the record of the routed network",
+    "Write the routed network's rules and settings",
+    "Enable the routed network in haproxy-bridge",
   ].map((task) => `${name}: ${task}`),
 );
+/** `decommission` has already removed a leaving host's tunnels. */
+const peerChanges = [...masters, ...slaves].map((name) => `${name}: Write the WireGuard peers`);
 /** What changes with the list of agents. `--tags firewall` does not cover it. */
 const nameChanges = slaves.map((name) => `${name}: Enable service names in haproxy-bridge`);
 
 /** The checkout that builds the cluster. Without the Git history it is this one, and only the upgrade is skipped. */
 let builder: string;
 
-useFiveHosts("upgrade", "proxied");
+useFiveHosts("upgrade");
 beforeAll(async () => {
   builder = hasRelease ? await prepareBaseline(lastRelease) : packageRoot;
   await hosts.add(["storage"]);
@@ -115,13 +125,32 @@ beforeAll(async () => {
     ./provision backup --repository`,
     builder,
   );
+  if (whyNoUpgrade === undefined)
+    for (const name of ["notes", "reports"])
+      await run(`./provision app deploy ${join(import.meta.dirname, "upgrade", name)}.yml`, builder);
 });
 
 describe("a cluster that the last release built", { concurrent: false }, () => {
   skipAfterFailure();
 
-  test.skipIf(because(!hasRelease && `this copy lacks commit ${lastRelease}; use a full Git clone`))(
-    "an upgrade loses no request, task, row or log line",
+  test.skipIf(because(whyNoUpgrade))(
+    "a blocked UDP port, and a connection between projects, each stop the upgrade before any change",
+    async () => {
+      const rule = "chain in { type filter hook input priority -50; udp dport 51820 drop; }";
+      await sshOutputLines("slave2", `sudo nft 'table inet fault { ${rule}; }'`);
+      const blocked = await siteRun();
+      await sshOutputLines("slave2", "sudo nft delete table inet fault");
+      expect([blocked.code, changesOf(blocked)]).toEqual([2, []]);
+      expect(blocked.stdout).toContain("master3, slave1 cannot reach UDP port 51820 of slave2");
+      const connected = await siteRun();
+      expect([connected.code, changesOf(connected)]).toEqual([2, []]);
+      expect(connected.stdout).toContain("app /reports/reader uses /notes/db");
+      await run("./provision app destroy /reports --group", builder);
+    },
+  );
+
+  test.skipIf(because(whyNoUpgrade))(
+    "an upgrade moves the Compose project, restarts no other task, and loses no request, row or log line",
     async () => {
       const before = await taskIds(builder);
       expect(before.trim().split("\n")).toHaveLength(4);
@@ -130,12 +159,29 @@ describe("a cluster that the last release built", { concurrent: false }, () => {
         method: "POST",
         host: "shop.example.com",
       }));
-      const { responses, lost } = await underRequests(orders, folder, () =>
+      const pages = masters.map((name) => ({ url: `http://${address(name)}:8000/` }));
+      // These fail while the project's database restarts.
+      const write = { url: `http://${address("slave1")}:8000/notes`, method: "POST" };
+      const { responses, lost } = await underRequests([...orders, ...pages, write], folder, () =>
         timed("upgrade", () => run("./provision run --plain")),
       );
-      expect(lost).toEqual([]);
+      expect(lost.filter(({ url }) => url !== write.url)).toEqual([]);
       expect(await taskIds(packageRoot)).toBe(before);
-      expect(await countOrders()).toBe(responses.length);
+      expect(await countOrders()).toBe(responses.filter(({ url }) => url.endsWith("/orders")).length);
+      const writes = responses.filter(({ url }) => url === write.url);
+      expect([writes[0].isOk, writes.at(-1).isOk]).toEqual([true, true]);
+      const rows = await run("./provision app exec /notes/db -- psql -U postgres -qAtc 'TABLE notes'");
+      const acknowledged = writes.filter(({ isOk }) => isOk).map(({ body }) => body.trim());
+      expect(rows.split("\n")).toEqual(expect.arrayContaining(acknowledged));
+      for (const app of ["/notes/db", "/notes/web"])
+        expect((await show(app)).tasks).toMatchObject([
+          { ipAddresses: [{ ipAddress: expect.stringMatching(/^10\./) }] },
+        ]);
+      const settings = await sshOutputLines("slave1", "cat /etc/haproxy/bridge.d/network.json");
+      expect(JSON.parse(settings.join(""))).toMatchObject({ isolate: true });
+      await run(
+        "./provision app destroy /notes --group; ./provision volume rm /notes:data --yes --allow-data-loss",
+      );
       const log = await run("./provision app logs /counter -n 5000 | grep -oE 'line [0-9]+'");
       const lines = log.trim().split("\n");
       expect(lines).toEqual(lines.map((_, index) => `line ${index + 1}`));
@@ -222,7 +268,7 @@ describe("a cluster that the last release built", { concurrent: false }, () => {
     const ran = await add();
     expect(ran.code, ran.stderr).toBe(0);
     const others = changesOf(ran).filter((change) => !change.startsWith("slave3:"));
-    expect(others.sort()).toEqual([...membershipChanges, ...nameChanges].sort());
+    expect(others.sort()).toEqual([...membershipChanges, ...peerChanges, ...nameChanges].sort());
     expect(changesOf(ran).length).toBeGreaterThan(5);
     await fetchUntil(
       {
