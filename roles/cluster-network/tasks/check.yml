@@ -1,10 +1,4 @@
 # Decides whether the cluster is routed (provision_mesh_obstacle is empty) and sets provision_mesh_pool. Changes nothing.
-- name: Read haproxy-bridge's network settings
-  slurp:
-    src: "{{ provision_mesh_bridge_file }}"
-  register: provision_mesh_bridge_before
-  failed_when: false
-
 # The controller cannot validate a template.
 - name: Validate cluster_network_pool
   assert:

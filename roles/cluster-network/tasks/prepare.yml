@@ -27,6 +27,13 @@
       any_errors_fatal: true
       when: provision_mesh_file.content is defined
 
+# Before the include, so that one message fetches both files.
+- name: Read haproxy-bridge's network settings
+  slurp:
+    src: "{{ provision_mesh_bridge_file }}"
+  register: provision_mesh_bridge_before
+  failed_when: false
+
 - name: Check the routed network
   include_tasks: check.yml
 
