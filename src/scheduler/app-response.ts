@@ -133,7 +133,7 @@ const readVolume = object({
 const readDocker = object({
   image: someText,
   pullConfig: optional(object({ secret: text })),
-  parameters: objects(object({ key: text })),
+  parameters: objects(object({ key: text, value: text })),
   /** Before Marathon 1.5. */
   portMappings: objects(readPort),
 });
@@ -200,6 +200,9 @@ const readAppFields = object({
   unreadyTasks: texts,
   irreplaceableTasks: texts,
   admittedGroups: optional(texts),
+  networkSet: someText,
+  formerNetworkSets: optional(record(text)),
+  linkLocal: flag,
   service: optional(
     object({ names: texts, usesRealAddresses: flag, hostName: someText, openingTasks: texts }),
   ),
@@ -218,7 +221,9 @@ const readAppListFields = object({
   unreadable: optional(texts),
   // Only in the routing view.
   internalTasks: objects(object({ host: text, ports: list(integer) })),
-  jobAddresses: optional(objects(object({ group: text, address: text }))),
+  jobAddresses: optional(
+    objects(object({ group: text, address: text, host: text, networkSet: text, linkLocal: flag })),
+  ),
   leaders: object({ mesos: someText, marathon: someText }),
 });
 

@@ -1,6 +1,7 @@
 /** A Docker task's request to resolve its Marathon group's services by bare name. Not in upstream Mesos. */
 import { z } from "zod";
-import { subnetOf } from "./ipv4.ts";
+import { subnetOf, subnetPrefix } from "./ipv4.ts";
+import type { NetworkSet } from "./network-set.ts";
 
 /** Leaves room for a group's id in the name of a file or a systemd unit. */
 export const maxGroupCharacters = 190;
@@ -22,9 +23,17 @@ export const groupFileName = (group: string): string => group.replaceAll("/", "_
 export const routedFileName = (group: string): string => `${groupFileName(group)}_`;
 
 /**
- * A word in the comments of a routed hosts file. It tells the agent that this host's rules know the subnet of `address`.
+ * A word in the comments of a routed hosts file. It tells the agent that this host's rules know the subnet of `address`,
+ * and the networks of its containers.
  */
-export const subnetMarker = (address: string): string => `${subnetOf(address)}/24`;
+export const subnetMarker = (address: string, networks: NetworkSet): string =>
+  `${subnetOf(address)}/${subnetPrefix}${networks && `@${encodeURIComponent(networks)}`}`;
+
+/**
+ * Starts the ID of a Docker network whose containers are only on internal networks. The rules and the dns role's group.sh
+ * know it by its bridge's name, which needs no update and which a container cannot forge.
+ */
+export const internalIdPrefix = "fffff";
 
 /** A word in the comments of a routed hosts file, while a service is about to get its first real address. */
 export const pendingMarker = "(pending)";

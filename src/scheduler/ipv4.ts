@@ -17,5 +17,9 @@ export function isInNetwork(address: string | undefined, network: string): addre
   return offset >= 0 && offset < sizeOf(network);
 }
 
-/** Returns the first address of the /24 that contains `address`. */
-export const subnetOf = (address: string): string => address.replace(/\d+$/, "0");
+/** The prefix length of a group network's subnet. The rules treat an older /24 as four of them. */
+export const subnetPrefix = 26;
+export const subnetSize = 2 ** (32 - subnetPrefix);
+
+/** Returns the first address of the /26 that contains `address`. */
+export const subnetOf = (address: string): string => addressAt(address, -(numberOf(address) % subnetSize));

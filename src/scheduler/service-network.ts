@@ -1,4 +1,5 @@
 /** The app labels that describe a service on the routed network. Marathon, the agent and haproxy-bridge read them. */
+import { parseBooleanLabel } from "./boolean-label.ts";
 import { groupSuffixOf, vipOwnerOf } from "./vip-labels.ts";
 
 /** The service's bare names, separated by commas. Each leads to all of its ports. */
@@ -7,6 +8,10 @@ export const serviceNamesLabel = "PROVISION_SERVICE_NAMES";
 export const endpointModeLabel = "PROVISION_ENDPOINT_MODE";
 /** The groups that may reach the app although projects are isolated, separated by commas. */
 export const admitLabel = "PROVISION_ADMIT";
+/** "true" lets the app's or job's containers reach link-local addresses, where clouds serve the host's credentials. */
+export const linkLocalLabel = "PROVISION_LINK_LOCAL";
+/** The Compose networks of the service that have a `name` of their own, by which another project could ask for them. */
+export const namedNetworksLabel = "PROVISION_NAMED_NETWORKS";
 /** In `admitLabel`, stands for every container of the cluster. */
 export const everyGroup = "*";
 
@@ -24,6 +29,11 @@ export const serviceVipNamesOf = ({ id, labels }: { id: string; labels: Labels }
 export const usesRealAddresses = (labels: Labels): boolean => labels[endpointModeLabel] === "dnsrr";
 
 export const admittedGroupsOf = (labels: Labels): readonly string[] => listIn(labels, admitLabel);
+
+export const namedNetworksOf = (labels: Labels): readonly string[] => listIn(labels, namedNetworksLabel);
+
+export const usesLinkLocal = (labels: Labels): boolean =>
+  parseBooleanLabel(labels[linkLocalLabel] ?? "") === true;
 
 export const isAdmittable = (group: string): boolean =>
   group === everyGroup || /^(?:\/[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?)+$/.test(group);

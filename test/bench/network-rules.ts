@@ -24,12 +24,10 @@ const settings = {
   pool: "10.208.0.0/12",
   block: hosts[0].block,
   hosts,
-  tunnelsIngress: true,
   isolate: true,
   hostAddresses: hosts.map(({ address }) => address),
   taskPorts: [[31000, 32000]],
   externalBridges: [],
-  groupPool: "198.19.0.0/16",
   file,
   reload: ["nft", "-f", file],
 };
@@ -50,7 +48,7 @@ async function timeUpdate(count: number, round: number): Promise<number> {
       host,
       ports: [31_000 + at],
       ipAddresses: [
-        { ipAddress: `10.208.${index * 64 + project + 1}.${at === 0 ? 100 + round : 2 + (at % 20)}` },
+        { ipAddress: `10.208.${index * 64 + project + 1}.${at === 0 ? 50 + round : 2 + (at % 20)}` },
       ],
     })),
   }));

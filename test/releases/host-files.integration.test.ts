@@ -28,7 +28,7 @@ describe.each(globSync("*/host", { cwd: fixtures }).map(dirname))(
 
     test("a network keeps its subnet, and a service its address", () => {
       const leases = new AddressLeases(join(directory, "address-leases.json"), failOnLog);
-      expect(leases.subnetsFor("shop", "10.208.64.0/18")[0]).toBe("10.208.66.0");
+      expect(leases.subnetsFor("shop", "10.208.64.0/18")[0]).toBe("10.208.66.0/26");
       expect(leases.take("10.208.66.0", new Set(), "/shop/db")).toBe("10.208.66.3");
     });
 

@@ -8,6 +8,7 @@ import {
   readPort,
 } from "../app-response.ts";
 import { hasInternalLabel } from "../internal-port-label.ts";
+import type { NetworkSet } from "../network-set.ts";
 
 /** The parts of an app that a proxy needs, from any Marathon version. Nothing in it is validated or trusted yet. */
 export interface ServedApp {
@@ -28,10 +29,12 @@ export interface ServedApp {
   /** Running instances, including those that are about to be killed. */
   readonly instances: readonly ServedInstance[];
   /** The instances that do not run yet. Only one on the routed network may already have an address. */
-  readonly starting?: readonly (Pick<ServedInstance, "host" | "ports"> & {
+  readonly starting?: readonly (Pick<ServedInstance, "host" | "ports" | "formerNetworkSet"> & {
     readonly address?: string | undefined;
   })[];
   readonly hasGroupNetwork?: boolean | undefined;
+  readonly networkSet?: NetworkSet | undefined;
+  readonly usesLinkLocal?: boolean | undefined;
   /** The groups that may reach the app although projects are isolated. */
   readonly admittedGroups?: readonly string[] | undefined;
   readonly service?: ServedService | undefined;
@@ -98,6 +101,8 @@ export interface ServedInstance {
   /** The instance is unhealthy, but has not reached `maxConsecutiveFailures`. */
   readonly mayRecover?: boolean | undefined;
   readonly ipAddress?: string | undefined;
+  /** The networks that the instance started on, if the app has others by now. */
+  readonly formerNetworkSet?: NetworkSet | undefined;
   /**
    * The instance has not passed its readiness check, as far as this Marathon knows. Upstream Marathon does not report
    * this.
@@ -115,7 +120,7 @@ export interface ServedCluster {
   readonly apps: readonly ServedApp[];
   /** The internal ports of tasks, including tasks that are still starting and those of deleted apps. */
   readonly internalTasks: readonly { readonly host: string; readonly ports: readonly number[] }[];
-  readonly jobAddresses?: readonly { readonly group: string; readonly address: string }[] | undefined;
+  readonly jobAddresses?: NonNullable<ReturnType<typeof readAppList>>["jobAddresses"];
   /** The host names of the leading Mesos master and Marathon. Upstream Marathon reports neither. */
   readonly leaders: { readonly mesos?: string | undefined; readonly marathon?: string | undefined };
 }
@@ -181,7 +186,12 @@ function servedAppOf(app: ReportedApp): ServedApp {
     (state === "TASK_UNREACHABLE" && irreplaceable.has(id));
   const starting = app.tasks
     .filter(({ state }) => state === "TASK_STAGING" || state === "TASK_STARTING")
-    .map(({ host, ports, ipAddresses }) => ({ host, ports, address: ipAddresses[0]?.ipAddress }));
+    .map(({ id, host, ports, ipAddresses }) => ({
+      host,
+      ports,
+      address: ipAddresses[0]?.ipAddress,
+      formerNetworkSet: app.formerNetworkSets?.[id],
+    }));
   return {
     id: app.id,
     labels: app.labels,
@@ -202,6 +212,7 @@ function servedAppOf(app: ReportedApp): ServedApp {
         host: isByIp ? ipAddress : task.host,
         ports: isByIp ? containerPorts : task.ports,
         ipAddress,
+        formerNetworkSet: app.formerNetworkSets?.[task.id],
         isLeaving: task.state === "TASK_KILLING",
         isHealthy: hasHealthChecks ? healthOf(task) : true,
         agent: { id: task.slaveId, host: task.host, ports: hostPortsOf(task, definitions) },
@@ -213,6 +224,8 @@ function servedAppOf(app: ReportedApp): ServedApp {
     }),
     starting: starting.length === 0 ? undefined : starting,
     hasGroupNetwork: app.groupNetwork || undefined,
+    networkSet: app.networkSet,
+    usesLinkLocal: app.linkLocal || undefined,
     admittedGroups: app.admittedGroups,
     service: app.service,
     database: app.database,

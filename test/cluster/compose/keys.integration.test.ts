@@ -53,7 +53,7 @@ const serviceCases: readonly (readonly [string, ...string[]])[] = [
   ["image: b8, build: {provenance: true, sbom: true}", "warning build.provenance", "warning build.sbom"],
   ["command: echo 'a b' $$HOME", "args:[echo,a b,$HOME]"],
   ["entrypoint: [sh, -c], command: [date]", "--entrypoint=sh", "args:[-c,date]"],
-  ["entrypoint: [], command: [date]", "[--entrypoint=]", "args:[date]"],
+  ["entrypoint: [], command: [date]", "[--entrypoint=,", "args:[date]"],
   ["environment: {A: 1, EMPTY: '', UNSET: null}", "env:{A:1,EMPTY:}"],
   ["secrets: [key]", "{containerPath:/run/secrets/key,secret:key,fileMode:0444}"],
   [
@@ -66,8 +66,8 @@ const serviceCases: readonly (readonly [string, ...string[]])[] = [
     "/etc/c,secret:inline,fileMode:0555,owner:5:6",
   ],
   ["expose: [5432, 7-8]", "containerPort:7,", "containerPort:8,", ".shop:5432", "internal:true"],
-  ["expose: [53/udp]", "warning expose"],
-  ["expose: [1-101]", "error expose"],
+  ["expose: [53/udp]", "portMappings:[]"],
+  ["expose: [1-101]", "containerPort:100,"],
   [
     "ports: [{target: 80, published: 3000, mode: ingress, name: web, app_protocol: http}]",
     "containerPort:80,hostPort:0,servicePort:3000",
@@ -112,7 +112,7 @@ const serviceCases: readonly (readonly [string, ...string[]])[] = [
   [
     "dns_opt: [use-vc, 'ndots:2'], dns_search: lan",
     "warning dns_opt",
-    "--dns-search=lan,--dns-option=use-vc]",
+    "--dns-search=lan,--dns-option=use-vc,--label",
   ],
   [
     "volumes: [{type: volume, source: data, target: /d, read_only: true, consistency: cached, volume: {nocopy: true, subpath: a}}]",
@@ -180,7 +180,7 @@ const serviceCases: readonly (readonly [string, ...string[]])[] = [
   ["deploy: {mode: global}", "error deploy.mode"],
   [
     "deploy: {endpoint_mode: dnsrr, rollback_config: {order: stop-first}}",
-    "warning deploy.endpoint_mode",
+    "PROVISION_ENDPOINT_MODE:dnsrr",
     "warning deploy.rollback_config",
   ],
   [
@@ -317,6 +317,7 @@ services:
     secrets: [variable, stored, driven]
     configs: [file, variable, stored]
     networks: [custom, outer]
+    x-provision: {admit: []}
 volumes:
   data:
   named: {name: own-name, labels: [a=b]}
@@ -343,15 +344,10 @@ const topLevelProblems = [
     "secrets.driven.driver_opts",
     "secrets.driven.template_driver",
   ].map((key) => `error ${key}`),
-  ...[
-    "volumes.named.labels",
-    "volumes.nfs",
-    "secrets.variable.labels",
-    "configs.file.labels",
-    "networks",
-    "networks.outer.external",
-  ].map((key) => `warning ${key}`),
-  ...["driver", "internal", "attachable", "enable_ipv4", "enable_ipv6", "labels", "driver_opts", "ipam"].map(
+  ...["volumes.named.labels", "volumes.nfs", "secrets.variable.labels", "configs.file.labels"].map(
+    (key) => `warning ${key}`,
+  ),
+  ...["driver", "attachable", "enable_ipv4", "enable_ipv6", "labels", "driver_opts", "ipam"].map(
     (key) => `warning networks.custom.${key}`,
   ),
 ];

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { translateProject } from "../../../src/cluster/compose/translate-project.ts";
 import { problemText } from "../../../src/cluster/compose/translation.ts";
+import { networkSetOf } from "../../../src/scheduler/network-set.ts";
 
 const volumes = [{ type: "volume", source: "data", target: "/data" }];
 
@@ -36,6 +37,80 @@ test.each([
     key: "label",
     value: `provision.endpoint-mode=${mode}`,
   });
+});
+
+function translateAll(services, networks, facts = {}) {
+  const names = Object.keys(services);
+  const model = {
+    name: "shop",
+    networks,
+    services: Object.fromEntries(names.map((name) => [name, { image: "i:1", ...services[name] }])),
+  };
+  const origins = Object.fromEntries(names.map((name) => [name, { literals: [] }]));
+  const project = { file: "compose.yml", directory: "/shop", model, origins, variables: {}, warnings: [] };
+  const { group, problems } = translateProject(project, { paths: new Map(), ...facts });
+  const sets = group.apps.map(({ container }) => networkSetOf(container));
+  return { apps: group.apps, sets, problems: problems.map(problemText) };
+}
+const on = (...names) => ({ networks: Object.fromEntries(names.map((name) => [name, null])) });
+
+test.each([
+  ["only the default network", { a: {}, b: on("default") }, ["", ""]],
+  [
+    "the same networks",
+    { a: on("front", "back"), b: on("back", "front"), c: { network_mode: "none" } },
+    ["", "", ""],
+  ],
+  [
+    "different networks",
+    { a: on("front", "back"), b: on("back"), c: {} },
+    ["back,front", "internal:back", "default"],
+  ],
+  ["one internal network", { a: on("back"), b: on("back") }, ["internal:back", "internal:back"]],
+])("the network sets of services with %s", (_, services, sets) => {
+  const networks = { front: { name: "shop_front" }, back: { name: "shop_back", internal: true } };
+  expect(translateAll(services, networks)).toMatchObject({ sets, problems: [] });
+});
+
+test.each([
+  [
+    { a: { ...on("back"), ports: [{ target: 80, published: "80" }] } },
+    "services.a.ports: Compose publishes no port",
+  ],
+  [{ a: { ...on("back"), "x-provision": { linkLocal: true } } }, "services.a.x-provision.linkLocal: all of"],
+  [
+    { a: { networks: { back: { aliases: ["b"] } } }, b: {} },
+    "services.a.networks: b is on other networks and also has the name b",
+  ],
+  [{ a: on("proxy") }, "services.a.networks.proxy: the network is external, but projects cannot share one"],
+  [{ a: on("named") }, "services.a.networks.named: /blog also has the network edge"],
+])("the networks of %j are an error", (services, text) => {
+  const networks = {
+    back: { internal: true },
+    proxy: { name: "proxy", external: true },
+    named: { name: "edge" },
+  };
+  const apps = [{ id: "/blog/web", ports: [], labels: { PROVISION_NAMED_NETWORKS: "edge" } }];
+  expect(translateAll(services, networks, { apps }).problems).toContainEqual(expect.stringContaining(text));
+});
+
+test("a service may be on an external network once it says whom it admits, and on a named one of its own", () => {
+  const networks = { proxy: { name: "proxy", external: true }, named: { name: "edge" } };
+  const apps = [{ id: "/shop/b", ports: [], labels: { PROVISION_NAMED_NETWORKS: "edge" } }];
+  const result = translateAll(
+    { a: { ...on("proxy"), "x-provision": { admit: [] } }, b: on("named") },
+    networks,
+    { apps },
+  );
+  expect(result).toMatchObject({ sets: ["proxy", "edge"], problems: [] });
+  expect(result.apps[1].labels.PROVISION_NAMED_NETWORKS).toBe("edge");
+});
+
+test("a service can ask for link-local addresses, except in a preview", () => {
+  const labelOf = (facts) =>
+    translateAll({ a: { "x-provision": { linkLocal: true } } }, {}, facts).apps[0].labels
+      .PROVISION_LINK_LOCAL;
+  expect([labelOf({}), labelOf({ previewId: "/previews/shop/x" })]).toEqual(["true", undefined]);
 });
 
 test("UDP and large port ranges need no warning", () => {

@@ -1,6 +1,8 @@
 /** Clients that the routed network's rules stop. */
 
-import { everyGroup } from "../../../scheduler/service-network.ts";
+import { isInNetwork } from "../../../scheduler/ipv4.ts";
+import { canReach, isInternalSet } from "../../../scheduler/network-set.ts";
+import { everyGroup, linkLocalLabel } from "../../../scheduler/service-network.ts";
 import { vipOwnerOf } from "../../../scheduler/vip-labels.ts";
 import type { AppView } from "../../probe/daemons/marathon-view.ts";
 import type { Mesh, StoppedConnection } from "../../probe/host/routed-network.ts";
@@ -20,8 +22,9 @@ export function withRoutedClientFindings(
   const stopped = detailedHosts(context).flatMap(({ host, details: { routed } }) => {
     if (routed === undefined) return [];
     const place = { host, mesh: routed.mesh, apps };
+    const blocked = routed.blocked.flatMap((one) => blockedFinding(one, place, context) ?? []);
     return [
-      ...routed.blocked.flatMap((one) => blockedFinding(one, place, context) ?? []),
+      ...new Map(blocked.map((one) => [one.what, one])).values(),
       ...routed.stale.flatMap((one) => staleFinding(one, place, context) ?? []),
     ];
   });
@@ -84,31 +87,74 @@ function blockedFinding(
   place: Place,
   { type }: CheckContext,
 ): ClientFinding | undefined {
-  const [server, { apps }] = [serverOf(connection, place), place];
-  if (server === undefined) return undefined;
   const client = runningClientOf(connection, place) ?? crashedClientOf(connection, place);
-  // Only "*" admits a container that is on no group's network.
-  const group = connection.group ?? everyGroup;
-  // The record outlasts the block by up to an hour.
-  const admitted = [vipOwnerOf(server.id), ...(server.endpoints?.admitted ?? [])];
-  if (admitted.includes(group) || admitted.includes(everyGroup)) return undefined;
+  const block = blockOf(connection, client, place);
+  if (block === undefined) return undefined;
   const subject = client?.id ?? connection.group ?? connection.source;
   const name = client ? `app ${subject}` : `a container ${connection.group ? "of" : "at"} ${subject}`;
-  const change =
-    server.composeService === undefined
-      ? `${group} to the label PROVISION_ADMIT of ${server.id}`
-      : `${JSON.stringify(group)} to x-provision.admit of the service ${server.composeService} in ${vipOwnerOf(server.id)}`;
+  const isPreview = place.apps.some(({ preview }) => preview !== undefined && preview === connection.group);
   return {
     kind: "client-blocked",
     weight: "warning",
     host: place.host,
     subject,
-    what: `project isolation has blocked connections from ${name} to ${server.id} within the last hour`,
+    what: `${block.rule} has blocked connections from ${name} to ${block.target} within the last hour`,
     why: "these connections time out",
-    fix: apps.some(({ preview }) => preview === group)
-      ? `${type("app deploy")}  # for the preview, after you remove its reference to ${server.id}`
-      : `${type("app deploy")}  # if they are intended, first add ${change}`,
+    fix:
+      isPreview && block.isForbiddenInPreview
+        ? `${type("app deploy")}  # for the preview, after you remove its reference to ${block.target}`
+        : `${type("app deploy")}  # if they are intended, first ${block.change}`,
   };
+}
+
+interface Block {
+  readonly rule: string;
+  readonly target: string;
+  /** What would allow the connection. */
+  readonly change: string;
+  readonly isForbiddenInPreview?: boolean;
+}
+
+/** Returns undefined if the connection is allowed by now, because its record outlasts the block by up to an hour. */
+function blockOf(
+  connection: StoppedConnection,
+  client: AppView | undefined,
+  place: Place,
+): Block | undefined {
+  const { networkSet = "", usesLinkLocal } = client?.endpoints ?? {};
+  const isLinkLocal = isInNetwork(connection.destination, "169.254.0.0/16");
+  const server = isLinkLocal ? undefined : serverOf(connection, place);
+  // Only "*" admits a container that is on no group's network.
+  const group = connection.group ?? everyGroup;
+  const admitted = server?.endpoints?.admitted ?? [];
+  const isAdmitted =
+    !isInternalSet(networkSet) && (admitted.includes(group) || admitted.includes(everyGroup));
+  if (server !== undefined && vipOwnerOf(server.id) === group) {
+    if (isAdmitted || canReach(networkSet, server.endpoints?.networkSet ?? "")) return undefined;
+    return { rule: "network isolation", target: server.id, change: "give both services a common network" };
+  }
+  if (isInternalSet(networkSet))
+    return {
+      rule: "an internal network",
+      target: "addresses outside it",
+      change: "give the service a network that is not internal",
+    };
+  if (isLinkLocal && !usesLinkLocal) {
+    const setting =
+      client?.composeService === undefined ? `the label ${linkLocalLabel}` : "x-provision.linkLocal";
+    return {
+      rule: "the link-local rule",
+      target: connection.destination,
+      change: `set ${setting} to true`,
+      isForbiddenInPreview: true,
+    };
+  }
+  if (server === undefined || isAdmitted) return undefined;
+  const change =
+    server.composeService === undefined
+      ? `add ${group} to the label PROVISION_ADMIT of ${server.id}`
+      : `add ${JSON.stringify(group)} to x-provision.admit of the service ${server.composeService} in ${vipOwnerOf(server.id)}`;
+  return { rule: "project isolation", target: server.id, change, isForbiddenInPreview: true };
 }
 
 function staleFinding(

@@ -13,8 +13,9 @@ import {
 import { type Databases, databasesSchema, isDatabaseApp } from "../../../scheduler/databases.ts";
 import { hasInternalLabel } from "../../../scheduler/internal-port-label.ts";
 import type { WriterConflict } from "../../../scheduler/marathon/model/writer-conflicts.ts";
+import { type NetworkSet, networkSetOf } from "../../../scheduler/network-set.ts";
 import { isRestrictedPort } from "../../../scheduler/port-access.ts";
-import { admittedGroupsOf, serviceVipNamesOf } from "../../../scheduler/service-network.ts";
+import { admittedGroupsOf, serviceVipNamesOf, usesLinkLocal } from "../../../scheduler/service-network.ts";
 import { vipsOf } from "../../../scheduler/vip-labels.ts";
 import { canarySchema } from "../../client/canaries.ts";
 import { writerConflictsIn } from "../../client/volume-overlap.ts";
@@ -104,6 +105,8 @@ export interface AppView extends AppSettings {
   /** The ways to reach the app other than its names, and the groups that may use them although projects are isolated. */
   readonly endpoints?: {
     readonly admitted: readonly string[];
+    readonly networkSet?: NetworkSet;
+    readonly usesLinkLocal?: boolean;
     readonly servicePorts: readonly number[];
     readonly tasks: readonly (Pick<InstanceView, "host" | "stagedAt"> & {
       readonly address: string | undefined;
@@ -305,6 +308,8 @@ function networkOf(
 const routedNetworkOf = (app: ReportedApp, toHere: ToControllerTime): Pick<AppView, "endpoints"> => ({
   endpoints: {
     admitted: admittedGroupsOf(app.labels),
+    networkSet: networkSetOf(app.container),
+    usesLinkLocal: usesLinkLocal(app.labels),
     servicePorts: [...app.container.portMappings, ...app.portDefinitions].flatMap(
       ({ servicePort, port }) => servicePort || port || [],
     ),

@@ -1,26 +1,9 @@
-/** The bare names of each group's VIPs, as files for the group's dnsmasq instance. Pure. */
-import { groupFileName, maxGroupCharacters } from "../../group-network.ts";
-import { addressAt } from "../../ipv4.ts";
-import { bareNameOf } from "../../vip-labels.ts";
-import type { AssignedVip } from "./assign-vips.ts";
+/** The bare names of a group's services, as files for the group's dnsmasq instance. Pure. */
 import { recordsText } from "./dns-records.ts";
 
 interface BareRecord {
   readonly bare: string;
   readonly address: string;
-}
-
-/** Returns the content of each file by its name. */
-export function renderGroupRecords(vips: readonly AssignedVip[], network: string): Map<string, string> {
-  const records = vips.flatMap(({ name, group, offset }) => {
-    const bare = group.length > maxGroupCharacters ? undefined : bareNameOf(name, group);
-    return bare === undefined
-      ? []
-      : { file: groupFileName(group), bare, address: addressAt(network, offset) };
-  });
-  return new Map(
-    [...Map.groupBy(records, ({ file }) => file)].flatMap(([file, own]) => groupFiles(file, own)),
-  );
 }
 
 /**

@@ -8,12 +8,11 @@ import { hostAddresses } from "../../host-addresses.ts";
 import { validApps } from "../config/app-ports.ts";
 import type { VipOptions } from "../config/haproxy-view.ts";
 import { nodeProblem, type Problem } from "../problem.ts";
-import type { RoutedUpdate } from "../routed/routed-network.ts";
+import type { GroupRecords, RoutedUpdate } from "../routed/routed-network.ts";
 import type { ServedCluster } from "../served-app.ts";
 import { assignVips } from "./assign-vips.ts";
 import { assignNames, renderZone } from "./dns-records.ts";
 import type { FilePublisher } from "./file-publisher.ts";
-import { renderGroupRecords } from "./group-records.ts";
 import { type DnsSettings, readDnsSettings, readSettingsJson } from "./network-settings.ts";
 
 /** state.json: assignments that must survive a restart. */
@@ -26,8 +25,8 @@ const stateSchema = z.object({
 });
 type State = z.infer<typeof stateSchema>;
 
-/** Applies the VIPs to the routed network, and returns further files for the groups' DNS servers. */
-export type RouteVips = (update: Omit<RoutedUpdate, "closedPorts">) => Promise<ReadonlyMap<string, string>>;
+/** Applies the VIPs to the routed network, and returns the files for the groups' DNS servers. */
+export type RouteVips = (update: Omit<RoutedUpdate, "closedPorts">) => Promise<GroupRecords>;
 
 export class ServiceNames {
   readonly #settingsDirectory: string;
@@ -86,18 +85,17 @@ export class ServiceNames {
     const routed = await this.#route({ cluster, dns: settings, vips: state.vips, hostAddresses: addresses });
     await this.#files.publish(join(settings.directory, "hosts"), hosts, settings.reloadA);
     await this.#files.publish(join(settings.directory, "srv.conf"), srv, settings.reloadSrv);
-    if (settings.reloadGroups !== undefined) await this.#publishGroups(settings, state, routed);
+    if (settings.reloadGroups !== undefined) await this.#publishGroups(settings, routed);
   }
 
   async #publishGroups(
-    { directory, network, reloadGroups }: DnsSettings,
-    { vips }: State,
-    routed: ReadonlyMap<string, string>,
+    { directory, reloadGroups }: DnsSettings,
+    { files, keeps }: GroupRecords,
   ): Promise<void> {
     const groups = join(directory, "groups");
-    const files = new Map([...renderGroupRecords(vips, network), ...routed]);
     for (const [name, text] of files) await this.#files.publish(join(groups, name), text);
-    for (const name of await readdir(groups)) if (!files.has(name)) await rm(join(groups, name));
+    for (const name of await readdir(groups))
+      if (!files.has(name) && !keeps(name)) await rm(join(groups, name));
     // One reload covers all groups. The checksum records whether it is due.
     const checksum = hash("sha256", JSON.stringify([...files]));
     await this.#files.publish(join(directory, "groups.sum"), `${checksum}\n`, reloadGroups);

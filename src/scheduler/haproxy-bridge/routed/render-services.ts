@@ -2,6 +2,7 @@
 import { maxGroupCharacters, pendingMarker, routedFileName, subnetMarker } from "../../group-network.ts";
 import { bareNameOf, isVipName, vipOwnerOf } from "../../vip-labels.ts";
 import { groupFiles } from "../network/group-records.ts";
+import type { Container, SubnetOwner } from "./containers.ts";
 import { routedAddressesOf, type ServicesInput, type ServicesPlan } from "./plan-services.ts";
 import type { RoutedSettings } from "./routed-settings.ts";
 
@@ -50,11 +51,11 @@ ${chains.sort().join("")}  map services { type ipv4_addr : verdict;${elementsLin
 `;
 }
 
-/** Returns the content of each file by its name. `subnets` maps this host's subnets to their groups. */
+/** Returns the content of each file by its name. `subnets` are those of this host. */
 export function renderRoutedRecords(
   { realAddresses, pendingGroups }: ServicesPlan,
   { apps, vips, pool }: ServicesInput,
-  subnets: ReadonlyMap<string, string>,
+  { subnets, containers }: { subnets: ReadonlyMap<string, SubnetOwner>; containers: readonly Container[] },
 ): ReadonlyMap<string, string> {
   const names = [...vips].flatMap(([name, { group, address }]) => {
     const bare = bareNameOf(name, group);
@@ -69,13 +70,15 @@ export function renderRoutedRecords(
   });
   const records = Map.groupBy([...names, ...hostNames], ({ group }) => group);
   // Only a group with a subnet here has a DNS server. The agent waits until a new subnet is listed.
-  const groups = Map.groupBy(subnets, ([, group]) => group);
+  const groups = Map.groupBy(subnets, ([, { group }]) => group);
+  const linkLocal = containers.filter(({ usesLinkLocal, isLocal }) => usesLinkLocal && isLocal);
   return new Map(
     [...groups]
       .filter(([group]) => group.length <= maxGroupCharacters)
       .flatMap(([group, own]) => {
         const markers = [
-          ...own.map(([subnet]) => subnetMarker(subnet)),
+          ...own.map(([subnet, { networkSet }]) => subnetMarker(subnet, networkSet)),
+          ...linkLocal.flatMap((one) => (one.group === group ? one.address : [])),
           ...(pendingGroups.has(group) ? [pendingMarker] : []),
         ];
         return groupFiles(routedFileName(group), records.get(group) ?? [], [`# ${markers.join(" ")}`]);

@@ -5,7 +5,8 @@
 import { join } from "node:path";
 import { z } from "zod";
 import { systemErrorDescription } from "../../../base/errors/system-error.ts";
-import { addressAt, isInNetwork, subnetOf } from "../../ipv4.ts";
+import { groupFileName } from "../../group-network.ts";
+import { addressAt, isInNetwork } from "../../ipv4.ts";
 import { vipOwnerOf } from "../../vip-labels.ts";
 import type { AssignedVip } from "../network/assign-vips.ts";
 import type { FilePublisher } from "../network/file-publisher.ts";
@@ -13,8 +14,9 @@ import { type DnsSettings, readSettingsJson } from "../network/network-settings.
 import { nodeProblem, type Problem } from "../problem.ts";
 import type { ServedCluster } from "../served-app.ts";
 import { type Connection, forgetConnections, listConnections } from "./connections.ts";
+import { containersOf, type SubnetOwner, subnetOwnersOf } from "./containers.ts";
 import { addressesOf, planServices, type ServicesInput, type ServicesPlan } from "./plan-services.ts";
-import { noIsolation, renderIsolation } from "./render-isolation.ts";
+import { renderIsolation } from "./render-isolation.ts";
 import { renderRoutedRecords, renderServiceRules } from "./render-services.ts";
 import {
   meshHostOf,
@@ -27,9 +29,12 @@ import { TunnelProbes } from "./tunnel-probes.ts";
 
 /** routed.json: what must survive a restart. */
 const stateSchema = z.object({
-  format: z.literal(1),
-  /** The group of each /24, by its first address. */
+  /** 2 if the file has `networkSets`. */
+  format: z.literal([1, 2]),
+  /** The group of each subnet, by its first address. */
   subnets: z.record(z.ipv4(), z.string()),
+  /** The networks of the subnets that have any. */
+  networkSets: z.record(z.ipv4(), z.string()).optional(),
   kept: z.array(
     z.object({
       app: z.string(),
@@ -50,6 +55,13 @@ export interface RoutedUpdate {
   readonly hostAddresses: ReadonlyMap<string, string>;
   /** The internal service ports that HAProxy has. */
   readonly closedPorts: readonly number[];
+}
+
+export interface GroupRecords {
+  /** The files of the groups' DNS servers, by name. */
+  readonly files: ReadonlyMap<string, string>;
+  /** Whether an existing file that is not among `files` must stay. */
+  keeps(name: string): boolean;
 }
 
 export class RoutedNetwork {
@@ -98,7 +110,7 @@ export class RoutedNetwork {
   /** Replaces the address of each other host with its tunnel address, so that HAProxy's traffic is encrypted. */
   throughTunnels(addresses: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
     const settings = this.#settings;
-    if (!settings?.tunnelsIngress) return addresses;
+    if (settings === undefined) return addresses;
     return new Map(
       [...addresses].map(([name, address]) => {
         const host = meshHostOf(settings, name, address);
@@ -118,14 +130,19 @@ export class RoutedNetwork {
     return new Map(routed.map((id) => [id, open.get(this.#addresses.get(id) ?? "")?.length ?? 0]));
   }
 
-  /** Loads the rules, and returns the files of the groups' DNS servers by name. */
-  async update(update: RoutedUpdate): Promise<ReadonlyMap<string, string>> {
+  /** Loads the rules, and returns the files of the groups' DNS servers. */
+  async update(update: RoutedUpdate): Promise<GroupRecords> {
     const settings = this.#settings;
-    if (settings === undefined) return new Map();
+    if (settings === undefined) return { files: new Map(), keeps: () => true };
     const { cluster, dns, hostAddresses, closedPorts } = update;
     const stateFile = join(dns.directory, "routed.json");
     const before = await readSettingsJson(stateFile, stateSchema, "delete it");
-    const subnets = subnetsOf(update, settings, before?.subnets ?? {});
+    const containers = containersOf(cluster, settings, hostAddresses);
+    const stored = Object.entries(before?.subnets ?? {}).map(
+      ([subnet, group]) => [subnet, { group, networkSet: before?.networkSets?.[subnet] ?? "" }] as const,
+    );
+    const subnets = subnetOwnersOf({ apps: cluster.apps, containers, pool: settings.pool }, stored);
+    let loaded: ReadonlyMap<string, SubnetOwner> = new Map(stored);
     const input: ServicesInput = {
       apps: cluster.apps,
       vips: new Map(
@@ -145,9 +162,15 @@ export class RoutedNetwork {
     };
     const plan = planServices(input);
     const rules = renderServiceRules(plan, settings);
-    const isolation = settings.isolate
-      ? renderIsolation({ ...input, settings, vipNetwork: dns.network, subnets, hostAddresses, closedPorts })
-      : noIsolation;
+    const isolation = renderIsolation({
+      ...input,
+      settings,
+      vipNetwork: dns.network,
+      subnets,
+      containers,
+      hostAddresses,
+      closedPorts,
+    });
     this.#addresses = new Map(
       cluster.apps.flatMap(({ instances }) =>
         instances.flatMap(({ id, ipAddress }) =>
@@ -158,9 +181,13 @@ export class RoutedNetwork {
     await this.#attempt("cannot load the rules of the routed network", async () => {
       const header = "# Written by provision (haproxy-bridge); changes here are overwritten.\n";
       await this.#files.publish(settings.file, `${header}${rules}${isolation}`, settings.reload);
+      loaded = subnets;
+      const sets = [...subnets].flatMap(([subnet, { networkSet }]) =>
+        networkSet ? [[subnet, networkSet]] : [],
+      );
       const state: State = {
-        format: 1,
-        subnets: Object.fromEntries(subnets),
+        ...(sets.length === 0 ? { format: 1 } : { format: 2, networkSets: Object.fromEntries(sets) }),
+        subnets: Object.fromEntries([...subnets].map(([subnet, { group }]) => [subnet, group])),
         kept: [...plan.kept],
         served: [...plan.served],
       };
@@ -170,11 +197,11 @@ export class RoutedNetwork {
       await forgetConnections((await this.#connections()).filter((one) => isStale(one, plan, input)));
       this.#cleanedRules = key;
     });
-    return renderRoutedRecords(
-      plan,
-      input,
-      new Map([...subnets].filter(([one]) => isInNetwork(one, settings.block))),
-    );
+    // A launch takes a subnet in the records as proof that the rules know it.
+    const local = new Map([...loaded].filter(([one]) => isInNetwork(one, settings.block)));
+    const files = renderRoutedRecords(plan, input, { subnets: local, containers });
+    const unrouted = unroutedFilesOf(cluster, settings.pool);
+    return { files, keeps: (name) => unrouted.has(name.replace(/\.(?:hosts|servers)$/, "")) };
   }
 
   async #connections(): Promise<readonly Connection[]> {
@@ -191,32 +218,13 @@ export class RoutedNetwork {
   }
 }
 
-/**
- * Maps subnets to groups, by the addresses of their containers. A subnet stays with its group while the group has apps,
- * so that the next container in it can connect at once.
- */
-function subnetsOf(
-  { cluster, hostAddresses }: RoutedUpdate,
-  settings: RoutedSettings,
-  before: State["subnets"],
-): ReadonlyMap<string, string> {
-  const groups = new Set(cluster.apps.map(({ id }) => vipOwnerOf(id)));
-  const subnets = new Map(Object.entries(before).filter(([, group]) => groups.has(group)));
-  for (const { group, address } of cluster.jobAddresses ?? [])
-    if (isInNetwork(address, settings.pool)) subnets.set(subnetOf(address), group);
-  for (const app of cluster.apps) {
-    // Every host numbers the networks that are not routed by itself.
-    const here = app.instances.filter(
-      ({ host }) => meshHostOf(settings, host, hostAddresses.get(host))?.block === settings.block,
-    );
-    const addresses = [
-      ...addressesOf(app).filter((one) => isInNetwork(one, settings.pool)),
-      ...here.map(({ ipAddress }) => ipAddress).filter((one) => isInNetwork(one, settings.groupPool)),
-    ];
-    for (const address of addresses) subnets.set(subnetOf(address), vipOwnerOf(app.id));
-  }
-  return subnets;
-}
+/** Names the records of the groups that still have a container from before the routed network. VIPs do not change. */
+const unroutedFilesOf = ({ apps }: ServedCluster, pool: string): ReadonlySet<string> =>
+  new Set(
+    apps
+      .filter((app) => app.hasGroupNetwork && app.instances.some((one) => !isInNetwork(one.ipAddress, pool)))
+      .map(({ id }) => groupFileName(vipOwnerOf(id))),
+  );
 
 /**
  * True for a connection to a VIP that is stuck with a server that the VIP no longer has. An established one may finish,

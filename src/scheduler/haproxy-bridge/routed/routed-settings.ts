@@ -14,16 +14,12 @@ const settingsSchema = z.object({
   /** This host's part of the pool. */
   block: z.cidrv4(),
   hosts: z.array(hostSchema),
-  /** HAProxy reaches other hosts' instances through the tunnels. False while the cluster leaves the routed network. */
-  tunnelsIngress: z.boolean(),
   isolate: z.boolean(),
   /** Every address under which a container can reach a cluster host. */
   hostAddresses: z.array(z.ipv4()),
   taskPorts: z.array(z.tuple([port, port])),
   /** Interfaces named br-* that are not Docker's. */
   externalBridges: z.array(z.string().regex(/^[^\s"]+$/)),
-  /** The addresses of group networks that are not routed. */
-  groupPool: z.cidrv4(),
   /** The file to which the rules are written, and the command that loads it. */
   file: z.string().min(1),
   reload: z.array(z.string().min(1)).min(1),

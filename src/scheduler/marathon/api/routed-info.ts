@@ -1,6 +1,12 @@
 /** The fields of the routing view that haproxy-bridge needs for the routed network and for isolation. */
-import { admittedGroupsOf, serviceVipNamesOf, usesRealAddresses } from "../../service-network.ts";
-import { checksOf } from "../core/instances/readiness.ts";
+import { networkSetOf } from "../../network-set.ts";
+import {
+  admittedGroupsOf,
+  serviceVipNamesOf,
+  usesLinkLocal,
+  usesRealAddresses,
+} from "../../service-network.ts";
+import { checksOf, effectiveDefinitionOf } from "../core/instances/readiness.ts";
 import { stableHostNameOf } from "../core/placement/host-name.ts";
 import type { MarathonState } from "../core/state.ts";
 import type { AppDefinition } from "../model/app.ts";
@@ -9,8 +15,15 @@ import { type Instance, isMeantToRun } from "../model/instance.ts";
 export function routedInfo(state: MarathonState, app: AppDefinition, instances: readonly Instance[]): object {
   const names = serviceVipNamesOf(app).filter((name) => !app.ignoredVips?.includes(name));
   const admitted = admittedGroupsOf(app.labels);
+  const networkSet = networkSetOf(app.container);
+  const former = instances
+    .map((one) => [one.id, networkSetOf(effectiveDefinitionOf(state, one)?.container)])
+    .filter(([, own]) => own !== networkSet);
   return {
     groupNetwork: app.groupNetwork || undefined,
+    networkSet: networkSet || undefined,
+    formerNetworkSets: former.length === 0 ? undefined : Object.fromEntries(former),
+    linkLocal: usesLinkLocal(app.labels) || undefined,
     admittedGroups: admitted.length === 0 ? undefined : admitted,
     service:
       names.length === 0

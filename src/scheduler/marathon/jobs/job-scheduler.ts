@@ -6,6 +6,8 @@ import { type Clock, momentOf, type Random } from "../../../base/time/clock.ts";
 import { pause, startInterval, type Timer } from "../../../base/time/timers.ts";
 import type { Offer } from "../../mesos/protocol/offer.ts";
 import { isFrameworkRemovedMessage } from "../../mesos/protocol/rejection-messages.ts";
+import { networkSetOf } from "../../network-set.ts";
+import { usesLinkLocal } from "../../service-network.ts";
 import type { Store } from "../../store.ts";
 import type { PendingPreDeploy, PreDeployResult } from "../core/deployments/pre-deploy.ts";
 import type { MesosCall } from "../core/draft.ts";
@@ -15,10 +17,10 @@ import type { DriverOptions } from "../driver/scheduler-driver.ts";
 import { apiError, NothingChanged, storageTimeout } from "../model/api-error.ts";
 import type { AppDefinition } from "../model/app.ts";
 import { NothingStored } from "../storage/fenced-store.ts";
-import { groupOfJob } from "./core/job-task.ts";
+import { groupOfJob, templateOf } from "./core/job-task.ts";
 import { drain, handleFrameworkRemoved, handleSubscribed, handleTick } from "./core/lifecycle.ts";
 import { adjustDemand, handleOffers, hasBacklog } from "./core/offers.ts";
-import { preDeployResults } from "./core/pre-deploy.ts";
+import { preDeployResults, preDeployTemplate } from "./core/pre-deploy.ts";
 import { type JobAddress, type JobDecisionContext, JobEffects, type JobsState } from "./core/state.ts";
 import { handleStatus } from "./core/task-status.ts";
 import { jobResourceUsage } from "./job-resource-usage.ts";
@@ -133,7 +135,11 @@ export class JobScheduler {
     const state = this.#state;
     return [...(state?.runs.values() ?? [])].flatMap((run) => {
       const [job, address] = [state?.jobs.get(run.jobId)?.job, state?.addresses.get(run)];
-      return job && run.task && address ? { group: groupOfJob(job), address } : [];
+      if (!state || !job || !run.task || !address) return [];
+      const template = run.preDeployKey === undefined ? templateOf(job, run) : preDeployTemplate(state, run);
+      if (template === undefined) return [];
+      const [networkSet, linkLocal] = [networkSetOf(template.container), usesLinkLocal(template.labels)];
+      return { group: groupOfJob(job), address, host: run.task.host, networkSet, linkLocal };
     });
   }
 

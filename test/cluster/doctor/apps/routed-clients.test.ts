@@ -74,6 +74,30 @@ test.each([
   expect(await diagnose([db({ labels }), web()], blocked(more))).toEqual([]);
 });
 
+const on = (networks) => ({
+  container: { docker: { parameters: [{ key: "label", value: `provision.networks=${networks}` }] } },
+});
+const linkLocal = { destination: "169.254.0.9", port: 80 };
+
+test.each([
+  ["another network", on("front"), {}, "give both services a common network"],
+  ["a network that it shares by now", on("back,front"), {}, undefined],
+  ["the outside", on("internal:back"), { destination: "192.0.2.77" }, "a network that is not internal"],
+  ["a link-local address", {}, linkLocal, "set x-provision.linkLocal to true"],
+  [
+    "a link-local address that it may use by now",
+    { labels: { PROVISION_LINK_LOCAL: "true" } },
+    linkLocal,
+    undefined,
+  ],
+])("the fix for a service that is blocked from %s", async (_, client, target, fix) => {
+  const apps = [db(on("back")), service("/shop/web", "s1", "10.211.1.2", client)];
+  const twice = [1, 2].map(() => ({ ...connection, group: "/shop", ...target }));
+  expect(await diagnose(apps, { blocked: twice })).toMatchObject(
+    fix ? [{ fix: expect.stringContaining(fix) }] : [],
+  );
+});
+
 test("a block is the cause of its client's crash loop", async () => {
   const lastTaskFailure = {
     host: "s1",

@@ -40,7 +40,7 @@ const hosts = {
 const settings = {
   pool,
   block: hosts.a1.block,
-  groupPool: "198.19.0.0/16",
+  isolate: true,
   hosts: [],
   hostAddresses: [],
   taskPorts: [],
@@ -65,7 +65,8 @@ const files = {
       vips: new Map(),
       settings,
       vipNetwork,
-      subnets: new Map(Object.entries(subnets)),
+      subnets: new Map([["10.208.1.0", { group: "/shop", networkSet: "" }]]),
+      containers: [],
       hostAddresses: new Map(),
       closedPorts: [10_000, 10_001],
     }),

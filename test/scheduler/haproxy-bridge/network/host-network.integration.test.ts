@@ -155,7 +155,6 @@ describe.skipIf(because(whyNot))("service names and internal ports", { timeout: 
       agents: [],
       marathonPort: 8080,
       reloadA: shell(`kill -HUP ${pidOf("a")}`),
-      reloadGroups: shell("cat /etc/haproxy/dns/groups/*.hosts >/run/loaded-groups || :"),
       reloadSrv: shell(`pid=${pidOf("srv")}; while kill $pid; do sleep 0.02; done; dnsmasq -C /run/srv.conf`),
     });
     write("/etc/haproxy/bridge.d/firewall.json", {
@@ -238,16 +237,6 @@ describe.skipIf(because(whyNot))("service names and internal ports", { timeout: 
     expect(problems.map((problem) => problem.app)).toEqual([`/${"a".repeat(70)}`, "/copy"]);
     for (let n = 0; n < 3; n++) expect(get("agent", "db.vip.mesos:5432")).toBe("db");
     expect(sh("cat /etc/haproxy/haproxy.cfg $(find /etc/haproxy/dns -type f)")).not.toContain("lines");
-  });
-
-  test("within an app group, the unqualified name db resolves to the group's VIP until the app is removed", () => {
-    sync([db, ...others, app("/blog/db", 10_004, "10.1.0.1:31001", "/db.blog:5432")]);
-    expect(sh("cat /run/loaded-groups")).toContain(
-      `${sh("getent hosts db.blog.vip.mesos").split(" ")[0]} db\n`,
-    );
-    sync([db, ...others]);
-    expect(sh("cat /run/loaded-groups")).not.toContain(" db\n");
-    expect(sh("ls /etc/haproxy/dns/groups")).toBe("_.hosts\n_.servers\n");
   });
 
   test("without Marathon, names resolve and a reloaded firewall still closes the ports", () => {

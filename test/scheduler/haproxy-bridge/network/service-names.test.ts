@@ -4,8 +4,8 @@ import { planHaproxy } from "../../../../src/scheduler/haproxy-bridge/config/pla
 import { renderHaproxy } from "../../../../src/scheduler/haproxy-bridge/config/render-haproxy.ts";
 import { assignVips } from "../../../../src/scheduler/haproxy-bridge/network/assign-vips.ts";
 import { assignNames, renderZone } from "../../../../src/scheduler/haproxy-bridge/network/dns-records.ts";
-import { renderGroupRecords } from "../../../../src/scheduler/haproxy-bridge/network/group-records.ts";
 import type { Problem } from "../../../../src/scheduler/haproxy-bridge/problem.ts";
+import { renderRoutedRecords } from "../../../../src/scheduler/haproxy-bridge/routed/render-services.ts";
 import { readServedApps } from "../../../../src/scheduler/haproxy-bridge/served-app.ts";
 
 const network = "198.18.240.0/24";
@@ -113,12 +113,20 @@ test("an app group's DNS records list only VIPs that belong to its apps and whos
     withVip("/blog/thief", "/cache.shop:1"),
     withVip("/www", "/www:1"),
   );
-  const files = renderGroupRecords(assignVips({ apps, network, previous: [] }, []), network);
+  const assigned = assignVips({ apps, network, previous: [] }, []);
+  const vips = new Map(
+    assigned.map(({ name, group, offset }) => [name, { group, address: `198.18.0.${offset}` }]),
+  );
+  const subnets = new Map(
+    ["/shop", "/"].map((group, at) => [`10.208.${at + 1}.0`, { group, networkSet: "" }]),
+  );
+  const plan = { realAddresses: new Map(), pendingGroups: new Set() };
+  const files = renderRoutedRecords(plan, { apps, vips }, { subnets, containers: [] });
   const names = [...files].map(([name, text]) => [name, text.match(/(?<=^198\S+ ).*/gm)?.sort()]);
   expect(names).toEqual([
-    ["_shop.servers", undefined],
-    ["_shop.hosts", ["db", "next"]],
-    ["_.servers", undefined],
-    ["_.hosts", ["www"]],
+    ["_shop_.servers", undefined],
+    ["_shop_.hosts", ["db", "next"]],
+    ["__.servers", undefined],
+    ["__.hosts", ["www"]],
   ]);
 });

@@ -115,11 +115,17 @@ container nginx br-shop 10.208.1.2
 container web1 br-shop 10.208.1.3
 container db br-shop 10.208.1.4
 container blog br-blog 10.208.2.2
+container high br-shop 10.208.1.65
+container front br-front 10.208.3.2
+container api br-api 10.208.4.2
+container jail br-fffff0000001 10.208.5.2
+container store br-fffff0000002 10.208.66.2 "ip netns exec other"
 container old br-old 198.19.0.2
 container plain docker0 172.17.0.2
 container web2 br-shop 10.208.65.2 "ip netns exec other"
 container db2 br-shop 10.208.65.3 "ip netns exec other"
-serve "" task 31000; serve "" plaintask 31005; serve "" own 9000
+serve "" task 31000; serve "" plaintask 31005; serve "" own 9000; serve "" dns 53
+serve "ip netns exec other" storetask 31002; serve "ip netns exec other" storeservice 10002
 serve "ip netns exec other" remotetask 31001; serve "ip netns exec other" remoteservice 10000
 nft 'table ip docker { chain out { type nat hook postrouting priority 100; oifname "lan" masquerade; }; }'
 mkdir -p /etc/haproxy/dns/groups /etc/haproxy/bridge.d /run/haproxy /run/marathon/cgi-bin
@@ -140,19 +146,17 @@ const settings = {
     { name: "a1", host: "10.1.0.1", address: "10.1.0.1", block: "10.208.0.0/18" },
     { name: "a2", host: "10.1.0.2", address: "10.1.0.2", block: "10.208.64.0/18" },
   ],
-  tunnelsIngress: true,
   isolate: false,
   hostAddresses: ["10.1.0.1", "10.1.0.2"],
   taskPorts: [[31000, 32000]],
   externalBridges: ["br-lan"],
-  groupPool: "198.19.0.0/16",
   file: "/etc/haproxy/services.nft",
   reload: ["nft", "-f", "/etc/haproxy/services.nft"],
 };
 
 const task = (ipAddress, port = undefined, more = {}) => ({
   id: `task-${ipAddress}`,
-  host: ipAddress.startsWith("10.208.65.") ? "10.1.0.2" : "10.1.0.1",
+  host: /^10\.208\.6[56]\./.test(ipAddress) ? "10.1.0.2" : "10.1.0.1",
   ports: port === undefined ? [] : [port],
   ipAddresses: [{ ipAddress }],
   ...more,
@@ -177,9 +181,11 @@ const others = [
   },
 ];
 
+let jobAddresses = [];
+
 /** Runs one round in a new process. */
 function sync(...apps) {
-  write("/run/apps.json", { apps: [...apps, ...others] });
+  write("/run/apps.json", { apps: [...apps, ...others], jobAddresses });
   const main = JSON.stringify(join(root, "src/scheduler/haproxy-bridge/main.ts"));
   const script = `await (await import(${main})).bridgeMain(["--once", "--config=/run/bridge.json"])`;
   sh(`'${process.execPath}' --input-type=module`, script);
@@ -320,7 +326,7 @@ describe.skipIf(because(whyNot))("the routed network", { timeout: 120_000 }, () 
     ];
     const answered = (from, targets) => ask(from, targets).map((answer) => /^\w+ \d/.test(answer));
 
-    test("is off by default", () => {
+    test("nothing is blocked while it is off", () => {
       expect(answered("blog", [...ways(), ...detours])).not.toContain(false);
     });
 
@@ -337,8 +343,15 @@ describe.skipIf(because(whyNot))("the routed network", { timeout: 120_000 }, () 
 
     test("a project reaches itself, also from a container that is not routed yet", () => {
       expect(answered("nginx", ways())).not.toContain(false);
-      expect(answered("old", [ways()[0], ...ways().slice(3)])).not.toContain(false);
+      expect(answered("old", [ways()[0]])).toEqual([true]);
       expect(askBlocked("nginx", ["tcp 10.208.65.1 10000"])).toEqual(["dropped"]);
+    });
+
+    test("the containers of a /24 reach each other, also at an address that is a gateway's in a /26", () => {
+      sync(web(), db("10.208.1.65"));
+      expect(ask("nginx", ["tcp 10.208.1.65 7000"])).toEqual(["high 10.208.1.2"]);
+      expect(ask("high", ["tcp 10.208.1.2 7000"])).toEqual(["nginx 10.208.1.65"]);
+      expect(askBlocked("blog", ["tcp 10.208.1.65 7000"])).toEqual(["dropped"]);
     });
 
     test("apps on the default bridge reach each other, but projects do not reach them", () => {
@@ -370,10 +383,115 @@ describe.skipIf(because(whyNot))("the routed network", { timeout: 120_000 }, () 
       expect(answered("plain", [ways()[0], ...ways().slice(3)])).not.toContain(false);
     });
 
-    test("turning it off removes its rules", () => {
+    test("turning it off opens every project again", () => {
       write("/etc/haproxy/bridge.d/network.json", settings);
       sync(web(), db());
-      expect(sh("nft list tables")).not.toContain("provision_isolation");
+      expect(answered("blog", [...ways(), ...detours])).not.toContain(false);
     });
+  });
+
+  describe.each([false, true])("Compose's networks, with isolate: %s", (isolate) => {
+    const tiers = (changes = {}) =>
+      Object.entries({
+        front: [task("10.208.3.2"), { networkSet: "front" }],
+        api: [task("10.208.4.2"), { networkSet: "back,front" }],
+        jail: [task("10.208.5.2"), { networkSet: "internal:jail" }],
+        store: [task("10.208.66.2", 31002), { networkSet: "internal:back", port: 10002 }],
+      }).map(([name, [one, more]]) => service(`/tiers/${name}`, [one], { ...more, ...changes[name] }));
+    const toStore = () => [
+      `tcp ${vipOf("store.tiers")} 7000`,
+      "udp 10.208.66.2 7000",
+      "tcp 10.1.0.2 31002",
+      "tcp 10.1.0.2 10002",
+    ];
+    const outside = ["tcp 10.1.0.2 9001", "udp 10.1.0.2 9001", "tcp 10.1.0.1 9000", "udp 198.18.240.1 53"];
+    const namesOf = (answers) => answers.map((answer) => answer.split(" ")[0]);
+    const stored = ["store", "store", "storetask", "storeservice"];
+
+    beforeAll(() => {
+      write("/etc/haproxy/bridge.d/network.json", { ...settings, isolate });
+      sync(web([web1, web2], { admittedGroups: ["*", "/tiers"] }), ...tiers());
+    });
+
+    test("a service is reached in every way from a shared network, and in none from another", () => {
+      expect(namesOf(ask("api", toStore()))).toEqual(stored);
+      expect(namesOf(ask("front", [`tcp ${vipOf("api.tiers")} 7000`, "tcp 10.208.4.2 7000"]))).toEqual([
+        "api",
+        "api",
+      ]);
+      for (const from of ["front", "jail", "blog"])
+        expect(new Set(askBlocked(from, toStore()))).toEqual(new Set(["dropped"]));
+    });
+
+    test("an internal network reaches only its DNS server, not even an app that admits everyone", () => {
+      const targets = [...outside, "tcp 10.208.1.3 7000", "udp 10.208.4.1 53", "tcp 10.208.5.1 9000"];
+      expect(new Set(askBlocked("jail", targets))).toEqual(new Set(["dropped"]));
+      expect(ask("jail", ["udp 10.208.5.1 53"])).toEqual(["dns 10.208.5.2"]);
+      expect(namesOf(ask("front", ["tcp 10.1.0.1 9000", "tcp 10.208.1.3 7000"]))).toEqual(["own", "web1"]);
+    });
+
+    test("during a release, old and new instances reach each other if their services will", () => {
+      const moved = (networkSet, address, former) => ({
+        networkSet,
+        formerNetworkSets: { [`task-${address}`]: former },
+      });
+      sync(...tiers({ jail: moved("internal:back", "10.208.5.2", "internal:jail") }));
+      expect(namesOf(ask("jail", toStore().slice(0, 2)))).toEqual(["store", "store"]);
+      expect(namesOf(ask("api", ["tcp 10.208.5.2 7000"]))).toEqual(["jail"]);
+      expect(askBlocked("front", ["tcp 10.208.5.2 7000"])).toEqual(["dropped"]);
+    });
+
+    test("a job without networks reaches every service of its project", () => {
+      jobAddresses = [{ group: "/tiers", address: "10.208.3.2", host: "10.1.0.1", networkSet: "" }];
+      sync(...tiers({ front: { tasks: [] } }));
+      jobAddresses = [];
+      expect(namesOf(ask("front", toStore()))).toEqual(stored);
+    });
+  });
+
+  // These rules are only read. Nothing is sent to such an address.
+  test("link-local addresses are closed, except for DNS and this host's containers that ask for them", () => {
+    write("/etc/haproxy/bridge.d/network.json", settings);
+    jobAddresses = ["10.1.0.1", "10.1.0.2"].map((host, at) => ({
+      group: "/",
+      address: `172.17.0.${at + 8}`,
+      host,
+      linkLocal: true,
+    }));
+    sync(web([web1, web2], { linkLocal: true }), db());
+    jobAddresses = [];
+    const rulesOf = (chain) => sh(`nft list chain inet provision_isolation ${chain}`).match(/(?<=^\t\t).+/gm);
+    expect(rulesOf("guard").slice(-2)).toEqual([
+      "ip daddr 169.254.0.0/16 goto to_link_local",
+      "ip6 daddr { fd00:ec2::254, fd20:ce::254 } goto to_link_local",
+    ]);
+    expect(rulesOf("to_link_local")).toEqual([
+      "meta l4proto { tcp, udp } th dport 53 accept",
+      "fib saddr . iif oif missing drop",
+      "ip saddr @link_local_clients accept",
+      "goto block",
+    ]);
+    expect(sh("nft list set inet provision_isolation link_local_clients")).toContain(
+      "{ 10.208.1.3, 172.17.0.8 }",
+    );
+  });
+
+  test("a subnet is announced to the agent only once its rules are loaded", () => {
+    const added = service("/shop/new", [task("10.208.9.2")], { networkSet: "back" });
+    write("/etc/haproxy/bridge.d/network.json", { ...settings, reload: ["false"] });
+    expect(() => sync(added)).toThrow();
+    expect(sh("cat /etc/haproxy/dns/groups/_shop_.hosts")).not.toContain("10.208.9.0");
+    write("/etc/haproxy/bridge.d/network.json", settings);
+    sync(added);
+    expect(sh("cat /etc/haproxy/dns/groups/_shop_.hosts")).toContain("10.208.9.0/26@back");
+  });
+
+  test("a group's records from before the routed network stay while it has such a container", () => {
+    sh("cd /etc/haproxy/dns/groups; touch _shop.hosts _shop.servers _blog.hosts _blog.servers");
+    sync(web());
+    expect(sh("ls /etc/haproxy/dns/groups").match(/^_[a-z]+\..*/gm)).toEqual([
+      "_shop.hosts",
+      "_shop.servers",
+    ]);
   });
 });

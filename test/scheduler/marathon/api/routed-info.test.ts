@@ -39,6 +39,24 @@ test("the bridges learn a service's names, and its address before it runs", () =
   expect([served(world).starting[0].address, routingEvents(world)]).toEqual(["10.208.1.2", 1]);
 });
 
+test("the bridges learn the networks that an instance started on, until a release replaces it", () => {
+  const on = (networks) => {
+    const app = routed("/shop/web", { PROVISION_LINK_LOCAL: "true" });
+    const parameters = [{ key: "label", value: `provision.networks=${networks}` }];
+    return { ...app, container: { ...app.container, docker: { ...app.container.docker, parameters } } };
+  };
+  const world = new ComposeWorld();
+  world.create(on("front"));
+  world.start("/shop/web", [80], []);
+  expect(served(world)).toMatchObject({
+    networkSet: "front",
+    usesLinkLocal: true,
+    instances: [{ formerNetworkSet: undefined }],
+  });
+  world.update("/shop/web", on("back"), { force: true });
+  expect(served(world)).toMatchObject({ networkSet: "back", instances: [{ formerNetworkSet: "front" }] });
+});
+
 test("an instance counts as opening until it listens on the ports that another serves", () => {
   const world = new ComposeWorld();
   world.create(routed("/shop/web", {}, { instances: 2 }));
@@ -64,6 +82,7 @@ test("a service does not get a name that another group has", () => {
 test.each([
   [{ PROVISION_SERVICE_NAMES: "a;b" }, "is not a valid host name"],
   [{ PROVISION_ENDPOINT_MODE: "dns" }, "vip"],
+  [{ PROVISION_LINK_LOCAL: "maybe" }, 'must be "true" or "false"'],
   [{ PROVISION_ADMIT: "blog" }, "is neither a group id"],
 ])("the label %j is rejected", (labels, text) => {
   const create = () => new ComposeWorld().create(routed("/shop/web", labels));

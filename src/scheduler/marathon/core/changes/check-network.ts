@@ -1,5 +1,6 @@
 /** Deploy-time checks of an app's virtual IP (VIP) labels, and its `internal` and `groupNetwork` fields. */
 import { hasInternalLabel } from "../../../internal-port-label.ts";
+import { networkSetOf } from "../../../network-set.ts";
 import { vipsOf } from "../../../vip-labels.ts";
 import { invalidObject } from "../../model/api-error.ts";
 import { type AppSpec, isInternal, portsOf, usesHostNetwork } from "../../model/app.ts";
@@ -42,6 +43,8 @@ export function networkSettingWarnings(
   // With `groupNetwork`, a standalone agent provides the bare names itself.
   if (vips.length > 0 && app.groupNetwork !== true)
     warnings.push(`${field} of ${app.id}: VIP names do not resolve, because ${reason}`);
+  if (networkSetOf(app.container) !== "")
+    warnings.push(`${app.id}: its networks are not enforced, because ${reason}`);
   if (usesHostNetwork(app) && ports.some((port) => isInternal(app) || hasInternalLabel(port)))
     warnings.push(
       `${path}/internal of ${app.id}: its ports may stay open, because ${reason}; listen on 127.0.0.1`,

@@ -22,6 +22,9 @@ export interface JobEntry {
 export interface JobAddress {
   readonly group: string;
   readonly address: string;
+  readonly host: string;
+  readonly networkSet: string;
+  readonly linkLocal: boolean;
 }
 
 export class JobsState {

@@ -7,6 +7,7 @@ import {
   admittedGroupsOf,
   endpointModeLabel,
   isAdmittable,
+  linkLocalLabel,
   serviceNamesLabel,
   serviceVipNamesOf,
 } from "../../../service-network.ts";
@@ -51,7 +52,9 @@ export function serviceLabelViolations(app: AppSpec): Violation[] {
   const admitErrors = admittedGroupsOf(app.labels)
     .filter((group) => !isAdmittable(group))
     .map((group) => `"${group}" is neither a group id, such as /shop, nor *`);
+  const isBoolean = parseBooleanLabel(app.labels[linkLocalLabel] ?? "false") !== undefined;
   return [
+    ...violations(`/labels/${linkLocalLabel}`, isBoolean ? [] : ['must be "true" or "false"']),
     ...violations(`/labels/${serviceNamesLabel}`, nameErrors),
     ...violations(`/labels/${endpointModeLabel}`, modeErrors),
     ...violations(`/labels/${admitLabel}`, admitErrors),

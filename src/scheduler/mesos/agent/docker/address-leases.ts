@@ -6,22 +6,26 @@ import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { z } from "zod";
 import { parseJson } from "../../../../base/data/parse-json.ts";
 import { hasCode, systemErrorDescription } from "../../../../base/errors/system-error.ts";
-import { addressAt, isInNetwork, sizeOf } from "../../../ipv4.ts";
+import { addressAt, isInNetwork, sizeOf, subnetOf, subnetPrefix, subnetSize } from "../../../ipv4.ts";
 import { checkStoredFormat } from "../../../stored-format.ts";
 import type { Log } from "../../shared/coordination.ts";
 
-const format = 1;
+/** Format 1 has no `prefix`, because all of its subnets are a /24. */
+const format = 2;
 const entrySchema = z.object({
   network: z.string(),
-  /** The first address of a /24. */
+  /** The subnet's first address. */
   subnet: z.ipv4(),
+  prefix: z.literal([24, subnetPrefix]).default(24),
   leases: z.array(z.object({ holder: z.string(), address: z.ipv4() })),
 });
-const fileSchema = z.object({ format: z.literal(format), subnets: z.array(entrySchema) });
+const fileSchema = z.object({ format: z.literal([1, format]), subnets: z.array(entrySchema) });
 type Entry = z.infer<typeof entrySchema>;
 
-/** A subnet's containers have the offsets 2 to 254. */
-const containersPerSubnet = 253;
+/** New containers get the offsets 2 to 62, also in a /24. */
+const containersPerSubnet = subnetSize - 3;
+
+const cidrOf = (subnet: string, prefix = subnetPrefix): string => `${subnet}/${prefix}`;
 
 export class AddressLeases {
   readonly #file: string;
@@ -38,31 +42,48 @@ export class AddressLeases {
     this.#entries = readEntries(file, log);
   }
 
-  /**
-   * Lists the subnets to try for a new Docker network: its former one, then unused ones, then those of other networks.
-   * Reuse comes last because other hosts may still attribute a subnet to its former group.
-   */
+  /** Lists the subnets to try for a new Docker network, in CIDR notation: its former one, then unused ones. */
   subnetsFor(network: string, block: string): readonly string[] {
     const entries = this.#entries.filter(({ subnet }) => isInNetwork(subnet, block));
-    const known = new Set(entries.map(({ subnet }) => subnet));
+    const former = entries
+      .filter((entry) => entry.network === network)
+      // A /24 shrinks unless a service would lose its address.
+      .map(({ subnet, prefix, leases }) =>
+        cidrOf(subnet, leases.every(({ address }) => subnetOf(address) === subnet) ? subnetPrefix : prefix),
+      );
+    const known = new Set(entries.flatMap(({ subnet, prefix }) => subnetsIn(cidrOf(subnet, prefix))));
     // The first /24 has the host's tunnel address.
-    const all = Array.from({ length: sizeOf(block) / 256 - 1 }, (_, at) => addressAt(block, (at + 1) * 256));
-    const others = entries
-      .filter((entry) => entry.network !== network)
-      .sort((a, b) => Math.sign(a.leases.length) - Math.sign(b.leases.length));
-    return [
-      ...entries.filter((entry) => entry.network === network).map(({ subnet }) => subnet),
-      ...all.filter((subnet) => !known.has(subnet)),
-      ...others.map(({ subnet }) => subnet),
-    ];
+    const unused = subnetsIn(block)
+      .slice(256 / subnetSize)
+      .filter((subnet) => !known.has(subnet));
+    return [...former, ...unused.map((subnet) => cidrOf(subnet))];
   }
 
-  /** Records that `network` has `subnet`. */
-  assignSubnet(network: string, subnet: string): void {
-    if (this.#entries.some((entry) => entry.network === network && entry.subnet === subnet)) return;
+  /**
+   * Lists the subnets of the networks that are not among `existing`, those with leases last. Try them only if no other is
+   * left, because other hosts may still attribute a subnet to its former group.
+   */
+  reusableSubnets(existing: readonly string[], block: string): readonly string[] {
+    return this.#entries
+      .filter(({ network, subnet }) => !existing.includes(network) && isInNetwork(subnet, block))
+      .sort((a, b) => Math.sign(a.leases.length) - Math.sign(b.leases.length))
+      .map(({ subnet }) => cidrOf(subnet));
+  }
+
+  /** Records that `network` has `subnet`. Pass `prefix` when the network has just been created. */
+  assignSubnet(network: string, subnet: string, prefix?: number): void {
+    const known = this.#entries.find((entry) => entry.network === network && entry.subnet === subnet);
+    if (known !== undefined && known.prefix === (prefix ?? known.prefix)) return;
     const others = this.#entries.filter((entry) => entry.network !== network && entry.subnet !== subnet);
-    this.#entries = [...others, { network, subnet, leases: [] }];
+    const leases = known?.leases ?? [];
+    this.#entries = [...others, { network, subnet, prefix: prefix === 24 ? 24 : subnetPrefix, leases }];
     this.#save();
+  }
+
+  hasLease(network: string, holder: string | undefined): boolean {
+    return this.#entries.some(
+      (one) => one.network === network && one.leases.some((lease) => lease.holder === holder),
+    );
   }
 
   leasesOf(subnet: string, holder: string): readonly string[] {
@@ -70,7 +91,7 @@ export class AddressLeases {
   }
 
   /**
-   * Returns an address that is not in `used`, or undefined if the subnet is full. A `holder` gets one of its earlier
+   * Returns an address that is not in `used`, or undefined if all are used or leased. A `holder` gets one of its earlier
    * addresses if it can. Others rotate, so that a client's cached address does not soon lead to another service.
    */
   take(subnet: string, used: ReadonlySet<string>, holder: string | undefined): string | undefined {
@@ -83,14 +104,16 @@ export class AddressLeases {
       { length: containersPerSubnet },
       (_, at) => (cursor + 1 + at) % containersPerSubnet,
     );
-    const unused = slots.map((slot) => addressAt(subnet, slot + 2)).filter((one) => !used.has(one));
     const leased = entry.leases.map(({ address }) => address);
-    const address = unused.find((one) => !leased.includes(one)) ?? leased.find((one) => !used.has(one));
-    if (address === undefined) return undefined;
-    this.#cursors.set(subnet, Number(address.split(".")[3]) - 2);
-    if (holder === undefined && !leased.includes(address)) return address;
-    entry.leases = entry.leases.filter((lease) => lease.address !== address);
-    if (holder !== undefined) entry.leases.push({ holder, address });
+    const slot = slots.find((one) => {
+      const address = addressAt(subnet, one + 2);
+      return !used.has(address) && !leased.includes(address);
+    });
+    if (slot === undefined) return undefined;
+    this.#cursors.set(subnet, slot);
+    const address = addressAt(subnet, slot + 2);
+    if (holder === undefined) return address;
+    entry.leases.push({ holder, address });
     this.#save();
     return address;
   }
@@ -111,6 +134,9 @@ export class AddressLeases {
     }
   }
 }
+
+const subnetsIn = (network: string): readonly string[] =>
+  Array.from({ length: sizeOf(network) / subnetSize }, (_, at) => addressAt(network, at * subnetSize));
 
 function readEntries(file: string, log: Log): Entry[] {
   try {

@@ -1,4 +1,5 @@
 /** Inspects, creates and removes this agent's Docker networks. */
+import { addressAt } from "../../../ipv4.ts";
 import { lastLine, type runTool } from "../process/run-tool.ts";
 import { ownerLabel } from "./docker-command.ts";
 import { networkPrefix } from "./plan-group-network.ts";
@@ -44,7 +45,7 @@ export class DockerNetworks {
     throw new Error(`cannot inspect the Docker network ${name}: ${lastLine(stderr)}`);
   }
 
-  /** Creates the network in the first free /24, given by its first address. Returns its gateway, if one was free. */
+  /** Creates the network in the first of `subnets` that is free, and returns that one. Both are in CIDR notation. */
   async createIn(
     subnets: Iterable<string>,
     name: string,
@@ -54,10 +55,9 @@ export class DockerNetworks {
     const device = `br-${name.slice(networkPrefix.length, name.indexOf("_"))}`;
     const driver = { ...own, "com.docker.network.bridge.name": device };
     for (const subnet of subnets) {
-      const gateway = subnet.replace(/0$/, "1");
       try {
-        await this.create(name, driver, ["--subnet", `${subnet}/24`, "--gateway", gateway]);
-        return gateway;
+        await this.create(name, driver, ["--subnet", subnet, "--gateway", addressAt(subnet, 1)]);
+        return subnet;
       } catch (error) {
         // A Docker network can hold a subnet without having a route.
         if (!/overlaps/.test(String(error))) throw error;

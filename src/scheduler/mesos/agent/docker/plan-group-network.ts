@@ -1,7 +1,8 @@
-/** Chooses the name, subnet and addresses of a task's group network. Pure. */
+/** Chooses the name of a task's group network, and the names that lead to its container. Pure. */
 import { hash } from "node:crypto";
 import { isDatabaseApp } from "../../../databases.ts";
-import { groupFileName, routedFileName } from "../../../group-network.ts";
+import { groupFileName, internalIdPrefix, routedFileName } from "../../../group-network.ts";
+import { isInternalSet, networkSetOf } from "../../../network-set.ts";
 import { serviceNamesOf, usesRealAddresses } from "../../../service-network.ts";
 import { bareNameOf, isVipName, vipsOf } from "../../../vip-labels.ts";
 import type { TaskInfo } from "../../protocol/task.ts";
@@ -11,32 +12,32 @@ export const networkPrefix = "provision-";
 
 type NetworkTask = Pick<TaskInfo, "name" | "container" | "labels" | "discovery">;
 
-/**
- * Returns a name such as "provision-3f2a9c0d1e4b_shop".
- *
- * Docker answers a query for a container's host name with that container's address. Clients would bypass the VIP, and
- * keep an address that the next deployment removes. So each `hostname` parameter gets a network of its own. The
- * names that Marathon chooses are no service names.
- */
-export function groupNetworkName(
-  { container }: Pick<TaskInfo, "container">,
-  { owner, hasDnsServer }: { readonly owner: string; readonly hasDnsServer: boolean },
-): string {
-  const { group_network: wanted, parameters = [] } = container?.docker ?? {};
-  const hostname = parameters.findLast(({ key }) => key === "hostname")?.value;
-  const key = JSON.stringify([owner, wanted?.group, hasDnsServer && (hostname ?? "")]);
-  return `${networkPrefix}${hash("sha256", key).slice(0, 12)}${groupFileName(wanted?.group ?? "")}`;
+const idOf = (key: readonly unknown[]): string => hash("sha256", JSON.stringify(key)).slice(0, 12);
+
+/** Returns a name such as "provision-3f2a9c0d1e4b_shop". The constant in the key keeps existing networks' names. */
+export function standaloneNetworkName({ container }: Pick<TaskInfo, "container">, owner: string): string {
+  const group = container?.docker?.group_network?.group ?? "";
+  return `${networkPrefix}${idOf([owner, group, false])}${groupFileName(group)}`;
 }
 
 /**
- * Like `groupNetworkName`, for the routed network. A service with real addresses needs no network of its own, because
- * Docker's answer for its host name is right.
+ * Returns a name such as "provision-3f2a9c0d1e4b_shop_". Each set of Compose networks has its own, so that the rules can
+ * tell containers apart by subnet. `index` counts the further ones that a group gets when its subnets are full.
+ *
+ * Docker answers a query for a container's host name with that container's address. Clients would bypass the VIP, and
+ * keep an address that the next deployment removes. So each `hostname` parameter gets a network of its own, unless the
+ * service has real addresses. The names that Marathon chooses are no service names.
  */
-export function routedNetworkName(task: NetworkTask, block: string): string {
+export function routedNetworkName(task: NetworkTask, block: string, index = 0): string {
   const { group_network: { group = "" } = {}, parameters = [] } = task.container?.docker ?? {};
   const hostname = parameters.findLast(({ key }) => key === "hostname")?.value;
-  const key = JSON.stringify([block, group, (leaseHolderOf(task) === undefined && hostname) || ""]);
-  return `${networkPrefix}${hash("sha256", key).slice(0, 12)}${routedFileName(group)}`;
+  const networks = networkSetOf(task.container);
+  const key = [block, group, (leaseHolderOf(task) === undefined && hostname) || ""];
+  const id = idOf(networks === "" && index === 0 ? key : [...key, networks, index]);
+  const marked = isInternalSet(networks)
+    ? `${internalIdPrefix}${id.slice(internalIdPrefix.length)}`
+    : id.replace(new RegExp(`^${internalIdPrefix}`), "0".repeat(internalIdPrefix.length));
+  return `${networkPrefix}${marked}${routedFileName(group)}`;
 }
 
 /** A pre-deploy job has its app's labels, but no discovery information. */
@@ -73,33 +74,4 @@ export function ownNamesOf({ container, discovery }: Pick<TaskInfo, "container" 
   return [...Map.groupBy(vips, ({ name }) => name)]
     .filter(([, same]) => same.every(({ port, inside }) => port === inside))
     .flatMap(([name]) => bareNameOf(name, wanted?.group ?? "/") ?? []);
-}
-
-/** Returns the first container address in the gateway's /24 that is not in `used`. */
-export const freeAddress = (gateway: string, used: ReadonlySet<string>): string | undefined =>
-  Array.from({ length: 253 }, (_, at) => gateway.replace(/\d+$/, String(at + 2))).find(
-    (one) => !used.has(one),
-  );
-
-/** Returns the start and size of the first IPv4 network in `text`. `start` is NaN if there is none. */
-function rangeOf(text: string): { readonly start: number; readonly size: number } {
-  const [, address = "-", prefix = "32"] = /(\d+\.\d+\.\d+\.\d+)(?:\/(\d+))?/.exec(text) ?? [];
-  const start = address.split(".").reduce((sum, byte) => sum * 256 + Number(byte), 0);
-  return { start, size: 2 ** (32 - Number(prefix)) };
-}
-
-/** VPN clients split the default route into very short prefixes, which leave room for local networks. */
-const maxRouteSize = 2 ** 24;
-
-/** Yields the first address of each /24 of `pool` that overlaps none of `routes`, which are the lines of `ip -4 route`. */
-export function* freeSubnets(pool: string, routes: readonly string[]): Generator<string> {
-  const taken = routes
-    .filter((line) => !line.includes("default"))
-    .map(rangeOf)
-    .filter(({ size }) => size <= maxRouteSize);
-  const { start, size } = rangeOf(pool);
-  for (let at = start; at + 256 <= start + size; at += 256) {
-    if (taken.some((route) => route.start < at + 256 && at < route.start + route.size)) continue;
-    yield `${[24, 16, 8].map((shift) => (at >>> shift) & 255).join(".")}.0`;
-  }
 }

@@ -28,7 +28,9 @@ test.each([undefined, [{ mode: "container/bridge" }]])(
     });
     const network_infos = [{ ip_addresses: [{ ip_address: "10.208.1.9" }] }];
     await harness.report(task, "TASK_STARTING", { container_status: { network_infos } });
-    expect(harness.scheduler.addresses()).toEqual([{ group: "/shop", address: "10.208.1.9" }]);
+    expect(harness.scheduler.addresses()).toEqual([
+      { group: "/shop", address: "10.208.1.9", host: "a", networkSet: "", linkLocal: false },
+    ]);
     await harness.exit(task, 0);
     expect(harness.scheduler.addresses()).toEqual([]);
   },

@@ -9,7 +9,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { helloImage } from "../../../../../src/cluster/rehearsal/images.ts";
-import { renderGroupRecords } from "../../../../../src/scheduler/haproxy-bridge/network/group-records.ts";
+import { subnetMarker } from "../../../../../src/scheduler/group-network.ts";
+import { groupFiles } from "../../../../../src/scheduler/haproxy-bridge/network/group-records.ts";
 import { dockerRunArgv } from "../../../../../src/scheduler/mesos/agent/docker/docker-command.ts";
 import { GroupNetworks } from "../../../../../src/scheduler/mesos/agent/docker/group-networks.ts";
 import { runTool } from "../../../../../src/scheduler/mesos/agent/process/run-tool.ts";
@@ -60,25 +61,36 @@ const open = (agentIp: string, settingsDirectory: string) =>
     tasks: () => tasks,
     log: () => undefined,
     settingsDirectory,
+    routedSettingsFile: join(settingsDirectory, "agent.json"),
+    leasesFile: join(directory, "leases.json"),
     recordsDirectory: join(directory, "groups"),
     run,
   });
 
 /** Writes the records as the bridge does. The nth VIP gets the address 198.18.240.(n + 2). */
 function publish(...more: string[]) {
-  const vips = ["db.shop", "db.blog", "app.shop", "my_db.example.test.shop", ...more].map((name, index) => ({
-    name,
-    group: `/${name.split(".").at(-1)}`,
-    offset: index + 2,
-  }));
-  for (const [name, text] of renderGroupRecords(vips, "198.18.240.0/20"))
-    writeFileSync(join(directory, "groups", name), text, { mode: 0o644 });
+  const records = ["db.shop", "db.blog", "app.shop", "my_db.example.test.shop", ...more].map(
+    (name, index) => ({
+      group: name.split(".").at(-1),
+      bare: name.replace(/\.\w+$/, ""),
+      address: `198.18.240.${index + 2}`,
+    }),
+  );
+  const subnets = [0, 64, 128, 192].map((last) => `198.19.241.${last}`);
+  const markers = subnets.flatMap((one) => [subnetMarker(one, ""), subnetMarker(one, "internal:jail")]);
+  for (const [group, own] of Map.groupBy(records, (one) => one.group))
+    for (const [name, text] of groupFiles(`_${group}_`, own, [`# ${markers.join(" ")}`]))
+      writeFileSync(join(directory, "groups", name), text, { mode: 0o644 });
 }
 
 /** Starts a container that has this machine's programs beside the image's static BusyBox. Returns its shell. */
-async function start(group: string, { hostname = "", names = ["db"], vip = "", on = networks } = {}) {
+async function start(
+  group: string,
+  { hostname = "", names = ["db"], vip = "", label = "a=b", on = networks } = {},
+) {
   const parameters = [
     ...(hostname ? [{ key: "hostname", value: hostname }] : []),
+    { key: "label", value: label },
     { key: "entrypoint", value: "/bin/busybox" },
     ...["/usr", "/lib", "/lib64"]
       .filter(existsSync)
@@ -103,7 +115,7 @@ async function start(group: string, { hostname = "", names = ["db"], vip = "", o
   const containerId = `names-${process.pid}-${containers.length}`;
   const name = `mesos-${containerId}`;
   containers.push(name);
-  const joined = await on.join(task, signal);
+  const joined = await on.join(task, signal, await on.reserve(task));
   const [, , ...args] = dockerRunArgv(
     {
       docker: "docker",
@@ -156,8 +168,9 @@ describe.skipIf(because(whyNot))("a group network", { timeout: 120_000 }, () => 
     directory = mkdtempSync(join(tmpdir(), "provision-groups-"));
     chmodSync(directory, 0o755);
     mkdirSync(join(directory, "groups"), { mode: 0o755 });
-    writeFileSync(join(directory, "docker-groups"), "198.19.240.0/20\n");
-    const upstream = ["192.0.2.1 db node1 www.app", "2001:db8::1 db my_db.example.test", ""];
+    writeFileSync(join(directory, "docker-bridge"), "198.18.240.1\n");
+    writeFileSync(join(directory, "agent.json"), '{"format": 1, "block": "198.19.240.0/23", "mtu": 1420}');
+    const upstream = ["192.0.2.1 db node1 www.app leader.mesos", "2001:db8::1 db my_db.example.test", ""];
     writeFileSync(join(directory, "upstream"), upstream.join("\n"), { mode: 0o644 });
     const [port] = await freePorts(1);
     forwarder = `127.0.0.1#${port}`;
@@ -244,6 +257,13 @@ describe.skipIf(because(whyNot))("a group network", { timeout: 120_000 }, () => 
     const db = await start("/shop", { vip: "/db.shop:5432" });
     expect(await db.find("db")).toEqual([await db.sh("/bin/busybox hostname -i")]);
     expect(await shop.find("db")).toEqual(["198.18.240.2"]);
+  });
+
+  test("an internal network resolves the cluster's names, and passes no other query on", async () => {
+    const jailed = await start("/shop", { label: "provision.networks=internal:jail" });
+    expect(await jailed.find("db")).toEqual(["198.18.240.2"]);
+    expect(await jailed.find("leader.mesos")).toEqual(["192.0.2.1"]);
+    expect([await jailed.find("node1"), await jailed.find("www.app")]).toEqual([[], []]);
   });
 
   test("a container starts only once its group's new name resolves, and running containers get the name too", async () => {

@@ -1,24 +1,41 @@
 import { expect, test } from "vitest";
 import {
-  freeSubnets,
-  groupNetworkName,
   ownNamesOf,
+  routedNetworkName,
+  standaloneNetworkName,
 } from "../../../../../src/scheduler/mesos/agent/docker/plan-group-network.ts";
 
-test.each<[string, string[], number[]]>([
-  ["a default route", ["default via 198.19.0.1 dev eth0", "128.0.0.0/1 dev tun0"], [0, 1, 2, 3]],
-  ["another group's bridge", ["198.19.0.0/24 dev br-0 proto kernel src 198.19.0.1 linkdown"], [1, 2, 3]],
-  ["a route to one host", ["198.19.1.7 via 10.0.0.1 dev eth0", "blackhole 198.19.3.128/25"], [0, 2]],
-  ["a route to a larger network", ["198.18.0.0/15 dev tun0"], []],
-])("a group gets only a subnet that the host does not use (host: %s)", (_, routes, free) => {
-  expect([...freeSubnets("198.19.0.0/22", routes)]).toEqual(free.map((n) => `198.19.${n}.0`));
+const nameOn = (networks?: string, index = 0) => {
+  const parameters = networks ? [{ key: "label", value: `provision.networks=${networks}` }] : [];
+  const docker = { image: "i", parameters, group_network: { group: "/shop", names: [] } };
+  return routedNetworkName(
+    { name: "db.shop", container: { type: "DOCKER", docker } },
+    "10.208.0.0/18",
+    index,
+  );
+};
+
+test("a group without networks keeps its Docker network's name, by which leases are stored", () => {
+  expect(nameOn()).toBe("provision-6a2b42b0273e_shop_");
+});
+
+test("each set of networks has its own Docker networks, and only an internal one has the rules' prefix", () => {
+  const names = [
+    nameOn(),
+    nameOn(undefined, 1),
+    nameOn("back"),
+    nameOn("back,front"),
+    nameOn("internal:jail"),
+  ];
+  expect(new Set(names).size).toBe(5);
+  expect(names.filter((name) => /^provision-fffff[0-9a-f]{7}_shop_$/.test(name))).toEqual(names.slice(-1));
 });
 
 test("the groups /a.b and /b/a get different networks, although both have the DNS name a.b", () => {
   const [dotted, nested] = ["/a.b", "/b/a"].map((group) =>
-    groupNetworkName(
+    standaloneNetworkName(
       { container: { type: "DOCKER", docker: { image: "i", group_network: { group, names: [] } } } },
-      { owner: "agent", hasDnsServer: true },
+      "agent",
     ),
   );
   expect(dotted).toMatch(/^provision-[0-9a-f]{12}_a\.b$/);
