@@ -109,7 +109,7 @@ describe.skipIf(because(whyNoCompose))("the routed network", { concurrent: false
 
   test("a database keeps its real address through a crash and a release", async () => {
     const address = await resolve("db");
-    expect(await inApp("/net/db", "ip", "-4", "address")).toContain(`${address}/24`);
+    expect(await inApp("/net/db", "ip", "-4", "address")).toContain(`${address}/26`);
     const [{ id, host }] = await tasksOf("/net/db");
     await shell(host, `docker kill $(docker ps -q --filter ancestor=${example.env.REGISTRY}/redis:7)`);
     await expect

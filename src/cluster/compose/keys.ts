@@ -76,7 +76,7 @@ export const serviceKeys: readonly KeyRow[] = [
   [
     below("networks.*", "interface_name driver_opts priority gw_priority"),
     "warning",
-    "ignored: a container has one network",
+    "ignored: a container has one interface",
   ],
   [
     "external_links",
@@ -279,17 +279,17 @@ export const topLevelKeys: readonly KeyRow[] = [
   [
     "networks.*.name networks.*.driver",
     "limited",
-    "a project has one network; several networks or another driver than `bridge` and `overlay` get a warning",
+    "services reach each other only on a [shared network](network.md#compose-networks); a `name` that another project has needs `x-provision.admit`; another driver than `bridge` and `overlay` gets a warning",
   ],
   [
     "networks.*.internal",
-    "warning",
-    "ignored: containers can open connections to the outside; restrict that in your firewall",
+    "works",
+    "a service whose networks are all internal reaches nothing else, and cannot have `ports`",
   ],
   [
     "networks.*.external",
-    "warning",
-    "ignored: projects do not share bare names; use full service names, such as db.shop.vip.mesos, and x-provision.hosts instead of a shared proxy",
+    "limited",
+    "projects do not share networks; a service on one is rejected unless it sets `x-provision.admit`",
   ],
   [
     below("networks.*", "ipam driver_opts enable_ipv4 enable_ipv6 attachable"),

@@ -110,7 +110,12 @@ export interface Model {
   readonly [key: string]: unknown;
   readonly name: string;
   readonly services: Named<Service>;
-  readonly networks?: Named<{ readonly driver?: string }>;
+  readonly networks?: Named<{
+    readonly name?: string;
+    readonly driver?: string;
+    readonly internal?: boolean;
+    readonly external?: boolean;
+  }>;
   readonly volumes?: Named<VolumeDefinition>;
   readonly secrets?: Named<FileSource>;
   readonly configs?: Named<FileSource>;

@@ -85,6 +85,7 @@ const serviceSettings = projectSettings
         ),
     ),
     admit: listOf(z.string().refine(isAdmittable, 'must be the ID of a project, such as /shop, or "*"')),
+    linkLocal: flag,
     canary,
     database: z.literal(databaseEngine, `must be ${databaseEngine}`),
     autoscale,

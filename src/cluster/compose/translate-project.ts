@@ -173,10 +173,7 @@ function contextOf(
   };
 }
 
-function projectProblems(
-  { model, directory }: Project,
-  contexts: readonly ServiceContext[],
-): readonly Problem[] {
+function projectProblems({ directory }: Project, contexts: readonly ServiceContext[]): readonly Problem[] {
   const error = (key: string, text: string): Problem => ({ severity: "error", key, text });
   const sources = contexts
     .flatMap(({ service }) => service.volumes ?? [])
@@ -185,7 +182,6 @@ function projectProblems(
     .flatMap(({ settings }) => settings.data ?? [])
     .filter((path) => !sources.some(({ source = "" }) => isInside(source, resolve(directory, path))));
   const clashes = [...Map.groupBy(contexts, ({ appId }) => appId)].filter(([, same]) => same.length > 1);
-  const isolation = "the networks do not isolate services: all of them can reach each other";
   return [
     // Deploying an empty group would destroy all of the project's apps.
     ...(contexts.length === 0
@@ -204,8 +200,5 @@ function projectProblems(
         text: `no enabled service mounts ${path}`,
       }),
     ),
-    ...(Object.keys(model.networks ?? {}).length > 1
-      ? [{ severity: "warning", key: "networks", text: isolation } as const]
-      : []),
   ];
 }

@@ -3,7 +3,13 @@ import { composeServiceLabel } from "../../compose-service-label.ts";
 import { databaseLabel } from "../../databases.ts";
 import { initializedLabel } from "../../mesos/protocol/database-init.ts";
 import { previewLabel } from "../../preview-label.ts";
-import { admitLabel, endpointModeLabel, serviceNamesLabel } from "../../service-network.ts";
+import {
+  admitLabel,
+  endpointModeLabel,
+  linkLocalLabel,
+  namedNetworksLabel,
+  serviceNamesLabel,
+} from "../../service-network.ts";
 import { backupLabels } from "./backup-labels.ts";
 import { pinLabel } from "./host-paths.ts";
 import { sharedLabel } from "./host-volumes.ts";
@@ -14,6 +20,7 @@ const distinctiveLabels: readonly string[] = [
   "PROVISION_METRICS_PATH",
   "PROVISION_METRICS_PORT",
   initializedLabel,
+  linkLocalLabel,
   sharedLabel,
   pinLabel,
 ];
@@ -24,6 +31,7 @@ export const appLabels: readonly string[] = [
   composeServiceLabel,
   databaseLabel,
   endpointModeLabel,
+  namedNetworksLabel,
   previewLabel,
   serviceNamesLabel,
 ];
