@@ -53,7 +53,7 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
     await expectData();
   });
 
-  test("a second deployment under another project name has its own database, port and HTTPS host name", async () => {
+  test("a second deployment under another project name has its own database and HTTPS host name", async () => {
     writeFileSync(inProject("second.env"), "POSTGRES_PASSWORD=a-second-password\n");
     writeFileSync(inProject("second.yml"), "services: {nginx: {x-provision: {hosts: [words.test]}}}\n");
     const output = await deploy(
@@ -63,12 +63,14 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
       inProject("second.env"),
     );
     expect(output).toContain("/wordcount/nginx uses port 8000");
-    const [named, byPort] = urlsIn(output);
-    expect([named, await json(`${byPort}/texts`)]).toEqual(["https://words.test", []]);
+    expect(urlsIn(output)).toEqual(["https://words.test"]);
     const tls = ["--cacert", join(example.directory, "site.pem")];
-    const dns = ["--noproxy", "*", "--resolve", `words.test:443:${new URL(byPort).hostname}`];
-    await runProgram("curl", ["--fail", ...tls, ...dns, "--data", "two words", `${named}/texts`]);
-    await expect.poll(() => json(`${byPort}/texts`)).toEqual([{ id: 1, words: 2 }]);
+    const dns = ["--noproxy", "*", "--resolve", `words.test:443:${new URL(url).hostname}`];
+    const texts = async (...options: string[]) =>
+      JSON.parse(await runProgram("curl", ["--fail", ...tls, ...dns, ...options, "https://words.test/texts"]));
+    expect(await texts()).toEqual([]);
+    await texts("--data", "two words");
+    await expect.poll(() => texts()).toEqual([{ id: 1, words: 2 }]);
     expect(await json(`${url}/texts`)).toEqual([{ id: 1, words: 3 }]);
   });
 

@@ -4,7 +4,7 @@ services:
     image: ${REGISTRY}/rabbitmq:${TAG}
     restart: unless-stopped
     ports:
-      - "5672:5672"
+      - "0.0.0.0:5672:5672"
       - "15672:15672"
     environment:
       RABBITMQ_DEFAULT_USER: orders
