@@ -154,6 +154,8 @@ function filesOf(play: Play, cluster: Cluster, host: string): string {
   for (const task of roles.flatMap((role) => [...tasksOf(role.tasks)])) {
     const destination = argument(task, "dest");
     if (destination === undefined || !["template", "copy"].includes(task.module)) continue;
+    // These need the hosts' keys. cluster-network/mesh.integration.test.ts covers them.
+    if (task.span.file.startsWith(join(root, "roles/cluster-network"))) continue;
     for (const context of loopContexts(task, base)) {
       if (!task.when.every(({ expression, span }) => evaluateCondition(expression, span, context))) continue;
       const path = renderToString(destination, context);
