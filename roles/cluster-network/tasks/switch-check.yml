@@ -29,4 +29,9 @@
 
 - name: Check the connections between projects
   include_tasks: switch-isolation.yml
+  vars:
+    # A new master has no Marathon yet.
+    provision_switch_master: >-
+      {{ groups["mesos_masters"] | map("extract", hostvars) | selectattr("provision_switch_host", "defined")
+      | selectattr("provision_switch_host.hasDaemons") | map(attribute="inventory_hostname") | first | default(groups["mesos_masters"][0]) }}
   when: provision_switch_was_open and cluster_isolate_projects | bool

@@ -1,20 +1,15 @@
-- import_tasks: switch-marathon.yml
-
 - check_mode: false
   any_errors_fatal: true
   module_defaults: {command: {expand_argument_vars: false}}
-  when: provision_switch_marathon.host != ""
   block:
+    - import_tasks: switch-marathon.yml
+
     - name: Read the apps and jobs
       uri:
-        url: "{{ provision_switch_marathon.url }}{{ item }}"
-        client_cert: "{{ provision_switch_marathon.certificate or omit }}"
-        headers: "{{ provision_switch_marathon.headers }}"
-        validate_certs: false
-        use_proxy: false
-        use_netrc: false
+        url: "{{ provision_switch_url }}{{ item }}"
+      module_defaults: {uri: "{{ provision_switch_request }}"}
       loop: ["/v2/apps?embed=apps.tasks", /v1/jobs]
-      delegate_to: "{{ provision_switch_marathon.host }}"
+      delegate_to: "{{ provision_switch_master }}"
       run_once: true
       register: provision_switch_workloads
       failed_when: false
@@ -24,7 +19,7 @@
       assert:
         that: provision_switch_workloads.results[0].status == 200 and provision_switch_workloads.results[1].status in [200, 404]
         fail_msg: |-
-          Marathon on {{ provision_switch_marathon.host }} does not list the apps, so the run cannot tell which connections isolation would block
+          Marathon on {{ provision_switch_master }} does not list the apps, so the run cannot tell which connections isolation would block
           fix: run provision doctor. To repair the cluster first, run once with -e cluster_isolate_projects=false
         quiet: true
       run_once: true
@@ -52,7 +47,7 @@
               "peers": ansible_play_hosts | map("extract", hostvars) | map(attribute="provision_switch_peers.stdout_lines", default=[]) | flatten}
               | to_json }}
             read_only: true
-          delegate_to: "{{ provision_switch_marathon.host }}"
+          delegate_to: "{{ provision_switch_master }}"
           run_once: true
           register: provision_switch_conflicts
 

@@ -1,35 +1,21 @@
-# Sets provision_switch_marathon to the host and the uri arguments with which a task reaches Marathon as it runs now.
+# Sets provision_switch_request to the uri arguments that reach Marathon on provision_switch_master, as it is configured now.
 - run_once: true
-  vars:
-    provision_switch_masters: "{{ groups['mesos_masters'] | select('in', ansible_play_hosts) | list or groups['mesos_masters'] }}"
+  delegate_to: "{{ provision_switch_master }}"
+  no_log: true
   block:
-    - name: Locate a master's Marathon
+    - name: Read Marathon's URL and password
       command:
-        argv: [sh, -c, "[ -e /etc/systemd/system/marathon.service ] || exit 0\n{{ lookup('file', role_path ~ '/../scheduler-runtime/files/urls.sh') }}", sh, 127.0.0.1]
+        argv: [sh, -c, "{{ lookup('file', role_path ~ '/../scheduler-runtime/files/urls.sh') }}\nvalue marathon/conf/http_credentials ''", sh, 127.0.0.1]
         read_only: true
-      delegate_to: "{{ item }}"
-      loop: "{{ provision_switch_masters }}"
-      register: provision_switch_urls
+      register: provision_switch_found
       check_mode: false
 
-    - name: Read Marathon's password
-      slurp:
-        src: /etc/marathon/conf/http_credentials
-      delegate_to: "{{ (provision_switch_urls.results | selectattr('stdout') | first | default({})).item | default(provision_switch_masters[0]) }}"
-      register: provision_switch_password
-      failed_when: false
-      no_log: true
-
-    - name: Choose a master
+    - name: Prepare the requests to Marathon
       vars:
-        provision_switch_found: "{{ provision_switch_urls.results | selectattr('stdout') | first | default({}) }}"
-        provision_switch_url: "{{ (provision_switch_found.stdout | default('{}') | from_json).marathon | default('') }}"
+        provision_switch_login: "{{ provision_switch_found.stdout_lines[1] | default('') | b64encode }}"
       set_fact:
-        provision_switch_marathon:
-          host: "{{ provision_switch_found.item | default('') }}"
-          url: "{{ provision_switch_url }}"
-          certificate: "{{ '/etc/provision/tls/host.pem' if provision_switch_url is match('https:') else '' }}"
-          headers: >-
-            {{ {"Authorization": "Basic " ~ provision_switch_password.content | b64decode | trim | b64encode}
-            if provision_switch_password.content is defined else {} }}
-      no_log: true
+        provision_switch_url: "{{ (provision_switch_found.stdout_lines[0] | from_json).marathon }}"
+        provision_switch_request: >-
+          {{ {"validate_certs": false, "use_proxy": false, "use_netrc": false}
+          | combine({"client_cert": "/etc/provision/tls/host.pem"} if '"https:' in provision_switch_found.stdout_lines[0]
+          else {"headers": {"Authorization": "Basic " ~ provision_switch_login}} if provision_switch_login else {}) }}

@@ -9,19 +9,14 @@
 
 - when: provision_mesh_hosts | difference(ansible_play_hosts) | length == 0
   any_errors_fatal: true
-  module_defaults:
-    uri:
-      client_cert: "{{ provision_switch_marathon.certificate or omit }}"
-      headers: "{{ provision_switch_marathon.headers }}"
-      validate_certs: false
-      use_proxy: false
-      use_netrc: false
   vars:
-    provision_switch_route: "{{ provision_switch_marathon.url }}/v2/network-move?pool={{ provision_mesh_pool }}"
+    provision_switch_master: "{{ groups['mesos_masters'][0] }}"
+    provision_switch_route: "{{ provision_switch_url }}/v2/network-move?pool={{ provision_mesh_pool }}"
   block:
     - import_tasks: switch-marathon.yml
 
-    - when: inventory_hostname == provision_switch_marathon.host
+    - when: inventory_hostname == provision_switch_master
+      module_defaults: {uri: "{{ provision_switch_request }}"}
       block:
         - name: List the projects that are not on the routed network
           uri:
