@@ -1,10 +1,19 @@
 /** Arithmetic on IPv4 addresses and networks in CIDR notation. */
 import { isIPv4 } from "node:net";
 
-const numberOf = (address: string): number =>
-  Buffer.from(address.split(/[./]/, 4).map(Number)).readUInt32BE();
+/** Avoids a Buffer, because the bridge calls it several times for each container whenever an app changes. */
+function numberOf(address: string): number {
+  let [number, byte] = [0, 0];
+  for (const character of address) {
+    if (character === "/") break;
+    if (character === ".") [number, byte] = [(number + byte) * 256, 0];
+    else byte = byte * 10 + Number(character);
+  }
+  return number + byte;
+}
 
-export const sizeOf = (network: string): number => 2 ** (32 - Number(network.split("/")[1]));
+export const sizeOf = (network: string): number =>
+  2 ** (32 - Number(network.slice(network.indexOf("/") + 1)));
 
 export function addressAt(network: string, offset: number): string {
   const bytes = Buffer.alloc(4);
