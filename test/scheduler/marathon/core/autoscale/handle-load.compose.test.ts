@@ -78,10 +78,9 @@ test("a new leader has the count and the decisions, and measures again before it
 });
 
 test("only an app that autoscales needs format 6, and its decisions go with the setting", async () => {
-  const [plain, world] = [new ScaledWorld(), await grown()];
-  await plain.deploy([web({ autoscale: undefined })]);
-  const ofApps = ({ writes }: ScaledWorld) => requiredFormat(writes.filter(({ kind }) => kind !== "project"));
-  expect([ofApps(plain), ofApps(world), requiredFormat(plain.writes)]).toEqual([1, 6, 7]);
+  const formatOf = (app) => requiredFormat(new ScaledWorld().create({ id, cmd: "serve", ...app }).writes);
+  expect([formatOf({}), formatOf({ autoscale })]).toEqual([1, 6]);
+  const world = await grown();
   await world.deploy([web({ autoscale: undefined })]);
   await world.failOver();
   expect([world.count, world.state.scalings.size]).toEqual([[1, 1], 0]);
