@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { ProvisionError } from "../../base/errors/errors.ts";
 import { ProgramFailed, runProgram } from "../../base/process/run-program.ts";
+import { isOwnUser } from "../../base/process/socket-owner.ts";
 import { startTimer } from "../../base/time/timers.ts";
 import { hostHeaderGuard } from "../operations/access/tunnel-hostnames.ts";
 import { repository } from "../services/registry.ts";
@@ -21,8 +22,9 @@ export async function pushImage(
 ): Promise<number | undefined> {
   const sockets: Socket[] = [];
   const unreachable = new AbortController();
-  const server = createServer({ noDelay: true }, (socket) => {
+  const server = createServer({ noDelay: true }, async (socket) => {
     sockets.push(socket.on("error", () => socket.destroy()));
+    if (!(await isOwnUser(socket))) return void socket.destroy();
     upload.dial().then(
       (remote) => {
         if (socket.destroyed) return void remote.destroy();

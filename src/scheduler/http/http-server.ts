@@ -1,5 +1,6 @@
 import { createServer as createNodeServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
+import { type Admit, otherUserMessage } from "../../base/process/socket-owner.ts";
 import { startInterval } from "../../base/time/timers.ts";
 import { AuditLog } from "./access/audit.ts";
 import {
@@ -88,6 +89,8 @@ export interface ServerOptions extends AuthOptions {
   readonly routes: readonly Route[];
   /** Unless this is true, users with the `framework` right are denied before any route or proxy sees their request. */
   readonly admitsFrameworks?: boolean;
+  /** A connection that it does not admit gets 403 for every request. */
+  readonly admit?: Admit | undefined;
   readonly pages?: OriginPolicy;
   /** Route as libprocess does: `/state` serves `/state/x` if no route matches better. */
   readonly takesLongerPaths?: boolean;
@@ -166,6 +169,7 @@ export function createServer(options: ServerOptions): HttpServer {
     routes,
     held,
     turns: new RequestScheduler(),
+    admitted: new WeakMap(),
     isOnNetwork: false,
     isClosing: () => !node.listening,
     audit: new AuditLog((line) => options.log?.(line)),
@@ -235,6 +239,7 @@ interface ServerContext {
   readonly backlog: StreamBacklog;
   readonly audit: AuditLog;
   readonly isClosing: () => boolean;
+  readonly admitted: WeakMap<Socket, Promise<boolean>>;
   /** True if the server is reachable from other hosts, not only over loopback. */
   isOnNetwork: boolean;
 }
@@ -320,7 +325,9 @@ function errorResponse(error: unknown): HttpResponse {
 }
 
 async function handleRequest(serving: ServerContext, request: HttpRequest): Promise<HttpResponse> {
-  const { pages = {} } = serving.options;
+  const { pages = {}, admit } = serving.options;
+  if (admit && !(await serving.admitted.getOrInsertComputed(request.incoming.socket, admit)))
+    throw new HttpError({ status: 403, message: otherUserMessage });
   if (!isNonBrowserRequest(request)) rejectUnknownHost(request, pages, serving.isOnNetwork);
   const callback = jsonpCallbackOf(request, pages);
   if (callback !== undefined) return asJsonp(await route(serving, request), callback);

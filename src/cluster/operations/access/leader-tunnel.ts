@@ -6,6 +6,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { z } from "zod";
 import { isPlainTextPeer } from "../../../base/errors/system-error.ts";
+import { isOwnUser, otherUserMessage } from "../../../base/process/socket-owner.ts";
 import { stripControls } from "../../../base/text/strip-controls.ts";
 import { pause, startInterval, type Timer } from "../../../base/time/timers.ts";
 import type { HttpResponse } from "../../../provisioning/host-scripts/query.ts";
@@ -150,6 +151,8 @@ export class LeaderTunnel {
   async #serve(socket: Socket): Promise<void> {
     this.#sockets.add(socket);
     socket.on("close", () => this.#sockets.delete(socket)).on("error", () => socket.destroy());
+    if (!(await isOwnUser(socket)))
+      return void socket.resume().end(closingResponse("403 Forbidden", otherUserMessage));
     try {
       const upstream = await this.#dialNextLeader();
       if (socket.destroyed) return void upstream.destroy();

@@ -1,4 +1,5 @@
 /** An agent's configuration, parsed from its flags. */
+import type { Admit } from "../../../base/process/socket-owner.ts";
 import type { Clock } from "../../../base/time/clock.ts";
 import type { HostTls } from "../../host-tls.ts";
 import type { LeaderSource, Log } from "../shared/coordination.ts";
@@ -10,6 +11,7 @@ import type { LogLimits } from "./sandbox/task-logs.ts";
 
 export interface AgentOptions {
   readonly bindIp: string;
+  readonly admit?: Admit;
   /** The port to listen on. 0 picks any free port. */
   readonly port: number;
   readonly ip: string;

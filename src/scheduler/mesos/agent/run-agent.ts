@@ -101,6 +101,7 @@ export async function runAgent(options: AgentOptions): Promise<RunningAgent> {
         tls,
       }),
     ],
+    admit: options.admit,
     takesLongerPaths: true,
     tls: tls && { host: tls, slavesMay: [] },
     pages: clusterOriginPolicy({

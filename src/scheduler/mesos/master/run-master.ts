@@ -1,4 +1,6 @@
 /** Starts a master: its HTTP server and its daemon. */
+
+import type { Admit } from "../../../base/process/socket-owner.ts";
 import { type Clock, type Random, systemClock } from "../../../base/time/clock.ts";
 import { withMesosAuthorization } from "../../console-routes/mesos-for-users.ts";
 import { ownAddress } from "../../console-routes/proxy-helpers.ts";
@@ -23,6 +25,7 @@ import { defaultMasterSettings, type MasterSettings } from "./master-settings.ts
 export interface MasterOptions {
   /** Address to listen on. */
   readonly bindIp: string;
+  readonly admit?: Admit;
   /** The port to listen on. 0 picks any free port. */
   readonly port: number;
   /** The address to advertise to other hosts. */
@@ -92,6 +95,7 @@ export async function runMaster(options: MasterOptions): Promise<RunningMaster> 
       ],
       (frameworkId) => frameworkIds.ownerOf(frameworkId),
     ),
+    admit: options.admit,
     admitsFrameworks: true,
     passwords: new PasswordAuthenticator({ realm: "Mesos", file: tls?.usersFile, log: options.log }),
     takesLongerPaths: true,

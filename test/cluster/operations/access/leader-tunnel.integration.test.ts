@@ -9,6 +9,8 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { type JumpHost, LeaderTunnel } from "../../../../src/cluster/operations/access/leader-tunnel.ts";
 import type { HttpRequest } from "../../../../src/provisioning/host-scripts/query.ts";
 import type { Frame, Session } from "../../../../src/provisioning/transport/session.ts";
+import { curlAsOtherUser, whyNoOtherUser } from "../../../support/other-user.ts";
+import { because } from "../../../support/skip-reasons.ts";
 
 afterEach(() => vi.restoreAllMocks().useRealTimers());
 
@@ -81,6 +83,17 @@ async function openTunnel({ leaderHangsUp = true, waitTimeoutMs = 0 } = {}) {
 
 const asks = (name: string): string => `${name} asks http://10.0.0.9:8080/v2/leader`;
 const enters = (name: string) => [`${name} is connected to`, `${name} ss -Hltn "sport = :8080"`, asks(name)];
+
+test.skipIf(because(whyNoOtherUser))(
+  "another local user is denied before a master is contacted",
+  async () => {
+    const { world, port } = await openTunnel();
+    expect(await curlAsOtherUser(`http://127.0.0.1:${port}/v2/apps`)).toMatch(
+      /only the local user who opened it.*\n403$/s,
+    );
+    expect(world.course).toEqual([]);
+  },
+);
 
 test("the leader is cached for a second, and logged when it changes", async () => {
   const { world, tunnel, visit } = await openTunnel();

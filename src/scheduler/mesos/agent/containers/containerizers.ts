@@ -174,10 +174,12 @@ const diskFullNote = (workDir: string): Promise<string | undefined> =>
     () => undefined,
   );
 
+/** Hosts that share a Docker daemon must not mistake each other's containers for their own. */
+export const dockerOwnerOf = (workDir: string): string => `${osHostname()}:${workDir}`;
+
 const dockerOptions = (options: AgentOptions, workDir: string): DockerOptions => ({
   docker: "docker",
-  // Hosts that share a Docker daemon must not mistake each other's containers for their own.
-  owner: `${osHostname()}:${workDir}`,
+  owner: dockerOwnerOf(workDir),
   cfsQuota: options.cgroups?.cfsQuota ?? false,
   agent: { hostname: options.hostname, ip: options.ip },
   pullTimeoutMs: 1_800_000,
