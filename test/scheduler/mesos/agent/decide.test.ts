@@ -285,7 +285,7 @@ test("an agent that the master shuts down kills all its tasks and registers as a
     attempt: 1,
     info,
     takes_messages: true,
-    link_version: 5,
+    link_version: 6,
     executors: [],
     reserved: [],
     tasks: [],

@@ -37,7 +37,12 @@ export interface PrepareOptions {
    * Set for a task with secrets: a private tmpfs directory for files that contain a secret, and the task's registry
    * credentials.
    */
-  readonly secrets?: { readonly directory: string; readonly logins: JsonObject | undefined };
+  readonly secrets?: {
+    readonly directory: string;
+    readonly logins: JsonObject | undefined;
+    /** True if the command or the Docker parameters contain a secret. */
+    readonly isInArguments: boolean;
+  };
 }
 
 export interface PreparedCommand extends SupervisedCommand {

@@ -1,18 +1,26 @@
 /** Adds secrets to a containerizer, which sees them as plain variables, host paths and registry logins. */
 
-import { chmodSync, chownSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { isJsonObject, type JsonObject } from "../../../../base/data/json.ts";
 import { parseJson } from "../../../../base/data/parse-json.ts";
 import { hasCode } from "../../../../base/errors/system-error.ts";
 import { mayAffectDockerClient } from "../../../../base/process/docker-client-env.ts";
+import { SecretMask } from "../../../../base/secrets/secret-mask.ts";
+import {
+  fillCommand,
+  fillContainer,
+  hasPlaceholder,
+  usesPlaceholders,
+} from "../../protocol/secret-placeholders.ts";
 import type { CommandInfo, Secret, SecretFile, TaskInfo, Volume } from "../../protocol/task.ts";
 import { bytesOf, describeSecret, secretsOf } from "../../protocol/task-secrets.ts";
 import type { AgentTask } from "../agent-state.ts";
 import { needsEnvFile } from "../docker/docker-command.ts";
 import { registryCredentialsIn } from "../docker/docker-image.ts";
 import type { ImageFiles } from "../docker/image-files.ts";
+import type { ContainerOutcome } from "../events.ts";
 import { linkIntoSandbox } from "../sandbox/sandbox-link.ts";
 import type { SecretDirectories } from "./secret-directories.ts";
 import type { ContainerDriver, PreparedCommand, PrepareOptions } from "./supervised-containerizer.ts";
@@ -40,15 +48,18 @@ export const withSecrets = (driver: ContainerDriver, directories: SecretDirector
     const files = (): readonly string[] => secretFileTexts(task, directories);
     if (secretsOf({ ...task.info, container: undefined }).length === 0)
       return { ...driver.beside(task, framework, command), secrets: files };
-    const file = join(directories.pathOf(task.containerId), variablesFile);
-    const stored = variablesSchema.parse(parseJson(readFileSync(file, "utf8")));
+    const stored = readVariables(task, directories);
     const secrets = (): readonly string[] => [
       ...[...stored.task, ...stored.check].map(([, value]) => value),
       ...files(),
     ];
-    const info = { ...task.info, command: withValues(task.info.command, stored.task) };
-    return { ...driver.beside({ ...task, info }, framework, withValues(command, stored.check)), secrets };
+    const values = new Map(stored.task);
+    const info = { ...task.info, command: fillCommand(withValues(task.info.command, stored.task), values) };
+    const filled = fillCommand(withValues(command, stored.check), values);
+    return { ...driver.beside({ ...task, info }, framework, filled), secrets };
   },
+  explain: async (task, exit, signal) => masked(await driver.explain(task, exit, signal), task, directories),
+  salvage: async (task, signal) => masked(await driver.salvage(task, signal), task, directories),
   tidy(task) {
     try {
       driver.tidy(task);
@@ -57,6 +68,27 @@ export const withSecrets = (driver: ContainerDriver, directories: SecretDirector
     }
   },
 });
+
+const variablesPath = ({ containerId }: AgentTask, directories: SecretDirectories): string =>
+  join(directories.pathOf(containerId), variablesFile);
+
+const readVariables = (task: AgentTask, directories: SecretDirectories): Variables =>
+  variablesSchema.parse(parseJson(readFileSync(variablesPath(task, directories), "utf8")));
+
+/** Docker's errors quote its arguments. */
+const maskOf = ({ task }: Variables): SecretMask =>
+  new SecretMask(new Set(task.flatMap(([name, value]) => (hasPlaceholder(name) ? value : []))));
+
+function masked(
+  outcome: ContainerOutcome,
+  task: AgentTask,
+  directories: SecretDirectories,
+): ContainerOutcome {
+  // A reboot empties the tmpfs.
+  if (!outcome.problem || !usesPlaceholders(task.info) || !existsSync(variablesPath(task, directories)))
+    return outcome;
+  return { ...outcome, problem: maskOf(readVariables(task, directories)).hide(outcome.problem) };
+}
 
 /** A larger secret file is no password or key, and masking it would delay the agent. */
 const maxMaskedFileBytes = 16_384;
@@ -85,15 +117,20 @@ async function prepare(
   const volumes = (given.container?.volumes ?? []).map((volume, index) =>
     writeSecretFile(volume, join(directory, `file-${index}`)),
   );
-  const container = task.info.container && { ...task.info.container, volumes };
+  const values = new Map(variables.task);
+  const container = fillContainer(task.info.container && { ...task.info.container, volumes }, values);
   const config = given.container?.docker?.config;
   const command = await driver.prepare({
     ...preparation,
     task: {
       ...task,
-      info: { ...task.info, container, command: withValues(task.info.command, variables.task) },
+      info: {
+        ...task.info,
+        container,
+        command: fillCommand(withValues(task.info.command, variables.task), values),
+      },
     },
-    secrets: { directory, logins: config && registryLogins(config) },
+    secrets: { directory, logins: config && registryLogins(config), isInArguments: usesPlaceholders(given) },
   });
   for (const [index, { source, container_path: path }] of (given.container?.volumes ?? []).entries()) {
     if (source?.secret === undefined) continue;
@@ -102,7 +139,12 @@ async function prepare(
     else if (source.secret_file !== undefined) await restrictSecretFile(file, command.image);
   }
   if (task.kind !== "docker") chmodSync(directory, 0o711);
-  return command;
+  const rethrowMasked = (error: unknown): never => {
+    if (error instanceof Error) error.message = maskOf(variables).hide(error.message);
+    throw error;
+  };
+  const { finish } = command;
+  return { ...command, finish: finish && (() => finish().catch(rethrowMasked)) };
 }
 
 interface WrittenFile extends SecretFile {

@@ -1,13 +1,14 @@
 # Starts a created container, copies its output and exits with its status, as `docker start --attach` does.
 # That client takes 12 MiB for each container, and this takes about 1. Perl is essential on Debian and Ubuntu.
 # Arguments: Docker's socket, and the API path of a container without a terminal.
+# A third argument replaces the text of Docker's errors.
 use strict;
-my ( $path, $container ) = @ARGV;
+my ( $path, $container, $instead ) = @ARGV;
 
 # Uses the exit codes of `docker run`.
 sub fail {
     my ($reason) = @_;
-    print STDERR "docker: $reason\n";
+    print STDERR "docker: ", $instead // $reason, "\n";
     exit 127 if $reason =~ /container process.*(?:not found|no such file)/;
     exit 126 if $reason =~ /container process.*(?:permission denied|is a directory)/;
     exit 125;

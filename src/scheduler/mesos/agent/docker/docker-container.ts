@@ -202,9 +202,10 @@ async function prepare(
     attachCommand(client, containerId, info.container),
   ]);
   const { label, files } = (await kept?.inherit(task, inspected.id, signal)) ?? {};
+  const hidesErrors = preparation.secrets?.isInArguments === true;
   const run = {
     docker,
-    createsOnly: attach !== undefined || files !== undefined,
+    createsOnly: attach !== undefined || files !== undefined || hidesErrors,
     kept: label,
     // `docker ps` shows the name that a container was created from.
     image: files?.image === inspected.id ? undefined : files?.image,
@@ -242,11 +243,31 @@ async function prepare(
     logLimits: around.logLimits,
   };
   const start = attach ?? [docker, "start", "--attach", containerName(containerId)];
+  const steps = {
+    copy: files?.copy,
+    start: hidesErrors ? withoutErrors(start, attach, info) : start,
+    signal,
+  };
   return {
     ...command,
     image,
-    finish: files && (() => createWithFiles(command, { ...files, start, signal })),
+    finish: files || hidesErrors ? () => createWithFiles(command, steps) : undefined,
   };
+}
+
+/** Keeps Docker's errors, which quote its arguments, out of the sandbox. The task's status has them, masked. */
+function withoutErrors(
+  start: readonly string[],
+  attach: readonly string[] | undefined,
+  { container }: AgentTask["info"],
+): readonly string[] {
+  if (attach !== undefined)
+    return [...attach, "the container did not start; the task's status has the reason"];
+  // A terminal's output is all on stdout.
+  const hasTerminal = container?.docker?.parameters?.some(
+    ({ key, value }) => key === "tty" && value !== "false",
+  );
+  return hasTerminal ? ["/bin/sh", "-c", 'exec "$@" 2>/dev/null', "sh", ...start] : start;
 }
 
 /** Creates the container and fills it. Returns the command that only starts it. */
@@ -256,7 +277,11 @@ async function createWithFiles(
     copy,
     start,
     signal,
-  }: { copy(): Promise<void>; readonly start: readonly string[]; readonly signal: AbortSignal },
+  }: {
+    readonly copy: (() => Promise<void>) | undefined;
+    readonly start: readonly string[];
+    readonly signal: AbortSignal;
+  },
 ): Promise<SupervisedCommand> {
   const [docker = "", ...args] = command.argv;
   const { exitCode, stderr } = await runTool(docker, args, {
@@ -267,7 +292,7 @@ async function createWithFiles(
   // Without an exit code, the message would quote the arguments.
   if (exitCode !== 0)
     throw new Error(`docker create failed: ${exitCode === undefined ? "no result" : dockerErrorIn(stderr)}`);
-  await copy();
+  await copy?.();
   return { ...command, argv: start, afterward: undefined, env: clientEnvironment({}) };
 }
 

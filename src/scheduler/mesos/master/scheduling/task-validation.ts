@@ -5,12 +5,14 @@ import {
   supportsGroupNetworks,
   supportsOomOrder,
   supportsOwnExit,
+  supportsPlaceholders,
   supportsSecretArchives,
   supportsSecretFileSettings,
 } from "../../protocol/agent-link.ts";
 import { problemOfContainer, requiresTerminal } from "../../protocol/container-support.ts";
 import { reportsOwnExit } from "../../protocol/own-exit-label.ts";
 import { Resources } from "../../protocol/resources.ts";
+import { usesPlaceholders } from "../../protocol/secret-placeholders.ts";
 import { type TaskInfo, taskKey } from "../../protocol/task.ts";
 import { oomOrderLabel } from "../../protocol/task-limits.ts";
 import { problemOfSecrets, secretsOf } from "../../protocol/task-secrets.ts";
@@ -49,6 +51,8 @@ export function problemOfTask(target: LaunchTarget, info: TaskInfo): string | un
     return upgradeRequired(agent, "a memory limit above the reserved memory");
   if (!supportsGroupNetworks(agent.linkVersion) && usesGroupNetwork(info))
     return upgradeRequired(agent, "groupNetwork");
+  if (!supportsPlaceholders(agent.linkVersion) && usesPlaceholders(info))
+    return upgradeRequired(agent, "a secret inside a command");
   const unshareable = problemOfSharedVolumes(framework, agent, info);
   if (unshareable !== undefined) return unshareable;
   if (info.executor !== undefined)

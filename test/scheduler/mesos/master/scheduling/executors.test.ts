@@ -137,6 +137,26 @@ test.each([
 );
 
 test.each([
+  [5, 0, /older release that does not support a secret inside a command/],
+  [6, 1, /^$/],
+])(
+  "a task with a placeholder is launched only on an agent that substitutes it (protocol version: %d, launches: %d)",
+  (version, launches, message) => {
+    const { stage, offer } = masterWithOffer();
+    agentOf(stage).linkVersion = version;
+    const variables = [{ name: "{{secret:A}}", secret: { value: { data: "eA==" } } }];
+    const { executor: _, ...task } = executorTaskOn(offer, "t1");
+    stage.accept(
+      "f1",
+      [offer],
+      [{ ...task, command: { value: "x {{secret:A}}", environment: { variables } } }],
+    );
+    expect(statusesIn(stage.tape, "f1")[0]?.message ?? "").toMatch(message);
+    expect(launchesOf(stage)).toHaveLength(launches);
+  },
+);
+
+test.each([
   [4, 0, /older release that does not support uploaded files/],
   [5, 1, /^$/],
 ])(
