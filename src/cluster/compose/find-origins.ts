@@ -1,6 +1,6 @@
 /** Finds what only the text before interpolation shows: literals, substituted variables and the spelling of mounts. */
 import { posix } from "node:path";
-import { isJsonObject, type JsonValue } from "../../base/data/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../base/data/json.ts";
 import { variablesIn } from "../../scheduler/project-variables.ts";
 import type { Model, Origins, Project, WrittenMount } from "./project.ts";
 import {
@@ -14,7 +14,8 @@ import {
   sinceReplaced,
 } from "./read-sources.ts";
 import type { Compose } from "./run-compose.ts";
-import { exposedKeys, valueAt } from "./substitutions.ts";
+import { exposedKeys, isCredentialName, isPlainSetting, valueAt } from "./substitutions.ts";
+import { interpolate } from "./variables/interpolate.ts";
 
 interface Evaluated {
   readonly variables: Readonly<Record<string, string>>;
@@ -29,10 +30,45 @@ const joinedVariablesIn = (value: unknown): string[] =>
     .filter((word) => /[\w}]\$|\}[a-z]/i.test(word))
     .flatMap(variablesIn);
 
+/** These are stored as secrets, or never reach the cluster. */
+const privateKey = /^(?:environment|env_file|build|x-provision\.preview|x-(?!provision).*)$/;
+
+/** Returns the variables of a service's definition that may be secrets and end up in its app, with their keys. */
+const exposedVariablesIn = (keys: JsonObject): (readonly [key: string, variable: string])[] =>
+  Object.keys(keys)
+    .flatMap((key) =>
+      ["deploy", "x-provision"].includes(key)
+        ? Object.keys(objectOr(keys[key])).map((one) => `${key}.${one}`)
+        : key,
+    )
+    .filter((key) => !privateKey.test(key))
+    .flatMap((key) =>
+      [...new Set(variablesIn(valueAt(keys, key)))]
+        .filter((variable) => exposedKeys.includes(key) || isCredentialName(variable))
+        .map((variable) => [key, variable] as const),
+    );
+
+/** Returns the strings in a value. An entry of a map becomes `NAME=VALUE`, as in a Docker option. */
+function stringsIn(value: unknown): string[] {
+  if (Array.isArray(value)) return value.flatMap(stringsIn);
+  if (typeof value !== "object" || value === null) return [`${value}`];
+  return Object.entries(value).flatMap(([name, one]) => stringsIn(one).map((text) => `${name}=${text}`));
+}
+
+function writtenText(value: unknown, variables: Evaluated["variables"]): string {
+  const shown = Object.entries(variables).map(([variable, value]) => [
+    variable,
+    value === "" || isPlainSetting({ variable, value }) ? value : "\0",
+  ]);
+  return stringsIn(value)
+    .map((text) => interpolate(text, Object.fromEntries(shown)))
+    .join("\0");
+}
+
 export async function findOrigins(
   compose: Compose,
   model: Model,
-  sources: Pick<Sources, "layers" | "documents">,
+  sources: Sources,
 ): Promise<Pick<Project, "origins" | "variables"> | { error: string }> {
   const layers = sources.layers.filter(({ service }) => Object.hasOwn(model.services, service));
   const granted = [model.secrets, model.configs].flatMap((all = {}) =>
@@ -42,9 +78,13 @@ export async function findOrigins(
   for (const [scope, documents] of Map.groupBy(sources.documents, (one) => one.scope)) {
     const own = layers.filter((layer) => layer.scope === scope).map(({ keys }) => keys);
     const texts = own.flatMap((keys) => listOf(keys["volumes"]).flatMap(textsOf));
+    // A remote file may use any variable.
+    const known =
+      sources.unread.length > 0 ? sources.dotEnvs.flatMap(({ values }) => Object.keys(values)) : [];
     const names = [
+      ...known.filter(isCredentialName),
       ...granted,
-      ...variablesIn(own.map((keys) => exposedKeys.map((key) => valueAt(keys, key)))),
+      ...own.flatMap(exposedVariablesIn).map(([, variable]) => variable),
       ...variablesIn(documents.map(({ content }) => content["volumes"])),
     ];
     const result = await evaluate(compose, scope, { texts, names });
@@ -66,12 +106,10 @@ function originsOf(layers: readonly Layer[], scopes: ReadonlyMap<Scope, Evaluate
     listOf(keys["volumes"]).map((mount) => writtenMount(mount, scopes.get(scope)?.texts)),
   );
   const substitutions = layers.flatMap(({ keys, scope }) =>
-    exposedKeys.flatMap((key) => {
-      const joined = joinedVariablesIn(valueAt(keys, key));
-      return [...new Set(variablesIn(valueAt(keys, key)))].flatMap((variable) => {
-        const value = scopes.get(scope)?.variables[variable];
-        return value ? [{ key, variable, value, isJoined: joined.includes(variable) }] : [];
-      });
+    exposedVariablesIn(keys).flatMap(([key, variable]) => {
+      const [template, variables] = [valueAt(keys, key), scopes.get(scope)?.variables ?? {}];
+      const [value, isJoined] = [variables[variable], joinedVariablesIn(template).includes(variable)];
+      return value ? [{ key, variable, value, isJoined, written: writtenText(template, variables) }] : [];
     }),
   );
   return {

@@ -131,7 +131,7 @@ export interface Origins {
   readonly hasShortPorts: boolean;
 }
 
-/** A variable's use in a key that stays visible in the app's definition. */
+/** A variable's use in a key that becomes part of the app's definition. */
 export interface Substitution {
   /** Such as `command` or `deploy.labels`. */
   readonly key: string;
@@ -139,6 +139,8 @@ export interface Substitution {
   readonly value: string;
   /** True if the value may touch other text, as in `-p${PASSWORD}`. */
   readonly isJoined: boolean;
+  /** The key's strings as the file has them, with plain settings substituted and NUL for each other value. */
+  readonly written: string;
 }
 
 export interface WrittenMount {

@@ -1,56 +1,46 @@
-/** Reports and masks the values that Compose substitutes into the visible parts of an app. Pure. */
+/** Classifies and masks the values that Compose substitutes into a service. Pure. */
+import { hideUrlPasswords } from "../../base/secrets/hide-url-passwords.ts";
 import { SecretMask } from "../../base/secrets/secret-mask.ts";
-import type { Project } from "./project.ts";
+import type { Project, Substitution } from "./project.ts";
 import type { ServiceContext } from "./translation.ts";
 
-const commandKeys = ["command", "entrypoint", "healthcheck"];
-/** The keys that are shown in plans and by `convert`, and into which people substitute secrets. */
-export const exposedKeys: readonly string[] = [
-  ...commandKeys,
-  "labels",
-  "annotations",
-  "logging",
-  "deploy.labels",
-  "x-provision.labels",
-];
+/** The keys whose secrets the agent substitutes. */
+export const agentKeys: readonly string[] = "command entrypoint healthcheck labels annotations logging".split(
+  " ",
+);
+/** The keys in which any variable may be a secret. In all others, only its name says so. */
+export const exposedKeys: readonly string[] = [...agentKeys, "deploy.labels", "x-provision.labels"];
+
+export type Variable = Pick<Substitution, "variable" | "value">;
 
 /** `key` may be a path, such as `deploy.labels`. */
 export const valueAt = (service: object, key: string): unknown =>
   key.split(".").reduce<unknown>((at, name) => (at as Record<string, unknown> | undefined)?.[name], service);
 
-/** True for a name or an address, such as `POSTGRES_USER=shop`. */
-const isPlainSetting = (variable: string, value: string): boolean =>
+/** True for a name, an address, a small number or a boolean, such as `POSTGRES_USER=shop`. */
+export const isPlainSetting = ({ variable, value }: Variable): boolean =>
   variable === "COMPOSE_PROJECT_NAME" ||
-  (/(?:^|_)(?:USER|USERNAME|DB|DATABASE|NAME|HOST|HOSTNAME|DOMAIN|SUBDOMAIN|PORT)$/i.test(variable) &&
-    !/pass|pw|secret|token|key|auth/i.test(variable) &&
-    /^[\w.-]+$/.test(value));
+  (!/pass|pw|secret|token|key|auth/i.test(variable) &&
+    (/^(?:\d{1,3}|true|false)$/.test(value) ||
+      (/(?:^|_)(?:USER|USERNAME|DB|DATABASE|NAME|HOST|HOSTNAME|DOMAIN|SUBDOMAIN|PORT)$/i.test(variable) &&
+        /^[\w.-]+$/.test(value))));
+
+/** Stricter than `looksSecret`, because a deploy may be refused for it: `KEYCLOAK_VERSION` and `PWD` do not count. */
+export const isCredentialName = (variable: string): boolean =>
+  /(?:(?<!BY)PASS(?:WORD|WD|PHRASE)?|_PWD?|SECRET|TOKEN|(?<!PUBLIC)_KEY(?:_BASE)?|APIKEY)$/i.test(variable);
+
+export const isCredential = ({ variable, value }: Variable): boolean =>
+  value !== "" && (isCredentialName(variable) || hideUrlPasswords(value) !== value);
 
 /** Compose splits a command into words after it has substituted. */
-const piecesOf = (value: string): string[] => value.split(/[\s'"\\]+/).filter((piece) => piece !== "");
-
-export function warnOfSubstitutions({ project, name, service, warn }: ServiceContext): void {
-  for (const { key, variable, value } of project.origins[name]?.substitutions ?? []) {
-    // An override file may have replaced the text that used the variable.
-    const text = JSON.stringify(valueAt(service, key) ?? "");
-    if (isPlainSetting(variable, value) || !piecesOf(value).some((piece) => text.includes(piece))) continue;
-    const isCommand =
-      commandKeys.includes(key) ||
-      Object.entries(valueAt(service, key) ?? {}).some(
-        ([label, command]) => /^PROVISION_.*_COMMAND$/.test(label) && `${command}`.includes(value),
-      );
-    const fix = isCommand
-      ? `; if it is secret, pass it in environment and let a shell expand $$${variable}`
-      : "";
-    warn(key, `the value of ${variable} is stored in the app's definition, not as a secret${fix}`);
-  }
-}
+export const piecesOf = (value: string): string[] => value.split(/[\s'"\\]+/).filter((piece) => piece !== "");
 
 /** Returns a function that hides the values that Compose substituted into the project's apps. */
 export function projectMask({ variables, origins, model }: Project): (text: string) => string {
   const substitutions = Object.values(origins).flatMap((one) => one.substitutions ?? []);
-  const formsOf = (some: readonly { variable: string; value: string }[]): string[] =>
+  const formsOf = (some: readonly Variable[]): string[] =>
     some
-      .filter(({ variable, value }) => !isPlainSetting(variable, value))
+      .filter((one) => !isPlainSetting(one))
       .flatMap(({ value }) => [value, ...piecesOf(value)])
       .filter((value) => value !== model.name);
   const others = Object.entries(variables).map(([variable, value]) => ({ variable, value }));

@@ -7,6 +7,7 @@ import type { AppSpec } from "../../scheduler/marathon/model/app.ts";
 import { idErrors } from "../../scheduler/marathon/model/path-id.ts";
 import { buildSpecOf } from "../images/build-spec.ts";
 import { keyProblems } from "./check-keys.ts";
+import { concealSecrets } from "./conceal-secrets.ts";
 import { translateDatabase } from "./database/translate-database.ts";
 import { isInside, planStorage } from "./plan-storage.ts";
 import { type Model, type Project, runsToCompletion, type Service } from "./project.ts";
@@ -51,7 +52,7 @@ export function translateProject(project: Project, facts: Facts): Translation {
   const ports = translatePorts(contexts, storage);
   const specs = new Map<string, AppSpec>();
   const apps = contexts.map((context) => {
-    const app = translateService(context, { contexts, storage, ports });
+    const app = concealSecrets(context, translateService(context, { contexts, storage, ports }));
     const secrets = collected.secrets.get(context.name);
     const whole = secrets?.size ? { ...app, secrets: Object.fromEntries(secrets) } : app;
     const spec = validateTranslatedApp(context, whole);

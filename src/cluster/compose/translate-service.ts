@@ -5,7 +5,7 @@ import type { JsonObject } from "../../base/data/json.ts";
 import { composeServiceLabel } from "../../scheduler/compose-service-label.ts";
 import type { PlannedMount } from "./plan-storage.ts";
 import { replicasOf, runsToCompletion } from "./project.ts";
-import { literalsOf, valueAt, warnOfSubstitutions } from "./substitutions.ts";
+import { literalsOf, valueAt } from "./substitutions.ts";
 import {
   healthCheckOf,
   ownsData,
@@ -43,7 +43,6 @@ export function translateService(
   if (check === undefined && service.healthcheck !== undefined && healthCheckOf(context) !== undefined)
     context.warn("healthcheck", "ignored: the deployment waits for this service's exit code");
   const portConflict = usesHost || udp.length > 0 ? "its fixed ports" : undefined;
-  warnOfSubstitutions(context);
   const hasData = ownsData(context, storage);
   const network = translateNetwork(
     context,

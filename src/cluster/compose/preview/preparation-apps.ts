@@ -52,8 +52,11 @@ export function planPreparation(
   const offline = servers.flatMap<JsonObject>((app) => {
     const database = databases.get(serviceOf(app));
     if (database === undefined || ![...mountedVolumes([app])].some((name) => restored.has(name))) return [];
+    // The app's own arguments have placeholders in place of secrets.
+    const args = listOf(app["args"]).map(String);
+    const words = [...[...database.entrypoint, ...database.command].slice(0, -args.length), ...args];
     // MariaDB's entrypoint may start a server of its own, which would be taken for the real one.
-    const server = [...(database.engine === "postgres" ? database.entrypoint : []), ...database.command];
+    const server = words.slice(database.engine === "postgres" ? 0 : database.entrypoint.length);
     return withoutNetwork(
       oneShotOf(app, [databaseScripts[database.engine], "prepare", ...server.filter(Boolean)]),
     );

@@ -1,4 +1,5 @@
 /** Recovers the variables of a release that stored none, from the values that its services run with. Pure. */
+import { hasPlaceholder } from "../../../scheduler/mesos/protocol/secret-placeholders.ts";
 import {
   type DeployedService,
   interpolated,
@@ -76,7 +77,9 @@ function evidenceOf({ sources, templates, deployed }: Recovery): readonly Eviden
       ...Object.entries(own.files).flatMap(([path, { template }]) =>
         pair(template, service.files[path], true),
       ),
-      ...pair(listOf(last("command")).join(" "), service.command, false),
+      ...(hasPlaceholder(service.command)
+        ? []
+        : pair(listOf(last("command")).join(" "), service.command, false)),
       ...(last("build") === undefined ? pair(`${last("image")}`, service.image, false) : []),
     ];
   });

@@ -43,9 +43,9 @@ services:
     expect(code).toBe(0);
     expect(text + errors).not.toContain("hunter");
     expect(JSON.parse(text).apps).toMatchObject([
-      { id: "/copy/db", args: ["serve", "--password", "********", "********"] },
+      { id: "/copy/db", args: ["serve", "--password", "{{secret:PASSWORD}}", "{{secret:PASSWORD.2}}"] },
     ]);
-    expect(errors).toMatch(/^warning: services\.db\.command: .*\$\$PASSWORD$/m);
+    expect(errors).not.toContain("PASSWORD");
   });
 
   test("masks and reports values in app labels, and those from an included project's .env", async () => {
@@ -62,19 +62,17 @@ services:
       "cache/compose.yml": "services: {cache: {image: a, command: serve $C}}",
       "cache/.env": "C=hunter4",
     });
-    expect(text).toContain("dump -p********");
+    expect(text).toContain("dump -p{{secret:A}}");
     expect(text + errors).not.toContain("hunter");
-    expect(errors.match(/\S+: the value of \w/g)).toEqual([
-      "services.cache.command: the value of C",
-      "services.db.deploy.labels: the value of A",
-      "services.db.x-provision.labels: the value of B",
+    expect(errors.match(/services\S+: .* the value of \w/g)).toEqual([
+      "services.db.x-provision.labels: every user who can read the app sees the value of B",
     ]);
   });
 
   test("masks a password that is an ordinary word only as a whole word, and shows a user name", async () => {
     const { text, errors } = await convert({
-      "compose.yml": "services: {a: {image: a, command: 'postgresql://$DB_USER:$DB_PASSWORD@db'}}",
-      ".env": "DB_USER=admin\nDB_PASSWORD=postgres",
+      "compose.yml": "services: {a: {image: a, deploy: {labels: {db: 'postgresql://$DB_USER:$LOGIN@db'}}}}",
+      ".env": "DB_USER=admin\nLOGIN=postgres",
     });
     expect(text).toContain("postgresql://admin:********@db");
     expect(errors).not.toContain("DB_USER");

@@ -244,6 +244,21 @@ test("a database is prepared without a network, and runs only for another servic
   ]);
 });
 
+test("a replaced password in a database's command stays out of the app that prepares it", () => {
+  const [old, databasePassword] = ["production-1234", "0wn-password-5678"];
+  const db = postgres({ POSTGRES_PASSWORD: old }, { command: ["postgres", "-c", `app.login=${old}`] });
+  const { result } = translate({ db }, { spec: { ...withData, databasePassword } });
+  const { apps } = planPreparation(result, new Set(["pg"]), databasePassword);
+  expect(JSON.stringify(apps)).not.toMatch(/production-1234|0wn-password/);
+  expect(apps.at(-1).args.slice(3, 7)).toEqual([
+    "/start",
+    "postgres",
+    "-c",
+    "app.login={{secret:PROVISION_DB_PASSWORD}}",
+  ]);
+  expect(apps.at(-1).env["{{secret:PROVISION_DB_PASSWORD}}"]).toHaveProperty("secret");
+});
+
 test("a built image that declares a volume gets a warning, because the volume may hide its code", () => {
   const build = { context: "/shop" };
   const services = { web: { build }, pulled: {}, db: { ...postgres({ POSTGRES_PASSWORD: "x" }), build } };
