@@ -20,6 +20,7 @@ import { WireError } from "../../scheduler/mesos/protocol/wire.ts";
 import { fixedLeader, soleMaster } from "../../scheduler/mesos/shared/coordination.ts";
 import { makePrivateDirectory } from "../../scheduler/private-directory.ts";
 import { syncDirectory } from "../../scheduler/sync-directory.ts";
+import { admitLocal } from "./admit-local.ts";
 
 export interface StandaloneOptions {
   readonly workDir: string;
@@ -48,6 +49,8 @@ const ip = "127.0.0.1";
 const dockerTimeoutMs = 3_000;
 const endTasksTimeoutMs = 15_000;
 const failoverTimeoutS = 604_800;
+
+const agentDirectoryIn = (workDir: string): string => join(workDir, "agent");
 
 export async function runStandalone(options: StandaloneOptions): Promise<RunningStandalone> {
   const { workDir, log } = options;
@@ -115,6 +118,7 @@ async function startMaster(
   const master = await onPort("the master", ports.master, () =>
     runMaster({
       bindIp: ip,
+      admit: admitLocal(agentDirectoryIn(workDir)),
       port: ports.master,
       ip,
       hostname: ip,
@@ -136,10 +140,11 @@ async function startAgent(
   const agent = await onPort("the agent", ports.agent, () =>
     runAgent({
       bindIp: ip,
+      admit: admitLocal(agentDirectoryIn(workDir)),
       port: ports.agent,
       ip,
       hostname: ip,
-      workDir: join(workDir, "agent"),
+      workDir: agentDirectoryIn(workDir),
       resources,
       containerizers: hasDocker ? ["docker", "mesos"] : ["mesos"],
       switchUser: false,
@@ -163,6 +168,7 @@ async function startMarathon(
   const marathon = await onPort("Marathon", ports.marathon, () =>
     runMarathon({
       bindIp: ip,
+      admit: admitLocal(agentDirectoryIn(workDir)),
       port: ports.marathon,
       hostname: ip,
       detector: fixedMaster({ host: ip, port: masterPort }),

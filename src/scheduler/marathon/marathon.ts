@@ -1,3 +1,4 @@
+import type { Admit } from "../../base/process/socket-owner.ts";
 import type { Clock, Random } from "../../base/time/clock.ts";
 import { systemClock } from "../../base/time/clock.ts";
 import { pause, startTimer } from "../../base/time/timers.ts";
@@ -71,6 +72,7 @@ import type { VolumeService } from "./volumes/volume-service.ts";
 
 export interface MarathonOptions {
   readonly bindIp: string;
+  readonly admit?: Admit;
   /** The port to listen on. 0 picks a free port. */
   readonly port: number;
   /** The advertised host name, which others connect to and see as the leader's. */
@@ -231,6 +233,7 @@ class Marathon {
       ].map((route) => (isUpstreamMesos ? rejectIfUnsupportedByUpstreamMesos(route) : route)),
       pages: this.#options.pages ?? { hosts: [this.#options.hostname] },
       tls: tls && { host: tls, slavesMay: bridgeRequests },
+      admit: this.#options.admit,
       ingressHost: this.#options.apiHost,
       before: (request) => this.#before(request),
       headers: () => this.#headers(),

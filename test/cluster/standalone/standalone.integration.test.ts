@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type RunningStandalone, runStandalone } from "../../../src/cluster/standalone/standalone.ts";
+import { curlAsOtherUser, whyNoOtherUser } from "../../support/other-user.ts";
 import { because } from "../../support/skip-reasons.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "standalone-"));
@@ -163,3 +164,15 @@ test.skipIf(because(process.getuid?.() !== 0 && "it needs root"))(
     await expect(start(theirs)).rejects.toMatchObject({ code: "bad-flag" });
   },
 );
+
+test.skipIf(because(whyNoOtherUser))("each daemon denies another local user", async () => {
+  const denial = /only the local user who opened it.*\n403$/s;
+  for (const { url } of [cluster.master, cluster.agent, cluster.marathon])
+    expect(await curlAsOtherUser(`${url}/health`)).toMatch(denial);
+  const apps = `${cluster.marathon.url}/v2/apps`;
+  expect(await curlAsOtherUser(apps, "--data", '{"id": "theirs", "cmd": "true"}')).toMatch(denial);
+  expect(await curlAsOtherUser(apps, "-H", "Connection: Upgrade", "-H", "Upgrade: websocket")).toMatch(
+    denial,
+  );
+  expect((await fetch(`${apps}/theirs`)).status).toBe(404);
+});

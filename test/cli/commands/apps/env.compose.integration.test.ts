@@ -1,10 +1,12 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: Compose's syntax
 /** A project's variables and origin, on real daemons and this machine's Docker. */
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { get } from "node:http";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { runCommandLine } from "../../../../src/cli/main.ts";
 import { type RunningStandalone, runStandalone } from "../../../../src/cluster/standalone/standalone.ts";
 import {
@@ -25,6 +27,7 @@ const service = {
   healthcheck: { test: '[ "$$KEY" != broken ]', interval: "1s" },
 };
 const labeled = (name: string) => ({ ...service, labels: { test: `${process.pid}-${name}` } });
+const logs: string[] = [];
 let root: string;
 let cluster: RunningStandalone;
 
@@ -74,7 +77,7 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage))("Compose projects", 
       ports: { master: 0, agent: 0, marathon: 0 },
       resources: "cpus:2;mem:1024;ports:[28670-28679]",
       drainMs: 0,
-      log: () => undefined,
+      log: (line) => logs.push(line),
     });
     const environment = { KEY: "${SECRET_KEY:-dev}", URL: "pg://app:${PASSWORD}@db" };
     const project = {
@@ -179,6 +182,107 @@ describe.skipIf(because(whyNoCompose ?? whyNoBusyboxImage))("Compose projects", 
     expect(await succeeds("app deploy compose.yml --dry-run", "ci")).toContain(
       "value of HOST, OWN, PASSWORD, TOKEN",
     );
+  });
+
+  test("a secret in a command reaches only the container, also after env set and a rollback", async () => {
+    const [first, second] = ["first $(id) $& 91fe04ab", "second-77c3d25e"];
+    const queue = {
+      ...labeled("queue"),
+      environment: { LEVEL: "${LEVEL}" },
+      command: [
+        "sh",
+        "-c",
+        'echo "$$0|$$1" >/tmp/args; exec sleep 600',
+        "${QUEUE_PASSWORD}",
+        "{{secret:LEVEL}}",
+      ],
+      healthcheck: { test: ["CMD", "grep", "-qF", "${QUEUE_PASSWORD}", "/tmp/args"], interval: "1s" },
+    };
+    write("queue/compose.yml", { name: "queue", services: { queue } });
+    write("queue/.env", `QUEUE_PASSWORD='${first}'\nLEVEL=info\n`);
+    let events = "";
+    const stream = get(
+      `${cluster.marathon.url}/v2/events`,
+      { headers: { Accept: "text/event-stream" } },
+      (response) =>
+        response
+          .on("error", () => undefined)
+          .on("data", (chunk) => {
+            events += chunk;
+          }),
+    );
+    onTestFinished(() => void stream.destroy());
+    const shown = [await succeeds("app deploy compose.yml --dry-run", "queue")];
+    for (const [words, password] of [
+      ["app deploy compose.yml", first],
+      ["env set /queue LEVEL=debug", first],
+      [`app deploy compose.yml --set QUEUE_PASSWORD=${second}`, second],
+      ["app rollback /queue", first],
+    ] as const) {
+      shown.push(await succeeds(words, "queue"));
+      expect(inService("queue", "cat /tmp/args; env | grep secret: || :")).toBe(
+        `${password}|{{secret:LEVEL}}`,
+      );
+    }
+    // Docker quotes the value when it cannot create the container, or cannot start it.
+    const logging = { driver: "json-file", options: { mode: "${QUEUE_PASSWORD}" } };
+    const command = ["${QUEUE_PASSWORD}"];
+    const broken = { a: { logging }, b: { command }, c: { command, tty: true } };
+    const services = Object.entries(broken).map(([name, keys]) => [name, { ...service, ...keys }]);
+    write("broken/compose.yml", { name: "broken", services: Object.fromEntries(services) });
+    shown.push((await provision(`app deploy compose.yml --set QUEUE_PASSWORD=${second}`, "broken")).output);
+    for (const name of Object.keys(broken))
+      expect(
+        events
+          .split("\n")
+          .filter((line) => line.includes(`broken_${name}.`))
+          .join(),
+      ).toMatch(/docker (?:run|create) failed[^}]*\*{8}/);
+    const { marathon, master, agent } = cluster;
+    const app = `${marathon.url}/v2/apps/queue/queue`;
+    const { versions } = await (await fetch(`${app}/versions`)).json();
+    const urls = [
+      app,
+      ...versions.map((one) => `${app}/versions/${one}`),
+      `${master.url}/state`,
+      `${agent.url}/state`,
+    ];
+    for (const url of urls) shown.push(await (await fetch(url)).text());
+    expect([...shown, ...logs, events].join("\n")).not.toMatch(/91fe04ab|77c3d25e/);
+    const search = spawnSync("grep", ["-rlE", "91fe04ab|77c3d25e", join(root, "state")], {
+      encoding: "utf8",
+    });
+    expect([search.stdout, search.status]).toEqual(["", 1]);
+  });
+
+  test("a task that runs as another user may call the cluster, and another container of that user may not", async ({
+    skip,
+  }) => {
+    const call = ["wget", "-qO-", `${cluster.marathon.url}/ping`];
+    const run = (...argv: string[]) =>
+      spawnSync(
+        "docker",
+        ["run", "--rm", "--network=host", "--cgroupns=host", "--user=65534", image, ...argv],
+        { encoding: "utf8" },
+      );
+    skip(!/^0::\/./m.test(run("cat", "/proc/self/cgroup").stdout), "Docker does not use cgroup v2");
+    const caller = {
+      ...service,
+      network_mode: "host",
+      user: "65534",
+      healthcheck: { test: ["CMD", ...call], interval: "1s" },
+    };
+    write("caller/compose.yml", { name: "caller", services: { caller } });
+    await succeeds("app deploy compose.yml", "caller");
+    const stranger = promisify(execFile)("docker", [
+      "run",
+      "--rm",
+      "--network=host",
+      "--user=65534",
+      image,
+      ...call,
+    ]);
+    await expect(stranger).rejects.toThrow("403");
   });
 
   test("another repository's project of the same name is refused, and a clone is not", async () => {
