@@ -22,6 +22,7 @@ import {
   servicePortOf,
 } from "./plan-services.ts";
 import { planVips } from "./plan-vips.ts";
+import { previewLogins } from "./preview-login.ts";
 
 export interface HaproxyPlan {
   readonly view: HaproxyView;
@@ -60,11 +61,13 @@ export function planHaproxy(apps: readonly ServedApp[], options: HaproxyOptions)
   const certificates = https === undefined ? null : (options.certificates ?? null);
   const certifiedHosts = certificates === null ? [] : (options.certifiedHosts ?? []);
   const isCertified = certifiedHosts.length > 0;
+  const withLogin = previewLogins(ports, isHaproxyAtLeast(options, 2, 2));
   const backendOf = (port: AppPort) =>
-    backendSettingsOf(port, backendName(port), [
-      ...httpBackendRules(port.settings),
-      ...ingressRules(port, isCertified),
-    ]);
+    backendSettingsOf(
+      port,
+      backendName(port),
+      withLogin(port, [...httpBackendRules(port.settings), ...ingressRules(port, isCertified)]),
+    );
   const routed = ports.filter(isRouted);
   const ingressPlan =
     ingressPort === undefined
