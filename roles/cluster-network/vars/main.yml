@@ -137,13 +137,14 @@ provision_mesh_bridge_settings:
       {%- set _ = hosts.append({"name": name, "host": peer.host | string, "address": peer.address, "block": peer.block}) -%}
     {%- endfor -%}
     {{ hosts }}
-  tunnelsIngress: true
   # switch-move.yml sets both once the running projects have moved.
   isolate: "{{ cluster_isolate_projects | bool and not (provision_switch_is_pending and provision_switch_was_open) }}"
   isSwitched: "{{ not provision_switch_is_pending }}"
   hostAddresses: "{{ provision_mesh_host_addresses }}"
   taskPorts: "{{ provision_mesh_record.hosts.values() | map(attribute='taskPorts') | flatten(1) | unique | sort }}"
   externalBridges: "{{ firewall_external_bridges }}"
+  # Only the bridge of 0.4.0 reads these two. It runs with this file during an upgrade.
+  tunnelsIngress: true
   groupPool: "{{ dns_group_pool | default('198.19.0.0/16') }}"
   file: /etc/haproxy/services.nft
   reload: [flock, /run/provision-network/lock, nft, -f, /etc/haproxy/services.nft]

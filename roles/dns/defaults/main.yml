@@ -2,4 +2,3 @@
 dns_enabled: "{{ scheduler_source | default('builtin') == 'builtin' and haproxy_bridge | default('daemon') == 'daemon' }}"
 dns_network: 198.18.240.0/20
 dns_forwarders: []
-dns_group_pool: 198.19.0.0/16

@@ -1,10 +1,10 @@
 #!/bin/bash
-# usage: connect.sh ADDRESS FORWARDERS GROUP_POOL
+# usage: connect.sh ADDRESS FORWARDERS
 # Updates the host's resolver, and gives the DNS server to new bridged containers if that keeps their other lookups working.
 # Prints warnings, and "changed" if it changed anything.
 set -eu
 umask 022
-address=$1 forwarders=$2 pool=$3
+address=$1 forwarders=$2
 cd /etc/provision/dns
 
 # Queries the server from a temporary network namespace on Docker's bridge, using the last address of its subnet.
@@ -38,7 +38,7 @@ write() {
   mv "$1.new" "$1"
 }
 
-snapshot() { cat docker-bridge docker-host docker-groups 2>/dev/null || true; }
+snapshot() { cat docker-bridge docker-host 2>/dev/null || true; }
 
 before=$(snapshot)
 systemctl start provision-dns-link provision-dns-records@{a,srv} provision-dns-resolver.path
@@ -46,18 +46,17 @@ sh resolver.sh sync
 
 problem=
 if ! command -v docker >/dev/null; then
-  rm -f docker-bridge docker-groups
+  rm -f docker-bridge
 elif [ -z "$forwarders" ] && has_own_servers; then
   problem="Docker has its own dns setting. Copy those servers to dns_forwarders"
 elif ! is_reachable_from_docker; then
   problem="$address is unreachable from docker0. Allow that traffic in the host's firewall"
 else
   write docker-bridge "$address"
-  write docker-groups "$pool"
 fi
 
 if [ -n "$problem" ]; then
-  rm -f docker-bridge docker-groups
+  rm -f docker-bridge
   echo "Bridged containers cannot resolve service names: $problem, then run provision again." >warning
 else
   rm -f warning

@@ -1,8 +1,7 @@
 #!/bin/sh
-# usage: inspect.sh NETWORK ADDRESS GROUP_POOL
+# usage: inspect.sh NETWORK ADDRESS
 # Prints one finding per line. Changes nothing.
 if command -v ufw >/dev/null && ! grep -qsF -- "-d $2 " /etc/ufw/user.rules; then echo ufw-lacks-rule; fi
-if command -v ufw >/dev/null && ! grep -qsF -- "-d $3 " /etc/ufw/user.rules; then echo ufw-lacks-group-rule; fi
 if /usr/sbin/dnsmasq --test --conf-file=/dev/null --fast-dns-retry=100 2>/dev/null; then echo fast-retry; fi
 
 if [ -d /etc/provision/dns ]; then

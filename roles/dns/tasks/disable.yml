@@ -5,7 +5,6 @@
   loop:
     - "{{ dns_bridge_file }}"
     - "{{ dns_directory }}/docker-bridge"
-    - "{{ dns_directory }}/docker-groups"
     - "{{ dns_directory }}/warning"
 
 - name: Restore the host's resolver and list containers that use the DNS server

@@ -63,12 +63,6 @@
     argv: [ufw, allow, to, "{{ dns_address }}", comment, provision-dns]
   when: '"ufw-lacks-rule" in dns_findings'
 
-# A group's DNS server ignores queries that do not arrive on its own bridge.
-- name: Allow containers to reach their group's DNS server through ufw
-  command:
-    argv: [ufw, allow, to, "{{ dns_group_pool }}", port, "53", comment, provision-dns]
-  when: '"ufw-lacks-group-rule" in dns_findings'
-
 - block:
     - name: Start the DNS server
       systemd:
@@ -83,7 +77,7 @@
 - name: Point the host and new containers at the DNS server
   command:
     argv:
-      [bash, -c, "{{ lookup('file', 'connect.sh') }}", bash, "{{ dns_address }}", "{{ dns_forwarders | join(' ') }}", "{{ dns_group_pool }}"]
+      [bash, -c, "{{ lookup('file', 'connect.sh') }}", bash, "{{ dns_address }}", "{{ dns_forwarders | join(' ') }}"]
   register: dns_connected
   changed_when: '"changed" in dns_connected.stdout_lines'
   when: not ansible_check_mode

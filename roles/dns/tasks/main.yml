@@ -7,7 +7,7 @@
 
 - name: Inspect the host's DNS setup
   command:
-    argv: [sh, -c, "{{ lookup('file', 'inspect.sh') }}", sh, "{{ dns_network }}", "{{ dns_address }}", "{{ dns_group_pool }}"]
+    argv: [sh, -c, "{{ lookup('file', 'inspect.sh') }}", sh, "{{ dns_network }}", "{{ dns_address }}"]
     read_only: true
   register: dns_inspected
   check_mode: false

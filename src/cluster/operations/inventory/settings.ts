@@ -233,7 +233,6 @@ export const settings: Readonly<Record<string, Setting>> = {
 
   dns_enabled: booleanSetting,
   dns_forwarders: listOf(address),
-  dns_group_pool: dnsNetwork,
   dns_network: dnsNetwork,
 
   docker_daemon_config: mapOf(
