@@ -67,7 +67,9 @@ describe.skipIf(because(whyNoCompose))("examples/compose", { concurrent: false }
     const tls = ["--cacert", join(example.directory, "site.pem")];
     const dns = ["--noproxy", "*", "--resolve", `words.test:443:${new URL(url).hostname}`];
     const texts = async (...options: string[]) =>
-      JSON.parse(await runProgram("curl", ["--fail", ...tls, ...dns, ...options, "https://words.test/texts"]));
+      JSON.parse(
+        await runProgram("curl", ["--fail", ...tls, ...dns, ...options, "https://words.test/texts"]),
+      );
     expect(await texts()).toEqual([]);
     await texts("--data", "two words");
     await expect.poll(() => texts()).toEqual([{ id: 1, words: 2 }]);

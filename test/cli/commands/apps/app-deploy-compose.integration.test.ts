@@ -63,6 +63,27 @@ describe.skipIf(because(whyNot))("app deploy with a Compose file", () => {
     expect(await stored()).not.toContain("bad");
   });
 
+  test("an override file that adds to the host names is refused before the build, with the fix", async () => {
+    const web = { image, ports: ["3000"], deploy: { replicas: 0 }, "x-provision": { hosts: ["app.test"] } };
+    const db = { ...web, ports: ["5432:5432"], "x-provision": {} };
+    write("compose.yml", { name: "named", services: { web, db } });
+    const first = await provision("app deploy compose.yml");
+    expect(first).toMatchObject({
+      code: 0,
+      output: expect.stringMatching(/^note: services.db.ports: .*5432 stays/m),
+    });
+    const staging = "app deploy compose.yml staging.yml --project-name staging";
+    write("staging.yml", "services: {web: {build: ., x-provision: {hosts: [staging.test]}}}");
+    expect(await provision(staging)).toMatchObject({
+      code: 1,
+      output: expect.stringMatching(/app.test, which belongs to \/named\/web.*hosts: !override/s),
+    });
+    write("staging.yml", "services: {web: {x-provision: {hosts: !override [staging.test]}}}");
+    expect(await provision(staging)).toMatchObject({ code: 0 });
+    for (const id of ["/named", "/staging"])
+      expect((await provision(`app destroy ${id} --group --force`)).code).toBe(0);
+  });
+
   test("Marathon's rejection names the app, and no secret is stored", async () => {
     write("compose.yml", {
       name: "bad",
