@@ -40,7 +40,7 @@ export interface PreviewTranslation extends Translation {
 
 /** The labels that claim production's names and ports, open the app to others, or concern backups. */
 const productionLabel =
-  /^(?:HAPROXY_\d+_(?:VHOST|PORT|BIND_ADDR|BIND_OPTIONS|SSL_CERT)|PROVISION_ADMIT|PROVISION_BACKUP.*)$/;
+  /^(?:HAPROXY_\d+_(?:VHOST|PORT|BIND_ADDR|BIND_OPTIONS|SSL_CERT)|PROVISION_(?:ADMIT|LINK_LOCAL|NAMED_NETWORKS)|PROVISION_BACKUP.*)$/;
 
 export function translatePreview(original: Project, given: Facts, spec: PreviewSpec): PreviewTranslation {
   const { id, databasePassword: password, hasData } = spec;

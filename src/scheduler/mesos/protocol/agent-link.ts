@@ -31,10 +31,11 @@ export const agentCapabilities = ["MULTI_ROLE", "RESERVATION_REFINEMENT"] as con
  * Version 3 added custom executors.
  * Version 4 added the mode and owner of secret files.
  * Version 5 added shared volumes, group networks, secret archives and the OOM order.
- * Version 6 added secrets inside commands.
+ * Version 6 added secrets inside commands, and a subnet for each set of Compose networks.
  */
 export const agentProtocolVersion = 6;
 export const supportsPlaceholders = (version: number | undefined): boolean => (version ?? 1) >= 6;
+export const supportsNetworkSets = (version: number | undefined): boolean => (version ?? 1) >= 6;
 export const supportsSecretArchives = (version: number | undefined): boolean => (version ?? 1) >= 5;
 export const supportsOwnExit = (version: number | undefined): boolean => (version ?? 1) >= 5;
 export const supportsOomOrder = (version: number | undefined): boolean => (version ?? 1) >= 5;

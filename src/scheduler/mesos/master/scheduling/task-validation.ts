@@ -1,8 +1,10 @@
 /** Validates a task before the master launches it. */
 
+import { networkSetOf } from "../../../network-set.ts";
 import {
   supportsExecutors,
   supportsGroupNetworks,
+  supportsNetworkSets,
   supportsOomOrder,
   supportsOwnExit,
   supportsPlaceholders,
@@ -51,6 +53,8 @@ export function problemOfTask(target: LaunchTarget, info: TaskInfo): string | un
     return upgradeRequired(agent, "a memory limit above the reserved memory");
   if (!supportsGroupNetworks(agent.linkVersion) && usesGroupNetwork(info))
     return upgradeRequired(agent, "groupNetwork");
+  if (!supportsNetworkSets(agent.linkVersion) && networkSetOf(info.container) !== "")
+    return upgradeRequired(agent, "Compose's networks");
   if (!supportsPlaceholders(agent.linkVersion) && usesPlaceholders(info))
     return upgradeRequired(agent, "a secret inside a command");
   const unshareable = problemOfSharedVolumes(framework, agent, info);

@@ -216,6 +216,25 @@ test.each([
   },
 );
 
+test.each([
+  [5, /older release that does not support Compose's networks/],
+  [6, /^$/],
+])(
+  "a task on Compose networks needs an agent that enforces them (protocol version: %d)",
+  (version, message) => {
+    const { stage, offer } = masterWithOffer();
+    agentOf(stage).linkVersion = version;
+    const docker = { image: "i", parameters: [{ key: "label", value: "provision.networks=back" }] };
+    const { executor: _, ...task } = executorTaskOn(offer, "t1");
+    stage.accept(
+      "f1",
+      [offer],
+      [{ ...task, command: { value: "x" }, container: { type: "DOCKER", docker } }],
+    );
+    expect(statusesIn(stage.tape, "f1")[0]?.message ?? "").toMatch(message);
+  },
+);
+
 test("a new leader recovers an executor, and accepts only the same ExecutorInfo for it", () => {
   const stage = new MasterHarness();
   stage.agent("a1", idleExecutor().hello);
