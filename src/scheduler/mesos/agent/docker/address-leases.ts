@@ -10,7 +10,7 @@ import { addressAt, isInNetwork, sizeOf, subnetOf, subnetPrefix, subnetSize } fr
 import { checkStoredFormat } from "../../../stored-format.ts";
 import type { Log } from "../../shared/coordination.ts";
 
-/** Format 1 has no `prefix`, because all of its subnets are a /24. */
+/** Format 1 needs no `prefix`, because all of its subnets are a /24. */
 const format = 2;
 const entrySchema = z.object({
   network: z.string(),
@@ -126,8 +126,12 @@ export class AddressLeases {
 
   /** A failure is only logged, because tasks must still start when the disk is full. */
   #save(): void {
+    // An upgrade that fails is rolled back to a release that may read only format 1.
+    const required = this.#entries.every(({ prefix }) => prefix === 24) ? 1 : format;
     try {
-      writeFileSync(`${this.#file}.new`, JSON.stringify({ format, subnets: this.#entries }), { flush: true });
+      writeFileSync(`${this.#file}.new`, JSON.stringify({ format: required, subnets: this.#entries }), {
+        flush: true,
+      });
       renameSync(`${this.#file}.new`, this.#file);
     } catch (error) {
       this.#log(`cannot write ${this.#file}: ${systemErrorDescription(error)}`);

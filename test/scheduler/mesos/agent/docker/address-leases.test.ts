@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -58,7 +58,11 @@ test("a /24 of format 1 keeps its addresses, and shrinks when it is created agai
   const block = "10.208.0.0/22";
   expect(open("wide").subnetsFor("shop", block).slice(0, 2)).toEqual([`${subnet}/24`, "10.208.3.0/26"]);
   expect(open("wide").subnetsFor("blog", block)[0]).toBe("10.208.2.0/26");
+  const storedFormat = () => JSON.parse(readFileSync(join(directory, "wide"), "utf8")).format;
+  open("wide").take(subnet, none, "cache.shop");
+  expect(storedFormat()).toBe(1);
   open("wide").assignSubnet("blog", "10.208.2.0", 26);
+  expect(storedFormat()).toBe(2);
   const leases = open("wide");
   expect(leases.subnetsFor("wiki", block)[0]).toBe("10.208.2.64/26");
   expect(leases.take(subnet, none, "db.shop")).toBe("10.208.1.200");
