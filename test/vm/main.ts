@@ -491,6 +491,8 @@ try {
 } catch (error) {
   for (const log of ["console.log", "commands.log"])
     console.error(`End of ${log}:\n${readFileSync(log, "utf8").slice(-4000)}`);
+  const journal = ssh("sudo journalctl -q -n 80 -u marathon -u zookeeper -u mesos-master -u mesos-slave");
+  console.error(`End of the daemons' journal:\n${await journal.catch(String)}`);
   console.error(error);
   process.exitCode = 1;
 }
