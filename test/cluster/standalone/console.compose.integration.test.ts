@@ -110,6 +110,17 @@ describe.skipIf(because(whyNoChromium ?? whyNoBusyboxImage))("the project page",
     });
   });
 
+  test("asks before an edit detaches a service from its volume", async () => {
+    const page = await browser.open(`${cluster.marathon.url}/ui/#/edit/shop/db`);
+    await page.click("JSON");
+    await page.fill("App JSON", JSON.stringify({ ...service("db", "true"), id: "/shop/db" }));
+    await page.click("Save");
+    await page.sees("/shop/db will no longer see its data in rows");
+    await page.press("Escape");
+    await page.until((text) => !text.includes("Change anyway"));
+    expect(await api("GET", "/v2/apps/shop/db")).toMatchObject({ app: { cmd: db.cmd } });
+  });
+
   test("opens a terminal in a container through the tunnel of provision open", async () => {
     const tunnel = new LeaderTunnel({
       service: { name: "marathon", port: cluster.marathon.port, leaderPath: "/v2/leader" },

@@ -119,15 +119,19 @@ export interface Warned {
   readonly warnings: readonly string[];
 }
 
-/** Warns if the app no longer sees data that it has written. `reported` names volumes that have their own warning. */
+/**
+ * Warns if the app no longer sees data that it has written. A caller that checks the whole group passes `unused`, the
+ * volumes that no app will mount, which have their own warning.
+ */
 export function warnOfDetachedData(
   call: AppCommandContext,
   app: App,
   next: object,
-  reported: readonly string[] = [],
+  unused?: readonly string[],
 ): readonly string[] {
   const [from, to] = [storageSpecOf(app.id, app), storageSpecOf(app.id, next)];
-  const names = (from && to ? detachedData(from, to) : []).filter((name) => !reported.includes(name));
+  const detached = from && to ? detachedData(from, to, unused !== undefined) : [];
+  const names = detached.filter((name) => !unused?.includes(name));
   return warn(
     call,
     detachedDataWarning(app.id, names),

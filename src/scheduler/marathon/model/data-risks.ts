@@ -21,8 +21,11 @@ export const detachedDataWarning = (id: string, names: readonly string[]): strin
     ? undefined
     : `${id} will no longer see its data in ${names.join(", ")}. The data is kept, but not copied. To use it again, mount it as before.`;
 
-/** Returns the volumes and host paths that the app has written to, and that the change takes from it. */
-export function detachedData(from: AppSpec, to: AppSpec): readonly string[] {
+/**
+ * Returns the volumes and host paths that the app has written to, and that the change takes from it. With `mayUnshare`,
+ * a group volume that it just stops mounting does not count.
+ */
+export function detachedData(from: AppSpec, to: AppSpec, mayUnshare = false): readonly string[] {
   // The data of a container that becomes a database has been imported.
   if (isDatabaseApp(to)) return [];
   // A mount that becomes read-only still shows the data.
@@ -31,8 +34,8 @@ export function detachedData(from: AppSpec, to: AppSpec): readonly string[] {
   const detached = mountsOf(from).filter(({ kind, source, containerPath }) => {
     const isSame = (one: DataMount): boolean => one.kind === kind && one.source === source;
     const successor = after.find((one) => one.containerPath === containerPath);
-    // A service may stop sharing a group volume, which belongs to the group.
-    return successor === undefined ? kind !== "group" && !after.some(isSame) : !isSame(successor);
+    if (successor !== undefined) return !isSame(successor);
+    return !(mayUnshare && kind === "group") && !after.some(isSame);
   });
   return [...new Set(detached.map(({ source }) => source))];
 }
