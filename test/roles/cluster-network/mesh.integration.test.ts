@@ -159,6 +159,7 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
         ],
         tunnelsIngress: true,
         isolate: true,
+        isSwitched: true,
         hostAddresses: ["192.0.2.1", "192.0.2.2", "192.0.2.3"],
         taskPorts: [[31000, 32000]],
         externalBridges: [],
@@ -297,12 +298,6 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
       ]);
     });
 
-    test("cluster_access: open turns isolation off", async () => {
-      const ran = await run({ cluster_access: "open" });
-      expect([failures(ran), published("a1").isolate]).toEqual([[], false]);
-      expect(shownMessages(ran).join()).not.toContain("cluster_close_task_ports");
-    });
-
     test("a widened pool keeps the blocks, leaves nothing of the old one, and stays without the setting", async () => {
       const before = blocks("a1");
       const wider = { cluster_network_pool: "10.0.0.0/8" };
@@ -330,6 +325,13 @@ describe.skipIf(because(!canLinkHosts() && "it needs root, WireGuard's tools and
       );
       agents = ["a1", "a2"];
       expect(changes(await converge()).join()).not.toContain("WireGuard peers");
+    });
+
+    // Last, because turning isolation on again needs a Marathon.
+    test("cluster_access: open turns isolation off", async () => {
+      const ran = await run({ cluster_access: "open" });
+      expect([failures(ran), published("a1").isolate]).toEqual([[], false]);
+      expect(shownMessages(ran).join()).not.toContain("cluster_close_task_ports");
     });
   },
 );
