@@ -253,6 +253,7 @@ const parsesMessage = new RegExp(
 );
 /** Files that parse third-party messages, each with the source of those messages. */
 const thirdPartyMessageParsers: Readonly<Record<string, string>> = {
+  "cluster/compose/compose-messages.ts": "Docker Compose's warnings",
   "base/files/safe-local-path.ts": "Node",
   "base/errors/system-error.ts": "Node",
   "cluster/doctor/hosts/hosts.ts": "the kernel",

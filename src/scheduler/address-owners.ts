@@ -2,8 +2,8 @@
 import { parseBooleanLabel } from "./boolean-label.ts";
 import { isComposeService } from "./compose-service-label.ts";
 import { requestedVhosts } from "./ingress-host-names.ts";
-import { parentOf } from "./marathon/model/path-id.ts";
 import { portLabel } from "./port-access.ts";
+import { vipOwnerOf } from "./vip-labels.ts";
 
 export interface Claimant {
   readonly id: string;
@@ -26,7 +26,7 @@ export interface Claims<App> {
 }
 
 const hasSameOwner = (a: Claimant, b: Claimant): boolean =>
-  a.id === b.id || ((isComposeService(a) || isComposeService(b)) && parentOf(a.id) === parentOf(b.id));
+  a.id === b.id || ((isComposeService(a) || isComposeService(b)) && vipOwnerOf(a.id) === vipOwnerOf(b.id));
 
 /** Outside a project, apps may share a name: by path, or for a blue-green switch. */
 const competesForHosts = (a: Claimant, b: Claimant): boolean =>
