@@ -49,7 +49,7 @@ test.each([
 
 test("doctor does not warn about a fixed host port that the bridge has the firewall close", async () => {
   const apps = [{ id: "/admin", labels: acl, ...bridged(31_000) }];
-  const cluster = await probeDefinitions(apps, [], {}, { "/v2/volumes": { volumes: [] } });
+  const cluster = await probeDefinitions(apps, [], { "/v2/volumes": { volumes: [] } });
   expect(diagnoseCluster({ ...cluster, hosts: { s1: { details: { internalPorts: [31_000] } } } })).toEqual(
     [],
   );
