@@ -81,13 +81,11 @@ const projects = new Set(apps.filter((app) => app.groupNetwork).map(({ id }) => 
 const isBridged = ({ networks }: Spec): boolean => networks?.[0]?.mode === "container/bridge";
 /** `group` is "*" on the default bridge. Isolation does not apply on the host's network. */
 const clients = [
-  ...apps
-    .filter(isBridged)
-    .map((app) => ({
-      name: `app ${app.id}`,
-      spec: { ...app, labels: {}, tasks: [] },
-      group: app.groupNetwork ? groupOf(app.id) : "*",
-    })),
+  ...apps.filter(isBridged).map((app) => ({
+    name: `app ${app.id}`,
+    spec: { ...app, labels: {}, tasks: [] },
+    group: app.groupNetwork ? groupOf(app.id) : "*",
+  })),
   ...jobs.flatMap(({ id, run }) => {
     const group = groupOf(`/${id.replace(/[^\w.]|_/g, "-").replaceAll(".", "/")}`);
     const joins =

@@ -51,8 +51,16 @@ export const serviceKeys: readonly KeyRow[] = [
     "stored as secrets and mounted as files",
   ],
   ["ports.target expose", "works", "reachable by service name"],
-  ["ports.published", "limited", "[open on every host](#names-and-ports), except a database's; a taken port is replaced, unless the service has `hosts`"],
-  ["ports.host_ip", "limited", "any address but `0.0.0.0` and `::` makes the port internal, with a warning; these two also open a database's port"],
+  [
+    "ports.published",
+    "limited",
+    "[open on every host](#names-and-ports), except a database's; a taken port is replaced, unless the service has `hosts`",
+  ],
+  [
+    "ports.host_ip",
+    "limited",
+    "any address but `0.0.0.0` and `::` makes the port internal, with a warning; these two also open a database's port",
+  ],
   ["ports.protocol", "limited", "UDP takes a fixed port on one agent, with a warning; SCTP is rejected"],
   [
     "ports.mode",
