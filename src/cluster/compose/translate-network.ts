@@ -11,7 +11,8 @@ import {
   serviceNamesLabel,
 } from "../../scheduler/service-network.ts";
 import { isVipName } from "../../scheduler/vip-labels.ts";
-import type { Model, Service } from "./project.ts";
+import { databasePorts } from "../../scheduler/well-known-ports.ts";
+import type { Model, Port, Service } from "./project.ts";
 import { hasBridge, namesOf } from "./translate-ports.ts";
 import type { ServiceContext } from "./translation.ts";
 
@@ -70,6 +71,9 @@ function networksOf({ name: project, networks = {} }: Model, service: Service) {
 const networkNamesOf = (model: Model, service: Service): readonly string[] =>
   [...new Set(networksOf(model, service).map(({ name }) => name))].sort();
 
+const isForOutside = ({ host_ip, target }: Port): boolean =>
+  host_ip ? !/^(?:127\.|::1$)/.test(host_ip) : !databasePorts.has(target);
+
 /** Returns nothing if the project's networks separate nothing. */
 function networkParameters(context: ServiceContext): ServiceNetwork["parameters"] {
   const {
@@ -93,7 +97,7 @@ function networkParameters(context: ServiceContext): ServiceNetwork["parameters"
       );
   }
   const isInternal = networksOf(model, service).every(({ internal }) => internal);
-  if (isInternal && service.ports?.some(({ host_ip: address = "" }) => !/^(?:127\.|::1$)/.test(address)))
+  if (isInternal && service.ports?.some(isForOutside))
     reject(
       "ports",
       "Compose publishes no port of a service whose networks are all internal; use expose, or add a network that is not internal",

@@ -94,6 +94,15 @@ test.each([
   expect(translateAll(services, networks, { apps }).problems).toContainEqual(expect.stringContaining(text));
 });
 
+test("a service on an internal network may list a port that stays internal anyway", () => {
+  const ports = [
+    { target: 5432, published: "5432" },
+    { target: 80, published: "8000", host_ip: "127.0.0.1" },
+  ];
+  const { problems } = translateAll({ a: { ...on("back"), ports } }, { back: { internal: true } });
+  expect(problems.join()).not.toContain("Compose publishes no port");
+});
+
 test("a service may be on an external network once it says whom it admits, and on a named one of its own", () => {
   const networks = { proxy: { name: "proxy", external: true }, named: { name: "edge" } };
   const apps = [{ id: "/shop/b", ports: [], labels: { PROVISION_NAMED_NETWORKS: "edge" } }];
