@@ -28,7 +28,11 @@
       | map("regex_replace", "$", " still has an old container") | join(", ")) }}
   assert:
     that: provision_switch_problem == ""
-    success_msg: "{{ provision_switch_group }} is on the routed network. As in a release, files outside its volumes may have been discarded"
     fail_msg: |-
       {{ provision_switch_group }} has not moved to the routed network: {{ provision_switch_problem }}
       fix: find the cause with provision doctor. The next run continues with this project
+    quiet: true
+
+- name: Report the move of {{ provision_switch_group }}
+  debug:
+    msg: "{{ provision_switch_group }} has new containers on the routed network. As in a release, files outside its volumes may have been discarded"
