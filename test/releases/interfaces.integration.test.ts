@@ -11,7 +11,11 @@ import { type Manifest, missingNames } from "./record/manifest.ts";
  * Documented names that were removed on purpose, as the test below reports them, each with the text that names it in the
  * changelog's upgrade steps. For example: `"command status: --forks=": "status --forks"`.
  */
-const deliberateBreaks: Readonly<Record<string, string>> = {};
+const deliberateBreaks: Readonly<Record<string, string>> = {
+  "command app convert: --routed": "`--routed`",
+  "command app: --routed": "`--routed`",
+  "role variables: dns_group_pool": "`dns_group_pool`",
+};
 
 const released: Manifest = JSON.parse(readFileSync(join(import.meta.dirname, "manifest.json"), "utf8"));
 let current: Manifest;

@@ -53,17 +53,21 @@ describe("the bundled site.yml", () => {
     expect(await rolesWith("--skip-tags", tag)).not.toContain(role);
   });
 
-  // The certificates role always runs, to check that the cluster's links are configured as intended.
+  // The checks of TLS, in base and certificates, and of the routed network always run.
   // The firewall role runs before a daemon's role, to check that its port is closed.
   test("a role's tag runs only that role and its dependencies", async () => {
     expect(await rolesWith("--tags", "zookeeper")).toEqual([
+      "base",
       "certificates",
+      "cluster-network",
       "firewall",
       "tls-common",
       "zookeeper",
     ]);
     expect(await rolesWith("--tags", "mesos-master")).toEqual([
+      "base",
       "certificates",
+      "cluster-network",
       "firewall",
       "mesos-common",
       "mesos-master",

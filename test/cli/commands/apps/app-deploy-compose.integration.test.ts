@@ -120,7 +120,7 @@ describe.skipIf(because(whyNot))("app deploy with a Compose file", () => {
 
   test("a dry run shows neither the old nor the new value of a variable used in a service's command", async () => {
     const { code, output } = await provision("app deploy . --profile b --dry-run");
-    expect([code, output]).toEqual([0, expect.stringContaining("(hidden) → ")]);
+    expect([code, output]).toEqual([0, expect.stringContaining("changes the value of TOKEN")]);
     expect(output).not.toMatch(/first-token|other-token/);
   });
 
