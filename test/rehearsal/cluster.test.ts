@@ -181,11 +181,10 @@ describe("a five-host cluster provisioned from one inventory", { concurrent: fal
     const tasks = await running("play", 2);
     expect(tasks.map(({ host }) => host).sort()).toEqual(slaves);
     for (const { host, ports } of tasks) {
-      const answer = await fetchUntil(
-        { url: `http://${address(host)}:${ports[0]}/`, withinMs: appTimeoutMs, what: `play on ${host}` },
-        ({ status }) => status === 200,
-      );
-      expect(answer.body.trim()).toBe(`${host} x`);
+      // Task ports are open only inside the cluster.
+      const peer = slaves.find((name) => name !== host);
+      const ask = () => sshOutputLines(peer, `busybox wget -qO- http://${address(host)}:${ports[0]}/`);
+      await expect.poll(ask, { timeout: appTimeoutMs }).toEqual([`${host} x`]);
     }
   });
 
