@@ -173,10 +173,16 @@ describe("a cluster that the last release built", { concurrent: false }, () => {
       const rows = await run("./provision app exec /notes/db -- psql -U postgres -qAtc 'TABLE notes'");
       const acknowledged = writes.filter(({ isOk }) => isOk).map(({ body }) => body.trim());
       expect(rows.split("\n")).toEqual(expect.arrayContaining(acknowledged));
-      for (const app of ["/notes/db", "/notes/web"])
-        expect((await show(app)).tasks).toMatchObject([
-          { ipAddresses: [{ ipAddress: expect.stringMatching(/^10\./) }] },
-        ]);
+      const networks = await Promise.all(
+        slaves.map((name) => sshOutputLines(name, "sudo docker ps --format '{{.Networks}}'")),
+      );
+      // The name of a routed network ends in an underscore.
+      expect(
+        networks
+          .flat()
+          .join(" ")
+          .match(/_notes_?/g),
+      ).toEqual(["_notes_", "_notes_"]);
       const settings = await sshOutputLines("slave1", "cat /etc/haproxy/bridge.d/network.json");
       expect(JSON.parse(settings.join(""))).toMatchObject({ isolate: true });
       await run(
