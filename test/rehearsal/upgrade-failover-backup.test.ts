@@ -82,6 +82,7 @@ const membershipChanges = [...masters, ...slaves].flatMap((name) =>
     firewallTaskName,
     "Store the record of the routed network",
     "Write the routed network's rules and settings",
+    "reload the routed network",
     "Enable the routed network in haproxy-bridge",
   ].map((task) => `${name}: ${task}`),
 );
@@ -306,7 +307,7 @@ describe("a cluster that the last release built", { concurrent: false }, () => {
       (await sshOutputLines("slave3", tryConnectScript([[address("master1"), 5050]]))).join();
     expect(await fromSlave3()).toBe("open");
     const ran = await siteRun("--tags", "firewall");
-    expect(changesOf(ran).sort()).toEqual(membershipChanges);
+    expect(changesOf(ran).sort()).toEqual(membershipChanges.toSorted());
     expect(await fromSlave3()).toMatch(/connection refused/i);
   });
 
