@@ -88,10 +88,21 @@ async function expectAllTexts(): Promise<void> {
 
 async function expectRouted(): Promise<void> {
   for (const name of servers) {
-    const { labels, tasks } = JSON.parse(await run(`./provision app show /wordcount/${name} --json`));
+    const { labels } = JSON.parse(await run(`./provision app show /wordcount/${name} --json`));
     expect(labels.PROVISION_SERVICE_NAMES).toBe(name);
-    expect(tasks).toMatchObject([{ ipAddresses: [{ ipAddress: expect.stringMatching(/^10\./) }] }]);
   }
+  const networks = await Promise.all(
+    slaves.map((name) => sshOutputLines(name, "sudo docker ps --format '{{.Networks}}'")),
+  );
+  // The name of a routed network ends in an underscore.
+  expect(
+    new Set(
+      networks
+        .flat()
+        .join(" ")
+        .match(/_wordcount_?/g),
+    ),
+  ).toEqual(new Set(["_wordcount_"]));
 }
 
 useFiveHosts("upgrade-compose");
