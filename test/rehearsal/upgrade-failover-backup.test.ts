@@ -81,6 +81,8 @@ const membershipChanges = [...masters, ...slaves].flatMap((name) =>
     "Update /etc/hosts",
     firewallTaskName,
     "Store the record of the routed network",
+    // A loop reports its changed item, and then itself.
+    "Write the routed network's rules and settings",
     "Write the routed network's rules and settings",
     "reload the routed network",
     "Enable the routed network in haproxy-bridge",
