@@ -118,11 +118,6 @@
       or close their ports yourself and set cluster_access to open
   when: cluster_access == "closed"
 
-# Only if the play has the certificates role, which defines the variable.
-- import_tasks: ../../certificates/tasks/check.yml
-  when: certificates_tags is defined
-  tags: always
-
 - name: Warn about a host with too little memory
   debug:
     msg: >-
@@ -131,12 +126,19 @@
   when: ansible_memtotal_mb < base_minimum_memory_mb | int * 0.85
 
 # Also under --tags firewall, which introduces a new host to the others.
-- when: base_masters | length > 0
+- import_tasks: select-addresses.yml
+  when: base_masters | length > 0
   tags: firewall
-  block:
-    - import_tasks: select-addresses.yml
-    - import_tasks: store-addresses.yml
-      when: inventory_hostname in base_cluster_hosts
+
+# The last check, because it may update the package lists.
+# Only if the play has the certificates role, which defines the variable.
+- import_tasks: ../../certificates/tasks/check.yml
+  when: certificates_tags is defined
+  tags: always
+
+- import_tasks: store-addresses.yml
+  when: base_masters | length > 0 and inventory_hostname in base_cluster_hosts
+  tags: firewall
 
 - name: Look for suspended processes
   command:
